@@ -48,9 +48,10 @@ func (p *pipeline) pass() {
 			if p.ended.Load() {
 				continue
 			}
+			// Error writes to the future, so it is asked before anybody else has that.
+			p.ended.Store(f.Error() != nil || !f.Response().Success || f.Response().Term > f.Request().Term)
 			select {
 			case p.answers <- f:
-				p.ended.Store(f.Error() != nil || !f.Response().Success || f.Response().Term > f.Request().Term)
 			case <-p.closed:
 				return
 			}

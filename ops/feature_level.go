@@ -12,7 +12,7 @@ const FeatureLevel = 4
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.
-const NewestFeatureLevel = 4
+const NewestFeatureLevel = 5
 
 // TiersLevel is the level from which on the state knows what it may believe of tiered
 // storage. Below it an entry does what it did in the releases that had no such rules.
@@ -24,6 +24,12 @@ const GroupsLevel = 4
 
 // MergesLevel is the level that brings merged batches.
 const MergesLevel = 4
+
+// UndeleteLevel is the level from which on a deleted topic can be brought back.
+const UndeleteLevel = 5
+
+// AccessLevel is the level that brings users, tokens, rights, and the TLS addresses of brokers.
+const AccessLevel = 5
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

@@ -62,6 +62,8 @@ type ControlPlane interface {
 	RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...Option) (*ops.RegisterNodeBrokerResponse, error)
 	RegisterPartitions(context.Context, *ops.RegisterPartitionsRequest, ...Option) (*ops.RegisterPartitionsResponse, error)
 	RepairDisklessLog(context.Context, *ops.RepairDisklessLogRequest, ...Option) (*ops.RepairDisklessLogResponse, error)
+	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...Option) (*ops.TrashTopicsResponse, error)
+	UndeleteTopic(context.Context, *ops.UndeleteTopicRequest, ...Option) (*ops.UndeleteTopicResponse, error)
 	UnfenceBroker(context.Context, *ops.UnfenceBrokerRequest, ...Option) (*ops.UnfenceBrokerResponse, error)
 }
 
@@ -297,7 +299,7 @@ func (o Operations) PruneDisklessLogs(ctx context.Context, r *ops.PruneDisklessL
 }
 
 // PurgeDeletedLogs removes what soft-deleted logs still hold, oldest
-// delete first.
+// delete first. Topics in the trash stay until their purge time.
 func (o Operations) PurgeDeletedLogs(ctx context.Context, r *ops.PurgeDeletedLogsRequest, opts ...Option) (*ops.PurgeDeletedLogsResponse, error) {
 	return do[ops.PurgeDeletedLogsResponse](ctx, o.by, "purge-deleted-logs", r, opts)
 }
@@ -330,6 +332,19 @@ func (o Operations) RegisterPartitions(ctx context.Context, r *ops.RegisterParti
 // RepairDisklessLog sets the first offset that diskless storage owns.
 func (o Operations) RepairDisklessLog(ctx context.Context, r *ops.RepairDisklessLogRequest, opts ...Option) (*ops.RepairDisklessLogResponse, error) {
 	return do[ops.RepairDisklessLogResponse](ctx, o.by, "repair-diskless-log", r, opts)
+}
+
+// TrashTopics deletes topics as delete-topics does, but keeps them from the purge for
+// topic.undelete.window.ms, so that undelete-topic can bring them back. The deletion of a topic
+// with registrations is final: brokers drop their replicas.
+func (o Operations) TrashTopics(ctx context.Context, r *ops.TrashTopicsRequest, opts ...Option) (*ops.TrashTopicsResponse, error) {
+	return do[ops.TrashTopicsResponse](ctx, o.by, "trash-topics", r, opts)
+}
+
+// UndeleteTopic brings back a topic that trash-topics deleted, with its id, records,
+// configuration, producers and group offsets. It can be repeated.
+func (o Operations) UndeleteTopic(ctx context.Context, r *ops.UndeleteTopicRequest, opts ...Option) (*ops.UndeleteTopicResponse, error) {
+	return do[ops.UndeleteTopicResponse](ctx, o.by, "undelete-topic", r, opts)
 }
 
 // UnfenceBroker puts a broker back into service.

@@ -54,6 +54,14 @@ func (r *ExpireReplaysRequest) keeping(*Settings) Write {
 	return nothing{r, &ExpireReplaysResponse{}}
 }
 
+func (r *PurgeDeletedLogsRequest) keeping(*Settings) Write { return finalPurge{r} }
+
+// finalPurge purges what was deleted for good.
+type finalPurge struct{ *PurgeDeletedLogsRequest }
+
+// Begin leaves the trash alone.
+func (r finalPurge) Begin(s Settings) Steps { return r.steps(s) }
+
 // nothing is a request that finds nothing to do.
 type nothing struct {
 	Request

@@ -22,6 +22,7 @@ type TopicInfo struct {
 	Partitions int64             `json:"partitions" doc:"Those with a log, or of a classic topic those that are registered."`
 	DeletedAt  int64             `json:"deleted_at" doc:"Unix ms of the soft delete, -1 = live."`
 	Config     map[string]string `json:"config"`
+	PurgeAt    int64             `json:"purge_at,omitzero" doc:"Only of a deleted topic that can be brought back: Unix ms until which it is kept."`
 }
 
 // Validate bounds the page and reads the position.
@@ -91,7 +92,7 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
 	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config}
 	if t.Deleted {
-		info.DeletedAt = t.DeletedAt
+		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
 	}
 	return info
 }

@@ -55,8 +55,9 @@ func newRun(rt *rapid.T, path string) *modelRun {
 	settings := rows(rapid.SampledFrom([]int64{1, 3, 7, 500}).Draw(rt, "rows an entry"))
 	settings.Coalesce = rapid.Bool().Draw(rt, "coalesce")
 	cfg := model.DefaultConfig()
-	cfg.Coalesce = settings.Coalesce
-	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.GroupsLevel}).Draw(rt, "feature level")
+	settings.UndeleteWindowMs = rapid.SampledFrom([]int64{60_000, 3000, 86_400_000, 0}).Draw(rt, "undelete window")
+	cfg.Coalesce, cfg.UndeleteWindowMs = settings.Coalesce, settings.UndeleteWindowMs
+	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.UndeleteLevel}).Draw(rt, "feature level")
 	cfg.FeatureLevel = int(level)
 	r := &modelRun{
 		rt: rt, level: level, model: model.New(cfg), rand: rand.New(rand.NewSource(0)),
@@ -171,6 +172,7 @@ func (r *modelRun) checkEntries(op string, request []byte, before store.Meta, en
 	// A request can name one log twice, and set it there and back.
 	thereAndBack := op == "repair-diskless-log" || op == "create-topics"
 	whole := op == "init-diskless-log" || op == "override-switch" // these drop at once the producers that one entry brought
+	whole = whole || op == "undelete-topic"                       // its logs are no longer counted as deleted, and none is removed
 	if !whole && op != "merge-batches" {                          // which replaces the batches of one at least
 		require.LessOrEqual(r.rt, r.node.removed, r.node.settings.PurgeRows, "rows of an entry of %s: %s", op, request)
 	}

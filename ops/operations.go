@@ -9,6 +9,8 @@ func init() {
 	read[ListOffsetsRequest, ListOffsetsResponse]("list-offsets", "Find offsets by timestamp.")
 	frees[DeleteRecordsRequest, DeleteRecordsResponse, deleteRecords]("delete-records", "Move log starts forward.")
 	frees[DeleteTopicsRequest, DeleteTopicsResponse, deleteTopic]("delete-topics", "Soft-delete topics; what they hold is purged later.")
+	frees[TrashTopicsRequest, TrashTopicsResponse, trashTopic]("trash-topics", "Soft-delete topics so that they can be brought back for a while.").since(UndeleteLevel)
+	write[UndeleteTopicRequest, UndeleteTopicResponse, undeleteTopic]("undelete-topic", "Bring a deleted topic back.").since(UndeleteLevel).whenFull()
 	read[GetLogInfoRequest, GetLogInfoResponse]("get-log-info", "Read the offsets and sizes of logs.")
 	read[GetProducerStateRequest, GetProducerStateResponse]("get-producer-state", "Read what is remembered of idempotent producers.")
 	read[GetCrossTierLogStartRequest, GetCrossTierLogStartResponse]("get-cross-tier-log-start", "Read the lowest offsets in tiered storage.")
@@ -65,6 +67,7 @@ func init() {
 	internal[setEventHistory]("set-event-history", "Set how many changes are kept for watchers.").since(EventsFeatureLevel)
 	internal[setClock]("set-clock", "Set the clock of the state back to that of a majority.").since(ClockLevel)
 	internal[doubtTiers]("doubt-tiers", "Doubt what remote storage lists, after the state was set back.").since(TiersLevel)
+	internal[releaseTopics]("release-topics", "Hand deleted topics whose time has come over to the purge.").since(UndeleteLevel)
 	internal[advanceBroker]("advance-broker", "Go on with a change that goes over the partitions of a broker.").since(2)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // PurgeDeletedLogsRequest removes what soft-deleted logs still hold, oldest
-// delete first.
+// delete first. Topics in the trash stay until their purge time.
 type PurgeDeletedLogsRequest struct {
 	MaxBatches int64 `json:"max_batches" min:"0" doc:"Cap of batches, and of the soft-deleted logs looked at; 0 = all."`
 }
@@ -19,16 +19,21 @@ type PurgeDeletedLogsResponse struct {
 	BatchesDeleted int64 `json:"batches_deleted"`
 	LogsPurged     int64 `json:"logs_purged"`
 	FilesMarked    int64 `json:"files_marked" doc:"Files that lost their last batch."`
-	MoreRemain     bool  `json:"more_remain" doc:"A soft-deleted log is left."`
+	MoreRemain     bool  `json:"more_remain" doc:"A soft-deleted log is left that may be purged."`
 	CapReached     bool  `json:"cap_reached" doc:"It is left because of max_batches."`
 }
 
 // Validate has nothing to add to the tags.
 func (*PurgeDeletedLogsRequest) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.PurgeRows batches, producer states and logs: first
-// those that drop the logs without batches of the window, then the others.
+// Begin logs entries of s.PurgeRows batches, producer states and logs: first those that
+// release topics from the trash, then those that drop the logs without batches of the
+// window, then the others.
 func (r *PurgeDeletedLogsRequest) Begin(s Settings) Steps {
+	return &releaseSteps{purgeSteps: r.steps(s), left: budget(r.MaxBatches)}
+}
+
+func (r *PurgeDeletedLogsRequest) steps(s Settings) *purgeSteps {
 	return &purgeSteps{capped: r.MaxBatches > 0, command: purgeLogs{empty: true, after: beforeAllLogs, left: budget(r.MaxBatches), rows: s.PurgeRows}}
 }
 
@@ -60,10 +65,19 @@ func (s *purgeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 		cmd := s.command
 		return &cmd, nil
 	}
-	s.answer.MoreRemain = tx.Meta().Totals.DeletedLogs > 0
+	s.answer.MoreRemain, err = logsToPurge(tx)
 	// Logs that were deleted meanwhile are left too, whatever the cap.
 	s.answer.CapReached = s.answer.MoreRemain && s.capped && (s.cut || s.command.left <= 0)
-	return nil, nil
+	return nil, err
+}
+
+// logsToPurge says whether a soft-deleted log is left outside the trash.
+func logsToPurge(tx *store.ReadTx) (some bool, err error) {
+	err = tx.DeletedLogs(nil, func(store.DeletedLog) bool {
+		some = true
+		return false
+	})
+	return some, err
 }
 
 // begin ends the window at the last of as many logs as batches may go.
@@ -178,8 +192,8 @@ func (c *purgeLogs) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 		}
 		result.after = d
 	}
-	result.more = tx.Meta().Totals.DeletedLogs > 0
-	return result, nil
+	result.more, err = logsToPurge(&tx.ReadTx)
+	return result, err
 }
 
 // purge is one part under way.

@@ -93,12 +93,12 @@ func TestKeepAges(t *testing.T) {
 
 // Each write goes by the age of something or does not: a new one must be thought about.
 func TestGoesByAge(t *testing.T) {
-	byAge := map[string]bool{"commit-file": true, "enforce-retention": true, "expire-fences": true, "expire-offsets": true, "expire-producers": true, "expire-replays": true}
+	byAge := map[string]bool{"commit-file": true, "enforce-retention": true, "expire-fences": true, "expire-offsets": true, "expire-producers": true, "expire-replays": true, "purge-deleted-logs": true}
 	timeless := map[string]bool{"claim-groups": true, "put-group": true, "commit-offsets": true, "delete-offsets": true, "delete-groups": true,
 		"advance-cross-tier-log-start": true, "alter-partition": true, "begin-switch": true, "broker-heartbeat": true,
 		"commit-prefix-in-remote-storage": true, "commit-seal": true, "create-topics": true, "delete-files": true, "delete-records": true, "delete-topics": true,
 		"elect-leader": true, "fence-broker": true, "init-diskless-log": true, "is-safe-to-delete-file": true, "merge-batches": true, "override-switch": true, "prune-diskless-logs": true,
-		"purge-deleted-logs": true, "register-broker": true, "register-node-broker": true, "register-partitions": true, "repair-diskless-log": true, "unfence-broker": true}
+		"trash-topics": true, "undelete-topic": true, "register-broker": true, "register-node-broker": true, "register-partitions": true, "repair-diskless-log": true, "unfence-broker": true}
 	for _, op := range ops.All() {
 		if op.IsWrite() {
 			require.NotEqual(t, byAge[op.Name], timeless[op.Name], "%s: does what it removes or refuses depend on how old something is? See ages.go", op.Name)

@@ -64,6 +64,8 @@ type Settings struct {
 	// TierDoubt is what a node knows of a state that was set back: prune-diskless-logs
 	// goes by it until the state says so itself.
 	TierDoubt store.TierDoubt
+	// UndeleteWindowMs is how long trash-topics keeps a topic from the purge.
+	UndeleteWindowMs int64
 }
 
 // DefaultSettings are those of docs/configuration.md.
@@ -72,6 +74,6 @@ func DefaultSettings() Settings {
 		Limits: DefaultLimits(), Coalesce: true,
 		ReplayRetentionMs: 86_400_000, ForgottenKeyRetentionMs: 600_000, ObjectFenceRetentionMs: 604_800_000,
 		PurgeRows: 250, PruneRows: 250, RetentionRows: 250, DeleteRecordsRows: 250, MergeRows: 250, ExpireRows: 250, ItemRows: 500,
-		BrokerRows: 250, BrokerSessionMs: 9000, EventHistory: store.DefaultEventHistory,
+		BrokerRows: 250, BrokerSessionMs: 9000, EventHistory: store.DefaultEventHistory, UndeleteWindowMs: 86_400_000,
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// stateCollector reads the totals of the state, which cost one row, and the sizes
+// stateCollector reads the totals of the state, which cost one row, the trash, and the sizes
 // of the files each time it is asked.
 type stateCollector struct{ node *Node }
 
 var (
 	descTopics    = stateDesc("cpnode_topics", "Live topics.")
-	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state.", "state")
+	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state: live; trash, which can be brought back; deleted, which wait for the purge.", "state")
 	descBatches   = stateDesc("cpnode_batches", "Retained batches.")
 	descFiles     = stateDesc("cpnode_files", "Files, by state.", "state")
 	descReplays   = stateDesc("cpnode_commit_replays", "Commits that can be answered again.")
@@ -45,10 +45,17 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(v), labels...)
 	}
 	var t store.Totals
-	if err := c.node.store.View(func(tx *store.ReadTx) error { t = tx.Meta().Totals; return nil }); err == nil {
+	var trash int64
+	err := c.node.store.View(func(tx *store.ReadTx) (err error) {
+		t = tx.Meta().Totals
+		trash, err = tx.LogsInTrash()
+		return err
+	})
+	if err == nil {
 		gauge(descTopics, t.Topics)
 		gauge(descLogs, t.LiveLogs, "live")
-		gauge(descLogs, t.DeletedLogs, "deleted")
+		gauge(descLogs, trash, "trash")
+		gauge(descLogs, t.DeletedLogs-trash, "deleted")
 		gauge(descBatches, t.Batches)
 		gauge(descFiles, t.FilesUploaded, "uploaded")
 		gauge(descFiles, t.FilesDeleting, "deleting")

@@ -27,7 +27,8 @@ const (
 	bucketGroups        bucket = 19 // group id -> Group
 	bucketGroupStates   bucket = 20 // group -> what its coordinator keeps
 	bucketGroupOffsets  bucket = 21 // group, topic id, partition -> GroupOffset
-	bucketCount                = 22
+	bucketTrash         bucket = 22 // purge_at, topic id -> nothing
+	bucketCount                = 23
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -68,6 +69,7 @@ var bucketTable = [bucketCount]struct {
 	bucketGroups:        {name: "groups", logical: true, late: true},
 	bucketGroupStates:   {name: "group_states", logical: true, late: true},
 	bucketGroupOffsets:  {name: "group_offsets", logical: true, late: true},
+	bucketTrash:         {name: "trash", late: true},
 }
 
 // metaKey is the one key of bucketMeta.

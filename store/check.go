@@ -220,7 +220,7 @@ func (c *checker) checkIndexes() {
 	}{
 		{bucketTopicNames, 0}, {bucketDeletedLogs, deletedLogKeySize}, {bucketBatchTimes, batchTimeKeySize},
 		{bucketFileKeys, 0}, {bucketDeletingFiles, deletingKeySize}, {bucketFenceTimes, 0},
-		{bucketReplicas, replicaKeySize},
+		{bucketReplicas, replicaKeySize}, {bucketTrash, trashKeySize},
 	} {
 		var rows int64
 		c.scan(index.bucket, index.keySize, func([]byte, []byte) error { rows++; return nil })

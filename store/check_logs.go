@@ -64,11 +64,13 @@ func (c *checker) checkList(k LogKey, l Log) *logCheck {
 func (c *checker) checkLogOfTopic(k LogKey, l *Log) {
 	if l.Deleted {
 		c.totals.DeletedLogs++
-		c.expect(bucketDeletedLogs, appendDeletedLogKey(nil, l.DeletedAt, k), nil)
 	} else {
 		c.totals.LiveLogs++
 	}
 	t := c.topics[k.Topic]
+	if l.Deleted && (t == nil || !t.InTrash()) {
+		c.expect(bucketDeletedLogs, appendDeletedLogKey(nil, l.DeletedAt, k), nil)
+	}
 	if t == nil {
 		c.problem("log %s-%d: the topic is missing", k.Topic, k.Partition)
 		return

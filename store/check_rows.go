@@ -16,6 +16,12 @@ func (c *checker) checkTopics() {
 			return err
 		}
 		c.topics[TopicID(key)] = &topicCheck{Topic: t}
+		if t.InTrash() {
+			c.expect(bucketTrash, appendTrashKey(nil, t.PurgeAt, TopicID(key)), nil)
+		}
+		if t.InTrash() && !t.Deleted {
+			c.problem("topic %s: is live, and has a purge time", TopicID(key))
+		}
 		if !t.Deleted {
 			c.totals.Topics++
 			// One live topic a name: the row of the name can point at one only.

@@ -83,6 +83,7 @@ var dumpTable = [bucketCount]struct {
 	bucketTopicNames:    {0, func(k []byte) values { return values{"topic_name": string(k)} }, topicIDValues},
 	bucketLogs:          {logKeySize, logOfKey, logValues},
 	bucketDeletedLogs:   {deletedLogKeySize, deletedLogOfKey, noValues},
+	bucketTrash:         {trashKeySize, trashOfKey, noValues},
 	bucketBatches:       {batchKeySize, nil, nil},
 	bucketBatchTimes:    {batchTimeKeySize, batchTimeOfKey, batchTimeValues},
 	bucketFiles:         {fileKeySize, fileOfKey, fileValues},
@@ -130,6 +131,10 @@ func deletedLogOfKey(k []byte) values {
 	key := logOfKey(k[8:])
 	key["deleted_at"] = decodeTime(k)
 	return key
+}
+
+func trashOfKey(k []byte) values {
+	return values{"purge_at": decodeTime(k), "topic_id": TopicID(k[8:]).String()}
 }
 
 func batchTimeOfKey(k []byte) values {
@@ -184,6 +189,9 @@ func topicValues(key, payload []byte) (values, error) {
 	v := values{"topic_name": t.Name, "origin": t.Origin.String(), "created_at": t.CreatedAt, "logs": t.Logs, "config": config}
 	if t.Deleted {
 		v["deleted_at"] = t.DeletedAt
+	}
+	if t.InTrash() {
+		v["purge_at"] = t.PurgeAt
 	}
 	return v, err
 }

@@ -34,6 +34,7 @@ type Topic struct {
 	Config    map[string]string // never changed in place
 
 	Registrations int64 // registration rows; 0 when Deleted
+	PurgeAt       int64 // from when on the purge may take it out of the trash; 0 when it is not there
 }
 
 // LogKey names one partition of one topic.

@@ -9,6 +9,7 @@ import "encoding/binary"
 //	topic_names    | name ... |
 //	logs           | topic id 16 | partition 4 |
 //	deleted_logs   | deleted_at 8 | topic id 16 | partition 4 |
+//	trash          | purge_at 8 | topic id 16 |
 //	batches        | log id 8 | base offset 8 |
 //	batch_times    | log id 8 | level 1 | group 8 |
 //	files          | file id 8 |
@@ -32,6 +33,7 @@ const (
 	topicKeySize       = 16
 	logKeySize         = 20
 	deletedLogKeySize  = 28
+	trashKeySize       = 24
 	batchKeySize       = 16
 	batchTimeKeySize   = 17
 	fileKeySize        = 8
@@ -60,6 +62,10 @@ func decodeLogKey(b []byte) (k LogKey) {
 	copy(k.Topic[:], b)
 	k.Partition = int32(binary.BigEndian.Uint32(b[topicKeySize:]))
 	return k
+}
+
+func appendTrashKey(b []byte, purgeAt int64, id TopicID) []byte {
+	return append(appendTime(b, purgeAt), id[:]...)
 }
 
 func appendDeletedLogKey(b []byte, deletedAt int64, k LogKey) []byte {

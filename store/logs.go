@@ -81,6 +81,10 @@ func (tx *WriteTx) softDeleteLog(k LogKey, nowMs int64) error {
 	if err := tx.PutLog(k, l); err != nil {
 		return err
 	}
+	return tx.queueForPurge(k, nowMs)
+}
+
+func (tx *WriteTx) queueForPurge(k LogKey, nowMs int64) error {
 	key := appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), nowMs, k)
 	return tx.putRaw(bucketDeletedLogs, key, tx.arena.buf(crcSize))
 }
@@ -94,6 +98,7 @@ type DeletedLog struct {
 
 // DeletedLogs calls fn for each soft-deleted log after the given one (nil: from
 // the oldest), oldest delete first, until it returns false. fn must not purge.
+// Logs in the trash are not among them.
 func (tx *ReadTx) DeletedLogs(after *DeletedLog, fn func(DeletedLog) bool) error {
 	var room [deletedLogKeySize]byte
 	start := room[:0]

@@ -129,8 +129,11 @@ func appendTopic(b []byte, t *Topic) []byte {
 	for _, k := range slices.Sorted(maps.Keys(t.Config)) {
 		b = appendString(appendString(b, k), t.Config[k])
 	}
-	if t.Registrations != 0 { // a row without is what earlier releases wrote
+	if t.Registrations != 0 || t.InTrash() { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, t.Registrations)
+	}
+	if t.InTrash() {
+		b = binary.AppendVarint(b, t.PurgeAt)
 	}
 	return b
 }
@@ -147,6 +150,9 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 	}
 	if len(r.buf) > 0 {
 		t.Registrations = r.int()
+	}
+	if len(r.buf) > 0 {
+		t.PurgeAt = r.int()
 	}
 	return t, r.done(bucketTopics, key)
 }

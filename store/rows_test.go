@@ -58,6 +58,7 @@ func sampleState(t testing.TB, s *Store) {
 		require.NoError(t, tx.SetApplied(1234, 5))
 	})
 	update(t, s, func(tx *WriteTx) {
+		sampleTrash(t, tx)
 		sampleGroups(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})

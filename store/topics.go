@@ -47,7 +47,11 @@ func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
 		return err
 	}
 	tx.meta.Totals.Topics++
-	return tx.putRaw(bucketTopicNames, []byte(t.Name), append(tx.arena.buf(topicKeySize+crcSize), id[:]...))
+	return tx.putTopicName(t.Name, id)
+}
+
+func (tx *WriteTx) putTopicName(name string, id TopicID) error {
+	return tx.putRaw(bucketTopicNames, []byte(name), append(tx.arena.buf(topicKeySize+crcSize), id[:]...))
 }
 
 // SoftDeleteTopic stamps the live logs of a live topic, drops its registrations,

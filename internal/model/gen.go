@@ -100,6 +100,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= mergesLevel && g.one(8) { // so that lower levels go on as they did
 		chosen, plain = generator{op: "merge-batches", make: (*Gen).mergeBatches}, false
 	}
+	if m.cfg.FeatureLevel >= undeleteLevel && g.one(16) {
+		chosen, plain = pick(g, trashGenerators...), true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -89,6 +89,11 @@ func TestGeneratorReachesMerges(t *testing.T) {
 		"merge-batches error INVALID_REQUEST", "merge-batches error OBJECT_KEY_CONFLICT", "merge-batches error OBJECT_KEY_FENCED"})
 }
 
+func TestGeneratorReachesTheTrash(t *testing.T) {
+	reachOutcomes(t, atLevel(undeleteLevel), []string{"trash-topics purge_at", "list-topics purge_at", "undelete-topic logs_restored",
+		"undelete-topic TOPIC_ALREADY_EXISTS", "undelete-topic INVALID_REQUEST", "undelete-topic UNKNOWN_TOPIC_ID"})
+}
+
 // atLevel is a model at a feature level.
 func atLevel(level int) *Model {
 	cfg := DefaultConfig()

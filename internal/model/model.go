@@ -13,6 +13,7 @@ type Config struct {
 	ReplayRetentionMs       int64 // how long a retried commit gets its original answer
 	ForgottenKeyRetentionMs int64 // how long delete-files fences a key
 	ObjectFenceRetentionMs  int64 // how long is-safe-to-delete-file fences a key
+	UndeleteWindowMs        int64 // how long trash-topics keeps a topic
 	MaxAnswerRows           int   // rows of one answer, over all its items
 	MaxPartitionsPerTopic   int   // partitions are below it
 	MaxObjectKeyBytes       int
@@ -25,6 +26,7 @@ func DefaultConfig() Config {
 		ReplayRetentionMs:       86_400_000,
 		ForgottenKeyRetentionMs: 600_000,
 		ObjectFenceRetentionMs:  604_800_000,
+		UndeleteWindowMs:        86_400_000,
 		MaxAnswerRows:           100_000,
 		MaxPartitionsPerTopic:   10_000,
 		MaxObjectKeyBytes:       1024,
@@ -70,6 +72,8 @@ type topic struct {
 	name      string
 	origin    string
 	deletedAt int64
+	purgeAt   int64 // 0 unless it can be brought back
+	finalAt   int64 // since when it waits for the purge
 	config    map[string]string
 	logs      map[partition]*log
 	parts     map[partition]*registration
@@ -170,6 +174,8 @@ func (m *Model) Do(op string, nowMs int64, request []byte) (response any, errCod
 var operations = map[string]func(*Model, []byte) (any, string){
 	"create-topics":                   decoded((*Model).createTopics),
 	"delete-topics":                   decoded((*Model).deleteTopics),
+	"trash-topics":                    decoded((*Model).trashTopics),
+	"undelete-topic":                  decoded((*Model).undeleteTopic),
 	"list-topics":                     decoded((*Model).listTopics),
 	"describe-topic":                  decoded((*Model).describeTopic),
 	"commit-file":                     decoded((*Model).commitFile),

@@ -157,7 +157,7 @@ func (m *Model) deleteTopics(r deleteTopicsRequest) (any, string) {
 	var answer deleteTopicsAnswer
 	for _, id := range r.TopicIDs {
 		if t := m.topics[id]; t != nil && t.deletedAt == live {
-			t.deletedAt = m.now
+			t.deletedAt, t.finalAt = m.now, m.now
 			m.changed = true
 			answer.LogsDeleted += len(t.logs)
 			t.parts = map[partition]*registration{}
@@ -200,6 +200,7 @@ type topicRow struct {
 	Partitions int               `json:"partitions"`
 	DeletedAt  int64             `json:"deleted_at"`
 	Config     map[string]string `json:"config"`
+	PurgeAt    int64             `json:"purge_at,omitempty"`
 }
 
 type listTopicsAnswer struct {
@@ -227,7 +228,7 @@ func (m *Model) listTopics(r listRequest) (any, string) {
 }
 
 func (t *topic) row() topicRow {
-	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config)}
+	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt}
 }
 
 type describeRequest struct {

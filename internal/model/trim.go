@@ -236,6 +236,7 @@ type purgeAnswer struct {
 
 func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 	var answer purgeAnswer
+	due := m.releaseDue(r.MaxBatches)
 	window := m.deletedLogs()
 	window = window[:withinCap(len(window), r.MaxBatches)]
 	m.changed = len(window) > 0
@@ -255,16 +256,16 @@ func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 		}
 	}
 	answer.Files = m.markFiles()
-	answer.MoreRemain = len(m.deletedLogs()) > 0
+	answer.MoreRemain = due || len(m.deletedLogs()) > 0
 	answer.CapReached = answer.MoreRemain && r.MaxBatches > 0
 	return answer, ""
 }
 
-// deletedLogs returns the soft-deleted logs, the one deleted first first.
+// deletedLogs returns the soft-deleted logs outside the trash, the one deleted first first.
 func (m *Model) deletedLogs() []logKey {
 	var found []logKey
 	for id, t := range m.topics {
-		if t.deletedAt != live {
+		if t.deletedAt != live && t.purgeAt == 0 {
 			for p := range t.logs {
 				found = append(found, logKey{id, p})
 			}
@@ -272,7 +273,7 @@ func (m *Model) deletedLogs() []logKey {
 	}
 	slices.SortFunc(found, func(a, b logKey) int {
 		return cmp.Or(
-			cmp.Compare(m.topics[a.id].deletedAt, m.topics[b.id].deletedAt),
+			cmp.Compare(m.topics[a.id].finalAt, m.topics[b.id].finalAt),
 			cmp.Compare(a.id, b.id),
 			cmp.Compare(a.partition, b.partition))
 	})

@@ -103,6 +103,8 @@ var nodeKeys = []Key{
 var stateKeys = []Key{
 	{"batch.coalescing.enabled", false, func(c *Config) value { return boolean{&c.Node.Settings.Coalesce} },
 		"Join adjacent batches of a commit into one row."},
+	{"topic.undelete.window.ms", false, func(c *Config) value { return millis(&c.Node.Settings.UndeleteWindowMs, 0, 10*year) },
+		"How long a deleted topic keeps its records and can be brought back; 0: every deletion is final."},
 	{"commit.replay.retention.ms", false, func(c *Config) value { return millis(&c.Node.Settings.ReplayRetentionMs, 0, 10*year) },
 		"How long a commit that is sent again gets its original answer."},
 	{"forgotten.key.retention.ms", false, func(c *Config) value { return millis(&c.Node.Settings.ForgottenKeyRetentionMs, 0, 10*year) },

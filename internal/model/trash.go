@@ -1,0 +1,130 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// undeleteLevel is the feature level that brought the trash.
+const undeleteLevel = 5
+
+type trashRequest struct {
+	TopicIDs []topicID `json:"topic_ids"`
+	Now      bool      `json:"now"`
+	DryRun   bool      `json:"dry_run"`
+}
+
+type trashAnswer struct {
+	Topics []trashedTopic `json:"topics"`
+}
+
+type trashedTopic struct {
+	TopicID     topicID `json:"topic_id"`
+	LogsDeleted int     `json:"logs_deleted"`
+	PurgeAt     int64   `json:"purge_at,omitempty"`
+}
+
+func (m *Model) trashTopics(r trashRequest) (any, string) {
+	answer := trashAnswer{[]trashedTopic{}}
+	for _, id := range r.TopicIDs {
+		on := m
+		if r.DryRun {
+			on = m.Clone()
+		}
+		answer.Topics = append(answer.Topics, on.trashTopic(id, r.Now))
+	}
+	return answer, ""
+}
+
+func (m *Model) trashTopic(id topicID, now bool) trashedTopic {
+	t := m.topics[id]
+	if t == nil {
+		return trashedTopic{TopicID: id}
+	}
+	if t.deletedAt != live {
+		if now && t.purgeAt != 0 {
+			m.release(t)
+		}
+		return trashedTopic{id, 0, t.purgeAt}
+	}
+	if !now && m.cfg.UndeleteWindowMs > 0 && len(t.parts) == 0 && len(t.logs) > 0 {
+		t.purgeAt = m.now + m.cfg.UndeleteWindowMs
+	}
+	m.deleteTopics(deleteTopicsRequest{[]topicID{id}})
+	return trashedTopic{id, len(t.logs), t.purgeAt}
+}
+
+func (m *Model) release(t *topic) { t.purgeAt, t.finalAt, m.changed = 0, m.now, true }
+
+// releaseDue makes deletions final whose time has come, until the cap is reached in logs, and says whether one is left.
+func (m *Model) releaseDue(limit natural) (more bool) {
+	logs := 0
+	for _, t := range m.trash() {
+		if t.purgeAt > m.now {
+			break
+		}
+		if limit > 0 && logs >= int(limit) {
+			return true
+		}
+		m.release(t)
+		logs += len(t.logs)
+	}
+	return false
+}
+
+// trash returns the topics that can be brought back, earliest purge time first.
+func (m *Model) trash() []*topic {
+	all := slices.SortedFunc(maps.Values(m.topics), func(a, b *topic) int {
+		return cmp.Or(cmp.Compare(a.purgeAt, b.purgeAt), cmp.Compare(a.id, b.id))
+	})
+	return slices.DeleteFunc(all, func(t *topic) bool { return t.purgeAt == 0 })
+}
+
+type undeleteRequest struct {
+	TopicID topicID `json:"topic_id"`
+	Name    string  `json:"topic_name"`
+}
+
+type undeleteAnswer struct {
+	Error        string `json:"error"`
+	LogsRestored int    `json:"logs_restored"`
+}
+
+func (m *Model) undeleteTopic(r undeleteRequest) (any, string) {
+	t := m.topics[r.TopicID]
+	if t == nil {
+		return undeleteAnswer{Error: "UNKNOWN_TOPIC_ID"}, ""
+	}
+	name := cmp.Or(r.Name, t.name)
+	if t.deletedAt == live && name == t.name {
+		return undeleteAnswer{Error: noError}, ""
+	}
+	if t.purgeAt == 0 {
+		return undeleteAnswer{Error: invalidRequest}, ""
+	}
+	if code := m.checkName(t.id, name); code != noError {
+		return undeleteAnswer{Error: code}, ""
+	}
+	t.name, t.deletedAt, t.purgeAt, m.changed = name, live, 0, true
+	return undeleteAnswer{noError, len(t.logs)}, ""
+}
+
+// trashGenerators are of the operations that undeleteLevel brought.
+var trashGenerators = []generator{
+	{op: "trash-topics", make: (*Gen).trashTopics},
+	{op: "undelete-topic", make: (*Gen).undeleteTopic},
+	{op: "undelete-topic", make: (*Gen).undeleteTopic},
+}
+
+func (g *Gen) trashTopics(m *Model) any {
+	return trashRequest{g.deleteTopics(m).(deleteTopicsRequest).TopicIDs, g.one(5), g.one(6)}
+}
+
+func (g *Gen) undeleteTopic(m *Model) any {
+	r := undeleteRequest{g.topicID(), pick(g, "", "", "", g.topicName(), g.topicName(), "no name")}
+	if trash := m.trash(); len(trash) > 0 && !g.one(4) {
+		r.TopicID = pick(g, trash...).id
+	}
+	return r
+}

@@ -30,6 +30,7 @@ type MemberStatus struct {
 	Instance      string `json:"instance" doc:"Names the data directory."`
 	RaftAddr      string `json:"raft_addr" doc:"Empty until the leader has written it down."`
 	HTTPAddr      string `json:"http_addr"`
+	HTTPSAddr     string `json:"https_addr,omitzero"`
 	Role          string `json:"role" doc:"voter or learner; empty when not known."`
 	Leader        bool   `json:"leader"`
 	Reachable     bool   `json:"reachable"`

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -18,8 +19,8 @@ import (
 
 // ClientConfig says how to reach a cluster. Endpoints is all that it needs.
 type ClientConfig struct {
-	// Endpoints are the URLs of nodes, http://host:port. Any node answers any
-	// call; stale reads go to the first that answers.
+	// Endpoints are the URLs of nodes, http://host:port or https://host:port. Any node
+	// answers any call; stale reads go to the first that answers.
 	Endpoints []string
 	// Format of bodies; the zero value is JSON, [DefaultClientConfig] msgpack.
 	Format wire.Format
@@ -35,6 +36,9 @@ type ClientConfig struct {
 	// HTTP makes the requests; nil is a client of its own with enough idle
 	// connections for many concurrent calls.
 	HTTP *http.Client
+	// TLS has the authorities to trust and the certificate to show at endpoints with
+	// https://; nil trusts the system's authorities and shows none.
+	TLS *tls.Config
 }
 
 // DefaultClientConfig is a client of these endpoints.
@@ -59,6 +63,8 @@ func (c *ClientConfig) Validate() error {
 	switch {
 	case c.AttemptTimeout <= 0:
 		return field.Errorf("AttemptTimeout", "must be positive")
+	case c.TLS != nil && c.HTTP != nil:
+		return field.Errorf("TLS", "is not used with HTTP; set it in the transport of that client")
 	case c.RetryFor < 0:
 		return field.Errorf("RetryFor", "must not be negative")
 	case c.MaxAnswerBytes <= 0:
@@ -99,6 +105,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, maxIdleConns
 		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
+		transport.DialTLSContext, transport.TLSClientConfig = c.dialTLS, config.TLS.Clone() // the latter for the way through a proxy
 		c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
 	c.Operations = Operations{c}

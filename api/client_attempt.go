@@ -25,7 +25,7 @@ func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info
 	if err != nil {
 		return nil, Info{}, ops.Errorf(ops.Internal, "%v", err)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.roundTrip(req)
 	if err != nil {
 		c.lost(ctx, endpoint)
 		return nil, Info{}, transportError(cl, err)
@@ -112,7 +112,7 @@ func transportError(cl *call, err error) error {
 // unreached says that no connection was made, to the node or to the proxy on the way.
 func unreached(err error) bool {
 	var dial *net.OpError
-	return errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect")
+	return refusedTLS(err) || errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect")
 }
 
 // unansweredError is the error of an attempt that a node may have carried out.

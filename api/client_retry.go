@@ -67,6 +67,7 @@ type retries struct {
 	answered   error
 	answeredBy int // endpoint
 	failed     error
+	refused    refusals
 }
 
 // outcome is how an attempt ended.
@@ -97,17 +98,17 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 				return o.answer, o.info, nil
 			}
 			r.note(&o)
-			again := r.again(o.err)
+			again := !r.refused.all(o.endpoint, endpoints, o.err) && r.again(o.err)
 			if again && ctx.Err() == nil && r.inTime(pause) {
 				next.Reset(about(pause))
 				pause = min(2*pause, longestPause)
 			} else if !again || r.open == 0 {
-				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, o.err)))
+				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, o.err)))
 			}
 		case <-next.C:
 			next.Reset(r.another(ctx))
 		case <-r.resting(ctx):
-			return nil, Info{}, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.failed)))
+			return nil, Info{}, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, r.failed)))
 		}
 	}
 }

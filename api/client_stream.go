@@ -61,7 +61,7 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 		watched.stop()
 		return nil, err
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.roundTrip(req)
 	if err != nil {
 		watched.stop()
 		return nil, &noAnswer{ops.NoLeader, err}

@@ -53,6 +53,7 @@ var errEnough = errors.New("the consumer wants no more")
 
 func (w *clientWatch) run(ctx context.Context) error {
 	pause := firstPause
+	var refused refusals
 	for endpoint := 0; ; endpoint = (endpoint + 1) % len(w.client.config.Endpoints) {
 		before := w.reached
 		err := w.connection(ctx, w.client.config.Endpoints[endpoint])
@@ -61,6 +62,8 @@ func (w *clientWatch) run(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return endedBy(ctx, err)
+		case refused.all(endpoint, len(w.client.config.Endpoints), err):
+			return err
 		case final(err) || w.garbled == mostGarbled || time.Since(w.reached) > w.client.config.RetryFor:
 			return err
 		}

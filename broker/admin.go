@@ -13,9 +13,9 @@ import (
 )
 
 // describeCluster says which brokers there are.
-func (b *Broker) describeCluster(ctx context.Context, _ *call, _ *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
+func (b *Broker) describeCluster(ctx context.Context, c *call, _ *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
 	response := kmsg.NewPtrDescribeClusterResponse()
-	members := b.members.list(ctx)
+	members := b.membersFor(ctx, c)
 	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(members)
 	for i := range members {
 		m := kmsg.NewDescribeClusterResponseBroker()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/internal/door"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -146,7 +147,7 @@ func (b *Broker) address() string {
 // ErrClosed is what Serve returns after Close.
 var ErrClosed = errors.New("broker: closed")
 
-// Serve answers the clients that come to l until Close, which closes it.
+// Serve answers the clients that come to l until Close, which closes it. It is called once for each listener.
 func (b *Broker) Serve(l net.Listener) error {
 	b.mu.Lock()
 	if b.closing {
@@ -154,12 +155,12 @@ func (b *Broker) Serve(l net.Listener) error {
 		return errors.Join(ErrClosed, l.Close())
 	}
 	b.listeners[l] = struct{}{}
-	if b.advertised == "" {
+	if b.advertised == "" && b.config.TLSAdvertisedAddr == "" {
 		b.advertised = l.Addr().String()
 	}
+	b.adopting.Do(func() { b.running.Go(func() { b.adopt(b.ctx) }) })
 	b.mu.Unlock()
 	b.members.start(b.ctx)
-	b.adopting.Do(func() { b.running.Go(func() { b.adopt(b.ctx) }) })
 	for {
 		conn, err := l.Accept()
 		if err == nil {
@@ -193,6 +194,7 @@ func (b *Broker) isClosing() bool {
 // An orderly end would look like a port that speaks something else, and some clients then give up
 // the records that they hold.
 func Refuse(conn net.Conn) {
+	conn = door.Bare(conn)
 	if tcp, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
 		_ = tcp.SetLinger(0) // what follows is a reset
 	}

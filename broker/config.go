@@ -24,6 +24,9 @@ type Config struct {
 	// AdvertisedAddr is where clients are told to find this broker; empty: where it listens
 	// (kafka.advertised.addr).
 	AdvertisedAddr string
+	// TLSAdvertisedAddr is what clients are told whose connection is a *tls.Conn (kafka.tls.advertised.addr).
+	// With it, an empty AdvertisedAddr says that this broker has no plain listener.
+	TLSAdvertisedAddr string
 
 	// CommitInterval is how often records are put into an object, unless it is full before
 	// (produce.commit.interval.ms).
@@ -79,6 +82,11 @@ func (c *Config) Validate() error {
 	if c.AdvertisedAddr != "" {
 		if _, _, err := net.SplitHostPort(c.AdvertisedAddr); err != nil {
 			return fmt.Errorf("AdvertisedAddr: %q must be host:port", c.AdvertisedAddr)
+		}
+	}
+	if c.TLSAdvertisedAddr != "" {
+		if _, _, err := net.SplitHostPort(c.TLSAdvertisedAddr); err != nil {
+			return fmt.Errorf("TLSAdvertisedAddr: %q must be host:port", c.TLSAdvertisedAddr)
 		}
 	}
 	for _, f := range []struct {

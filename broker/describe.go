@@ -135,7 +135,7 @@ const maxDescribedPartitions = 2000
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
 func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	page := describedPage{response: response, leaders: leadersFor(b.members.list(ctx), c.clientID), left: maxDescribedPartitions}
+	page := describedPage{response: response, leaders: leadersFor(b.membersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
 	if r.ResponsePartitionLimit > 0 {
 		page.left = min(page.left, int(r.ResponsePartitionLimit))
 	}

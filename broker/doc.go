@@ -11,6 +11,7 @@
 //	             change them, describe.go tells more of them
 //	catalogue.go what the control plane says of topics, in memory
 //	members.go   which brokers there are, and whether this one is in service
+//	endpoints.go where clients find them, with TLS and without
 //	groups.go    consumer groups, which package group coordinates; group_offsets.go how far they are
 //
 // Every broker takes and serves every partition; leaders (leaders.go) only spread clients.

@@ -48,12 +48,12 @@ const coordinatesGroups = 0
 
 // findCoordinator says who coordinates groups. One that nobody coordinates is given to a broker
 // that is in service.
-func (b *Broker) findCoordinator(ctx context.Context, _ *call, r *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
+func (b *Broker) findCoordinator(ctx context.Context, from *call, r *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
 	response, keys := kmsg.NewPtrFindCoordinatorResponse(), r.CoordinatorKeys
 	if r.Version < 4 {
 		keys = []string{r.CoordinatorKey}
 	}
-	for _, c := range b.coordinators(ctx, r.CoordinatorType, keys) {
+	for _, c := range b.coordinators(ctx, from, r.CoordinatorType, keys) {
 		if r.Version < 4 {
 			response.NodeID, response.Host, response.Port, response.ErrorCode, response.ErrorMessage = c.NodeID, c.Host, c.Port, c.ErrorCode, c.ErrorMessage
 			break
@@ -63,7 +63,7 @@ func (b *Broker) findCoordinator(ctx context.Context, _ *call, r *kmsg.FindCoord
 	return response
 }
 
-func (b *Broker) coordinators(ctx context.Context, kind int8, ids []string) []kmsg.FindCoordinatorResponseCoordinator {
+func (b *Broker) coordinators(ctx context.Context, c *call, kind int8, ids []string) []kmsg.FindCoordinatorResponseCoordinator {
 	all := make([]kmsg.FindCoordinatorResponseCoordinator, len(ids))
 	refuse := func(e *kerr.Error, why string) []kmsg.FindCoordinatorResponseCoordinator {
 		for i := range all {
@@ -79,7 +79,7 @@ func (b *Broker) coordinators(ctx context.Context, kind int8, ids []string) []km
 		b.logger.Warn("kafka: transactions and share groups are not served", "ids", ids)
 		return refuse(kerr.TransactionalIDAuthorizationFailed, "neither transactions nor share groups are served")
 	}
-	members := b.members.list(ctx)
+	members := b.membersFor(ctx, c)
 	claims := &ops.ClaimGroupsRequest{}
 	for _, id := range ids {
 		candidate := leaders(members).named(id)

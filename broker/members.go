@@ -7,9 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -19,11 +17,11 @@ import (
 
 // member is a broker that clients are told of.
 type member struct {
-	id    int32
-	epoch int64 // of its registration
-	rack  string
-	host  string
-	port  int32
+	id       int32
+	epoch    int64 // of its registration
+	rack     string
+	endpoint          // of its plain listener; from membersFor: of the client's
+	secure   endpoint // of its TLS listener
 }
 
 // zone is the rack as clients are told of it: nil, where it has none.
@@ -56,6 +54,7 @@ type members struct {
 
 	telling sync.Mutex // held while changed is called
 	in      bool       // what it was called with last
+	epoch   int64      // likewise: a broker that stood alone is registered without having been out
 }
 
 func newMembers(plane ControlPlane, config *Config, addr func() string, changed func(member, bool)) *members {
@@ -90,15 +89,15 @@ func (m *members) keep(ctx context.Context) {
 	}
 	incarnation := make([]byte, 16)
 	_, _ = rand.Read(incarnation) // it never fails
-	request := &ops.RegisterNodeBrokerRequest{NodeID: m.config.NodeID, IncarnationID: hex.EncodeToString(incarnation), Rack: m.config.Rack}
+	request := &ops.RegisterNodeBrokerRequest{NodeID: m.config.NodeID, IncarnationID: hex.EncodeToString(incarnation), Rack: m.config.Rack,
+		Endpoints: m.endpoints(), TLSEndpoint: m.config.TLSAdvertisedAddr}
 	said := ""
 	for ctx.Err() == nil {
-		request.Endpoints = []string{m.addr()}
-		answer, err := m.plane.RegisterNodeBroker(ctx, request)
+		answer, untold, err := m.register(ctx, request)
 		switch {
 		case err == nil && answer.Error == ops.None:
 			said = ""
-			m.beat(ctx, m.member(answer.BrokerID, answer.BrokerEpoch, request.Rack, request.Endpoints))
+			m.beat(ctx, m.member(answer.BrokerID, answer.BrokerEpoch, request.Rack, request.Endpoints, request.TLSEndpoint), untold)
 			sleep.For(ctx, retryInterval)
 			continue
 		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}):
@@ -117,24 +116,22 @@ func (m *members) keep(ctx context.Context) {
 	}
 }
 
-func (m *members) member(id int32, epoch int64, rack string, endpoints []string) member {
-	one := member{id: id, epoch: epoch, rack: rack}
+func (m *members) member(id int32, epoch int64, rack string, endpoints []string, secure string) member {
+	one := member{id: id, epoch: epoch, rack: rack, secure: endpointOf(secure)}
 	if len(endpoints) > 0 {
-		host, port, _ := net.SplitHostPort(endpoints[0]) // it was checked, or is a listener's
-		n, _ := strconv.ParseInt(port, 10, 32)
-		one.host, one.port = host, int32(n)
+		one.endpoint = endpointOf(endpoints[0])
 	}
 	return one
 }
 
 // standAlone is for a broker without a node, or whose cluster does not know of such brokers yet.
 func (m *members) standAlone() {
-	m.extend(m.member(m.config.BrokerID, -1, m.config.Rack, []string{m.addr()}), time.Now().Add(forever))
+	m.extend(m.member(m.config.BrokerID, -1, m.config.Rack, m.endpoints(), m.config.TLSAdvertisedAddr), time.Now().Add(forever))
 }
 
 // beat keeps the session of a registered broker alive, until it must register anew. Sessions are
-// counted from the sending of what was answered.
-func (m *members) beat(ctx context.Context, self member) {
+// counted from the sending of what was answered. untold is what register has left.
+func (m *members) beat(ctx context.Context, self member, untold *ops.RegisterNodeBrokerRequest) {
 	session := leastSession
 	for {
 		sent := time.Now()
@@ -151,6 +148,9 @@ func (m *members) beat(ctx context.Context, self member) {
 		default:
 			session = max(time.Duration(answer.SessionMs)*time.Millisecond, time.Millisecond)
 			m.extend(self, sent.Add(session))
+			if untold != nil && m.tell(ctx, untold, session/beatsPerSession) {
+				untold = nil
+			}
 		}
 		if sleep.For(ctx, time.Until(sent.Add(session/beatsPerSession))) != nil {
 			return
@@ -180,9 +180,10 @@ func (m *members) look() {
 	m.mu.Lock()
 	self, in := m.self, m.serving()
 	m.mu.Unlock()
-	if in == m.in {
+	if in == m.in && (!in || self.epoch == m.epoch) {
 		return
 	}
+	m.epoch = self.epoch
 	if m.in = in; in {
 		m.logger.Info("kafka: this broker is in service", "broker", self.id)
 	} else {
@@ -211,7 +212,7 @@ func (m *members) note(e *ops.WatchEvent) {
 	for i := range e.Brokers {
 		b := &e.Brokers[i]
 		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
-			to[b.BrokerID] = m.member(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints)
+			to[b.BrokerID] = m.member(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints, b.TLSEndpoint)
 		}
 	}
 	if e.Kind == ops.WatchResetEnd {
@@ -226,7 +227,7 @@ func (m *members) settle(longEnough bool) {
 	select {
 	case <-m.known:
 	default:
-		if longEnough || m.self.host != "" && (m.self.epoch < 0 || m.others[m.self.id].epoch == m.self.epoch) {
+		if longEnough || m.self != (member{}) && (m.self.epoch < 0 || m.others[m.self.id].epoch == m.self.epoch) {
 			close(m.known)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // metadata says which brokers there are, and which topics.
 func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
-	members := b.members.list(ctx)
+	members := b.membersFor(ctx, c)
 	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(members)
 	for i := range members {
 		m := kmsg.NewMetadataResponseBroker()

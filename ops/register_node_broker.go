@@ -14,6 +14,7 @@ type RegisterNodeBrokerRequest struct {
 	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Made anew each time the broker starts; not empty."`
 	Rack          string   `json:"rack" default:"" maxlen:"256"`
 	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Where clients reach it, host:port."`
+	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Where they reach it over TLS, from feature level 5 on. A registered incarnation may add it, and keeps its epoch."`
 }
 
 // RegisterNodeBrokerResponse carries the number and the epoch of the registration, -1 when it was refused.
@@ -36,7 +37,20 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 
 // Begin logs one entry, or none for an incarnation that is registered.
 func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps {
-	return &once[*RegisterNodeBrokerResponse]{command: &registerNodeBroker{*r}}
+	return &nodeBrokerSteps{once[*RegisterNodeBrokerResponse]{command: &registerNodeBroker{*r}}, r.TLSEndpoint != ""}
+}
+
+// nodeBrokerSteps log no field that the releases of the cluster's level do not know.
+type nodeBrokerSteps struct {
+	once[*RegisterNodeBrokerResponse]
+	withTLS bool
+}
+
+func (s *nodeBrokerSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if level := tx.Meta().FeatureLevel; s.withTLS && level < AccessLevel {
+		return nil, Errorf(UnsupportedFeatureLevel, "tls_endpoint: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", AccessLevel, level)
+	}
+	return s.once.Next(tx, nowMs)
 }
 
 // registerNodeBroker is the logged command.
@@ -56,12 +70,16 @@ func (c *registerNodeBroker) decide(tx *store.ReadTx, _ int64) (change[*Register
 	r := &c.request
 	id, old, err := nodeBroker(tx, r.NodeID)
 	answer := &RegisterNodeBrokerResponse{Error: None, BrokerID: id, BrokerEpoch: old.Epoch}
+	if err == nil && old.IncarnationID == r.IncarnationID && old.TLSEndpoint == "" && r.TLSEndpoint != "" {
+		old.TLSEndpoint = r.TLSEndpoint // the cluster was upgraded under it; its session and its groups go on
+		return change[*RegisterNodeBrokerResponse]{answer, func(tx *store.WriteTx) error { return tx.PutBroker(id, old) }}, nil
+	}
 	if err != nil || old.IncarnationID == r.IncarnationID {
 		return change[*RegisterNodeBrokerResponse]{answer: answer}, err
 	}
 	return change[*RegisterNodeBrokerResponse]{answer, func(tx *store.WriteTx) error {
 		answer.BrokerEpoch = tx.NextBrokerEpoch()
-		return tx.PutBroker(id, store.Broker{Epoch: answer.BrokerEpoch, IncarnationID: r.IncarnationID, Rack: r.Rack, Endpoints: r.Endpoints, Fenced: true, NodeID: r.NodeID})
+		return tx.PutBroker(id, store.Broker{Epoch: answer.BrokerEpoch, IncarnationID: r.IncarnationID, Rack: r.Rack, Endpoints: r.Endpoints, Fenced: true, NodeID: r.NodeID, TLSEndpoint: r.TLSEndpoint})
 	}}, nil
 }
 

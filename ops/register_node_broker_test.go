@@ -59,3 +59,19 @@ func TestNodeBrokersKeepNoReplicas(t *testing.T) {
 	n.later(fences(1_000_001), unfences(1_000_001), unfences(1))
 	n.is(0, ops.StateBornDiskless, 1, 2, 2, 1)
 }
+
+// The address for TLS waits for its level, and then joins a registration without ending its session.
+func TestTLSEndpointOfNodeBroker(t *testing.T) {
+	n := play(t, ops.DefaultSettings(), registersNode("a", "x", 1_000_001, 1), heartbeats(1_000_001, 1))
+	n.level(ops.AccessLevel - 1)
+	const request = `{"node_id": "a", "incarnation_id": "x", "rack": "r", "endpoints": ["a:9092"], "tls_endpoint": "a:9093"}`
+	_, code := n.do("register-node-broker", startMs, []byte(request))
+	require.Equal(t, ops.UnsupportedFeatureLevel, code)
+
+	n.level(ops.AccessLevel)
+	adds := step{"register-node-broker", request, `{"error": "NONE", "broker_id": 1000001, "broker_epoch": 1}`, 1}
+	n.later(adds, adds.logs(0), registersNode("a", "x", 1_000_001, 1).logs(0))
+	require.Equal(t, store.Broker{Epoch: 1, IncarnationID: "x", Rack: "r", Endpoints: []string{"a:9092"}, NodeID: "a", TLSEndpoint: "a:9093"}, n.broker(1_000_001))
+	n.later(registersNode("a", "y", 1_000_001, 2))
+	require.Empty(t, n.broker(1_000_001).TLSEndpoint)
+}

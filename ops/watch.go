@@ -34,6 +34,7 @@ type WatchedBroker struct {
 	Endpoints     []string `json:"endpoints"`
 	Fenced        bool     `json:"fenced"`
 	NodeID        string   `json:"node_id,omitzero" doc:"The node of the control plane that the broker is; absent for one that a program registered."`
+	TLSEndpoint   string   `json:"tls_endpoint,omitzero" doc:"Where clients reach a node's broker over TLS."`
 }
 
 // WatchedPartition is a registered partition, without the producers of its seal, which
@@ -58,7 +59,7 @@ func (e *WatchEvent) rows() int {
 }
 
 func (e *WatchEvent) addBroker(id int32, b *store.Broker) {
-	e.Brokers = append(e.Brokers, WatchedBroker{id, b.Epoch, b.IncarnationID, b.Rack, b.Endpoints, b.Fenced, b.NodeID})
+	e.Brokers = append(e.Brokers, WatchedBroker{id, b.Epoch, b.IncarnationID, b.Rack, b.Endpoints, b.Fenced, b.NodeID, b.TLSEndpoint})
 }
 
 func (e *WatchEvent) addPartition(k store.LogKey, origin store.Origin, r *store.Registration) {

@@ -13,12 +13,13 @@ import (
 // MemberStatus is one node of the cluster as the leader knows it. Of one that has
 // not answered since it leads, only ID, Instance, Addr and Role are known.
 type MemberStatus struct {
-	ID       string
-	Instance string // 32 hexadecimal digits: its data directory
-	Addr     string // of its raft port, empty until it is written down
-	HTTPAddr string // where clients reach it, empty when it does not say
-	Role     string // "voter" or "learner"
-	Leader   bool
+	ID        string
+	Instance  string // 32 hexadecimal digits: its data directory
+	Addr      string // of its raft port, empty until it is written down
+	HTTPAddr  string // where clients reach it, empty when it does not say
+	HTTPSAddr string // the same over TLS
+	Role      string // "voter" or "learner"
+	Leader    bool
 	// Reachable says whether it answered lately; LastContact is the time since it
 	// did, Unknown when it never has.
 	Reachable   bool
@@ -87,7 +88,7 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 }
 
 func (m *MemberStatus) fill(r *nodeReport) {
-	m.HTTPAddr, m.Problem, m.FeatureLevel, m.DiskFreeBytes = r.HTTPAddr, r.Problem, r.FeatureLevel, r.DiskFree
+	m.HTTPAddr, m.HTTPSAddr, m.Problem, m.FeatureLevel, m.DiskFreeBytes = r.HTTPAddr, r.HTTPSAddr, r.Problem, r.FeatureLevel, r.DiskFree
 	m.LastIndex, m.CommitIndex, m.AppliedIndex = r.LastIndex, r.CommitIndex, r.AppliedIndex
 	if m.Problem == "" && r.Unfit != "" {
 		m.Problem = "not fit to lead: " + string(r.Unfit)

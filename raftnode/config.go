@@ -39,6 +39,8 @@ type Config struct {
 	// HTTPAdvertise is where clients reach this node, for others to know; it may be
 	// empty.
 	HTTPAdvertise string
+	// HTTPSAdvertise is the same over TLS.
+	HTTPSAdvertise string
 	// Peers lists every node of the cluster, this one included. Nodes that are to form
 	// a cluster need the same list. Later it only says where to look for the others.
 	// Without peers at its first start, the node is a cluster of its own.

@@ -13,9 +13,10 @@ import (
 // nodeReport is what a node says of itself, and of the cluster as it knows it.
 type nodeReport struct {
 	peer.Party
-	HTTPAddr string `json:"http_addr,omitempty"`
-	Problem  string `json:"problem,omitempty"` // why it has stopped
-	Removed  bool   `json:"removed,omitempty"`
+	HTTPAddr  string `json:"http_addr,omitempty"`
+	HTTPSAddr string `json:"https_addr,omitempty"`
+	Problem   string `json:"problem,omitempty"` // why it has stopped
+	Removed   bool   `json:"removed,omitempty"`
 
 	Role         string        `json:"role"`
 	Term         uint64        `json:"term"`
@@ -79,7 +80,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 	clock, steady, _ := n.wall.look()
 	steadyMs := steady.Milliseconds()
 	r := &nodeReport{
-		Party: n.self(), HTTPAddr: n.config.HTTPAdvertise, Removed: n.identity.Load().Removed,
+		Party: n.self(), HTTPAddr: n.config.HTTPAdvertise, HTTPSAddr: n.config.HTTPSAdvertise, Removed: n.identity.Load().Removed,
 		Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(), Leader: leader,
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),

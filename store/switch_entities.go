@@ -14,6 +14,8 @@ type Broker struct {
 	// NodeID is the node of the control plane that the broker is; empty for one that a
 	// program registered. Such a broker keeps no replicas.
 	NodeID string
+	// TLSEndpoint is where clients reach a node's broker over TLS; empty for nowhere.
+	TLSEndpoint string
 }
 
 // KeepsReplicas says whether the broker can be asked to: it lives, and is not a node's.

@@ -17,6 +17,9 @@ func appendBroker(b []byte, v *Broker) []byte {
 	}
 	if v.NodeID != "" { // a row without is what earlier releases wrote
 		b = appendString(b, v.NodeID)
+		if v.TLSEndpoint != "" {
+			b = appendString(b, v.TLSEndpoint)
+		}
 	}
 	return b
 }
@@ -41,6 +44,9 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 	}
 	if len(r.buf) > 0 {
 		v.NodeID = r.string()
+	}
+	if len(r.buf) > 0 {
+		v.TLSEndpoint = r.string()
 	}
 	return v, r.done(bucketBrokers, key)
 }

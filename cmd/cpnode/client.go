@@ -32,6 +32,7 @@ const (
 // clientFlags are what every verb that talks to a cluster takes.
 type clientFlags struct {
 	endpoints []string
+	tls       tlsFlags
 	output    *outputFormat
 	attempt   time.Duration // for which an answer may take; 0: as long as any operation's
 }
@@ -43,6 +44,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 		endpoints = strings.Split(list, ",")
 	}
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of nodes, any of the cluster; or in "+config.EndpointsEnv)
+	f.tls.add(c)
 	return f
 }
 
@@ -54,8 +56,12 @@ func (f *clientFlags) connectFor(retry time.Duration) (*api.Client, error) {
 	for i, url := range f.endpoints {
 		f.endpoints[i] = strings.TrimSpace(url)
 	}
+	secure, err := f.tls.config()
+	if err != nil {
+		return nil, err
+	}
 	c := api.DefaultClientConfig(f.endpoints...)
-	c.RetryFor = retry
+	c.RetryFor, c.TLS = retry, secure
 	if f.attempt > 0 {
 		c.AttemptTimeout = f.attempt
 	}

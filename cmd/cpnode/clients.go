@@ -23,13 +23,13 @@ func forClients(files uint64) int {
 	return int(max(files-min(max(files/4, leastFiles), files/2), 2))
 }
 
-// places are how many clients each port takes: together what the limit of open files leaves, which Go has raised as
+// places are how many clients the ports of each protocol take: together what the limit of open files leaves, which Go has raised as
 // far as it may.
 func places(c config.Config) (http, kafka int) {
 	limit := syscall.Rlimit{Cur: 1024} // where the system does not say
 	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)
 	all := forClients(uint64(limit.Cur))
-	if c.KafkaAddr == "" {
+	if !c.ServesKafka() {
 		return all, 0
 	}
 	http = max(all/4, 1) // most clients are Kafka's
@@ -37,7 +37,7 @@ func places(c config.Config) (http, kafka int) {
 }
 
 // guard lets at most so many clients in at a port at a time.
-func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometheus.Registerer) net.Listener {
+func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometheus.Registerer) *door.Listener {
 	label := prometheus.Labels{"port": port}
 	full := prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_client_connections_full_total", ConstLabels: label,
 		Help: "Clients for whom the port had no connection left: the one that had been idle for longest made room, or they waited."})
@@ -51,7 +51,7 @@ func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometh
 	})
 	r.MustRegister(full,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections", ConstLabels: label,
-			Help: "Connections of clients, by port: http or kafka."}, func() float64 { return float64(guarded.Open()) }),
+			Help: "Connections of clients, by port: http, https, kafka or kafka_tls."}, func() float64 { return float64(guarded.Open()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections_max", ConstLabels: label,
 			Help: "How many the port takes, by the limit of open files."}, func() float64 { return float64(most) }))
 	return guarded

@@ -86,7 +86,7 @@ func devCommand() *cobra.Command {
 
 // devObjects keeps Kafka's records beside the state, unless an object store is named.
 func devObjects(c *config.Config) {
-	if c.KafkaAddr != "" && c.ObjectStore.Type == config.NoObjectStore {
+	if c.ServesKafka() && c.ObjectStore.Type == config.NoObjectStore {
 		c.ObjectStore.Type, c.ObjectStore.Directory = objectstore.TypeDirectory, filepath.Join(c.Node.DataDir, "objects")
 	}
 }

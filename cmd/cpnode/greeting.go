@@ -12,20 +12,26 @@ import (
 
 // ports is where a node is found, as it says at its start.
 type ports struct {
-	node, data string
-	http       string // a URL
-	raft       string // where it listens
-	told       string // where the other nodes look for it
-	kafka      string // empty for none
+	node, data      string
+	http            string // a URL
+	raft            string // where it listens
+	told            string // where the other nodes look for it
+	kafka           string // empty for none
+	https, kafkaTLS string // the same with TLS, where clients are told to go; empty for none
 }
 
-func portsOf(c config.Config, node *raftnode.Node, kafka *kafka) ports {
-	return ports{c.Node.NodeID, c.Node.DataDir, "http://" + c.Node.HTTPAdvertise, node.RaftAddr(), node.RaftAdvertised(), kafka.addr()}
+func portsOf(c config.Config, node *raftnode.Node, l *listeners) ports {
+	p := ports{c.Node.NodeID, c.Node.DataDir, "http://" + c.Node.HTTPAdvertise, node.RaftAddr(), node.RaftAdvertised(), l.kafka.addr(), "", l.kafkaTLS.advertised}
+	if l.https.advertised != "" {
+		p.https = "https://" + l.https.advertised
+	}
+	return p
 }
 
 // log says it to whoever reads the log.
 func (p *ports) log(logger *slog.Logger) {
-	logger.Info("serving", "release", release(), "node", p.node, "http", p.http, "raft", p.raft, "raft_advertised", p.told, "kafka", p.kafka, "data", p.data)
+	logger.Info("serving", "release", release(), "node", p.node, "http", p.http, "raft", p.raft, "raft_advertised", p.told, "kafka", p.kafka, "data", p.data,
+		"https", p.https, "kafka_tls", p.kafkaTLS)
 }
 
 // introduce says it to the person who started the node, in one write: a reader has all of it or nothing.
@@ -34,6 +40,12 @@ func (p *ports) introduce(to io.Writer) {
 	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), p.node)
 	if p.kafka != "" {
 		fmt.Fprintf(&text, "  kafka %s\n", p.kafka)
+	}
+	if p.kafkaTLS != "" {
+		fmt.Fprintf(&text, "  kafka %s with TLS\n", p.kafkaTLS)
+	}
+	if p.https != "" {
+		fmt.Fprintf(&text, "  https %s\n", p.https)
 	}
 	raft := p.raft
 	if p.told != raft {

@@ -3,103 +3,76 @@ package main
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// kafka is the port at which a node serves Kafka's clients.
-type kafka struct {
-	listener net.Listener // nil: there is none
-	over     chan struct{}
-	end      context.CancelFunc
-}
-
-// listenKafka opens the port. Where another program has it, which is most likely a Kafka, a
-// node that may do without says so and serves the rest.
-func listenKafka(c config.Config, logger *slog.Logger, optional bool) (*kafka, error) {
-	if c.KafkaAddr == "" {
-		return &kafka{}, nil
+// startKafka serves Kafka's clients once the node is ready. stop commits and answers what was taken, for which the
+// node must still run.
+func (s *service) startKafka(plane *api.Embedded) (stop func()) {
+	all := s.listeners.forKafka()
+	if len(all) == 0 {
+		return func() {}
 	}
-	listener, err := listen("kafka.listen.addr", c.KafkaAddr)
-	if err != nil && optional {
-		logger.Warn("Kafka's clients are not served", "reason", err)
-		return &kafka{}, nil
-	}
-	return &kafka{listener: listener}, err
-}
-
-// addr is where clients find the port, empty without one.
-func (k *kafka) addr() string {
-	if k.listener == nil {
-		return ""
-	}
-	return k.listener.Addr().String()
-}
-
-// free closes a port that was not started.
-func (k *kafka) free() error {
-	if k.listener == nil {
-		return nil
-	}
-	return k.listener.Close()
-}
-
-// start serves clients once the node is ready; until then they wait.
-func (k *kafka) start(c config.Config, node *raftnode.Node, plane *api.Embedded, objects objectstore.Store, logger *slog.Logger, registerer prometheus.Registerer) {
-	if k.listener == nil {
-		return
-	}
-	ctx, end := context.WithCancel(context.Background())
-	k.end, k.over = end, make(chan struct{})
-	go func() {
-		defer close(k.over)
-		if err := k.serve(ctx, c, node, plane, objects, logger, registerer); err != nil {
-			logger.Error("Kafka's clients are not served any more", "error", err)
+	return inBackground(func(ctx context.Context) {
+		defer closePorts(all)
+		if err := s.serveKafka(ctx, plane, all); err != nil {
+			s.logger.Error("Kafka's clients are not served any more", "error", err)
 		}
-	}()
+	})
 }
 
-func (k *kafka) serve(ctx context.Context, c config.Config, node *raftnode.Node, plane *api.Embedded, objects objectstore.Store, logger *slog.Logger, registerer prometheus.Registerer) error {
-	listener, err := k.awaitReady(ctx, node, len(c.Node.Peers) > 1)
-	switch {
-	case ctx.Err() != nil: // the node stops before it was ready
-		return k.listener.Close()
-	case err != nil:
-		return errors.Join(err, k.listener.Close())
+func (s *service) serveKafka(ctx context.Context, plane *api.Embedded, all []*port) error {
+	ready := make([]net.Listener, len(all))
+	var waiting errgroup.Group
+	for i, p := range all {
+		waiting.Go(func() (err error) {
+			ready[i], err = p.awaitReady(ctx, s.node, len(s.config.Node.Peers) > 1)
+			return err
+		})
 	}
-	settings := c.Kafka
-	settings.ClusterID, settings.Logger, settings.Registerer = node.Status().ClusterID, logger, registerer
-	settings.NodeID, settings.AdvertisedAddr = c.Node.NodeID, advertised(c, settings.AdvertisedAddr, k.listener.Addr())
-	b, err := broker.New(plane, objects, settings)
+	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the node may stop before it was ready
+		return err
+	}
+	b, err := broker.New(plane, s.objects, s.brokerConfig())
 	if err != nil {
-		return errors.Join(err, k.listener.Close())
+		return err
 	}
-	closed := make(chan error, 1)
-	defer context.AfterFunc(ctx, func() { closed <- b.Close() })()
-	_, most := places(c)
-	if err := b.Serve(guard(listener, "kafka", most, logger, registerer)); !errors.Is(err, broker.ErrClosed) {
-		return errors.Join(err, b.Close())
+	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a port must not be advertised
+	for i, p := range all {
+		l := s.listeners.admit(p, ready[i], s.registry)
+		serving.Go(func() error {
+			if err := b.Serve(l); !errors.Is(err, broker.ErrClosed) {
+				return err
+			}
+			return nil
+		})
 	}
-	return <-closed
+	<-ctx.Done()
+	return errors.Join(b.Close(), serving.Wait())
+}
+
+func (s *service) brokerConfig() broker.Config {
+	c := s.config.Kafka
+	c.NodeID, c.ClusterID, c.Logger, c.Registerer = s.config.Node.NodeID, s.node.Status().ClusterID, s.logger, s.registry
+	c.AdvertisedAddr, c.TLSAdvertisedAddr = s.listeners.kafka.advertised, s.listeners.kafkaTLS.advertised
+	return c
 }
 
 // awaitReady returns the port once the node is ready. Until then clients wait; where there are other
 // brokers, they are sent away instead, so that they try those.
-func (k *kafka) awaitReady(ctx context.Context, node *raftnode.Node, others bool) (net.Listener, error) {
-	l, ok := k.listener.(*net.TCPListener)
+func (p *port) awaitReady(ctx context.Context, node *raftnode.Node, others bool) (net.Listener, error) {
+	l, ok := p.listener.(*net.TCPListener)
 	for node.Ready() != nil && ctx.Err() == nil {
 		if !ok || !others {
 			time.Sleep(readyInterval)
@@ -122,7 +95,7 @@ func (k *kafka) awaitReady(ctx context.Context, node *raftnode.Node, others bool
 	if ok {
 		return l, l.SetDeadline(time.Time{})
 	}
-	return k.listener, nil
+	return p.listener, nil
 }
 
 // begun is a port at which one client was accepted already.
@@ -137,14 +110,6 @@ func (b *begun) Accept() (net.Conn, error) {
 		return first, nil
 	}
 	return b.Listener.Accept()
-}
-
-// close commits and answers what was taken. The node must still run.
-func (k *kafka) close() {
-	if k.end != nil {
-		k.end()
-		<-k.over
-	}
 }
 
 // ownFiles is the control plane as the cleaner of a store sees it that holds only the objects

@@ -69,15 +69,16 @@ func TestTakenKafkaPort(t *testing.T) {
 	require.NoError(t, err)
 	defer taken.Close()
 	c := devConfig()
-	c.KafkaAddr = taken.Addr().String()
+	c.HTTPAddr, c.KafkaAddr = "127.0.0.1:0", taken.Addr().String()
 	var lines bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&lines, nil))
-	k, err := listenKafka(c, logger, true)
+	k, err := openListeners(c, logger, true)
 	require.NoError(t, err)
-	require.Empty(t, k.addr())
+	defer k.close()
+	require.Empty(t, k.forKafka())
 	require.Equal(t, 1, bytes.Count(lines.Bytes(), []byte("\n")))
 	require.Contains(t, lines.String(), c.KafkaAddr+" is in use by another process")
-	_, err = listenKafka(c, logger, false)
+	_, err = openListeners(c, logger, false)
 	require.ErrorContains(t, err, "kafka.listen.addr: "+c.KafkaAddr+" is in use")
 }
 

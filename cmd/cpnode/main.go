@@ -80,6 +80,9 @@ func explainNoAnswer(err error) error {
 	if !errors.Is(err, api.ErrNoAnswer) || !errors.Is(err, &ops.Error{Code: ops.NoLeader}) {
 		return err
 	}
+	if refusal := explainTLS(err); refusal != nil {
+		return refusal
+	}
 	var dial *net.OpError
 	if !errors.As(err, &dial) || dial.Op != "dial" {
 		_, why, _ := strings.Cut(err.Error(), ": ") // the code is for programs

@@ -1,14 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,9 +17,9 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/outlet"
 	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 )
@@ -47,70 +46,113 @@ func serve(cmd *cobra.Command, c config.Config, not unasked, unread func()) (err
 	for _, doubt := range c.Doubts() {
 		logger.Warn(doubt)
 	}
-	// The port comes first: it is what is most often taken, and until then nothing
+	// The ports come first: they are what is most often taken, and until then nothing
 	// has been written.
-	listener, err := listen("http.addr", c.HTTPAddr)
+	s := &service{config: c, not: not, logger: logger}
+	if s.listeners, err = openListeners(c, logger, not.kafka); err != nil {
+		return err
+	}
+	defer s.listeners.close()
+	profiles, err := serveProfiles(c.PprofAddr)
 	if err != nil {
 		return err
 	}
-	kafka, err := listenKafka(c, logger, not.kafka)
-	if err != nil {
-		return errors.Join(err, listener.Close())
-	}
-	profiles, err := serveProfiles(c.PprofAddr)
-	if err != nil {
-		return errors.Join(err, listener.Close(), kafka.free())
-	}
 	defer func() { err = errors.Join(err, profiles.close()) }()
-	free := func() error { return errors.Join(listener.Close(), kafka.free()) }
-	objects, err := c.LazyObjectStore()
-	if err != nil {
-		return errors.Join(err, free())
+	if s.objects, err = c.LazyObjectStore(); err != nil {
+		return err
 	}
-	if objects != nil {
+	if objects := s.objects; objects != nil {
 		defer func() { err = errors.Join(err, objects.Close()) }() // after the node, whose workers use it
 	}
-	registry, err := newRegistry(said)
-	if err != nil {
-		return errors.Join(err, free())
+	if s.registry, err = newRegistry(said); err != nil {
+		return err
 	}
+	if err := s.openNode(); err != nil {
+		return err
+	}
+	return s.run(cmd)
+}
+
+// service is a node with what it serves clients by.
+type service struct {
+	config    config.Config
+	not       unasked
+	logger    *slog.Logger
+	registry  *prometheus.Registry
+	listeners *listeners
+	objects   *objectstore.Lazy // nil: there is none
+	node      *raftnode.Node
+}
+
+func (s *service) openNode() (err error) {
+	c := &s.config
 	c.Node = c.RaftNode()
-	c.Node.Logger, c.Node.Registerer, c.Node.HTTPAdvertise = logger, registry, advertised(c, c.HTTPAdvertise, listener.Addr())
-	if objects, err = injectFaults(&c.Node, objects); err != nil {
-		return errors.Join(err, free())
+	c.Node.Logger, c.Node.Registerer = s.logger, s.registry
+	c.Node.HTTPAdvertise, c.Node.HTTPSAdvertise = s.listeners.http.advertised, s.listeners.https.advertised
+	if s.objects, err = injectFaults(&c.Node, s.objects); err != nil {
+		return err
 	}
-	node, err := raftnode.Open(c.Node)
-	if err != nil {
-		return errors.Join(explainOpen(err, c), free())
+	if s.node, err = raftnode.Open(c.Node); err != nil {
+		return explainOpen(err, *c)
 	}
-	if not.objects {
+	if s.not.objects {
 		if err := os.MkdirAll(c.ObjectStore.Directory, 0o700); err != nil {
-			return errors.Join(err, free(), node.Close())
+			return errors.Join(err, s.node.Close())
 		}
 	}
-	embedded := api.NewEmbedded(node, api.EmbeddedConfig{Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, Logger: logger, Registerer: registry})
+	return nil
+}
+
+// run serves until it is time to stop, and closes the node.
+func (s *service) run(cmd *cobra.Command) error {
+	c := s.config
+	embedded := api.NewEmbedded(s.node, api.EmbeddedConfig{Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, Logger: s.logger, Registerer: s.registry})
 	var files purger.FileForgetter = embedded
-	if not.objects {
-		files = ownFiles{embedded, node}
+	if s.not.objects {
+		files = ownFiles{embedded, s.node}
 	}
-	startWorkers(c, node, embedded, files, objects, logger, registry)
-	kafka.start(c, node, embedded, objects, logger, registry)
-	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: registry})
-	served := make(chan error, 1)
-	most, _ := places(c)
-	guarded := guard(listener, "http", most, logger, registry)
-	go func() { served <- server.Serve(guarded) }()
-	ports := portsOf(c, node, kafka)
-	ready := func() { logger.Info("ready") }
-	if not.greets {
-		ports.introduce(cmd.OutOrStdout())
-		ready = func() { ports.invite(cmd.OutOrStdout()) }
-	} else {
-		ports.log(logger)
+	startWorkers(c, s.node, embedded, files, s.objects, s.logger, s.registry)
+	stopWatching := s.listeners.watchCertificate(s.registry)
+	defer stopWatching()
+	stopKafka := s.startKafka(embedded)
+	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: s.registry})
+	served := s.startHTTP(server)
+	err := await(cmd.Context(), s.logger, s.node, served, s.announce(cmd.OutOrStdout()))
+	stopKafka() // what it has taken still goes into the log
+	return errors.Join(err, shutDown(server, s.node))
+}
+
+// startHTTP returns where the end of each port is told.
+func (s *service) startHTTP(server *api.Server) <-chan error {
+	all := s.listeners.forHTTP()
+	served := make(chan error, len(all))
+	for _, p := range all {
+		l := s.listeners.admit(p, p.listener, s.registry)
+		go func() { served <- server.Serve(l) }()
 	}
-	err = await(cmd.Context(), logger, node, served, ready)
-	kafka.close() // what it has taken still goes into the log
-	return errors.Join(err, shutDown(server, node))
+	return served
+}
+
+// announce says where the node is found, and returns what says that it is ready.
+func (s *service) announce(out io.Writer) (ready func()) {
+	ports := portsOf(s.config, s.node, s.listeners)
+	if s.not.greets {
+		ports.introduce(out)
+		return func() { ports.invite(out) }
+	}
+	ports.log(s.logger)
+	return func() { s.logger.Info("ready") }
+}
+
+// inBackground runs work until stop is called, which waits for it.
+func inBackground(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { work(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // newRegistry has what is measured of the process: by Go, by its system, and by the
@@ -164,21 +206,6 @@ func newLogger(w io.Writer, c config.Config) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-func listen(key, addr string) (net.Listener, error) {
-	l, err := net.Listen("tcp", addr)
-	return l, explainAddress(err, key, addr)
-}
-
-func explainAddress(err error, key, addr string) error {
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s: %s is in use by another process; stop it or name another port", key, addr)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	return nil
-}
-
 // explainOpen is why the node did not start, and what to do.
 func explainOpen(err error, c config.Config) error {
 	switch {
@@ -190,29 +217,4 @@ func explainOpen(err error, c config.Config) error {
 		return fmt.Errorf("%w; look at the disk; what no other node has comes back from a backup: %s restore", err, program)
 	}
 	return err
-}
-
-// advertised is where clients reach this node, which serves at at: where it is said, or else
-// there. Nobody dials the address that stands for all of them.
-func advertised(c config.Config, said string, at net.Addr) string {
-	if said != "" {
-		return said
-	}
-	if !hostport.Wildcard(at.String()) {
-		return at.String()
-	}
-	_, port, _ := net.SplitHostPort(at.String()) // it is a listener's
-	return net.JoinHostPort(raftHost(c.Node), port)
-}
-
-// raftHost is the host at which the other nodes look for this one.
-func raftHost(c raftnode.Config) string {
-	addr := cmp.Or(c.RaftAdvertise, c.RaftAddr)
-	for _, p := range c.Peers {
-		if p.ID == c.NodeID {
-			addr = p.Addr
-		}
-	}
-	host, _, _ := net.SplitHostPort(addr) // it was checked
-	return host
 }

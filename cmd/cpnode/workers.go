@@ -67,7 +67,7 @@ func startWorkers(c config.Config, node *raftnode.Node, plane *api.Embedded, fil
 			return nil, ops.Errorf(ops.InvalidRequest, "worker: file-cleaner has no object store; give object.store.type to all nodes, and restart them")
 		}
 	}
-	if objects != nil && c.KafkaAddr != "" {
+	if objects != nil && c.ServesKafka() {
 		prefix := func() string { return broker.ObjectPrefix(node.Status().ClusterID) }
 		start(w, "merger", merge.New(c.Merge, plane, state, objects, prefix, deps), mergeTotals)
 	} else {

@@ -5,10 +5,12 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -53,14 +55,19 @@ func writePEM(t testing.TB, path, kind string, der []byte) {
 	require.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 }
 
-// Issue writes a node's certificate and key into dir.
-func (a *Authority) Issue(dir string) Files {
+// Issue writes a node's certificate and key into dir. It is for servers on loopback and for clients, unless options
+// change it.
+func (a *Authority) Issue(dir string, options ...func(*x509.Certificate)) Files {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(a.t, err)
 	cert := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		DNSNames:    []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	for _, change := range options {
+		change(cert)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, cert, a.cert, key.Public(), a.key)
 	require.NoError(a.t, err)
@@ -70,6 +77,38 @@ func (a *Authority) Issue(dir string) Files {
 	writePEM(a.t, f.CertFile, "CERTIFICATE", der)
 	writePEM(a.t, f.KeyFile, "EC PRIVATE KEY", secret)
 	return f
+}
+
+// Named is an option of Issue: the common name.
+func Named(name string) func(*x509.Certificate) {
+	return func(c *x509.Certificate) { c.Subject.CommonName = name }
+}
+
+// Expired is an option of Issue.
+func Expired(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }
+
+// Client trusts the authorities of f, and shows its certificate if it has one.
+func (f Files) Client(t testing.TB) *tls.Config {
+	t.Helper()
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	require.True(t, config.RootCAs.AppendCertsFromPEM(Read(t, f.CAFile)))
+	if f.CertFile != "" {
+		pair, err := tls.LoadX509KeyPair(f.CertFile, f.KeyFile)
+		require.NoError(t, err)
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config
+}
+
+// Read is the contents of files, one after the other.
+func Read(t testing.TB, paths ...string) (all []byte) {
+	t.Helper()
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		require.NoError(t, err)
+		all = append(all, data...)
+	}
+	return all
 }
 
 // Secret is long enough for a shared one.

@@ -119,7 +119,7 @@ func (l *Listener) makeRoom() bool {
 
 // Busy says whether a client waits for an answer at a connection. Those that no Listener handed out are left alone.
 func Busy(conn net.Conn, busy bool) {
-	c, ok := conn.(*Conn)
+	c, ok := Bare(conn).(*Conn)
 	if !ok {
 		return
 	}
@@ -131,6 +131,17 @@ func Busy(conn net.Conn, busy bool) {
 		c.rise()
 	case c.place == nil:
 		c.rest()
+	}
+}
+
+// Bare is the connection below TLS, and below whatever else wraps one as a tls.Conn does.
+func Bare(conn net.Conn) net.Conn {
+	for {
+		wrapper, ok := conn.(interface{ NetConn() net.Conn })
+		if !ok {
+			return conn
+		}
+		conn = wrapper.NetConn()
 	}
 }
 

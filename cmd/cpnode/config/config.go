@@ -26,6 +26,9 @@ type Config struct {
 	// HTTPAdvertise is where clients reach the node, as the node says it; empty is
 	// the address it serves on, with the host of its raft port where it serves on all.
 	HTTPAdvertise string
+	// HTTPSAddr, HTTPSAdvertise and KafkaTLSAddr are those of the ports with TLS, empty for none, and TLS their keys.
+	HTTPSAddr, HTTPSAdvertise, KafkaTLSAddr string
+	TLS                                     TLS
 	// HTTPInsecure and KafkaInsecure allow clients from beyond loopback, whom nobody authenticates; Insecure allows
 	// both, and is Node.Insecure too.
 	HTTPInsecure, KafkaInsecure, Insecure bool
@@ -69,7 +72,7 @@ func Default() Config {
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory, LogLevel: slog.LevelInfo, LogFormat: LogText,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merge.DefaultConfig(),
-		ObjectStore: objectstore.Config{Type: NoObjectStore}, Kafka: broker.DefaultConfig(),
+		ObjectStore: objectstore.Config{Type: NoObjectStore}, Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
 	}
 }
 
@@ -103,6 +106,9 @@ func (c *Config) Validate() error {
 	}
 	if err := c.Merge.Validate(); err != nil {
 		return renamed(err)
+	}
+	if err := c.validateTLS(); err != nil {
+		return err
 	}
 	if err := c.validateKafka(); err != nil {
 		return err

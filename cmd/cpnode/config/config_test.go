@@ -58,6 +58,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = "warn"
 		case "log.format":
 			sample = "json"
+		case "tls.client.auth":
+			sample = "required"
 		case "state.sync":
 			sample = "always"
 		case "raft.log.store":

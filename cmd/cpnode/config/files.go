@@ -18,7 +18,7 @@ func (c *Config) Doubts() (doubts []string) {
 			doubts = append(doubts, fmt.Sprintf("raft.addr: %s is on loopback, but by peers the others reach this node at %s: give raft.addr, unless something forwards to it", c.Node.RaftAddr, p.Addr))
 		}
 	}
-	return doubts
+	return append(doubts, c.tlsDoubts()...)
 }
 
 // CheckFiles looks whether the files that are named exist and hold what they should. Nothing is asked of other machines.
@@ -29,6 +29,9 @@ func (c *Config) CheckFiles(ctx context.Context) (err error) {
 			key = "raft.tls.*"
 		}
 		return fmt.Errorf("%s: %w", key, err)
+	}
+	if _, err := c.TLS.files().Read(); err != nil {
+		return fmt.Errorf("tls.*: %w", err)
 	}
 	store, err := c.LazyObjectStore()
 	if err != nil || store == nil {

@@ -44,14 +44,19 @@ var kafkaKeys = []Key{
 		"Members of one consumer group."},
 }
 
+// ServesKafka says whether the node has a port for Kafka's clients.
+func (c *Config) ServesKafka() bool { return c.KafkaAddr != "" || c.KafkaTLSAddr != "" }
+
 // validateKafka checks what Kafka's port needs besides its own keys.
 func (c *Config) validateKafka() error {
 	switch {
-	case c.KafkaAddr == "":
+	case !c.ServesKafka():
 		return nil
+	case c.ObjectStore.Type == NoObjectStore && c.KafkaAddr == "":
+		return errors.New("kafka.tls.listen.addr: records are kept in an object store: give object.store.type")
 	case c.ObjectStore.Type == NoObjectStore:
 		return errors.New("kafka.listen.addr: records are kept in an object store: give object.store.type")
-	case !c.Insecure && !c.KafkaInsecure && !hostport.Loopback(c.KafkaAddr):
+	case c.KafkaAddr != "" && !c.Insecure && !c.KafkaInsecure && !hostport.Loopback(c.KafkaAddr):
 		return fmt.Errorf("kafka.listen.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --kafka.insecure on a network you trust", c.KafkaAddr)
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
 		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -20,6 +21,16 @@ const (
 	// EndpointsEnv belongs to the client verbs.
 	EndpointsEnv = envPrefix + "ENDPOINTS"
 )
+
+// The variables that name the PEM files of the client verbs.
+const (
+	CAFileEnv   = envPrefix + "CA_FILE"
+	CertFileEnv = envPrefix + "CERT_FILE"
+	KeyFileEnv  = envPrefix + "KEY_FILE"
+)
+
+// clientEnv may be set where a node is started too.
+var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv}
 
 // foreign are variables that Kubernetes sets in every container beside a service that is called cpnode or cpnode-NAME.
 var foreign = regexp.MustCompile(`^CPNODE(_[0-9A-Z_]+)?_(SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$|^CPNODE_(SERVICE_|PORT)`)
@@ -139,6 +150,6 @@ func parseEnviron(environ []string) (map[string]string, error) {
 
 // belongsToOthers leaves CPNODE_HTTP_PORT=7480 to be refused: whoever wrote it expects it to do something.
 func belongsToOthers(name, text string) bool {
-	return name == EndpointsEnv || foreign.MatchString(name) ||
+	return slices.Contains(clientEnv, name) || foreign.MatchString(name) ||
 		strings.HasSuffix(name, "_PORT") && strings.Contains(text, "://")
 }

@@ -1,0 +1,66 @@
+package keyfiles
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// Expiry warns before a certificate of this node ends.
+type Expiry struct {
+	Ends   func() time.Time // zero without a certificate
+	For    string           // what it is used for, such as "the raft port"
+	Peer   string           // who checks it, such as "client"
+	Logger *slog.Logger
+
+	looked, said time.Time
+}
+
+const (
+	expiryLook  = time.Minute // new files are noticed as soon
+	expiryEarly = 14 * 24 * time.Hour
+	expiryAgain = 24 * time.Hour
+)
+
+// Look warns when it is time. One goroutine may call it as often as it likes.
+func (e *Expiry) Look(now time.Time) {
+	if now.Sub(e.looked) < expiryLook {
+		return
+	}
+	e.looked = now
+	ends := e.Ends()
+	if ends.IsZero() || ends.Sub(now) >= expiryEarly || now.Sub(e.said) < expiryAgain {
+		return
+	}
+	e.said = now
+	when := " ends soon, and then no "
+	if ends.Before(now) {
+		when = " has ended, so no "
+	}
+	e.Logger.Warn("the certificate of this node for "+e.For+when+e.Peer+" speaks with it: put a new one in its place, no restart is needed",
+		"ends", ends.UTC().Format(time.RFC3339))
+}
+
+// Run looks until ctx ends.
+func (e *Expiry) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		e.Look(time.Now())
+		sleep.For(ctx, expiryLook)
+	}
+}
+
+// Metric is 0 without a certificate.
+func (e *Expiry) Metric(name string) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name,
+		Help: "When the certificate of this node for " + e.For + " ends, in Unix time; 0: it has none."}, func() float64 {
+		ends := e.Ends()
+		if ends.IsZero() {
+			return 0
+		}
+		return float64(ends.Unix())
+	})
+}

@@ -284,6 +284,8 @@ func (f *fetching) lost(p *fetchedPart, row *ops.FoundBatch, err error) {
 	if errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, errRecords) {
 		level = f.broker.logger.Error
 	}
-	level("kafka: records cannot be read from the object store", "topic", row.TopicName, "partition", row.Partition, "offset", row.BaseOffset, "object", row.ObjectKey, "error", err)
+	f.broker.reader.failed.Say(row.ObjectKey, func() {
+		level("kafka: records cannot be read from the object store", "topic", row.TopicName, "partition", row.Partition, "offset", row.BaseOffset, "object", row.ObjectKey, "error", err)
+	})
 	f.fail(p.answer, kerr.KafkaStorageError.Code)
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -28,6 +29,7 @@ type reader struct {
 	metrics *metrics
 	flights singleflight.Group
 	asking  chan struct{} // an item for each read of the store
+	failed  quiet.Lines   // by object key: each client that is stuck at one asks again and again
 
 	mu     sync.Mutex
 	bytes  int64
@@ -47,7 +49,8 @@ func (s *span) holds(from, size int64) bool {
 }
 
 func newReader(objects objectstore.Store, limit int64, m *metrics) *reader {
-	return &reader{objects: objects, limit: limit, metrics: m, asking: make(chan struct{}, readsAtOnce), byAge: list.New(), byName: map[string][]*list.Element{}}
+	return &reader{objects: objects, limit: limit, metrics: m, failed: quiet.Lines{For: time.Minute},
+		asking: make(chan struct{}, readsAtOnce), byAge: list.New(), byName: map[string][]*list.Element{}}
 }
 
 // read is [from, from+size) of an object, which the caller must not change.

@@ -135,7 +135,7 @@ func (b *Broker) deleteTopic(ctx context.Context, r *kmsg.DeleteTopicsRequestTop
 	}
 	t.Topic, t.TopicID = &known.TopicName, known.TopicID
 	var done api.Info
-	if _, err := b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{known.TopicID}}, api.Observe(&done)); err != nil {
+	if err := b.discard(ctx, known.TopicID, &done); err != nil {
 		t.ErrorCode = failure(err)
 		return t
 	}

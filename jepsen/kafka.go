@@ -19,8 +19,9 @@ import (
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
-// briefly lets batches be merged, and groups begin, within a run.
-var briefly = []string{"--merge.interval.ms", "1000", "--merge.min.age.ms", "5000", "--group.initial.rebalance.delay.ms", "500"}
+// briefly lets batches be merged, groups begin, and deleted topics be purged within a run.
+var briefly = []string{"--merge.interval.ms", "1000", "--merge.min.age.ms", "5000", "--group.initial.rebalance.delay.ms", "500",
+	"--topic.undelete.window.ms", "2000"}
 
 // openPorts lets the nodes serve Kafka's clients.
 func (r *running) openPorts() (err error) {

@@ -91,13 +91,7 @@ const (
 // The store must hold nothing but this cluster's objects, or what else it holds counts as
 // orphans: see objectstore.WithPrefix.
 func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex, options OrphanOptions) (OrphanTotals, error) {
-	f := &finder{objects: objects, index: index, OrphanOptions: options}
-	if f.Found == nil {
-		f.Found = func(Finding) {}
-	}
-	if f.Progress == nil {
-		f.Progress = func(OrphanTotals) {}
-	}
+	f := newFinder(objects, index, options)
 	err := f.lookUpObjects(ctx)
 	if err == nil {
 		err = f.lookUpFiles(ctx)
@@ -111,6 +105,17 @@ type finder struct {
 	objects objectstore.Store
 	index   FileIndex
 	totals  OrphanTotals
+}
+
+func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions) *finder {
+	f := &finder{objects: objects, index: index, OrphanOptions: options}
+	if f.Found == nil {
+		f.Found = func(Finding) {}
+	}
+	if f.Progress == nil {
+		f.Progress = func(OrphanTotals) {}
+	}
+	return f
 }
 
 // each asks fn about each item, several at a time, and returns the answers in order.

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/raftnode/quiet"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/cpnode/cpnode/raftnode/quiet"
+	"github.com/cpnode/cpnode/internal/quiet"
 )
 
 // slogSink passes raft's lines on to slog. What goes wrong again and again is said now and then.

@@ -68,7 +68,7 @@ func newCpnode(program, dir string) (*peer, error) {
 		return nil, err
 	}
 	p := &peer{name: cpnode, stop: c.Close, cluster: c}
-	c.Flags = []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects, "--log-level", "warn"}
+	c.Flags = []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects, "--log-level", "warn", "--topic.undelete.window.ms", "0"}
 	for _, n := range c.Nodes {
 		addr, err := loopback.FreeAddr()
 		if err != nil {

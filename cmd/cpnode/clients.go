@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/door"
-	"github.com/cpnode/cpnode/raftnode/quiet"
+	"github.com/cpnode/cpnode/internal/quiet"
 )
 
 // leastFiles are for the node itself where there are enough: its log and state, the other nodes, objects.

@@ -144,8 +144,7 @@ type noLeaderStatus struct {
 	Nodes    []nodeStatus `json:"nodes"`
 }
 
-// statusOfEach shows what each endpoint knows. It fails with reason when none
-// answers.
+// statusOfEach shows what each endpoint knows. It fails when none answers.
 func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 	var out noLeaderStatus
 	answered := false
@@ -160,12 +159,24 @@ func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 		out.Nodes = append(out.Nodes, n)
 	}
 	if !answered {
-		return reason
+		return out.silence(reason)
 	}
 	if err := f.output.print(cmd.OutOrStdout(), out, out.print); err != nil {
 		return err
 	}
 	return errReported
+}
+
+// silence is the error when no endpoint answers. reason tells of one alone.
+func (s *noLeaderStatus) silence(reason error) error {
+	if len(s.Nodes) < 2 {
+		return reason
+	}
+	problems := []error{fmt.Errorf("none of the %d endpoints answers", len(s.Nodes))}
+	for _, n := range s.Nodes {
+		problems = append(problems, fmt.Errorf("  %s: %s", n.Endpoint, n.Error))
+	}
+	return errors.Join(problems...)
 }
 
 func ownStatus(ctx context.Context, endpoint string) (*api.ClusterStatusResponse, error) {

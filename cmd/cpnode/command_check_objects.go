@@ -27,7 +27,7 @@ type objectsFlags struct {
 func addObjectsFlags(c *cobra.Command) *objectsFlags {
 	f := &objectsFlags{}
 	c.Flags().BoolVar(&f.wanted, "objects", false, "compare the object store with the files of a running cluster")
-	c.Flags().DurationVar(&f.olderThan, "older-than", 24*time.Hour, "with --objects: spare younger objects, whose commit may be on its way")
+	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge, "with --objects: spare younger objects, whose commit may be on its way")
 	c.Flags().BoolVar(&f.remove, "delete", false, "with --objects: delete orphans, each behind a fence that refuses a late commit of it")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "with --delete: do not ask")
 	c.Flags().IntVar(&f.limit, "limit", pageRows, "with --objects: list at most so many findings, and count them all; 0 = all")
@@ -132,7 +132,7 @@ func (c *objectsCheck) run() (*objectsFound, error) {
 	if err != nil || found.Totals.Orphans == 0 {
 		return found, err
 	}
-	question := fmt.Sprintf("Delete %d objects (%s) older than %s that no file of this cluster knows?", found.Totals.Orphans, size(found.Totals.OrphanBytes), c.olderThan)
+	question := fmt.Sprintf("Delete %s (%s) older than %s that no file of this cluster knows?", counted(found.Totals.Orphans, "object"), size(found.Totals.OrphanBytes), c.olderThan)
 	if err := confirmed(c.cmd, false, question); err != nil {
 		return nil, err
 	}
@@ -253,9 +253,9 @@ func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
 		p.line(fmt.Sprintf("and %d more: --limit 0 lists all", found.More))
 	}
 	t := found.Totals
-	p.line(fmt.Sprintf("objects: %d looked at, of which %d are younger than %s; %d orphans (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
-		t.Orphans, size(t.OrphanBytes), t.Deleted))
-	p.line(fmt.Sprintf("files: %d looked at; %d objects missing, %d of another size", t.Files, t.Missing, t.SizesDiffer))
+	p.line(fmt.Sprintf("objects: %d looked at, %d of them younger than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
+		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted))
+	p.line(fmt.Sprintf("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer))
 	if t.Missing > 0 && t.Missing == t.Files {
 		p.line(errOtherStore.Error())
 	}

@@ -106,7 +106,7 @@ func TestCheckObjects(t *testing.T) {
 	require.Contains(t, r.stdout, "and 2 more: --limit 0 lists all")
 	r = w.check("n\n", "--delete")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "Delete 1 objects (10 B) older than 24h0m0s")
+	require.Contains(t, r.stderr, "Delete 1 object (10 B) older than 24h0m0s")
 	require.Equal(t, []string{"fine", "old-orphan", "short", "young-orphan"}, w.keys())
 	r = w.check("y\n", "--delete")
 	require.Equal(t, exitFailed, r.code, "others are still wrong")

@@ -146,10 +146,10 @@ func (s *story) killLeader(ctx context.Context, l *load) error {
 	return nil
 }
 
-// drain deletes the audit topic, and forgets the files that held nothing else.
+// drain deletes the audit topic as --now does, and forgets the files that held nothing else.
 func (s *story) drain(ctx context.Context) error {
 	all := s.cluster.all
-	deleted, err := all.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{demoAudit.id}})
+	deleted, err := deleteTopic(ctx, all, demoAudit.id, true)
 	if err != nil {
 		return err
 	}

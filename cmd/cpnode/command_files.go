@@ -18,7 +18,10 @@ func filesListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List objects, oldest commit first",
+		Long: `An object stays until its last batch is gone. --alive shows how much of each
+belongs to live topics; for that it goes through all of their batches.`,
 		Example: `  cpnode files list --state deleting
+  cpnode files list --alive
   cpnode files list --limit 0 -o json`,
 		Args: exactly(0),
 	}
@@ -26,6 +29,7 @@ func filesListCommand() *cobra.Command {
 	state := c.Flags().String("state", "", "only files that are uploaded, or deleting")
 	limit := c.Flags().Int("limit", pageRows, "at most so many; 0 = all")
 	after := c.Flags().String("after", "", "begin behind this file id")
+	alive := c.Flags().Bool("alive", false, "show how much of each can still be read")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 0 {
 			return usagef("--limit: must be >= 0")
@@ -39,7 +43,14 @@ func filesListCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return f.print(cmd, files, func(p *printer) { printFiles(p, files, noFiles(*state, *after)) })
+		if !*alive {
+			return f.print(cmd, files, func(p *printer) { printFiles(p, files, noFiles(*state, *after)) })
+		}
+		measured, err := measureAlive(cmd.Context(), client, files)
+		if err != nil {
+			return err
+		}
+		return f.print(cmd, measured, func(p *printer) { measured.print(p, noFiles(*state, *after)) })
 	}
 	return c
 }
@@ -79,11 +90,23 @@ func noFiles(state, after string) string {
 func printFiles(p *printer, files *ops.ListFilesResponse, none string) {
 	rows := make([][]string, len(files.Files))
 	for i, f := range files.Files {
-		rows[i] = []string{strconv.FormatInt(f.FileID, 10), f.ObjectKey, f.State, size(f.Size), strconv.FormatInt(f.BatchCount, 10),
-			strconv.Itoa(int(f.UploaderBrokerID)), at(f.CommittedAt), at(f.MarkedForDeletionAt)}
+		rows[i] = fileRow(&f)
 	}
-	p.tableOr(none, []string{"ID", "OBJECT KEY", "STATE", "SIZE", "BATCHES", "BROKER", "COMMITTED", "MARKED"}, rows)
-	if files.Next != "" {
-		p.line("there are more: --after " + files.Next)
+	p.tableOr(none, fileHeader(), rows)
+	printNext(p, files.Next)
+}
+
+func fileHeader() []string {
+	return []string{"ID", "OBJECT KEY", "STATE", "SIZE", "BATCHES", "BROKER", "COMMITTED", "MARKED"}
+}
+
+func fileRow(f *ops.FileInfo) []string {
+	return []string{strconv.FormatInt(f.FileID, 10), f.ObjectKey, f.State, size(f.Size), strconv.FormatInt(f.BatchCount, 10),
+		strconv.Itoa(int(f.UploaderBrokerID)), at(f.CommittedAt), at(f.MarkedForDeletionAt)}
+}
+
+func printNext(p *printer, next string) {
+	if next != "" {
+		p.line("there are more: --after " + next)
 	}
 }

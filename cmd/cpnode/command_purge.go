@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,15 +58,7 @@ func purgeState(ctx context.Context, client *api.Client) (*purgeStatus, error) {
 }
 
 func printPurge(p *printer, s *purgeStatus) {
-	if len(s.Topics) == 0 {
-		p.line("no deleted topic waits to be purged")
-	} else {
-		rows := make([][]string, len(s.Topics))
-		for i, t := range s.Topics {
-			rows[i] = []string{t.TopicName, t.TopicID.String(), strconv.FormatInt(t.Partitions, 10), at(t.DeletedAt)}
-		}
-		p.table([]string{"NAME", "ID", "LOGS LEFT", "DELETED"}, rows)
-	}
+	printDeletedTopics(p, s.Topics, "no deleted topic waits to be purged")
 	var bytes int64
 	for _, f := range s.Files {
 		bytes += f.Size
@@ -88,7 +79,8 @@ func purgeRunCommand() *cobra.Command {
 		Use:   "run",
 		Short: "Purge deleted topics until nothing is left of them",
 		Long: `Purges in small log entries, so commits go on meanwhile. Objects that lost their
-last batch are marked, to be deleted from the object store later.`,
+last batch are marked, to be deleted from the object store later. Topics that
+can still be brought back stay; cpnode topic delete --now gives one up.`,
 		Example: "  cpnode purge run\n  cpnode purge run --max-batches 100000",
 		Args:    exactly(0),
 	}
@@ -105,19 +97,35 @@ last batch are marked, to be deleted from the object store later.`,
 		defer client.Close()
 		total, err := purge(cmd.Context(), client, *limit, cmd.ErrOrStderr())
 		if err != nil && total.BatchesDeleted+total.LogsPurged > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%d batches deleted, %d logs purged before it failed; running it again goes on\n", total.BatchesDeleted, total.LogsPurged)
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s before it failed; running it again goes on\n", purgedText(total))
 		}
 		if err != nil {
 			return err
 		}
 		return f.print(cmd, total, func(p *printer) {
-			p.line(fmt.Sprintf("%d batches deleted, %d logs purged, %d files marked", total.BatchesDeleted, total.LogsPurged, total.FilesMarked))
+			p.line(fmt.Sprintf("%s, %s marked", purgedText(total), counted(total.FilesMarked, "file")))
 			if total.MoreRemain {
 				p.line("more remain")
 			}
+			printSpared(cmd.Context(), p, client)
 		})
 	}
 	return c
+}
+
+func purgedText(t *ops.PurgeDeletedLogsResponse) string {
+	return fmt.Sprintf("%s deleted, %s purged", counted(t.BatchesDeleted, "batch"), counted(t.LogsPurged, "log"))
+}
+
+// printSpared says why a purge has left deleted topics. The purge is done, so no error of this counts.
+func printSpared(ctx context.Context, p *printer, client *api.Client) {
+	all, err := listTopics(ctx, client)
+	if err != nil {
+		return
+	}
+	if kept := len(inTrash(all.Topics)); kept > 0 {
+		p.line(fmt.Sprintf("%s can still be brought back (`%s purge status`); `%[2]s topic delete ID --now` gives one up", counted(kept, "deleted topic"), program))
+	}
 }
 
 // purge calls until limit batches are gone, or with 0 until nothing is left. With an error

@@ -131,7 +131,7 @@ func replayTrace(lines *lineReader, f *replayFlags, w io.Writer) (err error) {
 		if operations == 0 {
 			return fmt.Errorf("%s: holds no recorded operation to verify", lines.file)
 		}
-		fmt.Fprintf(out, "%s: %d operations, no difference\n", lines.file, operations)
+		fmt.Fprintf(out, "%s: %s, no difference\n", lines.file, counted(operations, "operation"))
 	}
 	return lines.err()
 }

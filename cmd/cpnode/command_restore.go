@@ -24,7 +24,11 @@ func restoreCommand() *cobra.Command {
 		Long: `Makes the data directory of a node that is a cluster of its own, with a new cluster
 id, and holds what the backup holds. The directory must be empty. Nodes of the
 cluster that the backup is of have nothing to do with it. Others join it with
-empty directories: cpnode cluster join.`,
+empty directories: cpnode cluster join.
+
+Objects are not part of a backup. Name their store as for serve, and it looks
+whether they are still there. If a store that flags or --config name lacks one,
+the directory is made all the same, and the exit code is 1.`,
 		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7400",
 		Args:    exactly(1),
 		GroupID: groupOffline,
@@ -32,6 +36,7 @@ empty directories: cpnode cluster join.`,
 	c.Flags().StringVar(&dir, "data-dir", "", "directory to make, or an empty one")
 	c.Flags().StringVar(&self.ID, "node-id", "", "name of the node")
 	c.Flags().StringVar(&advertise, "raft-advertise", config.Default().Node.RaftAddr, "where other nodes will reach it, host:port")
+	config.AddObjectStoreFlags(c.Flags())
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -41,20 +46,46 @@ empty directories: cpnode cluster join.`,
 			return usagef("--node-id: must be given")
 		}
 		self.Addr = advertise
-		made, err := restore(args[0], dir, self, cmd.ErrOrStderr())
-		if err != nil {
-			return err
-		}
-		return output.print(cmd.OutOrStdout(), made, func(p *printer) {
-			p.line(fmt.Sprintf("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID))
-			secure := ""
-			if !hostport.Loopback(advertise) {
-				secure = " --raft.secret.file SECRET"
-			}
-			p.line(fmt.Sprintf("next: %s serve --node-id %s --data-dir %s --raft-addr %s%s", program, made.NodeID, dir, advertise, secure))
-		})
+		return runRestore(cmd, output, args[0], dir, self)
 	}
 	return c
+}
+
+// restoreResult is the output of `cpnode restore -o json`.
+type restoreResult struct {
+	raftnode.RestoreReport
+	Objects restoredObjects `json:"objects"`
+}
+
+// runRestore fails for the sake of objects only where the command line asks about them: a store that the environment
+// names for serve must not stop a script that restores.
+func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self raftnode.Peer) error {
+	asked := namesObjectStore(cmd.Flags())
+	objects, unopened := openObjects(cmd)
+	if objects != nil {
+		defer objects.Close() //nolint:errcheck // only read
+	}
+	if asked && unopened != nil {
+		return unopened
+	}
+	made, err := restore(file, dir, self, cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	found := checkRestored(cmd.Context(), dir, objects, unopened)
+	err = output.print(cmd.OutOrStdout(), restoreResult{made, found}, func(p *printer) {
+		p.line(fmt.Sprintf("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID))
+		found.print(p)
+		secure := ""
+		if !hostport.Loopback(self.Addr) {
+			secure = " --raft.secret.file SECRET"
+		}
+		p.line(fmt.Sprintf("next: %s serve --node-id %s --data-dir %s --raft-addr %s%s", program, made.NodeID, dir, self.Addr, secure))
+	})
+	if err == nil && asked && !found.whole() {
+		return errReported
+	}
+	return err
 }
 
 func restore(file, dir string, self raftnode.Peer, stderr io.Writer) (made raftnode.RestoreReport, err error) {

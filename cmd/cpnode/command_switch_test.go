@@ -36,7 +36,7 @@ func TestSwitchCommands(t *testing.T) {
 	require.Contains(t, r.stderr, "INVALID_REQUEST: the partition is sealed at 70")
 
 	seen := mustRun(t, "switch", "watch", "--from-index=0", "--events=9", endpoint)
-	for _, line := range []string{"broker 0: fenced, epoch 1\n", "broker 2: live, epoch 3\n", "topic ledger: classic, 1 partitions\n",
+	for _, line := range []string{"broker 0: fenced, epoch 1\n", "broker 2: live, epoch 3\n", "topic ledger: classic, 1 partition\n",
 		"ledger-0: CLASSIC, seal -, leader 0 epoch 0, isr 0,1,2\n", "ledger-0: PREFIX_WAITING_FOR_UPLOAD, seal 70, leader 0 epoch 1, isr 0,1,2\n"} {
 		require.Contains(t, seen, line)
 	}

@@ -114,7 +114,7 @@ func (w *watch) lines(e *ops.WatchEvent) (lines []string) {
 	}
 	for _, t := range e.Topics {
 		w.names[t.TopicID] = t.TopicName
-		lines = append(lines, fmt.Sprintf("topic %s: %s, %d partitions", t.TopicName, t.Origin, t.Partitions))
+		lines = append(lines, fmt.Sprintf("topic %s: %s, %s", t.TopicName, t.Origin, counted(t.Partitions, "partition")))
 	}
 	for _, b := range e.Brokers {
 		state := "live"

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +19,7 @@ import (
 
 func topicCommand() *cobra.Command {
 	return family("topic", "Create, look at, change and delete topics", groupClient,
-		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicDeleteRecordsCommand())
+		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(), topicDeleteRecordsCommand())
 }
 
 func topicCreateCommand() *cobra.Command {
@@ -142,10 +143,15 @@ func topicListCommand() *cobra.Command {
 		Args:       exactly(0),
 	}
 	f := addClientFlags(c)
+	deleted := c.Flags().Bool("deleted", false, "only deleted ones that can be brought back")
 	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
 		all, err := listTopics(cmd.Context(), client)
 		if err != nil {
 			return err
+		}
+		if *deleted {
+			all.Topics = inTrash(all.Topics)
+			return f.print(cmd, all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topic can be brought back") })
 		}
 		return f.print(cmd, all, func(p *printer) {
 			slices.SortStableFunc(all.Topics, func(a, b ops.TopicInfo) int { return strings.Compare(a.TopicName, b.TopicName) })
@@ -197,6 +203,8 @@ func topicDescribeCommand() *cobra.Command {
 	return c
 }
 
+var errNoTopic = errors.New(string(ops.UnknownTopicOrPartition))
+
 // describeTopic finds a topic by its name or its id.
 func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*ops.DescribeTopicResponse, error) {
 	topic, err := client.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: nameOrID})
@@ -207,14 +215,16 @@ func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*o
 		return nil, err
 	}
 	if topic.Error == ops.UnknownTopicOrPartition {
-		return nil, fmt.Errorf("topic %s: %s; `%s topic list` shows those there are", nameOrID, topic.Error, program)
+		return nil, fmt.Errorf("topic %s: %w; `%s topic list` shows those there are", nameOrID, errNoTopic, program)
 	}
 	return topic, refused("topic "+nameOrID, topic.Error)
 }
 
 func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 	p.line(fmt.Sprintf("topic %s  %s  %s", t.TopicName, t.TopicID, t.Origin))
-	if t.DeletedAt >= 0 {
+	if t.PurgeAt != 0 {
+		p.line("deleted at " + at(t.DeletedAt) + ", can be brought back until " + at(t.PurgeAt))
+	} else if t.DeletedAt >= 0 {
 		p.line("deleted at " + at(t.DeletedAt) + ", not purged yet")
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
@@ -234,42 +244,4 @@ func noLogs(t *ops.DescribeTopicResponse) string {
 		return fmt.Sprintf("no diskless logs yet; `%s switch status %s` shows its classic partitions", program, t.TopicName)
 	}
 	return fmt.Sprintf("no partitions yet; `%s topic create %s --partitions 3` adds some", program, t.TopicName)
-}
-
-func topicDeleteCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "delete NAME|ID",
-		Short: "Delete a topic",
-		Long: `Deletes a topic at once, whatever its size: its logs vanish for every reader, its
-name is free. What they held is removed later; see cpnode purge.`,
-		Example: "  cpnode topic delete orders --yes",
-		Args:    exactly(1),
-	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topic, err := describeTopic(cmd.Context(), client, args[0])
-		if err != nil {
-			return err
-		}
-		if err := confirmed(cmd, *yes, deleteQuestion(topic)); err != nil {
-			return err
-		}
-		answer, err := client.DeleteTopics(cmd.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic.TopicID}})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.line(fmt.Sprintf("topic %s deleted (%d logs); `%s purge run` removes what they held", topic.TopicName, answer.LogsDeleted, program))
-		})
-	})
-	return c
-}
-
-func deleteQuestion(t *ops.DescribeTopicResponse) string {
-	var bytes int64
-	for _, l := range t.Logs {
-		bytes += max(l.ByteSize, 0)
-	}
-	return fmt.Sprintf("Delete topic %s (%s): %d partitions, %s? This cannot be undone.", t.TopicName, t.TopicID, len(t.Logs), size(bytes))
 }

@@ -49,7 +49,7 @@ retention would then delete records, it says how many and asks first.`,
 			return err
 		}
 		if after > before {
-			question := fmt.Sprintf("With this, retention deletes about %d records of topic %s for good. Change it?", after, topic.TopicName)
+			question := fmt.Sprintf("With this, retention deletes about %s of topic %s for good. Change it?", counted(after, "record"), topic.TopicName)
 			if err := confirmed(cmd, *yes, question); err != nil {
 				return err
 			}

@@ -164,16 +164,16 @@ func clientVerbs(t *testing.T, endpoints, topicID string) {
 	require.Regexp(t, `wal/1 +uploaded +1\.0 KiB +1 `, mustRun(t, "files", "list", endpoints))
 	require.Contains(t, mustRun(t, "topic", "describe", topicID, endpoints), "1.0 KiB")
 
-	r := cpnode(t, "topic", "delete", "orders", endpoints) // the answer is empty
+	r := cpnode(t, "topic", "delete", "orders", "--now", endpoints) // the answer is empty
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "Delete topic orders ("+topicID+"): 3 partitions, 1.0 KiB? This cannot be undone. [y/N] cpnode: nothing was done")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--yes", endpoints), "topic orders deleted (3 logs)")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints), "topic orders deleted (3 logs)")
 	r = cpnode(t, "topic", "delete", "orders", "--yes", endpoints)
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "topic orders: UNKNOWN_TOPIC_OR_PARTITION")
 
 	require.Regexp(t, `orders +`+topicID+` +3 `, mustRun(t, "purge", "status", endpoints))
-	require.Equal(t, "1 batches deleted, 3 logs purged, 1 files marked\n", mustRun(t, "purge", "run", endpoints))
+	require.Equal(t, "1 batch deleted, 3 logs purged, 1 file marked\n", mustRun(t, "purge", "run", endpoints))
 	require.Equal(t, "no deleted topic waits to be purged\nobjects to be deleted: 1, 1.0 KiB\n", mustRun(t, "purge", "status", endpoints))
 	var status purgeStatus
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "purge", "status", "-o=json", endpoints)), &status))

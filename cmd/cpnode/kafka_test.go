@@ -50,7 +50,7 @@ func TestDevKeepsTheRecordsOfKafkaClients(t *testing.T) {
 	_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "theirs", Batches: []ops.CommitBatch{ops.PlainBatch(topic.TopicID, 0, 1).At(0, 1)}})
 	require.NoError(t, err)
 	endpoints := "--endpoints=" + n.URL()
-	mustRun(t, "topic", "delete", "orders", "--yes", endpoints)
+	mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints)
 	require.Contains(t, mustRun(t, "purge", "run", endpoints), "2 files marked")
 	require.NoError(t, nodes.Eventually(t.Context(), "the broker's object to be deleted", func() (bool, error) {
 		mustRun(t, "worker", "run", "file-cleaner", endpoints)

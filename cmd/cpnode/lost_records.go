@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,54 +23,17 @@ type lostRecords struct {
 }
 
 // findLost looks through all topics for what objects held.
-func findLost(ctx context.Context, client *api.Client, gone map[string]bool) ([]lostRecords, error) {
-	topics, err := listTopics(ctx, client)
-	if err != nil {
-		return nil, err
-	}
-	var lost []lostRecords
-	for _, t := range topics.Topics {
-		if t.DeletedAt >= 0 {
-			continue
+func findLost(ctx context.Context, client *api.Client, gone map[string]bool) (lost []lostRecords, err error) {
+	err = eachBatch(ctx, client, func(b *ops.FoundBatch) {
+		switch end := len(lost) - 1; {
+		case !gone[b.ObjectKey]:
+		case end >= 0 && lost[end].TopicID == b.TopicID && lost[end].Partition == b.Partition && lost[end].LastOffset+1 == b.BaseOffset:
+			lost[end].LastOffset = b.LastOffset
+		default:
+			lost = append(lost, lostRecords{b.TopicID, b.TopicName, b.Partition, b.BaseOffset, b.LastOffset})
 		}
-		topic, err := client.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: t.TopicID})
-		if err != nil {
-			return nil, err
-		}
-		for _, l := range topic.Logs {
-			found, err := lostOfLog(ctx, client, &t, &l, gone)
-			if err != nil {
-				return nil, err
-			}
-			lost = append(lost, found...)
-		}
-	}
-	return lost, nil
-}
-
-func lostOfLog(ctx context.Context, client *api.Client, t *ops.TopicInfo, l *ops.LogInfo, gone map[string]bool) (lost []lostRecords, err error) {
-	for next := l.LogStartOffset; next < l.HighWatermark; {
-		answer, err := client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: pageRows, Requests: []ops.FindBatches{
-			{TopicID: t.TopicID, Partition: l.Partition, StartingOffset: next, MaxPartitionFetchBytes: math.MaxInt32}}})
-		if err != nil {
-			return nil, err
-		}
-		batches := answer.Responses[0].Batches
-		if len(batches) == 0 { // it was cut meanwhile, or ends here
-			return lost, nil
-		}
-		for _, b := range batches {
-			next = b.LastOffset + 1
-			switch end := len(lost) - 1; {
-			case !gone[b.ObjectKey]:
-			case end >= 0 && lost[end].LastOffset+1 == b.BaseOffset:
-				lost[end].LastOffset = b.LastOffset
-			default:
-				lost = append(lost, lostRecords{t.TopicID, t.TopicName, l.Partition, b.BaseOffset, b.LastOffset})
-			}
-		}
-	}
-	return lost, nil
+	})
+	return lost, err
 }
 
 // printLost says which records are lost, and how readers come past them.

@@ -126,3 +126,11 @@ func TestWildcardIsNotAdvertised(t *testing.T) {
 	require.Equal(t, exitOK, code)
 	require.Regexp(t, `\n  http  http://localhost:\d+\n`, out.text.String())
 }
+
+func TestStatusNamesEveryEndpointThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	a, b := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
+	defer a.Close()
+	defer b.Close()
+	require.Regexp(t, "none of the 2 endpoints answers\n  "+a.URL+": .*\n  "+b.URL+": ", refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
+}

@@ -50,6 +50,7 @@ var sections = []section{
 	{"Kafka clients", "Of a node with `kafka.listen.addr`.", []string{"kafka"}},
 	{"Topic purger", "", []string{"topic_purger"}},
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},
+	{"Orphan scanner", "Only with an object store (`object.store.type`).", []string{"orphan_scanner"}},
 	{"Merger", "Where Kafka's clients are served (`kafka.listen.addr`).", []string{"merger"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
 	{"Consolidation pruner", "", []string{"consolidation_pruner"}},

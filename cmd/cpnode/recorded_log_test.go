@@ -93,6 +93,7 @@ func recordLevel(t *testing.T) {
 	}
 	clock.Store(1_800_000_000_000) // after all of them: while the state is ahead nothing expires
 	proposeGroups(t, nodes)
+	proposeTrash(t, nodes, clock)
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them
@@ -116,6 +117,18 @@ func recordLevel(t *testing.T) {
 	require.NoError(t, err)
 	_, err = fmt.Fprintln(f, name, digest)
 	require.NoError(t, errors.Join(err, f.Close()))
+}
+
+// proposeTrash has a topic come back once, and then be purged when its time has come.
+func proposeTrash(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
+	id := store.TopicID{0xdd, 15: 1}
+	trash := &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}}
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "mistake", NumPartitions: 2}}})
+	propose(t, nodes, trash)
+	propose(t, nodes, &ops.UndeleteTopicRequest{TopicID: id, TopicName: "saved"})
+	propose(t, nodes, trash)
+	clock.Add(ops.DefaultSettings().UndeleteWindowMs)
+	propose(t, nodes, &ops.PurgeDeletedLogsRequest{})
 }
 
 // embeddedNode is a node of this process with its directory.

@@ -61,10 +61,13 @@ func startWorkers(c config.Config, node *raftnode.Node, plane *api.Embedded, fil
 	if objects != nil {
 		node.WhileLeading(func(ctx context.Context) { sayUnready(ctx, objects, logger) })
 		start(w, "file-cleaner", purger.NewFileCleaner(c.FileCleaner, files, objects, deps), cleanTotals)
+		start(w, "orphan-scanner", purger.NewOrphanScanner(c.OrphanScanner, plane, objects, deps), scanTotals)
 	} else {
 		logger.Info("objects are not deleted: object.store.type is none")
-		w.once["file-cleaner"] = func(context.Context) ([]api.WorkerTotal, error) {
-			return nil, ops.Errorf(ops.InvalidRequest, "worker: file-cleaner has no object store; give object.store.type to all nodes, and restart them")
+		for _, name := range []string{"file-cleaner", "orphan-scanner"} {
+			w.once[name] = func(context.Context) ([]api.WorkerTotal, error) {
+				return nil, ops.Errorf(ops.InvalidRequest, "worker: %s has no object store; give object.store.type to all nodes, and restart them", name)
+			}
 		}
 	}
 	if objects != nil && c.ServesKafka() {
@@ -125,6 +128,12 @@ func cleanTotals(t purger.CleanTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
 		{Name: "objects_deleted", Value: t.ObjectsDeleted}, {Name: "bytes_deleted", Value: t.BytesDeleted}, {Name: "files_forgotten", Value: t.FilesForgotten},
 		{Name: "objects_failed", Value: t.ObjectsFailed}, {Name: "cap_reached", Value: number(t.CapReached)},
+	}
+}
+
+func scanTotals(t purger.ScanTotals) []api.WorkerTotal {
+	return []api.WorkerTotal{
+		{Name: "objects", Value: t.Objects}, {Name: "orphans", Value: t.Orphans}, {Name: "orphan_bytes", Value: t.OrphanBytes}, {Name: "more_remain", Value: number(t.MoreRemain)},
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cpnode/cpnode/raftnode/quiet"
+	"github.com/cpnode/cpnode/internal/quiet"
 )
 
 // Parse makes keys of the contents of files. With replacing there are keys that work, so it can afford to be strict.

@@ -18,7 +18,7 @@ import (
 var vanishing = []string{
 	"--merge.interval.ms", "1000", "--merge.min.age.ms", "1000", "--retention.enforcement.interval.ms", "1000",
 	"--topic.purger.interval.ms", "1000", "--file.cleaner.interval.ms", "1000", "--file.cleaner.retention.period.ms", "1000",
-	"--fetch.cache.max.bytes", "0",
+	"--fetch.cache.max.bytes", "0", "--topic.undelete.window.ms", "0",
 }
 
 const (

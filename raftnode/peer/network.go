@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/raftnode/quiet"
+	"github.com/cpnode/cpnode/internal/quiet"
 )
 
 const (

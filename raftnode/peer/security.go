@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/raftnode/quiet"
+	"github.com/cpnode/cpnode/internal/quiet"
 )
 
 // TLSFiles names PEM files. They are read again when they change.

@@ -34,10 +34,11 @@ type Config struct {
 	HTTPInsecure, KafkaInsecure, Insecure bool
 	// RequestMemory is api.EmbeddedConfig.RequestMemory.
 	RequestMemory int64
-	// TopicPurger, FileCleaner and Pruner are those of the background workers.
-	TopicPurger purger.TopicPurgerConfig
-	FileCleaner purger.FileCleanerConfig
-	Pruner      pruner.Config
+	// TopicPurger, FileCleaner, OrphanScanner and Pruner are those of the background workers.
+	TopicPurger   purger.TopicPurgerConfig
+	FileCleaner   purger.FileCleanerConfig
+	OrphanScanner purger.OrphanScannerConfig
+	Pruner        pruner.Config
 	// Merge is how batches that Kafka's clients wrote are merged.
 	Merge merge.Config
 	// ObjectStore is where the objects of files lie, of type NoObjectStore when that is
@@ -73,6 +74,7 @@ func Default() Config {
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory, LogLevel: slog.LevelInfo, LogFormat: LogText,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merge.DefaultConfig(),
 		ObjectStore: objectstore.Config{Type: NoObjectStore}, Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
+		OrphanScanner: purger.DefaultOrphanScannerConfig(),
 	}
 }
 

@@ -1,0 +1,30 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Trash is what a ControlPlane also has if topics that clients delete can be brought back.
+type Trash interface {
+	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...api.Option) (*ops.TrashTopicsResponse, error)
+}
+
+var _ Trash = (*api.Embedded)(nil)
+
+// discard deletes a topic; for good where the cluster has no trash yet.
+func (b *Broker) discard(ctx context.Context, id store.TopicID, done *api.Info) error {
+	ids := []store.TopicID{id}
+	if trash, ok := b.plane.(Trash); ok {
+		_, err := trash.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))
+		if !errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
+			return err
+		}
+	}
+	_, err := b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids}, api.Observe(done))
+	return err
+}

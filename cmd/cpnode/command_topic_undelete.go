@@ -1,0 +1,92 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+func topicUndeleteCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "undelete NAME|ID",
+
+		SuggestFor: []string{"restore", "undo"},
+		Short:      "Bring a deleted topic back",
+		Long: `Brings back a deleted topic with its id, records, configuration, producers and
+group offsets. cpnode topic list --deleted shows which can be, and until when.`,
+		Example: "  cpnode topic undelete orders\n  cpnode topic undelete orders --name orders-old",
+		Args:    exactly(1),
+	}
+	f := addClientFlags(c)
+	newName := c.Flags().String("name", "", "name that it is to have; default: the one it had")
+	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+		topic, err := topicInTrash(cmd.Context(), client, args[0])
+		if err != nil {
+			return err
+		}
+		name := cmp.Or(*newName, topic.TopicName)
+		answer, err := client.UndeleteTopic(cmd.Context(), &ops.UndeleteTopicRequest{TopicID: topic.TopicID, TopicName: name})
+		switch {
+		case err != nil:
+			return err
+		case answer.Error == ops.TopicAlreadyExists:
+			return fmt.Errorf("another topic is called %s: delete that one first, or give this one a free name with --name", name)
+		case answer.Error != ops.None:
+			return fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
+		}
+		return f.print(cmd, answer, func(p *printer) {
+			p.line(fmt.Sprintf("topic %s  %s  is back with %s", name, topic.TopicID, counted(topic.Partitions, "partition")))
+		})
+	})
+	return c
+}
+
+// topicInTrash is the one topic of a name or an id that can be brought back. Among several it does not guess.
+func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*ops.TopicInfo, error) {
+	all, err := listTopics(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	id, notID := store.ParseTopicID(nameOrID)
+	named := slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.TopicName != nameOrID && (notID != nil || t.TopicID != id) })
+	switch found := inTrash(named); {
+	case len(found) == 1:
+		return &found[0], nil
+	case len(found) > 1:
+		var list strings.Builder
+		for _, t := range found {
+			fmt.Fprintf(&list, "\n  %s  deleted at %s, %s", t.TopicID, at(t.DeletedAt), counted(t.Partitions, "partition"))
+		}
+		return nil, fmt.Errorf("%d deleted topics were called %s; name one by its id:%s", len(found), nameOrID, &list)
+	case slices.ContainsFunc(named, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 }):
+		return nil, fmt.Errorf("topic %s: its deletion is final, and it is being purged", nameOrID)
+	case len(named) > 0:
+		return nil, fmt.Errorf("topic %s is not deleted", nameOrID)
+	}
+	return nil, fmt.Errorf("there is no topic %s, or it was purged; `%s topic list --deleted` shows those that are kept", nameOrID, program)
+}
+
+// inTrash is those of the topics that can be brought back, oldest deletion first.
+func inTrash(topics []ops.TopicInfo) []ops.TopicInfo {
+	kept := slices.DeleteFunc(slices.Clone(topics), func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+	slices.SortStableFunc(kept, func(a, b ops.TopicInfo) int { return cmp.Compare(a.DeletedAt, b.DeletedAt) })
+	return kept
+}
+
+// printDeletedTopics prints none when there are none.
+func printDeletedTopics(p *printer, topics []ops.TopicInfo, none string) {
+	rows := make([][]string, len(topics))
+	for i, t := range topics {
+		rows[i] = []string{t.TopicName, t.TopicID.String(), strconv.FormatInt(t.Partitions, 10), at(t.DeletedAt), at(cmp.Or(t.PurgeAt, -1))}
+	}
+	p.tableOr(none, []string{"NAME", "ID", "LOGS LEFT", "DELETED", "KEPT UNTIL"}, rows)
+}

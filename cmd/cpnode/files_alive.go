@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// aliveFiles is the output of `cpnode files list --alive -o json`.
+type aliveFiles struct {
+	Files []aliveFile `json:"files"`
+	Next  string      `json:"next"`
+}
+
+type aliveFile struct {
+	ops.FileInfo
+	AliveBytes int64 `json:"alive_bytes" doc:"Of the batches that live topics have in it."`
+}
+
+// measureAlive goes through all batches, since a file knows how many refer to it, but not which.
+func measureAlive(ctx context.Context, client *api.Client, files *ops.ListFilesResponse) (*aliveFiles, error) {
+	alive := &aliveFiles{Files: make([]aliveFile, len(files.Files)), Next: files.Next}
+	inUse := map[string]*aliveFile{}
+	for i, f := range files.Files {
+		alive.Files[i].FileInfo = f
+		if f.BatchCount > 0 {
+			inUse[f.ObjectKey] = &alive.Files[i]
+		}
+	}
+	if len(inUse) == 0 {
+		return alive, nil
+	}
+	return alive, eachBatch(ctx, client, func(b *ops.FoundBatch) {
+		if f := inUse[b.ObjectKey]; f != nil {
+			f.AliveBytes += b.ByteSize
+		}
+	})
+}
+
+func (a *aliveFiles) print(p *printer, none string) {
+	var alive, all int64
+	rows := make([][]string, len(a.Files))
+	for i, f := range a.Files {
+		rows[i] = append(fileRow(&f.FileInfo), shareOf(f.AliveBytes, f.Size))
+		alive, all = alive+f.AliveBytes, all+f.Size
+	}
+	p.tableOr(none, append(fileHeader(), "ALIVE"), rows)
+	if len(rows) > 0 {
+		p.line(fmt.Sprintf("alive: %s of %s", shareOf(alive, all), size(all)))
+	}
+	printNext(p, a.Next)
+}
+
+func shareOf(part, whole int64) string {
+	if whole == 0 {
+		return size(part)
+	}
+	return fmt.Sprintf("%s (%.0f%%)", size(part), 100*float64(part)/float64(whole))
+}

@@ -1,0 +1,127 @@
+package purger
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// OrphanAge is how old an object must be to count as an orphan: the commit of a younger one may be on its way.
+const OrphanAge = 24 * time.Hour
+
+// OrphanScannerConfig is orphan.scanner.* of the configuration.
+type OrphanScannerConfig struct {
+	Interval           time.Duration // between two passes over the store; 0 = none but by RunOnce
+	MaxObjectsPerCycle int64         // 0 = all
+}
+
+// DefaultOrphanScannerConfig is what docs/configuration.md says.
+func DefaultOrphanScannerConfig() OrphanScannerConfig {
+	return OrphanScannerConfig{Interval: 6 * time.Hour, MaxObjectsPerCycle: 10_000}
+}
+
+// ScanTotals count what the present pass over the store has looked at and found.
+type ScanTotals struct {
+	Objects, Orphans, OrphanBytes int64
+	MoreRemain                    bool // the next cycle goes on with this pass
+}
+
+// OrphanScanner counts the objects that no file knows, a part of the store in each cycle. It deletes nothing: only
+// an operator can tell that they are not somebody else's.
+type OrphanScanner struct {
+	worker  *worker.Worker
+	config  OrphanScannerConfig
+	index   FileIndex
+	objects objectstore.Store
+
+	// These belong to the cycle under way.
+	after          string // key that the pass has come to
+	pass, lastPass ScanTotals
+
+	orphans, bytes prometheus.Gauge
+}
+
+// NewOrphanScanner makes one that does nothing until it runs.
+func NewOrphanScanner(config OrphanScannerConfig, index FileIndex, objects objectstore.Store, deps worker.Deps) *OrphanScanner {
+	m := worker.Metrics{Prefix: "orphan_scanner", Registerer: deps.Registerer}
+	return &OrphanScanner{
+		worker: worker.New("orphan-scanner", m, deps), config: config, index: index, objects: objects,
+		orphans: m.Gauge("orphans", "Objects older than a day that no file knows, by the leader's last pass over the store, or the present one if that has found more."),
+		bytes:   m.Gauge("orphan_bytes", "Size of the objects that no file knows."),
+	}
+}
+
+// Run scans until ctx ends. It waits before the first cycle, since a new leader has more urgent work, and a whole
+// interval after a failure, since credentials may lack the right to list.
+func (s *OrphanScanner) Run(ctx context.Context) {
+	if s.config.Interval <= 0 {
+		return
+	}
+	defer s.orphans.Set(0) // from then on it is for another node to say
+	defer s.bytes.Set(0)
+	for soon := true; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.worker.Clock.After(pace(s.config.Interval, soon)):
+		}
+		totals, err := s.RunOnce(ctx)
+		if err != nil && ctx.Err() == nil {
+			s.worker.Logger.Warn("objects that no file knows cannot be counted; orphan.scanner.interval.ms=0 stops trying", "error", err)
+		}
+		soon = totals.MoreRemain
+	}
+}
+
+// RunOnce carries out one cycle now, after one that is under way. One that fails is done again by the next.
+func (s *OrphanScanner) RunOnce(ctx context.Context) (totals ScanTotals, err error) {
+	err = s.worker.Once(ctx, func(ctx context.Context) error {
+		part := &listedPart{Store: s.objects, after: s.after, limit: s.config.MaxObjectsPerCycle}
+		f := newFinder(part, s.index, OrphanOptions{ModifiedBefore: s.worker.Clock.Now().Add(-OrphanAge)})
+		if err := f.lookUpObjects(ctx); err != nil {
+			return fmt.Errorf("scanning for orphans: %w", err)
+		}
+		totals = ScanTotals{s.pass.Objects + f.totals.Objects, s.pass.Orphans + f.totals.Orphans, s.pass.OrphanBytes + f.totals.OrphanBytes, part.more}
+		s.record(totals, part.after)
+		return nil
+	})
+	return totals, err
+}
+
+func (s *OrphanScanner) record(t ScanTotals, after string) {
+	s.pass, s.after = t, after
+	if !t.MoreRemain {
+		s.lastPass, s.pass, s.after = t, ScanTotals{}, ""
+	}
+	s.orphans.Set(float64(max(t.Orphans, s.lastPass.Orphans)))
+	s.bytes.Set(float64(max(t.OrphanBytes, s.lastPass.OrphanBytes)))
+	if !t.MoreRemain && t.Orphans > 0 {
+		s.worker.Logger.Info("found objects that no file knows; `cpnode check --objects` lists them", "objects", t.Orphans, "bytes", t.OrphanBytes)
+	}
+}
+
+// listedPart is a store of which only some objects are listed.
+type listedPart struct {
+	objectstore.Store
+	after string // moves on with the listing
+	limit int64  // 0 = none
+	more  bool   // the limit left some
+}
+
+// List implements objectstore.Store.
+func (p *listedPart) List(ctx context.Context, prefix, _ string, fn func(objectstore.Object) bool) error {
+	listed := int64(0)
+	return p.Store.List(ctx, prefix, p.after, func(o objectstore.Object) bool {
+		if p.more = p.limit > 0 && listed == p.limit; p.more {
+			return false
+		}
+		listed++
+		p.after = o.Key
+		return fn(o)
+	})
+}

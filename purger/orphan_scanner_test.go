@@ -1,0 +1,49 @@
+package purger
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/worker"
+)
+
+func TestOrphansAreCountedPartByPart(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	objects := objectstore.NewMemory(w.clock.Now)
+	w.create(1)
+	putObject(t, objects, "a", "12")
+	w.commit(objects, "b", 1)
+	putObject(t, objects, "c", "345")
+	w.clock.Advance(OrphanAge + time.Second)
+	putObject(t, objects, "young", "under way")
+	s := NewOrphanScanner(OrphanScannerConfig{Interval: time.Second, MaxObjectsPerCycle: 2}, w, objects, worker.Deps{Clock: w.clock})
+	cycle := func(want ScanTotals, shown int) {
+		t.Helper()
+		totals, err := s.RunOnce(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, want, totals)
+		require.Equal(t, shown, int(testutil.ToFloat64(s.orphans)))
+	}
+	cycle(ScanTotals{2, 1, 2, true}, 1)
+	cycle(ScanTotals{4, 2, 5, false}, 2)
+	require.NoError(t, objects.Delete(t.Context(), []string{"a"})[0])
+	cycle(ScanTotals{2, 1, 3, true}, 2)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(ctx) })
+	require.Eventually(t, func() bool {
+		w.clock.Advance(time.Second)
+		return testutil.ToFloat64(s.bytes) == 3
+	}, time.Minute, 10*time.Millisecond)
+	stop()
+	running.Wait()
+	require.Zero(t, testutil.ToFloat64(s.orphans))
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,10 +48,17 @@ type Config struct {
 	Peers []Peer
 
 	// RaftTLS and RaftSecretFile are how nodes recognise each other: by certificates,
-	// or by a secret that all of them share. Set at most one of the two.
+	// or by a secret that all of them share. Both are set only on the way to TLS.
 	RaftTLS        TLSFiles
 	RaftSecretFile string
-	// Insecure permits a RaftAddr beyond loopback without either of them.
+	// RaftTLSMode is the step of that way: peer.TLSAccept, peer.TLSDial, or peer.TLSRequire, for which empty stands.
+	RaftTLSMode string
+	// RaftTLSNames are common or DNS names, one of which each node's certificate bears. Without any, every
+	// certificate of the authority is a node's.
+	RaftTLSNames []string
+	// ClientCAFile holds the authorities of clients, if any. Where they are the nodes' too, RaftTLSNames must be given.
+	ClientCAFile string
+	// Insecure permits a RaftAddr beyond loopback that takes connections with neither certificate nor secret.
 	Insecure bool
 
 	// DeadNodeCleanup is how long a voter may be silent before the leader removes it.
@@ -181,7 +189,7 @@ type Surroundings struct {
 // and cost no more than 200 do (BenchmarkSyncPoints of package store).
 func DefaultConfig() Config {
 	return Config{
-		RaftAddr: "127.0.0.1:7400",
+		RaftAddr: "127.0.0.1:7400", RaftTLSMode: peer.TLSRequire,
 		Settings: ops.DefaultSettings(), MaxProposals: 4096, MaxProposalBytes: 64 << 20,
 		OutcomeTimeout: 10 * time.Second, ReadTimeout: 5 * time.Second,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond,
@@ -201,6 +209,7 @@ const (
 	raftAddr       field.Name = "RaftAddr"
 	raftAdvertise  field.Name = "RaftAdvertise"
 	raftTLS        field.Name = "RaftTLS"
+	raftTLSMode    field.Name = "RaftTLSMode"
 	raftSecretFile field.Name = "RaftSecretFile"
 )
 
@@ -275,14 +284,29 @@ func (c *Config) validatePeers() error {
 	return nil
 }
 
+// Security is what the raft port goes by.
+func (c *Config) Security() peer.SecurityConfig {
+	return peer.SecurityConfig{TLS: c.RaftTLS, Mode: c.RaftTLSMode, Names: c.RaftTLSNames, ClientCAFile: c.ClientCAFile, SecretFile: c.RaftSecretFile}
+}
+
 func (c *Config) validateSecurity() error {
+	moving := c.RaftTLSMode == peer.TLSAccept || c.RaftTLSMode == peer.TLSDial
+	exposed := c.RaftSecretFile == "" && !c.Insecure && !hostport.Loopback(c.RaftAddr) // where plain connections are taken
 	t, given := c.RaftTLS, c.RaftTLS != TLSFiles{}
 	switch {
 	case given && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
 		return field.Errorf(raftTLS, "certificate, key and authority go together")
-	case given && c.RaftSecretFile != "":
-		return field.Errorf(raftSecretFile, "is not used with %s; give one of them", raftTLS)
-	case !given && c.RaftSecretFile == "" && !c.Insecure && !hostport.Loopback(c.RaftAddr):
+	case !moving && c.RaftTLSMode != "" && c.RaftTLSMode != peer.TLSRequire:
+		return field.Errorf(raftTLSMode, "%q must be %q, %q or %q", c.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
+	case !given && (moving || len(c.RaftTLSNames) > 0):
+		return field.Errorf(raftTLS, "certificate, key and authority must be given with %s or %s", raftTLSMode, field.Name("RaftTLSNames"))
+	case slices.Contains(c.RaftTLSNames, ""):
+		return field.Errorf("RaftTLSNames", "no name may be empty")
+	case moving && exposed:
+		return field.Errorf(raftTLSMode, "%s takes plain connections too, and %s is not a loopback address; keep %s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, field.Name("Insecure"), peer.TLSRequire)
+	case given && !moving && c.RaftSecretFile != "":
+		return field.Errorf(raftSecretFile, "is not used with %s; give one of them, or %s while a running cluster moves to TLS", raftTLS, raftTLSMode)
+	case !given && exposed:
 		return field.Errorf(raftAddr, "%s is not a loopback address, and whoever reaches it could change the cluster; give %s or %s, or %s on a network you trust", c.RaftAddr, raftTLS, raftSecretFile, field.Name("Insecure"))
 	case c.DeadNodeCleanup < 0:
 		return field.Errorf("DeadNodeCleanup", "must not be negative")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
@@ -26,7 +27,7 @@ type health struct {
 	members    *members
 	clocks     *clocks
 
-	certificate certificate
+	certificate keyfiles.Expiry
 
 	space    space
 	progress progress
@@ -53,7 +54,7 @@ func (h *health) watch() {
 			now := time.Now()
 			h.wall.look()
 			h.space.look(now)
-			h.certificate.look(now)
+			h.certificate.Look(now)
 			h.judgeLeader(&w, now)
 		case <-h.ctx.Done():
 			return

@@ -134,7 +134,9 @@ func (n *Node) gauges() []prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read)
 	}
 	return []prometheus.Collector{
-		stateCollector{n}, memberCollector{n}, n.health.certificate.metric(),
+		stateCollector{n}, memberCollector{n}, n.health.certificate.Metric("cpnode_raft_certificate_end_timestamp_seconds"),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "cpnode_raft_refused_connections_total",
+			Help: "Connections that the raft port did not let in: for their certificate, their secret, or what they said."}, func() float64 { return float64(n.network.Refusals()) }),
 		gauge("cpnode_raft_term", "Present term.", func() float64 { return float64(n.raft.CurrentTerm()) }),
 		gauge("cpnode_raft_leader", "1 on the leader.", func() float64 { return one(n.raft.State() == raft.Leader) }),
 		gauge("cpnode_raft_has_leader", "1 when a leader is known.", func() float64 { return one(n.LeaderID() != "") }),

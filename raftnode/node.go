@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/store"
@@ -142,11 +143,11 @@ func (n *Node) checkCluster() error {
 
 // openNetwork makes the raft port, through which nobody comes before start.
 func (n *Node) openNetwork() error {
-	security, err := peer.NewSecurity(n.config.RaftTLS, n.config.RaftSecretFile, n.logger)
+	security, err := n.config.Security().Open(n.logger)
 	if err != nil {
 		return err
 	}
-	n.health.certificate = certificate{security: security, logger: n.logger}
+	n.health.certificate = keyfiles.Expiry{Ends: security.Ends, For: "the raft port", Peer: "other node", Logger: n.logger}
 	if n.network, err = peer.Listen(n.config.RaftAddr, peer.Options{
 		Security: security, Logger: n.logger, Self: n.self, Judge: n.members.judge, Listen: n.config.Surroundings.Listen, Dial: n.config.Surroundings.Dial,
 	}); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/internal/certs"
+	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
 func TestClusterWithTLS(t *testing.T) {
@@ -48,6 +49,7 @@ func TestClusterWithSecret(t *testing.T) {
 
 func TestSecurityIsChecked(t *testing.T) {
 	t.Parallel()
+	files := TLSFiles(certs.New(t).Issue(t.TempDir()))
 	for _, c := range []struct {
 		change func(*Config)
 		says   string
@@ -57,6 +59,12 @@ func TestSecurityIsChecked(t *testing.T) {
 		{func(c *Config) { c.RaftSecretFile = certs.SecretFile(t, "short") }, "at least 16 are needed"},
 		{func(c *Config) { c.RaftSecretFile = filepath.Join(t.TempDir(), "none") }, "no such file"},
 		{func(c *Config) { c.RaftTLS.CAFile = "x" }, "go together"},
+		{func(c *Config) { c.RaftTLSMode = "prefer" }, `RaftTLSMode: "prefer" must be`},
+		{func(c *Config) { c.RaftTLSMode = peer.TLSDial }, "must be given with RaftTLSMode"},
+		{func(c *Config) { c.RaftTLS, c.RaftTLSMode, c.RaftAddr = files, peer.TLSDial, "0.0.0.0:0" }, "takes plain connections too"},
+		{func(c *Config) { c.RaftTLS, c.RaftTLSNames = files, []string{""} }, "no name may be empty"},
+		{func(c *Config) { c.RaftTLS, c.RaftTLSNames = files, []string{"other"} }, "none of them is in raft.tls.names"},
+		{func(c *Config) { c.RaftTLS, c.ClientCAFile = files, files.CAFile }, "signs clients too"},
 		{func(c *Config) { c.RaftTLS = TLSFiles{CertFile: "x", KeyFile: "x", CAFile: "x"} }, "no such file"},
 	} {
 		config := testConfig(t, "n1")

@@ -43,6 +43,14 @@ groups:
             Put a new certificate of the same authority in place of raft.tls.cert.file and raft.tls.key.file. The node reads
             them again by itself.
 
+      - alert: CpnodeCertificateForClientsEnds
+        expr: cpnode_tls_certificate_end_timestamp_seconds > 0 and cpnode_tls_certificate_end_timestamp_seconds < time() + 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the certificate that it shows to clients ends within two weeks"
+          action: >-
+            Put a new certificate in place of tls.cert.file and tls.key.file. The node reads them again by itself.
+
       - alert: CpnodeNoFailureTolerated
         expr: max by (job) (cpnode_failures_tolerated) < 1 and on (job) max by (job) (cpnode_members{role="voter"}) > 1
         for: 5m

@@ -42,6 +42,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 23h, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30h, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
 
+  - name: certificate for clients that ends
+    interval: 1h
+    input_series:
+      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="a"}', values: '1296000x60'}
+      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="b"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 23h, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30h, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateForClientsEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
+
   - name: node down
     interval: 15s
     input_series:

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -31,6 +32,7 @@ type Network struct {
 	book     addressBook
 	handlers map[Kind]func(net.Conn, Party)
 	refused  quiet.Lines
+	refusals atomic.Uint64
 	greeting chan struct{}
 
 	mu     sync.Mutex
@@ -79,6 +81,9 @@ func (nw *Network) Addr() string { return nw.listener.Addr().String() }
 
 // Heard is where the node last said that it is reached, empty when it has not.
 func (nw *Network) Heard(id raft.ServerID) string { return nw.book.of(id) }
+
+// Refusals counts the connections that came and did not get through their hello.
+func (nw *Network) Refusals() uint64 { return nw.refusals.Load() }
 
 // Start lets others in.
 func (nw *Network) Start() {
@@ -137,6 +142,7 @@ func (nw *Network) serve(raw net.Conn) {
 	conn, kind, from, err := nw.welcome(raw)
 	<-nw.greeting
 	if err != nil {
+		nw.refusals.Add(1)
 		from := raw.RemoteAddr().String()
 		host, _, _ := net.SplitHostPort(from) // empty where there are no ports
 		nw.refused.Say(host+err.Error(), func() {
@@ -154,17 +160,10 @@ func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
 	if err := raw.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return fail(err)
 	}
-	conn, err := nw.options.Security.server(raw)
+	head := make([]byte, 2, 2+2+greetingLimit)
+	conn, err := nw.options.Security.server(raw, head)
 	if err != nil {
 		return fail(err)
-	}
-	head := make([]byte, 2, 2+2+greetingLimit)
-	if _, err := io.ReadFull(conn, head); err != nil {
-		return fail(fmt.Errorf("hello: %w", err))
-	}
-	if head[0] == tlsHandshake {
-		refusePlainly(conn)
-		return fail(errors.New("hello: the other side uses TLS, this node does not"))
 	}
 	kind := Kind(head[0])
 	from := &Hello{}
@@ -175,10 +174,7 @@ func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
 	if err := from.check(); err != nil {
 		return fail(fmt.Errorf("hello: %w", err))
 	}
-	secret, err := nw.options.Security.sharedSecret()
-	if err != nil {
-		return fail(err)
-	}
+	secret := nw.options.Security.sharedSecret(conn)
 	said := answer{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret)}
 	if err := nw.answerHello(conn, from, said, helloFrame, secret); err != nil {
 		return fail(err)
@@ -259,10 +255,7 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 	if err != nil {
 		return fail(err)
 	}
-	secret, err := nw.options.Security.sharedSecret()
-	if err != nil {
-		return fail(err)
-	}
+	secret := nw.options.Security.sharedSecret(conn)
 	mine := &Hello{Party: nw.options.Self(), Want: want}
 	if secret != nil {
 		mine.Nonce = newNonce()
@@ -296,7 +289,7 @@ func readAnswer(conn net.Conn, other *answer) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("no answer to hello: %w", err)
 	case other.Verdict == RefusedTLS:
-		return nil, fmt.Errorf("%w: it uses TLS, this node does not: give it a certificate too", ErrRefused)
+		return nil, fmt.Errorf("%w: it uses TLS, this node does not: give it a certificate too; %s", ErrRefused, stepByStep)
 	}
 	return frame, other.check()
 }

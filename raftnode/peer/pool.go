@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -11,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/internal/door"
 )
 
 // PoolLimit is how many requests may use a pool at once.
@@ -118,9 +119,7 @@ func (p *Pool) Close() {
 // connection. A request on a connection that a leader closed when it went away
 // would fail with its outcome unknown, though nothing was done.
 func alive(conn net.Conn) bool {
-	if secured, ok := conn.(*tls.Conn); ok {
-		conn = secured.NetConn()
-	}
+	conn = door.Bare(conn)
 	file, ok := conn.(syscall.Conn)
 	if !ok {
 		return silent(conn)

@@ -18,8 +18,13 @@ import (
 // openPort is a raft port that lets in whoever proves what it must, and echoes frames.
 func openPort(t *testing.T, id string, files TLSFiles, secretFile string) *Network {
 	t.Helper()
+	return openPortWith(t, id, SecurityConfig{TLS: files, SecretFile: secretFile})
+}
+
+func openPortWith(t *testing.T, id string, config SecurityConfig) *Network {
+	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	security, err := NewSecurity(files, secretFile, logger)
+	security, err := config.Open(logger)
 	require.NoError(t, err)
 	var nw *Network
 	nw, err = Listen("127.0.0.1:0", Options{
@@ -139,14 +144,12 @@ func TestWrongKeysDoNotReplaceGoodOnes(t *testing.T) {
 		log.Reset()
 		require.NoError(t, os.WriteFile(path, []byte(c.file), 0o600))
 		require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(time.Duration(i+1)*time.Minute)))
-		secret, err := s.sharedSecret()
-		require.NoError(t, err)
+		secret := s.sharedSecret(nil)
 		require.Equal(t, c.used, string(secret))
 		require.Contains(t, log.String(), c.says)
 	}
 	require.NoError(t, os.Remove(path))
-	secret, err := s.sharedSecret()
-	require.NoError(t, err)
+	secret := s.sharedSecret(nil)
 	require.Equal(t, "another long secret", string(secret))
 	require.Contains(t, log.String(), "no such file")
 }

@@ -82,6 +82,7 @@ func Default() Config {
 func (c *Config) RaftNode() raftnode.Config {
 	node := c.Node
 	node.Insecure = node.Insecure || c.Insecure
+	node.ClientCAFile = c.TLS.ClientCAFile
 	return node
 }
 
@@ -122,6 +123,7 @@ func (c *Config) Validate() error {
 var fieldKeys = map[field.Name]string{
 	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr", "RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
 	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes", "RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
+	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
 	"S3.AccessKey, S3.SecretKey": "object.store.access.key, object.store.secret.key.file",

@@ -60,6 +60,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = "json"
 		case "tls.client.auth":
 			sample = "required"
+		case "raft.tls.mode":
+			sample = "dial"
 		case "state.sync":
 			sample = "always"
 		case "raft.log.store":

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -23,15 +24,8 @@ func (c *Config) Doubts() (doubts []string) {
 
 // CheckFiles looks whether the files that are named exist and hold what they should. Nothing is asked of other machines.
 func (c *Config) CheckFiles(ctx context.Context) (err error) {
-	if _, err := peer.NewSecurity(c.Node.RaftTLS, c.Node.RaftSecretFile, slog.New(slog.DiscardHandler)); err != nil {
-		key := "raft.secret.file"
-		if c.Node.RaftSecretFile == "" {
-			key = "raft.tls.*"
-		}
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	if _, err := c.TLS.files().Read(); err != nil {
-		return fmt.Errorf("tls.*: %w", err)
+	if err := c.checkKeyFiles(); err != nil {
+		return err
 	}
 	store, err := c.LazyObjectStore()
 	if err != nil || store == nil {
@@ -42,6 +36,25 @@ func (c *Config) CheckFiles(ctx context.Context) (err error) {
 		if err := store.Ready(ctx); err != nil {
 			return fmt.Errorf("object.store.directory: %w", err)
 		}
+	}
+	return nil
+}
+
+// checkKeyFiles is stricter than a node that starts: it refuses a certificate that has ended.
+func (c *Config) checkKeyFiles() error {
+	node, silent := c.RaftNode(), slog.New(slog.DiscardHandler)
+	if _, err := peer.NewSecurity(peer.TLSFiles{}, node.RaftSecretFile, silent); err != nil {
+		return fmt.Errorf("raft.secret.file: %w", err)
+	}
+	if _, err := c.TLS.files().Read(); err != nil {
+		return fmt.Errorf("tls.*: %w", err)
+	}
+	_, err := keyfiles.Files(node.RaftTLS).Read()
+	if err == nil {
+		_, err = node.Security().Open(silent)
+	}
+	if err != nil {
+		return fmt.Errorf("raft.tls.*: %w", err)
 	}
 	return nil
 }

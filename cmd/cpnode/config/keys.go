@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
 // Key is one line of the registry.
@@ -81,11 +82,17 @@ var nodeKeys = []Key{
 	{"raft.insecure", false, func(c *Config) value { return boolean{&c.Node.Insecure} },
 		"Allow raft.addr beyond loopback without certificates or a secret."},
 	{"raft.tls.cert.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.CertFile} },
-		"Certificate of this node in PEM, by which the other nodes know it for one of theirs, whatever name is in it; for server and client use. Read again when it changes."},
+		"Certificate of this node in PEM, by which the other nodes know it for one of theirs; for server and client use. Read again when it changes."},
 	{"raft.tls.key.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.KeyFile} },
 		"Its key in PEM."},
 	{"raft.tls.ca.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.CAFile} },
-		"Authority in PEM that the certificates of all nodes are from, and of nobody else."},
+		"Authorities in PEM that the certificates of all nodes are from; of nobody else, unless raft.tls.names is given."},
+	{"raft.tls.names", false, func(c *Config) value { return nameList{&c.Node.RaftTLSNames} },
+		"Common or DNS names, one of which the certificate of each node bears; empty: every certificate of the authorities is a node's. Needed where they sign clients too."},
+	{"raft.tls.mode", false, func(c *Config) value {
+		return oneOf{&c.Node.RaftTLSMode, []string{peer.TLSAccept, peer.TLSDial, peer.TLSRequire}}
+	},
+		"Step by which a running cluster comes to TLS, each on all nodes before the next: accept takes TLS beside plain connections, dial makes its own with TLS too, require takes no plain ones."},
 	{"raft.secret.file", false, func(c *Config) value { return path{&c.Node.RaftSecretFile} },
 		"Without TLS: file with a secret of at least 16 bytes, the same on all nodes, by which they know each other. It keeps strangers out, not those who can change packets on the way."},
 	{"dead.node.cleanup.ms", false, func(c *Config) value { return millis(&c.Node.DeadNodeCleanup, 0, year) },

@@ -66,7 +66,8 @@ func (c *Config) ServesTLS() bool { return c.HTTPSAddr != "" || c.KafkaTLSAddr !
 
 // WatchTLS reads the keys of the ports for clients, and follows their files. They are empty where none are named.
 func (c *Config) WatchTLS(logger *slog.Logger) (*keyfiles.Watched[*keyfiles.TLS], error) {
-	keys, err := c.TLS.files().Watch("TLS for clients", logger, nil)
+	node := c.RaftNode()
+	keys, err := c.TLS.files().Watch("TLS for clients", logger, func(*keyfiles.TLS) error { return node.Security().CheckAuthorities() })
 	if err != nil {
 		return nil, fmt.Errorf("tls.*: %w", err)
 	}
@@ -95,6 +96,9 @@ func (c *Config) tlsDoubts() (doubts []string) {
 	}
 	if c.TLS.ClientCAFile != "" && c.TLS.ClientAuthType() == tls.NoClientCert {
 		doubts = append(doubts, "tls.client.ca.file: no client is asked for a certificate: set tls.client.auth to requested or required")
+	}
+	if c.Node.RaftTLS.CertFile != "" && c.Node.Security().TakesPlain() {
+		doubts = append(doubts, "raft.tls.mode: with "+c.Node.RaftTLSMode+" the raft port still takes plain connections: take the next step once all nodes are at this one")
 	}
 	return doubts
 }

@@ -1,0 +1,60 @@
+package config_test
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/certs"
+)
+
+func clientKeys(f certs.Files) string {
+	return fmt.Sprintf("tls: {cert.file: %q, key.file: %q, client.ca.file: %q}\n", f.CertFile, f.KeyFile, f.CAFile)
+}
+
+func raftKeys(f certs.Files) string {
+	return fmt.Sprintf("raft.tls: {cert.file: %q, key.file: %q, ca.file: %q}\n", f.CertFile, f.KeyFile, f.CAFile)
+}
+
+func TestTLSIsChecked(t *testing.T) {
+	ca := certs.New(t)
+	good, expired, foreign := ca.Issue(t.TempDir(), certs.Named("node")), ca.Issue(t.TempDir(), certs.Expired), certs.New(t).Issue(t.TempDir())
+	for _, c := range []struct{ file, says string }{
+		{"https.addr: 127.0.0.1:1", "tls.key.file: must be given"},
+		{"tls.cert.file: c", "go together"},
+		{"tls.client.auth: requested", "tls.client.ca.file: must be given"},
+		{clientKeys(good) + "kafka.tls.listen.addr: 127.0.0.1:1", "give object.store.type"},
+		{clientKeys(certs.Files{CertFile: good.CertFile, KeyFile: foreign.KeyFile}), "must hold the key of"},
+		{clientKeys(certs.Files{CAFile: good.KeyFile}), "holds no certificate"},
+		{clientKeys(expired), "get a new certificate"},
+		{raftKeys(expired), "get a new certificate"},
+		{clientKeys(good) + raftKeys(good), "give raft.tls.names"},
+		{clientKeys(good) + raftKeys(good) + "raft.tls.names: [other, node]", ""},
+		{clientKeys(foreign) + raftKeys(good), ""},
+	} {
+		l, err := load(t, c.file, nil, "--node-id=a")
+		require.NoError(t, err)
+		if err := cmp.Or(l.Validate(), l.CheckFiles(t.Context())); c.says == "" {
+			require.NoError(t, err, c.file)
+		} else {
+			require.ErrorContains(t, err, c.says, c.file)
+		}
+	}
+}
+
+func TestAuthorityOfNodesDoesNotBecomeThatOfClients(t *testing.T) {
+	nodes, clients := certs.New(t).Issue(t.TempDir()), certs.New(t).Issue(t.TempDir())
+	l, err := load(t, clientKeys(clients)+raftKeys(nodes), nil)
+	require.NoError(t, err)
+	var log bytes.Buffer
+	keys, err := l.WatchTLS(slog.New(slog.NewTextHandler(&log, nil)))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(clients.CAFile, certs.Read(t, clients.CAFile, nodes.CAFile), 0o600))
+	require.Len(t, keys.Current().Authorities, 1)
+	require.Contains(t, log.String(), "give raft.tls.names")
+}

@@ -134,3 +134,11 @@ func TestStatusNamesEveryEndpointThatDoesNotAnswer(t *testing.T) {
 	defer b.Close()
 	require.Regexp(t, "none of the 2 endpoints answers\n  "+a.URL+": .*\n  "+b.URL+": ", refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
 }
+
+func TestGuessedVerbsLeadToTheRightOne(t *testing.T) {
+	t.Parallel()
+	for _, guess := range []string{"status", "members", "health"} {
+		require.Contains(t, cpnode(t, guess).stderr, "cluster status")
+	}
+	require.Contains(t, cpnode(t, "topic", "restore", "orders").stderr, "undelete")
+}

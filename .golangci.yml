@@ -67,6 +67,11 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: raftnode is in between}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
+        access:
+          files: ["${base-path}/access/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/api, desc: it is further up}
+            - {pkg: math/rand, desc: secrets come from crypto/rand}
         workers:
           files: ["${base-path}/worker/**.go", "${base-path}/pruner/**.go", "${base-path}/purger/*.go", "${base-path}/switch/**.go", "!$test"]
           deny:

@@ -22,6 +22,8 @@ type ClientConfig struct {
 	// Endpoints are the URLs of nodes, http://host:port or https://host:port. Any node
 	// answers any call; stale reads go to the first that answers.
 	Endpoints []string
+	// User and Password, or else Token, say who calls; without them it is the client's certificate, or nobody.
+	User, Password, Token string
 	// Format of bodies; the zero value is JSON, [DefaultClientConfig] msgpack.
 	Format wire.Format
 	// AttemptTimeout bounds the wait for one node's answer. It should exceed the
@@ -61,6 +63,8 @@ func (c *ClientConfig) Validate() error {
 		}
 	}
 	switch {
+	case c.User != "" && c.Token != "":
+		return field.Errorf("Token", "give a token or a user, not both")
 	case c.AttemptTimeout <= 0:
 		return field.Errorf("AttemptTimeout", "must be positive")
 	case c.TLS != nil && c.HTTP != nil:

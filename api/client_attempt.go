@@ -59,7 +59,17 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	}
 	mediaType := protocol.MediaTypes[c.config.Format]
 	req.Header["Content-Type"], req.Header["Accept"] = []string{mediaType}, []string{mediaType}
+	c.addCredentials(req)
 	return req, nil
+}
+
+func (c *Client) addCredentials(req *http.Request) {
+	switch {
+	case c.config.User != "":
+		req.SetBasicAuth(c.config.User, c.config.Password)
+	case c.config.Token != "":
+		req.Header.Set("Authorization", "Bearer "+c.config.Token)
+	}
 }
 
 func (c *Client) readBody(resp *http.Response) ([]byte, error) {

@@ -61,6 +61,7 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 		watched.stop()
 		return nil, err
 	}
+	c.addCredentials(req)
 	resp, err := c.roundTrip(req)
 	if err != nil {
 		watched.stop()

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
@@ -22,6 +24,7 @@ import (
 
 // Node is what the api needs of a node.
 type Node interface {
+	access.State
 	Propose(ctx context.Context, w ops.Write) (raftnode.Result, error)
 	View(ctx context.Context, o raftnode.ReadOptions, fn func(*store.ReadTx) error) (raftnode.ReadInfo, error)
 	Forward(ctx context.Context, payload []byte) ([]byte, error)
@@ -41,6 +44,9 @@ type Node interface {
 	Upgrade(ctx context.Context, level uint64) (from, to uint64, err error)
 	Status() raftnode.Status
 	Ready() error
+	AwaitEverywhere(ctx context.Context) (behind []string)
+	HandleNotes(note func() json.RawMessage)
+	Notes(ctx context.Context) map[string]json.RawMessage
 }
 
 var _ Node = (*raftnode.Node)(nil)
@@ -59,6 +65,8 @@ type EmbeddedConfig struct {
 	Registerer prometheus.Registerer
 	// Clock is what the sessions of brokers are measured by; nil is the real one.
 	Clock clockwork.Clock
+	// SuperUsers are principals, User:NAME, who may do everything.
+	SuperUsers []string
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -70,7 +78,9 @@ const DefaultRequestMemory = 512 << 20
 type Embedded struct {
 	Operations
 	node       Node
-	id         string // of the node
+	id         string          // of the node
+	self       access.Identity // of calls of this process
+	guard      *access.Guard
 	limits     ops.Limits
 	memory     *budget.Budget // of requests
 	logger     *slog.Logger
@@ -106,6 +116,8 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		node: node, id: node.Status().NodeID, limits: config.Limits, logger: config.Logger,
 		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},
 	}
+	e.self = access.Identity{Kind: access.Node, Name: e.id}
+	e.guard = access.New(node, access.Config{SuperUsers: config.SuperUsers, Logger: config.Logger, Registerer: config.Registerer})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}
@@ -117,6 +129,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	node.WhileLeading(e.sessions.Run)
 	e.Operations = Operations{e}
 	node.HandleForwarded(e.answerForwarded)
+	node.HandleNotes(e.note)
 	return e
 }
 
@@ -146,7 +159,7 @@ func (e *Embedded) check(ctx context.Context, op *operation, req ops.Request, re
 		return nil, Info{}, protocol.RefusedField(err)
 	}
 	if !e.elsewhere(op, read) {
-		answer, info, err := e.run(ctx, op, req, read)
+		answer, info, err := e.run(ctx, &e.self, op, req, read)
 		if !moved(op, read, err) {
 			return answer, info, e.answerTo(ctx, op, err)
 		}

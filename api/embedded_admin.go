@@ -8,46 +8,31 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
 var adminVerbs = []*verb{
-	admin("cluster-status", "Ask how the members of the cluster are.", false, clusterStatus),
-	admin("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
+	direct("cluster-status", "Ask how the members of the cluster are.", false, clusterStatus),
+	direct("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 		instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 		return &ClusterJoinResponse{instance}, err
 	}),
-	admin("cluster-remove", "Remove a node from the cluster for good.", true, func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
+	direct("cluster-remove", "Remove a node from the cluster for good.", true, func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
 		return &ClusterRemoveResponse{r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
 	}),
-	admin("cluster-transfer", "Hand leadership to another node.", true, func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
+	direct("cluster-transfer", "Hand leadership to another node.", true, func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 		err := e.node.Transfer(ctx, r.NodeID)
 		return &ClusterTransferResponse{e.node.LeaderID()}, err
 	}),
-	admin("cluster-upgrade", "Raise the feature level of the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
+	direct("cluster-upgrade", "Raise the feature level of the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
 		from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 	}),
-	admin("run-worker", "Carry out one cycle of a background worker now.", true, runWorker),
+	accessStatusVerb,
+	direct("run-worker", "Carry out one cycle of a background worker now.", true, runWorker),
 	direct("report-remote-offsets", "Say what tiered storage holds, for the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
-}
-
-// admin is a direct verb of operators. Whoever asks for a change leaves a line in the
-// log of the node that carries it out.
-func admin[Req, Resp any, R interface {
-	*Req
-	ops.Request
-}](name, summary string, write bool, call func(context.Context, *Embedded, R) (*Resp, error)) *verb {
-	return direct(name, summary, write, func(ctx context.Context, e *Embedded, r R) (*Resp, error) {
-		answer, err := call(ctx, e, r)
-		if write {
-			e.audit(name, r, err)
-		}
-		return answer, err
-	})
 }
 
 // direct is a verb that is no log entry of its own, by the types of its request and
@@ -67,19 +52,6 @@ func direct[Req, Resp any, R interface {
 			return answer, Info{AppliedIndex: e.node.Status().AppliedIndex}, err
 		},
 	}
-}
-
-// audit leaves a line about what was asked for and what came of it.
-func (e *Embedded) audit(verb string, req ops.Request, err error) {
-	outcome := outcomeOK
-	if err != nil {
-		outcome = err.Error()
-	}
-	request, encodeErr := wire.Append(wire.JSON, nil, req)
-	if encodeErr != nil {
-		request = []byte(encodeErr.Error())
-	}
-	e.logger.Info("asked to change the cluster", "verb", verb, "request", string(request), "outcome", outcome)
 }
 
 func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*ClusterStatusResponse, error) {

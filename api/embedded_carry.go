@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime/debug"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
@@ -14,6 +15,7 @@ import (
 // wireCall is a call in the bytes of a client.
 type wireCall struct {
 	op      *operation
+	by      *access.Identity
 	in, out wire.Format
 	read    raftnode.ReadOptions
 	body    []byte
@@ -40,7 +42,7 @@ func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAn
 	if err := wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}); err != nil {
 		return failed(c.out, dst, protocol.RefusedField(err))
 	}
-	answer, info, err := e.run(ctx, c.op, req, c.read)
+	answer, info, err := e.run(ctx, c.by, c.op, req, c.read)
 	if err == nil {
 		a.info = info
 		a.body, err = wire.Append(c.out, dst, answer)
@@ -53,11 +55,11 @@ func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAn
 }
 
 // run carries out a decoded request on this node.
-func (e *Embedded) run(ctx context.Context, op *operation, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error) {
+func (e *Embedded) run(ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error) {
 	if err := req.Validate(e.limits); err != nil {
 		return nil, Info{}, err
 	}
-	return op.verb.run(ctx, e, req, read)
+	return e.runAllowed(ctx, by, op, req, read)
 }
 
 // explain is the answer for err. What nobody foresaw is logged, here and once.

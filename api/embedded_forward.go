@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
@@ -33,7 +32,7 @@ func (e *Embedded) askLeader(ctx context.Context, op *operation, req ops.Request
 	if err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	a, err := e.forward(ctx, &wireCall{op: op, in: wire.Msgpack, out: wire.Msgpack, body: body})
+	a, err := e.forward(ctx, &wireCall{op: op, by: &e.self, in: wire.Msgpack, out: wire.Msgpack, body: body})
 	if err != nil {
 		return nil, Info{}, err
 	}
@@ -44,10 +43,21 @@ func (e *Embedded) askLeader(ctx context.Context, op *operation, req ops.Request
 // forward asks the leader. If that goes away with the answer to a read, the next one is asked.
 // The leader never forwards: one hop at most.
 func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireAnswer, error) {
-	call := appendCall(make([]byte, 0, forwardCallHead+len(c.op.name)+len(c.body)), c)
+	version := byte(forwardWithCaller)
+	if e.node.FeatureLevel() < ops.AccessLevel { // the leader may be of a release without users
+		version = forwardVersion
+		if err := e.demand(c.by, c.op.need); err != nil {
+			return wireAnswer{}, e.unsure(err)
+		}
+	}
+	const roomForHead = 128
+	call := appendCall(make([]byte, 0, roomForHead+len(c.body)), version, c)
 	a, err := e.forwardOnce(ctx, call)
 	if !c.op.write && errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) && ctx.Err() == nil {
-		return e.forwardOnce(ctx, call)
+		a, err = e.forwardOnce(ctx, call)
+	}
+	if a.code == ops.Unauthenticated && e.node.AccessVersion() == 0 { // the leader has users, and this node is behind
+		return wireAnswer{}, errUnsure
 	}
 	return a, err
 }
@@ -88,63 +98,4 @@ func (e *Embedded) answerForwarded(ctx context.Context, frame []byte) []byte {
 		return nil
 	}
 	return appendAnswer(a)
-}
-
-// What one node forwards to another. The call:
-//
-//	| version 1 | format of the body 1 | format of the answer 1 | length 1 | operation | body |
-//
-// The answer, from its end, so that the body is encoded in place:
-//
-//	| body | error code, empty when carried out | index 8 | applied index 8 | length of the code 1 | version 1 |
-//
-// Only what must be linearizable is forwarded, so there are no read options.
-const (
-	forwardVersion     = 1
-	forwardCallHead    = 4
-	forwardAnswerTrail = 18
-)
-
-var errForwardFrame = errors.New("forwarded frame is cut short or of another version")
-
-func appendCall(dst []byte, c *wireCall) []byte {
-	dst = append(dst, forwardVersion, byte(c.in), byte(c.out), byte(len(c.op.name)))
-	dst = append(dst, c.op.name...)
-	return append(dst, c.body...)
-}
-
-// parseCall reads a call; op is its operation, which this release may not know.
-func parseCall(frame []byte) (op string, c wireCall, err error) {
-	if len(frame) < forwardCallHead || frame[0] != forwardVersion || len(frame) < forwardCallHead+int(frame[3]) {
-		return "", c, errForwardFrame
-	}
-	c.in, c.out = wire.Format(frame[1]), wire.Format(frame[2])
-	if c.in > wire.Msgpack || c.out > wire.Msgpack {
-		return "", c, errForwardFrame
-	}
-	name := frame[forwardCallHead:][:frame[3]]
-	c.body = frame[forwardCallHead+len(name):]
-	return string(name), c, nil
-}
-
-func appendAnswer(a wireAnswer) []byte {
-	dst := append(a.body, a.code...)
-	dst = binary.BigEndian.AppendUint64(dst, a.info.Index)
-	dst = binary.BigEndian.AppendUint64(dst, a.info.AppliedIndex)
-	return append(dst, byte(len(a.code)), forwardVersion)
-}
-
-func parseAnswer(frame []byte) (a wireAnswer, err error) {
-	rest := len(frame) - forwardAnswerTrail
-	if rest < 0 || frame[len(frame)-1] != forwardVersion {
-		return a, errForwardFrame
-	}
-	trail := frame[rest:]
-	rest -= int(trail[16])
-	if rest < 0 {
-		return a, errForwardFrame
-	}
-	a.body, a.code = frame[:rest], ops.Code(frame[rest:len(frame)-forwardAnswerTrail])
-	a.info.Index, a.info.AppliedIndex = binary.BigEndian.Uint64(trail), binary.BigEndian.Uint64(trail[8:])
-	return a, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
@@ -141,7 +142,7 @@ func TestCallsFollowTheLeader(t *testing.T) {
 func TestForwardedCallGoesNoFurther(t *testing.T) {
 	t.Parallel()
 	follower := three(t, nil)[1]
-	frame := appendCall(nil, &wireCall{op: follower.embedded.operations["list-topics"], body: []byte(`{}`)})
+	frame := appendCall(nil, forwardVersion, &wireCall{op: follower.embedded.operations["list-topics"], body: []byte(`{}`)})
 	answer := follower.embedded.answerForwarded(t.Context(), frame)
 	require.Nil(t, answer)
 }
@@ -151,7 +152,7 @@ func TestForwardedCallsHaveABudget(t *testing.T) {
 	t.Parallel()
 	e := single(t, nil).embedded
 	ask := func(bytes int) ops.Code {
-		frame := appendCall(nil, &wireCall{op: e.operations["list-topics"], body: []byte(strings.Repeat(" ", bytes) + "{}")})
+		frame := appendCall(nil, forwardVersion, &wireCall{op: e.operations["list-topics"], body: []byte(strings.Repeat(" ", bytes) + "{}")})
 		a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
 		require.NoError(t, err)
 		return a.code
@@ -168,7 +169,7 @@ func TestForwardedCallsHaveABudget(t *testing.T) {
 func TestForwardedCallOfAnotherRelease(t *testing.T) {
 	t.Parallel()
 	e := single(t, nil).embedded
-	frame := appendCall(nil, &wireCall{op: &operation{verb: &verb{name: "of-tomorrow"}}, out: wire.Msgpack})
+	frame := appendCall(nil, forwardVersion, &wireCall{op: &operation{verb: &verb{name: "of-tomorrow"}}, out: wire.Msgpack})
 	a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
 	require.NoError(t, err)
 	require.Equal(t, ops.UnsupportedFeatureLevel, a.code)
@@ -200,12 +201,16 @@ func TestWithoutMajorityThereIsNoLeader(t *testing.T) {
 
 // FuzzFrames holds frames to their round trip; what is not a frame is refused.
 func FuzzFrames(f *testing.F) {
-	f.Add(appendCall(nil, &wireCall{op: &operation{verb: &verb{name: "commit-file"}}, in: wire.Msgpack, body: []byte("body")}))
+	f.Add(appendCall(nil, forwardWithCaller, &wireCall{op: &operation{verb: &verb{name: "x"}}, by: &access.Identity{Kind: access.ByToken, Name: "ada"}}))
+	f.Add(appendCall(nil, forwardVersion, &wireCall{op: &operation{verb: &verb{name: "commit-file"}}, in: wire.Msgpack, body: []byte("body")}))
 	f.Add(appendAnswer(wireAnswer{code: ops.NoLeader, info: Info{Index: 1 << 60, AppliedIndex: 7}, body: []byte("body")}))
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		if name, c, err := parseCall(frame); err == nil {
 			c.op = &operation{verb: &verb{name: name}}
-			require.Equal(t, frame, appendCall(nil, &c))
+			_, again, err := parseCall(appendCall(nil, frame[0], &c))
+			require.NoError(t, err)
+			again.op = c.op
+			require.Equal(t, c, again)
 		}
 		if a, err := parseAnswer(frame); err == nil {
 			a.body = append([]byte(nil), a.body...)

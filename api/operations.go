@@ -25,12 +25,18 @@ type ControlPlane interface {
 	CommitOffsets(context.Context, *ops.CommitOffsetsRequest, ...Option) (*ops.CommitOffsetsResponse, error)
 	CommitPrefixInRemoteStorage(context.Context, *ops.CommitPrefixInRemoteStorageRequest, ...Option) (*ops.CommitPrefixInRemoteStorageResponse, error)
 	CommitSeal(context.Context, *ops.CommitSealRequest, ...Option) (*ops.CommitSealResponse, error)
+	CreateAcls(context.Context, *ops.CreateAclsRequest, ...Option) (*ops.CreateAclsResponse, error)
+	CreateToken(context.Context, *ops.CreateTokenRequest, ...Option) (*ops.CreateTokenResponse, error)
 	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...Option) (*ops.CreateTopicsResponse, error)
+	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...Option) (*ops.DeleteAclsResponse, error)
 	DeleteFiles(context.Context, *ops.DeleteFilesRequest, ...Option) (*ops.DeleteFilesResponse, error)
 	DeleteGroups(context.Context, *ops.DeleteGroupsRequest, ...Option) (*ops.DeleteGroupsResponse, error)
 	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...Option) (*ops.DeleteOffsetsResponse, error)
 	DeleteRecords(context.Context, *ops.DeleteRecordsRequest, ...Option) (*ops.DeleteRecordsResponse, error)
+	DeleteToken(context.Context, *ops.DeleteTokenRequest, ...Option) (*ops.DeleteTokenResponse, error)
 	DeleteTopics(context.Context, *ops.DeleteTopicsRequest, ...Option) (*ops.DeleteTopicsResponse, error)
+	DeleteUser(context.Context, *ops.DeleteUserRequest, ...Option) (*ops.DeleteUserResponse, error)
+	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...Option) (*ops.DescribeAclsResponse, error)
 	DescribeGroups(context.Context, *ops.DescribeGroupsRequest, ...Option) (*ops.DescribeGroupsResponse, error)
 	DescribePartitions(context.Context, *ops.DescribePartitionsRequest, ...Option) (*ops.DescribePartitionsResponse, error)
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...Option) (*ops.DescribeTopicResponse, error)
@@ -53,15 +59,18 @@ type ControlPlane interface {
 	ListGroups(context.Context, *ops.ListGroupsRequest, ...Option) (*ops.ListGroupsResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...Option) (*ops.ListOffsetsResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...Option) (*ops.ListTopicsResponse, error)
+	ListUsers(context.Context, *ops.ListUsersRequest, ...Option) (*ops.ListUsersResponse, error)
 	MergeBatches(context.Context, *ops.MergeBatchesRequest, ...Option) (*ops.MergeBatchesResponse, error)
 	OverrideSwitch(context.Context, *ops.OverrideSwitchRequest, ...Option) (*ops.OverrideSwitchResponse, error)
 	PruneDisklessLogs(context.Context, *ops.PruneDisklessLogsRequest, ...Option) (*ops.PruneDisklessLogsResponse, error)
 	PurgeDeletedLogs(context.Context, *ops.PurgeDeletedLogsRequest, ...Option) (*ops.PurgeDeletedLogsResponse, error)
 	PutGroup(context.Context, *ops.PutGroupRequest, ...Option) (*ops.PutGroupResponse, error)
+	PutUser(context.Context, *ops.PutUserRequest, ...Option) (*ops.PutUserResponse, error)
 	RegisterBroker(context.Context, *ops.RegisterBrokerRequest, ...Option) (*ops.RegisterBrokerResponse, error)
 	RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...Option) (*ops.RegisterNodeBrokerResponse, error)
 	RegisterPartitions(context.Context, *ops.RegisterPartitionsRequest, ...Option) (*ops.RegisterPartitionsResponse, error)
 	RepairDisklessLog(context.Context, *ops.RepairDisklessLogRequest, ...Option) (*ops.RepairDisklessLogResponse, error)
+	SetAccess(context.Context, *ops.SetAccessRequest, ...Option) (*ops.SetAccessResponse, error)
 	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...Option) (*ops.TrashTopicsResponse, error)
 	UndeleteTopic(context.Context, *ops.UndeleteTopicRequest, ...Option) (*ops.UndeleteTopicResponse, error)
 	UnfenceBroker(context.Context, *ops.UnfenceBrokerRequest, ...Option) (*ops.UnfenceBrokerResponse, error)
@@ -70,6 +79,7 @@ type ControlPlane interface {
 // Admin is what is asked about the cluster itself and its workers, a method a verb, as in
 // [ControlPlane]. The leader answers, asked at any node.
 type Admin interface {
+	AccessStatus(context.Context, *AccessStatusRequest, ...Option) (*AccessStatusResponse, error)
 	ClusterJoin(context.Context, *ClusterJoinRequest, ...Option) (*ClusterJoinResponse, error)
 	ClusterRemove(context.Context, *ClusterRemoveRequest, ...Option) (*ClusterRemoveResponse, error)
 	ClusterStatus(context.Context, *ClusterStatusRequest, ...Option) (*ClusterStatusResponse, error)
@@ -133,10 +143,25 @@ func (o Operations) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, op
 	return do[ops.CommitSealResponse](ctx, o.by, "commit-seal", r, opts)
 }
 
+// CreateAcls adds ACLs, all or none. One that exists is no error.
+func (o Operations) CreateAcls(ctx context.Context, r *ops.CreateAclsRequest, opts ...Option) (*ops.CreateAclsResponse, error) {
+	return do[ops.CreateAclsResponse](ctx, o.by, "create-acls", r, opts)
+}
+
+// CreateToken gives a user a token for HTTP. The token itself is never sent: access.NewToken makes one.
+func (o Operations) CreateToken(ctx context.Context, r *ops.CreateTokenRequest, opts ...Option) (*ops.CreateTokenResponse, error) {
+	return do[ops.CreateTokenResponse](ctx, o.by, "create-token", r, opts)
+}
+
 // CreateTopics creates topics or adds partitions to them. It can be repeated: what
 // exists stays as it is.
 func (o Operations) CreateTopics(ctx context.Context, r *ops.CreateTopicsRequest, opts ...Option) (*ops.CreateTopicsResponse, error) {
 	return do[ops.CreateTopicsResponse](ctx, o.by, "create-topics", r, opts)
+}
+
+// DeleteAcls removes exactly these ACLs, which describe-acls finds. One that is missing is no error.
+func (o Operations) DeleteAcls(ctx context.Context, r *ops.DeleteAclsRequest, opts ...Option) (*ops.DeleteAclsResponse, error) {
+	return do[ops.DeleteAclsResponse](ctx, o.by, "delete-acls", r, opts)
 }
 
 // DeleteFiles reports objects that are gone, so that their files are forgotten.
@@ -159,10 +184,25 @@ func (o Operations) DeleteRecords(ctx context.Context, r *ops.DeleteRecordsReque
 	return do[ops.DeleteRecordsResponse](ctx, o.by, "delete-records", r, opts)
 }
 
+// DeleteToken revokes a token.
+func (o Operations) DeleteToken(ctx context.Context, r *ops.DeleteTokenRequest, opts ...Option) (*ops.DeleteTokenResponse, error) {
+	return do[ops.DeleteTokenResponse](ctx, o.by, "delete-token", r, opts)
+}
+
 // DeleteTopics soft-deletes topics, at a cost that does not depend on their size: their
 // logs are gone for every operation but purge-deleted-logs, and their names are free.
 func (o Operations) DeleteTopics(ctx context.Context, r *ops.DeleteTopicsRequest, opts ...Option) (*ops.DeleteTopicsResponse, error) {
 	return do[ops.DeleteTopicsResponse](ctx, o.by, "delete-topics", r, opts)
+}
+
+// DeleteUser removes a user with password and tokens. ACLs that name the user stay, as in Kafka.
+func (o Operations) DeleteUser(ctx context.Context, r *ops.DeleteUserRequest, opts ...Option) (*ops.DeleteUserResponse, error) {
+	return do[ops.DeleteUserResponse](ctx, o.by, "delete-user", r, opts)
+}
+
+// DescribeAcls finds the ACLs that have every field which is not empty here.
+func (o Operations) DescribeAcls(ctx context.Context, r *ops.DescribeAclsRequest, opts ...Option) (*ops.DescribeAclsResponse, error) {
+	return do[ops.DescribeAclsResponse](ctx, o.by, "describe-acls", r, opts)
 }
 
 // DescribeGroups reads consumer groups with all that their coordinators keep.
@@ -281,6 +321,11 @@ func (o Operations) ListTopics(ctx context.Context, r *ops.ListTopicsRequest, op
 	return do[ops.ListTopicsResponse](ctx, o.by, "list-topics", r, opts)
 }
 
+// ListUsers lists all users by name, without their secrets.
+func (o Operations) ListUsers(ctx context.Context, r *ops.ListUsersRequest, opts ...Option) (*ops.ListUsersResponse, error) {
+	return do[ops.ListUsersResponse](ctx, o.by, "list-users", r, opts)
+}
+
 // MergeBatches commits one object that holds the records of older batches again, each
 // run of them as one batch.
 func (o Operations) MergeBatches(ctx context.Context, r *ops.MergeBatchesRequest, opts ...Option) (*ops.MergeBatchesResponse, error) {
@@ -310,6 +355,11 @@ func (o Operations) PutGroup(ctx context.Context, r *ops.PutGroupRequest, opts .
 	return do[ops.PutGroupResponse](ctx, o.by, "put-group", r, opts)
 }
 
+// PutUser makes or changes a user. No password is ever sent: access.Credentials hashes one.
+func (o Operations) PutUser(ctx context.Context, r *ops.PutUserRequest, opts ...Option) (*ops.PutUserResponse, error) {
+	return do[ops.PutUserResponse](ctx, o.by, "put-user", r, opts)
+}
+
 // RegisterBroker registers a broker that has started, fenced: its first
 // heartbeat unfences it. The same incarnation again is a retry.
 func (o Operations) RegisterBroker(ctx context.Context, r *ops.RegisterBrokerRequest, opts ...Option) (*ops.RegisterBrokerResponse, error) {
@@ -334,6 +384,11 @@ func (o Operations) RepairDisklessLog(ctx context.Context, r *ops.RepairDiskless
 	return do[ops.RepairDisklessLogResponse](ctx, o.by, "repair-diskless-log", r, opts)
 }
 
+// SetAccess says whether every port of every node asks for a user.
+func (o Operations) SetAccess(ctx context.Context, r *ops.SetAccessRequest, opts ...Option) (*ops.SetAccessResponse, error) {
+	return do[ops.SetAccessResponse](ctx, o.by, "set-access", r, opts)
+}
+
 // TrashTopics deletes topics as delete-topics does, but keeps them from the purge for
 // topic.undelete.window.ms, so that undelete-topic can bring them back. The deletion of a topic
 // with registrations is final: brokers drop their replicas.
@@ -350,6 +405,11 @@ func (o Operations) UndeleteTopic(ctx context.Context, r *ops.UndeleteTopicReque
 // UnfenceBroker puts a broker back into service.
 func (o Operations) UnfenceBroker(ctx context.Context, r *ops.UnfenceBrokerRequest, opts ...Option) (*ops.UnfenceBrokerResponse, error) {
 	return do[ops.UnfenceBrokerResponse](ctx, o.by, "unfence-broker", r, opts)
+}
+
+// AccessStatus asks whether access is on, and whom it would shut out.
+func (o Operations) AccessStatus(ctx context.Context, r *AccessStatusRequest, opts ...Option) (*AccessStatusResponse, error) {
+	return do[AccessStatusResponse](ctx, o.by, "access-status", r, opts)
 }
 
 // ClusterJoin adds a node, started with an empty directory and with peers of

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/door"
@@ -24,6 +26,11 @@ type ServerConfig struct {
 	Version string
 	// Gatherer is what /metrics shows; nil is nothing.
 	Gatherer prometheus.Gatherer
+	// Access says which listeners ask for a user, and where passwords are taken.
+	Access access.Policy
+	// AllowedHosts are the names by which a listener on loopback may be called, besides addresses, localhost and
+	// this machine's name; * is any.
+	AllowedHosts []string
 }
 
 // Server is the HTTP side of a node: HTTP/1.1 and cleartext HTTP/2 on one port.
@@ -32,6 +39,7 @@ type Server struct {
 	config   ServerConfig
 	routes   map[string]route // by path
 	http     http.Server
+	hosts    hosts
 	sites    *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
 	// closing ends when Shutdown begins, and with it the watches.
 	closing   context.Context
@@ -56,6 +64,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s := &Server{embedded: e, config: config, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
 	closing, end := context.WithCancel(context.Background())
 	s.closing = closing
+	s.hosts = newHosts(config.AllowedHosts)
 	s.routes = s.makeRoutes()
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
@@ -64,7 +73,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s.http = http.Server{
 		Handler: s, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, BaseContext: withEntrance,
 		ConnState: door.HTTP, // who waits for an answer need not make room for others
 	}
 	s.http.RegisterOnShutdown(end)
@@ -102,6 +111,7 @@ func (s *Server) makeRoutes() map[string]route {
 		if p.streams {
 			methods = methods[:1]
 		}
+		methods = append(methods, slices.Sorted(maps.Keys(p.Also))...)
 		if p.Path != metricsPath || s.config.Gatherer != nil {
 			routes[p.Path] = route{methods, func(w http.ResponseWriter, r *http.Request) { p.serve(s, w, r) }}
 		}
@@ -117,6 +127,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.setCommon(w.Header())
 	rt, ok := s.routes[r.URL.Path]
 	switch {
+	case !s.hosts.allow(r):
+		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: this node is not called %q: use its address, or add the name to http.allowed.hosts", hostName(r.Host)))
 	case !ok:
 		s.refuse(w, r, unknownOperation(strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
@@ -134,6 +146,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request, e *ops.Error) {
 	s.embedded.metrics.requests.WithLabelValues(unknownName, string(e.Code)).Inc()
 	out, _ := protocol.AnswerFormat(r.Header, wire.JSON)
+	challenge(w, r, e.Code)
 	send(w, out, failed(out, nil, e))
 }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
@@ -19,7 +20,7 @@ const (
 )
 
 // openBackup is the state of this node, as good as a read's query asks; without one as it is.
-func (s *Server) openBackup(r *http.Request) (*raftnode.Backup, error) {
+func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Backup, error) {
 	if r.URL.RawQuery != "" {
 		read, err := protocol.ParseQuery(r.URL.RawQuery, false)
 		if err != nil {
@@ -29,13 +30,26 @@ func (s *Server) openBackup(r *http.Request) (*raftnode.Backup, error) {
 			return nil, err
 		}
 	}
-	return s.embedded.node.Backup()
+	b, err := s.embedded.node.Backup()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.embedded.demand(by, forAdministrators); err != nil { // by the state that was waited for
+		b.Release()
+		return nil, err
+	}
+	s.embedded.guard.Audit(by, protocol.BackupName, r.URL.RawQuery, outcomeOK)
+	return b, nil
 }
 
 // backup streams the state of this node. A stream that is cut short shows: its
 // length is announced, and its end has a count and a hash.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	b, err := s.openBackup(r)
+	by := s.admit(w, r, forAdministrators) // it holds the hashes of passwords
+	if by == nil {
+		return
+	}
+	b, err := s.openBackup(r, by)
 	if err != nil {
 		e, foreseen := protocol.ErrorFor(err)
 		if !foreseen {

@@ -47,6 +47,7 @@ func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation
 	a := s.answer(w, r, &c, b)
 	op.done(started, a.code)
 	setInfo(w.Header(), &c, a)
+	challenge(w, r, a.code)
 	send(w, c.out, a)
 }
 
@@ -81,7 +82,10 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 		return refused
 	}
 	var err error
-	if c.read, err = protocol.ParseQuery(r.URL.RawQuery, c.op.write); err != nil {
+	if c.by, err = s.identify(r); err == nil { // before the body takes memory
+		c.read, err = protocol.ParseQuery(r.URL.RawQuery, c.op.write)
+	}
+	if err != nil {
 		refused, _ = protocol.ErrorFor(err)
 		return refused
 	}

@@ -27,13 +27,16 @@ func pages() []page {
 		{reference.Page{Path: "/livez", Summary: "Whether the process runs.", MediaType: "text/plain"}, (*Server).live, false},
 		{reference.Page{Path: "/readyz", Summary: "Whether this node should be sent requests, and why not.", MediaType: "text/plain", NotReady: true},
 			(*Server).ready, false},
-		{reference.Page{Path: "/version", Summary: "The release that runs.", MediaType: protocol.MediaTypes[wire.JSON]}, (*Server).version, false},
-		{reference.Page{Path: metricsPath, Summary: "Metrics, in the formats of Prometheus.", MediaType: "text/plain"}, (*Server).showMetrics, false},
+		{reference.Page{Path: "/version", Summary: "The release that runs.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true}, (*Server).version, false},
+		{reference.Page{Path: metricsPath, Summary: "Metrics, in the formats of Prometheus.", MediaType: "text/plain", Refuses: true}, (*Server).showMetrics, false},
 		{reference.Page{Path: protocol.BackupPath, Summary: "The state of this node as one stream, for cpnode restore and cpnode check.",
 			MediaType: backupMediaType, Refuses: true}, (*Server).backup, true},
 		{reference.Page{Path: protocol.WatchPath, Summary: "Server-sent events change, reset, rows and reset-end: what becomes of topics, brokers and partitions.",
 			MediaType: watchMediaType, Refuses: true, Parameters: []string{protocol.ParamFromIndex, protocol.HeaderLastEventID},
 			Item: reflect.TypeFor[ops.WatchEvent]()}, (*Server).watch, true},
+		{reference.Page{Path: sessionPath, Summary: "Who asks.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
+			http.MethodPost: "Trade the password of Basic authentication for a token that this node takes for 12 hours.", http.MethodDelete: "End the session of a token.",
+		}}, (*Server).session, false},
 		{reference.Page{Path: "/openapi.json", Summary: "This document.", MediaType: protocol.MediaTypes[wire.JSON]}, (*Server).openAPI, false},
 	}
 }
@@ -42,7 +45,9 @@ func pages() []page {
 const metricsPath = "/metrics"
 
 func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
-	promhttp.HandlerFor(s.config.Gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	if s.admit(w, r, forObservers) != nil {
+		promhttp.HandlerFor(s.config.Gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	}
 }
 
 // health is the answer of /livez and /readyz.
@@ -61,7 +66,10 @@ func (s *Server) live(w http.ResponseWriter, r *http.Request) {
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	h := health{OK: true}
 	if err := s.embedded.node.Ready(); err != nil {
-		h = health{Reason: err.Error()}
+		h = health{Reason: "not ready"}
+		if s.mayObserve(r) {
+			h.Reason = err.Error()
+		}
 	}
 	sendHealth(w, r, h)
 }
@@ -95,7 +103,10 @@ type version struct {
 	Node         string `json:"node"`
 }
 
-func (s *Server) version(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) version(w http.ResponseWriter, r *http.Request) {
+	if s.admit(w, r, nil) == nil {
+		return
+	}
 	sendJSON(w, http.StatusOK, version{s.config.Version, runtime.Version(), ops.FeatureLevel, s.embedded.id})
 }
 

@@ -24,10 +24,16 @@ const (
 // watch streams changes as server-sent events until the client goes, is too far behind,
 // or the node stops or loses its leader: another one serves the client better then.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
+	by := s.admit(w, r, forObservers)
+	if by == nil {
+		return
+	}
 	started, m := time.Now(), s.embedded.watches
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
+	allowed := func() bool { return s.embedded.meets(by, forObservers) }
+	defer s.embedded.guard.Watch(allowed, cancel)()
 	from, err := watchFrom(r)
 	if err == nil {
 		err = s.fitToWatch()
@@ -48,13 +54,13 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	m.requests.done(started, "")
-	s.stream(ctx, w, watcher, events)
+	s.stream(ctx, w, watcher, events, allowed)
 }
 
-// stream sends events, and all that follow.
-func (s *Server) stream(ctx context.Context, w http.ResponseWriter, watcher *watcher, events []ops.WatchEvent) {
+// stream sends events, and all that follow while the client is allowed them.
+func (s *Server) stream(ctx context.Context, w http.ResponseWriter, watcher *watcher, events []ops.WatchEvent, allowed func() bool) {
 	stream, err := s.openEventStream(w)
-	for err == nil {
+	for err == nil && allowed() {
 		if err = stream.send(events); err != nil {
 			break
 		}

@@ -19,6 +19,9 @@ type verb struct {
 	// write may change something: it takes no read options.
 	write bool
 	admin bool // about the cluster or its workers
+	// need and audited come from rights.go.
+	need    need
+	audited bool
 	// newRequest and newResponse make what bodies are decoded into.
 	newRequest  func() ops.Request
 	newResponse func() any
@@ -36,6 +39,9 @@ func makeVerbs() map[string]*verb {
 		if op.IsWrite() {
 			run = runWrite
 		}
+		if _, ok := op.NewResponse().(accessChange); ok {
+			run = runAccessChange
+		}
 		all[op.Name] = &verb{name: op.Name, summary: op.Summary, write: op.IsWrite(), newRequest: op.NewRequest, newResponse: op.NewResponse, run: run}
 	}
 	all["broker-heartbeat"].run = runHeartbeat
@@ -46,6 +52,7 @@ func makeVerbs() map[string]*verb {
 		}
 		all[v.name] = v
 	}
+	setNeeds(all)
 	return all
 }
 

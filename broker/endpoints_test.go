@@ -105,9 +105,6 @@ func TestClientsAreToldOfTheirOwnListeners(t *testing.T) {
 
 	awaitTold(t, nil, "plain", plainA, plainB)
 	awaitTold(t, keys, "early", secureA)
-	if ops.FeatureLevel < ops.AccessLevel {
-		t.Skip("no cluster reaches the level of TLS addresses yet")
-	}
 	plane.upgraded.Store(true)
 	awaitTold(t, keys, "late", secureA, secureB, secureC)
 	awaitTold(t, keys, "plain", secureC, secureA, secureB)

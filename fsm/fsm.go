@@ -76,6 +76,7 @@ type FSM struct {
 	clock   atomic.Int64  // of the state, by the last entry that was answered
 	events  atomic.Uint64 // number of the last event that was answered
 	shown   atomic.Uint64 // number of the last event that readers see
+	access  atomic.Uint64 // version of the users and rights that readers see
 
 	mu    sync.Mutex
 	moved chan struct{} // closed when an index moves or the FSM stops; nil while nobody waits
@@ -104,6 +105,11 @@ func (f *FSM) load() error {
 		if err := ops.Supported(tx.Meta().FeatureLevel); err != nil {
 			return err
 		}
+		access, err := tx.Access()
+		if err != nil {
+			return err
+		}
+		f.access.Store(access.Version)
 		f.level.Store(tx.Meta().FeatureLevel)
 		f.clock.Store(tx.Meta().LastClockMs)
 		f.events.Store(tx.Meta().LastEventSeq)
@@ -282,12 +288,17 @@ func (f *FSM) bring(answers []any) (err error) {
 // commit ends the open transaction and lets readers see it.
 func (f *FSM) commit() error {
 	h := &f.held
+	access, err := h.tx.Access()
+	if err != nil {
+		return err
+	}
 	tx := h.tx
 	h.tx = nil
 	events := tx.Meta().LastEventSeq
 	if err := tx.Commit(); err != nil {
 		return fmt.Errorf("entries %d to %d: %w", h.entries[0].Index, h.entries[len(h.entries)-1].Index, err)
 	}
+	f.access.Store(access.Version)
 	f.shown.Store(events)
 	f.advance(h.entries[len(h.entries)-1].Index)
 	for _, c := range h.checkpoints {
@@ -371,6 +382,9 @@ func (f *FSM) Answered() uint64 { return f.reached.Load() }
 
 // FeatureLevel is the level of the state: what operations may be logged.
 func (f *FSM) FeatureLevel() uint64 { return f.level.Load() }
+
+// AccessVersion is store.Access.Version as readers see it. It moves before Applied does.
+func (f *FSM) AccessVersion() uint64 { return f.access.Load() }
 
 // ClockMs is the state's clock, Unix ms.
 func (f *FSM) ClockMs() int64 { return f.clock.Load() }

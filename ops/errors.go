@@ -36,6 +36,10 @@ const (
 	NotCoordinator  Code = "NOT_COORDINATOR" // the group epoch of the request is not the group's
 	GroupIDNotFound Code = "GROUP_ID_NOT_FOUND"
 	NonEmptyGroup   Code = "NON_EMPTY_GROUP"
+
+	ResourceNotFound  Code = "RESOURCE_NOT_FOUND" // a user, a credential or a token
+	DuplicateResource Code = "DUPLICATE_RESOURCE"
+	PolicyViolation   Code = "POLICY_VIOLATION" // there would be too many of them
 )
 
 // Errors of a whole request: the answer is an error object and nothing was

@@ -7,8 +7,9 @@ import "fmt"
 // by raise-feature-level once every member's release supports it; a new cluster begins
 // at that of its release. Level 2 brought brokers, partition registrations and the switch;
 // level 3 what may be believed of tiered storage, and a state's clock that can be set back;
-// level 4 consumer groups, the brokers that nodes are, and batches that are merged.
-const FeatureLevel = 4
+// level 4 consumer groups, the brokers that nodes are, and batches that are merged;
+// level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted.
+const FeatureLevel = 5
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.

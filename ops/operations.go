@@ -56,6 +56,17 @@ func init() {
 	frees[DeleteGroupsRequest, DeleteGroupsResponse, deleteGroup]("delete-groups", "Forget consumer groups without members.").since(GroupsLevel)
 	frees[ExpireOffsetsRequest, ExpireOffsetsResponse, dropOffsets]("expire-offsets", "Forget offsets that nobody will ask for.").since(GroupsLevel).Background = true
 
+	// Users and rights. An administrator must get in, and shut others out, also when the disk is full.
+	write[PutUserRequest, PutUserResponse, putUser]("put-user", "Make or change a user.").since(AccessLevel).whenFull()
+	frees[DeleteUserRequest, DeleteUserResponse, deleteUser]("delete-user", "Remove a user.").since(AccessLevel)
+	read[ListUsersRequest, ListUsersResponse]("list-users", "List users and their tokens.").since(AccessLevel)
+	write[CreateTokenRequest, CreateTokenResponse, createToken]("create-token", "Give a user a token.").since(AccessLevel)
+	frees[DeleteTokenRequest, DeleteTokenResponse, deleteToken]("delete-token", "Revoke a token.").since(AccessLevel)
+	write[CreateAclsRequest, CreateAclsResponse, createAcls]("create-acls", "Allow or deny something.").since(AccessLevel).whenFull()
+	frees[DeleteAclsRequest, DeleteAclsResponse, deleteAcls]("delete-acls", "Remove ACLs.").since(AccessLevel)
+	read[DescribeAclsRequest, DescribeAclsResponse]("describe-acls", "Find ACLs.").since(AccessLevel)
+	write[SetAccessRequest, SetAccessResponse, setAccess]("set-access", "Have every port ask for a user, or not.").since(AccessLevel).whenFull()
+
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
 	read[DescribeTopicRequest, DescribeTopicResponse]("describe-topic", "Read one topic with its logs.")

@@ -28,11 +28,13 @@ const (
 	verbReport  = "report"  // how the node is
 	verbReadmit = "readmit" // take the caller back under its new instance
 	verbRemove  = "remove"  // remove the node named by ID
+	verbNote    = "note"    // what the node's owner has to say: see Node.Notes
 )
 
 type controlAnswer struct {
-	Error  *ops.Error  `json:"error,omitempty"`
-	Report *nodeReport `json:"report,omitempty"`
+	Error  *ops.Error      `json:"error,omitempty"`
+	Report *nodeReport     `json:"report,omitempty"`
+	Note   json.RawMessage `json:"note,omitempty"`
 }
 
 const (
@@ -70,9 +72,12 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 		return controlAnswer{Report: n.report(from)}
 	case verbReadmit:
 		return controlAnswer{Error: errorObject(n.members.readmit(ctx, from))}
-	case verbRemove:
+	case verbRemove, verbNote:
 		if n.members.strange(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
 			return controlAnswer{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
+		}
+		if request.Verb == verbNote {
+			return controlAnswer{Note: n.ownNote()}
 		}
 		return controlAnswer{Error: errorObject(n.Remove(ctx, request.ID, request.Force))}
 	default:

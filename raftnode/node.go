@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,6 +39,7 @@ type Node struct {
 	trail     trail
 	confirmer *confirmer
 	backups   atomic.Int32 // that are being read
+	note      atomic.Pointer[func() json.RawMessage]
 	flusher   flusher
 	due       chan struct{} // many transactions were made since the last sync point
 

@@ -175,3 +175,9 @@ func (n *Node) readError(ctx context.Context, err error) error {
 		return ops.Errorf(ops.NotCaughtUp, "this node's state at index %d was not new enough within %s", n.fsm.Applied(), n.config.ReadTimeout)
 	}
 }
+
+// ViewNow calls fn with the state as it is, even an empty one. It waits for nothing.
+func (n *Node) ViewNow(fn func(*store.ReadTx) error) error { return n.view(fn) }
+
+// AccessVersion is store.Access.Version as ViewNow shows it, at the cost of an atomic load.
+func (n *Node) AccessVersion() uint64 { return n.fsm.AccessVersion() }

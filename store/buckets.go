@@ -28,7 +28,10 @@ const (
 	bucketGroupStates   bucket = 20 // group -> what its coordinator keeps
 	bucketGroupOffsets  bucket = 21 // group, topic id, partition -> GroupOffset
 	bucketTrash         bucket = 22 // purge_at, topic id -> nothing
-	bucketCount                = 23
+	bucketAccess        bucket = 23 // metaKey -> Access
+	bucketUsers         bucket = 24 // name -> User
+	bucketACLs          bucket = 25 // ACL -> nothing
+	bucketCount                = 26
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -70,9 +73,12 @@ var bucketTable = [bucketCount]struct {
 	bucketGroupStates:   {name: "group_states", logical: true, late: true},
 	bucketGroupOffsets:  {name: "group_offsets", logical: true, late: true},
 	bucketTrash:         {name: "trash", late: true},
+	bucketAccess:        {name: "access", logical: true, late: true},
+	bucketUsers:         {name: "users", logical: true, late: true},
+	bucketACLs:          {name: "acls", logical: true, late: true},
 }
 
-// metaKey is the one key of bucketMeta.
+// metaKey is the one key of bucketMeta, and of bucketAccess.
 var metaKey = []byte("state")
 
 func (b bucket) String() string { return bucketTable[b].name }

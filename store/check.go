@@ -106,6 +106,7 @@ func (c *checker) run() {
 	c.checkRegistrations()
 	c.checkSealProducers()
 	c.checkGroups()
+	c.checkAccess()
 	c.checkEvents()
 	c.checkIndexes()
 	if c.totals != c.meta.Totals {

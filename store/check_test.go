@@ -38,6 +38,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		w.commitNothing(tx)
 		sampleSwitch(t, tx)
 		sampleTrash(t, tx)
+		sampleAccess(t, tx)
 		sampleGroups(t, tx)
 		require.NoError(t, tx.DropReplay(2))
 		require.NoError(t, tx.SetApplied(77, 3))

@@ -101,6 +101,9 @@ var dumpTable = [bucketCount]struct {
 	bucketGroups:        {-1, groupOfKey, groupValues},
 	bucketGroupStates:   {groupStateKeySize, groupStateOfKey, groupStateValues},
 	bucketGroupOffsets:  {groupOffsetKeySize, groupOffsetOfKey, groupOffsetValues},
+	bucketAccess:        {0, func([]byte) values { return values{} }, accessValues},
+	bucketUsers:         {0, func(k []byte) values { return values{"name": string(k)} }, userValues},
+	bucketACLs:          {0, aclOfKey, noValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {

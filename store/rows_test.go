@@ -59,6 +59,7 @@ func sampleState(t testing.TB, s *Store) {
 	})
 	update(t, s, func(tx *WriteTx) {
 		sampleTrash(t, tx)
+		sampleAccess(t, tx)
 		sampleGroups(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})

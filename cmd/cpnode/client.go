@@ -33,6 +33,7 @@ const (
 type clientFlags struct {
 	endpoints []string
 	tls       tlsFlags
+	login     loginFlags
 	output    *outputFormat
 	attempt   time.Duration // for which an answer may take; 0: as long as any operation's
 }
@@ -45,6 +46,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	}
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of nodes, any of the cluster; or in "+config.EndpointsEnv)
 	f.tls.add(c)
+	f.login.add(c)
 	return f
 }
 
@@ -64,6 +66,9 @@ func (f *clientFlags) connectFor(retry time.Duration) (*api.Client, error) {
 	c.RetryFor, c.TLS = retry, secure
 	if f.attempt > 0 {
 		c.AttemptTimeout = f.attempt
+	}
+	if err := f.login.configure(&c); err != nil {
+		return nil, err
 	}
 	client, err := api.NewClient(c)
 	if wrong, ok := errors.AsType[*field.Error](err); ok {
@@ -118,7 +123,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 		return usagef("%s Nobody can be asked here: give --yes", question)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
-	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
+	answer, err := awaitInput(cmd.Context(), func() (string, error) { return bufio.NewReader(cmd.InOrStdin()).ReadString('\n') })
 	if err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr()) // the question stays on a line of its own
 		return err
@@ -129,15 +134,15 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	return nil
 }
 
-// readLine ends with the context too: whoever presses Ctrl-C at a question wants no further one.
-func readLine(ctx context.Context, in io.Reader) (string, error) {
+// awaitInput ends with the context too: whoever presses Ctrl-C at a question wants no further one.
+func awaitInput(ctx context.Context, read func() (string, error)) (string, error) {
 	type line struct {
 		text string
 		err  error
 	}
 	typed := make(chan line, 1)
 	go func() {
-		text, err := bufio.NewReader(in).ReadString('\n')
+		text, err := read()
 		typed <- line{text, err}
 	}()
 	select {

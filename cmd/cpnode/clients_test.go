@@ -59,7 +59,7 @@ func TestIdleClientsLeaveFilesForTheNode(t *testing.T) {
 	for _, port := range []struct {
 		name, addr, hello string
 		most              float64
-	}{{"http", leader.HTTPAddr, "GET /livez HTTP/1.1\r\nHost: leader\r\n\r\n", 64}, {"kafka", leader.KafkaAddr, "", 192}} {
+	}{{"http", leader.HTTPAddr, "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n", 64}, {"kafka", leader.KafkaAddr, "", 192}} {
 		require.NoError(t, follower.Stop())
 		for range 500 {
 			conn, err := net.Dial("tcp", port.addr)

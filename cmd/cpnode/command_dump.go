@@ -42,7 +42,7 @@ func (d *dumpOutput) of(output string) error {
 }
 
 func dumpCommand() *cobra.Command {
-	var log, state bool
+	var log, state, secrets bool
 	var output string
 	var to dumpOutput
 	c := &cobra.Command{
@@ -51,7 +51,7 @@ func dumpCommand() *cobra.Command {
 		Long: `Writes one JSON object a line, the first one saying what follows: with --state (the
 default) every row of the state, decoded; with --log every entry of the raft log,
 decoded and as the bytes that were logged. Changes nothing. cpnode replay takes a
-dumped log.`,
+dumped log. The hashes of passwords and tokens are left out unless --with-secrets asks.`,
 		Example: `  cpnode dump cpnode-data > state.jsonl
   cpnode dump cpnode-data --log --file log.jsonl && cpnode replay log.jsonl`,
 		Args:    exactly(1),
@@ -59,6 +59,7 @@ dumped log.`,
 	}
 	c.Flags().BoolVar(&state, "state", false, "write the state")
 	c.Flags().BoolVar(&log, "log", false, "write the raft log")
+	c.Flags().BoolVar(&secrets, "with-secrets", false, "keep the hashes of passwords and tokens")
 	c.Flags().StringVarP(&output, "output", "o", "", "json, one object a line, or text, for people; any other name is that of --file")
 	c.Flags().StringVar(&to.file, "file", "", "write to this new file instead of the standard output")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -80,7 +81,7 @@ dumped log.`,
 			if to.forHuman {
 				lines.json.SetIndent("", "  ")
 			}
-			return explainDump(errors.Join(d(cmd.Context(), args[0], lines), lines.close()))
+			return explainDump(errors.Join(d(cmd.Context(), args[0], lines, secrets), lines.close()))
 		}
 		if to.file == "" {
 			return run(cmd.OutOrStdout())
@@ -139,21 +140,33 @@ type stateHead struct {
 	raftnode.StateDump
 }
 
-func dumpLog(ctx context.Context, dir string, lines *dumpWriter) error {
+func dumpLog(ctx context.Context, dir string, lines *dumpWriter, secrets bool) error {
 	lines.what = "entries"
 	return raftnode.DumpLog(ctx, store.Child{}, dir, func(l raftnode.LogDump) error {
 		if l.LastIndex > 0 {
 			lines.total = int64(l.LastIndex - l.FirstIndex + 1)
 		}
 		return lines.head(logHead{dumpHead{dumpedLog, dumpFormat, release()}, l})
-	}, func(e raftnode.LogEntry) error { return lines.line(e) })
+	}, func(e raftnode.LogEntry) error {
+		if !secrets {
+			if err := e.HideSecrets(); err != nil {
+				return err
+			}
+		}
+		return lines.line(e)
+	})
 }
 
-func dumpState(ctx context.Context, dir string, lines *dumpWriter) error {
+func dumpState(ctx context.Context, dir string, lines *dumpWriter, secrets bool) error {
 	lines.what = "rows"
 	return raftnode.DumpState(ctx, store.Child{}, dir, func(s raftnode.StateDump) error {
 		return lines.head(stateHead{dumpHead{dumpedState, dumpFormat, release()}, s})
-	}, func(r store.Row) error { return lines.line(r) })
+	}, func(r store.Row) error {
+		if !secrets {
+			r.HideSecrets()
+		}
+		return lines.line(r)
+	})
 }
 
 // dumpWriter writes lines, and shows how far it has come.

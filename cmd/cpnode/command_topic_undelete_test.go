@@ -19,9 +19,6 @@ import (
 )
 
 func startWithTrash(t *testing.T, flags ...string) (n *child, endpoints string) {
-	if ops.FeatureLevel < ops.UndeleteLevel {
-		t.Skip("no cluster of this release has a trash")
-	}
 	n = startDev(t, filepath.Join(t.TempDir(), "data"), flags...)
 	return n, "--endpoints=" + n.URL()
 }

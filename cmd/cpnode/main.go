@@ -58,6 +58,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	case errors.As(err, &usage):
 		fmt.Fprintf(stderr, "cpnode: %v\nSee: %s --help\n", err, asTyped(cmd.CommandPath()))
 		return exitUsage
+	case errors.Is(err, &ops.Error{Code: ops.Unauthenticated}):
+		fmt.Fprintf(stderr, "cpnode: %v (--user, --token-file, --cert-file; on a node's machine --data-dir)\n", err)
+		return exitFailed
 	default:
 		fmt.Fprintf(stderr, "cpnode: %v\n", explainNoAnswer(err))
 		return exitFailed

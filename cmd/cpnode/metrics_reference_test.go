@@ -41,7 +41,7 @@ type section struct {
 
 var sections = []section{
 	{"Requests", "Counted where they come in, over HTTP or in process; what a node answers for another is counted by the other one.", []string{"request"}},
-	{"Clients and the log", "", []string{"client_connections", "tls", "log_lines"}},
+	{"Clients and the log", "", []string{"client_connections", "tls", "access", "log_lines"}},
 	{"Entries and reads", "", []string{"proposals", "entry", "apply", "applied", "reads", "leader_confirmation"}},
 	{"Raft and members", "", []string{"raft", "members", "failures", "peer", "leader_yields", "staleness", "clock"}},
 	{"Files and snapshots", "", []string{"store", "disk", "storage", "state", "snapshot", "restore", "node"}},

@@ -93,6 +93,7 @@ func recordLevel(t *testing.T) {
 	}
 	clock.Store(1_800_000_000_000) // after all of them: while the state is ahead nothing expires
 	proposeGroups(t, nodes)
+	propose(t, nodes, &ops.SetAccessRequest{On: true})
 	proposeTrash(t, nodes, clock)
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
@@ -112,7 +113,7 @@ func recordLevel(t *testing.T) {
 		require.True(t, digest == "" || digest == report.State.Digest)
 		digest = report.State.Digest
 	}
-	mustRun(t, "dump", filepath.Join(dir, "n1"), "--log", "-o", filepath.Join(logsDir, name))
+	mustRun(t, "dump", filepath.Join(dir, "n1"), "--log", "--with-secrets", "-o", filepath.Join(logsDir, name))
 	f, err := os.OpenFile(filepath.Join(logsDir, "digests.txt"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	require.NoError(t, err)
 	_, err = fmt.Fprintln(f, name, digest)

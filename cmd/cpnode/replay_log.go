@@ -30,7 +30,8 @@ type logReplay struct {
 // replayed is what a dumped log came to.
 type replayed struct {
 	store.Meta
-	entries int // that changed the state or could have
+	entries       int  // that changed the state or could have
+	secretsHidden bool // in one of them
 }
 
 // replayBatch is how many entries share a transaction: a node would take as many.
@@ -66,6 +67,7 @@ func (r *logReplay) run(ctx context.Context, head logHead, lines *lineReader) (d
 	if done.entries, err = r.apply(ctx, machine, head, lines); err != nil {
 		return done, err
 	}
+	done.secretsHidden = lines.secretsHidden
 	return done, state.View(func(tx *store.ReadTx) error {
 		done.Meta = tx.Meta()
 		return nil
@@ -155,6 +157,9 @@ func (r *logReplay) report(file string, done replayed, w io.Writer) error {
 	if _, err := fmt.Fprintf(w, "%s: %d entries, index %d (term %d), digest %s\n", file, done.entries, done.AppliedIndex, done.AppliedTerm, got); err != nil {
 		return err
 	}
+	if done.secretsHidden {
+		fmt.Fprintf(w, "%s: was dumped without --with-secrets, so this digest is not the cluster's\n", file)
+	}
 	if r.digest != "" && !strings.EqualFold(r.digest, got) {
 		return fmt.Errorf("%s: the digest is %s, not %s", file, got, r.digest)
 	}
@@ -168,6 +173,8 @@ type lineReader struct {
 	scanner    *bufio.Scanner
 	number     int
 	line       []byte
+
+	secretsHidden bool // in an entry that was read
 }
 
 func newLineReader(file string, in io.Reader) *lineReader {
@@ -223,5 +230,6 @@ func (l *lineReader) entry(index uint64) (*raft.Log, error) {
 	if e.Index != index {
 		return nil, fmt.Errorf("entry %d where %d should be", e.Index, index)
 	}
+	l.secretsHidden = l.secretsHidden || e.SecretsHidden
 	return e.Entry()
 }

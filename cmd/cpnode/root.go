@@ -29,10 +29,12 @@ and decides when an object may go: three nodes, one raft log, no database.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
-	root.AddGroup(&cobra.Group{ID: groupNode, Title: "Run a node:"}, &cobra.Group{ID: groupClient, Title: "Talk to a cluster:"}, &cobra.Group{ID: groupOffline, Title: "Look into what is stored:"})
+	root.AddGroup(&cobra.Group{ID: groupNode, Title: "Run a node:"}, &cobra.Group{ID: groupClient, Title: "Talk to a cluster:"},
+		&cobra.Group{ID: groupAccess, Title: "Say who may do what:"}, &cobra.Group{ID: groupOffline, Title: "Look into what is stored:"})
 	root.AddCommand(
 		serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand(),
 		clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(),
+		userCommand(), tokenCommand(), aclCommand(), accessCommand(),
 		checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand(),
 		versionCommand(),
 	)
@@ -43,6 +45,7 @@ and decides when an object may go: three nodes, one raft log, no database.`,
 const (
 	groupNode    = "node"
 	groupClient  = "client"
+	groupAccess  = "access"
 	groupOffline = "offline"
 )
 

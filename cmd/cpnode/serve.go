@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/outlet"
+	"github.com/cpnode/cpnode/internal/ownersocket"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
@@ -106,7 +107,9 @@ func (s *service) openNode() (err error) {
 // run serves until it is time to stop, and closes the node.
 func (s *service) run(cmd *cobra.Command) error {
 	c := s.config
-	embedded := api.NewEmbedded(s.node, api.EmbeddedConfig{Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, Logger: s.logger, Registerer: s.registry})
+	embedded := api.NewEmbedded(s.node, api.EmbeddedConfig{
+		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: c.SuperPrincipals(), Logger: s.logger, Registerer: s.registry,
+	})
 	var files purger.FileForgetter = embedded
 	if s.not.objects {
 		files = ownFiles{embedded, s.node}
@@ -115,7 +118,7 @@ func (s *service) run(cmd *cobra.Command) error {
 	stopWatching := s.listeners.watchCertificate(s.registry)
 	defer stopWatching()
 	stopKafka := s.startKafka(embedded)
-	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: s.registry})
+	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: s.registry, Access: c.HTTPPolicy(), AllowedHosts: c.Hosts()})
 	served := s.startHTTP(server)
 	err := await(cmd.Context(), s.logger, s.node, served, s.announce(cmd.OutOrStdout()))
 	stopKafka() // what it has taken still goes into the log
@@ -125,7 +128,12 @@ func (s *service) run(cmd *cobra.Command) error {
 // startHTTP returns where the end of each port is told.
 func (s *service) startHTTP(server *api.Server) <-chan error {
 	all := s.listeners.forHTTP()
-	served := make(chan error, len(all))
+	served := make(chan error, len(all)+1)
+	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets
+		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
+	} else {
+		go func() { served <- server.ServeOwner(l) }()
+	}
 	for _, p := range all {
 		l := s.listeners.admit(p, p.listener, s.registry)
 		go func() { served <- server.Serve(l) }()

@@ -51,7 +51,7 @@ func NewSmallDisk(root string, node *cluster.Node) (*SmallDisk, error) {
 func (d *SmallDisk) Close() error {
 	var copied error
 	if _, err := os.Stat(d.Node.Dir); err == nil {
-		copied = os.CopyFS(d.kept, os.DirFS(d.Node.Dir))
+		copied = d.Node.CopyDir(d.kept)
 	}
 	return errors.Join(copied, unmount(d.Root), os.Remove(d.Root))
 }

@@ -137,7 +137,7 @@ func (t *tour) loseTwo(ctx context.Context) error {
 	for _, n := range lost {
 		n.Kill()
 	}
-	if err := os.CopyFS(oldDir(t.dir), os.DirFS(lost[0].Dir)); err != nil {
+	if err := lost[0].CopyDir(oldDir(t.dir)); err != nil {
 		return err
 	}
 	for _, n := range lost {

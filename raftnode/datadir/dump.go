@@ -35,6 +35,19 @@ type LogEntry struct {
 	Problem string         `json:"problem,omitempty"` // why this release cannot read it
 
 	Data []byte `json:"data,omitempty"`
+	// SecretsHidden says that Data is not what was logged: it replays, but to another digest.
+	SecretsHidden bool `json:"secrets_hidden,omitempty"`
+
+	command ops.Command
+}
+
+// HideSecrets takes salts and hashes out of an entry that DumpLog gave.
+func (e *LogEntry) HideSecrets() (err error) {
+	if e.command, e.SecretsHidden = ops.WithoutSecrets(e.command); e.SecretsHidden {
+		e.Request = ops.Describe(e.command)
+		e.Data, err = ops.Encode(e.command, e.NowMs)
+	}
+	return err
 }
 
 // LogServer is a member of the cluster as a configuration entry has it.
@@ -68,6 +81,7 @@ func describeEntry(entry *raft.Log) LogEntry {
 			e.Problem = err.Error()
 			break
 		}
+		e.command = decoded.Command
 		e.Op, e.NowMs, e.Request = decoded.Command.Op(), decoded.NowMs, ops.Describe(decoded.Command)
 	case raft.LogConfiguration:
 		for _, s := range raft.DecodeConfiguration(entry.Data).Servers {

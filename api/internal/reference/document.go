@@ -33,16 +33,19 @@ func Document(operations []Operation, pages []Page, examples map[string]Example)
 		paths[protocol.OperationPath+o.Name] = object{"post": o.describe(components, examples[o.Name])}
 	}
 	for i := range pages {
-		paths[pages[i].Path] = object{"get": pages[i].describe(components)}
+		paths[pages[i].Path] = pages[i].methods(components)
 	}
 	document := object{
 		"openapi": "3.1.0",
 		"info": object{"title": "cpnode", "version": strconv.Itoa(ops.FeatureLevel), "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 			"description": "Control plane of a diskless Kafka. Bodies are JSON or msgpack with the same keys; integers are exact, of up to 64 bits. " +
 				"The version is the highest feature level of this release."},
-		"paths": paths,
+		"paths":    paths,
+		"security": []object{{}, {"password": []string{}}, {"token": []string{}}, {"certificate": []string{}}},
 		"components": object{"schemas": components.Schemas, "parameters": queryParameters(), "headers": answerHeaders(),
-			"responses": errorResponses(components)},
+			"responses": errorResponses(components), "securitySchemes": object{
+				"password": object{"type": "http", "scheme": "basic"}, "token": object{"type": "http", "scheme": "bearer"}, "certificate": object{"type": "mutualTLS"},
+			}},
 	}
 	out, err := json.Marshal(document)
 	if err != nil {

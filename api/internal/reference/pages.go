@@ -3,6 +3,7 @@ package reference
 import (
 	"path"
 	"reflect"
+	"strings"
 
 	"github.com/cpnode/cpnode/api/wire"
 )
@@ -13,7 +14,19 @@ type Page struct {
 	NotReady                 bool // may answer 503, with why not in its own media type
 	Refuses                  bool // is refused with error objects, as operations are
 	Parameters               []string
-	Item                     reflect.Type // of what it streams as events, in JSON
+	Item                     reflect.Type      // of what it streams as events, in JSON
+	Also                     map[string]string // other methods that it takes, with their summaries
+}
+
+// methods describes all that the path takes.
+func (p *Page) methods(components *wire.Components) object {
+	all := object{"get": p.describe(components)}
+	for method, summary := range p.Also {
+		name, described := strings.ToLower(method), p.describe(components)
+		described["operationId"], described["summary"] = name+"-"+path.Base(p.Path), summary
+		all[name] = described
+	}
+	return all
 }
 
 func (p *Page) describe(components *wire.Components) object {

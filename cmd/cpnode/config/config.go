@@ -29,9 +29,11 @@ type Config struct {
 	// HTTPSAddr, HTTPSAdvertise and KafkaTLSAddr are those of the ports with TLS, empty for none, and TLS their keys.
 	HTTPSAddr, HTTPSAdvertise, KafkaTLSAddr string
 	TLS                                     TLS
-	// HTTPInsecure and KafkaInsecure allow clients from beyond loopback, whom nobody authenticates; Insecure allows
+	// HTTPInsecure and KafkaInsecure allow clients from beyond loopback, without a user or TLS; Insecure allows
 	// both, and is Node.Insecure too.
 	HTTPInsecure, KafkaInsecure, Insecure bool
+	// SuperUsers and AllowedHosts are lists as they were written: see SuperPrincipals and Hosts.
+	SuperUsers, AllowedHosts string
 	// RequestMemory is api.EmbeddedConfig.RequestMemory.
 	RequestMemory int64
 	// TopicPurger, FileCleaner, OrphanScanner and Pruner are those of the background workers.
@@ -102,7 +104,7 @@ func (c *Config) Validate() error {
 		return renamed(err)
 	}
 	if !c.Insecure && !c.HTTPInsecure && !hostport.Loopback(c.HTTPAddr) {
-		return fmt.Errorf("http.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --http.insecure on a network you trust", c.HTTPAddr)
+		return fmt.Errorf("http.addr: %s is not a loopback address, and passwords need TLS; use 127.0.0.1, https.addr, or --http.insecure on a network you trust", c.HTTPAddr)
 	}
 	if c.PprofAddr != "" && !hostport.Loopback(c.PprofAddr) {
 		return fmt.Errorf("pprof.addr: %s is not a loopback address; profiles show what is in memory: use 127.0.0.1, and a tunnel from elsewhere", c.PprofAddr)

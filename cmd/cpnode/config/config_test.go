@@ -56,6 +56,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 		switch k.Name {
 		case "log.level":
 			sample = "warn"
+		case "super.users":
+			sample = "User:CN=a,O=b"
 		case "log.format":
 			sample = "json"
 		case "tls.client.auth":

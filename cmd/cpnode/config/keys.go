@@ -53,12 +53,12 @@ var groups = []struct {
 	title string
 	keys  []Key
 }{
-	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"TLS for clients", tlsKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
+	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
 	{"State and log entries", stateKeys}, {"Limits", limitKeys}, {"Fitness to lead", fitnessKeys}, {"Raft", raftKeys},
 }
 
 // Keys is every key, in the order of the reference. All need a restart to change.
-var Keys = slices.Concat(nodeKeys, kafkaKeys, tlsKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
+var Keys = slices.Concat(nodeKeys, kafkaKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
 
 var nodeKeys = []Key{
 	{"node.id", true, func(c *Config) value { return text{&c.Node.NodeID, "1 to 64 letters, digits, . _ -"} },
@@ -76,9 +76,9 @@ var nodeKeys = []Key{
 	{"peers", true, func(c *Config) value { return peers{&c.Node.Peers} },
 		"Every node of the cluster, this one included, the same on all that form it; empty at the first start: a cluster of one. Later, where to look for the others."},
 	{"insecure", true, func(c *Config) value { return boolean{&c.Insecure} },
-		"Allow all addresses beyond loopback without authentication: http.insecure, kafka.insecure and raft.insecure in one."},
+		"Trust the network: http.insecure, kafka.insecure and raft.insecure in one."},
 	{"http.insecure", false, func(c *Config) value { return boolean{&c.HTTPInsecure} },
-		"Allow http.addr beyond loopback: whoever reaches it may change everything."},
+		"Allow http.addr beyond loopback, and passwords without TLS. Until access is on, whoever reaches it or https.addr may change everything."},
 	{"raft.insecure", false, func(c *Config) value { return boolean{&c.Node.Insecure} },
 		"Allow raft.addr beyond loopback without certificates or a secret."},
 	{"raft.tls.cert.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.CertFile} },

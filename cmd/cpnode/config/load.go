@@ -22,15 +22,18 @@ const (
 	EndpointsEnv = envPrefix + "ENDPOINTS"
 )
 
-// The variables that name the PEM files of the client verbs.
+// The variables that say whom the client verbs trust, and who gives them.
 const (
-	CAFileEnv   = envPrefix + "CA_FILE"
-	CertFileEnv = envPrefix + "CERT_FILE"
-	KeyFileEnv  = envPrefix + "KEY_FILE"
+	CAFileEnv       = envPrefix + "CA_FILE"
+	CertFileEnv     = envPrefix + "CERT_FILE"
+	KeyFileEnv      = envPrefix + "KEY_FILE"
+	UserEnv         = envPrefix + "USER"
+	PasswordFileEnv = envPrefix + "PASSWORD_FILE"
+	TokenFileEnv    = envPrefix + "TOKEN_FILE"
 )
 
 // clientEnv may be set where a node is started too.
-var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv}
+var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv, UserEnv, PasswordFileEnv, TokenFileEnv}
 
 // foreign are variables that Kubernetes sets in every container beside a service that is called cpnode or cpnode-NAME.
 var foreign = regexp.MustCompile(`^CPNODE(_[0-9A-Z_]+)?_(SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$|^CPNODE_(SERVICE_|PORT)`)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -33,6 +34,15 @@ func InUnitOf(key, text string) string {
 		return text
 	}
 	return strconv.FormatInt(n, 10)
+}
+
+// ParseDuration reads a time above zero that has a unit.
+func ParseDuration(text string) (time.Duration, error) {
+	ns, err := parseTime(text, time.Nanosecond)
+	if err != nil || ns <= 0 || plain.MatchString(text) {
+		return 0, fmt.Errorf("%q is not a time with its unit, such as 12h or 90d", text)
+	}
+	return time.Duration(ns), nil
 }
 
 // parseWhole reads 8388608 and 8_388_608.

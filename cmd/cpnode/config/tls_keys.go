@@ -82,8 +82,6 @@ func (c *Config) validateTLS() error {
 		return errors.New("tls.cert.file, tls.key.file: must be given with https.addr or kafka.tls.listen.addr")
 	case t.ClientAuthType() != tls.NoClientCert && t.ClientCAFile == "":
 		return fmt.Errorf("tls.client.ca.file: must be given with tls.client.auth %s: the authorities of clients", t.ClientAuth)
-	case c.HTTPSAddr != "" && !c.Insecure && !c.HTTPInsecure && !hostport.Loopback(c.HTTPSAddr):
-		return fmt.Errorf("https.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --http.insecure on a network you trust", c.HTTPSAddr)
 	case c.KafkaTLSAddr != "" && !c.Insecure && !c.KafkaInsecure && !hostport.Loopback(c.KafkaTLSAddr):
 		return fmt.Errorf("kafka.tls.listen.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --kafka.insecure on a network you trust", c.KafkaTLSAddr)
 	}

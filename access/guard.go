@@ -1,0 +1,149 @@
+package access
+
+import (
+	"cmp"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// State is what a guard needs of its node.
+type State interface {
+	AccessVersion() uint64
+	ViewNow(fn func(*store.ReadTx) error) error
+}
+
+// Config says how to guard a node. The zero value will do.
+type Config struct {
+	// SuperUsers are principals, User:NAME, who may do everything.
+	SuperUsers []string
+	// Logger takes refusals and audit lines; nil drops them.
+	Logger *slog.Logger
+	// Registerer takes the metrics; nil keeps none.
+	Registerer prometheus.Registerer
+}
+
+// Guard decides for one node. It may be used from any goroutine.
+type Guard struct {
+	state      State
+	superUsers map[string]bool // by name
+	logger     *slog.Logger
+	lines      quiet.Lines
+	metrics    *metrics
+
+	loading sync.Mutex
+	loaded  atomic.Pointer[rules]
+
+	passwords *passwords
+	sessions  sessions
+	strangers strangers
+	watches   watches
+}
+
+// New guards the node with that state.
+func New(state State, config Config) *Guard {
+	g := &Guard{state: state, superUsers: map[string]bool{}, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
+	for _, principal := range config.SuperUsers {
+		g.superUsers[strings.TrimPrefix(principal, userPrefix)] = true
+	}
+	g.loaded.Store(&rules{})
+	g.metrics = newMetrics(config.Registerer, g)
+	return g
+}
+
+// rules are those of the state as readers see it now.
+func (g *Guard) rules() *rules {
+	if r := g.loaded.Load(); r.Version == g.state.AccessVersion() {
+		return r
+	}
+	g.loading.Lock()
+	defer g.loading.Unlock()
+	r := g.loaded.Load()
+	if r.Version == g.state.AccessVersion() {
+		return r
+	}
+	if err := g.state.ViewNow(func(tx *store.ReadTx) (err error) { r, err = readRules(tx); return err }); err != nil {
+		return &rules{Access: store.Access{On: true}} // the node has stopped and says why; it lets no user in
+	}
+	g.loaded.Store(r)
+	return r
+}
+
+// Summary is whether access is on, and how many users and ACLs there are.
+func (g *Guard) Summary() (on bool, users, acls int64) {
+	r := g.rules()
+	return r.On, r.Users, r.ACLs
+}
+
+// Check is UNAUTHENTICATED for an identity that holds no longer: its user was deleted, its token ended, or it has
+// neither and access is on.
+func (g *Guard) Check(id *Identity) error {
+	if why := g.rules().lapsed(id, time.Now); why != "" {
+		return g.turnAway(id, why)
+	}
+	return nil
+}
+
+// Allows says whether an identity holds and has a right. It leaves no trace, so it suits lists that are filtered.
+func (g *Guard) Allows(id *Identity, right Right) bool {
+	r := g.rules()
+	return r.lapsed(id, time.Now) == "" && (g.unlimited(r, id) || r.grant(id, right))
+}
+
+// AllowsSomeTopic is Allows for any topic at all.
+func (g *Guard) AllowsSomeTopic(id *Identity, operation Operation) bool {
+	r := g.rules()
+	return r.lapsed(id, time.Now) == "" && (g.unlimited(r, id) || r.grantSomeTopic(id, operation))
+}
+
+// unlimited says whether no ACL counts for an identity that holds.
+func (g *Guard) unlimited(r *rules, id *Identity) bool {
+	switch id.Kind {
+	case Anonymous, Owner, Node:
+		return true
+	case ByPassword, ByToken:
+		return r.users[id.Name].Admin || g.superUsers[id.Name]
+	}
+	return g.superUsers[id.Name]
+}
+
+// Authorize is Allows for something that a client asked for. A refusal is counted and logged, and is UNAUTHENTICATED
+// or UNAUTHORIZED. What an anonymous client is allowed is remembered: see Strangers.
+func (g *Guard) Authorize(id *Identity, right Right) error {
+	if g.Allows(id, right) {
+		if id.Kind == Anonymous && id.Host.IsValid() { // else the node that forwarded it knows who it is
+			g.strangers.saw(id, right)
+		}
+		return nil
+	}
+	if err := g.Check(id); err != nil {
+		return err
+	}
+	g.metrics.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
+	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
+		g.logger.Warn("a user lacks a right", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", right.String())
+	})
+	return ops.Errorf(ops.Unauthorized, "%s lacks %s", id.Principal(), right)
+}
+
+// Audit leaves a line about an administrative action. request must hold no secret.
+func (g *Guard) Audit(id *Identity, action, request, outcome string) {
+	g.logger.Info("asked to change the cluster", "verb", action, "request", cut(request, 2048), "outcome", outcome,
+		"user", id.Principal(), "address", id.address())
+}
+
+// cut bounds what a client chose, for the log.
+func cut(s string, most int) string {
+	if len(s) <= most {
+		return s
+	}
+	return strings.ToValidUTF8(s[:most], "") + "..."
+}

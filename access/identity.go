@@ -1,0 +1,98 @@
+package access
+
+import (
+	"crypto/tls"
+	"net"
+	"net/netip"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Policy says how a port treats the network. With the zero value it asks for a user once access is on, and takes
+// passwords over TLS or loopback.
+type Policy struct {
+	// AskBeyondLoopback has listeners beyond loopback ask for a user before access is on, too.
+	AskBeyondLoopback bool
+	// TrustNetwork takes passwords and tokens without TLS from anywhere.
+	TrustNetwork bool
+}
+
+// The ports, as metrics and logs name them.
+const (
+	PortHTTP  = "http"
+	PortKafka = "kafka"
+)
+
+// Peer is what a connection says about its client.
+type Peer struct {
+	Port    string
+	Host    netip.Addr
+	Asked   bool   // for a user, even while access is off
+	Private bool   // nobody else can read a password on its way
+	Subject string // of its verified certificate
+}
+
+// Peer describes a client at remote that came to a listener, both host:port. state is nil without TLS.
+func (p Policy) Peer(port string, listener net.Addr, remote string, state *tls.ConnectionState) Peer {
+	from, _ := netip.ParseAddrPort(remote) // a client without an IP address matches the ACLs for all hosts
+	peer := Peer{Port: port, Host: from.Addr().Unmap().WithZone(""), Asked: p.AskBeyondLoopback && !OnLoopback(listener)}
+	peer.Private = state != nil || p.TrustNetwork || peer.Host.IsLoopback()
+	if state != nil && len(state.VerifiedChains) > 0 {
+		peer.Subject = Subject(state.VerifiedChains[0][0])
+	}
+	return peer
+}
+
+// OnLoopback says whether a listener is at a loopback address.
+func OnLoopback(listener net.Addr) bool {
+	tcp, ok := listener.(*net.TCPAddr)
+	return ok && tcp.IP.IsLoopback()
+}
+
+// Kind is how an identity was established. The numbers travel between nodes.
+type Kind uint8
+
+// The kinds.
+const (
+	Anonymous     Kind = 0
+	ByPassword    Kind = 1
+	ByToken       Kind = 2
+	ByCertificate Kind = 3
+	Owner         Kind = 4 // of a node's data directory, who could read and change all of it anyway
+	Node          Kind = 5 // the process of a node itself
+)
+
+// Identity is who asks. The zero value is anonymous. It goes to the leader with a request, and has what the leader
+// needs to tell whether it still holds.
+type Identity struct {
+	Kind Kind
+	Name string // of the user, or the certificate's subject
+	Port string
+	Host netip.Addr
+	// Created and PasswordSet are those of the store.User who logged in. A PasswordSet of 0 outlasts a new password.
+	Created, PasswordSet uint64
+	TokenHash            string
+}
+
+// Principal is the identity as ACLs name it.
+func (id *Identity) Principal() string {
+	switch id.Kind {
+	case Anonymous:
+		return userPrefix + ops.AnonymousName
+	case Owner:
+		return "Owner:" + id.Name
+	case Node:
+		return "Node:" + id.Name
+	}
+	return userPrefix + id.Name
+}
+
+const userPrefix = "User:"
+
+// address is the client's, for people.
+func (id *Identity) address() string {
+	if !id.Host.IsValid() {
+		return "local"
+	}
+	return id.Host.String()
+}

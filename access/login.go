@@ -1,0 +1,101 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// refusalTakes is how long every failed login takes, whatever failed: guessing is slow, and the time tells nothing.
+const refusalTakes = 300 * time.Millisecond
+
+// Why a client is turned away. It hears the first two, which say nothing about any user.
+const (
+	reasonNoUser    = "a user is needed: give a name and password, a token or a client certificate"
+	reasonCleartext = "passwords and tokens are taken over TLS or loopback only"
+
+	reasonUnknownUser   = "there is no such user, or it has no password"
+	reasonWrongPassword = "the password is wrong"
+)
+
+// turnAway counts and logs a failed login, and is what the client hears.
+func (g *Guard) turnAway(id *Identity, why string) error {
+	g.metrics.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
+	g.lines.Say(id.Port+id.address()+why, func() {
+		g.logger.Warn("a client was not let in", "name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why)
+	})
+	if why != reasonNoUser && why != reasonCleartext {
+		why = "the credentials are wrong, or no longer valid"
+	}
+	return &ops.Error{Code: ops.Unauthenticated, Message: why}
+}
+
+// conclude ends a login: at once with the identity, or slowly with a refusal.
+func (g *Guard) conclude(ctx context.Context, began time.Time, id Identity, whyNot string) (*Identity, error) {
+	if whyNot == "" {
+		return &id, nil
+	}
+	err := g.turnAway(&id, whyNot)
+	sleep.For(ctx, refusalTakes-time.Since(began))
+	return nil, err
+}
+
+func (p *Peer) as(kind Kind, name string) Identity {
+	return Identity{Kind: kind, Name: name, Port: p.Port, Host: p.Host}
+}
+
+// Unnamed is the identity of a client that gives neither password nor token: its certificate's, or the anonymous one.
+func (g *Guard) Unnamed(peer Peer) (*Identity, error) {
+	id := peer.as(Anonymous, "")
+	switch {
+	case peer.Subject != "":
+		id = peer.as(ByCertificate, peer.Subject)
+	case peer.Asked || g.rules().On:
+		return nil, g.turnAway(&id, reasonNoUser)
+	}
+	return &id, nil
+}
+
+// Asks says whether Unnamed would refuse. It leaves no trace.
+func (g *Guard) Asks(peer Peer) bool { return peer.Subject == "" && (peer.Asked || g.rules().On) }
+
+// Password logs a user in who sent the password itself.
+func (g *Guard) Password(ctx context.Context, peer Peer, name, password string) (*Identity, error) {
+	began, id, u := time.Now(), peer.as(ByPassword, name), g.rules().users[name]
+	var whyNot string
+	switch {
+	case !peer.Private:
+		whyNot = reasonCleartext
+	case CheckPassword(password) != nil:
+		whyNot = "the password is empty or too long"
+	case u == nil || len(u.Credentials) == 0:
+		g.passwords.match(ctx, peer.Host, g.decoy(name, ops.ScramSHA256), password) // it waits its turn as a user does
+		whyNot = reasonUnknownUser
+	// Kafka's tools set one mechanism at a time, so the newest credential has the present password.
+	case !g.passwords.match(ctx, peer.Host, &u.Credentials[len(u.Credentials)-1], password):
+		whyNot = reasonWrongPassword
+	default:
+		id.Created, id.PasswordSet = u.Created, u.PasswordSet
+	}
+	return g.conclude(ctx, began, id, whyNot)
+}
+
+// Token logs in whoever has a token of the state, or a session of this node.
+func (g *Guard) Token(ctx context.Context, peer Peer, secret string) (*Identity, error) {
+	began, r, hash := time.Now(), g.rules(), hashOf(secret)
+	id, known := g.sessions.find(hash, began)
+	if t, ok := r.tokens[hash]; ok {
+		id, known = Identity{Kind: ByToken, Name: t.user, Created: r.users[t.user].Created, TokenHash: hash}, true
+	}
+	id.Port, id.Host = peer.Port, peer.Host
+	switch {
+	case !peer.Private:
+		return g.conclude(ctx, began, id, reasonCleartext)
+	case !known:
+		return g.conclude(ctx, began, id, "the token is unknown, or was revoked")
+	}
+	return g.conclude(ctx, began, id, r.lapsed(&id, time.Now))
+}

@@ -1,0 +1,52 @@
+package access
+
+import (
+	"fmt"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Operation is what somebody wants to do with a resource, as ops.ACL spells it.
+type Operation string
+
+// Kafka's operations that mean something here.
+const (
+	All             Operation = "ALL" // in ACLs only
+	Read            Operation = "READ"
+	Write           Operation = "WRITE"
+	Create          Operation = "CREATE"
+	Delete          Operation = "DELETE"
+	Alter           Operation = "ALTER"
+	Describe        Operation = "DESCRIBE"
+	ClusterAction   Operation = "CLUSTER_ACTION"
+	DescribeConfigs Operation = "DESCRIBE_CONFIGS"
+	AlterConfigs    Operation = "ALTER_CONFIGS"
+	IdempotentWrite Operation = "IDEMPOTENT_WRITE"
+)
+
+// implied is what else an ACL allows that allows an operation. A denial implies nothing.
+var implied = map[Operation]Operation{Read: Describe, Write: Describe, Delete: Describe, Alter: Describe, AlterConfigs: DescribeConfigs}
+
+// Right is an operation on one resource.
+type Right struct {
+	Operation    Operation
+	ResourceType string
+	Name         string
+}
+
+// Topic is the right to do this with a topic.
+func (o Operation) Topic(name string) Right { return Right{o, ops.ResourceTopic, name} }
+
+// Group is the right to do this with a consumer group.
+func (o Operation) Group(id string) Right { return Right{o, ops.ResourceGroup, id} }
+
+// Cluster is the right to do this with the cluster.
+func (o Operation) Cluster() Right { return Right{o, ops.ResourceCluster, ops.ClusterName} }
+
+// String is for people. It cuts long names short.
+func (r Right) String() string {
+	if r.ResourceType == ops.ResourceCluster {
+		return fmt.Sprintf("%s on CLUSTER", r.Operation)
+	}
+	return fmt.Sprintf("%s on %s %.256q", r.Operation, r.ResourceType, r.Name)
+}

@@ -1,0 +1,103 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// need is the operations on the cluster of which a caller must be allowed one. A refusal names the first.
+type need []access.Operation
+
+var (
+	// forBrokers is for all that names objects or acts in a broker's place. No right on a topic will do: who may commit
+	// an object to a topic of their own can read all of it, with the records of others.
+	forBrokers = need{access.ClusterAction}
+	// forObservers shows every name and number, but no record and no object.
+	forObservers = need{access.Describe, access.ClusterAction}
+	// forOperators is what brokers and their workers do by themselves, too.
+	forOperators = need{access.Alter, access.ClusterAction}
+	// forAdministrators may give themselves every other right.
+	forAdministrators = need{access.Alter}
+)
+
+// needs has every verb; docs/access.md shows the same. Those of topicRights may do with rights on their topics instead.
+var needs = []struct {
+	need    need
+	audited bool
+	verbs   []string
+}{
+	{forBrokers, false, []string{
+		"commit-file", "find-batches", "merge-batches", "list-files", "get-files-to-delete", "delete-files", "is-safe-to-delete-file",
+		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
+		"expire-producers", "expire-fences", "expire-replays", "expire-offsets",
+		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",
+		"commit-seal", "commit-prefix-in-remote-storage",
+		"claim-groups", "put-group", "commit-offsets",
+	}},
+	{forBrokers, true, []string{"create-topics", "delete-topics", "trash-topics", "delete-records", "delete-offsets", "delete-groups"}},
+	{forObservers, false, []string{
+		"cluster-status", "list-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
+		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
+		"list-users", "describe-acls", "access-status",
+	}},
+	{forOperators, false, []string{"purge-deleted-logs"}},
+	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic"}},
+	{forAdministrators, true, []string{
+		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker",
+		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",
+	}},
+}
+
+// setNeeds completes the verbs. It panics at one that nobody has thought about.
+func setNeeds(all map[string]*verb) {
+	for _, line := range needs {
+		for _, name := range line.verbs {
+			all[name].need, all[name].audited = line.need, line.audited
+		}
+	}
+	for name, v := range all {
+		if v.need == nil {
+			panic("api: rights.go does not say who may ask for " + name)
+		}
+	}
+}
+
+// topicRight is an operation on a topic that a request gives by id, by name, or by both where it may be new.
+type topicRight struct {
+	operation access.Operation
+	id        store.TopicID
+	name      string
+}
+
+// topicRights are those that will do in place of a right on the cluster, none for most requests. They are the ones
+// that Kafka's port asks for.
+func topicRights(req ops.Request) []topicRight {
+	switch r := req.(type) {
+	case *ops.CreateTopicsRequest:
+		return each(r.Topics, func(t ops.CreateTopic) topicRight { return topicRight{access.Create, t.TopicID, t.TopicName} })
+	case *ops.DeleteTopicsRequest:
+		return each(r.TopicIDs, func(id store.TopicID) topicRight { return topicRight{operation: access.Delete, id: id} })
+	case *ops.TrashTopicsRequest:
+		return topicRights(&ops.DeleteTopicsRequest{TopicIDs: r.TopicIDs})
+	case *ops.DeleteRecordsRequest:
+		return each(r.Requests, func(d ops.DeleteRecords) topicRight { return topicRight{operation: access.Delete, id: d.TopicID} })
+	case *ops.DescribeTopicRequest:
+		return []topicRight{{access.Describe, r.TopicID, r.TopicName}}
+	case *ops.ListOffsetsRequest:
+		return each(r.Requests, func(l ops.ListOffset) topicRight { return topicRight{operation: access.Describe, id: l.TopicID} })
+	case *ops.GetLogInfoRequest:
+		return each(r.Requests, func(l ops.LogRef) topicRight { return topicRight{operation: access.Describe, id: l.TopicID} })
+	}
+	return nil
+}
+
+func each[T any](items []T, right func(T) topicRight) []topicRight {
+	rights := make([]topicRight, len(items))
+	for i, item := range items {
+		rights[i] = right(item)
+	}
+	return slices.Compact(rights)
+}

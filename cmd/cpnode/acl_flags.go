@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// aclFlags are the words of which the acl commands make ACLs, or filters for them.
+type aclFlags struct {
+	allow, deny, topics, groups []string
+	cluster                     bool
+	host                        string
+}
+
+func addACLFlags(c *cobra.Command) *aclFlags {
+	f := &aclFlags{}
+	c.Flags().StringSliceVar(&f.allow, "allow", nil, "operations: "+spelled(operationsOn[""]))
+	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations, as for --allow")
+	c.Flags().StringSliceVar(&f.topics, "topic", nil, "topics: NAME, PREFIX* or *")
+	c.Flags().StringArrayVar(&f.groups, "group", nil, "a consumer group: NAME, PREFIX* or *")
+	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster itself")
+	c.Flags().StringVar(&f.host, "host", "", "only for clients at this IP address, or in this network")
+	return f
+}
+
+// operationsOn are those that mean something for a type of resource, and for any.
+var operationsOn = map[string][]access.Operation{
+	"":                  append(slices.Clone(topicOperations), access.ClusterAction, access.IdempotentWrite),
+	ops.ResourceTopic:   topicOperations,
+	ops.ResourceGroup:   {access.All, access.Read, access.Describe, access.Delete},
+	ops.ResourceCluster: {access.All, access.Create, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
+}
+
+var topicOperations = []access.Operation{access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs}
+
+func spelled(operations []access.Operation) string {
+	words := make([]string, len(operations))
+	for i, o := range operations {
+		words[i] = strings.ToLower(string(o))
+	}
+	return strings.Join(words, ", ")
+}
+
+// operationOf takes ClusterAction, cluster-action and CLUSTER_ACTION alike.
+func operationOf(word, resourceType string) (string, error) {
+	bare := strings.NewReplacer("_", "", "-", "", " ", "")
+	for _, o := range operationsOn[resourceType] {
+		if strings.EqualFold(bare.Replace(word), bare.Replace(string(o))) {
+			return string(o), nil
+		}
+	}
+	return "", usagef("--allow, --deny: %q is no operation on a %s: %s", word, cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
+}
+
+func principalOf(user string) string { return "User:" + strings.TrimPrefix(user, "User:") }
+
+// resources are filters for those that are named, or one for any.
+func (f *aclFlags) resources() (all []ops.DescribeAclsRequest) {
+	add := func(resourceType string, names ...string) {
+		for _, name := range names {
+			r := ops.DescribeAclsRequest{ResourceType: resourceType, ResourceName: name, PatternType: ops.PatternLiteral}
+			if prefix, ok := strings.CutSuffix(name, "*"); ok && prefix != "" {
+				r.ResourceName, r.PatternType = prefix, ops.PatternPrefixed
+			}
+			all = append(all, r)
+		}
+	}
+	add(ops.ResourceTopic, f.topics...)
+	add(ops.ResourceGroup, f.groups...)
+	if f.cluster {
+		add(ops.ResourceCluster, ops.ClusterName)
+	}
+	if len(all) == 0 {
+		return []ops.DescribeAclsRequest{{}}
+	}
+	return all
+}
+
+// filters has one for each operation on each resource. What was not said is left empty.
+func (f *aclFlags) filters(user string) (all []ops.DescribeAclsRequest, err error) {
+	for _, r := range f.resources() {
+		if r.Host = f.host; user != "" {
+			r.Principal = principalOf(user)
+		}
+		if len(f.allow)+len(f.deny) == 0 {
+			all = append(all, r)
+		}
+		for i, word := range slices.Concat(f.allow, f.deny) {
+			if r.Permission = ops.Allow; i >= len(f.allow) {
+				r.Permission = ops.Deny
+			}
+			if r.Operation, err = operationOf(word, r.ResourceType); err != nil {
+				return nil, err
+			}
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// whole are the ACLs, of which all but the host must have been said.
+func (f *aclFlags) whole(user string) ([]ops.ACL, error) {
+	filters, err := f.filters(user)
+	var acls []ops.ACL
+	for _, r := range filters {
+		if r.ResourceType == "" || r.Operation == "" {
+			return nil, usagef("give --allow or --deny, and --topic, --group or --cluster")
+		}
+		r.Host = cmp.Or(r.Host, ops.Wildcard)
+		acls = append(acls, ops.ACL(r))
+	}
+	return acls, err
+}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/ownersocket"
+)
+
+// loginFlags say who gives a command. No flag takes a secret itself, since every process could read it.
+type loginFlags struct {
+	command                                *cobra.Command
+	user, passwordFile, tokenFile, dataDir string
+	password                               string // once it was read
+}
+
+func (l *loginFlags) add(c *cobra.Command) {
+	l.command = c
+	c.Flags().StringVarP(&l.user, "user", "u", os.Getenv(config.UserEnv), "log in as this user; or in "+config.UserEnv)
+	c.Flags().StringVar(&l.passwordFile, "password-file", os.Getenv(config.PasswordFileEnv), "file with the password of --user, which is asked for otherwise; or in "+config.PasswordFileEnv)
+	c.Flags().StringVar(&l.tokenFile, "token-file", os.Getenv(config.TokenFileEnv), "log in with the token in this file; or in "+config.TokenFileEnv)
+	c.Flags().StringVar(&l.dataDir, "data-dir", "", "ask the node that runs in this directory, as its owner, who may do everything")
+}
+
+// configure has a client log in. A flag goes before what the environment says.
+func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
+	flags := l.command.Flags()
+	switch {
+	case l.dataDir != "" && flags.Changed("endpoints"):
+		return usagef("--data-dir, --endpoints: give one of them")
+	case flags.Changed("user") && flags.Changed("token-file"):
+		return usagef("--user, --token-file: give one of them")
+	case l.dataDir != "":
+		return l.asOwner(c)
+	case l.tokenFile != "" && !flags.Changed("user"):
+		c.Token, err = secretInFile("--token-file", l.tokenFile)
+	case l.user != "":
+		if l.password == "" {
+			l.password, err = l.readPassword()
+		}
+		c.User, c.Password = l.user, l.password
+	case flags.Changed("password-file"):
+		return usagef("--password-file: is the password to log in with, and needs --user; a new password comes on standard input")
+	}
+	return err
+}
+
+func (l *loginFlags) readPassword() (string, error) {
+	if l.passwordFile != "" {
+		return secretInFile("--password-file", l.passwordFile)
+	}
+	if terminal := terminalOf(l.command); terminal != nil {
+		return askSecret(l.command, terminal, "Password of "+l.user)
+	}
+	return "", usagef("--user: nobody can be asked for the password here: give --password-file")
+}
+
+func (l *loginFlags) asOwner(c *api.ClientConfig) error {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return ownersocket.Dial(ctx, l.dataDir) }
+	conn, err := dial(l.command.Context(), "", "")
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("--data-dir: only the owner of %s may do this: use sudo", l.dataDir)
+	case err != nil:
+		return fmt.Errorf("--data-dir: no node runs in %s: start it first (%w)", l.dataDir, err)
+	}
+	c.Endpoints, c.TLS, c.HTTP = []string{"http://localhost"}, nil, &http.Client{Transport: &http.Transport{DialContext: dial}}
+	return conn.Close()
+}

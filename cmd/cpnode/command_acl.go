@@ -1,0 +1,155 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func aclCommand() *cobra.Command {
+	return family("acl", "Say what users may do, with Kafka's ACLs", groupAccess, aclAddCommand(), aclListCommand(), aclDeleteCommand())
+}
+
+func aclAddCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "add USER",
+		Short: "Allow or deny a user something",
+		Long: `Adds an ACL for each operation on each resource. USER is a name, the subject of a
+certificate, or * for all. A name that ends in * is a prefix. A denial goes
+before all that allows. kafka-acls sees and changes the same ACLs.`,
+		Example: `  cpnode acl add shop --allow write --topic orders
+  cpnode acl add billing --allow read --topic 'orders*' --group billing
+  cpnode acl add prometheus --allow describe --cluster`,
+		Args: exactly(1),
+	}
+	f, said := addClientFlags(c), addACLFlags(c)
+	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+		acls, err := said.whole(args[0])
+		if err != nil {
+			return err
+		}
+		answer, err := client.CreateAcls(cmd.Context(), &ops.CreateAclsRequest{ACLs: acls})
+		if err != nil {
+			return err
+		}
+		return f.printChange(cmd, answer, fmt.Sprintf("ACLs added: %d, there before: %d", answer.Created, int64(len(acls))-answer.Created))
+	})
+	return c
+}
+
+func aclListCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "list [USER]",
+		Short:   "List ACLs",
+		Long:    "Lists ACLs. With --topic or --group: all that apply to it, by a prefix too.",
+		Example: "  cpnode acl list shop\n  cpnode acl list --topic orders",
+		Args:    atMostOne,
+	}
+	f, said := addClientFlags(c), addACLFlags(c)
+	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+		filters, err := said.filters(strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		for i := range filters {
+			filters[i].PatternType = ops.PatternMatch
+		}
+		acls, err := findACLs(cmd.Context(), client, filters)
+		if err != nil {
+			return err
+		}
+		return f.print(cmd, &ops.DescribeAclsResponse{ACLs: acls}, func(p *printer) { printACLs(p, acls) })
+	})
+	return c
+}
+
+func aclDeleteCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "delete USER",
+		Aliases: []string{"remove"},
+		Short:   "Delete ACLs of a user",
+		Long:    "Deletes the ACLs that acl add makes of the same words. What is left out is any.",
+		Example: "  cpnode acl delete shop --allow write --topic orders\n  cpnode acl delete shop",
+		Args:    exactly(1),
+	}
+	f, said := addClientFlags(c), addACLFlags(c)
+	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
+	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+		filters, err := said.filters(principalOf(args[0]))
+		if err != nil {
+			return err
+		}
+		acls, err := findACLs(cmd.Context(), client, filters)
+		if err != nil || len(acls) == 0 {
+			return cmp.Or(err, errors.New("there is no such ACL; see "+program+" acl list"))
+		}
+		printACLs(&printer{w: cmd.ErrOrStderr()}, acls)
+		if err := confirmed(cmd, *yes, "Delete these?"); err != nil {
+			return err
+		}
+		answer, err := deleteACLs(cmd.Context(), client, acls)
+		if err != nil {
+			return err
+		}
+		return f.printChange(cmd, answer, fmt.Sprintf("ACLs deleted: %d", answer.Deleted))
+	})
+	return c
+}
+
+// findACLs are those that any of the filters finds, which all have one principal.
+func findACLs(ctx context.Context, client *api.Client, filters []ops.DescribeAclsRequest) ([]ops.ACL, error) {
+	found, err := client.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: filters[0].Principal})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(found.ACLs, func(acl ops.ACL) bool {
+		return !slices.ContainsFunc(filters, func(f ops.DescribeAclsRequest) bool { return f.Matches(acl) })
+	}), nil
+}
+
+// deleteACLs takes any number. Denials go last, so that nobody gains a right on the way.
+func deleteACLs(ctx context.Context, client *api.Client, acls []ops.ACL) (*ops.DeleteAclsResponse, error) {
+	slices.SortStableFunc(acls, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
+	total := &ops.DeleteAclsResponse{}
+	for some := range slices.Chunk(acls, ops.ACLsPerRequest) {
+		answer, err := client.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some})
+		if err != nil {
+			return nil, err
+		}
+		total.AccessChange, total.Deleted = answer.AccessChange, total.Deleted+answer.Deleted
+	}
+	return total, nil
+}
+
+func printACLs(p *printer, acls []ops.ACL) {
+	var rows [][]string
+	for _, a := range acls {
+		resource := strings.ToLower(a.ResourceType)
+		if a.ResourceType != ops.ResourceCluster {
+			resource += " " + harmless(a.ResourceName)
+		}
+		if a.PatternType == ops.PatternPrefixed {
+			resource += "*"
+		}
+		rows = append(rows, []string{harmless(strings.TrimPrefix(a.Principal, "User:")), resource, strings.ToLower(a.Permission + " " + a.Operation), harmless(a.Host)})
+	}
+	slices.SortFunc(rows, slices.Compare)
+	p.tableOr("no ACLs; add one with "+program+" acl add", []string{"USER", "RESOURCE", "RIGHT", "FROM"}, rows)
+}
+
+// harmless quotes a name that would not show as text in a terminal.
+func harmless(name string) string {
+	if strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(name)
+	}
+	return name
+}

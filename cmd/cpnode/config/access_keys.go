@@ -1,0 +1,68 @@
+package config
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+)
+
+var accessKeys = []Key{
+	{"super.users", false, func(c *Config) value { return principals{text{&c.SuperUsers, "User:NAME;..."}} },
+		"Users and subjects of certificates who may do everything, whatever the ACLs say. Give all nodes the same."},
+	{"http.allowed.hosts", false, func(c *Config) value { return names{text{&c.AllowedHosts, "name,..."}} },
+		"Names by which http.addr on loopback may be called, as through a proxy; * is any. Addresses, localhost and this machine's name need no entry."},
+}
+
+// principals are written as in Kafka, with semicolons between them: the subjects of certificates have commas.
+type principals struct{ text }
+
+func (principals) Type() string { return "list" }
+
+func (p principals) Set(text string) error {
+	for _, principal := range splitPrincipals(text) {
+		if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
+			return fmt.Errorf("%q is not User:NAME, several separated by semicolons", principal)
+		}
+	}
+	return p.text.Set(text)
+}
+
+// nextPrincipal is where people, and lists in files, put a comma all the same.
+var nextPrincipal = regexp.MustCompile(`,\s*User:`)
+
+func splitPrincipals(text string) []string {
+	return splitList(nextPrincipal.ReplaceAllString(text, ";User:"), ";")
+}
+
+func splitList(text, separator string) (items []string) {
+	for item := range strings.SplitSeq(text, separator) {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+type names struct{ text }
+
+func (names) Type() string { return "list" }
+
+// SuperPrincipals is api.EmbeddedConfig.SuperUsers.
+func (c *Config) SuperPrincipals() []string { return splitPrincipals(c.SuperUsers) }
+
+// Hosts is api.ServerConfig.AllowedHosts, with the names that the node was given for itself.
+func (c *Config) Hosts() []string {
+	return append(splitList(c.AllowedHosts, ","), c.HTTPAddr, c.HTTPAdvertise)
+}
+
+// HTTPPolicy is how the listeners of HTTP treat the network.
+func (c *Config) HTTPPolicy() access.Policy { return policy(c.Insecure || c.HTTPInsecure) }
+
+// KafkaPolicy is how the listeners of Kafka's port treat the network.
+func (c *Config) KafkaPolicy() access.Policy { return policy(c.Insecure || c.KafkaInsecure) }
+
+func policy(insecure bool) access.Policy {
+	return access.Policy{AskBeyondLoopback: !insecure, TrustNetwork: insecure}
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/saved"
+)
+
+// secretIn is the one line of a file or a pipe, however it was saved. Spaces count.
+func secretIn(r io.Reader) (string, error) {
+	data, err := io.ReadAll(io.LimitReader(r, 2*access.MaxPasswordBytes))
+	if err == nil {
+		data, err = saved.Text(data)
+	}
+	secret := strings.TrimRight(string(data), "\r\n")
+	switch {
+	case err != nil:
+		return "", err
+	case secret == "":
+		return "", errors.New("is empty")
+	case strings.ContainsAny(secret, "\r\n"):
+		return "", errors.New("has more than one line")
+	}
+	return secret, nil
+}
+
+func secretInFile(flag, path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	defer f.Close() //nolint:errcheck // it was only read
+	secret, err := secretIn(f)
+	if err != nil {
+		return "", fmt.Errorf("%s: %s %w", flag, path, err)
+	}
+	return secret, nil
+}
+
+// terminalOf is the standard input where a person types it, else nil.
+func terminalOf(cmd *cobra.Command) *os.File {
+	if f, ok := cmd.InOrStdin().(*os.File); ok && isTerminal(f) {
+		return f
+	}
+	return nil
+}
+
+// askSecret reads a line without showing it. The terminal shows what is typed again after Ctrl-C, too.
+func askSecret(cmd *cobra.Command, terminal *os.File, question string) (string, error) {
+	fd := int(terminal.Fd())
+	before, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s: ", question)
+	defer fmt.Fprintln(cmd.ErrOrStderr())
+	secret, err := awaitInput(cmd.Context(), func() (string, error) {
+		typed, err := term.ReadPassword(fd)
+		return string(typed), err
+	})
+	return secret, errors.Join(err, term.Restore(fd, before))
+}
+
+// newPassword asks a person twice, and takes it from the standard input of a script.
+func newPassword(cmd *cobra.Command, user string) (string, error) {
+	terminal := terminalOf(cmd)
+	if terminal == nil {
+		password, err := awaitInput(cmd.Context(), func() (string, error) { return secretIn(cmd.InOrStdin()) })
+		if err != nil {
+			return "", fmt.Errorf("the password on standard input %w", err)
+		}
+		return password, nil
+	}
+	password, err := askSecret(cmd, terminal, "New password of "+user)
+	if err != nil {
+		return "", err
+	}
+	again, err := askSecret(cmd, terminal, "Once more")
+	if err == nil && again != password {
+		err = errors.New("the passwords differ: nothing was changed")
+	}
+	return password, err
+}

@@ -1,0 +1,117 @@
+package ops
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// ACL allows or denies one principal one operation on resources. The words are Kafka's.
+type ACL struct {
+	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER"`
+	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster is called kafka-cluster."`
+	PatternType  string `json:"pattern_type" default:"LITERAL" oneof:"LITERAL,PREFIXED"`
+	Principal    string `json:"principal" maxlen:"1024" doc:"User:NAME, or User:* for all."`
+	Host         string `json:"host" default:"*" maxlen:"64" doc:"The client's IP address, a network such as 10.0.0.0/8, or * for all."`
+	Operation    string `json:"operation" oneof:"ALL,READ,WRITE,CREATE,DELETE,ALTER,DESCRIBE,CLUSTER_ACTION,DESCRIBE_CONFIGS,ALTER_CONFIGS,IDEMPOTENT_WRITE,CREATE_TOKENS,DESCRIBE_TOKENS,TWO_PHASE_COMMIT"`
+	Permission   string `json:"permission" default:"ALLOW" oneof:"ALLOW,DENY"`
+}
+
+// Words of ACLs. The package access has the operations.
+const (
+	ResourceTopic   = "TOPIC"
+	ResourceGroup   = "GROUP"
+	ResourceCluster = "CLUSTER"
+	ClusterName     = "kafka-cluster"
+	Wildcard        = "*"
+
+	PatternLiteral  = "LITERAL"
+	PatternPrefixed = "PREFIXED"
+	PatternMatch    = "MATCH" // in a filter: every ACL that applies to the name
+
+	Allow = "ALLOW"
+	Deny  = "DENY"
+)
+
+// ACLsPerRequest bounds the log entries of create-acls and delete-acls.
+const ACLsPerRequest = 250
+
+// Covers says whether the ACL is about the resource of that name, given that the type is right.
+func (a *ACL) Covers(name string) bool {
+	if a.PatternType == PatternPrefixed {
+		return strings.HasPrefix(name, a.ResourceName)
+	}
+	return a.ResourceName == name || a.ResourceName == Wildcard
+}
+
+// Network is the addresses that Host stands for. It is not valid for *.
+func (a *ACL) Network() netip.Prefix {
+	if addr, err := netip.ParseAddr(a.Host); err == nil {
+		return netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
+	}
+	network, _ := netip.ParsePrefix(a.Host)
+	return network
+}
+
+func checkACLs(acls []ACL) error {
+	if len(acls) > ACLsPerRequest {
+		return Errorf(RequestTooLarge, "acls: %d elements, at most %d", len(acls), ACLsPerRequest)
+	}
+	for i := range acls {
+		if err := acls[i].check(fmt.Sprintf("acls[%d].", i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *ACL) check(at string) error {
+	kind, name, _ := strings.Cut(a.Principal, ":")
+	switch {
+	case a.ResourceName == "":
+		return invalid(at+"resource_name", "must not be empty; * stands for all")
+	case a.ResourceType == ResourceCluster && a.ResourceName != ClusterName:
+		return invalid(at+"resource_name", "the cluster is called %s", ClusterName)
+	case kind != "User" || name == "":
+		return invalid(at+"principal", "must be User:NAME")
+	case a.Host != Wildcard && !a.Network().IsValid():
+		return invalid(at+"host", "must be an IP address, a network or *: names are not looked up")
+	}
+	return nil
+}
+
+// splitACLs tells those that the state has from the others, each once.
+func splitACLs(tx *store.ReadTx, acls []ACL) (stored, missing []store.ACL, err error) {
+	seen := map[ACL]bool{}
+	for _, acl := range acls {
+		has, err := tx.HasACL(store.ACL(acl))
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case seen[acl]:
+		case has:
+			stored = append(stored, store.ACL(acl))
+		default:
+			missing = append(missing, store.ACL(acl))
+		}
+		seen[acl] = true
+	}
+	return stored, missing, nil
+}
+
+// writeACLs is the write of a change, nil for none.
+func writeACLs(acls []store.ACL, write func(*store.WriteTx, store.ACL) error) func(*store.WriteTx) error {
+	if len(acls) == 0 {
+		return nil
+	}
+	return func(tx *store.WriteTx) error {
+		for _, acl := range acls {
+			if err := write(tx, acl); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

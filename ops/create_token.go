@@ -1,0 +1,92 @@
+package ops
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// CreateTokenRequest gives a user a token for HTTP. The token itself is never sent: access.NewToken makes one.
+type CreateTokenRequest struct {
+	User      string `json:"user" maxlen:"256"`
+	TokenID   string `json:"token_id" maxlen:"64" doc:"Names it among the user's tokens."`
+	Hash      Bytes  `json:"hash" doc:"SHA-256 of the token."`
+	ExpiresAt int64  `json:"expires_at" min:"1" doc:"Unix ms, by the clock of the node that is shown the token."`
+}
+
+// CreateTokenResponse is RESOURCE_NOT_FOUND without the user, DUPLICATE_RESOURCE where the id is taken, and
+// POLICY_VIOLATION where the user has too many tokens.
+type CreateTokenResponse struct{ AccessChange }
+
+// Validate wants an id that can be shown, and a hash.
+func (r *CreateTokenRequest) Validate(Limits) error {
+	switch {
+	case r.TokenID == "" || !printable(r.TokenID):
+		return invalid("token_id", "must be printable, and not empty")
+	case len(r.Hash) != sha256.Size:
+		return invalid("hash", "must have %d bytes", sha256.Size)
+	}
+	return nil
+}
+
+func (r *CreateTokenRequest) withoutSecrets() any {
+	hidden := *r
+	hidden.Hash = nil
+	return &hidden
+}
+
+// Begin logs one entry at most.
+func (r *CreateTokenRequest) Begin(Settings) Steps {
+	return &once[*CreateTokenResponse]{command: &createToken{*r}}
+}
+
+// createToken is the logged command.
+type createToken struct{ request CreateTokenRequest }
+
+func (*createToken) Op() string { return "create-token" }
+
+func (c *createToken) fields() []any { return membersOf(&c.request) }
+
+// Apply adds the token to the user's row.
+func (c *createToken) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	return applyDecided(c, tx, nowMs)
+}
+
+func (c *createToken) decide(tx *store.ReadTx, nowMs int64) (out change[*CreateTokenResponse], err error) {
+	r := &c.request
+	u, exists, err := tx.User(r.User)
+	u.Tokens = withRoomForToken(u.Tokens, nowMs)
+	answer := accessChanged()
+	switch {
+	case !exists:
+		answer = noSuchUser(r.User)
+	case slices.ContainsFunc(u.Tokens, ofTokenID(r.TokenID)):
+		answer = accessRefused(DuplicateResource, "user %q has a token %q", r.User, r.TokenID)
+	case len(u.Tokens) >= maxTokensPerUser:
+		answer = accessRefused(PolicyViolation, "user %q has %d tokens, the most there may be: revoke one", r.User, maxTokensPerUser)
+	default:
+		u.Tokens = append(u.Tokens, store.Token{ID: r.TokenID, Hash: r.Hash, ExpiresAt: r.ExpiresAt})
+		out.write = func(tx *store.WriteTx) error { return tx.PutUser(r.User, u) }
+	}
+	out.answer = &CreateTokenResponse{answer}
+	return out, err
+}
+
+func (c *createToken) withoutSecrets() any {
+	hidden, _ := WithoutSecrets(&c.request)
+	return &createToken{*hidden}
+}
+
+// withRoomForToken drops one expired token from a full list. Others stay, in case the clock is wrong.
+func withRoomForToken(tokens []store.Token, nowMs int64) []store.Token {
+	expired := slices.IndexFunc(tokens, func(t store.Token) bool { return t.ExpiresAt <= nowMs })
+	if len(tokens) < maxTokensPerUser || expired < 0 {
+		return tokens
+	}
+	return slices.Delete(tokens, expired, expired+1)
+}
+
+func ofTokenID(id string) func(store.Token) bool {
+	return func(t store.Token) bool { return t.ID == id }
+}

@@ -1,0 +1,42 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// DeleteUserRequest removes a user with password and tokens. ACLs that name the user stay, as in Kafka.
+type DeleteUserRequest struct {
+	Name string `json:"name" maxlen:"256"`
+}
+
+// DeleteUserResponse is RESOURCE_NOT_FOUND where there is no such user.
+type DeleteUserResponse struct{ AccessChange }
+
+// Validate has nothing to check beyond the fields' bounds.
+func (*DeleteUserRequest) Validate(Limits) error { return nil }
+
+// Begin logs one entry at most.
+func (r *DeleteUserRequest) Begin(Settings) Steps {
+	return &once[*DeleteUserResponse]{command: &deleteUser{*r}}
+}
+
+// deleteUser is the logged command.
+type deleteUser struct{ request DeleteUserRequest }
+
+func (*deleteUser) Op() string { return "delete-user" }
+
+func (c *deleteUser) fields() []any { return membersOf(&c.request) }
+
+// Apply removes the user's row.
+func (c *deleteUser) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	return applyDecided(c, tx, nowMs)
+}
+
+func (c *deleteUser) decide(tx *store.ReadTx, _ int64) (out change[*DeleteUserResponse], err error) {
+	name := c.request.Name
+	if _, exists, err := tx.User(name); err != nil || !exists {
+		out.answer = &DeleteUserResponse{noSuchUser(name)}
+		return out, err
+	}
+	out.answer = &DeleteUserResponse{accessChanged()}
+	out.write = func(tx *store.WriteTx) error { return tx.DropUser(name) }
+	return out, nil
+}

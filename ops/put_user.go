@@ -1,0 +1,204 @@
+package ops
+
+import (
+	"crypto/sha256"
+	"crypto/sha512"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// PutUserRequest makes or changes a user. No password is ever sent: access.Credentials hashes one.
+type PutUserRequest struct {
+	Name           string       `json:"name" maxlen:"256"`
+	MustBeNew      bool         `json:"must_be_new" default:"false"`
+	MustExist      bool         `json:"must_exist" default:"false"`
+	Role           string       `json:"role" default:"" doc:"admin, who may do everything, or user; empty: as before, and user for a new one."`
+	Credentials    []Credential `json:"credentials" default:"[]" doc:"Each replaces that of its mechanism."`
+	DropMechanisms []string     `json:"drop_mechanisms" default:"[]" oneof:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"Credentials to remove. The user goes with the last one, as in Kafka."`
+}
+
+// Credential is what a server keeps of a password for one SCRAM mechanism (RFC 5802).
+type Credential struct {
+	Mechanism  string `json:"mechanism" oneof:"SCRAM-SHA-256,SCRAM-SHA-512"`
+	Iterations int32  `json:"iterations"`
+	Salt       Bytes  `json:"salt"`
+	StoredKey  Bytes  `json:"stored_key"`
+	ServerKey  Bytes  `json:"server_key"`
+}
+
+// PutUserResponse is DUPLICATE_RESOURCE or RESOURCE_NOT_FOUND where the user or a credential is not as asked, and
+// POLICY_VIOLATION where there are too many users.
+type PutUserResponse struct{ AccessChange }
+
+// The roles of users.
+const (
+	RoleAdmin = "admin"
+	RoleUser  = "user"
+)
+
+// The mechanisms of credentials, and Kafka's bounds for their iterations.
+const (
+	ScramSHA256   = "SCRAM-SHA-256"
+	ScramSHA512   = "SCRAM-SHA-512"
+	MinIterations = 4096
+	MaxIterations = 16384
+)
+
+// AnonymousName is the name of whoever comes without one.
+const AnonymousName = "ANONYMOUS"
+
+const maxSaltBytes = 256
+
+// Validate refuses a user who could never log in.
+func (r *PutUserRequest) Validate(Limits) error {
+	if err := checkUserName(r.Name); err != nil {
+		return err
+	}
+	if r.Role != "" && r.Role != RoleAdmin && r.Role != RoleUser {
+		return invalid("role", "must be admin, user or empty")
+	}
+	mechanisms := slices.Clone(r.DropMechanisms)
+	for i, c := range r.Credentials {
+		if err := c.check(fmt.Sprintf("credentials[%d]", i)); err != nil {
+			return err
+		}
+		mechanisms = append(mechanisms, c.Mechanism)
+	}
+	if slices.Sort(mechanisms); len(slices.Compact(mechanisms)) < len(mechanisms) {
+		return invalid("credentials, drop_mechanisms", "name each mechanism once at most")
+	}
+	return nil
+}
+
+func checkUserName(name string) error {
+	switch {
+	case name == "":
+		return invalid("name", "must not be empty")
+	case name == AnonymousName || name == Wildcard:
+		return invalid("name", "%s stands for others in ACLs: choose another", name)
+	case strings.Contains(name, ":"):
+		return invalid("name", "must have no colon, which ends the name in HTTP's Basic authentication")
+	case !printable(name) || strings.TrimSpace(name) != name:
+		return invalid("name", "must be printable UTF-8, without spaces at its ends")
+	}
+	return nil
+}
+
+func printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+func (c *Credential) check(field string) error {
+	size := sha256.Size
+	if c.Mechanism == ScramSHA512 {
+		size = sha512.Size
+	}
+	switch {
+	case c.Iterations < MinIterations || c.Iterations > MaxIterations:
+		return invalid(field+".iterations", "must be %d to %d", MinIterations, MaxIterations)
+	case len(c.Salt) == 0 || len(c.Salt) > maxSaltBytes:
+		return invalid(field+".salt", "must have 1 to %d bytes", maxSaltBytes)
+	case len(c.StoredKey) != size || len(c.ServerKey) != size:
+		return invalid(field, "stored_key and server_key of %s have %d bytes", c.Mechanism, size)
+	}
+	return nil
+}
+
+func (r *PutUserRequest) withoutSecrets() any {
+	hidden := *r
+	hidden.Credentials = nil
+	for _, c := range r.Credentials {
+		hidden.Credentials = append(hidden.Credentials, Credential{Mechanism: c.Mechanism, Iterations: c.Iterations})
+	}
+	return &hidden
+}
+
+// Begin logs one entry.
+func (r *PutUserRequest) Begin(Settings) Steps { return &once[*PutUserResponse]{command: &putUser{*r}} }
+
+// putUser is the logged command.
+type putUser struct{ request PutUserRequest }
+
+func (*putUser) Op() string { return "put-user" }
+
+func (c *putUser) fields() []any { return membersOf(&c.request) }
+
+func (c *putUser) withoutSecrets() any {
+	hidden, _ := WithoutSecrets(&c.request)
+	return &putUser{*hidden}
+}
+
+// Apply writes the user's row, or removes it with the last credential.
+func (c *putUser) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	return applyDecided(c, tx, nowMs)
+}
+
+func (c *putUser) decide(tx *store.ReadTx, _ int64) (out change[*PutUserResponse], err error) {
+	r := &c.request
+	all, err := tx.Access()
+	if err != nil {
+		return out, err
+	}
+	u, exists, err := tx.User(r.Name)
+	out.answer = &PutUserResponse{r.answer(&u, exists, all.Users)}
+	if err != nil || out.answer.Error != None {
+		return out, err
+	}
+	r.change(&u, all.Version+1)
+	out.write = func(tx *store.WriteTx) error {
+		if len(r.DropMechanisms) > 0 && len(u.Credentials) == 0 {
+			return tx.DropUser(r.Name)
+		}
+		if err := tx.PutUser(r.Name, u); err != nil || len(all.DecoyKey) > 0 || len(r.Credentials) == 0 {
+			return err
+		}
+		key := sha256.Sum256(r.Credentials[0].ServerKey) // the first secret that all nodes share
+		return tx.ChangeAccess(func(a *store.Access) { a.DecoyKey = key[:] })
+	}
+	return out, nil
+}
+
+func (r *PutUserRequest) answer(u *store.User, exists bool, users int64) AccessChange {
+	switch {
+	case exists && r.MustBeNew:
+		return accessRefused(DuplicateResource, "user %q exists", r.Name)
+	case !exists && r.MustExist:
+		return noSuchUser(r.Name)
+	case !exists && users >= maxUsers:
+		return accessRefused(PolicyViolation, "there are %d users, the most there may be: delete one", maxUsers)
+	}
+	for _, mechanism := range r.DropMechanisms {
+		if !slices.ContainsFunc(u.Credentials, ofMechanism(mechanism)) {
+			return accessRefused(ResourceNotFound, "user %q has no credential for %s", r.Name, mechanism)
+		}
+	}
+	return accessChanged()
+}
+
+// change makes the row what the request asks for, as of a version of store.Access.
+func (r *PutUserRequest) change(u *store.User, version uint64) {
+	if u.Created == 0 {
+		u.Created = version
+	}
+	if r.Role != "" {
+		u.Admin = r.Role == RoleAdmin
+	}
+	for _, mechanism := range r.DropMechanisms {
+		u.Credentials, u.PasswordSet = slices.DeleteFunc(u.Credentials, ofMechanism(mechanism)), version
+	}
+	for _, c := range r.Credentials { // the newest is the last
+		u.Credentials, u.PasswordSet = slices.DeleteFunc(u.Credentials, ofMechanism(c.Mechanism)), version
+		u.Credentials = append(u.Credentials, store.Credential{
+			Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
+		})
+	}
+}
+
+func ofMechanism(mechanism string) func(store.Credential) bool {
+	return func(c store.Credential) bool { return c.Mechanism == mechanism }
+}

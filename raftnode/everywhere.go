@@ -1,0 +1,65 @@
+package raftnode
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/raftnode/peer"
+)
+
+// AwaitEverywhere waits, on the leader, until readers on every member see all that this node has answered. It returns
+// the members that do not answer, or are still behind after two seconds.
+func (n *Node) AwaitEverywhere(ctx context.Context) (behind []string) {
+	index := n.fsm.Answered()
+	own, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	n.members.askNow(ctx, askTimeout, func(since time.Time) (settled bool) {
+		behind, settled = nil, true
+		for _, s := range n.servers() {
+			p := n.members.polls.of(s.ID)
+			if s.ID != n.id() && (p.report == nil || p.report.AppliedIndex < index) {
+				behind = append(behind, peer.NameOf(s.ID))
+				settled = settled && p.asked.After(since) && p.problem != ""
+			}
+		}
+		return settled
+	})
+	if n.fsm.Wait(own, index) != nil {
+		behind = append(behind, n.config.NodeID)
+	}
+	return behind
+}
+
+// HandleNotes sets what this node answers to Notes: JSON of under 200 KiB.
+func (n *Node) HandleNotes(note func() json.RawMessage) { n.note.Store(&note) }
+
+func (n *Node) ownNote() json.RawMessage {
+	if note := n.note.Load(); note != nil {
+		return (*note)()
+	}
+	return nil
+}
+
+// Notes gathers what each member knows that is not in the state, by its name; nil of one that does not answer.
+func (n *Node) Notes(ctx context.Context) map[string]json.RawMessage {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	notes := map[string]json.RawMessage{n.config.NodeID: n.ownNote()}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, s := range n.servers() {
+		if s.ID == n.id() {
+			continue
+		}
+		asking.Go(func() {
+			said, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // without an answer there is no note
+			mu.Lock()
+			defer mu.Unlock()
+			notes[peer.NameOf(s.ID)] = said.Note
+		})
+	}
+	asking.Wait()
+	return notes
+}

@@ -1,0 +1,41 @@
+package store
+
+// secretsField holds all of a row that helps to guess a password or a token.
+const secretsField = "secrets"
+
+// HideSecrets takes salts and hashes out of the row.
+func (r *Row) HideSecrets() {
+	if _, ok := r.Value[secretsField]; ok {
+		r.Value[secretsField] = "hidden"
+	}
+}
+
+func accessValues(key, payload []byte) (values, error) {
+	a, err := decodeAccess(key, payload)
+	return values{"version": a.Version, "on": a.On, "users": a.Users, "acls": a.ACLs, secretsField: values{"decoy_key": a.DecoyKey}}, err
+}
+
+func userValues(key, payload []byte) (values, error) {
+	u, err := decodeUser(key, payload)
+	credentials, tokens, secrets := []values{}, []values{}, []values{}
+	for _, c := range u.Credentials {
+		credentials = append(credentials, values{"mechanism": c.Mechanism, "iterations": c.Iterations})
+		secrets = append(secrets, values{"mechanism": c.Mechanism, "salt": c.Salt, "stored_key": c.StoredKey, "server_key": c.ServerKey})
+	}
+	for _, t := range u.Tokens {
+		tokens = append(tokens, values{"token_id": t.ID, "expires_at": t.ExpiresAt})
+		secrets = append(secrets, values{"token_id": t.ID, "hash": t.Hash})
+	}
+	return values{
+		"created": u.Created, "password_set": u.PasswordSet, "admin": u.Admin,
+		"credentials": credentials, "tokens": tokens, secretsField: secrets,
+	}, err
+}
+
+func aclOfKey(key []byte) values {
+	a, _ := decodeACLKey(key) // the row's checksum covers it
+	return values{
+		"resource_type": a.ResourceType, "resource_name": a.ResourceName, "pattern_type": a.PatternType,
+		"principal": a.Principal, "host": a.Host, "operation": a.Operation, "permission": a.Permission,
+	}
+}

@@ -38,7 +38,7 @@ func startTLSNode(t *testing.T) *tlsNode {
 	n := &tlsNode{https: "https://" + https, kafka: kafka, ca: ca, own: ca.Issue(t.TempDir()), user: ca.Issue(t.TempDir(), certs.Named("app"))}
 	t.Setenv(config.CAFileEnv, ca.File) // which the node must put up with
 	n.child = startDev(t, filepath.Join(t.TempDir(), "data"), "--https-addr="+https, "--kafka.tls.listen.addr="+kafka,
-		"--tls.cert.file="+n.own.CertFile, "--tls.key.file="+n.own.KeyFile, "--tls.client.ca.file="+ca.File, "--tls.client.auth=required")
+		"--tls.cert.file="+n.own.CertFile, "--tls.key.file="+n.own.KeyFile, "--tls.client.ca.file="+ca.File, "--tls.client.auth=required", "--super.users=User:CN=app")
 	return n
 }
 

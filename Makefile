@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients docs rules clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients docs rules clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules clean"
 
 all: build lint test
 
@@ -91,6 +91,12 @@ jepsen-long:
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR.
 clients: build
 	broker/clients/run "$(ADDR)"
+
+# Checks the types of the page, and has Chromium use it on three nodes. It needs npm and chromium,
+# and leaves its pictures in bin/page.
+page: build
+	cd jepsen/browser && npm ci --silent --ignore-scripts && npx --no tsc
+	go run ./jepsen/browser
 
 # Writes the pages that are made from code.
 docs:

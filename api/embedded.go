@@ -14,6 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
 	"github.com/cpnode/cpnode/ops"
@@ -89,6 +90,7 @@ type Embedded struct {
 	backups    requestMetrics
 	watches    *watchMetrics
 	sessions   *sessions.Sessions
+	surveyor   *survey.Surveyor
 	workers    atomic.Pointer[Workers]
 }
 
@@ -122,6 +124,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	for name, v := range verbs {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}
 	}
+	e.surveyor = newSurveyor(node)
 	e.backups = e.metrics.of(protocol.BackupName)
 	e.watches = newWatchMetrics(e.metrics, config.Registerer)
 	e.sessions = sessions.New(node, sessions.Config{Timeout: time.Duration(node.Settings().BrokerSessionMs) * time.Millisecond,

@@ -15,6 +15,9 @@ import (
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
 var adminVerbs = []*verb{
 	direct("cluster-status", "Ask how the members of the cluster are.", false, clusterStatus),
+	looking("cluster-health", "Ask whether the cluster is healthy, with cause and cure.", clusterHealth),
+	looking("get-overview", "Rank groups by lag and topics by size, and list what waits to be cleaned up.", getOverview),
+	looking("get-group-lag", "Ask how far a consumer group is behind, partition by partition.", getGroupLag),
 	direct("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 		instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 		return &ClusterJoinResponse{instance}, err

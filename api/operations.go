@@ -80,11 +80,14 @@ type ControlPlane interface {
 // [ControlPlane]. The leader answers, asked at any node.
 type Admin interface {
 	AccessStatus(context.Context, *AccessStatusRequest, ...Option) (*AccessStatusResponse, error)
+	ClusterHealth(context.Context, *ClusterHealthRequest, ...Option) (*ClusterHealthResponse, error)
 	ClusterJoin(context.Context, *ClusterJoinRequest, ...Option) (*ClusterJoinResponse, error)
 	ClusterRemove(context.Context, *ClusterRemoveRequest, ...Option) (*ClusterRemoveResponse, error)
 	ClusterStatus(context.Context, *ClusterStatusRequest, ...Option) (*ClusterStatusResponse, error)
 	ClusterTransfer(context.Context, *ClusterTransferRequest, ...Option) (*ClusterTransferResponse, error)
 	ClusterUpgrade(context.Context, *ClusterUpgradeRequest, ...Option) (*ClusterUpgradeResponse, error)
+	GetGroupLag(context.Context, *GetGroupLagRequest, ...Option) (*GetGroupLagResponse, error)
+	GetOverview(context.Context, *GetOverviewRequest, ...Option) (*GetOverviewResponse, error)
 	ReportRemoteOffsets(context.Context, *ReportRemoteOffsetsRequest, ...Option) (*ReportRemoteOffsetsResponse, error)
 	RunWorker(context.Context, *RunWorkerRequest, ...Option) (*RunWorkerResponse, error)
 }
@@ -412,6 +415,12 @@ func (o Operations) AccessStatus(ctx context.Context, r *AccessStatusRequest, op
 	return do[AccessStatusResponse](ctx, o.by, "access-status", r, opts)
 }
 
+// ClusterHealth asks whether the cluster is healthy, and if not, why and what to do. With
+// [Stale] the node that is asked answers also when no leader does.
+func (o Operations) ClusterHealth(ctx context.Context, r *ClusterHealthRequest, opts ...Option) (*ClusterHealthResponse, error) {
+	return do[ClusterHealthResponse](ctx, o.by, "cluster-health", r, opts)
+}
+
 // ClusterJoin adds a node, started with an empty directory and with peers of
 // the cluster. It learns until it has caught up and is then made a voter.
 func (o Operations) ClusterJoin(ctx context.Context, r *ClusterJoinRequest, opts ...Option) (*ClusterJoinResponse, error) {
@@ -437,6 +446,19 @@ func (o Operations) ClusterTransfer(ctx context.Context, r *ClusterTransferReque
 // ClusterUpgrade raises the feature level, which every member must support.
 func (o Operations) ClusterUpgrade(ctx context.Context, r *ClusterUpgradeRequest, opts ...Option) (*ClusterUpgradeResponse, error) {
 	return do[ClusterUpgradeResponse](ctx, o.by, "cluster-upgrade", r, opts)
+}
+
+// GetGroupLag asks how far a consumer group is behind in each partition that it has
+// committed, by topic id and partition.
+func (o Operations) GetGroupLag(ctx context.Context, r *GetGroupLagRequest, opts ...Option) (*GetGroupLagResponse, error) {
+	return do[GetGroupLagResponse](ctx, o.by, "get-group-lag", r, opts)
+}
+
+// GetOverview asks for the groups that are furthest behind, the largest topics and what
+// waits to be cleaned up. They come from the node's last survey of its state, at any consistency:
+// asking starts the next one.
+func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts ...Option) (*GetOverviewResponse, error) {
+	return do[GetOverviewResponse](ctx, o.by, "get-overview", r, opts)
 }
 
 // ReportRemoteOffsets says what tiered storage holds, for the consolidation

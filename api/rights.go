@@ -41,7 +41,7 @@ var needs = []struct {
 	{forObservers, false, []string{
 		"cluster-status", "list-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
-		"list-users", "describe-acls", "access-status",
+		"list-users", "describe-acls", "access-status", "cluster-health", "get-overview", "get-group-lag",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},
 	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic"}},

@@ -129,6 +129,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !s.hosts.allow(r):
 		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: this node is not called %q: use its address, or add the name to http.allowed.hosts", hostName(r.Host)))
+	case !ok && serveUI(w, r):
 	case !ok:
 		s.refuse(w, r, unknownOperation(strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):

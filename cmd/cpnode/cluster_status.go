@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -62,20 +63,18 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 		rows[i] = memberRow(m, end)
 	}
 	p.table([]string{"NAME", "ROLE", "ANSWERS", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL"}, rows)
-	if s.DeletionWaitsFor != "" {
-		p.line(fmt.Sprintf("what deletes by time waits for %s:\n  %s", millis(s.DeletionWaitsMs), s.DeletionWaitsFor))
-	}
-	for _, m := range s.Members {
-		if m.Problem != "" {
-			p.line(m.NodeID + ": " + m.Problem)
+	for _, f := range s.Findings() {
+		if f.NodeID != "" {
+			p.line(f.NodeID + ": " + f.Cause)
+		} else {
+			p.line(f.Title + ":\n  " + f.Cause)
 		}
+		printCure(p, f.Cure)
 	}
 }
 
-// millis is a time for people, of a second at least.
-func millis(ms int64) time.Duration {
-	return max(time.Second, (time.Duration(ms) * time.Millisecond).Round(time.Second))
-}
+// printCure gives each sentence a line, so that no command is broken.
+func printCure(p *printer, cure string) { p.line("  " + strings.ReplaceAll(cure, ". ", ".\n  ")) }
 
 func tolerates(failures int64) string {
 	switch failures {
@@ -203,4 +202,17 @@ func (s *noLeaderStatus) print(p *printer) {
 		}
 	}
 	p.table([]string{"ENDPOINT", "NODE", "TERM", "LOG END", "APPLIED", "PROBLEM"}, rows)
+	said := map[string]bool{}
+	for _, n := range s.Nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, f := range n.Status.Findings() {
+			if !said[f.Title] {
+				said[f.Title] = true
+				p.line(f.Title + ":")
+				printCure(p, f.Cure)
+			}
+		}
+	}
 }

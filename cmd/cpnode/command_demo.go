@@ -253,6 +253,8 @@ func (s *story) serveOn(ctx context.Context) error {
   curl %[3]s/metrics
   curl %[3]s/openapi.json
 
+Or open %[3]s/ui in a browser.
+
 `, strings.Join(urls, ","), program, urls[0], s.brokers[0], demoGreetings)
 	<-ctx.Done()
 	return s.cluster.Stop()

@@ -63,5 +63,6 @@ func (p *ports) invite(to io.Writer) {
 		fmt.Fprintf(to, "  echo hello | kcat -b %s -t greetings -P; kcat -b %s -t greetings -C -e\n", p.kafka, p.kafka)
 	}
 	fmt.Fprintf(to, "  %s topic create orders --partitions 3 --endpoints %s\n", program, p.http)
+	fmt.Fprintf(to, "  %s/ui in a browser\n", p.http)
 	fmt.Fprintf(to, "  curl %s/readyz; curl %s/metrics; curl %s/openapi.json\n", p.http, p.http, p.http)
 }

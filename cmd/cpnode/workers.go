@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
@@ -78,11 +79,21 @@ func startWorkers(c config.Config, node *raftnode.Node, plane *api.Embedded, fil
 			return nil, ops.Errorf(ops.InvalidRequest, "worker: merger is for the records of Kafka's clients; give kafka.listen.addr to all nodes, and restart them")
 		}
 	}
+	plane.SetSchedule(scheduleOf(c, objects != nil))
 	plane.SetWorkers(api.Workers{
 		RunOnce:             w.once,
 		ReportRemoteOffsets: func(offsets []ops.PruneLog) bool { return remote.Report(offsets) == nil },
 		ReportLogStarts:     func(starts []ops.AdvanceLogStart) bool { return reportLogStarts(reporter, starts) },
 	})
+}
+
+// scheduleOf is when the workers clean up; objects are deleted only where there is a store.
+func scheduleOf(c config.Config, hasStore bool) survey.Schedule {
+	s := survey.Schedule{Purge: survey.Pace{Interval: c.TopicPurger.Interval}}
+	if hasStore {
+		s.Clean = survey.Pace{Grace: c.FileCleaner.Retention, Interval: c.FileCleaner.Interval}
+	}
+	return s
 }
 
 // sayUnready logs what keeps the store from being opened, before there is an object to

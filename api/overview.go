@@ -1,0 +1,157 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// ClusterHealthRequest asks whether the cluster is healthy, and if not, why and what to do. With
+// [Stale] the node that is asked answers also when no leader does.
+type ClusterHealthRequest struct{}
+
+// ClusterHealthResponse is the status of the cluster with what it means.
+type ClusterHealthResponse struct {
+	NodeID   string                `json:"node_id" doc:"The node that answers."`
+	Verdict  Severity              `json:"verdict" doc:"healthy, degraded or down: the worst of the findings."`
+	Findings []Finding             `json:"findings" doc:"The worst first."`
+	Status   ClusterStatusResponse `json:"status" doc:"The leader's, or this node's own when no leader answers."`
+}
+
+// GetOverviewRequest asks for the groups that are furthest behind, the largest topics and what
+// waits to be cleaned up. They come from the node's last survey of its state, at any consistency:
+// asking starts the next one.
+type GetOverviewRequest struct {
+	Limit int64  `json:"limit" default:"10" min:"1" doc:"Rows of each list, at most 1,000."`
+	Match string `json:"match" default:"" maxlen:"1024" doc:"Only topics and groups whose names contain this."`
+	Topic string `json:"topic" default:"" maxlen:"1024" doc:"Only the topic of this name, and the groups that read it."`
+}
+
+// GetOverviewResponse is the head of each ranking.
+type GetOverviewResponse struct {
+	NowMs int64 `json:"now_ms" doc:"The clock of the node that answers."`
+	survey.Overview
+}
+
+// GetGroupLagRequest asks how far a consumer group is behind in each partition that it has
+// committed, by topic id and partition.
+type GetGroupLagRequest struct {
+	GroupID       string        `json:"group_id" maxlen:"1024"`
+	FromTopicID   store.TopicID `json:"from_topic_id" default:"" doc:"With from_partition: the last answer's next."`
+	FromPartition int32         `json:"from_partition" default:"0" min:"0"`
+	Limit         int64         `json:"limit" default:"100" min:"1" doc:"At most 1,000."`
+}
+
+// GetGroupLagResponse is one page. Offsets of deleted topics count for the limit, and are left out.
+type GetGroupLagResponse struct {
+	Error      ops.Code              `json:"error" doc:"NONE or GROUP_ID_NOT_FOUND."`
+	NowMs      int64                 `json:"now_ms" doc:"The clock of the node that answers."`
+	Summary    []survey.GroupLag     `json:"summary" doc:"The whole group by the last survey; empty until one has seen it."`
+	Partitions []survey.PartitionLag `json:"partitions"`
+	Next       []ops.LogRef          `json:"next" doc:"Where the next page begins; empty on the last one."`
+}
+
+// Validate has nothing to check.
+func (*ClusterHealthRequest) Validate(ops.Limits) error { return nil }
+
+// Validate bounds the lists.
+func (r *GetOverviewRequest) Validate(ops.Limits) error { return checkRows(r.Limit) }
+
+// Validate bounds the page.
+func (r *GetGroupLagRequest) Validate(ops.Limits) error { return checkRows(r.Limit) }
+
+func checkRows(limit int64) error {
+	if limit > survey.MaxRows {
+		return ops.Errorf(ops.InvalidRequest, "limit: must be <= %d", survey.MaxRows)
+	}
+	return nil
+}
+
+// looking is a read that needs more than the state, such as the time.
+func looking[Req, Resp any, R interface {
+	*Req
+	ops.Request
+}](name, summary string, call func(context.Context, *Embedded, R, raftnode.ReadOptions) (*Resp, raftnode.ReadInfo, error)) *verb {
+	return &verb{
+		name: name, summary: summary, admin: true,
+		newRequest: func() ops.Request { return R(new(Req)) }, newResponse: func() any { return new(Resp) },
+		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+			answer, saw, err := call(ctx, e, req.(R), read)
+			return answer, Info{AppliedIndex: saw.AppliedIndex, Staleness: saw.Staleness}, err
+		},
+	}
+}
+
+// leaderPatience is how long cluster-health waits for a leader, which answers from memory.
+const leaderPatience = 2 * time.Second
+
+func clusterHealth(ctx context.Context, e *Embedded, _ *ClusterHealthRequest, read raftnode.ReadOptions) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	defer cancel()
+	status, unanswered := e.ClusterStatus(ctx, &ClusterStatusRequest{})
+	own, info, err := e.ownStatus(read)
+	if err != nil {
+		return nil, raftnode.ReadInfo{}, err
+	}
+	if unanswered != nil {
+		status = own.(*ClusterStatusResponse)
+	}
+	answer := &ClusterHealthResponse{NodeID: e.id, Verdict: Healthy, Findings: status.Findings(), Status: *status}
+	if len(answer.Findings) > 0 {
+		answer.Verdict = answer.Findings[0].Severity
+	}
+	return answer, raftnode.ReadInfo{AppliedIndex: info.AppliedIndex}, nil
+}
+
+func newSurveyor(node Node) *survey.Surveyor {
+	return survey.New(func(fn func(*store.ReadTx) error) error {
+		_, err := node.View(context.Background(), raftnode.ReadOptions{Level: raftnode.Stale}, fn)
+		return err
+	})
+}
+
+// SetSchedule says when the workers clean up, so that get-overview can tell what waits from what
+// is late. Without it nothing is late.
+func (e *Embedded) SetSchedule(s survey.Schedule) { e.surveyor.SetSchedule(s) }
+
+func getOverview(ctx context.Context, e *Embedded, r *GetOverviewRequest, read raftnode.ReadOptions) (*GetOverviewResponse, raftnode.ReadInfo, error) {
+	// A node that may not be read says so, whatever it remembers; and the answer tells how stale it is.
+	saw, err := e.node.View(ctx, read, func(*store.ReadTx) error { return nil })
+	if err != nil {
+		return nil, saw, err
+	}
+	last, err := e.surveyor.Latest()
+	if err != nil {
+		return nil, saw, err
+	}
+	return &GetOverviewResponse{time.Now().UnixMilli(), last.Select(int(r.Limit), r.Match, r.Topic)}, saw, nil
+}
+
+func getGroupLag(ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
+	answer := &GetGroupLagResponse{Error: ops.GroupIDNotFound, NowMs: time.Now().UnixMilli()}
+	saw, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
+		g, ok, err := tx.Group(r.GroupID)
+		if err != nil || !ok {
+			return err
+		}
+		answer.Error = ops.None
+		from, rows := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}, int(r.Limit)
+		next, err := survey.Lags(tx, g.ID, from, &rows, answer.NowMs, func(p survey.PartitionLag) { answer.Partitions = append(answer.Partitions, p) })
+		if next != nil {
+			answer.Next = []ops.LogRef{{TopicID: next.Topic, Partition: next.Partition}}
+		}
+		return err
+	})
+	if err != nil || answer.Error != ops.None {
+		return answer, saw, err
+	}
+	last, err := e.surveyor.Latest()
+	if g, ok := last.Group(r.GroupID); ok {
+		answer.Summary = []survey.GroupLag{g}
+	}
+	return answer, saw, err
+}

@@ -1,0 +1,121 @@
+// Package survey ranks what a node's state holds: consumer groups by lag, topics by size, and what
+// waits to be cleaned up by age.
+//
+// The state has no index for these, since every commit would pay for it. So a [Surveyor] walks the
+// state in short read transactions, only while somebody asks, and answers from its last walk. A
+// [Survey] is therefore no snapshot: its rows are of slightly different moments. It takes memory
+// for each topic and group, none for partitions.
+package survey
+
+import (
+	"sync"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// MaxRows bounds a list of an answer, and the rows that one transaction walks over.
+	MaxRows = 1000
+	// patience is how long a caller waits for a walk that it started: enough for a small state.
+	patience = 30 * time.Millisecond
+	// After a walk the surveyor rests for restFactor times as long, and leastRest at least.
+	restFactor = 19
+	leastRest  = 900 * time.Millisecond
+	// forgetAfter is how long a survey is kept that nobody asks for.
+	forgetAfter = 2 * time.Minute
+)
+
+// errUnwanted ends a walk whose result nobody waits for any more.
+var errUnwanted = ops.Errorf(ops.NotCaughtUp, "the survey was given up since nobody asked for it; ask again")
+
+// Surveyor surveys one state. It may be used from any goroutine. It needs no closing: a walk ends
+// with the first read that fails.
+type Surveyor struct {
+	read  ops.Reader
+	clock clockwork.Clock
+
+	mu       sync.Mutex
+	schedule Schedule
+	last     *Survey
+	err      error // of the last walk
+	walking  bool
+	rested   time.Time // when the next walk may begin
+	asked    time.Time
+	idle     clockwork.Timer
+}
+
+// New surveys the state that read shows.
+func New(read ops.Reader) *Surveyor {
+	return &Surveyor{read: read, clock: clockwork.NewRealClock(), last: noSurvey()}
+}
+
+// SetSchedule counts from the next walk on.
+func (s *Surveyor) SetSchedule(schedule Schedule) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.schedule = schedule
+}
+
+// Latest is the last survey, an empty one before the first. It starts the next if that is due. The
+// error is that of the last walk.
+func (s *Surveyor) Latest() (*Survey, error) {
+	if done := s.start(); done != nil {
+		select {
+		case <-done:
+		case <-s.clock.After(patience):
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last, s.err
+}
+
+// start returns nil unless it has started a walk.
+func (s *Surveyor) start() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.asked = s.clock.Now()
+	if s.idle != nil {
+		s.idle.Stop()
+	}
+	s.idle = s.clock.AfterFunc(forgetAfter, s.forget)
+	if s.walking || s.asked.Before(s.rested) {
+		return nil
+	}
+	s.walking, s.err = true, nil
+	done := make(chan struct{})
+	go s.run(&walk{read: s.readIfWanted, clock: s.clock, schedule: s.schedule, rows: MaxRows, before: s.last}, done)
+	return done
+}
+
+func (s *Surveyor) run(w *walk, done chan<- struct{}) {
+	defer close(done)
+	began := s.clock.Now()
+	err := w.run()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.walking, s.err, s.rested = false, err, s.clock.Now().Add(leastRest)
+	if err == nil {
+		s.last, s.rested = w.found, s.clock.Now().Add(max(leastRest, restFactor*s.clock.Since(began)))
+	}
+}
+
+func (s *Surveyor) readIfWanted(fn func(*store.ReadTx) error) error {
+	s.mu.Lock()
+	wanted := s.clock.Since(s.asked) < forgetAfter
+	s.mu.Unlock()
+	if !wanted {
+		return errUnwanted
+	}
+	return s.read(fn)
+}
+
+func (s *Surveyor) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last, s.err, s.rested = noSurvey(), nil, time.Time{}
+}

@@ -1,0 +1,122 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Schedule is when the leader's workers clean up, by this node's configuration.
+type Schedule struct{ Purge, Clean Pace }
+
+// Pace is that of one worker; the zero value is a worker that does not run.
+type Pace struct {
+	Grace    time.Duration // how long it leaves its work alone on purpose
+	Interval time.Duration // between its cycles
+}
+
+// Backlog is what waits for one kind of work.
+type Backlog struct {
+	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches are to go to tiered storage. switch: topics that are becoming diskless."`
+	Count int64         `json:"count"`
+	Late  bool          `json:"late" doc:"One of them is."`
+	Items []WaitingItem `json:"items" doc:"Those that are late first, then the oldest."`
+}
+
+// WaitingItem is a topic or an object that waits.
+type WaitingItem struct {
+	Name       string `json:"name" doc:"An object goes by its file id: its key is for brokers alone."`
+	Partitions int64  `json:"partitions" doc:"Those that wait; 0 for an object."`
+	Bytes      int64  `json:"bytes" doc:"-1 for a switch."`
+	Since      int64  `json:"since" doc:"Unix ms. The state does not say when a switch began: that is when a survey first saw it."`
+	DueAt      int64  `json:"due_at" doc:"Unix ms until which it waits on purpose; -1: it waits for others than the nodes."`
+	Late       bool   `json:"late" doc:"It has been due for ten minutes beyond two cycles of its worker, or its prune waits for an operator."`
+}
+
+// slack covers a change of leader, and the wait for clocks after a start.
+const slack = 10 * time.Minute
+
+// judge adds when an item is due that is the worker's from a time on.
+func (p Pace) judge(item WaitingItem, fromMs, nowMs int64) WaitingItem {
+	item.DueAt = unknown
+	if p.Interval > 0 {
+		item.DueAt = fromMs + p.Grace.Milliseconds()
+		item.Late = nowMs > item.DueAt+(2*p.Interval+slack).Milliseconds()
+	}
+	return item
+}
+
+func (b *Backlog) add(item WaitingItem) {
+	b.Count++
+	b.Late = b.Late || item.Late
+	b.Items = append(b.Items, item)
+}
+
+// as names the backlog and puts it in order.
+func (b *Backlog) as(kind string) Backlog {
+	slices.SortStableFunc(b.Items, func(x, y WaitingItem) int {
+		switch {
+		case x.Late == y.Late:
+			return cmp.Compare(x.Since, y.Since)
+		case x.Late:
+			return -1
+		}
+		return 1
+	})
+	b.Kind = kind
+	return *b
+}
+
+func (w *walk) addWaiting(t *store.Topic, sum *topicSum) {
+	if t.Deleted {
+		item := WaitingItem{Name: t.Name, Partitions: t.Logs, Bytes: sum.Bytes, Since: t.DeletedAt}
+		w.purge.add(w.schedule.Purge.judge(item, max(t.PurgeAt, sum.purgeFrom), w.now()))
+		return
+	}
+	if sum.prune.Partitions > 0 {
+		w.prune.add(sum.prune)
+	}
+	if sum.switching > 0 {
+		since := cmp.Or(w.before.switching[t.Name], w.now())
+		w.found.switching[t.Name] = since
+		w.switching.add(WaitingItem{Name: t.Name, Partitions: sum.switching, Bytes: unknown, Since: since, DueAt: unknown})
+	}
+}
+
+// addUnpruned counts a log whose batches are to go once tiered storage has them. How much it has
+// already, only the leader knows.
+func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.LogKey, l *store.Log) error {
+	waits, blocked, err := ops.AwaitsPrune(tx, t, k, l)
+	if err != nil || !waits {
+		return err
+	}
+	oldest := tx.Batches(l, l.LogStartOffset)
+	if !oldest.Next() {
+		return oldest.Err()
+	}
+	if since := oldest.Batch().LogAppendTimestamp; item.Partitions == 0 || since < item.Since {
+		item.Since = since
+	}
+	item.Name, item.DueAt, item.Late = t.Name, unknown, item.Late || blocked
+	item.Partitions++
+	item.Bytes += l.ByteSize
+	return nil
+}
+
+// files reads the oldest alone: the state has them in that order, and their number.
+func (w *walk) files() error {
+	return w.read(func(tx *store.ReadTx) error {
+		err := tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
+			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
+			w.clean.add(w.schedule.Clean.judge(item, item.Since, w.now()))
+			return w.clean.Count < MaxRows
+		})
+		w.clean.Count = tx.Meta().Totals.FilesDeleting
+		return err
+	})
+}

@@ -1,0 +1,80 @@
+// @ts-check
+// The public API of the node that served the page, and the session with it.
+
+const tokenKey = 'cpnode.token';
+/** Longer than a node waits for its state before it says why it cannot answer. */
+const patienceMs = 7000;
+
+/** Why there is no answer. */
+export class Refusal extends Error {
+  /** @param {number} status 0 if the node did not answer @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/**
+ * @param {string} method @param {string} path @param {Record<string, string>} [headers] @param {string} [body]
+ * @returns {Promise<{text: string, headers: Headers}>}
+ */
+export async function request(method, path, headers, body) {
+  const token = sessionStorage.getItem(tokenKey);
+  let answer, text;
+  try {
+    answer = await fetch(path, {
+      method, body, cache: 'no-store', signal: AbortSignal.timeout(patienceMs),
+      // Over plain HTTP the node cannot tell that a script asks, and its 401 would open the browser's own dialog.
+      credentials: token && !isSecureContext ? 'omit' : 'same-origin',
+      headers: { ...(token && { Authorization: `Bearer ${token}` }), ...headers },
+    });
+    text = await answer.text();
+  } catch {
+    throw new Refusal(0, 'The node does not answer.');
+  }
+  // A refusal of the session before must not end the one that has begun meanwhile.
+  const renewed = hasToken() && sessionStorage.getItem(tokenKey) !== token;
+  if (answer.status === 401 && renewed) return request(method, path, headers, body);
+  if (!answer.ok) throw refusalOf(answer.status, text);
+  return { text, headers: answer.headers };
+}
+
+/** @param {number} status @param {string} text */
+function refusalOf(status, text) {
+  try {
+    return new Refusal(status, JSON.parse(text).error.message);
+  } catch { // a proxy's answer
+    return new Refusal(status >= 500 ? 0 : status, `The answer was HTTP ${status}.`);
+  }
+}
+
+/** How far the node's state was behind the leader's at the last read; -1: it has not heard from one. */
+export let stalenessMs = 0;
+
+/**
+ * Reads from the node itself, which needs no leader for that.
+ * @param {string} verb @param {object} [body] @returns {Promise<any>}
+ */
+export async function read(verb, body = {}) {
+  const json = { 'Content-Type': 'application/json' };
+  const { text, headers } = await request('POST', `v1/${verb}?consistency=stale`, json, JSON.stringify(body));
+  if (verb !== 'cluster-health') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
+  return JSON.parse(text);
+}
+
+/** @returns {Promise<string>} */
+export const whoAmI = async () => JSON.parse((await request('GET', 'session')).text).user;
+
+export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
+export const forgetToken = () => sessionStorage.removeItem(tokenKey);
+
+/** @param {string} name @param {string} password */
+export async function logIn(name, password) {
+  const bytes = new TextEncoder().encode(`${name}:${password}`);
+  const basic = btoa(Array.from(bytes, b => String.fromCharCode(b)).join(''));
+  const { text } = await request('POST', 'session', { Authorization: `Basic ${basic}` });
+  sessionStorage.setItem(tokenKey, JSON.parse(text).token);
+}
+
+/** The token is forgotten also if the node cannot be told. */
+export const logOut = () => request('DELETE', 'session').then(forgetToken, forgetToken);

@@ -1,0 +1,45 @@
+// @ts-check
+import { Refusal } from './api.js';
+
+/**
+ * An answer that is asked for again and again. Each goes at its own pace, so a slow one holds up no other.
+ * @template T
+ */
+export class Feed {
+  /** @type {T | undefined} The last answer. It outlasts a node that is silent, and no refusal. */
+  value;
+  /** @type {Refusal | undefined} */
+  error;
+  answeredAt = 0;
+  #dueAt = 0;
+
+  /** @param {() => Promise<T>} ask @param {(value: any) => number} [pauseMs] before the next question */
+  constructor(ask, pauseMs = () => 2000) {
+    this.ask = ask;
+    this.pauseMs = pauseMs;
+  }
+
+  get due() {
+    return performance.now() >= this.#dueAt;
+  }
+
+  async refresh() {
+    this.#dueAt = Infinity;
+    try {
+      this.value = await this.ask();
+      this.error = undefined;
+      this.answeredAt = Date.now();
+    } catch (error) {
+      this.error = error instanceof Refusal ? error : new Refusal(500, `The answer cannot be read: ${error}`);
+      if (this.error.status !== 0) this.value = undefined;
+    }
+    // The node logs each question that a right is missing for.
+    const afterError = this.error?.status === 403 ? 15_000 : 2000;
+    this.#dueAt = performance.now() + (this.error ? afterError : this.pauseMs(this.value));
+  }
+
+  reset() {
+    this.value = this.error = undefined;
+    this.#dueAt = 0;
+  }
+}

@@ -1,0 +1,51 @@
+// @ts-check
+// Numbers for people. What is not known is negative or NaN, and shown as a dash.
+
+export const dash = '–';
+const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+
+/** @param {number} n */
+export const exact = n => (n >= 0 ? whole.format(n) : dash);
+
+/** @param {number} n */
+export function about(n) {
+  if (n > 0 && n < 10) return String(Number(n.toPrecision(2)));
+  return n >= 1e6 ? compact.format(n) : exact(n);
+}
+
+/** @param {number} n @param {string} one @param {string} [many] */
+export const count = (n, one, many = `${one}s`) => `${about(n)} ${n === 1 ? one : many}`;
+
+/** @param {number} bytes */
+export function size(bytes) {
+  if (!(bytes >= 0)) return dash;
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  let unit = 0;
+  for (; bytes >= 1000 && unit < units.length - 1; unit++) bytes /= 1024;
+  return `${bytes.toFixed(unit > 0 && bytes < 100 ? 1 : 0)} ${units[unit]}`;
+}
+
+/** @param {number} bytesPerSecond */
+export const flow = bytesPerSecond => (bytesPerSecond >= 0 ? `${size(bytesPerSecond)}/s` : dash);
+
+/** @param {number} n @param {number} windowMs */
+export const perSecond = (n, windowMs) => (windowMs > 0 ? about(n * 1000 / windowMs) : dash);
+
+/** A long time, to the second at best. @param {number} ms */
+export function span(ms) {
+  const s = Math.max(0, Math.round(ms / 1000)), min = Math.floor(s / 60), hours = Math.floor(min / 60);
+  if (s < 100) return `${s} s`;
+  if (min < 60) return `${Math.round(s / 60)} min`;
+  if (hours < 6) return `${hours} h ${min % 60} min`;
+  return hours < 72 ? `${Math.round(min / 60)} h` : `${Math.round(hours / 24)} days`;
+}
+
+/** A short time. @param {number} seconds */
+export function latency(seconds) {
+  if (!(seconds >= 0)) return dash;
+  return seconds < 1 ? `${Number((seconds * 1000).toPrecision(seconds < 0.1 ? 2 : 3))} ms` : `${about(seconds)} s`;
+}
+
+/** @param {string} text */
+export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,0 +1,131 @@
+// @ts-check
+// Shows the view that the address names, and keeps its feeds fresh while the tab is seen.
+/** @import {View} from './types.js' */
+import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
+import { h, patch, set } from './dom.js';
+import { Feed } from './feed.js';
+import { groupsSection, groupsView, groupView } from './groups.js';
+import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
+import { askForLogin } from './login.js';
+import { metrics } from './metrics.js';
+import { link, name, tag, to } from './parts.js';
+import { surveyFeed } from './survey.js';
+import { topicsSection, topicsView, topicView } from './topics.js';
+import { trafficSection, trafficView } from './traffic.js';
+import { waitingSection, waitingView } from './waiting.js';
+
+/** @returns {View} */
+function homeView() {
+  const survey = surveyFeed({ limit: 5 });
+  const parts = [verdictPanel, nodesSection, trafficSection, groupsSection, waitingSection, topicsSection];
+  // All parts need the same right, so its lack is said once.
+  const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => part(survey)));
+  return { title: 'Overview', feeds: [survey], draw };
+}
+
+/** @type {Map<string, [tab: string, open: (query: URLSearchParams) => View]>} */
+const views = new Map([
+  ['node', ['overview', nodeView]], ['traffic', ['traffic', trafficView]], ['waiting', ['waiting', waitingView]],
+  ['groups', ['groups', groupsView]], ['group', ['groups', groupView]],
+  ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
+]);
+const tabs = ['Overview', 'Traffic', 'Groups', 'Waiting', 'Topics'];
+
+const [header, main, footer] = ['header', 'main', 'footer'].map(part => /** @type {HTMLElement} */ (document.querySelector(part)));
+const user = new Feed(whoAmI, () => 10_000);
+let shown = locate(), loggingIn = false, paused = false;
+
+function locate() {
+  const [path, query] = location.hash.slice(1).split('?');
+  const [tab, open] = views.get(path) ?? ['overview', homeView];
+  return { tab, home: open === homeView, ...open(new URLSearchParams(query)) };
+}
+
+const brand = () => set(h('a.brand', set(h('img'), { src: 'ui/icon.svg', alt: '' }), 'cpnode'), { href: to('overview') });
+
+function bar() {
+  const v = verdict();
+  return [
+    brand(),
+    h('nav', tabs.map(tab => set(link(to(tab.toLowerCase()), tab), { 'aria-current': tab.toLowerCase() === shown.tab && 'page' }))),
+    set(h(shown.home ? 'p.unseen' : 'p.state', v && tag(v.tone, v.words)), { role: 'status' }),
+    h('div.tools',
+      user.value && user.value !== 'User:ANONYMOUS' && h('span.note.wide', name(user.value.replace(/^User:/, ''))),
+      set(h(paused ? 'button.primary' : 'button', paused ? 'Resume' : 'Pause'), { name: 'pause' }),
+      hasToken() && set(h('button', 'Log out'), { name: 'logout' })),
+  ];
+}
+
+function draw() {
+  if (loggingIn) return;
+  const v = verdict(), s = health.value?.status;
+  document.title = [paused ? 'Paused' : v?.tone !== 'healthy' && v?.words, shown.title, 'cpnode'].filter(Boolean).join(' · ');
+  main.classList.toggle('old', silent());
+  patch(header, bar());
+  patch(main, [h('div', paused ? h('p.caveat', 'Paused: nothing here changes until you resume.') : caveat(shown.home)), shown.draw()]);
+  patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level} · seen from ${thisNode()}`);
+}
+
+function refresh() {
+  if (document.hidden || loggingIn || paused) return;
+  // Who is asking comes first, so that a stranger is refused once and not by every feed.
+  for (const feed of user.value || user.error ? [user, health, metrics, ...shown.feeds] : [user]) {
+    if (!feed.due) continue;
+    feed.refresh().then(() => {
+      if (feed.error?.status === 401) showLogin();
+      else if (!paused) draw();
+      refresh();
+    });
+  }
+}
+
+function showLogin() {
+  if (loggingIn) return;
+  loggingIn = true;
+  document.title = 'Log in · cpnode';
+  patch(header, brand());
+  patch(footer, false);
+  main.classList.remove('old');
+  askForLogin(main, hasToken() ? 'Your session has ended.' : '', () => {
+    for (const feed of [user, health, metrics]) feed.reset();
+    loggingIn = false;
+    arrive();
+  });
+  forgetToken();
+}
+
+function show() {
+  shown = locate();
+  paused = false;
+  draw();
+  refresh();
+}
+
+/** Shows another view from its top, as a new page would be. */
+function arrive() {
+  if (loggingIn) return;
+  main.replaceChildren();
+  show();
+  main.focus({ preventScroll: true });
+  scrollTo(0, 0);
+}
+
+header.addEventListener('click', ({ target }) => {
+  if (!(target instanceof HTMLButtonElement)) return;
+  if (target.name === 'logout') logOut().then(() => location.reload());
+  if (target.name === 'pause') paused = !paused;
+  draw();
+});
+main.addEventListener('input', ({ target }) => {
+  if (!(target instanceof HTMLInputElement) || target.name !== 'match') return;
+  history.replaceState(null, '', to(shown.tab, { match: target.value }));
+  shown = locate(); // the rows stay until the next answer
+  paused = false;
+});
+// The first cell of a row has its link; the others can still be selected, and copied.
+main.addEventListener('click', ({ target }) => {
+  if (target instanceof Element && !target.closest('a') && getSelection()?.isCollapsed) target.closest('tr')?.querySelector('a')?.click();
+});
+addEventListener('hashchange', arrive);
+setInterval(refresh, 200);
+show();

@@ -1,0 +1,87 @@
+// @ts-check
+// What the views are made of.
+/** @import {Child} from './dom.js' */
+/** @import {Feed} from './feed.js' */
+import { h, set } from './dom.js';
+import { capital } from './format.js';
+
+/** The address of a view. @param {string} view @param {Record<string, string>} [query] */
+export const to = (view, query) => `#${view}${query ? `?${new URLSearchParams(query)}` : ''}`;
+
+/** @param {string} href @param {Child[]} children */
+export const link = (href, ...children) => set(h('a', children), { href });
+
+/** A name that a client chose. Marks of direction in it turn nothing around it. @param {string} text */
+export const name = text => (text.trim() ? h('bdi', text) : h('i', '(no name)'));
+
+/** Text with commands between backticks. @param {string} text */
+export const prose = text => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
+
+/** @param {string} tone @param {string} text */
+export const tag = (tone, text) => h(`span.tag.${tone}`, text);
+
+/** @param {Child[]} children */
+export const empty = (...children) => h('p.card.empty', children);
+
+/** @param {Child} title @param {Child} aside @param {Child[]} body */
+export const section = (title, aside, ...body) => h('section', h('div.head', h('h2', title), h('p', aside)), body);
+
+/** @param {Child} title @param {Child} [below] */
+export const heading = (title, below) => h('div.heading', h('h1', title), h('p', below));
+
+/** @param {[string, Child][]} pairs */
+export const facts = pairs => h('dl', pairs.map(([label, value]) => h('div', h('dt', label), h('dd', value))));
+
+/** @param {string} label @param {string} value */
+export const search = (label, value) => set(h('input'), {
+  type: 'search', name: 'match', value, placeholder: label, 'aria-label': label, maxlength: 256,
+  autocapitalize: 'off', spellcheck: 'false',
+});
+
+/**
+ * What a feed has, or in its place why it has nothing.
+ * @template T @param {Feed<T>} feed @param {(value: T) => Child} draw
+ */
+export function from(feed, draw) {
+  if (feed.value !== undefined) return draw(feed.value);
+  if (!feed.error) return empty('Asking…');
+  if (feed.error.status !== 403) return empty(capital(feed.error.message));
+  return empty(tag('degraded', 'Not allowed'), ` ${feed.error.message}. `,
+    prose('An administrator allows it with `cpnode acl add NAME --allow describe --cluster`'));
+}
+
+/**
+ * A column is its title, its cell and its classes: num is set right, wide is left out on a phone.
+ * @template T @param {T[]} rows @param {[string, (row: T) => Child, string?][]} columns
+ * @param {(row: T) => string | false} [href] where the whole row leads
+ */
+export function table(rows, columns, href) {
+  /** @param {T} row */
+  const cells = row => columns.map(([, cell, classes = ''], i) => {
+    const target = i === 0 && href?.(row);
+    return h(`td.${classes}`, target ? link(target, cell(row)) : cell(row));
+  });
+  return h('div.card.table', h('table',
+    h('thead', h('tr', columns.map(([title, , classes = '']) => h(`th.${classes}`, title)))),
+    h('tbody', rows.map(row => h('tr', cells(row))))));
+}
+
+/** @param {number} part @param {number} all */
+export const share = (part, all) => set(
+  h('svg.share', set(h('rect'), { width: `${(all ? 100 * part / all : 0).toFixed(1)}%`, height: '100%' })),
+  { role: 'img', 'aria-label': `${Math.round(all ? 100 * part / all : 0)}%` });
+
+const barsInChart = 60;
+
+/** The last values as bars from zero, the newest at the right. @param {number[]} all @param {(n: number) => string} show */
+export function chart(all, show) {
+  const values = [...Array(barsInChart).fill(NaN), ...all].slice(-barsInChart);
+  const top = Math.max(0, ...values.filter(v => v > 0));
+  const bars = values.map((v, i) => {
+    const height = v > 0 ? Math.max(1.5, 40 * v / top) : 1;
+    return set(h(v > 0 ? 'rect' : 'rect.none', h('title', show(v))), { x: i * 5, y: 40 - height, width: 3.6, height });
+  });
+  return set(h('svg.chart', bars), {
+    viewBox: `0 0 ${barsInChart * 5} 40`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `At most ${show(top)}`,
+  });
+}

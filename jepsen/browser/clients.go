@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/cluster"
+)
+
+// clients are the applications of a small shop. They work until their context ends.
+type clients struct {
+	brokers  []string
+	password string // of the user shop
+	all      []*kgo.Client
+	working  sync.WaitGroup
+}
+
+const beat = 100 * time.Millisecond
+
+// topics are written with about so many records a beat.
+var topics = map[string]float64{"clicks": 60, "orders": 20, "payments": 8, "stock-levels": 3}
+
+// readers are the members of groups, which take so many records a beat at most.
+var readers = []struct {
+	group, topic string
+	records      int
+}{{"analytics", "clicks", 10_000}, {"shipping", "orders", 10_000}, {"shipping", "orders", 10_000}, {"billing", "orders", 2}}
+
+func (c *clients) connect(options ...kgo.Opt) (*kgo.Client, error) {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.brokers...), kgo.MetadataMinAge(beat))...)
+	if err == nil {
+		c.all = append(c.all, client)
+	}
+	return client, err
+}
+
+func (c *clients) close() {
+	for _, client := range c.all {
+		c.working.Go(client.Close)
+	}
+	c.working.Wait()
+}
+
+func (c *clients) work(ctx context.Context) error {
+	producer, err := c.connect(kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	if err != nil {
+		return err
+	}
+	admin := kadm.NewClient(producer)
+	for topic, records := range topics {
+		if _, err := admin.CreateTopic(ctx, 6, -1, nil, topic); err != nil {
+			return err
+		}
+		c.working.Go(func() { produce(ctx, producer, topic, records) })
+	}
+	for _, r := range readers {
+		consumer, err := c.connect(kgo.WithContext(ctx), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
+		if err != nil {
+			return err
+		}
+		c.working.Go(func() {
+			for sleep.For(ctx, beat) == nil {
+				consumer.PollRecords(ctx, r.records)
+			}
+		})
+	}
+	if _, err := admin.CreateTopic(ctx, 2, -1, nil, "old-carts"); err != nil {
+		return err
+	}
+	written := producer.ProduceSync(ctx, &kgo.Record{Topic: "old-carts", Value: []byte("socks")})
+	_, err = admin.DeleteTopic(ctx, "old-carts")
+	return errors.Join(written.FirstErr(), err)
+}
+
+// produce writes in waves, so that a chart has something to show.
+func produce(ctx context.Context, producer *kgo.Client, topic string, records float64) {
+	for n := 0.0; sleep.For(ctx, beat) == nil; n++ {
+		for range int(records * (1 + math.Sin(n/40)/3)) {
+			value := make([]byte, 300)
+			_, _ = rand.Read(value) // it never fails
+			producer.TryProduce(ctx, &kgo.Record{Topic: topic, Value: value}, nil)
+		}
+	}
+}
+
+// abandon has a group read one record, and leave.
+func (c *clients) abandon(ctx context.Context, group string) error {
+	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
+	defer cancel()
+	consumer, err := c.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics("payments"), kgo.DisableAutoCommit())
+	if err != nil {
+		return err
+	}
+	return errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx))
+}
+
+// grow adds 100,000 partitions.
+func (c *clients) grow(ctx context.Context) error {
+	client, err := c.connect()
+	for i := 0; i < 100 && err == nil; i++ {
+		_, err = kadm.NewClient(client).CreateTopic(ctx, 1000, -1, nil, fmt.Sprintf("tenant-%03d", i))
+	}
+	return err
+}

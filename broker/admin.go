@@ -13,8 +13,11 @@ import (
 )
 
 // describeCluster says which brokers there are.
-func (b *Broker) describeCluster(ctx context.Context, c *call, _ *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
+func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
 	response := kmsg.NewPtrDescribeClusterResponse()
+	if r.IncludeClusterAuthorizedOperations {
+		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
+	}
 	members := b.membersFor(ctx, c)
 	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(members)
 	for i := range members {
@@ -26,7 +29,7 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, _ *kmsg.DescribeC
 }
 
 // deleteRecords moves log starts forward.
-func (b *Broker) deleteRecords(ctx context.Context, _ *call, r *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
+func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
 	response := kmsg.NewPtrDeleteRecordsResponse()
 	for i := range r.Topics {
 		topic := kmsg.NewDeleteRecordsResponseTopic()
@@ -34,7 +37,8 @@ func (b *Broker) deleteRecords(ctx context.Context, _ *call, r *kmsg.DeleteRecor
 		for _, asked := range r.Topics[i].Partitions {
 			p := kmsg.NewDeleteRecordsResponseTopicPartition()
 			p.Partition = asked.Partition
-			p.LowWatermark, p.ErrorCode = b.deleteBefore(ctx, topic.Topic, asked.Partition, asked.Offset)
+			p.LowWatermark, p.ErrorCode = b.deleteBefore(ctx, c, topic.Topic, asked.Partition, asked.Offset)
+			c.audit(p.ErrorCode, "topic %q, partition %d, before offset %d", topic.Topic, asked.Partition, asked.Offset)
 			topic.Partitions = append(topic.Partitions, p)
 		}
 		response.Topics = append(response.Topics, topic)
@@ -42,8 +46,8 @@ func (b *Broker) deleteRecords(ctx context.Context, _ *call, r *kmsg.DeleteRecor
 	return response
 }
 
-func (b *Broker) deleteBefore(ctx context.Context, topic string, partition int32, offset int64) (logStart int64, code int16) {
-	info, code := b.partition(ctx, topic, store.TopicID{}, partition)
+func (b *Broker) deleteBefore(ctx context.Context, c *call, topic string, partition int32, offset int64) (logStart int64, code int16) {
+	info, code := b.partition(ctx, c, topic, store.TopicID{}, partition)
 	switch {
 	case info == nil:
 		return -1, code
@@ -58,11 +62,16 @@ func (b *Broker) deleteBefore(ctx context.Context, topic string, partition int32
 }
 
 // createPartitions adds partitions to topics.
-func (b *Broker) createPartitions(ctx context.Context, _ *call, r *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
+func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	response := kmsg.NewPtrCreatePartitionsResponse()
 	for _, asked := range r.Topics {
 		t := kmsg.NewCreatePartitionsResponseTopic()
 		t.Topic = asked.Topic
+		if !c.mayTopic(asked.Topic) {
+			t.ErrorCode, t.ErrorMessage = topicRefused, c.lacks()
+			response.Topics = append(response.Topics, t)
+			continue
+		}
 		info, err := b.catalogue.current(ctx, asked.Topic, store.TopicID{})
 		switch {
 		case err != nil:
@@ -73,6 +82,7 @@ func (b *Broker) createPartitions(ctx context.Context, _ *call, r *kmsg.CreatePa
 			t.ErrorCode, t.ErrorMessage = kerr.InvalidPartitions.Code, kmsg.StringPtr(fmt.Sprintf("the topic has %d partitions already", info.Partitions))
 		case !r.ValidateOnly:
 			t.ErrorCode, t.ErrorMessage = b.change(ctx, info, asked.Count, nil)
+			c.audit(t.ErrorCode, "topic %q, %d partitions", asked.Topic, asked.Count)
 		}
 		response.Topics = append(response.Topics, t)
 	}
@@ -96,7 +106,7 @@ func (b *Broker) change(ctx context.Context, info *ops.TopicInfo, partitions int
 
 // offsetForLeaderEpoch says where the records of a leader epoch end: all are of epoch 0, so it
 // is the end of the log. A client asks when it wonders whether its position was cut off.
-func (b *Broker) offsetForLeaderEpoch(ctx context.Context, _ *call, r *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
+func (b *Broker) offsetForLeaderEpoch(ctx context.Context, c *call, r *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
 	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for i := range r.Topics {
 		topic := kmsg.NewOffsetForLeaderEpochResponseTopic()
@@ -105,7 +115,7 @@ func (b *Broker) offsetForLeaderEpoch(ctx context.Context, _ *call, r *kmsg.Offs
 			p := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			p.Partition, p.LeaderEpoch, p.EndOffset = asked.Partition, -1, -1
 			var info *ops.TopicInfo
-			if info, p.ErrorCode = b.partition(ctx, topic.Topic, store.TopicID{}, asked.Partition); info != nil && asked.LeaderEpoch == 0 {
+			if info, p.ErrorCode = b.partition(ctx, c, topic.Topic, store.TopicID{}, asked.Partition); info != nil && asked.LeaderEpoch == 0 {
 				const latest = -1
 				if p.EndOffset, _, p.ErrorCode = b.offsetAt(ctx, ops.LogRef{TopicID: info.TopicID, Partition: asked.Partition}, latest); p.ErrorCode == 0 {
 					p.LeaderEpoch = 0

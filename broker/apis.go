@@ -6,13 +6,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
 )
 
-// served is a line of the table: which versions of a request are answered, and by what. The
+// served is a line of the table: which versions of a request are answered, to whom, and by what. The
 // returned function waits for the answer; it is called once, after those of earlier requests.
 type served struct {
 	name     string
 	min, max int16
+	needs    needs
 	handle   func(*Broker, context.Context, *call) func() kmsg.Response
 }
 
@@ -20,38 +23,40 @@ type served struct {
 const apiVersionsKey = 18
 
 // apis are the requests that are answered, in the versions that are handled whole.
-var apis map[int16]served
+var apis = map[int16]served{}
 
 func init() {
-	apis = map[int16]served{}
-	serve(3, 13, (*Broker).produce)
-	serve(4, 18, (*Broker).fetch)
-	answered(1, 10, (*Broker).listOffsets)
-	answered(0, 13, (*Broker).metadata)
-	answered(0, 4, (*Broker).apiVersions)
-	answered(2, 7, (*Broker).createTopics)
-	answered(1, 6, (*Broker).deleteTopics)
-	answered(0, 5, (*Broker).initProducerID)
-	answered(0, 2, (*Broker).deleteRecords)
-	answered(2, 4, (*Broker).offsetForLeaderEpoch)
-	answered(0, 3, (*Broker).createPartitions)
-	answered(1, 4, (*Broker).describeConfigs)
-	answered(0, 1, (*Broker).incrementalAlterConfigs)
-	answered(0, 2, (*Broker).alterConfigs)
-	answered(0, 2, (*Broker).describeCluster)
+	serve(3, 13, needs{topic: access.Write}, (*Broker).produce)
+	serve(4, 18, needs{topic: access.Read}, (*Broker).fetch)
+	answered(1, 10, needs{topic: access.Describe}, (*Broker).listOffsets)
+	answered(0, 13, needs{topic: access.Describe}, (*Broker).metadata)
+	answered(0, 4, needs{nothing: true}, (*Broker).apiVersions)
+	answered(2, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics)
+	answered(1, 6, needs{topic: access.Delete, orCluster: access.Delete}, (*Broker).deleteTopics)
+	answered(0, 5, needs{topic: access.Write, cluster: access.IdempotentWrite}, (*Broker).initProducerID)
+	answered(0, 2, needs{topic: access.Delete}, (*Broker).deleteRecords)
+	answered(2, 4, needs{topic: access.Describe, orCluster: access.ClusterAction}, (*Broker).offsetForLeaderEpoch)
+	answered(0, 3, needs{topic: access.Alter}, (*Broker).createPartitions)
+	answered(1, 4, needs{topic: access.DescribeConfigs, group: access.DescribeConfigs, cluster: access.DescribeConfigs}, (*Broker).describeConfigs)
+	answered(0, 1, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).incrementalAlterConfigs)
+	answered(0, 2, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).alterConfigs)
+	answered(0, 2, needs{noRight: true}, (*Broker).describeCluster)
 }
 
 // serve enters a handler whose answer may come later than its return.
-func serve[R kmsg.Request](low, high int16, handle func(*Broker, context.Context, *call, R) func() kmsg.Response) {
+func serve[R kmsg.Request](low, high int16, n needs, handle func(*Broker, context.Context, *call, R) func() kmsg.Response) {
 	var r R
-	apis[r.Key()] = served{kmsg.NameForKey(r.Key()), low, high, func(b *Broker, ctx context.Context, c *call) func() kmsg.Response {
+	if n == (needs{}) {
+		panic("broker: the table does not say what " + kmsg.NameForKey(r.Key()) + " needs")
+	}
+	apis[r.Key()] = served{kmsg.NameForKey(r.Key()), low, high, n, func(b *Broker, ctx context.Context, c *call) func() kmsg.Response {
 		return handle(b, ctx, c, c.Request.(R))
 	}}
 }
 
 // answered enters a handler that returns its answer.
-func answered[R kmsg.Request, A kmsg.Response](low, high int16, handle func(*Broker, context.Context, *call, R) A) {
-	serve(low, high, func(b *Broker, ctx context.Context, c *call, r R) func() kmsg.Response {
+func answered[R kmsg.Request, A kmsg.Response](low, high int16, n needs, handle func(*Broker, context.Context, *call, R) A) {
+	serve(low, high, n, func(b *Broker, ctx context.Context, c *call, r R) func() kmsg.Response {
 		return now(handle(b, ctx, c, r))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/internal/door"
@@ -46,6 +47,7 @@ var _ ControlPlane = (*api.Embedded)(nil)
 type Broker struct {
 	config Config
 	plane  ControlPlane
+	guard  *access.Guard // nil unless the plane is Guarded
 	logger *slog.Logger
 
 	catalogue *catalogue
@@ -82,6 +84,12 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b := &Broker{
 		config: config, plane: plane, logger: config.Logger, memory: newMemory(&config), advertised: config.AdvertisedAddr,
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
+	}
+	if guarded, ok := plane.(Guarded); ok {
+		b.guard = guarded.Guard()
+	}
+	if b.guard == nil && config.Policy.AskBeyondLoopback {
+		return nil, errors.New("Policy: asks for users, so the control plane must implement broker.Guarded")
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer)
@@ -164,7 +172,7 @@ func (b *Broker) Serve(l net.Listener) error {
 	for {
 		conn, err := l.Accept()
 		if err == nil {
-			b.open(conn)
+			b.open(conn, l.Addr())
 			continue
 		}
 		if b.ctx.Err() != nil || b.isClosing() {
@@ -201,8 +209,9 @@ func Refuse(conn net.Conn) {
 	_ = conn.Close()
 }
 
-func (b *Broker) open(conn net.Conn) {
+func (b *Broker) open(conn net.Conn, listener net.Addr) {
 	c := newConnection(b, conn)
+	c.login.guard, c.login.listener = b.guard, listener
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.finishing { // until then clients are answered, and sent to other brokers

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -132,10 +133,25 @@ func (c *catalogue) refused(id store.TopicID, code int16) {
 	}
 }
 
-// partition is the topic of a partition that a client names, or what to tell the client.
-func (b *Broker) partition(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
+// topic is find for a client, and kerr.TopicAuthorizationFailed where that lacks the right which its request needs.
+// A name is judged before it is looked up, so a refusal does not tell whether the topic exists.
+func (b *Broker) topic(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
+	if name != "" && !c.mayTopic(name) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
 	t, err := b.catalogue.find(ctx, name, id, partition)
+	if name == "" && t != nil && !c.mayTopic(t.TopicName) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
+	return t, err
+}
+
+// partition is the topic of a partition that a client names, or what to tell the client.
+func (b *Broker) partition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
+	t, err := b.topic(ctx, c, name, id, partition)
 	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return nil, topicRefused
 	case err != nil:
 		return nil, kerr.NotLeaderForPartition.Code // which has the client look, and try again
 	case t == nil && name == "":

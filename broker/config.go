@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/access"
 )
 
 // Config is how a broker behaves. Start from DefaultConfig. The keys of cpnode's
@@ -27,6 +29,8 @@ type Config struct {
 	// TLSAdvertisedAddr is what clients are told whose connection is a *tls.Conn (kafka.tls.advertised.addr).
 	// With it, an empty AdvertisedAddr says that this broker has no plain listener.
 	TLSAdvertisedAddr string
+	// Policy says which listeners ask for a user before access is on, and where passwords are taken (kafka.insecure).
+	Policy access.Policy
 
 	// CommitInterval is how often records are put into an object, unless it is full before
 	// (produce.commit.interval.ms).

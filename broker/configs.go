@@ -49,13 +49,14 @@ func setMillis(d *time.Duration, configured string) {
 }
 
 // describeConfigs shows the config of topics. Brokers have none that clients may see.
-func (b *Broker) describeConfigs(ctx context.Context, _ *call, r *kmsg.DescribeConfigsRequest) *kmsg.DescribeConfigsResponse {
+func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeConfigsRequest) *kmsg.DescribeConfigsResponse {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
 		answer := kmsg.NewDescribeConfigsResponseResource()
 		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
-		if asked.ResourceType == kmsg.ConfigResourceTypeTopic {
+		answer.ErrorCode, answer.ErrorMessage = c.configRefusal(asked.ResourceType, asked.ResourceName)
+		if answer.ErrorCode == 0 && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
 			info, code, why := b.configured(ctx, asked.ResourceType, asked.ResourceName)
 			if answer.ErrorCode, answer.ErrorMessage = code, why; info != nil {
 				answer.Configs = describedConfig(info.Config, asked.ConfigNames)
@@ -107,13 +108,13 @@ func (b *Broker) configured(ctx context.Context, kind kmsg.ConfigResourceType, n
 }
 
 // incrementalAlterConfigs changes the config of topics, key by key.
-func (b *Broker) incrementalAlterConfigs(ctx context.Context, _ *call, r *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
+func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
 		answer := kmsg.NewIncrementalAlterConfigsResponseResource()
 		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
-		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
+		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, c, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
 			return altered(asked, info.Config)
 		})
 		response.Resources = append(response.Resources, answer)
@@ -122,13 +123,13 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, _ *call, r *kmsg.I
 }
 
 // alterConfigs sets the config of topics; what a request does not name goes back to its default.
-func (b *Broker) alterConfigs(ctx context.Context, _ *call, r *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
+func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	response := kmsg.NewPtrAlterConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
 		answer := kmsg.NewAlterConfigsResponseResource()
 		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
-		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
+		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, c, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
 			config := map[string]string{}
 			for name := range info.Config {
 				if key := topicKeys[name]; !key.Fixed {
@@ -148,7 +149,10 @@ func (b *Broker) alterConfigs(ctx context.Context, _ *call, r *kmsg.AlterConfigs
 }
 
 // alter gives a topic the config that change makes of it, or says what is wrong.
-func (b *Broker) alter(ctx context.Context, kind kmsg.ConfigResourceType, name string, validateOnly bool, change func(*ops.TopicInfo) (config map[string]string, wrong string)) (code int16, why *string) {
+func (b *Broker) alter(ctx context.Context, c *call, kind kmsg.ConfigResourceType, name string, validateOnly bool, change func(*ops.TopicInfo) (config map[string]string, wrong string)) (code int16, why *string) {
+	if code, why = c.configRefusal(kind, name); code != 0 {
+		return code, why
+	}
 	info, code, why := b.configured(ctx, kind, name)
 	if info == nil {
 		return code, why
@@ -163,7 +167,9 @@ func (b *Broker) alter(ctx context.Context, kind kmsg.ConfigResourceType, name s
 	if validateOnly {
 		return 0, nil
 	}
-	return b.change(ctx, info, int32(info.Partitions), config)
+	code, why = b.change(ctx, info, int32(info.Partitions), config)
+	c.audit(code, "topic %q, config %v", name, config)
+	return code, why
 }
 
 // wrongConfig is what the control plane will say of a config.

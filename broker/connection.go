@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/door"
 )
 
@@ -31,6 +32,7 @@ const writeTimeout = 30 * time.Second
 type connection struct {
 	broker  *Broker
 	conn    net.Conn
+	login   login
 	answers chan *answer
 	greeted bool          // a request was taken; for the reader alone
 	ended   chan struct{} // closed when no more requests are read
@@ -106,6 +108,12 @@ func strangef(format string, args ...any) error { return &strangeError{fmt.Sprin
 
 // read takes requests until one cannot be read.
 func (c *connection) read(ctx context.Context) error {
+	if guard := c.login.guard; guard != nil {
+		if err := c.meet(ctx); err != nil {
+			return err
+		}
+		defer guard.Watch(c.login.holds, c.close)()
+	}
 	in := bufio.NewReaderSize(c.conn, 4<<10)
 	for {
 		frame, held, err := c.frame(ctx, in)
@@ -119,6 +127,9 @@ func (c *connection) read(ctx context.Context) error {
 		}
 		a.held, c.greeted = held, true
 		c.answers <- a // the writer takes all of them, whatever becomes of the connection
+		if c.login.failed {
+			return errNotLetIn
+		}
 	}
 }
 
@@ -130,8 +141,12 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) (frame []byte,
 		return nil, 0, err
 	}
 	n := int64(int32(binary.BigEndian.Uint32(size[:])))
-	if n < requestHeaderBytes || n > int64(c.broker.config.MaxRequestBytes) {
+	if n < 0 || n < requestHeaderBytes && !c.login.bare || n > int64(c.broker.config.MaxRequestBytes) {
 		return nil, 0, strangef("%s", foreign(size[:], n, c.broker.config.MaxRequestBytes))
+	}
+	if c.login.owed() {
+		frame, err = c.loginFrame(in, n)
+		return frame, 0, err
 	}
 	c.took()
 	if err := c.broker.memory.acquire(ctx, n); err != nil {
@@ -178,11 +193,18 @@ const requestHeaderBytes = 8
 
 // handle has a request carried out, by the table of apis.
 func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) {
+	if c.login.bare {
+		return c.login.bareStep(ctx, frame)
+	}
 	header, came := kbin.Reader{Src: frame}, time.Now()
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
 	served, ok := apis[key]
 	if !ok {
 		return nil, strangef("request %d (%s) is not served", key, kmsg.NameForKey(key))
+	}
+	user, err := c.login.admit(&served)
+	if err != nil {
+		return nil, err
 	}
 	request := kmsg.RequestForKey(key)
 	if version < served.min || version > served.max {
@@ -195,7 +217,7 @@ func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) 
 	request.SetVersion(version)
 	client := header.NullableString()
 	if request.IsFlexible() {
-		for range header.Uvarint() { // tags of the header, which nobody uses
+		for n := header.Uvarint(); n > 0 && header.Ok(); n-- { // tags of the header, which nobody uses
 			header.Uvarint()
 			header.Span(int(header.Uvarint()))
 		}
@@ -206,7 +228,7 @@ func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) 
 	if err := request.ReadFrom(header.Src); err != nil {
 		return nil, strangef("a %s, version %d, cannot be read: %v", kmsg.NameForKey(key), version, err)
 	}
-	r := &call{Request: request, conn: c}
+	r := &call{Request: request, conn: c, guard: c.login.guard, user: user, needs: served.needs}
 	if client != nil {
 		r.clientID = *client
 	}
@@ -218,6 +240,12 @@ type call struct {
 	kmsg.Request
 	clientID string
 	conn     *connection
+
+	guard     *access.Guard // nil: it may do everything
+	user      *access.Identity
+	needs     needs
+	lastAsked access.Right
+	repeated  bool // the guard has heard of the rights that it uses
 }
 
 // write sends the answers in the order of the requests. After an error it goes on without
@@ -277,6 +305,9 @@ const frameSizeBytes = 4
 
 // appendAnswer is the answer with its size before it.
 func appendAnswer(out []byte, a *answer, response kmsg.Response) []byte {
+	if bare, ok := response.(*bareMessage); ok {
+		return kbin.AppendBytes(out, bare.content)
+	}
 	response.SetVersion(a.request.GetVersion())
 	out = append(out, make([]byte, frameSizeBytes)...)
 	out = kbin.AppendInt32(out, a.id)

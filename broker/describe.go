@@ -3,19 +3,21 @@ package broker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
 func init() {
-	answered(1, 4, (*Broker).describeLogDirs)
-	answered(0, 0, (*Broker).describeProducers)
-	answered(0, 0, (*Broker).describeTopicPartitions)
+	answered(1, 4, needs{cluster: access.Describe}, (*Broker).describeLogDirs)
+	answered(0, 0, needs{topic: access.Read}, (*Broker).describeProducers)
+	answered(0, 0, needs{topic: access.Describe}, (*Broker).describeTopicPartitions)
 }
 
 // eachTopic calls fn with each topic by name, from the one behind after on, until it returns false.
@@ -40,8 +42,12 @@ func (b *Broker) eachTopic(ctx context.Context, after string, fn func(*ops.Topic
 const logDir = "object-store"
 
 // describeLogDirs says how large partitions are.
-func (b *Broker) describeLogDirs(ctx context.Context, _ *call, r *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
+func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
 	response, dir := kmsg.NewPtrDescribeLogDirsResponse(), kmsg.NewDescribeLogDirsResponseDir()
+	if !c.mayCluster() {
+		response.ErrorCode = clusterRefused
+		return response
+	}
 	dir.Dir = logDir
 	measure := func(info *ops.TopicInfo, partitions []int32) {
 		topic := kmsg.NewDescribeLogDirsResponseDirTopic()
@@ -92,7 +98,7 @@ func numbers(n int64) []int32 {
 }
 
 // describeProducers says which idempotent producers partitions remember.
-func (b *Broker) describeProducers(ctx context.Context, _ *call, r *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
+func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
 	response := kmsg.NewPtrDescribeProducersResponse()
 	for i := range r.Topics {
 		topic := kmsg.NewDescribeProducersResponseTopic()
@@ -101,7 +107,7 @@ func (b *Broker) describeProducers(ctx context.Context, _ *call, r *kmsg.Describ
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
 			p.Partition = asked
 			var info *ops.TopicInfo
-			if info, p.ErrorCode = b.partition(ctx, topic.Topic, store.TopicID{}, asked); info != nil {
+			if info, p.ErrorCode = b.partition(ctx, c, topic.Topic, store.TopicID{}, asked); info != nil {
 				p.ActiveProducers, p.ErrorCode = b.producers(ctx, ops.LogRef{TopicID: info.TopicID, Partition: asked})
 			}
 			topic.Partitions = append(topic.Partitions, p)
@@ -135,7 +141,7 @@ const maxDescribedPartitions = 2000
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
 func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	page := describedPage{response: response, leaders: leadersFor(b.membersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
+	page := describedPage{call: c, response: response, leaders: leadersFor(b.membersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
 	if r.ResponsePartitionLimit > 0 {
 		page.left = min(page.left, int(r.ResponsePartitionLimit))
 	}
@@ -144,8 +150,9 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		begin = *r.Cursor
 	}
 	if len(r.Topics) == 0 {
+		c.lists(c.needs.topic.Topic)
 		err := b.eachTopic(ctx, "", func(info *ops.TopicInfo) bool {
-			return info.TopicName < begin.Topic || page.add(info, begin)
+			return info.TopicName < begin.Topic || !c.seesTopic(info.TopicName) || page.add(info, begin)
 		})
 		if err != nil {
 			b.logger.Warn("kafka: topics cannot be listed", "error", err)
@@ -158,10 +165,12 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		if name < begin.Topic {
 			continue
 		}
-		info, err := b.catalogue.find(ctx, name, store.TopicID{}, 0)
+		info, err := b.topic(ctx, c, name, store.TopicID{}, 0)
 		if err != nil || info == nil {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			if t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code; err != nil {
+			if t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code; errors.Is(err, kerr.TopicAuthorizationFailed) {
+				t.ErrorCode = topicRefused
+			} else if err != nil {
 				t.ErrorCode = kerr.LeaderNotAvailable.Code
 			}
 			response.Topics = append(response.Topics, t)
@@ -174,6 +183,7 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 
 // describedPage is an answer that fills up.
 type describedPage struct {
+	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
 	leaders  leaders
 	left     int // partitions
@@ -184,6 +194,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 	known := d.leaders.known(info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	t.Topic, t.TopicID = known.Topic, known.TopicID
+	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)
 	for i := range known.Partitions {
 		from := &known.Partitions[i]
 		if info.TopicName == begin.Topic && from.Partition < begin.Partition {

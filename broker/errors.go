@@ -16,6 +16,8 @@ var itemErrors = map[ops.Code]*kerr.Error{
 	ops.OutOfOrderSequence:      kerr.OutOfOrderSequenceNumber,
 	ops.TopicAlreadyExists:      kerr.TopicAlreadyExists,
 	ops.InvalidRequest:          kerr.InvalidRequest,
+	ops.ResourceNotFound:        kerr.ResourceNotFound,
+	ops.PolicyViolation:         kerr.PolicyViolation,
 }
 
 // codeOf is the number of an item's error.

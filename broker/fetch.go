@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,15 +36,17 @@ func (b *Broker) fetchNow(ctx context.Context, c *call, r *kmsg.FetchRequest) km
 	defer over.Stop()
 	for {
 		moved := b.plane.Moved() // before the look, so that no move is missed
-		f := b.newFetch(ctx, r)
+		f := b.newFetch(ctx, c, r)
 		f.find()
 		f.read(f.parts)
 		if f.findAgain(); f.failed || f.bytes >= int(r.MinBytes) || !parked(c.conn, moved, over.C) {
+			f.withhold()
 			b.metrics.fetched.Add(float64(f.bytes))
 			f.refuseEnds()
 			return &fetched{FetchResponse: f.response, chosen: f.chosen, bytes: f.bytes, broker: b}
 		}
 		b.answering.Add(-int64(f.bytes))
+		c.repeated = true
 	}
 }
 
@@ -56,6 +59,22 @@ func parked(c *connection, moved <-chan struct{}, over <-chan time.Time) bool {
 	case <-c.ended:
 	}
 	return false
+}
+
+// withhold takes records out of the answer whose right was taken while they were read, or waited for more.
+func (f *fetching) withhold() {
+	before := f.bytes
+	for _, p := range f.parts {
+		if p.bytes > 0 && !f.call.seesTopic(p.topic) {
+			f.fail(p.answer, topicRefused)
+			p.take(&ops.FoundBatches{LogStartOffset: -1, HighWatermark: -1})
+			f.bytes, p.bytes = f.bytes-p.bytes, 0
+		}
+	}
+	if f.bytes < before {
+		f.chosen = slices.DeleteFunc(f.chosen, func(c chosenBatch) bool { return c.part.bytes == 0 })
+		f.broker.answering.Add(int64(f.bytes - before))
+	}
 }
 
 // refuseEnds sends clients that have read all of a partition to another broker when this one is out
@@ -75,6 +94,7 @@ func (f *fetching) refuseEnds() {
 type fetching struct {
 	broker   *Broker
 	ctx      context.Context
+	call     *call
 	request  *kmsg.FetchRequest
 	response *kmsg.FetchResponse
 	parts    []*fetchedPart
@@ -85,6 +105,7 @@ type fetching struct {
 
 // fetchedPart is one partition.
 type fetchedPart struct {
+	topic  string
 	answer *kmsg.FetchResponseTopicPartition
 	find   ops.FindBatches
 	found  *ops.FoundBatches
@@ -95,8 +116,8 @@ type fetchedPart struct {
 
 // newFetch names every partition that was asked for in the answer, also those that will have
 // no bytes: Java drops what is left out.
-func (b *Broker) newFetch(ctx context.Context, r *kmsg.FetchRequest) *fetching {
-	f := &fetching{broker: b, ctx: ctx, request: r, response: kmsg.NewPtrFetchResponse()}
+func (b *Broker) newFetch(ctx context.Context, c *call, r *kmsg.FetchRequest) *fetching {
+	f := &fetching{broker: b, ctx: ctx, call: c, request: r, response: kmsg.NewPtrFetchResponse()}
 	f.response.Topics = make([]kmsg.FetchResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &f.response.Topics[i]
@@ -114,12 +135,12 @@ func (f *fetching) add(topic *kmsg.FetchRequestTopic, asked *kmsg.FetchRequestTo
 	*p = kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LastStableOffset, p.LogStartOffset = asked.Partition, -1, -1, -1
 	p.RecordBatches = []byte{} // null is not what clients expect
-	info, code := f.broker.partition(f.ctx, topic.Topic, store.TopicID(topic.TopicID), asked.Partition)
+	info, code := f.broker.partition(f.ctx, f.call, topic.Topic, store.TopicID(topic.TopicID), asked.Partition)
 	if info == nil {
 		f.fail(p, code)
 		return
 	}
-	f.parts = append(f.parts, &fetchedPart{answer: p, find: ops.FindBatches{
+	f.parts = append(f.parts, &fetchedPart{topic: info.TopicName, answer: p, find: ops.FindBatches{
 		TopicID: info.TopicID, Partition: asked.Partition, StartingOffset: asked.FetchOffset, MaxPartitionFetchBytes: max(asked.PartitionMaxBytes, 0)}})
 }
 

@@ -1,30 +1,34 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
 func init() {
-	serve(2, 10, (*Broker).offsetCommit)
-	answered(1, 10, (*Broker).offsetFetch)
-	answered(0, 0, (*Broker).offsetDelete)
+	serve(2, 10, needs{group: access.Read, topic: access.Read}, (*Broker).offsetCommit)
+	answered(1, 10, needs{group: access.Describe, topic: access.Describe}, (*Broker).offsetFetch)
+	answered(0, 0, needs{group: access.Delete, topic: access.Read}, (*Broker).offsetDelete)
 }
 
 // offsetCommit keeps how far a group has read. It takes its place among the group's commits at
 // once, whatever the client sends next.
-func (b *Broker) offsetCommit(ctx context.Context, _ *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
+func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrOffsetCommitResponse()
 	commit := group.Commit{Group: r.Group, Member: r.MemberID, Generation: r.Generation}
 	if r.InstanceID != nil {
 		commit.Instance = *r.InstanceID
 	}
+	allowed := c.mayGroup(r.Group)
 	var answers []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
@@ -36,7 +40,11 @@ func (b *Broker) offsetCommit(ctx context.Context, _ *call, r *kmsg.OffsetCommit
 			from, p := &asked.Partitions[j], &topic.Partitions[j]
 			*p = kmsg.NewOffsetCommitResponseTopicPartition()
 			p.Partition = from.Partition
-			info, code := b.partition(ctx, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
+			if !allowed {
+				p.ErrorCode = groupRefused
+				continue
+			}
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
 			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch}
 			if from.Metadata != nil {
 				offset.Metadata = *from.Metadata
@@ -78,7 +86,7 @@ const maxOffsetMetadata = 4096
 
 // offsetFetch says how far groups have read. Only their coordinator answers, from what the
 // whole cluster agrees on.
-func (b *Broker) offsetFetch(ctx context.Context, _ *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	response := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < 8 { // one group
 		one := kmsg.NewOffsetFetchRequestGroup()
@@ -91,8 +99,13 @@ func (b *Broker) offsetFetch(ctx context.Context, _ *call, r *kmsg.OffsetFetchRe
 			topic.Topic, topic.Partitions = t.Topic, t.Partitions
 			one.Topics = append(one.Topics, topic)
 		}
-		answer := b.fetchOffsets(ctx, &one)
+		answer := b.fetchOffsets(ctx, c, &one)
 		response.ErrorCode = answer.ErrorCode
+		if r.Version < 2 && answer.ErrorCode != 0 { // it has no code for the whole
+			for i := range one.Topics {
+				answer.Topics = append(answer.Topics, withoutOffsets(&one.Topics[i], answer.ErrorCode))
+			}
+		}
 		for _, t := range answer.Topics {
 			topic := kmsg.NewOffsetFetchResponseTopic()
 			topic.Topic = t.Topic
@@ -106,22 +119,27 @@ func (b *Broker) offsetFetch(ctx context.Context, _ *call, r *kmsg.OffsetFetchRe
 		return response
 	}
 	for i := range r.Groups {
-		response.Groups = append(response.Groups, b.fetchOffsets(ctx, &r.Groups[i]))
+		response.Groups = append(response.Groups, b.fetchOffsets(ctx, c, &r.Groups[i]))
 	}
 	return response
 }
 
-func (b *Broker) fetchOffsets(ctx context.Context, r *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+func (b *Broker) fetchOffsets(ctx context.Context, c *call, r *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 	answer := kmsg.NewOffsetFetchResponseGroup()
 	answer.Group = r.Group
+	if !c.mayGroup(r.Group) {
+		answer.ErrorCode = groupRefused
+		return answer
+	}
 	if answer.ErrorCode = b.groups.Coordinates(ctx, r.Group); answer.ErrorCode != 0 {
 		return answer
 	}
-	topics := make([]*ops.TopicInfo, len(r.Topics))
+	topics, denied := make([]*ops.TopicInfo, len(r.Topics)), make([]bool, len(r.Topics))
 	asked := ops.GroupPartitions{GroupID: r.Group}
 	for i := range r.Topics {
-		t, err := b.catalogue.find(ctx, r.Topics[i].Topic, store.TopicID(r.Topics[i].TopicID), 0)
-		if err != nil { // without an offset a consumer would begin anew
+		t, err := b.topic(ctx, c, r.Topics[i].Topic, store.TopicID(r.Topics[i].TopicID), 0)
+		denied[i] = errors.Is(err, kerr.TopicAuthorizationFailed)
+		if err != nil && !denied[i] { // without an offset a consumer would begin anew
 			return b.offsetsLater(answer, err)
 		}
 		topics[i] = t
@@ -143,10 +161,14 @@ func (b *Broker) fetchOffsets(ctx context.Context, r *kmsg.OffsetFetchRequestGro
 		}
 	}
 	if r.Topics == nil {
-		answer.Topics = b.allOffsets(ctx, committed)
+		answer.Topics = b.allOffsets(ctx, c, committed)
 		return answer
 	}
 	for i := range r.Topics {
+		if denied[i] {
+			answer.Topics = append(answer.Topics, withoutOffsets(&r.Topics[i], topicRefused))
+			continue
+		}
 		topic := kmsg.NewOffsetFetchResponseGroupTopic()
 		topic.Topic, topic.TopicID = r.Topics[i].Topic, r.Topics[i].TopicID
 		for _, p := range r.Topics[i].Partitions {
@@ -165,6 +187,17 @@ func (b *Broker) fetchOffsets(ctx context.Context, r *kmsg.OffsetFetchRequestGro
 	return answer
 }
 
+// withoutOffsets is a topic with an error for each partition that was asked for.
+func withoutOffsets(r *kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.OffsetFetchResponseGroupTopic {
+	topic := kmsg.OffsetFetchResponseGroupTopic{Topic: r.Topic, TopicID: r.TopicID}
+	for _, partition := range r.Partitions {
+		p := fetchedOffset(partition, nil)
+		p.ErrorCode = code
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	return topic
+}
+
 // offsetsLater has the client ask again.
 func (b *Broker) offsetsLater(answer kmsg.OffsetFetchResponseGroup, why error) kmsg.OffsetFetchResponseGroup {
 	b.logger.Warn("kafka: the offsets of a group cannot be read for now", "group", answer.Group, "error", why)
@@ -173,13 +206,13 @@ func (b *Broker) offsetsLater(answer kmsg.OffsetFetchResponseGroup, why error) k
 }
 
 // allOffsets is every partition that a group has committed, by topic.
-func (b *Broker) allOffsets(ctx context.Context, committed map[ops.LogRef]*ops.GroupOffset) []kmsg.OffsetFetchResponseGroupTopic {
+func (b *Broker) allOffsets(ctx context.Context, c *call, committed map[ops.LogRef]*ops.GroupOffset) []kmsg.OffsetFetchResponseGroupTopic {
 	topics, at := []kmsg.OffsetFetchResponseGroupTopic{}, map[store.TopicID]int{}
 	for log, o := range committed {
 		i, ok := at[log.TopicID]
 		if !ok {
 			info, err := b.catalogue.find(ctx, "", log.TopicID, log.Partition)
-			if err != nil || info == nil { // it was just deleted
+			if err != nil || info == nil || !c.seesTopic(info.TopicName) { // nil: it was just deleted
 				continue
 			}
 			i = len(topics)
@@ -204,8 +237,12 @@ func fetchedOffset(partition int32, o *ops.GroupOffset) kmsg.OffsetFetchResponse
 }
 
 // offsetDelete forgets how far a group has read some partitions.
-func (b *Broker) offsetDelete(ctx context.Context, _ *call, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
+func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
 	response := kmsg.NewPtrOffsetDeleteResponse()
+	if !c.mayGroup(r.Group) {
+		response.ErrorCode = groupRefused
+		return response
+	}
 	var offsets []group.Offset
 	var answers []*int16
 	response.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
@@ -218,7 +255,7 @@ func (b *Broker) offsetDelete(ctx context.Context, _ *call, r *kmsg.OffsetDelete
 			p := &topic.Partitions[j]
 			*p = kmsg.NewOffsetDeleteResponseTopicPartition()
 			p.Partition = asked.Partitions[j].Partition
-			info, code := b.partition(ctx, asked.Topic, store.TopicID{}, p.Partition)
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p.Partition)
 			if p.ErrorCode = code; info != nil {
 				offsets = append(offsets, group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
 				answers = append(answers, &p.ErrorCode)
@@ -229,6 +266,7 @@ func (b *Broker) offsetDelete(ctx context.Context, _ *call, r *kmsg.OffsetDelete
 	response.ErrorCode = code
 	for i, to := range answers {
 		*to = each[i]
+		c.audit(cmp.Or(code, each[i]), "group %q, topic %q, partition %d", r.Group, offsets[i].Topic, offsets[i].Partition)
 	}
 	return response
 }

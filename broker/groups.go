@@ -4,10 +4,12 @@ import (
 	"context"
 	"hash/fnv"
 	"net"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -15,28 +17,81 @@ import (
 // What coordinates groups knows no connections and no topics: both are looked up here.
 
 func init() {
-	answered(0, 6, (*Broker).findCoordinator)
-	answered(0, 9, func(b *Broker, ctx context.Context, c *call, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
-		return b.groups.Join(ctx, c.client(), r)
-	})
-	answered(0, 5, func(b *Broker, ctx context.Context, _ *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
-		return b.groups.Sync(ctx, r)
-	})
-	answered(0, 4, func(b *Broker, ctx context.Context, _ *call, r *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse {
-		return b.groups.Heartbeat(ctx, r)
-	})
-	answered(0, 5, func(b *Broker, ctx context.Context, _ *call, r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
-		return b.groups.LeaveGroup(ctx, r)
-	})
-	answered(0, 6, func(b *Broker, ctx context.Context, _ *call, r *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
-		return b.groups.Describe(ctx, r)
-	})
-	answered(0, 2, func(b *Broker, ctx context.Context, _ *call, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
-		return b.groups.Delete(ctx, r)
-	})
-	answered(0, 5, func(b *Broker, ctx context.Context, _ *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
-		return b.groups.List(ctx, r, b.members.alive)
-	})
+	answered(0, 6, needs{group: access.Describe}, (*Broker).findCoordinator)
+	answered(0, 9, needs{group: access.Read}, (*Broker).joinGroup)
+	answered(0, 5, needs{group: access.Read}, (*Broker).syncGroup)
+	answered(0, 4, needs{group: access.Read}, (*Broker).heartbeat)
+	answered(0, 5, needs{group: access.Read}, (*Broker).leaveGroup)
+	answered(0, 6, needs{group: access.Describe}, (*Broker).describeGroups)
+	answered(0, 2, needs{group: access.Delete}, (*Broker).deleteGroups)
+	answered(0, 5, needs{group: access.Describe, orCluster: access.Describe}, (*Broker).listGroups)
+}
+
+func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
+	if !c.mayGroup(r.Group) {
+		return &kmsg.JoinGroupResponse{ErrorCode: groupRefused, Generation: -1}
+	}
+	return b.groups.Join(ctx, c.client(), r)
+}
+
+func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
+	if !c.mayGroup(r.Group) {
+		return &kmsg.SyncGroupResponse{ErrorCode: groupRefused}
+	}
+	return b.groups.Sync(ctx, r)
+}
+
+func (b *Broker) heartbeat(ctx context.Context, c *call, r *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse {
+	if !c.mayGroup(r.Group) {
+		return &kmsg.HeartbeatResponse{ErrorCode: groupRefused}
+	}
+	return b.groups.Heartbeat(ctx, r)
+}
+
+func (b *Broker) leaveGroup(ctx context.Context, c *call, r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
+	if !c.mayGroup(r.Group) {
+		return &kmsg.LeaveGroupResponse{ErrorCode: groupRefused}
+	}
+	return b.groups.LeaveGroup(ctx, r)
+}
+
+func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
+	var denied []string
+	r.Groups, denied = c.splitGroups(r.Groups)
+	response := b.groups.Describe(ctx, r)
+	for i := range response.Groups {
+		if g := &response.Groups[i]; r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.Group)
+		}
+	}
+	for _, id := range denied {
+		g := kmsg.NewDescribeGroupsResponseGroup()
+		g.Group, g.ErrorCode = id, groupRefused
+		response.Groups = append(response.Groups, g)
+	}
+	return response
+}
+
+func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
+	var denied []string
+	r.Groups, denied = c.splitGroups(r.Groups)
+	response := b.groups.Delete(ctx, r)
+	for _, g := range response.Groups {
+		c.audit(g.ErrorCode, "group %q", g.Group)
+	}
+	for _, id := range denied {
+		g := kmsg.NewDeleteGroupsResponseGroup()
+		g.Group, g.ErrorCode = id, groupRefused
+		response.Groups = append(response.Groups, g)
+	}
+	return response
+}
+
+func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
+	c.lists(c.needs.group.Group)
+	response := b.groups.List(ctx, r, b.members.alive)
+	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
+	return response
 }
 
 func (c *call) client() group.Client {
@@ -53,7 +108,15 @@ func (b *Broker) findCoordinator(ctx context.Context, from *call, r *kmsg.FindCo
 	if r.Version < 4 {
 		keys = []string{r.CoordinatorKey}
 	}
-	for _, c := range b.coordinators(ctx, from, r.CoordinatorType, keys) {
+	var denied []string
+	if r.CoordinatorType == coordinatesGroups {
+		keys, denied = from.splitGroups(keys)
+	}
+	all := b.coordinators(ctx, from, r.CoordinatorType, keys)
+	for _, id := range denied {
+		all = append(all, kmsg.FindCoordinatorResponseCoordinator{Key: id, NodeID: -1, Port: -1, ErrorCode: groupRefused})
+	}
+	for _, c := range all {
 		if r.Version < 4 {
 			response.NodeID, response.Host, response.Port, response.ErrorCode, response.ErrorMessage = c.NodeID, c.Host, c.Port, c.ErrorCode, c.ErrorMessage
 			break
@@ -64,6 +127,9 @@ func (b *Broker) findCoordinator(ctx context.Context, from *call, r *kmsg.FindCo
 }
 
 func (b *Broker) coordinators(ctx context.Context, c *call, kind int8, ids []string) []kmsg.FindCoordinatorResponseCoordinator {
+	if len(ids) == 0 {
+		return nil
+	}
 	all := make([]kmsg.FindCoordinatorResponseCoordinator, len(ids))
 	refuse := func(e *kerr.Error, why string) []kmsg.FindCoordinatorResponseCoordinator {
 		for i := range all {

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,14 +23,26 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	}
 	leaders := leadersFor(members, c.clientID)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
-		response.Topics = b.allTopics(ctx, leaders)
-		return response
+		response.Topics = b.allTopics(ctx, c, leaders)
 	}
 	// Clients before version 4 cannot say that they only look, and make no topics by that.
 	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.describeTopic(ctx, &r.Topics[i], r.AllowAutoTopicCreation, leaders))
+		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], r.AllowAutoTopicCreation, leaders))
 	}
+	c.addOperations(r, response)
 	return response
+}
+
+// addOperations says what the client may do, if it asks.
+func (c *call) addOperations(r *kmsg.MetadataRequest, response *kmsg.MetadataResponse) {
+	if r.IncludeClusterAuthorizedOperations {
+		response.AuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
+	}
+	for i := range response.Topics {
+		if t := &response.Topics[i]; r.IncludeTopicAuthorizedOperations && t.Topic != nil && t.ErrorCode != topicRefused {
+			t.AuthorizedOperations = c.operations(ops.ResourceTopic, *t.Topic)
+		}
+	}
 }
 
 // controller is who administration is sent to: any broker carries it out.
@@ -40,10 +53,13 @@ func controller(members []member) int32 {
 	return members[0].id
 }
 
-func (b *Broker) allTopics(ctx context.Context, l leaders) []kmsg.MetadataResponseTopic {
+func (b *Broker) allTopics(ctx context.Context, c *call, l leaders) []kmsg.MetadataResponseTopic {
 	topics := []kmsg.MetadataResponseTopic{}
+	c.lists(c.needs.topic.Topic)
 	err := b.eachTopic(ctx, "", func(info *ops.TopicInfo) bool {
-		topics = append(topics, l.known(info))
+		if c.seesTopic(info.TopicName) {
+			topics = append(topics, l.known(info))
+		}
 		return true
 	})
 	if err != nil {
@@ -52,21 +68,27 @@ func (b *Broker) allTopics(ctx context.Context, l leaders) []kmsg.MetadataRespon
 	return topics
 }
 
-func (b *Broker) describeTopic(ctx context.Context, r *kmsg.MetadataRequestTopic, create bool, l leaders) kmsg.MetadataResponseTopic {
+func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l leaders) kmsg.MetadataResponseTopic {
 	name := ""
 	if r.Topic != nil {
 		name = *r.Topic
 	}
-	t, err := b.catalogue.find(ctx, name, store.TopicID(r.TopicID), 0)
+	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && name != "" && create && b.config.AutoCreateTopics {
+		if !c.mayCreate(name) {
+			return missing(r, topicRefused)
+		}
 		var code ops.Code
 		if code, err = b.makeTopic(ctx, name, b.config.Partitions, nil); err == nil && (code == ops.None || code == ops.TopicAlreadyExists) {
+			c.audit(codeOf(code), "create topic %q", name)
 			t, err = b.catalogue.find(ctx, name, store.TopicID{}, 0)
 		} else if err == nil {
 			return missing(r, kerr.InvalidTopicException.Code)
 		}
 	}
 	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return missing(r, topicRefused)
 	case err != nil:
 		return missing(r, kerr.LeaderNotAvailable.Code) // which clients ask again for
 	case t == nil && name == "":

@@ -16,7 +16,7 @@ import (
 
 // listOffsets finds offsets by time, or the ends of a log. It asks the whole cluster always:
 // a client whose position is above the end that it hears would take that for lost records.
-func (b *Broker) listOffsets(ctx context.Context, _ *call, r *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
+func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	response := kmsg.NewPtrListOffsetsResponse()
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -26,7 +26,7 @@ func (b *Broker) listOffsets(ctx context.Context, _ *call, r *kmsg.ListOffsetsRe
 			answer := kmsg.NewListOffsetsResponseTopicPartition()
 			answer.Partition, answer.Offset, answer.Timestamp, answer.LeaderEpoch = p.Partition, -1, -1, 0
 			var info *ops.TopicInfo
-			if info, answer.ErrorCode = b.partition(ctx, asked.Topic, store.TopicID{}, p.Partition); info != nil {
+			if info, answer.ErrorCode = b.partition(ctx, c, asked.Topic, store.TopicID{}, p.Partition); info != nil {
 				answer.Offset, answer.Timestamp, answer.ErrorCode = b.offsetAt(ctx, ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, p.Timestamp)
 			}
 			topic.Partitions = append(topic.Partitions, answer)
@@ -109,11 +109,15 @@ func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp i
 
 // initProducerID gives an idempotent producer its id. Ids are drawn from 62 bits: no two
 // producers that write to one partition will ever have the same, and nothing need be kept.
-func (b *Broker) initProducerID(_ context.Context, _ *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
+func (b *Broker) initProducerID(_ context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	response := kmsg.NewPtrInitProducerIDResponse()
 	if r.TransactionalID != nil {
 		b.logger.Warn("kafka: transactions are not served", "transactional_id", *r.TransactionalID)
 		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.TransactionalIDAuthorizationFailed.Code, -1, -1
+		return response
+	}
+	if !c.maySomeTopic() && !c.mayCluster() {
+		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterRefused, -1, -1
 		return response
 	}
 	if r.ProducerID >= 0 && r.ProducerEpoch >= 0 && r.ProducerEpoch < math.MaxInt16 { // it goes on after an error

@@ -38,11 +38,12 @@ func refused(e *kerr.Error) committed { return committed{e.Code, -1, -1, -1} }
 const leastTimeout = 5 * time.Second
 
 // produce takes the batches of a request, and answers when each of them is committed, or not.
-func (b *Broker) produce(ctx context.Context, _ *call, r *kmsg.ProduceRequest) func() kmsg.Response {
+func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	response := kmsg.NewPtrProduceResponse()
 	until := time.Now().Add(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout))
 	var all []*waiting
 	var pending sync.WaitGroup
+	denied := false
 	response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
@@ -53,9 +54,10 @@ func (b *Broker) produce(ctx context.Context, _ *call, r *kmsg.ProduceRequest) f
 			p := &topic.Partitions[j]
 			*p = kmsg.NewProduceResponseTopicPartition()
 			p.Partition = asked.Partitions[j].Partition
-			w, problem := b.take(ctx, r, asked, &asked.Partitions[j])
+			w, problem := b.take(ctx, c, r, asked, &asked.Partitions[j])
 			if problem != 0 {
 				p.ErrorCode, p.BaseOffset = problem, -1
+				denied = denied || problem == topicRefused
 				continue
 			}
 			pending.Add(1)
@@ -72,6 +74,9 @@ func (b *Broker) produce(ctx context.Context, _ *call, r *kmsg.ProduceRequest) f
 	return func() kmsg.Response {
 		pending.Wait()
 		if r.Acks == 0 {
+			if denied { // the producer then asks for metadata, which is all that it can be told
+				c.conn.close()
+			}
 			return nil
 		}
 		return response
@@ -79,7 +84,7 @@ func (b *Broker) produce(ctx context.Context, _ *call, r *kmsg.ProduceRequest) f
 }
 
 // take checks the batch of one partition.
-func (b *Broker) take(ctx context.Context, r *kmsg.ProduceRequest, topic *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition) (*waiting, int16) {
+func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topic *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition) (*waiting, int16) {
 	if r.TransactionID != nil {
 		b.logger.Warn("kafka: transactions are not served", "transactional_id", *r.TransactionID)
 		return nil, kerr.TransactionalIDAuthorizationFailed.Code
@@ -87,7 +92,7 @@ func (b *Broker) take(ctx context.Context, r *kmsg.ProduceRequest, topic *kmsg.P
 	if !b.members.inService() {
 		return nil, kerr.NotLeaderForPartition.Code
 	}
-	info, code := b.partition(ctx, topic.Topic, store.TopicID(topic.TopicID), p.Partition)
+	info, code := b.partition(ctx, c, topic.Topic, store.TopicID(topic.TopicID), p.Partition)
 	if info == nil {
 		return nil, code
 	}

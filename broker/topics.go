@@ -8,21 +8,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
 // createTopics creates topics; the control plane judges names and values.
-func (b *Broker) createTopics(ctx context.Context, _ *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
+func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	response := kmsg.NewPtrCreateTopicsResponse()
 	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.createTopic(ctx, &r.Topics[i], r.ValidateOnly))
+		t := b.createTopic(ctx, c, &r.Topics[i], r.ValidateOnly)
+		if !r.ValidateOnly {
+			c.audit(t.ErrorCode, "topic %q, %d partitions", t.Topic, max(t.NumPartitions, r.Topics[i].NumPartitions))
+		}
+		if t.ErrorCode == 0 && !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
+			t.ConfigErrorCode, t.Configs, t.NumPartitions, t.ReplicationFactor = topicRefused, nil, -1, -1
+		}
+		response.Topics = append(response.Topics, t)
 	}
 	return response
 }
 
-func (b *Broker) createTopic(ctx context.Context, r *kmsg.CreateTopicsRequestTopic, validateOnly bool) kmsg.CreateTopicsResponseTopic {
+func (b *Broker) createTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsRequestTopic, validateOnly bool) kmsg.CreateTopicsResponseTopic {
 	t := kmsg.NewCreateTopicsResponseTopic()
 	t.Topic = r.Topic
 	partitions := r.NumPartitions
@@ -36,6 +44,8 @@ func (b *Broker) createTopic(ctx context.Context, r *kmsg.CreateTopicsRequestTop
 		return t
 	}
 	switch {
+	case !c.mayTopic(r.Topic):
+		return fail(topicRefused, *c.lacks())
 	case partitions < 1:
 		return fail(kerr.InvalidPartitions.Code, "a topic has at least one partition")
 	case r.ReplicationFactor == 0 || r.ReplicationFactor < -1:
@@ -101,7 +111,7 @@ func (b *Broker) makeTopic(ctx context.Context, name string, partitions int32, c
 }
 
 // deleteTopics deletes topics by name or by id.
-func (b *Broker) deleteTopics(ctx context.Context, _ *call, r *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
+func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	for _, name := range r.TopicNames { // up to version 5
 		t := kmsg.NewDeleteTopicsRequestTopic()
 		t.Topic = &name
@@ -109,17 +119,23 @@ func (b *Broker) deleteTopics(ctx context.Context, _ *call, r *kmsg.DeleteTopics
 	}
 	response := kmsg.NewPtrDeleteTopicsResponse()
 	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.deleteTopic(ctx, &r.Topics[i]))
+		response.Topics = append(response.Topics, b.deleteTopic(ctx, c, &r.Topics[i]))
 	}
 	return response
 }
 
-func (b *Broker) deleteTopic(ctx context.Context, r *kmsg.DeleteTopicsRequestTopic) kmsg.DeleteTopicsResponseTopic {
+func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsRequestTopic) kmsg.DeleteTopicsResponseTopic {
 	t := kmsg.NewDeleteTopicsResponseTopic()
 	t.Topic, t.TopicID = r.Topic, r.TopicID
 	name := ""
 	if r.Topic != nil {
 		name = *r.Topic
+	}
+	// Whoever may describe a topic learns whether it exists, and its name.
+	hidden := func(name string) bool { return !c.mayAll() && !c.may(access.Describe.Topic(name)) }
+	if name != "" && hidden(name) {
+		t.ErrorCode = topicRefused
+		return t
 	}
 	known, err := b.catalogue.current(ctx, name, store.TopicID(r.TopicID))
 	switch {
@@ -132,13 +148,20 @@ func (b *Broker) deleteTopic(ctx context.Context, r *kmsg.DeleteTopicsRequestTop
 	case known == nil:
 		t.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		return t
+	case hidden(known.TopicName):
+		t.ErrorCode = topicRefused
+		return t
+	case !c.mayTopic(known.TopicName):
+		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicRefused, c.lacks()
+		return t
 	}
 	t.Topic, t.TopicID = &known.TopicName, known.TopicID
 	var done api.Info
 	if err := b.discard(ctx, known.TopicID, &done); err != nil {
 		t.ErrorCode = failure(err)
-		return t
+	} else {
+		b.catalogue.await(ctx, done)
 	}
-	b.catalogue.await(ctx, done)
+	c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	return t
 }

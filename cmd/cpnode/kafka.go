@@ -64,6 +64,7 @@ func (s *service) serveKafka(ctx context.Context, plane *api.Embedded, all []*po
 
 func (s *service) brokerConfig() broker.Config {
 	c := s.config.Kafka
+	c.Policy = s.config.KafkaPolicy()
 	c.NodeID, c.ClusterID, c.Logger, c.Registerer = s.config.Node.NodeID, s.node.Status().ClusterID, s.logger, s.registry
 	c.AdvertisedAddr, c.TLSAdvertisedAddr = s.listeners.kafka.advertised, s.listeners.kafkaTLS.advertised
 	return c

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/internal/mutation"
 )
 
-var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations)
+var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, accessMutations)
 
 func main() { mutation.Main(mutations, 2) }
 

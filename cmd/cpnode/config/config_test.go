@@ -229,7 +229,7 @@ func TestInsecurePorts(t *testing.T) {
 	}{
 		{[]string{"--http.insecure", "--kafka.insecure"}, "raft.addr: 0.0.0.0:2 is not a loopback address"},
 		{[]string{"--raft.insecure", "--kafka.insecure"}, "http.addr: 0.0.0.0:1 is not a loopback address"},
-		{[]string{"--http.insecure", "--raft.insecure"}, "kafka.listen.addr: 0.0.0.0:3 is not a loopback address"},
+		{[]string{"--http.insecure", "--raft.insecure"}, ""}, // Kafka's port asks for a user
 		{[]string{"--http.insecure", "--raft.insecure", "--kafka.insecure"}, ""},
 		{[]string{"--insecure"}, ""},
 	} {

@@ -3,8 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-
-	"github.com/cpnode/cpnode/internal/hostport"
 )
 
 var kafkaKeys = []Key{
@@ -13,7 +11,7 @@ var kafkaKeys = []Key{
 	{"kafka.advertised.addr", false, func(c *Config) value { return address{&c.Kafka.AdvertisedAddr, true} },
 		"Where Kafka's clients are told to find this node; empty: the address it serves them on."},
 	{"kafka.insecure", false, func(c *Config) value { return boolean{&c.KafkaInsecure} },
-		"Allow kafka.listen.addr beyond loopback: whoever reaches it may read, write and delete."},
+		"Take SASL PLAIN without TLS, and Kafka's clients without a user beyond loopback: until access is on, they may change everything."},
 	{"broker.rack", false, func(c *Config) value { return text{&c.Kafka.Rack, ""} },
 		"Zone that this node is in; clients with diskless_az=ZONE in their client.id are sent to brokers of theirs."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
@@ -56,8 +54,6 @@ func (c *Config) validateKafka() error {
 		return errors.New("kafka.tls.listen.addr: records are kept in an object store: give object.store.type")
 	case c.ObjectStore.Type == NoObjectStore:
 		return errors.New("kafka.listen.addr: records are kept in an object store: give object.store.type")
-	case c.KafkaAddr != "" && !c.Insecure && !c.KafkaInsecure && !hostport.Loopback(c.KafkaAddr):
-		return fmt.Errorf("kafka.listen.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --kafka.insecure on a network you trust", c.KafkaAddr)
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
 		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 )
 
@@ -82,8 +81,6 @@ func (c *Config) validateTLS() error {
 		return errors.New("tls.cert.file, tls.key.file: must be given with https.addr or kafka.tls.listen.addr")
 	case t.ClientAuthType() != tls.NoClientCert && t.ClientCAFile == "":
 		return fmt.Errorf("tls.client.ca.file: must be given with tls.client.auth %s: the authorities of clients", t.ClientAuth)
-	case c.KafkaTLSAddr != "" && !c.Insecure && !c.KafkaInsecure && !hostport.Loopback(c.KafkaTLSAddr):
-		return fmt.Errorf("kafka.tls.listen.addr: %s is not a loopback address, and there is no authentication of clients yet; use 127.0.0.1, or --kafka.insecure on a network you trust", c.KafkaTLSAddr)
 	}
 	return nil
 }

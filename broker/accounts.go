@@ -1,0 +1,80 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Accounts is what a ControlPlane also has if Kafka's tools can change its users and ACLs.
+type Accounts interface {
+	Guarded
+	ListUsers(context.Context, *ops.ListUsersRequest, ...api.Option) (*ops.ListUsersResponse, error)
+	PutUser(context.Context, *ops.PutUserRequest, ...api.Option) (*ops.PutUserResponse, error)
+	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
+	CreateAcls(context.Context, *ops.CreateAclsRequest, ...api.Option) (*ops.CreateAclsResponse, error)
+	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...api.Option) (*ops.DeleteAclsResponse, error)
+}
+
+var _ Accounts = (*api.Embedded)(nil)
+
+// verdict is what a client is told of one item. The zero value says that it was done.
+type verdict struct {
+	code int16
+	why  *string
+}
+
+func because(e *kerr.Error, why string) verdict { return verdict{e.Code, &why} }
+
+// accounts is nil for a client who may not use them.
+func (b *Broker) accounts(c *call) (Accounts, verdict) {
+	accounts, ok := b.plane.(Accounts)
+	switch {
+	case !c.mayCluster():
+		return nil, verdict{clusterRefused, c.lacks()}
+	case !ok:
+		return nil, because(kerr.SecurityDisabled, "the control plane of this broker keeps no users and ACLs")
+	}
+	return accounts, verdict{}
+}
+
+// unanswered is the verdict where the control plane returned an error.
+func unanswered(err error) verdict {
+	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
+		return because(kerr.UnsupportedVersion, err.Error())
+	}
+	return verdict{failure(err), kmsg.StringPtr(err.Error())}
+}
+
+// changed is the verdict on a change of users or ACLs. Kafka's answers have no place for the nodes that lack it.
+func (b *Broker) changed(answer interface{ Change() *ops.AccessChange }, err error) verdict {
+	if err != nil {
+		return unanswered(err)
+	}
+	change := answer.Change()
+	if change.Error != ops.None {
+		return verdict{codeOf(change.Error), &change.Message}
+	}
+	if len(change.Behind) > 0 {
+		b.logger.Warn("kafka: some nodes go by the old users and ACLs until they have caught up", "nodes", change.Behind)
+	}
+	return verdict{}
+}
+
+// checked is what the control plane will say of the form of a request, under Kafka's code for it.
+func checked(r ops.Request, invalid *kerr.Error) verdict {
+	err := wire.Check(r)
+	if err == nil {
+		err = r.Validate(ops.DefaultLimits())
+	}
+	if err != nil {
+		return because(invalid, err.Error())
+	}
+	return verdict{}
+}

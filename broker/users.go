@@ -1,0 +1,139 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func init() {
+	answered(0, 0, needs{cluster: access.Describe}, (*Broker).describeUsers)
+	answered(0, 0, needs{cluster: access.Alter}, (*Broker).alterUsers)
+	answered(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).describeClientQuotas)
+}
+
+var scramMechanisms = words[int8]{unknownWord, ops.ScramSHA256, ops.ScramSHA512}
+
+// describeClientQuotas says that there are none. kafka-configs asks before it describes users.
+func (b *Broker) describeClientQuotas(_ context.Context, c *call, _ *kmsg.DescribeClientQuotasRequest) *kmsg.DescribeClientQuotasResponse {
+	if !c.mayCluster() {
+		return &kmsg.DescribeClientQuotasResponse{ErrorCode: clusterRefused, ErrorMessage: c.lacks()}
+	}
+	return &kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}} // Java takes no null
+}
+
+type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo
+
+// credentials are those of all users who have a password.
+func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credentialInfo, verdict) {
+	accounts, refusal := b.accounts(c)
+	if accounts == nil {
+		return nil, refusal
+	}
+	listed, err := accounts.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil {
+		return nil, unanswered(err)
+	}
+	all := map[string][]credentialInfo{}
+	for _, u := range listed.Users {
+		for _, has := range u.Credentials {
+			all[u.Name] = append(all[u.Name], credentialInfo{Mechanism: scramMechanisms.number(has.Mechanism), Iterations: has.Iterations})
+		}
+	}
+	return all, verdict{}
+}
+
+// describeUsers says by which mechanisms users log in. No users ask for all.
+func (b *Broker) describeUsers(ctx context.Context, c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest) *kmsg.DescribeUserSCRAMCredentialsResponse {
+	all, whole := b.credentials(ctx, c)
+	response := &kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: whole.code, ErrorMessage: whole.why}
+	names, asked := maps.Keys(all), map[string]int{}
+	for _, u := range r.Users {
+		asked[u.Name]++
+	}
+	if len(asked) > 0 {
+		names = maps.Keys(asked)
+	}
+	for _, name := range slices.Sorted(names) {
+		result, v := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}, whole
+		switch {
+		case v.code != 0:
+		case asked[name] > 1:
+			v = because(kerr.DuplicateResource, "name each user once")
+		case all[name] == nil:
+			v = because(kerr.ResourceNotFound, "there is no such user, or it has no password")
+		default:
+			result.CredentialInfos = all[name]
+		}
+		result.ErrorCode, result.ErrorMessage = v.code, v.why
+		response.Results = append(response.Results, result)
+	}
+	return response
+}
+
+// alterUsers sets and removes passwords: of each user all that is asked, or nothing.
+func (b *Broker) alterUsers(ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
+	accounts, refusal := b.accounts(c)
+	response, changes := kmsg.NewPtrAlterUserSCRAMCredentialsResponse(), changesOf(r)
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		u := changes[name]
+		v := cmp.Or(refusal, u.wrong, checked(&u.request, kerr.UnacceptableCredential))
+		if v.code == 0 {
+			v = b.changed(accounts.PutUser(ctx, &u.request))
+			c.audit(v.code, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
+		}
+		response.Results = append(response.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.why})
+	}
+	return response
+}
+
+// userChange is what a request asks for one user.
+type userChange struct {
+	request ops.PutUserRequest
+	set     []string // the mechanisms of its credentials
+	wrong   verdict
+}
+
+type userChanges map[string]*userChange
+
+func changesOf(r *kmsg.AlterUserSCRAMCredentialsRequest) userChanges {
+	changes := userChanges{}
+	for _, d := range r.Deletions {
+		if u, mechanism := changes.of(d.Name, d.Mechanism); u.wrong.code == 0 {
+			u.request.DropMechanisms = append(u.request.DropMechanisms, mechanism)
+		}
+	}
+	for _, s := range r.Upsertions {
+		u, mechanism := changes.of(s.Name, s.Mechanism)
+		if u.wrong.code != 0 {
+			continue
+		}
+		credential := access.SaltedCredential(mechanism, s.Iterations, s.Salt, s.SaltedPassword)
+		if len(s.SaltedPassword) != len(credential.StoredKey) {
+			u.wrong = because(kerr.UnacceptableCredential, "the salted password must be as long as a hash of "+mechanism)
+		}
+		u.set, u.request.Credentials = append(u.set, mechanism), append(u.request.Credentials, credential)
+	}
+	return changes
+}
+
+// of is the change of a user, to which one of a mechanism is to be added.
+func (all userChanges) of(name string, number int8) (u *userChange, mechanism string) {
+	if all[name] == nil {
+		all[name] = &userChange{request: ops.PutUserRequest{Name: name}}
+	}
+	switch u, mechanism = all[name], scramMechanisms.word(number); {
+	case mechanism == unknownWord:
+		u.wrong = because(kerr.UnsupportedSaslMechanism, "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
+	case slices.Contains(u.set, mechanism) || slices.Contains(u.request.DropMechanisms, mechanism):
+		u.wrong = because(kerr.DuplicateResource, "name each mechanism of a user once")
+	}
+	return u, mechanism
+}

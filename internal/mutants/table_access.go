@@ -1,0 +1,19 @@
+package main
+
+import "github.com/cpnode/cpnode/internal/mutation"
+
+// accessMutations are those of users and rights.
+var accessMutations = []mutation.Row{
+	{"denial ignored", "access/rules.go",
+		"if list[i].Permission == ops.Deny {", "if list[i].Permission == ops.Deny && i < 0 {", test("./access", "TestDecisionsAreKafkas")},
+	{"deleted user stays connected", "broker/login.go",
+		"return l.guard.Check(user) == nil", "return true", test("./broker", "TestConnectionsEndWithTheirUser")},
+	{"forwarded request made in the node's name", "api/forward_frame.go",
+		"dst = appendCaller(dst, c.by)", "dst = appendCaller(dst, &access.Identity{Kind: access.Node})", test("./api", "TestAccessInACluster")},
+	{"topic fetched by its id without a right", "broker/catalogue.go",
+		"t != nil && !c.mayTopic(t.TopicName) {", "t != nil && !c.mayTopic(t.TopicName) && partition < 0 {",
+		test("./broker", "TestEveryRequestNeedsTheRightsThatKafkaAsksFor")},
+	{"records delivered after their right was taken", "broker/fetch.go",
+		"p.bytes > 0 && !f.call.seesTopic(p.topic)", "p.bytes < 0 && !f.call.seesTopic(p.topic)",
+		test("./broker", "TestFetchDeliversNothingAfterItsRightWasTaken")},
+}

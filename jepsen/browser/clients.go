@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
@@ -36,7 +37,8 @@ var readers = []struct {
 }{{"analytics", "clicks", 10_000}, {"shipping", "orders", 10_000}, {"shipping", "orders", 10_000}, {"billing", "orders", 2}}
 
 func (c *clients) connect(options ...kgo.Opt) (*kgo.Client, error) {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.brokers...), kgo.MetadataMinAge(beat))...)
+	login := kgo.SASL(scram.Auth{User: "shop", Pass: c.password}.AsSha256Mechanism())
+	client, err := kgo.NewClient(append(options, login, kgo.SeedBrokers(c.brokers...), kgo.MetadataMinAge(beat))...)
 	if err == nil {
 		c.all = append(c.all, client)
 	}

@@ -98,7 +98,10 @@ func (f *Follower) polled(begin int64, fetches kgo.Fetches) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		next := f.next[p.Topic]
+		next, ok := f.next[p.Topic]
+		if !ok { // a poll whose context has ended says so as a partition without a topic
+			return
+		}
 		next[p.Partition] = f.clients.polled(f.id, begin, p, history.Poll{From: next[p.Partition]})
 	})
 }

@@ -21,12 +21,13 @@ const (
 
 // openBackup is the state of this node, as good as a read's query asks; without one as it is.
 func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Backup, error) {
+	var asked raftnode.ReadInfo
 	if r.URL.RawQuery != "" {
 		read, err := protocol.ParseQuery(r.URL.RawQuery, false)
 		if err != nil {
 			return nil, err
 		}
-		if _, err := s.embedded.node.View(r.Context(), read, func(*store.ReadTx) error { return nil }); err != nil {
+		if asked, err = s.embedded.node.View(r.Context(), read, func(*store.ReadTx) error { return nil }); err != nil {
 			return nil, err
 		}
 	}
@@ -34,7 +35,11 @@ func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Bac
 	if err != nil {
 		return nil, err
 	}
-	if err := s.embedded.demand(by, forAdministrators); err != nil { // by the state that was waited for
+	err = s.embedded.demand(by, forAdministrators) // by the state that was waited for
+	if err == nil && b.Index() < asked.AppliedIndex {
+		err = ops.Errorf(ops.StorageFull, "the state file has no space for the newest entries; a stale backup does without them")
+	}
+	if err != nil {
 		b.Release()
 		return nil, err
 	}

@@ -265,7 +265,7 @@ func (f *FSM) bring(answers []any) (err error) {
 		if f.owner.Cluster != nil {
 			h.tx.SetClusterID(f.owner.Cluster())
 		}
-		h.checkpoints, h.done = h.checkpoints[:0], 0
+		h.checkpoints, h.done, h.level = h.checkpoints[:0], 0, h.tx.Meta().FeatureLevel
 	}
 	for ; h.done < len(h.entries); h.done++ {
 		r, err := applyOne(h.tx, h.entries[h.done])
@@ -298,7 +298,12 @@ func (f *FSM) commit() error {
 	if err := tx.Commit(); err != nil {
 		return fmt.Errorf("entries %d to %d: %w", h.entries[0].Index, h.entries[len(h.entries)-1].Index, err)
 	}
-	f.access.Store(access.Version)
+	// A node that is killed and comes back alone must not let in whom it had shut out, nor open for an older release.
+	if f.access.Swap(access.Version) != access.Version || tx.Meta().FeatureLevel != h.level {
+		if err := f.store.WriteAll(); err != nil && !store.NoSpace(err) {
+			return err
+		}
+	}
 	f.shown.Store(events)
 	f.advance(h.entries[len(h.entries)-1].Index)
 	for _, c := range h.checkpoints {

@@ -13,7 +13,8 @@ import (
 type held struct {
 	tx          *store.WriteTx // nil: to be begun with all of entries
 	entries     []*raft.Log
-	done        int // of entries, how many are in tx
+	done        int    // of entries, how many are in tx
+	level       uint64 // of the state when tx began
 	bytes       int
 	checkpoints []checkpoint
 }

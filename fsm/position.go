@@ -84,10 +84,10 @@ func (f *FSM) Members() (raft.Configuration, uint64) {
 }
 
 // positionAt is the position of a state, or the zero one while it is not known.
-func (f *FSM) positionAt(m store.Meta) Position {
+func (f *FSM) positionAt(applied uint64) Position {
 	f.passing.Lock()
 	defer f.passing.Unlock()
-	if f.passed.Index != m.AppliedIndex || f.passed.ConfigurationIndex == 0 {
+	if f.passed.Index != applied || f.passed.ConfigurationIndex == 0 {
 		return Position{}
 	}
 	p := f.passed

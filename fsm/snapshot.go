@@ -24,7 +24,7 @@ type PositionSink interface {
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	f.applying.Lock()
 	defer f.applying.Unlock()
-	if err := f.flush(); err != nil {
+	if err := f.writeAll(); err != nil {
 		return nil, err
 	}
 	s, err := f.point()
@@ -34,19 +34,17 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	return s, nil
 }
 
-// point is the state as it is committed, between two transactions. It needs
-// applying, and that no transaction is open.
+// point is the state as the file has it.
 func (f *FSM) point() (s *snapshot, err error) {
 	s = &snapshot{fsm: f}
-	s.Point, err = f.store.Point(func(m store.Meta) { s.at = f.positionAt(m) })
+	s.Point, err = f.store.Point(nil)
 	return s, err
 }
 
-// snapshot is a state and where it is in the log.
+// snapshot is a state of the file that can be recorded.
 type snapshot struct {
 	*store.Point
 	fsm *FSM
-	at  Position
 }
 
 // Persist makes the state the one to recover from, at the position of sink, which
@@ -82,12 +80,49 @@ func (s *snapshot) commit(at Position) error {
 // held the state without it: letting go of the point before may make room. Any
 // goroutine may call it.
 func (f *FSM) Sync() error {
-	s, err := f.flushedPoint()
+	at, err := f.freeze()
+	if err != nil {
+		return err
+	}
+	if err := f.wrote(f.store.WriteFrozen()); err != nil && !store.NoSpace(err) { // entries are applied meanwhile
+		return f.settle(err)
+	}
+	s, err := f.point()
 	if err != nil {
 		return err
 	}
 	defer s.Release()
-	return f.settle(s.commit(s.at))
+	if s.Index() < at.Index { // raft drops its log up to the position, so the file must reach as far
+		at = Position{}
+	}
+	return f.settle(s.commit(at))
+}
+
+// freeze sets aside for the file all that was answered, and returns where that is in the log.
+func (f *FSM) freeze() (Position, error) {
+	f.applying.Lock()
+	defer f.applying.Unlock()
+	if err := f.flush(); err != nil && !store.NoSpace(err) {
+		return Position{}, err
+	}
+	f.store.Freeze()
+	return f.positionAt(f.Applied()), nil
+}
+
+// writeAll brings all that was answered into the file. It needs applying.
+func (f *FSM) writeAll() error {
+	if err := f.flush(); err != nil {
+		return err
+	}
+	return f.wrote(f.store.WriteAll())
+}
+
+// wrote stops the FSM where the file could not be written, unless that may be tried again.
+func (f *FSM) wrote(err error) error {
+	if err == nil || store.NoSpace(err) || errors.Is(err, store.ErrClosed) {
+		return err
+	}
+	return f.stop(err)
 }
 
 // Stream takes hold of the present state, to be sent: with all that was answered, or
@@ -96,19 +131,10 @@ func (f *FSM) Sync() error {
 func (f *FSM) Stream() (*store.Snapshot, error) {
 	f.applying.Lock()
 	defer f.applying.Unlock()
-	if err := f.flush(); err != nil && !store.NoSpace(err) {
+	if err := f.writeAll(); err != nil && !store.NoSpace(err) {
 		return nil, err
 	}
 	return f.store.Snapshot()
-}
-
-func (f *FSM) flushedPoint() (*snapshot, error) {
-	f.applying.Lock()
-	defer f.applying.Unlock()
-	if err := f.flush(); err != nil && !store.NoSpace(err) {
-		return nil, err
-	}
-	return f.point()
 }
 
 // Received is a state that another node has sent, as a reader for Restore: it is
@@ -137,7 +163,7 @@ func (r *Received) Close() error {
 func (f *FSM) Restore(r io.ReadCloser) error {
 	f.applying.Lock()
 	defer f.applying.Unlock()
-	if err := f.flush(); err != nil {
+	if err := f.writeAll(); err != nil {
 		return err
 	}
 	if err := f.restore(r); err != nil {

@@ -161,7 +161,7 @@ func TestRecordsNeverGoBack(t *testing.T) {
 	same, err := m.point()
 	require.NoError(t, err)
 	require.NoError(t, same.commit(position(7, "n1")))
-	require.NoError(t, early.commit(early.at))
+	require.NoError(t, early.commit(m.positionAt(5)))
 	require.EqualValues(t, 7, recorded(t, m).Index, "the same state, further on in the log")
 	old, err := m.point()
 	require.NoError(t, err)

@@ -43,7 +43,7 @@ func newNode(t testing.TB, settings ops.Settings) *node {
 }
 
 func (n *node) open() {
-	s, err := store.Open(n.path, store.Options{Sync: store.SyncNever, InitialMmapBytes: 1 << 24})
+	s, err := store.Open(n.path, store.Options{Sync: store.SyncInterval, Buffer: true, InitialMmapBytes: 1 << 30})
 	require.NoError(n.t, err)
 	n.store = s
 }
@@ -142,6 +142,12 @@ func (n *node) apply(entries ...[]byte) (results []any, err error) {
 	})
 	if err == nil {
 		n.index += uint64(len(entries))
+	}
+	switch n.index % 11 { // so that operations meet rows in every layer of the state
+	case 3:
+		n.store.Freeze()
+	case 7:
+		require.NoError(n.t, n.store.WriteFrozen())
 	}
 	return results, err
 }

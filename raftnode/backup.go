@@ -82,6 +82,7 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	}
 	// raft's index also counts entries that no state ever sees.
 	whole := n.health.caughtUp(request.Index)
+	applied := n.fsm.Applied() // a file without space stays behind it
 	state, err := n.Backup()
 	said := stateAnswer{}
 	switch {
@@ -89,7 +90,7 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 		said.Error = "its own state is missing"
 	case err != nil:
 		said.Error = err.Error()
-	case state.Index() < request.Index && !whole:
+	case state.Index() < request.Index && (!whole || state.Index() < applied):
 		said.Error = fmt.Sprintf("its state is at entry %d, %d is needed", state.Index(), request.Index)
 	default:
 		said.Index, said.Size = max(state.Index(), request.Index), state.Size()

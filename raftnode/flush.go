@@ -12,7 +12,7 @@ import (
 // would save a few per cent more.
 const flushDelay = 20 * time.Millisecond
 
-// flusher ends the state machine's open transaction in time.
+// flusher ends the state machine's open transaction in time, where each one is synced.
 type flusher struct {
 	held, urgent chan struct{} // of one element
 	stop         chan struct{} // closed when raft has ended

@@ -34,14 +34,15 @@ type Node struct {
 	divergence *divergence
 	forwarding *forwarding
 
-	lock      *datadir.Lock
-	drains    drains
-	trail     trail
-	confirmer *confirmer
-	backups   atomic.Int32 // that are being read
-	note      atomic.Pointer[func() json.RawMessage]
-	flusher   flusher
-	due       chan struct{} // many transactions were made since the last sync point
+	lock       *datadir.Lock
+	drains     drains
+	trail      trail
+	confirmer  *confirmer
+	backups    atomic.Int32 // that are being read
+	note       atomic.Pointer[func() json.RawMessage]
+	flusher    flusher
+	syncedFrom atomic.Uint64 // the applied index when the last sync point began
+	due        chan struct{} // many transactions were made since the last sync point
 
 	raftEnded  chan struct{} // closed when nothing of raft's runs any more
 	raftError  error         // of its end
@@ -119,7 +120,7 @@ func (n *Node) openFiles(dir string) (err error) {
 		return err
 	}
 	n.fsm, err = fsm.New(n.store, fsm.Owner{
-		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.starve("entries", &n.health.space.apply), Held: n.flusher.hold, Committed: n.committed,
+		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.starve("entries", &n.health.space.apply), Held: n.held(), Committed: n.committed,
 		Cluster: func() [16]byte { return n.identity.Load().Cluster },
 	})
 	if err != nil {

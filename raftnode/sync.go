@@ -16,7 +16,7 @@ const (
 func (c *Config) stateOptions() store.Options {
 	o := store.Options{Child: c.Child, MaxBytes: c.StateMaxBytes, BootID: c.Surroundings.BootID, Watch: c.Surroundings.State}
 	if c.StateSync == StateSyncInterval {
-		o.Sync = store.SyncInterval
+		o.Sync, o.Buffer = store.SyncInterval, true
 	}
 	return o
 }
@@ -34,9 +34,10 @@ func (n *Node) syncState() {
 		case <-n.ctx.Done():
 			return
 		}
-		if n.store.Unrecorded() == 0 {
+		if buffered, _ := n.store.Buffered(); buffered == 0 && n.store.Unrecorded() == 0 {
 			continue
 		}
+		n.syncedFrom.Store(n.fsm.Applied())
 		start := time.Now()
 		if err := n.fsm.Sync(); err != nil {
 			n.logger.Warn("the state was not synced", "error", err)
@@ -48,11 +49,29 @@ func (n *Node) syncState() {
 
 // committed is fsm.Owner's Committed.
 func (n *Node) committed() {
-	if n.store.Unrecorded() < uint64(n.config.StateSyncMaxTransactions) {
+	_, due := n.store.Buffered()
+	if !due && max(n.store.Unrecorded(), n.bufferedEntries()/entriesPerTransaction) < uint64(n.config.StateSyncMaxTransactions) {
 		return
 	}
 	select {
 	case n.due <- struct{}{}:
 	default: // a sync point is on its way
 	}
+}
+
+// entriesPerTransaction is how many buffered entries count as one transaction for StateSyncMaxTransactions, which
+// thereby bounds what a start must apply again alike with either StateSync.
+const entriesPerTransaction = 256
+
+func (n *Node) bufferedEntries() uint64 {
+	from := max(n.syncedFrom.Load(), n.store.Record().Index)
+	return max(n.fsm.Applied(), from) - from
+}
+
+// held is fsm.Owner's Held. A transaction into memory costs too little to make readers wait for it.
+func (n *Node) held() func(urgent bool) {
+	if n.config.StateSync == StateSyncInterval {
+		return nil
+	}
+	return n.flusher.hold
 }

@@ -75,7 +75,7 @@ func TestSyncPointsComeByThemselves(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*Config){
 		"by time":         func(c *Config) { c.StateSyncInterval = 5 * time.Millisecond },
-		"by transactions": func(c *Config) { c.StateSyncInterval, c.StateSyncMaxTransactions = time.Hour, 3 },
+		"by transactions": func(c *Config) { c.StateSyncInterval, c.StateSyncMaxTransactions = time.Hour, 1 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := testConfig(t, "n1")
@@ -83,16 +83,15 @@ func TestSyncPointsComeByThemselves(t *testing.T) {
 			n := openNode(t, config)
 			ready(t, n)
 			createTopic(t, n)
-			for i := range 8 {
+			for i := range 2 * entriesPerTransaction {
 				mustCommit(t, n, fmt.Sprint(i), 0)
-				flushed(t, n)
 			}
 			var at fsm.Position
 			eventually(t, func() bool { // the next one may come between two looks
 				record := n.store.Record().Index
 				var err error
 				at, err = fsm.RecordedPosition(n.store)
-				return err == nil && n.store.Unrecorded() < 3 && at.Index == record
+				return err == nil && record > entriesPerTransaction && at.Index == record
 			}, "a sync point, which is a snapshot")
 			require.Equal(t, n.raft.GetConfiguration().Configuration(), at.Configuration)
 		})

@@ -129,7 +129,7 @@ func (tx *ReadTx) HasACL(acl ACL) (bool, error) {
 
 // AddACL writes an ACL, which must be new.
 func (tx *WriteTx) AddACL(acl ACL) error {
-	if err := tx.put(bucketACLs, appendACLKey(nil, acl), tx.arena.buf(crcSize)); err != nil {
+	if err := tx.put(bucketACLs, appendACLKey(nil, acl), nil); err != nil {
 		return err
 	}
 	return tx.ChangeAccess(func(a *Access) { a.ACLs++ })

@@ -1,57 +1,23 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
-
-	"go.etcd.io/bbolt"
 )
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// seekBlock moves c to the block of the log that holds offset or, when offset
-// lies below all blocks, to its first one. Nil when the log has no block.
-func (tx *ReadTx) seekBlock(c *bbolt.Cursor, logID uint64, offset int64) (k, row []byte) {
-	want := appendBatchKey(tx.key[:0], logID, offset)
-	k, row = c.Seek(want)
-	if bytes.Equal(k, want) {
-		return k, row
-	}
-	// The block with the greatest base offset below is one step back.
-	if k, row = previous(c, k); bytes.HasPrefix(k, want[:8]) {
-		return k, row
-	}
-	if k, row = c.Seek(want); bytes.HasPrefix(k, want[:8]) {
-		return k, row
-	}
-	return nil, nil
+// seekBlock moves to the block of a list that holds offset or, when offset lies below all
+// blocks, to its first one.
+func (c *cursor) seekBlock(id uint64, offset int64) {
+	want := appendBatchKey(c.tx.key[:0], id, offset)
+	c.seekFloor(want, want[:8])
 }
 
-// previous moves c back by one row from k, the row that a seek answered, nil for
-// the end. A write transaction needs care: bbolt's Last never returns when the
-// transaction has emptied all pages of a bucket, and its Prev answers nil on a
-// page that was emptied as it does at the first row.
-func previous(c *bbolt.Cursor, k []byte) (prev, row []byte) {
-	if k != nil {
-		if prev, row = c.Prev(); prev != nil {
-			return prev, row
-		}
-	}
-	first, _ := c.Bucket().Cursor().First()
-	switch {
-	case bytes.Equal(first, k): // k is the first row, or there is none at all
-		return nil, nil
-	case k == nil:
-		return c.Last()
-	}
-	for prev == nil {
-		prev, row = c.Prev()
-	}
-	return prev, row
-}
+// inList says whether the cursor is at a block of that list.
+func (c *cursor) inList(id uint64) bool { return len(c.key) == batchKeySize && decodeID(c.key) == id }
 
 // BatchCursor walks the batches of one log in offset order:
 //
@@ -62,7 +28,7 @@ func previous(c *bbolt.Cursor, k []byte) (prev, row []byte) {
 // A transaction has one such position: making another cursor ends this one.
 type BatchCursor struct {
 	tx     *ReadTx
-	cursor *bbolt.Cursor
+	cursor *cursor
 	lists  [MergeLevels + 1]uint64 // ids of the lists to read, the present one first; 0: no more
 	from   int64
 	block  blockReader
@@ -87,7 +53,10 @@ func (tx *ReadTx) Batches(l *Log, from int64) BatchCursor {
 	if l.NextRow > l.FirstRow {
 		bc.lists[n] = l.ID
 	}
-	bc.cursor = tx.cursor(bucketBatches)
+	if tx.batches.tx == nil {
+		tx.batches = tx.newCursor(bucketBatches)
+	}
+	bc.cursor = &tx.batches
 	bc.seek()
 	return bc
 }
@@ -99,29 +68,27 @@ func (bc *BatchCursor) seek() {
 		bc.cursor = nil
 		return
 	}
-	if bc.tx.write != nil {
-		if bc.err = bc.tx.write.flushTail(id); bc.err != nil {
-			bc.cursor = nil
-			return
-		}
+	if w := bc.tx.write; w != nil {
+		w.flushTail(w.cache.tails[id])
 	}
-	bc.open(bc.tx.seekBlock(bc.cursor, id, bc.from))
+	bc.cursor.seekBlock(id, bc.from)
+	bc.open()
 }
 
 // open reads a block or, where the list has ended, goes on with the next list.
-func (bc *BatchCursor) open(k, row []byte) {
-	if k == nil || binary.BigEndian.Uint64(k) != bc.lists[0] {
+func (bc *BatchCursor) open() {
+	if !bc.cursor.inList(bc.lists[0]) {
 		copy(bc.lists[:], bc.lists[1:])
 		bc.lists[MergeLevels] = 0
 		bc.seek()
 		return
 	}
-	payload, err := openRow(bucketBatches, k, row)
+	payload, err := bc.cursor.payload()
 	if err != nil {
 		bc.err, bc.cursor = err, nil
 		return
 	}
-	bc.block = newBlockReader(k, payload)
+	bc.block = newBlockReader(bc.cursor.key, payload)
 }
 
 // Next moves to the next batch; false at the end or on damage.
@@ -136,7 +103,8 @@ func (bc *BatchCursor) Next() bool {
 			bc.cursor = nil
 			return false
 		}
-		bc.open(bc.cursor.Next())
+		bc.cursor.next()
+		bc.open()
 	}
 	return false
 }
@@ -193,9 +161,7 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 // trimLevel removes the oldest batches of one list, at most limit, while drop says so, and
 // calls release for each. It adds them to t, and returns the first batch that is left.
 func (tx *WriteTx) trimLevel(l *Log, limit int64, drop func(*Batch) bool, t *Trim, release func(*Batch) error) (first Batch, err error) {
-	if err := tx.flushTail(l.ID); err != nil {
-		return first, err
-	}
+	tx.closeTail(l.ID)
 	cut := int64(0)
 	whole, rest, err := tx.cutFront(l, limit, drop, func(b *Batch) error {
 		cut++
@@ -207,16 +173,11 @@ func (tx *WriteTx) trimLevel(l *Log, limit int64, drop func(*Batch) bool, t *Tri
 	if err != nil || cut == 0 {
 		return rest.first, err
 	}
-	// Only now: deleting under a cursor can skip keys.
 	for _, k := range whole {
-		if err := tx.deleteRaw(bucketBatches, k); err != nil {
-			return first, err
-		}
+		tx.deleteRaw(bucketBatches, k)
 	}
 	if rest.key != nil {
-		if err := tx.putRaw(bucketBatches, rest.key, rest.payload); err != nil {
-			return first, err
-		}
+		tx.putRaw(bucketBatches, rest.key, rest.payload)
 	}
 	tx.meta.Totals.Batches -= cut
 	before := l.FirstRow
@@ -235,10 +196,10 @@ type cutBlock struct {
 // cutFront walks the batches that go and calls gone for each. It returns the
 // keys of blocks to delete and the block to rewrite.
 func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone func(*Batch) error) (whole [][]byte, rest cutBlock, err error) {
-	c := tx.bucket(bucketBatches).Cursor()
-	prefix := appendID(tx.arena.buf(8), l.ID)
-	for k, row := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, row = c.Next() {
-		payload, err := openRow(bucketBatches, k, row)
+	c := tx.newCursor(bucketBatches)
+	for c.seek(appendID(tx.key[:0], l.ID)); c.inList(l.ID); c.next() {
+		k := c.key
+		payload, err := c.payload()
 		if err != nil {
 			return nil, rest, err
 		}

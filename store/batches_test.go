@@ -103,8 +103,9 @@ func TestReadAfterEmptyingPagesInOneTransaction(t *testing.T) {
 			for _, p := range w.logs {
 				w.trim(tx, p, len(p.batches))
 			}
-			k, _ := tx.seekBlock(tx.bucket(bucketBatches).Cursor(), 1, 0)
-			require.Nil(t, k)
+			c := tx.newCursor(bucketBatches)
+			c.seekBlock(1, 0)
+			require.Nil(t, c.key)
 			w.commit(tx, 10)
 			for _, p := range w.logs {
 				w.verify(&tx.ReadTx, p)

@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/cpnode/cpnode/store/internal/memtable"
+)
 
 // Batches are packed into blocks: one bbolt row holds up to blockRows
 // consecutive batches of a log, each written as the difference to the one before.
@@ -74,12 +78,14 @@ func (r *blockReader) err() error {
 // tailRoom is what a staged block can grow by before it moves: a few batches.
 const tailRoom = 128
 
-// tail is the open last block of a log in a write transaction.
+// tail is the open last block of a log as the writer keeps it. Readers share its payload,
+// which therefore only grows.
 type tail struct {
 	key     [batchKeySize]byte
 	payload []byte
 	last    Batch // newest batch in it
 	dirty   bool
+	hint    memtable.Hint
 }
 
 // tailOf is the block that the next batch of l goes to, or nil when it opens a new one.
@@ -87,27 +93,26 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 	if l.BatchesOfLevel(0) == 0 || l.NextRow%blockRows == 0 {
 		return nil, nil
 	}
-	if t := tx.tails[l.ID]; t != nil {
+	if t := tx.cache.tails[l.ID]; t != nil {
 		return t, nil
 	}
-	c := tx.cursor(bucketBatches)
-	k, row := tx.seekBlock(c, l.ID, l.HighWatermark)
-	if k == nil {
+	c := tx.newCursor(bucketBatches)
+	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
 		return nil, corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
 	}
-	payload, err := openRow(bucketBatches, k, row)
+	payload, err := c.payload()
 	if err != nil {
 		return nil, err
 	}
-	r := newBlockReader(k, payload)
+	r := newBlockReader(c.key, payload)
 	for r.next() {
 	}
 	if err := r.err(); err != nil {
 		return nil, err
 	}
-	t := &tail{payload: append(tx.arena.buf(len(payload)+tailRoom), payload...), last: r.batch}
-	copy(t.key[:], k)
-	tx.tails[l.ID] = t
+	t := &tail{payload: append(make([]byte, 0, len(payload)+tailRoom), payload...), last: r.batch}
+	copy(t.key[:], c.key)
+	tx.cache.tails[l.ID] = t
 	return t, nil
 }
 
@@ -122,11 +127,14 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 		return err
 	}
 	if t == nil {
-		t = &tail{payload: binary.AppendVarint(tx.arena.buf(tailRoom), b.BaseOffset)}
+		t = &tail{payload: binary.AppendVarint(make([]byte, 0, tailRoom), b.BaseOffset)}
 		appendBatchKey(t.key[:0], l.ID, b.BaseOffset)
-		tx.tails[l.ID] = t
+		tx.cache.tails[l.ID] = t
 	}
 	t.payload = appendBlockBatch(t.payload, &t.last, &b)
+	if !t.dirty {
+		tx.cache.dirtyTails = append(tx.cache.dirtyTails, t)
+	}
 	t.last, t.dirty = b, true
 	tx.meta.Digest.add(batchHash(l.ID, &b))
 	tx.meta.Totals.Batches++
@@ -141,30 +149,28 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	}
 	l.NextRow++
 	if l.NextRow%blockRows == 0 {
-		return tx.flushTail(l.ID)
+		tx.closeTail(l.ID)
 	}
 	return nil
 }
 
-// flushTail writes the staged last block of a log and forgets it, so that
-// cursors see it. The full block is put as it is, without another copy.
-func (tx *WriteTx) flushTail(logID uint64) error {
-	t := tx.tails[logID]
-	if t == nil {
-		return nil
+// flushTail writes a last block, which may be nil, so that cursors see it.
+func (tx *WriteTx) flushTail(t *tail) {
+	if t != nil && t.dirty {
+		t.dirty = false
+		tx.recent.tables[active].Extend(int(bucketBatches), t.key[:], t.payload, tx.recent.seq, &t.hint)
 	}
-	delete(tx.tails, logID)
-	if !t.dirty {
-		return nil
-	}
-	return tx.putRaw(bucketBatches, t.key[:], t.payload)
 }
 
-func (tx *WriteTx) flushTails() error {
-	for _, id := range sortedKeys(tx.tails) {
-		if err := tx.flushTail(id); err != nil {
-			return err
-		}
+// closeTail writes the last block of a list and forgets it: it is full, or about to be cut.
+func (tx *WriteTx) closeTail(id uint64) {
+	tx.flushTail(tx.cache.tails[id])
+	delete(tx.cache.tails, id)
+}
+
+func (tx *WriteTx) flushTails() {
+	for _, t := range tx.cache.dirtyTails {
+		tx.flushTail(t)
 	}
-	return nil
+	tx.cache.dirtyTails = tx.cache.dirtyTails[:0]
 }

@@ -6,9 +6,7 @@ func (tx *ReadTx) Broker(id int32) (Broker, bool, error) { return tx.brokers.rea
 // Brokers calls fn for each broker, by id, until it returns false.
 func (tx *ReadTx) Brokers(fn func(id int32, b *Broker) bool) error {
 	if tx.write != nil {
-		if err := tx.brokers.flush(tx.write); err != nil {
-			return err
-		}
+		tx.brokers.flush(tx.write)
 	}
 	return tx.scan(bucketBrokers, nil, func(key, payload []byte) (bool, error) {
 		b, err := decodeBroker(key, payload)

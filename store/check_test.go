@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/bbolt"
 )
 
 // variedState is a closed file that has rows in every bucket, cut and whole
@@ -70,7 +71,7 @@ func edit[V any](t *testing.T, tx *WriteTx, b bucket, key []byte, decode func(ke
 	v, err := decode(key, payload)
 	require.NoError(t, err)
 	change(&v)
-	require.NoError(t, tx.putRaw(b, bytes.Clone(key), encode(nil, &v)))
+	tx.putRaw(b, bytes.Clone(key), encode(nil, &v))
 }
 
 // firstKey and nthKey are keys of a bucket from a prefix on.
@@ -105,10 +106,10 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		return func(_ *testing.T, tx *WriteTx) { change(&tx.meta) }
 	}
 	drop := func(b bucket) func(*testing.T, *WriteTx) {
-		return func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.deleteRaw(b, firstKey(tx, b, nil))) }
+		return func(t *testing.T, tx *WriteTx) { tx.deleteRaw(b, firstKey(tx, b, nil)) }
 	}
 	add := func(b bucket, key, payload []byte) func(*testing.T, *WriteTx) {
-		return func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.putRaw(b, key, bytes.Clone(payload))) }
+		return func(t *testing.T, tx *WriteTx) { tx.putRaw(b, key, bytes.Clone(payload)) }
 	}
 	group := func(n int, change func(*timeGroup)) func(*testing.T, *WriteTx) {
 		return func(t *testing.T, tx *WriteTx) {
@@ -139,8 +140,8 @@ func TestCheckNamesTheDamage(t *testing.T) {
 				out = appendBlockBatch(out, &prev, &batches[i])
 				prev = batches[i]
 			}
-			require.NoError(t, tx.deleteRaw(bucketBatches, key))
-			require.NoError(t, tx.putRaw(bucketBatches, newKey, out))
+			tx.deleteRaw(bucketBatches, key)
+			tx.putRaw(bucketBatches, newKey, out)
 		}
 	}
 
@@ -161,9 +162,9 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"open group's base", log(func(l *Log) { l.open[1].base = 1 << 40 }), "of level 1: stored"},
 		{"log id given twice", log(func(l *Log) { l.ID++ }), "is used twice"},
 		{"log id never given", log(func(l *Log) { l.ID = 1000 }), "was never given"},
-		{"live log of no topic", func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.deleteRaw(bucketTopics, busy.Topic[:])) }, "the topic is missing"},
+		{"live log of no topic", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketTopics, busy.Topic[:]) }, "the topic is missing"},
 		{"deleted log of a live topic", log(func(l *Log) { l.Deleted = true }), "deleted true, its topic false"},
-		{"batches of no log", func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.deleteRaw(bucketLogs, logKey)) }, "the log is missing"},
+		{"batches of no log", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketLogs, logKey) }, "the log is missing"},
 		{"topic's log count", func(t *testing.T, tx *WriteTx) {
 			edit(t, tx, bucketTopics, busy.Topic[:], decodeTopic, appendTopic, func(top *Topic) { top.Logs++ })
 		}, "counts 5 logs, has 4"},
@@ -177,10 +178,10 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"batch_times row too many", add(bucketBatchTimes, appendBatchTimeKey(nil, 1, 1, 9), appendTimeGroup(nil, timeGroup{})), "bucket batch_times has"},
 
 		{"block missing", func(t *testing.T, tx *WriteTx) {
-			require.NoError(t, tx.deleteRaw(bucketBatches, nthKey(tx, bucketBatches, appendID(nil, busyLog.ID), 2)))
+			tx.deleteRaw(bucketBatches, nthKey(tx, bucketBatches, appendID(nil, busyLog.ID), 2))
 		}, "does not follow"},
 		{"first block missing", func(t *testing.T, tx *WriteTx) {
-			require.NoError(t, tx.deleteRaw(bucketBatches, firstKey(tx, bucketBatches, appendID(nil, busyLog.ID))))
+			tx.deleteRaw(bucketBatches, firstKey(tx, bucketBatches, appendID(nil, busyLog.ID)))
 		}, "next row is"},
 		{"block under a later key", block(2, func(key *[]byte, _ *[]Batch) { (*key)[15]++ }), "not the block's first offset"},
 		{"block under an earlier key", block(2, func(key *[]byte, _ *[]Batch) { (*key)[15]-- }), "not the block's first offset"},
@@ -195,7 +196,7 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"uploaded without batches", func(t *testing.T, tx *WriteTx) {
 			edit(t, tx, bucketFiles, appendID(nil, 121), decodeFile, appendFile, func(f *File) { f.State = FileUploaded })
 		}, "file 121: state 1 with batch_count 0"},
-		{"file missing", func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.deleteRaw(bucketFiles, appendID(nil, 3))) }, "file 3 is missing"},
+		{"file missing", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketFiles, appendID(nil, 3)) }, "file 3 is missing"},
 		{"file of another name", file(func(f *File) { f.ObjectKey = "other" }), "bucket file_keys, key 6f74686572: row is missing"},
 		{"replay of no file", add(bucketReplays, appendID(nil, 2000), appendReplay(nil, &Replay{})), "replay of file 2000"},
 		{"producer of no log", add(bucketProducers, appendProducerKey(nil, 2000, 1), appendProducer(nil, &Producer{})), "producer 1 of log 2000"},
@@ -223,15 +224,11 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"length of a key", add(bucketFiles, []byte("short"), nil), "wrong length of key"},
 		{"row does not decode", add(bucketFiles, appendID(nil, 3), []byte{1, 2, 3}), "does not decode"},
 		{"fence does not decode", add(bucketFences, []byte("x"), []byte{1, 2, 3}), "does not decode"},
-		{"checksum", func(t *testing.T, tx *WriteTx) {
-			require.NoError(t, tx.bucket(bucketFences).Put([]byte("x"), make([]byte, 9)))
-		}, "checksum mismatch"},
-		{"row without checksum", func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.bucket(bucketFences).Put([]byte("x"), nil)) }, "row is too short"},
-		{"bucket missing", func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.btx.DeleteBucket([]byte("fences"))) }, "bucket fences is missing"},
-		{"bucket too many", func(t *testing.T, tx *WriteTx) {
-			_, err := tx.btx.CreateBucket([]byte("other"))
-			require.NoError(t, err)
-		}, "the file has 1 buckets that the layout does not have"},
+		{"checksum", inFile(func(btx *bbolt.Tx) error { return btx.Bucket([]byte("fences")).Put([]byte("x"), make([]byte, 9)) }), "checksum mismatch"},
+		{"row without checksum", inFile(func(btx *bbolt.Tx) error { return btx.Bucket([]byte("fences")).Put([]byte("x"), nil) }), "row is too short"},
+		{"bucket missing", inFile(func(btx *bbolt.Tx) error { return btx.DeleteBucket([]byte("fences")) }), "bucket fences is missing"},
+		{"bucket too many", inFile(func(btx *bbolt.Tx) error { _, err := btx.CreateBucket([]byte("other")); return err }),
+			"the file has 1 buckets that the layout does not have"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -252,6 +249,11 @@ func TestCheckNamesTheDamage(t *testing.T) {
 			require.Contains(t, joined(r), c.want)
 		})
 	}
+}
+
+// inFile is damage that no transaction of the store can do.
+func inFile(damage func(*bbolt.Tx) error) func(*testing.T, *WriteTx) {
+	return func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.store.db.Update(damage)) }
 }
 
 func joined(r Report) string {
@@ -310,7 +312,7 @@ func TestReportIsBounded(t *testing.T) {
 	require.NoError(t, err)
 	update(t, s, func(tx *WriteTx) {
 		for i := range uint64(100) {
-			require.NoError(t, tx.bucket(bucketFences).Put(appendID(nil, i), nil))
+			tx.putRaw(bucketFences, appendID(nil, i), nil)
 		}
 	})
 	require.NoError(t, s.Close())

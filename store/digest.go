@@ -77,22 +77,14 @@ func batchHash(logID uint64, b *Batch) Digest {
 // damaged. It reads the whole file.
 func DigestOf(tx *ReadTx) (Digest, error) {
 	if tx.write != nil {
-		if err := tx.write.flush(); err != nil {
-			return Digest{}, err
-		}
+		tx.write.flush()
 	}
 	var d Digest
 	for b := range bucket(bucketCount) {
-		if !bucketTable[b].logical || tx.bucket(b) == nil {
+		if !bucketTable[b].logical {
 			continue
 		}
-		err := tx.bucket(b).ForEach(func(key, row []byte) error {
-			payload, err := openRow(b, key, row)
-			if err != nil {
-				return err
-			}
-			return d.addRow(b, key, payload)
-		})
+		err := tx.scan(b, nil, func(key, payload []byte) (bool, error) { return true, d.addRow(b, key, payload) })
 		if err != nil {
 			return Digest{}, err
 		}

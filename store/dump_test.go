@@ -77,10 +77,10 @@ func TestDumpNamesFields(t *testing.T) {
 
 func TestDumpStopsAtDamage(t *testing.T) {
 	s := openTest(t)
-	update(t, s, func(tx *WriteTx) { require.NoError(t, tx.putRaw(bucketFences, []byte("wal/9"), []byte{1, 2})) })
+	update(t, s, func(tx *WriteTx) { tx.putRaw(bucketFences, []byte("wal/9"), []byte{1, 2}) })
 	db := s.db
 	require.ErrorIs(t, dumpOf(db, func(Row) error { return nil }), ErrCorrupt)
-	update(t, s, func(tx *WriteTx) { require.NoError(t, tx.deleteRaw(bucketFences, []byte("wal/9"))) })
+	update(t, s, func(tx *WriteTx) { tx.deleteRaw(bucketFences, []byte("wal/9")) })
 	update(t, s, func(tx *WriteTx) { require.NoError(t, tx.PutFence("wal/9", 4)) })
 	enough := errors.New("enough")
 	require.ErrorIs(t, dumpOf(db, func(Row) error { return enough }), enough)

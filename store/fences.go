@@ -26,7 +26,8 @@ func (tx *WriteTx) PutFence(objectKey string, untilMs int64) error {
 	if err := tx.put(bucketFences, []byte(objectKey), binary.AppendVarint(tx.arena.buf(16), untilMs)); err != nil {
 		return err
 	}
-	return tx.putRaw(bucketFenceTimes, appendFenceTimeKey(nil, untilMs, objectKey), tx.arena.buf(crcSize))
+	tx.putRaw(bucketFenceTimes, appendFenceTimeKey(nil, untilMs, objectKey), nil)
+	return nil
 }
 
 // DropFence removes the fence of an object key, if it has one.
@@ -46,14 +47,7 @@ func (tx *WriteTx) DropFence(objectKey string) error {
 // Fences calls fn for each fence, first to end first, until it returns false.
 // fn must not change fences.
 func (tx *ReadTx) Fences(fn func(objectKey string, untilMs int64) bool) error {
-	c := tx.bucket(bucketFenceTimes).Cursor()
-	for k, row := c.First(); k != nil; k, row = c.Next() {
-		if _, err := openRow(bucketFenceTimes, k, row); err != nil {
-			return err
-		}
-		if !fn(string(k[fenceTimeKeyPrefix:]), decodeTime(k)) {
-			return nil
-		}
-	}
-	return nil
+	return tx.scan(bucketFenceTimes, nil, func(key, _ []byte) (bool, error) {
+		return fn(string(key[fenceTimeKeyPrefix:]), decodeTime(key)), nil
+	})
 }

@@ -49,26 +49,12 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 // returns false.
 func (tx *ReadTx) Files(after uint64, fn func(*File) bool) error {
 	if tx.write != nil {
-		if err := tx.files.flush(tx.write); err != nil {
-			return err
-		}
+		tx.files.flush(tx.write)
 	}
-	var room [fileKeySize]byte
-	c := tx.bucket(bucketFiles).Cursor()
-	for k, row := c.Seek(appendID(room[:0], after+1)); k != nil; k, row = c.Next() {
-		payload, err := openRow(bucketFiles, k, row)
-		if err != nil {
-			return err
-		}
-		f, err := decodeFile(k, payload)
-		if err != nil {
-			return err
-		}
-		if !fn(&f) {
-			return nil
-		}
-	}
-	return nil
+	return tx.scan(bucketFiles, appendID(nil, after+1), func(key, payload []byte) (bool, error) {
+		f, err := decodeFile(key, payload)
+		return err == nil && fn(&f), err
+	})
 }
 
 // NextFileID takes the next file id.
@@ -83,19 +69,16 @@ func (tx *WriteTx) CreateFile(f File, p Replay) error {
 	f.State = FileUploaded
 	tx.meta.Totals.FilesUploaded++
 	if f.BatchCount == 0 {
-		if err := tx.markFile(&f, f.CommittedAt); err != nil {
-			return err
-		}
+		tx.markFile(&f, f.CommittedAt)
 	}
-	if _, err := tx.files.write(tx, f.ID, f); err != nil {
-		return err
-	}
-	id := appendID(tx.arena.buf(fileKeySize+crcSize), f.ID)
-	if err := tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id); err != nil {
-		return err
-	}
+	tx.changes++
 	tx.meta.Totals.Replays++
-	return tx.put(bucketReplays, id, appendReplay(tx.arena.buf(160), &p))
+	delete(tx.files.slots, f.ID) // it may have been looked for
+	id := appendID(tx.arena.buf(fileKeySize), f.ID)
+	tx.putNew(bucketFiles, id, appendFile(tx.arena.buf(128), &f))
+	tx.putNew(bucketReplays, id, appendReplay(tx.arena.buf(160), &p))
+	tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id)
+	return nil
 }
 
 // ExtendFile adds batches to a file that has some, and replaces its replay, which must exist.
@@ -123,40 +106,34 @@ func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) 
 	if !s.exists || s.value.BatchCount <= 0 {
 		return false, corrupt(bucketFiles, appendID(nil, id), "file of a batch is missing or counts none")
 	}
-	s.dirty = true
+	tx.files.touch(id, s)
 	if s.value.BatchCount--; s.value.BatchCount > 0 {
 		return false, nil
 	}
-	return true, tx.markFile(&s.value, nowMs)
+	tx.markFile(&s.value, nowMs)
+	return true, nil
 }
 
-func (tx *WriteTx) markFile(f *File, nowMs int64) error {
+func (tx *WriteTx) markFile(f *File, nowMs int64) {
 	f.State, f.MarkedForDeletionAt = FileDeleting, nowMs
 	tx.meta.Totals.FilesUploaded--
 	tx.meta.Totals.FilesDeleting++
-	return tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), nowMs, f.ID), tx.arena.buf(crcSize))
+	tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), nowMs, f.ID), nil)
 }
 
 // DeletingFiles calls fn for each file marked for deletion before ms, oldest
 // mark first, then by file id, until it returns false.
 func (tx *ReadTx) DeletingFiles(beforeMs int64, fn func(*File) bool) error {
-	c := tx.bucket(bucketDeletingFiles).Cursor()
-	for k, row := c.First(); k != nil && decodeTime(k) < beforeMs; k, row = c.Next() {
-		if _, err := openRow(bucketDeletingFiles, k, row); err != nil {
-			return err
+	return tx.scan(bucketDeletingFiles, nil, func(k, _ []byte) (bool, error) {
+		if due := decodeTime(k) < beforeMs; !due {
+			return false, nil
 		}
 		f, ok, err := tx.File(decodeID(k[8:]))
-		if err != nil {
-			return err
+		if err == nil && !ok {
+			err = corrupt(bucketDeletingFiles, k, "file is missing")
 		}
-		if !ok {
-			return corrupt(bucketDeletingFiles, k, "file is missing")
-		}
-		if !fn(&f) {
-			return nil
-		}
-	}
-	return nil
+		return err == nil && fn(&f), err
+	})
 }
 
 // ForgetFile removes a file in state deleting, and its replay.
@@ -197,22 +174,10 @@ func (tx *ReadTx) Replays(fn func(fileID uint64, clockMs int64) bool) error {
 
 // ReplaysFrom is Replays of the files from an id on.
 func (tx *ReadTx) ReplaysFrom(from uint64, fn func(fileID uint64, clockMs int64) bool) error {
-	var room [fileKeySize]byte
-	c := tx.bucket(bucketReplays).Cursor()
-	for k, row := c.Seek(appendID(room[:0], from)); k != nil; k, row = c.Next() {
-		payload, err := openRow(bucketReplays, k, row)
-		if err != nil {
-			return err
-		}
-		p, err := decodeReplay(k, payload)
-		if err != nil {
-			return err
-		}
-		if !fn(decodeID(k), p.ClockMs) {
-			return nil
-		}
-	}
-	return nil
+	return tx.scan(bucketReplays, appendID(nil, from), func(key, payload []byte) (bool, error) {
+		p, err := decodeReplay(key, payload)
+		return err == nil && fn(decodeID(key), p.ClockMs), err
+	})
 }
 
 // DropReplay removes the replay of a file, which must exist.

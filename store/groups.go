@@ -12,9 +12,7 @@ func (tx *ReadTx) Group(id string) (Group, bool, error) { return tx.groups.read(
 // write groups.
 func (tx *ReadTx) Groups(from string, fn func(id string, g *Group) (bool, error)) error {
 	if tx.write != nil {
-		if err := tx.groups.flush(tx.write); err != nil {
-			return err
-		}
+		tx.groups.flush(tx.write)
 	}
 	return tx.scan(bucketGroups, appendGroupKey(nil, from), func(key, payload []byte) (bool, error) {
 		g, err := decodeGroup(key, payload)
@@ -67,7 +65,7 @@ func (tx *WriteTx) PutGroupState(group uint64, state []byte) error {
 		return tx.delete(bucketGroupStates, key)
 	}
 	tx.changes++
-	return tx.put(bucketGroupStates, key, append(tx.arena.buf(len(state)+crcSize), state...))
+	return tx.put(bucketGroupStates, key, state)
 }
 
 // GroupOffset is how far a group has read a partition.
@@ -79,9 +77,7 @@ func (tx *ReadTx) GroupOffset(group uint64, k LogKey) (GroupOffset, bool, error)
 // order of topic id and partition, until it returns false. fn must not write offsets.
 func (tx *ReadTx) GroupOffsets(group uint64, from LogKey, fn func(LogKey, *GroupOffset) (bool, error)) error {
 	if tx.write != nil {
-		if err := tx.groupOffsets.flush(tx.write); err != nil {
-			return err
-		}
+		tx.groupOffsets.flush(tx.write)
 	}
 	start := appendGroupOffsetKey(nil, groupOffsetKey{group, from})
 	return tx.scan(bucketGroupOffsets, start, func(key, payload []byte) (bool, error) {

@@ -217,6 +217,9 @@ func (s *Store) replace(rec Record) (err error) {
 	// are released, which must not hold up the new one.
 	old, holders := s.db, s.holders
 	s.db, s.file = nil, nil
+	s.cache = cache{}
+	s.recent.Store(noRecent())
+	s.stuck.Store(false)
 	s.unpin()
 	s.retired.Go(func() {
 		holders.Wait() // bbolt would wait with a mutex, in which no simulated time passes

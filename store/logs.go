@@ -19,9 +19,7 @@ func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 // in order of partition, until it returns false; -1 is below all partitions.
 func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bool, error)) error {
 	if tx.write != nil {
-		if err := tx.logs.flush(tx.write); err != nil {
-			return err
-		}
+		tx.logs.flush(tx.write)
 	}
 	var room [logKeySize]byte
 	return tx.scan(bucketLogs, appendLogKey(room[:0], LogKey{id, after + 1}), func(key, payload []byte) (bool, error) {
@@ -86,7 +84,8 @@ func (tx *WriteTx) softDeleteLog(k LogKey, nowMs int64) error {
 
 func (tx *WriteTx) queueForPurge(k LogKey, nowMs int64) error {
 	key := appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), nowMs, k)
-	return tx.putRaw(bucketDeletedLogs, key, tx.arena.buf(crcSize))
+	tx.putRaw(bucketDeletedLogs, key, nil)
+	return nil
 }
 
 // DeletedLog names a soft-deleted log; the order of purging is that of

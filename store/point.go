@@ -46,21 +46,21 @@ func (h *held) release() {
 	h.holders.Done()
 }
 
-// Point takes hold of the present state, between two transactions, and copies and
+// Point takes hold of the state in the file, between two transactions, and copies and
 // syncs nothing. at, unless nil, is called with the state's head before another
-// transaction can begin: what it notes goes with the point.
+// transaction can reach the file: what it notes goes with the point.
 func (s *Store) Point(at func(Meta)) (*Point, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.db == nil {
 		return nil, ErrClosed
 	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.filing.Lock()
+	defer s.filing.Unlock()
 	return s.point(at)
 }
 
-// point needs mu and writing.
+// point needs mu and filing.
 func (s *Store) point(at func(Meta)) (*Point, error) {
 	btx, err := s.hold()
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Store) Record() Record {
 	return Record{}
 }
 
-// Unrecorded is how many transactions came after the newest record.
+// Unrecorded is how many transactions of the file came after the newest record.
 func (s *Store) Unrecorded() uint64 { return s.transactions.Load() - s.committed.Load() }
 
 // failSync ends the store's writing. The kernel may have dropped what it could not
@@ -193,6 +193,9 @@ func (s *Store) unsound() error {
 func (s *Store) farewell() error {
 	if s.records == nil || s.unsound() != nil || s.record.Load() == nil {
 		return nil
+	}
+	if err := s.writeAll(); err != nil && !NoSpace(err) { // without them the file is older, and as whole
+		return err
 	}
 	p, err := s.point(nil)
 	if err != nil {

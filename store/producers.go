@@ -53,26 +53,13 @@ func (tx *ReadTx) Producers(afterLog uint64, afterProducer int64, fn func(logID 
 
 func (tx *ReadTx) scanProducers(from, skip []byte, fn func(k []byte, p *Producer) bool) error {
 	if tx.write != nil {
-		if err := tx.producers.flush(tx.write); err != nil {
-			return err
-		}
+		tx.producers.flush(tx.write)
 	}
-	c := tx.bucket(bucketProducers).Cursor()
-	for k, row := c.Seek(from); k != nil; k, row = c.Next() {
-		if bytes.Equal(k, skip) {
-			continue
+	return tx.scan(bucketProducers, from, func(key, payload []byte) (bool, error) {
+		if bytes.Equal(key, skip) {
+			return true, nil
 		}
-		payload, err := openRow(bucketProducers, k, row)
-		if err != nil {
-			return err
-		}
-		p, err := decodeProducer(k, payload)
-		if err != nil {
-			return err
-		}
-		if !fn(k, &p) {
-			return nil
-		}
-	}
-	return nil
+		p, err := decodeProducer(key, payload)
+		return err == nil && fn(key, &p), err
+	})
 }

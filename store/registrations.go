@@ -25,9 +25,7 @@ func (tx *ReadTx) RegistrationsOfTopic(id TopicID, fn func(LogKey, *Registration
 // topic id and partition, until it returns false. fn must not write registrations.
 func (tx *ReadTx) Registrations(from LogKey, fn func(LogKey, *Registration) (bool, error)) error {
 	if tx.write != nil {
-		if err := tx.registrations.flush(tx.write); err != nil {
-			return err
-		}
+		tx.registrations.flush(tx.write)
 	}
 	var room [logKeySize]byte
 	return tx.scan(bucketRegistrations, appendLogKey(room[:0], from), func(key, payload []byte) (bool, error) {
@@ -118,9 +116,7 @@ func (tx *WriteTx) indexReplicas(k LogKey, old, r *Registration) error {
 			continue
 		}
 		key := appendReplicaKey(tx.arena.buf(replicaKeySize), id, k)
-		if err := tx.putRaw(bucketReplicas, key, appendBool(tx.arena.buf(1+crcSize), r.InISR(id))); err != nil {
-			return err
-		}
+		tx.putRaw(bucketReplicas, key, appendBool(tx.arena.buf(1+crcSize), r.InISR(id)))
 	}
 	return nil
 }

@@ -22,5 +22,6 @@ func (s *Store) Room() int64 {
 	_ = tx.Rollback() // fails only when it is closed
 	b := s.db.Stats()
 	free := int64(b.FreePageN+b.PendingPageN) * int64(s.db.Info().PageSize)
-	return int64(s.options.MaxBytes) - boltAllocStep - used + free
+	buffered, _ := s.Buffered()
+	return int64(s.options.MaxBytes) - boltAllocStep - used + free - int64(buffered)
 }

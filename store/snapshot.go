@@ -31,9 +31,12 @@ type Snapshot struct {
 	end   *bytes.Reader // trailer, once all before it was read
 }
 
-// Snapshot takes hold of the present state. It copies nothing; the caller must
-// release it, and before that Close does not return.
+// Snapshot takes hold of the present state, without what is buffered and finds no space. It
+// copies nothing; the caller must release it, and before that Close does not return.
 func (s *Store) Snapshot() (*Snapshot, error) {
+	if err := s.WriteAll(); err != nil && !NoSpace(err) {
+		return nil, err
+	}
 	p, err := s.Point(nil)
 	if err != nil {
 		return nil, err

@@ -50,6 +50,9 @@ func NoSpace(err error) bool {
 // Options say how to open a Store. The zero value is a durable store.
 type Options struct {
 	Sync SyncMode
+	// Buffer keeps committed transactions in memory, where readers see them, until WriteFrozen, WriteAll or Close, or
+	// until they are too many. A process that dies loses them, and a Point lacks them. It needs SyncInterval.
+	Buffer bool
 	// Child verifies files that a crash of the machine may have torn.
 	Child Child
 	// BootID overrides the number of the machine's present boot, for tests.
@@ -101,9 +104,16 @@ type Store struct {
 	holders *sync.WaitGroup // of db: transactions that are held
 
 	// writing is held by the one write transaction and by what must not see half of it.
-	writing      sync.Mutex
+	writing sync.Mutex
+	arena   arena
+	cache   cache
+	recent  atomic.Pointer[recent]
+
+	// filing is held, after writing, by the one transaction that changes the file, and by what must not see half of it.
+	filing       sync.Mutex
+	sealed       arena // rows with their checksums, which bbolt keeps until it commits
 	transactions atomic.Uint64
-	arena        arena // of the write transaction
+	stuck        atomic.Bool // the frozen table could not be written
 	broken       atomic.Pointer[error]
 
 	receiving atomic.Bool    // by the one Receiver there is
@@ -121,6 +131,10 @@ const (
 // says that there is none, or that the file is damaged in another way.
 func Open(path string, options Options) (*Store, error) {
 	s := &Store{path: path, options: options, disk: disk{options.Watch}}
+	s.recent.Store(noRecent())
+	if options.Buffer && options.Sync != SyncInterval {
+		return nil, errors.New("Buffer: needs SyncInterval")
+	}
 	if options.Sync == SyncNever {
 		if err := s.openAlone(); err != nil {
 			return nil, err
@@ -221,8 +235,8 @@ func prepare(db *bbolt.DB) error {
 				return err
 			}
 		}
-		tx := WriteTx{ReadTx: ReadTx{btx: btx, meta: Meta{SchemaVersion: SchemaVersion, FeatureLevel: 1}}, arena: &arena{}}
-		return tx.flushMeta()
+		meta := appendMeta(nil, &Meta{SchemaVersion: SchemaVersion, FeatureLevel: 1})
+		return btx.Bucket([]byte(bucketMeta.String())).Put(metaKey, sealRow(metaKey, meta))
 	})
 }
 
@@ -306,110 +320,4 @@ func (s *Store) Stats() (Stats, error) {
 	}
 	b := s.db.Stats()
 	return Stats{FileBytes: info.Size(), PageBytes: int64(s.db.Info().PageSize), FreePages: int64(b.FreePageN + b.PendingPageN)}, nil
-}
-
-// View calls fn with one consistent state. Calls must not be nested.
-func (s *Store) View(fn func(*ReadTx) error) error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.db == nil {
-		return ErrClosed
-	}
-	btx, err := s.db.Begin(false)
-	if err != nil {
-		return err
-	}
-	defer btx.Rollback() //nolint:errcheck // a read transaction's rollback fails only when it is closed
-	var tx ReadTx
-	if err := tx.init(btx); err != nil {
-		return err
-	}
-	return fn(&tx)
-}
-
-// Update calls fn with a write transaction and commits what it did, or nothing
-// when it returns an error.
-func (s *Store) Update(fn func(*WriteTx) error) error {
-	tx, err := s.Begin()
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := fn(tx); err != nil {
-		return err
-	}
-	return tx.Commit()
-}
-
-// Begin starts a write transaction, which its one user commits or rolls back. Until
-// then everything else that writes waits, and so do Point, Install and Close.
-func (s *Store) Begin() (_ *WriteTx, err error) {
-	s.mu.RLock()
-	defer func() {
-		if err != nil {
-			s.mu.RUnlock()
-		}
-	}()
-	if s.db == nil {
-		return nil, ErrClosed
-	}
-	if err := s.unsound(); err != nil {
-		return nil, err
-	}
-	s.writing.Lock()
-	tx, err := s.begin()
-	if err != nil {
-		s.writing.Unlock()
-	}
-	return tx, err
-}
-
-func (s *Store) begin() (*WriteTx, error) {
-	btx, err := s.db.Begin(true)
-	if err != nil {
-		return nil, err
-	}
-	s.arena.reset()
-	tx := &WriteTx{store: s, arena: &s.arena, tails: map[uint64]*tail{}}
-	tx.write = tx
-	if err := tx.init(btx); err != nil {
-		return nil, errors.Join(err, btx.Rollback())
-	}
-	tx.topics.slots = map[TopicID]*slot[Topic]{}
-	tx.logs.slots = map[LogKey]*slot[Log]{}
-	tx.files.slots = map[uint64]*slot[File]{}
-	tx.producers.slots = map[producerKey]*slot[Producer]{}
-	tx.brokers.slots = map[int32]*slot[Broker]{}
-	tx.registrations.slots = map[LogKey]*slot[Registration]{}
-	tx.groups.slots = map[string]*slot[Group]{}
-	tx.groupOffsets.slots = map[groupOffsetKey]*slot[GroupOffset]{}
-	for b := range bucket(bucketCount) {
-		tx.fill(b)
-	}
-	return tx, nil
-}
-
-// Commit writes what the transaction did, all of it or, with an error, nothing. It
-// ends the transaction either way.
-func (tx *WriteTx) Commit() error {
-	defer tx.Rollback()
-	if err := errors.Join(tx.flush(), tx.flushMeta()); err != nil {
-		return err
-	}
-	if err := tx.btx.Commit(); err != nil {
-		return err
-	}
-	tx.store.transactions.Add(1)
-	return nil
-}
-
-// Rollback undoes the transaction. Once that has ended it does nothing.
-func (tx *WriteTx) Rollback() {
-	if tx.store == nil {
-		return
-	}
-	_ = tx.btx.Rollback() // fails only after a commit
-	tx.store.writing.Unlock()
-	tx.store.mu.RUnlock()
-	tx.store = nil
 }

@@ -180,14 +180,8 @@ func TestArena(t *testing.T) {
 	var a arena
 	x := append(a.buf(10), "0123456789"...)
 	y := append(a.buf(10), "abcde"...)
-	a.took(x) // not the latest: nothing to give back
 	z := append(a.buf(4), "wxyz"...)
-	a.took(z)
 	require.Equal(t, "0123456789abcdewxyz", string(x)+string(y)+string(z))
-	used := len(a.chunks[0])
-	a.took(append(a.buf(100), "q"...))
-	require.Equal(t, used+1, len(a.chunks[0]), "what was not needed is given back")
-	a.took(append(a.buf(2), "grown beyond"...))
 	big := a.buf(arenaChunk + 1)
 	require.Equal(t, arenaChunk+1, cap(big))
 	require.Len(t, a.chunks, 2)

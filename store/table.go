@@ -1,32 +1,56 @@
 package store
 
-import (
-	"bytes"
-	"slices"
-)
+import "github.com/cpnode/cpnode/store/internal/memtable"
 
 // table describes a bucket whose rows are read and written by key one at a time,
 // and holds those that a write transaction has touched. A row that many entries
 // of one batch change is thus encoded, hashed and put once.
 type table[K comparable, V any] struct {
-	bucket    bucket
-	appendKey func([]byte, K) []byte
-	appendRow func([]byte, *V) []byte
-	decode    func(key, payload []byte) (V, error)
-	slots     map[K]*slot[V] // nil in a read transaction
-	spare     []slot[V]      // slots are made many at a time
+	bucket        bucket
+	appendKey     func([]byte, K) []byte
+	appendRow     func([]byte, *V) []byte
+	decode        func(key, payload []byte) (V, error)
+	*staged[K, V] // nil in a read transaction
+}
+
+// staged is the rows of a table that the writer has decoded.
+type staged[K comparable, V any] struct {
+	slots   map[K]*slot[V]
+	spare   []slot[V] // slots are made many at a time
+	changed []change[K, V]
+}
+
+type change[K comparable, V any] struct {
+	key  K
+	slot *slot[V]
 }
 
 type slot[V any] struct {
 	value  V
 	exists bool
-	dirty  bool   // differs from the file
-	stored bool   // the file has a row
+	dirty  bool   // it is among the changed ones
+	stored bool   // the bucket has a row
 	hash   Digest // of that row, so that it need not be read again
+	hint   memtable.Hint
+}
+
+// within forgets all rows where there are more than most. None may be changed.
+func (s *staged[K, V]) within(most int) *staged[K, V] {
+	if s.slots == nil || len(s.slots) > most {
+		*s = staged[K, V]{slots: map[K]*slot[V]{}}
+	}
+	return s
+}
+
+// touch notes that the row in a slot was changed.
+func (s *staged[K, V]) touch(k K, row *slot[V]) {
+	if !row.dirty {
+		row.dirty, s.changed = true, append(s.changed, change[K, V]{k, row})
+	}
 }
 
 func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
-	if t.slots != nil {
+	if t.staged != nil {
 		s, err := t.slot(tx, k)
 		if err != nil || !s.exists {
 			return v, false, err
@@ -83,7 +107,8 @@ func (t *table[K, V]) write(tx *WriteTx, k K, v V) (created bool, err error) {
 	}
 	tx.changes++
 	created = !s.exists
-	s.value, s.exists, s.dirty = v, true, true
+	s.value, s.exists = v, true
+	t.touch(k, s)
 	return created, nil
 }
 
@@ -94,43 +119,32 @@ func (t *table[K, V]) remove(tx *WriteTx, k K) (removed bool, err error) {
 		return false, err
 	}
 	tx.changes++
-	// A row that was made and removed in one transaction never reaches the file.
-	*s = slot[V]{dirty: s.stored, stored: s.stored, hash: s.hash}
+	s.exists = false
+	t.touch(k, s)
 	return true, nil
 }
 
-// flush writes the dirty rows in key order. It must run before a scan of the
-// bucket within the same transaction, and before commit.
-func (t *table[K, V]) flush(tx *WriteTx) error {
-	type change struct {
-		key  []byte
-		slot *slot[V]
+// flush writes the changed rows. It must run before a scan of the bucket within the same
+// transaction, and before commit.
+func (t *table[K, V]) flush(tx *WriteTx) {
+	for _, c := range t.changed {
+		t.flushSlot(tx, c.key, c.slot)
 	}
-	var changes []change
-	for k, s := range t.slots {
-		if s.dirty {
-			changes = append(changes, change{t.appendKey(tx.arena.buf(64), k), s})
-		}
-	}
-	slices.SortFunc(changes, func(a, b change) int { return bytes.Compare(a.key, b.key) })
-	for _, c := range changes {
-		if err := t.flushSlot(tx, c.key, c.slot); err != nil {
-			return err
-		}
-	}
-	return nil
+	t.changed = t.changed[:0]
 }
 
-func (t *table[K, V]) flushSlot(tx *WriteTx, key []byte, s *slot[V]) error {
+func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
+	key := t.appendKey(tx.arena.buf(192), k)
 	if s.stored {
 		tx.meta.Digest.sub(s.hash)
 	}
-	s.dirty, s.stored = false, s.exists
-	if !s.exists {
-		return tx.deleteRaw(t.bucket, key)
+	if s.exists {
+		payload := t.appendRow(key[len(key):], &s.value)
+		s.hash = rowHash(t.bucket, key, payload)
+		tx.meta.Digest.add(s.hash)
+		tx.recent.tables[active].Put(int(t.bucket), key, payload, tx.recent.seq, &s.hint)
+	} else if s.stored {
+		tx.deleteRaw(t.bucket, key)
 	}
-	payload := t.appendRow(tx.arena.buf(128), &s.value)
-	s.hash = rowHash(t.bucket, key, payload)
-	tx.meta.Digest.add(s.hash)
-	return tx.putRaw(t.bucket, key, payload)
+	s.dirty, s.stored = false, s.exists
 }

@@ -38,9 +38,7 @@ func (tx *WriteTx) countTime(l *Log, b *Batch) error {
 			continue
 		}
 		key := appendBatchTimeKey(tx.arena.buf(batchTimeKeySize), l.ID, level, l.NextRow/size)
-		if err := tx.putRaw(bucketBatchTimes, key, appendTimeGroup(tx.arena.buf(32), *g)); err != nil {
-			return err
-		}
+		tx.putRaw(bucketBatchTimes, key, appendTimeGroup(tx.arena.buf(32), *g))
 	}
 	return nil
 }

@@ -19,9 +19,7 @@ func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
 // it returns false. The zero id is below all topics.
 func (tx *ReadTx) Topics(after TopicID, fn func(TopicID, *Topic) (bool, error)) error {
 	if tx.write != nil {
-		if err := tx.topics.flush(tx.write); err != nil {
-			return err
-		}
+		tx.topics.flush(tx.write)
 	}
 	return tx.scan(bucketTopics, after[:], func(key, payload []byte) (bool, error) {
 		var id TopicID
@@ -51,7 +49,8 @@ func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
 }
 
 func (tx *WriteTx) putTopicName(name string, id TopicID) error {
-	return tx.putRaw(bucketTopicNames, []byte(name), append(tx.arena.buf(topicKeySize+crcSize), id[:]...))
+	tx.putRaw(bucketTopicNames, []byte(name), append(tx.arena.buf(topicKeySize+crcSize), id[:]...))
+	return nil
 }
 
 // SoftDeleteTopic stamps the live logs of a live topic, drops its registrations,

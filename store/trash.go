@@ -37,9 +37,7 @@ func (tx *WriteTx) TrashTopic(id TopicID, t Topic, nowMs, purgeAt int64) error {
 	if err := tx.delete(bucketTopicNames, []byte(t.Name)); err != nil {
 		return err
 	}
-	if err := tx.putRaw(bucketTrash, appendTrashKey(nil, purgeAt, id), tx.arena.buf(crcSize)); err != nil {
-		return err
-	}
+	tx.putRaw(bucketTrash, appendTrashKey(nil, purgeAt, id), nil)
 	t.Deleted, t.DeletedAt, t.PurgeAt = true, nowMs, purgeAt
 	tx.meta.Totals.Topics--
 	tx.meta.Totals.LiveLogs -= t.Logs

@@ -2,8 +2,6 @@ package store
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 
 	"go.etcd.io/bbolt"
 )
@@ -13,7 +11,9 @@ import (
 type ReadTx struct {
 	btx     *bbolt.Tx
 	buckets [bucketCount]*bbolt.Bucket
-	cursors [bucketCount]*bbolt.Cursor // for point reads and batch cursors, made once
+	cursors [bucketCount]*bbolt.Cursor // for point reads, made once
+	recent  recent                     // above the file; in a write transaction with its own number
+	batches cursor                     // of BatchCursor, made once
 	meta    Meta
 	key     [64]byte // room for the key of a point read
 	write   *WriteTx // the transaction this is part of, nil for a plain read
@@ -36,7 +36,7 @@ type WriteTx struct {
 	ReadTx
 	store       *Store // nil once it has ended
 	arena       *arena
-	tails       map[uint64]*tail
+	cache       *cache
 	changes     uint64
 	changedRows []rowRef // by the present entry
 }
@@ -74,7 +74,7 @@ func (tx *ReadTx) init(btx *bbolt.Tx) error {
 // transaction the digest and totals include what was flushed so far.
 func (tx *ReadTx) Meta() Meta { return tx.meta }
 
-// bucket is nil for a late one that has no row yet.
+// bucket is that of the file alone, nil for a late one that has no row yet.
 func (tx *ReadTx) bucket(b bucket) *bbolt.Bucket {
 	if tx.buckets[b] == nil {
 		tx.buckets[b] = tx.btx.Bucket([]byte(bucketTable[b].name))
@@ -82,23 +82,21 @@ func (tx *ReadTx) bucket(b bucket) *bbolt.Bucket {
 	return tx.buckets[b]
 }
 
-// cursor is the transaction's one cursor of the bucket: a caller that keeps a
-// position while others read the bucket makes its own.
-func (tx *ReadTx) cursor(b bucket) *bbolt.Cursor {
-	if tx.cursors[b] == nil {
-		tx.cursors[b] = tx.bucket(b).Cursor()
-	}
-	return tx.cursors[b]
-}
-
 // get is the checked payload of a row, valid as long as the transaction and
 // until the row is written.
 func (tx *ReadTx) get(b bucket, key []byte) (payload []byte, ok bool, err error) {
+	for _, t := range tx.recent.tables {
+		if payload, changed := t.Get(int(b), key, tx.recent.seq); changed {
+			return payload, payload != nil, nil
+		}
+	}
 	if tx.bucket(b) == nil {
 		return nil, false, nil
 	}
-	// bbolt's Get would make a cursor for each call.
-	found, row := tx.cursor(b).Seek(key)
+	if tx.cursors[b] == nil { // bbolt's Get would make one for each call
+		tx.cursors[b] = tx.bucket(b).Cursor()
+	}
+	found, row := tx.cursors[b].Seek(key)
 	if !bytes.Equal(found, key) {
 		return nil, false, nil
 	}
@@ -109,24 +107,20 @@ func (tx *ReadTx) get(b bucket, key []byte) (payload []byte, ok bool, err error)
 // scan calls fn for each row of a bucket from a key on until it returns false. What
 // is staged must have been written.
 func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool, error)) error {
-	rows := tx.bucket(b)
-	if rows == nil {
-		return nil
-	}
-	c := rows.Cursor()
-	for k, row := c.Seek(from); k != nil; k, row = c.Next() {
-		payload, err := openRow(b, k, row)
+	c := tx.newCursor(b)
+	for c.seek(from); c.key != nil; c.next() {
+		payload, err := c.payload()
 		if err != nil {
 			return err
 		}
-		if more, err := fn(k, payload); err != nil || !more {
+		if more, err := fn(c.key, payload); err != nil || !more {
 			return err
 		}
 	}
 	return nil
 }
 
-// put writes a row. payload must come from the arena: bbolt keeps it until commit.
+// put writes a row.
 func (tx *WriteTx) put(b bucket, key, payload []byte) error {
 	if bucketTable[b].logical {
 		old, ok, err := tx.get(b, key)
@@ -138,30 +132,19 @@ func (tx *WriteTx) put(b bucket, key, payload []byte) error {
 		}
 		tx.meta.Digest.add(rowHash(b, key, payload))
 	}
-	return tx.putRaw(b, key, payload)
-}
-
-// putRaw writes a row that the digest does not count, or counts elsewhere.
-func (tx *WriteTx) putRaw(b bucket, key, payload []byte) error {
-	row := sealRow(key, payload)
-	tx.arena.took(row)
-	if tx.bucket(b) == nil {
-		if _, err := tx.btx.CreateBucket([]byte(b.String())); err != nil {
-			return fmt.Errorf("make bucket %s: %w", b, err)
-		}
-		tx.fill(b)
-	}
-	if err := tx.bucket(b).Put(key, row); err != nil {
-		return fmt.Errorf("write to bucket %s: %w", b, err)
-	}
+	tx.putRaw(b, key, payload)
 	return nil
 }
 
-// fill says how full pages are left when they split, for the rest of the transaction.
-func (tx *WriteTx) fill(b bucket) {
-	if percent := bucketTable[b].fill; percent > 0 && tx.bucket(b) != nil {
-		tx.bucket(b).FillPercent = percent
-	}
+// putRaw writes a row that the digest does not count, or counts elsewhere.
+func (tx *WriteTx) putRaw(b bucket, key, payload []byte) {
+	tx.recent.tables[active].Put(int(b), key, payload, tx.recent.seq, nil)
+}
+
+// putNew is put of a logical row whose key was never used, without the search for an old one.
+func (tx *WriteTx) putNew(b bucket, key, payload []byte) {
+	tx.meta.Digest.add(rowHash(b, key, payload))
+	tx.putRaw(b, key, payload)
 }
 
 // delete removes a row, which must exist.
@@ -176,14 +159,12 @@ func (tx *WriteTx) delete(b bucket, key []byte) error {
 	if bucketTable[b].logical {
 		tx.meta.Digest.sub(rowHash(b, key, old))
 	}
-	return tx.deleteRaw(b, key)
+	tx.deleteRaw(b, key)
+	return nil
 }
 
-func (tx *WriteTx) deleteRaw(b bucket, key []byte) error {
-	if err := tx.bucket(b).Delete(key); err != nil {
-		return fmt.Errorf("delete from bucket %s: %w", b, err)
-	}
-	return nil
+func (tx *WriteTx) deleteRaw(b bucket, key []byte) {
+	tx.recent.tables[active].Delete(int(b), key, tx.recent.seq)
 }
 
 // Changes counts the rows that were changed so far: an entry that leaves it as it
@@ -214,69 +195,22 @@ func (tx *WriteTx) SetTierDoubt(d TierDoubt) {
 // Digest is that of the state with all that the transaction has done so far, where
 // Meta shows what was flushed.
 func (tx *WriteTx) Digest() (Digest, error) {
-	err := tx.flush()
-	return tx.meta.Digest, err
+	tx.flush()
+	return tx.meta.Digest, nil
 }
 
 // SetClusterID names the cluster that the state belongs to.
 func (tx *WriteTx) SetClusterID(id [16]byte) { tx.meta.ClusterID = id }
 
 // flush writes all that is staged.
-func (tx *WriteTx) flush() error {
-	return errors.Join(tx.flushTails(), tx.topics.flush(tx), tx.logs.flush(tx), tx.files.flush(tx), tx.producers.flush(tx),
-		tx.brokers.flush(tx), tx.registrations.flush(tx), tx.groups.flush(tx), tx.groupOffsets.flush(tx))
+func (tx *WriteTx) flush() {
+	tx.flushTails()
+	tx.topics.flush(tx)
+	tx.logs.flush(tx)
+	tx.files.flush(tx)
+	tx.producers.flush(tx)
+	tx.brokers.flush(tx)
+	tx.registrations.flush(tx)
+	tx.groups.flush(tx)
+	tx.groupOffsets.flush(tx)
 }
-
-func (tx *WriteTx) flushMeta() error {
-	return tx.putRaw(bucketMeta, metaKey, appendMeta(tx.arena.buf(256), &tx.meta))
-}
-
-// arena hands out the buffers that rows are encoded into. bbolt keeps a row's
-// slice until commit; afterwards all of them are used again.
-type arena struct {
-	chunks [][]byte
-	full   int // chunks before this one have no room
-}
-
-const arenaChunk = 64 << 10
-
-// buf is an empty buffer with room for n bytes. Growing beyond that moves it to
-// memory of its own, which is correct but slower.
-func (a *arena) buf(n int) []byte {
-	for {
-		if a.full == len(a.chunks) {
-			a.chunks = append(a.chunks, make([]byte, 0, max(arenaChunk, n)))
-		}
-		c := a.chunks[a.full]
-		if cap(c)-len(c) >= n {
-			a.chunks[a.full] = c[:len(c)+n]
-			return c[len(c) : len(c) : len(c)+n]
-		}
-		a.full++
-	}
-}
-
-// took gives back what the latest buffer did not need, when row is that buffer.
-func (a *arena) took(row []byte) {
-	if a.full == len(a.chunks) || cap(row) == 0 {
-		return
-	}
-	c := a.chunks[a.full]
-	start := len(c) - cap(row)
-	if start >= 0 && &c[start : start+1][0] == &row[:1][0] {
-		a.chunks[a.full] = c[:start+len(row)]
-	}
-}
-
-func (a *arena) reset() {
-	for i := range a.chunks {
-		a.chunks[i] = a.chunks[i][:0]
-	}
-	if len(a.chunks) > maxIdleArenaChunks {
-		a.chunks = a.chunks[:maxIdleArenaChunks]
-	}
-	a.full = 0
-}
-
-// maxIdleArenaChunks bounds what an unusually large transaction leaves behind.
-const maxIdleArenaChunks = 64

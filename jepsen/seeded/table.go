@@ -110,6 +110,8 @@ var bugs = []mutation.Row{
 	}
 	if err := s.records.write(&rec)`,
 		`	if err := s.records.write(&rec)`, seeds(40, "the cluster is not whole again")},
+	{"the log compacted past what the state on disk holds", "fsm/snapshot.go",
+		"if err := f.writeAll(); err != nil {\n\t\treturn nil, err", "if err := f.flush(); err != nil {\n\t\treturn nil, err", seeds(40, "digest")},
 	{"pages of the newest record written over", "store/point.go",
 		"s.pinned, p.tx = p.tx, nil", "s.pinned = nil", seeds(40, "damaged")},
 	{"new records deleted by a clock that was wrong after a boot", "raftnode/ages.go",

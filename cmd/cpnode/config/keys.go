@@ -143,7 +143,7 @@ var stateKeys = []Key{
 	{"state.sync.interval.ms", false, func(c *Config) value { return millis(&c.Node.StateSyncInterval, 1, 3_600_000) },
 		"Longest time between two sync points while the state changes."},
 	{"state.sync.max.transactions", false, func(c *Config) value { return count(&c.Node.StateSyncMaxTransactions, 1, 1_000_000) },
-		"Most transactions on the state between two sync points: bounds how far the file grows between them."},
+		"Most transactions on the state between two sync points: bounds what a start applies again. With state.sync interval, 256 entries count as one."},
 	{"state.max.bytes", false, func(c *Config) value { return bytes(&c.Node.StateMaxBytes, 0, 64*1024*gib) },
 		"Size that the state file may grow to; entries that do not fit wait. 0: 64 GiB with state.sync interval, else no bound."},
 	{"watch.history.events", false, func(c *Config) value { return count(&c.Node.Settings.EventHistory, 1, 10_000_000) },

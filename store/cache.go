@@ -1,0 +1,39 @@
+package store
+
+// cache is the rows that the writer has decoded. It outlasts a transaction, so that a commit finds its logs, their
+// last blocks and its producers without a search, however many there are.
+type cache struct {
+	topics        staged[TopicID, Topic]
+	logs          staged[LogKey, Log]
+	files         staged[uint64, File]
+	producers     staged[producerKey, Producer]
+	brokers       staged[int32, Broker]
+	registrations staged[LogKey, Registration]
+	groups        staged[string, Group]
+	groupOffsets  staged[groupOffsetKey, GroupOffset]
+
+	tails      map[uint64]*tail // by the id of their list
+	dirtyTails []*tail
+}
+
+// How many rows of one kind are kept, before all are forgotten. A log with its last block takes about 1 KiB.
+const (
+	manyRows = 1 << 16
+	fewRows  = 1 << 10
+)
+
+// lend gives the rows to a transaction that begins.
+func (c *cache) lend(tx *WriteTx) {
+	tx.cache = c
+	tx.topics.staged = c.topics.within(fewRows)
+	tx.logs.staged = c.logs.within(manyRows)
+	tx.files.staged = c.files.within(fewRows)
+	tx.producers.staged = c.producers.within(manyRows)
+	tx.brokers.staged = c.brokers.within(fewRows)
+	tx.registrations.staged = c.registrations.within(fewRows)
+	tx.groups.staged = c.groups.within(fewRows)
+	tx.groupOffsets.staged = c.groupOffsets.within(manyRows)
+	if c.tails == nil || len(c.tails) > manyRows {
+		c.tails = map[uint64]*tail{}
+	}
+}

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -100,20 +99,9 @@ func idleConnections(ctx context.Context, p *peer, _ time.Duration, note note) e
 }
 
 // memory is what the brokers have in the machine's, in bytes.
-func (p *peer) memory() (all int64, err error) {
-	for _, pid := range p.pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		if err != nil {
-			return 0, err
-		}
-		_, line, _ := strings.Cut(string(text), "VmRSS:")
-		var kib int64
-		if _, err := fmt.Sscan(line, &kib); err != nil {
-			return 0, fmt.Errorf("memory of process %d: %w", pid, err)
-		}
-		all += kib << 10
-	}
-	return all, nil
+func (p *peer) memory() (int64, error) {
+	all, err := procstat.Of(p.pids...)
+	return all.Resident, err
 }
 
 // describeMany asks for the metadata of more partitions than three brokers of Apache Kafka hold on

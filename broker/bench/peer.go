@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
@@ -133,22 +134,8 @@ func startKafka(ctx context.Context, script, dir string) (*peer, error) {
 	return p, nil
 }
 
-// tick is the unit of processor times in /proc, the same on all Linux systems.
-const tick = 10 * time.Millisecond
-
 // used is the processor time of the brokers until now, 0 where the system does not tell.
-func (p *peer) used() (all time.Duration) {
-	for _, pid := range p.pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			return 0
-		}
-		const user, system = 11, 12 // counted from behind the name, which may hold anything
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		for _, f := range []string{fields[user], fields[system]} {
-			ticks, _ := strconv.ParseInt(f, 10, 64) // it is a number
-			all += time.Duration(ticks) * tick
-		}
-	}
-	return all
+func (p *peer) used() time.Duration {
+	all, _ := procstat.Of(p.pids...)
+	return all.CPU
 }

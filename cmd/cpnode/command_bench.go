@@ -30,8 +30,11 @@ func benchCommand() *cobra.Command {
 		Long: `Bench runs nodes in this process, on real files and loopback sockets, and prints
 what they do beside what bounds them in the same run: the disk, Raft with a state
 machine that does nothing, bare bbolt rows. It takes about a quarter of an hour and
-some GiB of disk; with --quick about a minute and a half.`,
-		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n  cpnode bench --markdown report.md",
+some GiB of disk; with --quick about a minute and a half.
+
+With --peer etcd, in a checkout, it measures three processes beside three of etcd
+instead, in alternating turns, and then their memory and starts as the state grows.`,
+		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n  cpnode bench --markdown report.md\n  cpnode bench --peer etcd",
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if f.quick {
@@ -39,6 +42,9 @@ some GiB of disk; with --quick about a minute and a half.`,
 			if !c.Flags().Changed("duration") {
 				f.options.Duration = bench.QuickDuration
 			}
+		}
+		if f.options.Peer != "" && !c.Flags().Changed("work") {
+			f.options.Work = nil
 		}
 		if err := f.options.Validate(); err != nil {
 			return usagef("--%v", err)
@@ -48,6 +54,7 @@ some GiB of disk; with --quick about a minute and a half.`,
 	flags := c.Flags()
 	flags.BoolVar(&f.quick, "quick", false, "small states and short points")
 	flags.StringSliceVar(&f.options.Work, "work", f.options.Work, "what to measure")
+	flags.StringVar(&f.options.Peer, "peer", "", "measure beside this system: etcd")
 	flags.IntSliceVar(&f.options.Nodes, "nodes", f.options.Nodes, "cluster sizes, of 1 and 3")
 	flags.StringVar(&f.options.Sync, "sync", f.options.Sync, "state.sync of the nodes: "+strings.Join(bench.SyncModes(), ", ")+" (interval, and always beside for commit)")
 	flags.DurationVar(&f.options.Duration, "duration", f.options.Duration, "length of a measured point")

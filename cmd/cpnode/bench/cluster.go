@@ -170,8 +170,14 @@ type topic struct {
 }
 
 func (c *cluster) createTopic(ctx context.Context, partitions int) (topic, error) {
+	return createTopic(partitions, func(r *ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error) {
+		return write[ops.CreateTopicsResponse](ctx, c, r)
+	})
+}
+
+func createTopic(partitions int, send func(*ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error)) (topic, error) {
 	t := topic{id: randomID(), partitions: partitions}
-	answer, err := write[ops.CreateTopicsResponse](ctx, c, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
+	answer, err := send(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
 		TopicID: t.id, TopicName: "bench-" + t.id.String(), NumPartitions: int32(partitions), Config: map[string]string{},
 	}}})
 	if err != nil {

@@ -13,6 +13,9 @@ import (
 type Options struct {
 	// Work names what to measure, of [WorkNames].
 	Work []string
+	// Peer adds a measurement beside another system, [PeerEtcd], and others on nodes that are processes of this
+	// program. Work may be empty then.
+	Peer string
 	// Nodes are the cluster sizes to measure, of 1 and 3.
 	Nodes []int
 	// Sync is state.sync of the nodes, of [SyncModes]; "both" is interval, with the
@@ -89,7 +92,10 @@ const (
 
 // Validate names the option that is wrong and what is allowed.
 func (o Options) Validate() error {
-	if len(o.Work) == 0 {
+	if o.Peer != "" && o.Peer != PeerEtcd {
+		return fmt.Errorf("peer: %q is not known; allowed is %s", o.Peer, PeerEtcd)
+	}
+	if len(o.Work) == 0 && o.Peer == "" {
 		return fmt.Errorf("work: names nothing; allowed are %s", strings.Join(WorkNames(), ", "))
 	}
 	for _, name := range o.Work {

@@ -46,6 +46,15 @@ func WorkNames() []string {
 	return names
 }
 
+// chosen are the works of a run.
+func (o Options) chosen() []work {
+	chosen := slices.DeleteFunc(works(), func(w work) bool { return !slices.Contains(o.Work, w.name) })
+	if o.Peer == "" {
+		return chosen
+	}
+	return append([]work{{PeerEtcd, (*runner).besideEtcd}, {"mixes", (*runner).mixes}, {"growth", (*runner).growth}}, chosen...)
+}
+
 // runner is one run.
 type runner struct {
 	options Options
@@ -70,10 +79,7 @@ func Run(ctx context.Context, options Options) (_ *Report, err error) {
 		Machine: thisMachine(dir, options.settings()), Scale: options.Scale, Started: began, PointSec: options.Duration.Seconds(),
 	}}
 	defer func() { err = errors.Join(err, r.release()) }()
-	for _, w := range works() {
-		if !slices.Contains(options.Work, w.name) {
-			continue
-		}
+	for _, w := range options.chosen() {
 		if err := w.run(r, ctx); err != nil {
 			return nil, fmt.Errorf("%s: %w", w.name, err)
 		}

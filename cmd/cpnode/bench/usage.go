@@ -13,6 +13,7 @@ import (
 type usage struct {
 	cpu         time.Duration
 	allocations uint64 // of memory
+	written     int64  // bytes, to disks; of other processes only
 }
 
 const allocationsMetric = "/gc/heap/allocs:objects"
@@ -23,12 +24,25 @@ func used() usage {
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &r)
 	allocations := []metrics.Sample{{Name: allocationsMetric}}
 	metrics.Read(allocations)
-	return usage{time.Duration(r.Utime.Nano() + r.Stime.Nano()), allocations[0].Value.Uint64()}
+	return usage{cpu: time.Duration(r.Utime.Nano() + r.Stime.Nano()), allocations: allocations[0].Value.Uint64()}
 }
 
-func (u usage) plus(v usage) usage { return usage{u.cpu + v.cpu, u.allocations + v.allocations} }
+func (u usage) plus(v usage) usage {
+	return usage{u.cpu + v.cpu, u.allocations + v.allocations, u.written + v.written}
+}
 
-func (u usage) minus(v usage) usage { return usage{u.cpu - v.cpu, u.allocations - v.allocations} }
+func (u usage) minus(v usage) usage {
+	return usage{u.cpu - v.cpu, u.allocations - v.allocations, u.written - v.written}
+}
+
+// cpuEach is the microseconds of processor time for one call, and writtenEach its bytes.
+func (s sample) cpuEach() float64 {
+	return microseconds(s.used.cpu) / float64(max(1, len(s.latencies)))
+}
+
+func (s sample) writtenEach() float64 {
+	return float64(s.used.written) / float64(max(1, len(s.latencies)))
+}
 
 // usagePer says what one call of each used.
 func usagePer(ours, floor sample) string {

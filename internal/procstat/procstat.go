@@ -1,0 +1,38 @@
+// Package procstat reads what other processes have used, for benchmarks.
+package procstat
+
+import (
+	"errors"
+	"time"
+
+	"github.com/prometheus/procfs"
+)
+
+// Usage is that of some processes together.
+type Usage struct {
+	CPU      time.Duration
+	Written  int64 // bytes, to disks
+	Resident int64 // bytes of memory
+	Own      int64 // the same without mapped files, which are page cache
+}
+
+// Of sums up processes that run.
+func Of(pids ...int) (u Usage, _ error) {
+	for _, pid := range pids {
+		p, err := procfs.NewProc(pid)
+		if err != nil {
+			return u, err
+		}
+		stat, statErr := p.Stat()
+		io, ioErr := p.IO()
+		status, statusErr := p.NewStatus()
+		if err := errors.Join(statErr, ioErr, statusErr); err != nil {
+			return u, err
+		}
+		u.CPU += time.Duration(stat.CPUTime() * float64(time.Second))
+		u.Written += int64(io.WriteBytes)
+		u.Resident += int64(status.VmRSS)
+		u.Own += int64(status.RssAnon)
+	}
+	return u, nil
+}

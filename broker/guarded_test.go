@@ -36,7 +36,7 @@ type guardedBroker struct {
 	addr, log string
 }
 
-func startGuarded(t *testing.T, objects objectstore.Store) *guardedBroker {
+func startGuarded(t testing.TB, objects objectstore.Store) *guardedBroker {
 	c := raftnode.DefaultConfig()
 	c.NodeID, c.RaftAddr, c.DataDir = "n", "127.0.0.1:0", t.TempDir()
 	node, err := raftnode.Open(c)
@@ -58,7 +58,7 @@ func startGuarded(t *testing.T, objects objectstore.Store) *guardedBroker {
 	return g
 }
 
-func (g *guardedBroker) listen(t *testing.T, wrap func(net.Listener) net.Listener) string {
+func (g *guardedBroker) listen(t testing.TB, wrap func(net.Listener) net.Listener) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go g.Serve(wrap(l))
@@ -67,18 +67,18 @@ func (g *guardedBroker) listen(t *testing.T, wrap func(net.Listener) net.Listene
 
 // line is one connection, on which requests go as they are given.
 type line struct {
-	t *testing.T
+	t testing.TB
 	net.Conn
 }
 
-func dialLine(t *testing.T, addr string) line {
+func dialLine(t testing.TB, addr string) line {
 	conn, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return line{t, conn}
 }
 
-func dialAs(t *testing.T, addr, user string) line {
+func dialAs(t testing.TB, addr, user string) line {
 	l := dialLine(t, addr)
 	require.NoError(t, l.logIn(1, scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
 	return l

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -240,4 +241,27 @@ func TestTableTakesNoRequestWithoutItsNeeds(t *testing.T) {
 	require.Panics(t, func() {
 		answered(0, 0, needs{}, func(*Broker, context.Context, *call, *kmsg.EndTxnRequest) *kmsg.EndTxnResponse { return nil })
 	})
+}
+
+// BenchmarkRight is what a produce or fetch spends on being let in, and on one topic's right, among 1,000 ACLs.
+func BenchmarkRight(b *testing.B) {
+	g := startGuarded(b, objectstore.NewMemory(nil))
+	var acls []creation
+	for i := range 1000 {
+		acls = append(acls, allowing(fmt.Sprint("user", i/10), "write", "topic", fmt.Sprint("orders", i)))
+	}
+	dialLine(b, g.addr).addUser("user0", acls...)
+	peer := access.Policy{}.Peer(access.PortKafka, nil, g.addr, nil)
+	anonymous, _ := g.guard.Unnamed(peer)
+	named, err := g.guard.Password(b.Context(), peer, "user0", password)
+	require.NoError(b, err)
+	for _, user := range []*access.Identity{anonymous, named} {
+		b.Run(user.Principal(), func(b *testing.B) {
+			for b.Loop() {
+				if c := (call{guard: g.guard, user: user, needs: needs{topic: access.Write}}); g.guard.Check(user) != nil || !c.mayTopic("orders5") {
+					b.Fatal("refused")
+				}
+			}
+		})
+	}
 }

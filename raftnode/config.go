@@ -122,6 +122,8 @@ type Config struct {
 	StateSync                string
 	StateSyncInterval        time.Duration
 	StateSyncMaxTransactions int
+	// LogMaxBytes is the size beyond which the log keeps fewer entries than TrailingLogs; 0 is no bound.
+	LogMaxBytes int64
 	// StateMaxBytes bounds the state file, and is at least 64 MiB. 0 stands for 64 GiB with
 	// StateSync "interval", else for no bound. A quarter of it, at most 256 MiB, is reserved
 	// for operations that free space. Entries that do not fit wait.
@@ -196,7 +198,7 @@ func DefaultConfig() Config {
 		LeaderLeaseTimeout: 500 * time.Millisecond, CommitTimeout: 50 * time.Millisecond,
 		LeaderSlowDisk: 5 * time.Second, SlowWrite: time.Second, DiskMinFree: 256 << 20, ClockMaxSkew: 10 * time.Second, ClockSettle: 5 * time.Minute, CheckpointInterval: 10 * time.Second,
 		MaxAppendEntries: 512,
-		TrailingLogs:     32_768, SnapshotThreshold: 32_768, SnapshotInterval: 30 * time.Second,
+		TrailingLogs:     32_768, SnapshotThreshold: 32_768, SnapshotInterval: 30 * time.Second, LogMaxBytes: 512 << 20,
 		RaftLogStore: LogStoreWAL,
 		StateSync:    StateSyncInterval, StateSyncInterval: time.Second, StateSyncMaxTransactions: 50,
 		Now: time.Now, clockPatience: 30 * time.Second, pollInterval: time.Second,

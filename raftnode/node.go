@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
+	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -191,13 +192,7 @@ func (n *Node) openRaft() (err error) {
 	notices := make(chan bool, 1)
 	config := n.config.RaftConfig()
 	config.LocalID, config.Logger, config.NotifyCh = n.id(), logger, notices
-	// The cache serves the followers and, on a follower, the state machine: an
-	// entry is seldom read from disk again right after it was written.
-	cache, err := raft.NewLogCache(n.config.MaxAppendEntries, n.log)
-	if err != nil {
-		return err
-	}
-	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, cache, n.log, n.snapshots, n.transport)
+	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &raftlog.Cache{Store: n.log}, n.log, n.snapshots, n.transport)
 	if err != nil {
 		return err
 	}
@@ -241,6 +236,7 @@ func (n *Node) start() {
 	n.network.Start()
 	n.run(func() { n.confirmer.run(n.ctx) })
 	n.run(n.syncState)
+	n.run(n.boundLog)
 	n.run(n.health.watch)
 	n.run(n.flushState)
 	n.run(n.divergence.judgeSelf)

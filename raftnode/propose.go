@@ -222,6 +222,7 @@ func (n *Node) apply(entry []byte) outcome {
 	if err != nil {
 		return outcome{err: applyError(err)}
 	}
+	n.transport.Committed(n.raft)
 	result := future.Response().(fsm.Result)
 	if result.Err != nil {
 		return outcome{err: unknown("entry %d: %v", result.Index, result.Err)}

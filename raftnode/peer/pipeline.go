@@ -22,6 +22,10 @@ type pipeline struct {
 	ended   atomic.Bool            // an answer was not a success
 	once    sync.Once
 	closed  chan struct{}
+
+	committed chan Leader               // of one element
+	sending   chan struct{}             // full while a message is written: no mutex, in which no simulated time passes
+	sent      raft.AppendEntriesRequest // see send
 }
 
 // AppendEntriesPipeline implements raft.Transport.
@@ -30,11 +34,20 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(inner), nil
+	p := newPipeline(inner)
+	t.pipelines.Store(p, nil)
+	go func() {
+		defer t.pipelines.Delete(p)
+		p.giveNotices()
+	}()
+	return p, nil
 }
 
 func newPipeline(inner raft.AppendPipeline) *pipeline {
-	p := &pipeline{AppendPipeline: inner, answers: make(chan raft.AppendFuture, 1), closed: make(chan struct{})}
+	p := &pipeline{
+		AppendPipeline: inner, answers: make(chan raft.AppendFuture, 1), closed: make(chan struct{}),
+		committed: make(chan Leader, 1), sending: make(chan struct{}, 1),
+	}
 	go p.pass()
 	return p
 }

@@ -68,11 +68,13 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 
 // AppendEntries implements raft.AppendPipeline. Each portion has an answer of its own.
 func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (last raft.AppendFuture, err error) {
+	p.sending <- struct{}{}
+	defer func() { <-p.sending }()
 	err = inPortions(request, func(part *raft.AppendEntriesRequest) (bool, error) {
 		if last != nil && p.ended.Load() {
 			return false, raft.ErrPipelineShutdown
 		}
-		sent, err := p.AppendPipeline.AppendEntries(part, new(raft.AppendEntriesResponse))
+		sent, err := p.send(part)
 		if err == nil {
 			last = sent
 		}

@@ -20,9 +20,10 @@ const transportPool = 3 // idle connections to each node
 // addresses. On the way in it lets its owner see what leaders report.
 type Transport struct {
 	*raft.NetworkTransport
-	layer    *streamLayer
-	consumer chan raft.RPC
-	done     sync.WaitGroup
+	layer     *streamLayer
+	consumer  chan raft.RPC
+	pipelines sync.Map // the open ones, as keys
+	done      sync.WaitGroup
 	// moves says whether a heartbeat of a term would change what this node votes by; beside
 	// is raft's handler of those that do not.
 	moves  func(term uint64) bool

@@ -211,6 +211,8 @@ var raftKeys = []Key{
 		return oneOf{&c.Node.RaftLogStore, []string{raftnode.LogStoreBoltDB, raftnode.LogStoreWAL}}
 	},
 		"Where a new directory keeps the raft log: in one bbolt file, or in segment files with one sync an append. A directory that has a log keeps it where it is; nodes may differ."},
+	{"raft.log.max.bytes", false, func(c *Config) value { return bytes(&c.Node.LogMaxBytes, 0, 1024*gib) },
+		"Size beyond which the log keeps fewer entries than raft.trailing.logs; 0: no bound. Below 128 MiB, followers that fall behind soon need the whole state."},
 	{"raft.trailing.logs", false, func(c *Config) value { return count(&c.Node.TrailingLogs, 1, unbounded) },
 		"Entries that stay in the log behind a snapshot."},
 	{"raft.snapshot.threshold", false, func(c *Config) value { return count(&c.Node.SnapshotThreshold, 1, unbounded) },

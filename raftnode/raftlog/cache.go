@@ -1,0 +1,71 @@
+package raftlog
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// What a Cache holds at most. raft's own is bounded by number alone, and entries may carry records.
+const (
+	cachedEntries = 2048
+	cachedBytes   = 16 << 20
+)
+
+// Cache is a Store with its newest entries in memory. They go to the followers, and on a follower to the state
+// machine, right after they were written.
+type Cache struct {
+	*Store
+	mu     sync.RWMutex
+	newest []raft.Log // without a hole
+	bytes  int
+}
+
+// GetLog implements raft.LogStore.
+func (c *Cache) GetLog(index uint64, entry *raft.Log) error {
+	if c.find(index, entry) {
+		return nil
+	}
+	return c.Store.GetLog(index, entry)
+}
+
+func (c *Cache) find(index uint64, entry *raft.Log) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if len(c.newest) == 0 || index < c.newest[0].Index || index > c.newest[len(c.newest)-1].Index {
+		return false
+	}
+	*entry = c.newest[index-c.newest[0].Index]
+	return true
+}
+
+// StoreLog implements raft.LogStore.
+func (c *Cache) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements raft.LogStore.
+func (c *Cache) StoreLogs(entries []*raft.Log) error {
+	if err := c.Store.StoreLogs(entries); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, entry := range entries {
+		if n := len(c.newest); n > 0 && entry.Index != c.newest[n-1].Index+1 {
+			c.newest, c.bytes = nil, 0
+		}
+		c.newest, c.bytes = append(c.newest, *entry), c.bytes+len(entry.Data)
+	}
+	for len(c.newest) > cachedEntries || c.bytes > cachedBytes {
+		c.bytes -= len(c.newest[0].Data)
+		c.newest[0], c.newest = raft.Log{}, c.newest[1:]
+	}
+	return nil
+}
+
+// DeleteRange implements raft.LogStore.
+func (c *Cache) DeleteRange(first, last uint64) error {
+	c.mu.Lock()
+	c.newest, c.bytes = nil, 0
+	c.mu.Unlock()
+	return c.Store.DeleteRange(first, last)
+}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,7 @@ type ClientConfig struct {
 	// MaxAnswerBytes bounds an answer's body.
 	MaxAnswerBytes int64
 	// HTTP makes the requests; nil is a client of its own with enough idle
-	// connections for many concurrent calls.
+	// connections for many concurrent calls. Only that one sends concurrent commits together.
 	HTTP *http.Client
 	// TLS has the authorities to trust and the certificate to show at endpoints with
 	// https://; nil trusts the system's authorities and shows none.
@@ -82,9 +83,10 @@ func (c *ClientConfig) Validate() error {
 // which of them leads, which saves the hop from a follower.
 type Client struct {
 	Operations
-	config ClientConfig
-	http   *http.Client
-	route  *router
+	config     ClientConfig
+	http       *http.Client
+	route      *router
+	gatherings []gathering // by endpoint
 	// doubled calls ask more than one node at this moment.
 	doubled atomic.Int32
 }
@@ -112,6 +114,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 		transport.DialTLSContext, transport.TLSClientConfig = c.dialTLS, config.TLS.Clone() // the latter for the way through a proxy
 		c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
+	c.gatherings = make([]gathering, len(config.Endpoints))
 	c.Operations = Operations{c}
 	return c, nil
 }
@@ -136,7 +139,7 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 		return nil, err
 	}
 	cl := call{verb: v, query: protocol.QueryOf(o.read), stale: o.read.Level == raftnode.Stale}
-	if cl.body, err = wire.Append(c.config.Format, nil, req); err != nil {
+	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
 		return nil, protocol.RefusedField(err)
 	}
 	r := retries{client: c, call: &cl, began: time.Now()}
@@ -150,4 +153,12 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 		*o.info = info
 	}
 	return answer, err
+}
+
+// encodeRequest allocates the body once, at its size. It is not reused: an attempt may outlast its call.
+func encodeRequest(f wire.Format, req ops.Request) (_ []byte, err error) {
+	b := bufferPool.Get().(*buffers)
+	defer b.release()
+	b.out, err = wire.Append(f, b.out[:0], req)
+	return slices.Clone(b.out), err
 }

@@ -19,6 +19,7 @@ import (
 var repeatable = map[string]bool{
 	"create-topics":                true,
 	"commit-file":                  true, // answered as the first time, by its object key
+	"commit-files":                 true,
 	"delete-topics":                true,
 	"delete-files":                 true,
 	"is-safe-to-delete-file":       true,
@@ -118,7 +119,7 @@ func (r *retries) begin(ctx context.Context, endpoint int) {
 	r.asked[endpoint], r.last = time.Now(), endpoint
 	r.open++
 	go func() {
-		answer, info, err := r.client.attempt(ctx, endpoint, r.call)
+		answer, info, err := r.client.ask(ctx, endpoint, r.call)
 		r.ended <- outcome{endpoint, answer, info, err}
 	}()
 }

@@ -34,6 +34,7 @@ var adminVerbs = []*verb{
 		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 	}),
 	accessStatusVerb,
+	direct(commitFilesName, "Commit several objects, each by itself.", true, commitFiles),
 	direct("run-worker", "Carry out one cycle of a background worker now.", true, runWorker),
 	direct("report-remote-offsets", "Say what tiered storage holds, for the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
 }

@@ -32,12 +32,7 @@ type wireAnswer struct {
 
 // carry carries out a call on this node, and appends its answer to dst.
 func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAnswer) {
-	defer func() {
-		if fault := recover(); fault != nil {
-			e.logger.Error("an operation panicked", "operation", c.op.name, "panic", fault, "stack", string(debug.Stack()))
-			a = failed(c.out, dst, ops.Errorf(ops.Internal, "a fault of this node; its log says more"))
-		}
-	}()
+	defer e.survive(c.op, func(fault *ops.Error) { a = failed(c.out, dst, fault) })
 	req := c.op.newRequest()
 	if err := wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}); err != nil {
 		return failed(c.out, dst, protocol.RefusedField(err))
@@ -52,6 +47,14 @@ func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAn
 		a.moved = moved(c.op, c.read, err)
 	}
 	return a
+}
+
+// survive is deferred. It makes an answer of a panic.
+func (e *Embedded) survive(op *operation, answer func(*ops.Error)) {
+	if fault := recover(); fault != nil {
+		e.logger.Error("an operation panicked", "operation", op.name, "panic", fault, "stack", string(debug.Stack()))
+		answer(ops.Errorf(ops.Internal, "a fault of this node; its log says more"))
+	}
 }
 
 // run carries out a decoded request on this node.

@@ -86,6 +86,7 @@ type Admin interface {
 	ClusterStatus(context.Context, *ClusterStatusRequest, ...Option) (*ClusterStatusResponse, error)
 	ClusterTransfer(context.Context, *ClusterTransferRequest, ...Option) (*ClusterTransferResponse, error)
 	ClusterUpgrade(context.Context, *ClusterUpgradeRequest, ...Option) (*ClusterUpgradeResponse, error)
+	CommitFiles(context.Context, *CommitFilesRequest, ...Option) (*CommitFilesResponse, error)
 	GetGroupLag(context.Context, *GetGroupLagRequest, ...Option) (*GetGroupLagResponse, error)
 	GetOverview(context.Context, *GetOverviewRequest, ...Option) (*GetOverviewResponse, error)
 	ReportRemoteOffsets(context.Context, *ReportRemoteOffsetsRequest, ...Option) (*ReportRemoteOffsetsResponse, error)
@@ -446,6 +447,12 @@ func (o Operations) ClusterTransfer(ctx context.Context, r *ClusterTransferReque
 // ClusterUpgrade raises the feature level, which every member must support.
 func (o Operations) ClusterUpgrade(ctx context.Context, r *ClusterUpgradeRequest, opts ...Option) (*ClusterUpgradeResponse, error) {
 	return do[ClusterUpgradeResponse](ctx, o.by, "cluster-upgrade", r, opts)
+}
+
+// CommitFiles is several commits for the cost of one request. Each is a log entry of its own and succeeds or
+// fails by itself, in no particular order. A [Client] does this unasked for calls of CommitFile that come at once.
+func (o Operations) CommitFiles(ctx context.Context, r *CommitFilesRequest, opts ...Option) (*CommitFilesResponse, error) {
+	return do[CommitFilesResponse](ctx, o.by, "commit-files", r, opts)
 }
 
 // GetGroupLag asks how far a consumer group is behind in each partition that it has

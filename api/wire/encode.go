@@ -124,3 +124,20 @@ func (e *encoder) object(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
 func (f *field) omitted(v reflect.Value) bool {
 	return f.omitZero && f.of(v).IsZero()
 }
+
+// JoinList is an object with one member, a list of bodies that Append has made.
+func JoinList(f Format, name string, items [][]byte) []byte {
+	w, size := writers[f], len(name)+16
+	for _, item := range items {
+		size += len(item) + 1
+	}
+	dst, err := w.key(w.openObject(make([]byte, 0, size), 1), []byte(name))
+	if err != nil {
+		panic(err) // the name is the program's
+	}
+	dst = w.openArray(dst, len(items))
+	for i, item := range items {
+		dst = append(w.next(dst, i), item...)
+	}
+	return w.closeObject(w.closeArray(dst))
+}

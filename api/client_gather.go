@@ -1,0 +1,161 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// A request over HTTP costs more than the commit in it. So only a few are under way to one node, and the commits that
+// come meanwhile share the next. To its caller that is an attempt like any other, with its own retries.
+const (
+	gatherLanes = 4
+	// gatherBytes is the largest body that waits for others: for larger ones the request hardly counts.
+	gatherBytes = 16 << 10
+	// gatherPause is how long a node is sent single commits after it has refused several, as older releases do.
+	gatherPause = time.Minute
+)
+
+// gathering is the commits on their way to one endpoint.
+type gathering struct {
+	mu      sync.Mutex
+	lanes   int // in use
+	waiting []*rider
+	refused time.Time
+}
+
+// rider is an attempt that shares a request.
+type rider struct {
+	ctx  context.Context
+	body []byte
+	done chan outcome // of one element; closed where the attempt must go alone
+}
+
+// ask is attempt, but for commits, which may go together. An HTTP client of the caller's sees each call by itself.
+func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, error) {
+	if cl.verb.name != commitFileName || len(cl.body) > gatherBytes || c.config.HTTP != nil {
+		return c.attempt(ctx, endpoint, cl)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.config.AttemptTimeout)
+	defer cancel()
+	g := &c.gatherings[endpoint]
+	r := g.enter(ctx, cl.body)
+	if r == nil {
+		defer c.leaveLane(endpoint)
+		return c.attempt(ctx, endpoint, cl)
+	}
+	select {
+	case o, answered := <-r.done:
+		if !answered {
+			return c.attempt(ctx, endpoint, cl)
+		}
+		return o.answer, o.info, o.err
+	case <-ctx.Done():
+		if c.lost(ctx, endpoint); g.withdraw(r) {
+			return nil, Info{}, &noAnswer{ops.NoLeader, ctx.Err()}
+		}
+		return nil, Info{}, unansweredError(cl, ctx.Err())
+	}
+}
+
+// enter takes a lane and returns nil, or waits for one with others.
+func (g *gathering) enter(ctx context.Context, body []byte) *rider {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.lanes < gatherLanes || time.Since(g.refused) < gatherPause {
+		g.lanes++
+		return nil
+	}
+	r := &rider{ctx, body, make(chan outcome, 1)}
+	g.waiting = append(g.waiting, r)
+	return r
+}
+
+// withdraw says whether the commit was not sent, and now never will be.
+func (g *gathering) withdraw(r *rider) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	i := slices.Index(g.waiting, r)
+	if i >= 0 {
+		g.waiting = slices.Delete(g.waiting, i, i+1)
+	}
+	return i >= 0
+}
+
+// leaveLane frees a lane, or hands it to those who wait.
+func (c *Client) leaveLane(endpoint int) {
+	g := &c.gatherings[endpoint]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lanes--
+	for len(g.waiting) > 0 && g.lanes < gatherLanes || len(g.waiting) >= maxFilesAtOnce { // a full request waits for nothing
+		riders := slices.Clone(g.waiting[:min(len(g.waiting), maxFilesAtOnce)])
+		g.waiting = slices.Delete(g.waiting, 0, len(riders))
+		g.lanes++
+		go func() {
+			defer c.leaveLane(endpoint)
+			c.sendTogether(endpoint, riders)
+		}()
+	}
+}
+
+// sendTogether makes one request, which ends when nobody waits for it any more.
+func (c *Client) sendTogether(endpoint int, riders []*rider) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var gone atomic.Int32
+	bodies := make([][]byte, len(riders))
+	for i, r := range riders {
+		bodies[i] = r.body
+		defer context.AfterFunc(r.ctx, func() {
+			if int(gone.Add(1)) == len(riders) {
+				cancel()
+			}
+		})()
+	}
+	cl := &call{verb: verbs[commitFilesName], body: wire.JoinList(c.config.Format, "files", bodies)}
+	answer, info, err := c.attempt(ctx, endpoint, cl)
+	if err == nil && len(answer.(*CommitFilesResponse).Files) != len(riders) {
+		err = unansweredError(cl, errors.New("the answer is not for as many files"))
+	}
+	alone := c.gatherings[endpoint].refusedTogether(err)
+	for i, r := range riders {
+		switch {
+		case alone:
+			close(r.done)
+		case err != nil:
+			r.done <- outcome{info: info, err: err}
+		default:
+			r.done <- answer.(*CommitFilesResponse).Files[i].outcome(info)
+		}
+	}
+}
+
+// refusedTogether says whether nothing was done, for a reason that need not hold for each commit by itself.
+func (g *gathering) refusedTogether(err error) bool {
+	switch protocol.CodeOf(err) {
+	case ops.UnknownOperation, ops.UnsupportedFeatureLevel, ops.RequestTooLarge:
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.refused = time.Now()
+		return true
+	case ops.InvalidRequest:
+		return true
+	}
+	return false
+}
+
+func (f *CommittedFile) outcome(info Info) outcome {
+	if f.Error != ops.None {
+		return outcome{info: info, err: &ops.Error{Code: f.Error, Message: f.Message}}
+	}
+	info.Index = uint64(f.Index)
+	return outcome{answer: &f.CommitFileResponse, info: info}
+}

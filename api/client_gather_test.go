@@ -1,0 +1,100 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
+	t.Parallel()
+	const riders = 10
+	for name, c := range map[string]struct {
+		format   wire.Format
+		spoil    func(*ops.CommitFileRequest) // the first rider's
+		together func(node http.Handler, w http.ResponseWriter, r *http.Request)
+	}{
+		"msgpack":        {format: wire.Msgpack},
+		"one is refused": {spoil: func(r *ops.CommitFileRequest) { r.ObjectKey = "" }},
+		"one is garbled": {spoil: func(r *ops.CommitFileRequest) { r.Batches[0].Partition = -1 }},
+		"an older node": {together: func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+			r.URL.Path += "-unknown"
+			node.ServeHTTP(w, r)
+		}},
+		"the answer is lost": {together: func(node http.Handler, _ http.ResponseWriter, r *http.Request) {
+			node.ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := single(t, nil)
+			_, err := s.embedded.CreateTopics(t.Context(), newTopic(32))
+			require.NoError(t, err)
+			node, open := NewServer(s.embedded, ServerConfig{}), make(chan struct{})
+			var shared atomic.Int32
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				<-open
+				if strings.HasSuffix(r.URL.Path, commitFilesName) && shared.Add(1) == 1 && c.together != nil {
+					c.together(node, w, r)
+				} else {
+					node.ServeHTTP(w, r)
+				}
+			}))
+			defer server.Close()
+			config := DefaultClientConfig(server.URL)
+			config.Format = c.format
+			client := newClient(t, config)
+			var calls sync.WaitGroup
+			for i := range gatherLanes + riders {
+				calls.Go(func() { commitsOnce(t, client, i, c.spoil) })
+				awaitGathered(t, client, i+1)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			go func() { awaitGathered(t, client, gatherLanes+riders+1); cancel() }()
+			_, err = client.CommitFile(ctx, commitOf("withdrawn", 1))
+			assert.NotErrorIs(t, err, &ops.Error{Code: ops.OutcomeUnknown}, "it was never sent")
+			close(open)
+			calls.Wait()
+			require.Positive(t, shared.Load())
+			require.NotContains(t, string(s.post(t, "list-files", `{}`).body), "withdrawn")
+			awaitGathered(t, client, 0)
+		})
+	}
+}
+
+// commitsOnce has a partition to itself, so that an answer for another caller shows.
+func commitsOnce(t *testing.T, client *Client, i int, spoil func(*ops.CommitFileRequest)) {
+	r, spoilt := commitOf(fmt.Sprint(i), 1), i == gatherLanes && spoil != nil
+	if r.Batches[0].Partition = int32(i); spoilt {
+		spoil(r)
+	}
+	var info Info
+	answer, err := client.CommitFile(t.Context(), r, Observe(&info))
+	if spoilt {
+		assert.ErrorIs(t, err, &ops.Error{Code: ops.InvalidRequest})
+	} else if assert.NoError(t, err) {
+		assert.EqualValues(t, i, answer.Batches[0].Partition)
+		assert.Zero(t, answer.Batches[0].AssignedBaseOffset)
+		assert.True(t, answer.Replayed || info.Index > 0)
+	}
+}
+
+func awaitGathered(t *testing.T, client *Client, commits int) {
+	g := &client.gatherings[0]
+	eventually(t, "so many commits are under way", func() bool {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.lanes+len(g.waiting) == commits
+	})
+}

@@ -1,0 +1,71 @@
+package api
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// CommitFilesRequest is several commits for the cost of one request. Each is a log entry of its own and succeeds or
+// fails by itself, in no particular order. A [Client] does this unasked for calls of CommitFile that come at once.
+type CommitFilesRequest struct {
+	Files []ops.CommitFileRequest `json:"files" doc:"At most 64."`
+}
+
+// CommitFilesResponse answers in the order of the request.
+type CommitFilesResponse struct {
+	Files []CommittedFile `json:"files"`
+}
+
+// CommittedFile is what commit-file would have answered.
+type CommittedFile struct {
+	Error   ops.Code `json:"error" doc:"NONE, or the code of the error object."`
+	Message string   `json:"message,omitzero" default:""`
+	Index   int64    `json:"index" doc:"Of the log entry; 0 without one."`
+	ops.CommitFileResponse
+}
+
+const (
+	commitFileName  = "commit-file"
+	commitFilesName = "commit-files"
+	maxFilesAtOnce  = 64
+)
+
+// Validate bounds their number. What is wrong with one of them is in its answer.
+func (r *CommitFilesRequest) Validate(ops.Limits) error {
+	if len(r.Files) > maxFilesAtOnce {
+		return ops.Errorf(ops.RequestTooLarge, "files: %d elements, at most %d", len(r.Files), maxFilesAtOnce)
+	}
+	return nil
+}
+
+// commitFiles proposes all at once, so that they share the log's sync.
+func commitFiles(ctx context.Context, e *Embedded, r *CommitFilesRequest) (*CommitFilesResponse, error) {
+	answer := &CommitFilesResponse{Files: make([]CommittedFile, len(r.Files))}
+	var all sync.WaitGroup
+	for i := range r.Files {
+		all.Go(func() { answer.Files[i] = e.commitOne(ctx, &r.Files[i]) })
+	}
+	all.Wait()
+	return answer, nil
+}
+
+// commitOne counts as a commit-file, whose right the caller was found to have.
+func (e *Embedded) commitOne(ctx context.Context, r *ops.CommitFileRequest) (file CommittedFile) {
+	op, started := e.operations[commitFileName], time.Now()
+	defer e.survive(op, func(fault *ops.Error) { file = CommittedFile{Error: fault.Code, Message: fault.Message} })
+	answer, info, err := e.run(ctx, &e.self, op, r, raftnode.ReadOptions{})
+	if moved(op, raftnode.ReadOptions{}, err) {
+		answer, info, err = e.askLeader(ctx, op, r)
+	}
+	if err != nil {
+		refused := e.explain(op, err)
+		op.done(started, refused.Code)
+		return CommittedFile{Error: refused.Code, Message: refused.Message}
+	}
+	op.done(started, "")
+	return CommittedFile{Error: ops.None, Index: int64(info.Index), CommitFileResponse: *answer.(*ops.CommitFileResponse)}
+}

@@ -140,12 +140,19 @@ func (w logWriter) list(v reflect.Value) error {
 	if err := w.EncodeArrayLen(v.Len()); err != nil {
 		return err
 	}
-	for i := range v.Len() {
-		if err := w.value(v.Index(i)); err != nil {
-			return err
-		}
+	return eachElement(v, w.value, w.structure)
+}
+
+// eachElement goes through a list. It looks up what its structs have in common only once.
+func eachElement(list reflect.Value, value func(reflect.Value) error, structure func(reflect.Value, int) error) (err error) {
+	if t := list.Type().Elem(); t.Kind() == reflect.Struct {
+		first := firstFields(t)
+		value = func(v reflect.Value) error { return structure(v, first) }
 	}
-	return nil
+	for i := 0; i < list.Len() && err == nil; i++ {
+		err = value(list.Index(i))
+	}
+	return err
 }
 
 // pair is one key of a map and its value.
@@ -163,9 +170,8 @@ func (w logWriter) pairs(m map[string]string) error {
 // logReader reads what a logWriter wrote. Lengths are checked against the bytes that are left
 // before anything is allocated.
 type logReader struct {
-	dec  *msgpack.Decoder
-	data []byte
-	in   *bytes.Reader // the rest of data
+	dec *msgpack.Decoder
+	in  *input
 }
 
 var (
@@ -188,12 +194,12 @@ func (r *logReader) fields(fields []any) error {
 		return err
 	}
 	for _, f := range fields[:n] {
-		start := r.in.Len()
+		start := r.in.at
 		if err := r.value(pointed(f)); err != nil {
 			return err
 		}
 		if h, ok := f.(hashed); ok {
-			digest := digestOf(r.data[len(r.data)-start : len(r.data)-r.in.Len()])
+			digest := digestOf(r.in.data[start:r.in.at])
 			*h.digest = &digest
 		}
 	}
@@ -230,7 +236,11 @@ func (r *logReader) length() (int, error) {
 func (r *logReader) value(v reflect.Value) error {
 	switch v.Kind() {
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		n, err := r.dec.DecodeInt64()
+		var err error
+		n, ok := r.in.usualInt()
+		if !ok {
+			n, err = r.dec.DecodeInt64()
+		}
 		if err == nil && v.OverflowInt(n) {
 			return fmt.Errorf("%d does not fit its field", n)
 		}
@@ -306,12 +316,7 @@ func (r *logReader) list(v reflect.Value) error {
 		return err
 	}
 	v.Set(reflect.MakeSlice(v.Type(), n, n))
-	for i := range n {
-		if err := r.value(v.Index(i)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return eachElement(v, r.value, r.structure)
 }
 
 func (r *logReader) pairs(v reflect.Value) error {

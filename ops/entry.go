@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync"
+
+	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/vmihailenco/msgpack/v5"
 )
 
 // Entry is one decoded log entry:
@@ -35,19 +37,22 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // this release, and a node that meets it in its log must stop.
 var ErrEntry = errors.New("log entry does not decode")
 
+var entryBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 // Encode is the log entry of a command proposed at nowMs.
 func Encode(cmd Command, nowMs int64) ([]byte, error) {
-	var buf bytes.Buffer
-	buf.Grow(512)
+	buf := entryBuffers.Get().(*bytes.Buffer)
+	defer entryBuffers.Put(buf)
+	buf.Reset()
 	buf.Write([]byte{entryVersion, 0, 0, 0, 0})
 	enc := msgpack.GetEncoder()
 	defer msgpack.PutEncoder(enc)
-	enc.Reset(&buf)
+	enc.Reset(buf)
 	enc.UseCompactInts(true)
 	if err := (logWriter{enc}).entry(cmd, nowMs); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", cmd.Op(), err)
 	}
-	entry := buf.Bytes()
+	entry := bytes.Clone(buf.Bytes())
 	binary.BigEndian.PutUint32(entry[1:], crc32.Checksum(entry[entryHeader:], castagnoli))
 	return entry, nil
 }
@@ -62,11 +67,11 @@ func Decode(data []byte) (Entry, error) {
 	case crc32.Checksum(data[entryHeader:], castagnoli) != binary.BigEndian.Uint32(data[1:]):
 		return Entry{}, fmt.Errorf("%w: checksum mismatch", ErrEntry)
 	}
-	in := bytes.NewReader(data[entryHeader:])
+	in := &input{data: data[entryHeader:]}
 	dec := msgpack.GetDecoder()
 	defer msgpack.PutDecoder(dec)
 	dec.Reset(in)
-	r := logReader{dec: dec, data: data[entryHeader:], in: in}
+	r := logReader{dec: dec, in: in}
 	e, err := r.entry()
 	switch {
 	case errors.Is(err, io.EOF):

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -32,6 +33,10 @@ const shutdownTimeout = 5 * time.Second
 // readyInterval is how often a new node is asked whether it is ready.
 const readyInterval = 100 * time.Millisecond
 
+// heapFloor is allocated and never touched. Go collects garbage when the heap has doubled, which a node's small one
+// does many times a second under load. Unlike a higher GOGC, this does not multiply the large heap of a broker.
+const heapFloor = 48 << 20
+
 // unasked is what a node does though nobody asked for it.
 type unasked struct {
 	greets  bool // the person who started it
@@ -42,6 +47,7 @@ type unasked struct {
 // serve runs a node until the command's context ends, or the node stops by itself. unread is called when nobody reads
 // any more what the node says.
 func serve(cmd *cobra.Command, c config.Config, not unasked, unread func()) (err error) {
+	defer runtime.KeepAlive(make([]byte, heapFloor))
 	said := sayThrough(cmd, linesMissing(c), unread)
 	logger := newLogger(said, c)
 	for _, doubt := range c.Doubts() {

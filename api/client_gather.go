@@ -17,6 +17,8 @@ import (
 // come meanwhile share the next. To its caller that is an attempt like any other, with its own retries.
 const (
 	gatherLanes = 4
+	// gatherBeyond is how many commits may be under way without any waiting: so few are held up by the disk, not by HTTP.
+	gatherBeyond = 8
 	// gatherBytes is the largest body that waits for others: for larger ones the request hardly counts.
 	gatherBytes = 16 << 10
 	// gatherPause is how long a node is sent single commits after it has refused several, as older releases do.
@@ -25,6 +27,8 @@ const (
 
 // gathering is the commits on their way to one endpoint.
 type gathering struct {
+	commits atomic.Int32
+
 	mu      sync.Mutex
 	lanes   int // in use
 	waiting []*rider
@@ -46,6 +50,8 @@ func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, er
 	ctx, cancel := context.WithTimeout(ctx, c.config.AttemptTimeout)
 	defer cancel()
 	g := &c.gatherings[endpoint]
+	g.commits.Add(1)
+	defer g.commits.Add(-1)
 	r := g.enter(ctx, cl.body)
 	if r == nil {
 		defer c.leaveLane(endpoint)
@@ -69,7 +75,7 @@ func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, er
 func (g *gathering) enter(ctx context.Context, body []byte) *rider {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.lanes < gatherLanes || time.Since(g.refused) < gatherPause {
+	if g.lanes < gatherLanes || len(g.waiting) == 0 && g.commits.Load() <= gatherBeyond || time.Since(g.refused) < gatherPause {
 		g.lanes++
 		return nil
 	}

@@ -56,12 +56,12 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 			config.Format = c.format
 			client := newClient(t, config)
 			var calls sync.WaitGroup
-			for i := range gatherLanes + riders {
+			for i := range gatherBeyond + riders {
 				calls.Go(func() { commitsOnce(t, client, i, c.spoil) })
 				awaitGathered(t, client, i+1)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
-			go func() { awaitGathered(t, client, gatherLanes+riders+1); cancel() }()
+			go func() { awaitGathered(t, client, gatherBeyond+riders+1); cancel() }()
 			_, err = client.CommitFile(ctx, commitOf("withdrawn", 1))
 			assert.NotErrorIs(t, err, &ops.Error{Code: ops.OutcomeUnknown}, "it was never sent")
 			close(open)
@@ -75,7 +75,7 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 
 // commitsOnce has a partition to itself, so that an answer for another caller shows.
 func commitsOnce(t *testing.T, client *Client, i int, spoil func(*ops.CommitFileRequest)) {
-	r, spoilt := commitOf(fmt.Sprint(i), 1), i == gatherLanes && spoil != nil
+	r, spoilt := commitOf(fmt.Sprint(i), 1), i == gatherBeyond && spoil != nil
 	if r.Batches[0].Partition = int32(i); spoilt {
 		spoil(r)
 	}

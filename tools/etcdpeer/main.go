@@ -7,12 +7,11 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
-	mathrand "math/rand/v2"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -39,9 +38,9 @@ var kilobyte = strings.Repeat("x", 1000)
 // works make one call each. A transaction equals a commit: a new row of 64 bytes in each of 10 partitions out of 100.
 var works = map[string]func() clientv3.Op{
 	"get": func() clientv3.Op { return clientv3.OpGet("logs/0") },
-	"put": func() clientv3.Op { return clientv3.OpPut("files/"+rand.Text(), kilobyte) },
+	"put": func() clientv3.Op { return clientv3.OpPut(fmt.Sprintf("files/%x", time.Now().UnixNano()), kilobyte) },
 	"txn": func() clientv3.Op {
-		puts, now, first := make([]clientv3.Op, 10), time.Now().UnixNano(), mathrand.IntN(100)
+		puts, now, first := make([]clientv3.Op, 10), time.Now().UnixNano(), rand.IntN(100)
 		for i := range puts {
 			puts[i] = clientv3.OpPut(fmt.Sprintf("batches/%d/%x", (first+i)%100, now), kilobyte[:64])
 		}

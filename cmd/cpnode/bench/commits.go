@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -26,6 +27,7 @@ type files struct {
 	topic      topic
 	perFile    int
 	idempotent bool
+	randomKeys bool // else they rise with time, as those of brokers do
 	clients    []fileClient
 	batches    atomic.Int64 // made so far; their timestamps count on with it
 }
@@ -53,7 +55,7 @@ func newFiles(t topic, clients, perFile int, idempotent bool) *files {
 func (f *files) next(client int) *ops.CommitFileRequest {
 	c := &f.clients[client]
 	r := &ops.CommitFileRequest{
-		ObjectKey: "wal/" + randomID().String(), Format: 1, UploaderBrokerID: int32(client),
+		ObjectKey: f.key(), Format: 1, UploaderBrokerID: int32(client),
 		FileSize: int64(f.perFile) * 2 * batchBytes, Batches: make([]ops.CommitBatch, f.perFile),
 	}
 	at := firstTimestamp + f.batches.Add(int64(f.perFile))
@@ -65,6 +67,14 @@ func (f *files) next(client int) *ops.CommitFileRequest {
 		}
 	}
 	return r
+}
+
+func (f *files) key() string {
+	id := randomID()
+	if !f.randomKeys {
+		binary.BigEndian.PutUint64(id[:], uint64(time.Now().UnixNano()))
+	}
+	return "wal/" + id.String()
 }
 
 // draw is the i-th partition of a file.

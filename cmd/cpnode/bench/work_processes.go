@@ -12,17 +12,18 @@ import (
 // manyPartitions should cost a commit little more than usualPartitions.
 const manyPartitions = 10_000
 
-// mixes measures, on processes, what more partitions and a stream of reads cost commits.
+// mixes measures, on processes, what more partitions, a stream of reads and random object keys cost commits.
 func (r *runner) mixes(ctx context.Context) error {
-	r.step("mixes: partitions and reads")
+	r.step("mixes: partitions, reads and keys")
 	return r.withProcesses(ctx, func(p *processes) error {
 		usual, usualErr := p.createTopic(ctx, usualPartitions)
 		wide, wideErr := p.createTopic(ctx, manyPartitions)
 		if err := errors.Join(usualErr, wideErr); err != nil {
 			return err
 		}
-		alone := p.commits(usual, manyClients)
-		s, err := r.inTurns(ctx, p.commits(wide, manyClients), alone, beside(alone, 200, p.read(usual)))
+		alone, random := p.commits(usual, manyClients), newFiles(usual, manyClients, 10, false)
+		random.randomKeys = true
+		s, err := r.inTurns(ctx, p.commits(wide, manyClients), alone, beside(alone, 200, p.read(usual)), p.turn(manyClients, random.commit(p.commitFile)))
 		if err != nil {
 			return err
 		}
@@ -30,6 +31,7 @@ func (r *runner) mixes(ctx context.Context) error {
 		line.atMost("at most 1.5x the processor time", s[0].cpuEach()/max(1, s[1].cpuEach()), 1.5)
 		line = r.add("mixes", "64 clients, 200 linearizable reads a second", "files/s", s[2].figures()).against("no reads", s[1].figures())
 		line.atLeast("at least 0.95 of the rate", line.Floor.RateRatio, 0.95)
+		r.add("mixes", "64 clients, random object keys", "files/s", s[3].figures()).against("rising keys", s[1].figures())
 		return nil
 	})
 }

@@ -204,7 +204,7 @@ var raftKeys = []Key{
 	{"raft.leader.lease.timeout.ms", false, func(c *Config) value { return millis(&c.Node.LeaderLeaseTimeout, 5, 60_000) },
 		"A leader that reached no majority for so long steps down; at most the heartbeat timeout."},
 	{"raft.commit.timeout.ms", false, func(c *Config) value { return millis(&c.Node.CommitTimeout, 1, 60_000) },
-		"Pause after which an idle leader tells followers what is committed."},
+		"Pause after which an idle leader tells followers again what is committed."},
 	{"raft.max.append.entries", false, func(c *Config) value { return count(&c.Node.MaxAppendEntries, 1, 1024) },
 		"Entries of one message, one write to the log and one transaction on the state."},
 	{"raft.log.store", false, func(c *Config) value {

@@ -97,7 +97,11 @@ func replayFile(ctx context.Context, file string, f *replayFlags, w io.Writer) e
 	defer in.Close() //nolint:errcheck // it was only read
 	lines := newLineReader(file, in)
 	lines.next()
-	switch head := lines.head(); head.Dump {
+	head, err := lines.head()
+	if err != nil {
+		return err
+	}
+	switch head.Dump {
 	case "":
 		return replayTrace(lines, f, w)
 	case dumpedLog:

@@ -220,6 +220,15 @@ func TestReplayRefusesWhatANodeWould(t *testing.T) {
 	require.Equal(t, `{"error":{"code":"REQUEST_TOO_LARGE"}}`+"\n", mustRun(t, "replay", file))
 }
 
+func TestReplayNamesWhatAnEditorDid(t *testing.T) {
+	t.Parallel()
+	for text, says := range map[string]string{`{"dump":"log","format":"1"}`: "not the head of a dump", "{}\r{}\r": "carriage return"} {
+		file := filepath.Join(t.TempDir(), "dump.jsonl")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		require.Contains(t, typing(t, exitFailed, "", "replay "+file), says)
+	}
+}
+
 func TestReplayWritesAnswers(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "trace.jsonl")

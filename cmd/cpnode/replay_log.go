@@ -214,11 +214,15 @@ func (l *lineReader) err() error {
 func (l *lineReader) at(err error) error { return fmt.Errorf("%s:%d: %w", l.file, l.number, err) }
 
 // head is what the present line says to begin, nothing when it begins no dump.
-func (l *lineReader) head() (h logHead) {
-	if json.Unmarshal(l.line, &h) != nil {
-		return logHead{}
+func (l *lineReader) head() (h logHead, _ error) {
+	err := json.Unmarshal(l.line, &h)
+	switch {
+	case err != nil && h.Dump != "":
+		return h, l.at(fmt.Errorf("not the head of a dump: %w", err))
+	case err != nil && bytes.Contains(l.line, []byte("}\r{")):
+		return h, l.at(errors.New("the lines end in a carriage return alone: save the file with LF or CRLF"))
 	}
-	return h
+	return h, nil
 }
 
 // entry is the present line, which must be the entry at index.

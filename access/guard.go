@@ -52,7 +52,9 @@ type Guard struct {
 func New(state State, config Config) *Guard {
 	g := &Guard{state: state, superUsers: map[string]bool{}, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
 	for _, principal := range config.SuperUsers {
-		g.superUsers[strings.TrimPrefix(principal, userPrefix)] = true
+		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
+			g.superUsers[name] = true
+		}
 	}
 	g.loaded.Store(&rules{})
 	g.metrics = newMetrics(config.Registerer, g)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,8 +67,8 @@ type EmbeddedConfig struct {
 	Registerer prometheus.Registerer
 	// Clock is what the sessions of brokers are measured by; nil is the real one.
 	Clock clockwork.Clock
-	// SuperUsers are principals, User:NAME, who may do everything.
-	SuperUsers []string
+	// SuperUsers may do everything: User:NAME, several with semicolons between them, as in Kafka.
+	SuperUsers string
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -119,7 +120,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},
 	}
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
-	e.guard = access.New(node, access.Config{SuperUsers: config.SuperUsers, Logger: config.Logger, Registerer: config.Registerer})
+	e.guard = access.New(node, access.Config{SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}

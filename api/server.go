@@ -29,8 +29,8 @@ type ServerConfig struct {
 	// Access says which listeners ask for a user, and where passwords are taken.
 	Access access.Policy
 	// AllowedHosts are the names by which a listener on loopback may be called, besides addresses, localhost and
-	// this machine's name; * is any.
-	AllowedHosts []string
+	// this machine's name, with commas between them; * is any.
+	AllowedHosts string
 }
 
 // Server is the HTTP side of a node: HTTP/1.1 and cleartext HTTP/2 on one port.
@@ -64,7 +64,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s := &Server{embedded: e, config: config, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
 	closing, end := context.WithCancel(context.Background())
 	s.closing = closing
-	s.hosts = newHosts(config.AllowedHosts)
+	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)

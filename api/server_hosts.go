@@ -19,7 +19,7 @@ func newHosts(allowed []string) hosts {
 	short, _, _ := strings.Cut(machine, ".")
 	h := hosts{}
 	for _, name := range append([]string{"", "localhost", machine, short}, allowed...) {
-		h[hostName(name)] = true
+		h[hostName(strings.TrimSpace(name))] = true
 	}
 	return h
 }

@@ -62,7 +62,7 @@ func run(ctx context.Context, addrs ...string) (err error) {
 		return err
 	}
 	for i, m := range members { // any node takes any request
-		if err := commit(ctx, m, topic, fmt.Sprintf("wal/%d", i)); err != nil {
+		if err := commit(ctx, m, topic, fmt.Sprintf("wal/%06d", i)); err != nil {
 			return err
 		}
 	}
@@ -78,7 +78,7 @@ func run(ctx context.Context, addrs ...string) (err error) {
 		}
 	}
 	fmt.Printf("%s leads now\n", others[0].LeaderID())
-	if err := commit(ctx, others[0], topic, "wal/3"); err != nil {
+	if err := commit(ctx, others[0], topic, "wal/000003"); err != nil {
 		return err
 	}
 	found, err := others[1].FindBatches(ctx, &ops.FindBatchesRequest{

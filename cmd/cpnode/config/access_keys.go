@@ -32,12 +32,8 @@ func (p principals) Set(text string) error {
 // nextPrincipal is where people, and lists in files, put a comma all the same.
 var nextPrincipal = regexp.MustCompile(`,\s*User:`)
 
-func splitPrincipals(text string) []string {
-	return splitList(nextPrincipal.ReplaceAllString(text, ";User:"), ";")
-}
-
-func splitList(text, separator string) (items []string) {
-	for item := range strings.SplitSeq(text, separator) {
+func splitPrincipals(text string) (items []string) {
+	for item := range strings.SplitSeq(nextPrincipal.ReplaceAllString(text, ";User:"), ";") {
 		if item = strings.TrimSpace(item); item != "" {
 			items = append(items, item)
 		}
@@ -50,11 +46,11 @@ type names struct{ text }
 func (names) Type() string { return "list" }
 
 // SuperPrincipals is api.EmbeddedConfig.SuperUsers.
-func (c *Config) SuperPrincipals() []string { return splitPrincipals(c.SuperUsers) }
+func (c *Config) SuperPrincipals() string { return strings.Join(splitPrincipals(c.SuperUsers), ";") }
 
 // Hosts is api.ServerConfig.AllowedHosts, with the names that the node was given for itself.
-func (c *Config) Hosts() []string {
-	return append(splitList(c.AllowedHosts, ","), c.HTTPAddr, c.HTTPAdvertise)
+func (c *Config) Hosts() string {
+	return c.AllowedHosts + "," + c.HTTPAddr + "," + c.HTTPAdvertise
 }
 
 // HTTPPolicy is how the listeners of HTTP treat the network.

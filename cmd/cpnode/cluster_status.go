@@ -149,7 +149,7 @@ func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 	answered := false
 	for _, endpoint := range f.endpoints {
 		n := nodeStatus{Endpoint: endpoint}
-		status, err := ownStatus(cmd.Context(), endpoint)
+		status, err := f.ownStatus(cmd.Context(), endpoint)
 		if err != nil {
 			n.Error = explainNoAnswer(err).Error()
 		} else {
@@ -178,8 +178,10 @@ func (s *noLeaderStatus) silence(reason error) error {
 	return errors.Join(problems...)
 }
 
-func ownStatus(ctx context.Context, endpoint string) (*api.ClusterStatusResponse, error) {
-	client, err := newClient(0, endpoint)
+func (f *clientFlags) ownStatus(ctx context.Context, endpoint string) (*api.ClusterStatusResponse, error) {
+	one := *f
+	one.endpoints, one.attempt = []string{endpoint}, attemptTimeout
+	client, err := one.connectFor(0)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -131,4 +132,23 @@ func (n *tlsNode) testNewCertificate(t *testing.T) {
 	defer resp.Body.Close()
 	require.Equal(t, 2, resp.ProtoMajor)
 	require.Equal(t, "second", resp.TLS.PeerCertificates[0].Subject.CommonName)
+}
+
+func TestStatusWithoutALeaderUsesTheCertificates(t *testing.T) {
+	t.Parallel()
+	self, err := os.Executable()
+	require.NoError(t, err)
+	c, err := nodes.New(self, t.TempDir(), "a", "b", "c")
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	https, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	ca, a := certs.New(t), c.Nodes[0]
+	own := ca.Issue(t.TempDir())
+	require.NoError(t, a.Run("serve", "--node-id=a", "--data-dir="+filepath.Join(t.TempDir(), "data"), "--http-addr="+a.HTTPAddr, "--raft-addr="+a.RaftAddr,
+		"--peers=a="+a.RaftAddr+",b="+c.Nodes[1].RaftAddr+",c="+c.Nodes[2].RaftAddr,
+		"--https-addr="+https, "--tls.cert.file="+own.CertFile, "--tls.key.file="+own.KeyFile))
+	require.Eventually(t, func() bool {
+		return strings.Contains(cpnode(t, "cluster", "status", "-o=json", "--endpoints=https://"+https, "--ca-file="+ca.File).stdout, `"status"`)
+	}, time.Minute, 10*time.Millisecond)
 }

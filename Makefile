@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -105,8 +105,33 @@ docs:
 
 # Checks what is under deploy/; promtool is in Debian's package prometheus.
 rules:
-	promtool check config deploy/prometheus/prometheus.yml
+	promtool check config --syntax-only deploy/prometheus/prometheus.yml
+	promtool check rules deploy/prometheus/rules.yml
 	promtool test rules deploy/prometheus/rules_test.yml
 
+# Binary, packages, image and manifests in dist/. It takes ARCHS="amd64 arm64" and VERSION=1.2.3.
+release:
+	tools/release/build
+
+# Holds the manifests against the schemas that Kubernetes publishes; needs Python.
+manifests: bin/venv/bin/kubernetes-validate
+	$< --strict deploy/kubernetes/cpnode.yaml
+
+bin/venv/bin/kubernetes-validate:
+	python3 -m venv bin/venv
+	bin/venv/bin/pip install --quiet kubernetes-validate==1.37.0
+
+# Installs, starts, upgrades and removes the package in a container; needs root and systemd-nspawn.
+package-test: build
+	deploy/test/package deb
+
+# Follows docs/deploy.md on three containers, and tries the .rpm and the image; the page says what it needs.
+deploy-test: build release manifests
+	go build -o bin/deploy-load ./deploy/test/load
+	deploy/test/package rpm
+	deploy/test/image
+	deploy/test/new-cluster
+	deploy/test/migration
+
 clean:
-	rm -rf bin
+	rm -rf bin dist

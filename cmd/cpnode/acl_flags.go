@@ -18,7 +18,7 @@ type aclFlags struct {
 	host                        string
 }
 
-func addACLFlags(c *cobra.Command) *aclFlags {
+func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 	f := &aclFlags{}
 	c.Flags().StringSliceVar(&f.allow, "allow", nil, "operations: "+spelled(operationsOn[""]))
 	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations, as for --allow")
@@ -26,6 +26,8 @@ func addACLFlags(c *cobra.Command) *aclFlags {
 	c.Flags().StringArrayVar(&f.groups, "group", nil, "a consumer group: NAME, PREFIX* or *")
 	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster itself")
 	c.Flags().StringVar(&f.host, "host", "", "only for clients at this IP address, or in this network")
+	client.completeFlag(c, "topic", liveTopicNames)
+	client.completeFlag(c, "group", groupNames)
 	return f
 }
 

@@ -47,6 +47,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of nodes, any of the cluster; or in "+config.EndpointsEnv)
 	f.tls.add(c)
 	f.login.add(c)
+	c.ValidArgsFunction = f.completeArgument
 	return f
 }
 

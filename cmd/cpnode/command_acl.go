@@ -31,7 +31,8 @@ before all that allows. kafka-acls sees and changes the same ACLs.`,
   cpnode acl add prometheus --allow describe --cluster`,
 		Args: exactly(1),
 	}
-	f, said := addClientFlags(c), addACLFlags(c)
+	f := addClientFlags(c)
+	said := addACLFlags(c, f)
 	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
 		acls, err := said.whole(args[0])
 		if err != nil {
@@ -54,7 +55,8 @@ func aclListCommand() *cobra.Command {
 		Example: "  cpnode acl list shop\n  cpnode acl list --topic orders",
 		Args:    atMostOne,
 	}
-	f, said := addClientFlags(c), addACLFlags(c)
+	f := addClientFlags(c)
+	said := addACLFlags(c, f)
 	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
 		filters, err := said.filters(strings.Join(args, ""))
 		if err != nil {
@@ -81,7 +83,8 @@ func aclDeleteCommand() *cobra.Command {
 		Example: "  cpnode acl delete shop --allow write --topic orders\n  cpnode acl delete shop",
 		Args:    exactly(1),
 	}
-	f, said := addClientFlags(c), addACLFlags(c)
+	f := addClientFlags(c)
+	said := addACLFlags(c, f)
 	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
 	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
 		filters, err := said.filters(principalOf(args[0]))

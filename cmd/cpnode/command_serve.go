@@ -20,7 +20,7 @@ func serveCommand() *cobra.Command {
 		Long: `Runs a node until SIGTERM or Ctrl-C. The nodes of a cluster may be started in any
 order; the first time, it forms once all of them have seen each other.`,
 		Example: `  P=a=127.0.0.1:7491,b=127.0.0.1:7492,c=127.0.0.1:7493
-  cpnode serve --node-id a --data-dir data-a --peers $P \\
+  cpnode serve --node-id a --data-dir data-a --peers $P \
     --http-addr 127.0.0.1:7481 --raft-addr 127.0.0.1:7491`,
 		Args:    exactly(0),
 		GroupID: groupNode,

@@ -166,10 +166,10 @@ func topicListCommand() *cobra.Command {
 }
 
 // listTopics is the whole list.
-func listTopics(ctx context.Context, client *api.Client) (*ops.ListTopicsResponse, error) {
+func listTopics(ctx context.Context, client *api.Client, opts ...api.Option) (*ops.ListTopicsResponse, error) {
 	all := &ops.ListTopicsResponse{}
 	for {
-		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next})
+		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next}, opts...)
 		if err != nil {
 			return nil, err
 		}

@@ -11,9 +11,15 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// packagedAs is the version of the packages, which tools/release/build gives to the linker.
+var packagedAs string
+
 // release is the version that this binary was built from: a tag, or "devel" with
 // the commit where the go command knew it.
 func release() string {
+	if packagedAs != "" {
+		return packagedAs
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "devel"

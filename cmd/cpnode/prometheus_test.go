@@ -99,6 +99,7 @@ func requirePrometheus(t *testing.T) string {
 var (
 	scrapeTargets = regexp.MustCompile(`targets: \[.*\]`)
 	intervals     = regexp.MustCompile(`_interval: 15s`)
+	scrapeLogin   = regexp.MustCompile(`(?m)^ +(scheme|tls_config|authorization):.*$`) // `make deploy-test` tries these
 )
 
 // scrapeConfig is the shipped one for this cluster and for a test's patience. The interval
@@ -113,7 +114,7 @@ func scrapeConfig(t *testing.T, c *cluster) []byte {
 		addrs = append(addrs, n.HTTPAddr)
 	}
 	config = scrapeTargets.ReplaceAll(config, fmt.Appendf(nil, "targets: [%q, %q, %q]", addrs[0], addrs[1], addrs[2]))
-	return intervals.ReplaceAll(config, []byte("_interval: 2s"))
+	return intervals.ReplaceAll(scrapeLogin.ReplaceAll(config, nil), []byte("_interval: 2s"))
 }
 
 // ask decodes the data of an answer of the HTTP API.

@@ -36,7 +36,7 @@ and decides when an object may go: three nodes, one raft log, no database.`,
 		clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(),
 		userCommand(), tokenCommand(), aclCommand(), accessCommand(),
 		checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand(),
-		versionCommand(),
+		versionCommand(), manCommand(),
 	)
 	return root
 }

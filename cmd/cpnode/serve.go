@@ -126,7 +126,9 @@ func (s *service) run(cmd *cobra.Command) error {
 	stopKafka := s.startKafka(embedded)
 	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: s.registry, Access: c.HTTPPolicy(), AllowedHosts: c.Hosts()})
 	served := s.startHTTP(server)
+	notify(s.logger, stateListening)
 	err := await(cmd.Context(), s.logger, s.node, served, s.announce(cmd.OutOrStdout()))
+	notify(s.logger, stateStopping)
 	stopKafka() // what it has taken still goes into the log
 	return errors.Join(err, shutDown(server, s.node))
 }
@@ -187,6 +189,7 @@ func await(ctx context.Context, logger *slog.Logger, node *raftnode.Node, served
 		case <-look.C:
 			if node.Ready() == nil {
 				ready()
+				notify(logger, stateServing)
 				look.Stop()
 			}
 		case <-ctx.Done():

@@ -8,5 +8,9 @@ rule_files:
 
 scrape_configs:
   - job_name: cpnode
+    # docs/deploy.md makes both files. A plain port that asks for no user needs none of these three lines.
+    scheme: https
+    tls_config: {ca_file: ca.pem}
+    authorization: {credentials_file: prometheus.token}
     static_configs:
-      - targets: ["cpnode-a:7480", "cpnode-b:7480", "cpnode-c:7480"]
+      - targets: ["cpnode-a:7443", "cpnode-b:7443", "cpnode-c:7443"]

@@ -242,3 +242,15 @@ groups:
           summary: "{{ $labels.job }}: producers are told to send {{ $value | humanize }} batches a second again"
           action: >-
             Look for "kafka:" in the logs of the nodes: the object store or the control plane does not take records in time.
+
+  - name: cpnode-access
+    rules:
+      - alert: CpnodeClientsRefused
+        expr: sum by (job, port, reason) (rate(cpnode_access_refusals_total[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the {{ $labels.port }} port keeps refusing clients as {{ $labels.reason }}"
+          action: >-
+            The logs of the nodes name address and reason. An application has an old password or token, or lacks a
+            right (cpnode acl list USER); or somebody guesses passwords.

@@ -281,3 +281,12 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeKafkaRecordsNotCommitted", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: clients are refused again and again; a burst is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_access_refusals_total{job="bad", instance="a", port="kafka", reason="unauthorized"}', values: '0+30x40'}
+      - {series: 'cpnode_access_refusals_total{job="good", instance="a", port="http", reason="unauthenticated"}', values: '0x16 200x24'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeClientsRefused", alertstate="firing", job="bad", port="kafka", reason="unauthorized", severity="warning"}', value: 1}]}

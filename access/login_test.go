@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 const wrong = "UNAUTHENTICATED: the credentials are wrong, or no longer valid"
@@ -70,6 +71,7 @@ func TestWrongLoginsAreAlikeAndSlow(t *testing.T) {
 func TestMadeUpSaltsAreAlikeOnAllNodes(t *testing.T) {
 	t.Parallel()
 	w, elsewhere := newWorld(t), newWorld(t)
+	require.NoError(t, elsewhere.store.Update(func(tx *store.WriteTx) error { tx.SetClusterID([16]byte{1}); return nil }))
 	w.user("ada", "secret")
 	elsewhere.user("ada", "secret")
 	salt := w.decoy("bob", ops.ScramSHA256).Salt
@@ -77,6 +79,15 @@ func TestMadeUpSaltsAreAlikeOnAllNodes(t *testing.T) {
 	require.Equal(t, salt, New(w, Config{}).decoy("bob", ops.ScramSHA256).Salt)
 	require.NotEqual(t, salt, w.decoy("eve", ops.ScramSHA256).Salt)
 	require.NotEqual(t, salt, elsewhere.decoy("bob", ops.ScramSHA256).Salt, "a stranger cannot work it out")
+}
+
+// Anybody is shown such a salt, and could try passwords against it without asking the node again.
+func TestMadeUpSaltsDependOnNoPassword(t *testing.T) {
+	t.Parallel()
+	one, other := newWorld(t), newWorld(t)
+	one.user("ada", "secret")
+	other.user("ada", "another")
+	require.Equal(t, one.decoy("bob", ops.ScramSHA256), other.decoy("bob", ops.ScramSHA256))
 }
 
 func TestWhatEndsAnIdentity(t *testing.T) {

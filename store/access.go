@@ -7,7 +7,7 @@ type Access struct {
 	On      bool // every port asks for a user
 	Users   int64
 	ACLs    int64
-	// DecoyKey makes up the salts of users who do not exist, alike on all nodes.
+	// DecoyKey is kept for the digest alone. It comes of the first password: show clients nothing that is made from it.
 	DecoyKey []byte
 }
 

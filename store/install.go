@@ -220,6 +220,7 @@ func (s *Store) replace(rec Record) (err error) {
 	s.cache = cache{}
 	s.recent.Store(noRecent())
 	s.stuck.Store(false)
+	s.lastRoom.Store(0)
 	s.unpin()
 	s.retired.Go(func() {
 		holders.Wait() // bbolt would wait with a mutex, in which no simulated time passes

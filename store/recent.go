@@ -25,12 +25,22 @@ const (
 )
 
 const (
-	// dueLoad is when the active table should go into the file. At maxLoad the next transaction sees to it.
-	dueLoad = 16 << 20
-	maxLoad = 2 * dueLoad
+	// The bounds of loadLimit.
+	minLoad, maxLoad = 256 << 10, 32 << 20
+	// roomPerLoad is what a byte of load may take in the file: each small row may lie on a page of its own.
+	roomPerLoad = 32
 	// deletionLoad is what a deleted row counts beyond its bytes: every scan that comes by must step over it.
 	deletionLoad = 1 << 10
 )
+
+// loadLimit is when the next transaction writes the active table to the file; at half of it the table is due. The file
+// needs room for a copy of all pages that a table changes, or not even deletions would ever get in.
+func (s *Store) loadLimit() int {
+	if s.options.MaxBytes == 0 {
+		return maxLoad
+	}
+	return int(min(max(s.lastRoom.Load()/roomPerLoad, minLoad), maxLoad))
+}
 
 func noRecent() *recent {
 	return &recent{tables: [2]*memtable.Table{active: memtable.New(bucketCount)}}
@@ -64,7 +74,7 @@ func (s *Store) look() (*bbolt.Tx, *recent, error) {
 // Buffered is about how many bytes of committed transactions the file lacks, and whether it is time to write them.
 func (s *Store) Buffered() (bytes int, due bool) {
 	r := s.recent.Load()
-	return r.bytes[active] + r.bytes[frozen], r.load >= dueLoad
+	return r.bytes[active] + r.bytes[frozen], r.load >= s.loadLimit()/2
 }
 
 // Freeze sets aside what was committed so far, for WriteFrozen, unless something is set aside already.
@@ -107,6 +117,7 @@ func (s *Store) writeFrozen() error {
 	err := s.writeTable(t)
 	if s.stuck.Store(err != nil); err == nil {
 		s.changeRecent(func(r *recent) { r.tables[frozen], r.bytes[frozen] = nil, 0 })
+		s.lastRoom.Store(s.room())
 	}
 	return err
 }

@@ -138,3 +138,37 @@ func TestBufferIsBounded(t *testing.T) {
 		require.Len(t, state, 1<<20, "what was committed is still read")
 	})
 }
+
+// A transaction of the file copies each page that it changes. One that finds no room for that never will.
+func TestNearlyFullFileCanBeEmptied(t *testing.T) {
+	const maxBytes, rowsAtOnce = 64 << 20, 300
+	s, rows := openBuffered(t, filepath.Join(t.TempDir(), "state.db"), maxBytes), uint64(0)
+	record := func() {
+		p, err := s.Point(nil)
+		require.NoError(t, err)
+		require.NoError(t, p.Commit(nil))
+	}
+	put := func(from, step uint64, state []byte) error {
+		return s.Update(func(tx *WriteTx) (err error) {
+			for group := from; group < from+rowsAtOnce; group += step {
+				err = errors.Join(err, tx.PutGroupState(group, state))
+			}
+			return err
+		})
+	}
+	for ; s.Room() > maxBytes/4; rows += rowsAtOnce { // where a node stops taking commits
+		require.NoError(t, errors.Join(put(rows, 1, make([]byte, 400)), s.WriteAll()))
+	}
+	insist := func(write func() error) {
+		if err := write(); err != nil {
+			require.True(t, NoSpace(err), err)
+			record()
+			require.NoError(t, write())
+		}
+	}
+	record()
+	for from := uint64(0); from < rows; from += rowsAtOnce {
+		insist(func() error { return put(from, 4, nil) })
+	}
+	insist(s.WriteAll)
+}

@@ -11,6 +11,11 @@ const boltAllocStep = 16 << 20
 func (s *Store) Room() int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+	return s.room()
+}
+
+// room needs mu.
+func (s *Store) room() int64 {
 	if s.db == nil || s.options.MaxBytes == 0 {
 		return math.MaxInt64 / 2
 	}

@@ -113,7 +113,8 @@ type Store struct {
 	filing       sync.Mutex
 	sealed       arena // rows with their checksums, which bbolt keeps until it commits
 	transactions atomic.Uint64
-	stuck        atomic.Bool // the frozen table could not be written
+	stuck        atomic.Bool  // the frozen table could not be written
+	lastRoom     atomic.Int64 // after the last table that was written to this file
 	broken       atomic.Pointer[error]
 
 	receiving atomic.Bool    // by the one Receiver there is

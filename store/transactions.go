@@ -63,7 +63,7 @@ func (s *Store) Begin() (_ *WriteTx, err error) {
 }
 
 func (s *Store) begin() (*WriteTx, error) {
-	if s.stuck.Load() || s.recent.Load().load >= maxLoad {
+	if s.stuck.Load() || s.recent.Load().load >= s.loadLimit() {
 		if err := s.writeAll(); err != nil {
 			return nil, err
 		}

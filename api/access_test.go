@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -117,6 +120,15 @@ func TestAccessInACluster(t *testing.T) {
 		require.Equal(t, "DESCRIBE on CLUSTER", status.Anonymous[0].Right)
 		require.EqualValues(t, 3-len(status.Silent), status.Anonymous[0].Requests)
 	})
+
+	t.Run("who has lost the lead passes commits on as their caller's", func(t *testing.T) {
+		by := &access.Identity{Port: access.PortHTTP, Host: netip.MustParseAddr("192.0.2.1")}
+		files := &CommitFilesRequest{Files: []ops.CommitFileRequest{*commitOf("passed on", 1)}}
+		_, _, err := follower.embedded.run(ctx, by, follower.embedded.operations[commitFilesName], files, raftnode.ReadOptions{})
+		require.NoError(t, err)
+		judged, _ := leader.embedded.guard.Strangers()
+		require.True(t, slices.ContainsFunc(judged, func(s access.Stranger) bool { return s.Address == "192.0.2.1" }))
+	})
 	follower.accessOn(t)
 
 	t.Run("the leader decides", func(t *testing.T) {
@@ -175,6 +187,9 @@ func TestAccessInACluster(t *testing.T) {
 		})
 		follower.send(t, http.MethodDelete, sessionPath, nil, token...)
 		require.Equal(t, http.StatusUnauthorized, follower.send(t, http.MethodGet, sessionPath, nil, token...).status)
+		page := follower.send(t, http.MethodPost, stale, []byte(`{}`), append(token, "X-Cpnode-Page", "1")...)
+		require.Equal(t, http.StatusUnauthorized, page.status, "the page can ask no other node")
+		require.Equal(t, []string{`Bearer realm="cpnode"`}, page.header.Values("WWW-Authenticate"), "Basic would open a dialog")
 	})
 }
 

@@ -168,7 +168,7 @@ func (e *Embedded) check(ctx context.Context, op *operation, req ops.Request, re
 			return answer, info, e.answerTo(ctx, op, err)
 		}
 	}
-	answer, info, err := e.askLeader(ctx, op, req)
+	answer, info, err := e.askLeader(ctx, &e.self, op, req)
 	return answer, info, e.answerTo(ctx, op, err)
 }
 

@@ -90,7 +90,7 @@ func (e *Embedded) runAllowed(ctx context.Context, by *access.Identity, op *oper
 	if err := e.authorize(ctx, by, op, req); err != nil {
 		return nil, Info{}, err
 	}
-	answer, info, err := op.verb.run(ctx, e, req, read)
+	answer, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, by), e, req, read)
 	if !op.write && err == nil && e.node.AccessVersion() != version {
 		// The read may have waited for a newer state, such as the first one of a wiped node.
 		err = e.authorize(ctx, by, op, req)
@@ -101,6 +101,11 @@ func (e *Embedded) runAllowed(ctx context.Context, by *access.Identity, op *oper
 	}
 	return answer, info, err
 }
+
+type callerKey struct{}
+
+// callerOf is who asked for the verb that runs with ctx.
+func callerOf(ctx context.Context) *access.Identity { return ctx.Value(callerKey{}).(*access.Identity) }
 
 // accessChange is the answer to a change of users or rights.
 type accessChange interface{ Change() *ops.AccessChange }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
@@ -26,13 +27,13 @@ func moved(op *operation, read raftnode.ReadOptions, err error) bool {
 	return forLeader(op, read) && (errors.Is(err, raftnode.ErrNotLeader) || errors.Is(err, &ops.Error{Code: ops.ShuttingDown}))
 }
 
-// askLeader is a call of this process that the leader carries out.
-func (e *Embedded) askLeader(ctx context.Context, op *operation, req ops.Request) (any, Info, error) {
+// askLeader has the leader carry out a decoded request.
+func (e *Embedded) askLeader(ctx context.Context, by *access.Identity, op *operation, req ops.Request) (any, Info, error) {
 	body, err := wire.Append(wire.Msgpack, nil, req)
 	if err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	a, err := e.forward(ctx, &wireCall{op: op, by: &e.self, in: wire.Msgpack, out: wire.Msgpack, body: body})
+	a, err := e.forward(ctx, &wireCall{op: op, by: by, in: wire.Msgpack, out: wire.Msgpack, body: body})
 	if err != nil {
 		return nil, Info{}, err
 	}

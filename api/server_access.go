@@ -69,7 +69,8 @@ func (s *Server) identify(r *http.Request) (*access.Identity, error) {
 func hasCredentials(r *http.Request) bool { return len(r.Header["Authorization"]) > 0 }
 
 // fromScript says whether a page in a browser asks, which has a login form of its own.
-func fromScript(r *http.Request) bool { return r.Header.Get("Sec-Fetch-Dest") == "empty" }
+// Browsers say so themselves (Sec-Fetch-Dest) only over TLS and loopback.
+func fromScript(r *http.Request) bool { return r.Header.Get("X-Cpnode-Page") != "" }
 
 func bearer(r *http.Request) string {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")

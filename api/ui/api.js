@@ -24,9 +24,8 @@ export async function request(method, path, headers, body) {
   try {
     answer = await fetch(path, {
       method, body, cache: 'no-store', signal: AbortSignal.timeout(patienceMs),
-      // Over plain HTTP the node cannot tell that a script asks, and its 401 would open the browser's own dialog.
-      credentials: token && !isSecureContext ? 'omit' : 'same-origin',
-      headers: { ...(token && { Authorization: `Bearer ${token}` }), ...headers },
+      // Without X-Cpnode-Page, the node's 401 would open the browser's own dialog.
+      headers: { 'X-Cpnode-Page': '1', ...(token && { Authorization: `Bearer ${token}` }), ...headers },
     });
     text = await answer.text();
   } catch {

@@ -81,7 +81,8 @@ type stateCopier func(ctx context.Context, to io.Writer, progress func(done, tot
 func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
 	var seen api.Info
 	if _, err := client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&seen)); err != nil {
-		if explainTLS(err) != nil { // --stale is no cure for that
+		refused := errors.Is(err, &ops.Error{Code: ops.Unauthenticated}) || errors.Is(err, &ops.Error{Code: ops.Unauthorized})
+		if refused || explainTLS(err) != nil { // --stale is no cure for that
 			return 0, err
 		}
 		return 0, fmt.Errorf("%w; --stale copies what a node has", err)

@@ -94,10 +94,11 @@ func presentTopic(ctx context.Context, client *api.Client, topic *ops.CreateTopi
 		r, topic.TopicID = &ops.DescribeTopicRequest{TopicID: id}, id
 	}
 	known, err := client.DescribeTopic(ctx, r)
-	if err != nil {
+	switch {
+	case errors.Is(err, &ops.Error{Code: ops.Unauthorized}): // who may create a topic need not be allowed to describe it
+	case err != nil:
 		return nil, err
-	}
-	if known.Error == ops.None {
+	case known.Error == ops.None:
 		topic.TopicID = known.TopicID
 		return known, nil
 	}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding"
 	"reflect"
 	"slices"
@@ -268,15 +269,11 @@ func (d *decoder) object(p *plan, v reflect.Value) error {
 
 // member reads the i-th member of an object and returns the bit of its field, 0 for a field that was skipped.
 func (d *decoder) member(p *plan, v reflect.Value, i int, seen uint64) (uint64, error) {
-	name, err := d.name()
+	index, f, err := d.field(p, i)
 	if err != nil {
 		return 0, err
 	}
-	index, f := p.find(name, i)
 	if f == nil {
-		if d.strict {
-			return 0, unknownField(p, string(name))
-		}
 		if _, err := d.next(); err != nil {
 			return 0, err
 		}
@@ -290,6 +287,26 @@ func (d *decoder) member(p *plan, v reflect.Value, i int, seen uint64) (uint64, 
 		return 0, in(f.name, err)
 	}
 	return bit, nil
+}
+
+// field reads the name of the i-th member. It is nil for an unknown one that may be skipped.
+func (d *decoder) field(p *plan, i int) (int, *field, error) {
+	// Most bodies were written by this package, and then the name is the very bytes that it would write.
+	if i < len(p.fields) {
+		if rest, ok := bytes.CutPrefix(d.msgpack.data, p.fields[i].encoded[Msgpack]); ok {
+			d.msgpack.data = rest
+			return i, &p.fields[i], nil
+		}
+	}
+	name, err := d.name()
+	if err != nil {
+		return 0, nil, err
+	}
+	index, f := p.find(name, i)
+	if f == nil && d.strict {
+		return 0, nil, unknownField(p, string(name))
+	}
+	return index, f, nil
 }
 
 // fill gives the fields that were not seen their defaults.

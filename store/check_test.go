@@ -106,10 +106,10 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		return func(_ *testing.T, tx *WriteTx) { change(&tx.meta) }
 	}
 	drop := func(b bucket) func(*testing.T, *WriteTx) {
-		return func(t *testing.T, tx *WriteTx) { tx.deleteRaw(b, firstKey(tx, b, nil)) }
+		return func(_ *testing.T, tx *WriteTx) { tx.deleteRaw(b, firstKey(tx, b, nil)) }
 	}
 	add := func(b bucket, key, payload []byte) func(*testing.T, *WriteTx) {
-		return func(t *testing.T, tx *WriteTx) { tx.putRaw(b, key, bytes.Clone(payload)) }
+		return func(_ *testing.T, tx *WriteTx) { tx.putRaw(b, key, bytes.Clone(payload)) }
 	}
 	group := func(n int, change func(*timeGroup)) func(*testing.T, *WriteTx) {
 		return func(t *testing.T, tx *WriteTx) {
@@ -162,9 +162,9 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"open group's base", log(func(l *Log) { l.open[1].base = 1 << 40 }), "of level 1: stored"},
 		{"log id given twice", log(func(l *Log) { l.ID++ }), "is used twice"},
 		{"log id never given", log(func(l *Log) { l.ID = 1000 }), "was never given"},
-		{"live log of no topic", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketTopics, busy.Topic[:]) }, "the topic is missing"},
+		{"live log of no topic", func(_ *testing.T, tx *WriteTx) { tx.deleteRaw(bucketTopics, busy.Topic[:]) }, "the topic is missing"},
 		{"deleted log of a live topic", log(func(l *Log) { l.Deleted = true }), "deleted true, its topic false"},
-		{"batches of no log", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketLogs, logKey) }, "the log is missing"},
+		{"batches of no log", func(_ *testing.T, tx *WriteTx) { tx.deleteRaw(bucketLogs, logKey) }, "the log is missing"},
 		{"topic's log count", func(t *testing.T, tx *WriteTx) {
 			edit(t, tx, bucketTopics, busy.Topic[:], decodeTopic, appendTopic, func(top *Topic) { top.Logs++ })
 		}, "counts 5 logs, has 4"},
@@ -177,10 +177,10 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"batch_times row missing", drop(bucketBatchTimes), "bucket batch_times, key"},
 		{"batch_times row too many", add(bucketBatchTimes, appendBatchTimeKey(nil, 1, 1, 9), appendTimeGroup(nil, timeGroup{})), "bucket batch_times has"},
 
-		{"block missing", func(t *testing.T, tx *WriteTx) {
+		{"block missing", func(_ *testing.T, tx *WriteTx) {
 			tx.deleteRaw(bucketBatches, nthKey(tx, bucketBatches, appendID(nil, busyLog.ID), 2))
 		}, "does not follow"},
-		{"first block missing", func(t *testing.T, tx *WriteTx) {
+		{"first block missing", func(_ *testing.T, tx *WriteTx) {
 			tx.deleteRaw(bucketBatches, firstKey(tx, bucketBatches, appendID(nil, busyLog.ID)))
 		}, "next row is"},
 		{"block under a later key", block(2, func(key *[]byte, _ *[]Batch) { (*key)[15]++ }), "not the block's first offset"},
@@ -196,7 +196,7 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"uploaded without batches", func(t *testing.T, tx *WriteTx) {
 			edit(t, tx, bucketFiles, appendID(nil, 121), decodeFile, appendFile, func(f *File) { f.State = FileUploaded })
 		}, "file 121: state 1 with batch_count 0"},
-		{"file missing", func(t *testing.T, tx *WriteTx) { tx.deleteRaw(bucketFiles, appendID(nil, 3)) }, "file 3 is missing"},
+		{"file missing", func(_ *testing.T, tx *WriteTx) { tx.deleteRaw(bucketFiles, appendID(nil, 3)) }, "file 3 is missing"},
 		{"file of another name", file(func(f *File) { f.ObjectKey = "other" }), "bucket file_keys, key 6f74686572: row is missing"},
 		{"replay of no file", add(bucketReplays, appendID(nil, 2000), appendReplay(nil, &Replay{})), "replay of file 2000"},
 		{"producer of no log", add(bucketProducers, appendProducerKey(nil, 2000, 1), appendProducer(nil, &Producer{})), "producer 1 of log 2000"},

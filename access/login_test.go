@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 const wrong = "UNAUTHENTICATED: the credentials are wrong, or no longer valid"
@@ -71,11 +70,11 @@ func TestWrongLoginsAreAlikeAndSlow(t *testing.T) {
 func TestMadeUpSaltsAreAlikeOnAllNodes(t *testing.T) {
 	t.Parallel()
 	w, elsewhere := newWorld(t), newWorld(t)
-	require.NoError(t, elsewhere.store.Update(func(tx *store.WriteTx) error { tx.SetClusterID([16]byte{1}); return nil }))
+	w.do(&ops.PutUserRequest{Name: "ada", DecoyKey: "drawn"})
 	w.user("ada", "secret")
 	elsewhere.user("ada", "secret")
 	salt := w.decoy("bob", ops.ScramSHA256).Salt
-	w.user("ada", "another")
+	w.do(&ops.PutUserRequest{Name: "eve", DecoyKey: "drawn later"})
 	require.Equal(t, salt, New(w, Config{}).decoy("bob", ops.ScramSHA256).Salt)
 	require.NotEqual(t, salt, w.decoy("eve", ops.ScramSHA256).Salt)
 	require.NotEqual(t, salt, elsewhere.decoy("bob", ops.ScramSHA256).Salt, "a stranger cannot work it out")

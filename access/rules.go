@@ -13,9 +13,8 @@ import (
 // rules are the users and ACLs of one version of the state. They never change.
 type rules struct {
 	store.Access
-	cluster [16]byte // its id
-	users   map[string]*store.User
-	tokens  map[string]token // by hash
+	users  map[string]*store.User
+	tokens map[string]token // by hash
 	// acls are found by what they are about, so a decision costs the same however many others there are.
 	acls map[subject]*grants
 }
@@ -40,7 +39,7 @@ type grant struct {
 }
 
 func readRules(tx *store.ReadTx) (_ *rules, err error) {
-	r := &rules{cluster: tx.Meta().ClusterID, users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{}}
+	r := &rules{users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{}}
 	r.Access, err = tx.Access()
 	return r, errors.Join(err, tx.Users(r.addUser), tx.ACLs(r.addACL))
 }

@@ -113,7 +113,7 @@ func (g *Guard) credential(name, mechanism string) (*store.Credential, store.Use
 }
 
 // decoy is a credential that no password fits. Its salt stays the same, on every node, as a user's would.
-// Anybody is shown it, so it must come of no password. The cluster's id is the best secret that all nodes share.
+// Anybody is shown it, so it must come of no password.
 func (g *Guard) decoy(name, mechanism string) *store.Credential {
-	return &store.Credential{Mechanism: mechanism, Iterations: ops.MinIterations, Salt: saltOf(mac(scram.SHA256, g.rules().cluster[:], mechanism+name))}
+	return &store.Credential{Mechanism: mechanism, Iterations: ops.MinIterations, Salt: saltOf(mac(scram.SHA256, g.rules().DecoyKey, mechanism+name))}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 
 	"github.com/cpnode/cpnode/access"
@@ -112,6 +113,10 @@ type accessChange interface{ Change() *ops.AccessChange }
 
 // runAccessChange answers once the change holds on every node that can be reached.
 func runAccessChange(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+	if user, ok := req.(*ops.PutUserRequest); ok { // nothing below the log can draw a secret
+		keyed := *user
+		keyed.DecoyKey, req = rand.Text(), &keyed
+	}
 	answer, info, err := runWrite(ctx, e, req, read)
 	if err == nil {
 		answer.(accessChange).Change().Behind = e.node.AwaitEverywhere(ctx)

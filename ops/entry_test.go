@@ -68,7 +68,7 @@ func sampleCommands() []Command {
 		&claimGroups{[]ClaimGroup{{"a", 1, 2}, {"", math.MaxInt32, math.MaxInt64}}},
 		&putGroup{PutGroupRequest{GroupID: "a", GroupEpoch: 1, Generation: 2, ProtocolType: "consumer", Members: 3, State: Bytes{0, 0xff}}},
 		&commitOffsets{[]OffsetCommit{{"a", 1, 2, []CommittedOffset{{idA, 3, 4, 5, "m"}, {idB, 0, math.MaxInt64, -1, ""}}}, {"b", 6, 7, []CommittedOffset{}}}},
-		&putUser{PutUserRequest{"a", true, false, RoleAdmin, []Credential{{ScramSHA256, 4096, Bytes{1}, Bytes{2}, Bytes{3}}}, []string{ScramSHA512}}},
+		&putUser{PutUserRequest{"a", true, false, RoleAdmin, []Credential{{ScramSHA256, 4096, Bytes{1}, Bytes{2}, Bytes{3}}}, []string{ScramSHA512}, ""}},
 		&deleteUser{DeleteUserRequest{"a"}},
 		&createToken{CreateTokenRequest{"a", "t", Bytes{4}, 5}},
 		&deleteToken{DeleteTokenRequest{"a", "t"}},

@@ -20,6 +20,7 @@ type PutUserRequest struct {
 	Role           string       `json:"role" default:"" doc:"admin, who may do everything, or user; empty: as before, and user for a new one."`
 	Credentials    []Credential `json:"credentials" default:"[]" doc:"Each replaces that of its mechanism."`
 	DropMechanisms []string     `json:"drop_mechanisms" default:"[]" oneof:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"Credentials to remove. The user goes with the last one, as in Kafka."`
+	DecoyKey       string       `json:"decoy_key,omitzero" default:"" maxlen:"64" doc:"Leave it out: the leader draws it. The first one makes up the salts of users who do not exist."`
 }
 
 // Credential is what a server keeps of a password for one SCRAM mechanism (RFC 5802).
@@ -111,7 +112,7 @@ func (c *Credential) check(field string) error {
 
 func (r *PutUserRequest) withoutSecrets() any {
 	hidden := *r
-	hidden.Credentials = nil
+	hidden.Credentials, hidden.DecoyKey = nil, ""
 	for _, c := range r.Credentials {
 		hidden.Credentials = append(hidden.Credentials, Credential{Mechanism: c.Mechanism, Iterations: c.Iterations})
 	}
@@ -154,11 +155,10 @@ func (c *putUser) decide(tx *store.ReadTx, _ int64) (out change[*PutUserResponse
 		if len(r.DropMechanisms) > 0 && len(u.Credentials) == 0 {
 			return tx.DropUser(r.Name)
 		}
-		if err := tx.PutUser(r.Name, u); err != nil || len(all.DecoyKey) > 0 || len(r.Credentials) == 0 {
+		if err := tx.PutUser(r.Name, u); err != nil || len(all.DecoyKey) > 0 || r.DecoyKey == "" {
 			return err
 		}
-		key := sha256.Sum256(r.Credentials[0].ServerKey) // the first secret that all nodes share
-		return tx.ChangeAccess(func(a *store.Access) { a.DecoyKey = key[:] })
+		return tx.ChangeAccess(func(a *store.Access) { a.DecoyKey = []byte(r.DecoyKey) })
 	}
 	return out, nil
 }

@@ -83,6 +83,7 @@ func dumpsHideSecrets(t *testing.T, dir string) {
 	secret := regexp.MustCompile(`"(salt|stored_key|server_key|hash|decoy_key)":"[^"]`)
 	for _, what := range []string{"--state", "--log"} {
 		require.Regexp(t, secret, mustRun(t, "dump", dir, what, "--with-secrets"))
+		require.Regexp(t, `"decoy_key":"[^"]`, mustRun(t, "dump", dir, what, "--with-secrets"))
 		require.NotRegexp(t, secret, mustRun(t, "dump", dir, what))
 	}
 	digest := regexp.MustCompile(`"digest":"(\w+)"`).FindStringSubmatch(mustRun(t, "dump", dir))[1]

@@ -51,16 +51,14 @@ var needs = []struct {
 	}},
 }
 
-// setNeeds completes the verbs. It panics at one that nobody has thought about.
+// setNeeds completes the verbs. One that nobody has thought about is for administrators.
 func setNeeds(all map[string]*verb) {
+	for _, v := range all {
+		v.need, v.audited = forAdministrators, v.write
+	}
 	for _, line := range needs {
 		for _, name := range line.verbs {
 			all[name].need, all[name].audited = line.need, line.audited
-		}
-	}
-	for name, v := range all {
-		if v.need == nil {
-			panic("api: rights.go does not say who may ask for " + name)
 		}
 	}
 }

@@ -16,7 +16,12 @@ import (
 // miss it must not.
 func TestWhatWasAnsweredIsNotMissed(t *testing.T) {
 	t.Parallel()
-	n := single(t, nil)
+	for _, sync := range []string{StateSyncAlways, StateSyncInterval} {
+		t.Run(sync, func(t *testing.T) { missesNothing(t, single(t, func(c *Config) { c.StateSync = sync })) })
+	}
+}
+
+func missesNothing(t *testing.T, n *Node) {
 	for i := range 20 {
 		id := store.TopicID{0: byte(i + 1), 15: 2}
 		_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: fmt.Sprint("t", i), NumPartitions: 1}}})

@@ -259,7 +259,7 @@ func TestForwardedRequestWithoutAnAnswer(t *testing.T) {
 // its caller waits and its leader is there.
 func TestForwardWaitsForALongAnswer(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, nil)
+	c := startCluster(t, steady)
 	begun, ended := make(chan struct{}, 1), make(chan error, 1)
 	for _, n := range c.nodes {
 		n.HandleForwarded(func(ctx context.Context, payload []byte) []byte {

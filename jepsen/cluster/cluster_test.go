@@ -111,7 +111,8 @@ func TestUnread(t *testing.T) {
 	require.NoError(t, process.Signal(syscall.SIGTERM))
 	require.NotContains(t, log(), "msg=stopping")
 	goOn()
-	require.NoError(t, n.Stop())
+	<-n.exited // a second signal would end it at once
+	require.NoError(t, n.err)
 	require.Contains(t, log(), "msg=stopping")
 	require.NotContains(t, log(), "\x00")
 }

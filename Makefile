@@ -31,7 +31,7 @@ race:
 race-some:
 	@$(MAKE) --no-print-directory race PACKAGES="./api ./broker ./fsm ./pruner ./purger ./raftnode/peer ./sessions ./switch ./worker"
 	go test -race -short -run 'Reads|Close|Overload|Answer|SameState' ./raftnode
-	go test -race -short -run 'Stream|Snapshot|Close|Received' ./store
+	go test -race -short -run 'Stream|Snapshot|Close|Received|Readers' ./store
 
 lint: $(LINTER)
 	go vet ./...

@@ -68,7 +68,14 @@ func New(dir string) (*Server, error) {
 // away in time.
 var binary = sync.OnceValues(func() (string, error) {
 	_, self, _, _ := runtime.Caller(0)
-	output, err := exec.Command("go", "tool", "-C", filepath.Join(filepath.Dir(self), "versitygw"), "-n", "versitygw").Output()
+	module, err := os.Open(filepath.Join(filepath.Dir(self), "versitygw"))
+	if err != nil {
+		return "", err
+	}
+	defer module.Close() //nolint:errcheck // it was only locked
+	// The tests of several packages come here at once. Without the lock each compiles all of it, which is only slower.
+	_ = syscall.Flock(int(module.Fd()), syscall.LOCK_EX)
+	output, err := exec.Command("go", "tool", "-C", module.Name(), "-n", "versitygw").Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("building the S3 server: %w: %s", err, exit.Stderr)
 	}

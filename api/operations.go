@@ -43,6 +43,7 @@ type ControlPlane interface {
 	ElectLeader(context.Context, *ops.ElectLeaderRequest, ...Option) (*ops.ElectLeaderResponse, error)
 	EnforceRetention(context.Context, *ops.EnforceRetentionRequest, ...Option) (*ops.EnforceRetentionResponse, error)
 	ExpireFences(context.Context, *ops.ExpireFencesRequest, ...Option) (*ops.ExpireFencesResponse, error)
+	ExpireGathered(context.Context, *ops.ExpireGatheredRequest, ...Option) (*ops.ExpireGatheredResponse, error)
 	ExpireOffsets(context.Context, *ops.ExpireOffsetsRequest, ...Option) (*ops.ExpireOffsetsResponse, error)
 	ExpireProducers(context.Context, *ops.ExpireProducersRequest, ...Option) (*ops.ExpireProducersResponse, error)
 	ExpireReplays(context.Context, *ops.ExpireReplaysRequest, ...Option) (*ops.ExpireReplaysResponse, error)
@@ -238,6 +239,12 @@ func (o Operations) EnforceRetention(ctx context.Context, r *ops.EnforceRetentio
 // key is fenced goes by the clock alone.
 func (o Operations) ExpireFences(ctx context.Context, r *ops.ExpireFencesRequest, opts ...Option) (*ops.ExpireFencesResponse, error) {
 	return do[ops.ExpireFencesResponse](ctx, o.by, "expire-fences", r, opts)
+}
+
+// ExpireGathered forgets inline files that lost their last batch longer ago than anybody
+// repeats a commit. They have no object to delete, and leave no fence.
+func (o Operations) ExpireGathered(ctx context.Context, r *ops.ExpireGatheredRequest, opts ...Option) (*ops.ExpireGatheredResponse, error) {
+	return do[ops.ExpireGatheredResponse](ctx, o.by, "expire-gathered", r, opts)
 }
 
 // ExpireOffsets forgets offsets that nobody will ask for: those of groups that have been

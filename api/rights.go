@@ -32,7 +32,7 @@ var needs = []struct {
 	{forBrokers, false, []string{
 		"commit-file", "commit-files", "find-batches", "merge-batches", "list-files", "get-files-to-delete", "delete-files", "is-safe-to-delete-file",
 		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
-		"expire-producers", "expire-fences", "expire-replays", "expire-offsets",
+		"expire-producers", "expire-fences", "expire-replays", "expire-gathered", "expire-offsets",
 		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",
 		"commit-seal", "commit-prefix-in-remote-storage",
 		"claim-groups", "put-group", "commit-offsets",

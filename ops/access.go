@@ -29,11 +29,14 @@ func noSuchUser(name string) AccessChange {
 	return accessRefused(ResourceNotFound, "there is no user %q", name)
 }
 
-// WithoutSecrets is a copy of a request or a command without its salts and hashes, for logs and dumps. One that has
-// none is returned as it is.
+// WithoutSecrets is a copy of a request or a command without its salts, hashes and records, for logs and dumps.
+// One that has none is returned as it is.
 func WithoutSecrets[T any](v T) (_ T, hidden bool) {
 	if s, ok := any(v).(interface{ withoutSecrets() any }); ok {
 		return s.withoutSecrets().(T), true
+	}
+	if c, ok := any(v).(*commitFile); ok && c.request.inline() {
+		return c.withoutRecords().(T), true
 	}
 	return v, false
 }

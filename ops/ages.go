@@ -54,6 +54,10 @@ func (r *ExpireReplaysRequest) keeping(*Settings) Write {
 	return nothing{r, &ExpireReplaysResponse{}}
 }
 
+func (r *ExpireGatheredRequest) keeping(*Settings) Write {
+	return nothing{r, &ExpireGatheredResponse{}}
+}
+
 func (r *PurgeDeletedLogsRequest) keeping(*Settings) Write { return finalPurge{r} }
 
 // finalPurge purges what was deleted for good.

@@ -13,3 +13,17 @@ func (b *Bytes) UnmarshalText(text []byte) (err error) {
 	*b, err = base64.StdEncoding.AppendDecode(nil, text)
 	return err
 }
+
+// Content is Bytes in a struct that can be compared with ==.
+type Content string
+
+// MarshalText implements encoding.TextMarshaler.
+func (c Content) MarshalText() ([]byte, error) { return Bytes(c).MarshalText() }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (c *Content) UnmarshalText(text []byte) error {
+	var b Bytes
+	err := b.UnmarshalText(text)
+	*c = Content(b)
+	return err
+}

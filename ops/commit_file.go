@@ -14,6 +14,7 @@ type CommitFileRequest struct {
 	UploaderBrokerID int32         `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64         `json:"file_size" doc:"Size of the object in bytes."`
 	Batches          []CommitBatch `json:"batches" doc:"Record batches, in the order in which offsets are given."`
+	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"The content, in place of an object: the state keeps it until it is gathered. From feature level 6 on."`
 }
 
 // CommitBatch is one record batch of an object, made by PlainBatch. BaseOffset and
@@ -66,16 +67,23 @@ func (r *CommitFileRequest) Validate(lim Limits) error {
 			return err
 		}
 	}
-	return nil
+	return r.validateBytes()
 }
 
 // Begin logs the commit whole: it is never split.
 func (r *CommitFileRequest) Begin(s Settings) Steps {
-	return &commitSteps{command: commitFile{request: *r, coalesce: s.Coalesce, replayRetentionMs: s.ReplayRetentionMs}}
+	c := commitFile{request: *r, coalesce: s.Coalesce, replayRetentionMs: s.ReplayRetentionMs, inlineBytes: s.InlineBytes}
+	if !r.inline() { // the entry is one that earlier releases read
+		c.request.Bytes, c.inlineBytes = nil, 0
+	}
+	return &commitSteps{command: c}
 }
 
 // knownAt refuses at lower levels what their releases do not know.
 func (r *CommitFileRequest) knownAt(level uint64) error {
+	if r.inline() && level < InlineLevel {
+		return needsInlineLevel("bytes", level)
+	}
 	i := slices.IndexFunc(r.Batches, func(b CommitBatch) bool { return b.BeginsProducer })
 	if i < 0 || level >= GroupsLevel {
 		return nil
@@ -120,6 +128,7 @@ type commitFile struct {
 	request           CommitFileRequest
 	coalesce          bool
 	replayRetentionMs int64
+	inlineBytes       int64
 
 	digest *[digestSize]byte // of the request, once it is known; not logged
 }
@@ -127,7 +136,7 @@ type commitFile struct {
 func (*commitFile) Op() string { return "commit-file" }
 
 func (c *commitFile) fields() []any {
-	return []any{hashed{&c.request, &c.digest}, &c.coalesce, &c.replayRetentionMs}
+	return []any{hashed{&c.request, &c.digest}, &c.coalesce, &c.replayRetentionMs, later{&c.inlineBytes}}
 }
 
 // Apply gives the batches their offsets in order. It is one pass: each batch is

@@ -267,10 +267,15 @@ func (p *commitPlan) write(tx *store.WriteTx) error {
 	}
 	p.kept.Digest, p.kept.ClockMs = digest, p.nowMs
 	req := &p.cmd.request
-	return tx.CreateFile(store.File{
+	f := store.File{
 		ID: id, ObjectKey: req.ObjectKey, Format: req.Format, Reason: store.FileReasonProduce,
 		UploaderBrokerID: req.UploaderBrokerID, CommittedAt: p.nowMs, Size: req.FileSize, BatchCount: int64(len(p.rows)),
-	}, p.kept)
+	}
+	if !req.inline() {
+		return tx.CreateFile(f, p.kept)
+	}
+	tx.CreateInlineFile(f, p.kept, req.Bytes, p.written())
+	return nil
 }
 
 // writeParts writes the logs and producers that changed and keeps, of every

@@ -15,8 +15,8 @@ func (c *commitFile) requestDigest() ([digestSize]byte, error) {
 	return *c.digest, nil
 }
 
-// settled is the result of a commit whose object key is known or fenced, nil
-// when the commit is still to be made.
+// settled is the result of a commit whose object key is known or fenced, or whose bytes
+// are refused; nil when the commit is still to be made.
 func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
 	f, exists, err := tx.FileByKey(c.request.ObjectKey)
 	if err != nil {
@@ -32,7 +32,7 @@ func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
 	if fenced && nowMs < until {
 		return keyFenced(c.request.ObjectKey), nil
 	}
-	return nil, nil
+	return c.refusesBytes(tx)
 }
 
 func keyFenced(key string) *Error {

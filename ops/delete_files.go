@@ -71,10 +71,10 @@ func (c *deleteFiles) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 func (c *deleteFiles) decide(tx *store.ReadTx, key *string, nowMs int64) (change[DeletedFile], error) {
 	answer := DeletedFile{*key, None}
 	f, ok, err := tx.FileByKey(*key)
-	if err != nil || !ok {
+	if err != nil || !ok || f.State == store.FileGathered { // which expire-gathered forgets
 		return change[DeletedFile]{answer: answer}, err
 	}
-	if f.State == store.FileUploaded {
+	if f.State == store.FileUploaded || f.State == store.FileInline {
 		answer.Error = FileInUse
 		return change[DeletedFile]{answer: answer}, nil
 	}

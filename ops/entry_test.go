@@ -83,6 +83,7 @@ func sampleCommands() []Command {
 			Partitions: []RegisterPartition{{1, []int32{2, 3}}, {4, []int32{5}}}}, 10_000},
 		&unfenceBroker{brokerID: 3, epoch: -1, rows: 94},
 		&repairLogs{[]RepairLog{{idA, 1, 80}, {idB, 2, 0}}},
+		&dropGathered{asOfMs: 1_700_000_000_000, retentionMs: 600_000, rows: 41},
 	}
 }
 

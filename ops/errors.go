@@ -52,6 +52,7 @@ const (
 	UnsupportedMediaType    Code = "UNSUPPORTED_MEDIA_TYPE"
 	ObjectKeyConflict       Code = "OBJECT_KEY_CONFLICT"
 	ObjectKeyFenced         Code = "OBJECT_KEY_FENCED"
+	InlineRefused           Code = "INLINE_REFUSED"
 	RequestTooLarge         Code = "REQUEST_TOO_LARGE"
 	Overloaded              Code = "OVERLOADED"
 	Internal                Code = "INTERNAL"

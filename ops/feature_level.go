@@ -13,7 +13,7 @@ const FeatureLevel = 5
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.
-const NewestFeatureLevel = 5
+const NewestFeatureLevel = 6
 
 // TiersLevel is the level from which on the state knows what it may believe of tiered
 // storage. Below it an entry does what it did in the releases that had no such rules.
@@ -31,6 +31,9 @@ const UndeleteLevel = 5
 
 // AccessLevel is the level that brings users, tokens, rights, and the TLS addresses of brokers.
 const AccessLevel = 5
+
+// InlineLevel is the level from which on a commit may bring its bytes along.
+const InlineLevel = 6
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

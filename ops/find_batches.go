@@ -11,6 +11,7 @@ type FindBatchesRequest struct {
 	Requests               []FindBatches `json:"requests"`
 	FetchMaxBytes          int32         `json:"fetch_max_bytes" min:"0" doc:"Budget in bytes for the whole request, spent in its order."`
 	MaxBatchesPerPartition int64         `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit."`
+	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Give inline batches too, with their bytes. Without it a partition's answer ends before the first of them."`
 }
 
 // FindBatches asks for one partition.
@@ -51,6 +52,7 @@ type FoundBatch struct {
 	LogAppendTimestamp int64         `json:"log_append_timestamp"`
 	BatchMaxTimestamp  int64         `json:"batch_max_timestamp"`
 	TimestampType      int8          `json:"timestamp_type"`
+	Bytes              Content       `json:"bytes,omitzero" doc:"Only of an inline batch, which has no object: its byte_size bytes."`
 }
 
 // Validate bounds the request.
@@ -62,6 +64,9 @@ func (r *FindBatchesRequest) Validate(lim Limits) error {
 func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	answer := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
 	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true}
+	if r.Inline {
+		f.inlineLeft = inlineAnswerBytes
+	}
 	if r.MaxBatchesPerPartition > 0 {
 		f.perPartition = int(min(r.MaxBatchesPerPartition, int64(lim.AnswerRows)))
 	}
@@ -73,16 +78,21 @@ func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	return answer, nil
 }
 
+// inlineAnswerBytes bounds the records in an answer, but for the batch that crosses it.
+const inlineAnswerBytes = 4 << 20
+
 // finder spends the budgets of one request.
 type finder struct {
 	tx           *store.ReadTx
 	bytesLeft    int64
+	inlineLeft   int64
 	rowsLeft     int
 	perPartition int
 	empty        bool // no batch was admitted yet: the first one always is
 
 	topicID   store.TopicID // of topicName
 	topicName string
+	content   []byte // of the inline batch that was read last
 }
 
 func (f *finder) find(r *FindBatches, a *FoundBatches) error {
@@ -108,11 +118,20 @@ func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches) error {
 	c := f.tx.Batches(l, r.StartingOffset)
 	for len(a.Batches) < f.perPartition && f.rowsLeft > 0 && (f.empty || (partitionLeft > 0 && f.bytesLeft > 0)) && c.Next() {
 		b := c.Batch()
+		inline, err := f.tx.IsInline(b)
+		if err != nil || inline && f.inlineLeft <= 0 {
+			return err
+		}
 		partitionLeft -= b.ByteSize
 		f.bytesLeft -= b.ByteSize
 		f.rowsLeft--
 		f.empty = false
 		found, err := f.describe(b, r)
+		if err == nil && inline {
+			f.inlineLeft -= b.ByteSize
+			f.content, err = f.tx.AppendInline(f.content[:0], b)
+			found.Bytes = Content(f.content)
+		}
 		if err != nil {
 			return err
 		}

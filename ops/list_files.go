@@ -10,7 +10,7 @@ import (
 type ListFilesRequest struct {
 	After string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
 	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = no limit but that of an answer."`
-	State string `json:"state" default:"" oneof:",uploaded,deleting" doc:"Only files in this state; empty = both."`
+	State string `json:"state" default:"" oneof:",uploaded,deleting,inline,gathered" doc:"Only files in this state; empty = those with an object: uploaded and deleting."`
 }
 
 // ListFilesResponse is one page; Next is empty on the last one. A page may hold
@@ -27,7 +27,7 @@ type FileInfo struct {
 	ObjectKey           string `json:"object_key"`
 	Format              int64  `json:"format"`
 	Reason              string `json:"reason" doc:"What made the file: produce."`
-	State               string `json:"state" doc:"uploaded or deleting."`
+	State               string `json:"state" doc:"uploaded, deleting, inline or gathered."`
 	UploaderBrokerID    int32  `json:"uploader_broker_id"`
 	CommittedAt         int64  `json:"committed_at"`
 	MarkedForDeletionAt int64  `json:"marked_for_deletion_at" doc:"-1 while batches refer to the file."`
@@ -63,7 +63,7 @@ func (r *ListFilesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	answer, rows, looked := &ListFilesResponse{Files: []FileInfo{}}, listRows(r.Limit, lim), 0
 	last := after
 	err = tx.Files(after, func(f *store.File) bool {
-		wanted := r.State == "" || r.State == f.State.String()
+		wanted := r.State == "" && f.State.HasObject() || r.State == f.State.String()
 		switch {
 		case wanted && len(answer.Files) == rows:
 			answer.Next = strconv.FormatInt(answer.Files[rows-1].FileID, 10)
@@ -87,7 +87,7 @@ func fileInfo(f *store.File) FileInfo {
 		FileID: int64(f.ID), ObjectKey: f.ObjectKey, Format: f.Format, Reason: f.Reason.String(), State: f.State.String(),
 		UploaderBrokerID: f.UploaderBrokerID, CommittedAt: f.CommittedAt, MarkedForDeletionAt: -1, Size: f.Size, BatchCount: f.BatchCount,
 	}
-	if f.State == store.FileDeleting {
+	if f.State == store.FileDeleting || f.State == store.FileGathered {
 		info.MarkedForDeletionAt = f.MarkedForDeletionAt
 	}
 	return info

@@ -22,8 +22,9 @@ func (c *mergeBatches) fields() []any { return []any{&c.object, &c.digest, &c.be
 // mergeFile is the file of a command's object; its id is 0 before the first batch in it.
 type mergeFile struct {
 	store.File
-	exists bool
-	added  int64 // batches
+	exists  bool
+	added   int64 // batches
+	gathers bool
 }
 
 // settled is the result where the object key is known to have got further, or must not be
@@ -31,7 +32,7 @@ type mergeFile struct {
 // it is removed, and an answer that was kept is given.
 func (c *mergeBatches) settled(tx *store.ReadTx) (mergeFile, any, error) {
 	f, exists, err := tx.FileByKey(c.object.ObjectKey)
-	file := mergeFile{File: f, exists: exists}
+	file := mergeFile{File: f, exists: exists, gathers: c.object.Gathers}
 	if err != nil {
 		return file, nil, err
 	}
@@ -128,7 +129,13 @@ func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int6
 			f.ID = tx.NextFileID()
 		}
 		m.into.FileID, m.into.ByteOffset = f.ID, b.ByteOffset
-		f.added++
+		joined, err := f.joinLast(tx, m)
+		if err != nil {
+			return err
+		}
+		if !joined {
+			f.added++
+		}
 	}
 	if err := tx.MergeBatches(&m.log, m.level, b.Replaced, m.into, nowMs); err != nil {
 		return err
@@ -136,12 +143,27 @@ func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int6
 	return tx.PutLog(m.key, m.log)
 }
 
+// joinLast lets a gathered batch grow by what follows it in the object. A partition thereby gets one
+// row, however many entries it takes to replace its inline ones.
+func (f *mergeFile) joinLast(tx *store.WriteTx, m *merge) (bool, error) {
+	if !f.gathers {
+		return false, nil
+	}
+	last, ok, err := tx.LastMerged(&m.log, m.level+1)
+	if err != nil || !ok || last.FileID != f.ID || last.Magic != m.into.Magic || last.ByteOffset+last.ByteSize != m.into.ByteOffset {
+		return false, err
+	}
+	add(&last, m.into)
+	m.into = last
+	return true, nil
+}
+
 // find looks for the batches that are to be replaced, and puts together what the one says
 // that replaces them.
 func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 	m := merge{outcome: mergeNoPartition, key: store.LogKey{Topic: b.TopicID, Partition: b.Partition}}
-	l, ok, err := tx.LiveLog(m.key)
-	if err != nil || !ok {
+	l, ok, err := tx.Log(m.key)
+	if err != nil || !ok || l.Deleted && !f.gathers { // a topic in the trash must not keep bytes in the state
 		return m, err
 	}
 	m.log, m.outcome = l, mergeGone
@@ -154,6 +176,11 @@ func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 		}
 		c := tx.LevelBatches(&l, m.level)
 		if c.Next() && c.Batch().ID == uint64(b.FirstBatchID) {
+			// Inline batches are looked for among those that were never merged.
+			if inline, err := tx.IsInline(c.Batch()); err != nil || inline && b.ByteOffset == inPlace {
+				m.outcome = mergeInvalid
+				return m, err
+			}
 			return m, f.join(&m, &c, b)
 		}
 		if c.Err() != nil {

@@ -15,6 +15,7 @@ type MergeBatchesRequest struct {
 	UploaderBrokerID int32        `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64        `json:"file_size" doc:"Size of the object in bytes."`
 	Batches          []MergeBatch `json:"batches" doc:"The batches of the object, those of a partition in the order of their offsets."`
+	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Batches of a partition that touch in the object become one, and deleted topics are served too. From feature level 6 on."`
 }
 
 // MergeBatch is one batch that replaces Replaced consecutive ones: the oldest of a partition
@@ -92,6 +93,9 @@ type mergeSteps struct {
 }
 
 func (s *mergeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
+	if level := tx.Meta().FeatureLevel; s.request.Gathers && level < InlineLevel {
+		return nil, needsInlineLevel("gathers", level)
+	}
 	for len(s.outcomes) < len(s.request.Batches) {
 		cmd, err := s.part()
 		if err != nil {

@@ -57,8 +57,9 @@ func newRun(rt *rapid.T, path string) *modelRun {
 	cfg := model.DefaultConfig()
 	settings.UndeleteWindowMs = rapid.SampledFrom([]int64{60_000, 3000, 86_400_000, 0}).Draw(rt, "undelete window")
 	cfg.Coalesce, cfg.UndeleteWindowMs = settings.Coalesce, settings.UndeleteWindowMs
-	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.UndeleteLevel}).Draw(rt, "feature level")
-	cfg.FeatureLevel = int(level)
+	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.InlineLevel}).Draw(rt, "feature level")
+	settings.InlineBytes = rapid.SampledFrom([]int64{1 << 20, 10_000}).Draw(rt, "inline bytes")
+	cfg.FeatureLevel, cfg.InlineBytes = int(level), settings.InlineBytes
 	r := &modelRun{
 		rt: rt, level: level, model: model.New(cfg), rand: rand.New(rand.NewSource(0)),
 		node:    &node{t: rt, path: path, settings: settings},
@@ -183,6 +184,8 @@ func (r *modelRun) checkEntries(op string, request []byte, before store.Meta, en
 func (r *modelRun) compareState() {
 	nowMs := r.model.ClockMs()
 	r.both("list-files", nowMs, []byte(`{"limit": 0}`))
+	r.both("list-files", nowMs, []byte(`{"limit": 0, "state": "inline"}`))
+	r.both("list-files", nowMs, []byte(`{"limit": 0, "state": "gathered"}`))
 	r.both("get-files-to-delete", nowMs, fmt.Appendf(nil, `{"marked_before": %d}`, nowMs+1))
 	r.both("list-groups", nowMs, []byte(`{}`))
 	r.both("describe-groups", nowMs, []byte(`{"group_ids": ["", "g", "h", "i"]}`))
@@ -204,7 +207,7 @@ func (r *modelRun) compareBatches(nowMs int64, log string) {
 	var info ops.GetLogInfoResponse
 	require.NoError(r.rt, json.Unmarshal(r.both("get-log-info", nowMs, fmt.Appendf(nil, `{"requests": [{%s}]}`, log)), &info))
 	r.both("find-batches", nowMs, fmt.Appendf(nil,
-		`{"requests": [{%s, "starting_offset": %d, "max_partition_fetch_bytes": 2147483647}], "fetch_max_bytes": 2147483647}`,
+		`{"requests": [{%s, "starting_offset": %d, "max_partition_fetch_bytes": 2147483647}], "fetch_max_bytes": 2147483647, "inline": true}`,
 		log, max(0, info.Responses[0].LogStartOffset)))
 }
 

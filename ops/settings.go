@@ -66,6 +66,9 @@ type Settings struct {
 	TierDoubt store.TierDoubt
 	// UndeleteWindowMs is how long trash-topics keeps a topic from the purge.
 	UndeleteWindowMs int64
+	// InlineBytes bounds what commits may have brought along and nobody has gathered yet. It is 0,
+	// which refuses all, until somebody sets it who runs a merge.Gatherer.
+	InlineBytes int64
 }
 
 // DefaultSettings are those of docs/configuration.md.

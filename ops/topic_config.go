@@ -85,6 +85,7 @@ var configKeys = map[string]TopicConfigKey{
 	keyDisklessEnable:      truth("false"),
 	keyRemoteStorageEnable: truth("false"),
 	keyUncleanElection:     truth("false"),
+	keyLatency:             oneOf("inline", "inline", latencyBucket),
 
 	"compression.gzip.level":                  whole(IntConfig, "-1", -1, 9),
 	"compression.lz4.level":                   whole(IntConfig, "9", 1, 17),

@@ -82,7 +82,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 	}
 	require.Equal(t, map[string]bool{
 		"delete-topics": true, "delete-files": true, "delete-records": true, "merge-batches": true, "purge-deleted-logs": true, "prune-diskless-logs": true,
-		"enforce-retention": true, "expire-producers": true, "expire-fences": true, "expire-replays": true, "trash-topics": true, "undelete-topic": true,
+		"enforce-retention": true, "expire-producers": true, "expire-fences": true, "expire-gathered": true, "expire-replays": true, "trash-topics": true, "undelete-topic": true,
 		"create-topics": false, "commit-file": false, "is-safe-to-delete-file": false, "advance-cross-tier-log-start": false,
 		"init-diskless-log": false, "repair-diskless-log": false,
 		"broker-heartbeat": true, "fence-broker": true, "unfence-broker": true, "alter-partition": true, "elect-leader": true,

@@ -31,7 +31,10 @@ const (
 	bucketAccess        bucket = 23 // metaKey -> Access
 	bucketUsers         bucket = 24 // name -> User
 	bucketACLs          bucket = 25 // ACL -> nothing
-	bucketCount                = 26
+	bucketInlineFiles   bucket = 26 // file id -> the logs that got batches in it
+	bucketInlineBytes   bucket = 27 // file id, number -> a chunk of its content
+	bucketGatheredFiles bucket = 28 // when it lost its last batch, file id -> nothing
+	bucketCount                = 29
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -76,6 +79,9 @@ var bucketTable = [bucketCount]struct {
 	bucketAccess:        {name: "access", logical: true, late: true},
 	bucketUsers:         {name: "users", logical: true, late: true},
 	bucketACLs:          {name: "acls", logical: true, late: true},
+	bucketInlineFiles:   {name: "inline_files", logical: true, fill: 1, late: true},
+	bucketInlineBytes:   {name: "inline_bytes", logical: true, fill: 1, late: true},
+	bucketGatheredFiles: {name: "gathered_files", fill: 1, late: true},
 }
 
 // metaKey is the one key of bucketMeta, and of bucketAccess.

@@ -78,6 +78,7 @@ type checker struct {
 	index    [bucketCount]int64 // rows that each index must have
 
 	registrations map[LogKey]Registration
+	inline        map[uint64]*inlineCheck // by file id; what no file has claimed is left
 }
 
 func (c *checker) problem(format string, args ...any) {
@@ -97,6 +98,7 @@ func (c *checker) run() {
 	}
 	c.checkTopics()
 	c.checkLogs()
+	c.checkInline()
 	c.checkBatches()
 	c.checkFiles()
 	c.checkReplays()
@@ -221,7 +223,7 @@ func (c *checker) checkIndexes() {
 	}{
 		{bucketTopicNames, 0}, {bucketDeletedLogs, deletedLogKeySize}, {bucketBatchTimes, batchTimeKeySize},
 		{bucketFileKeys, 0}, {bucketDeletingFiles, deletingKeySize}, {bucketFenceTimes, 0},
-		{bucketReplicas, replicaKeySize}, {bucketTrash, trashKeySize},
+		{bucketReplicas, replicaKeySize}, {bucketTrash, trashKeySize}, {bucketGatheredFiles, deletingKeySize},
 	} {
 		var rows int64
 		c.scan(index.bucket, index.keySize, func([]byte, []byte) error { rows++; return nil })

@@ -133,6 +133,7 @@ func (c *checker) checkBatch(l *logCheck, b *Batch) {
 	if b.ID <= l.lastID || b.ID > c.meta.LastBatchID {
 		bad("has an id out of order or never given")
 	}
+	c.checkInlineBatch(l, b, bad)
 	c.digest.add(batchHash(l.ID, b))
 	c.totals.Batches++
 	c.refs[b.FileID]++

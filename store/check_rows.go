@@ -51,12 +51,20 @@ func (c *checker) checkFiles() {
 		case f.State == FileDeleting && f.BatchCount == 0:
 			c.totals.FilesDeleting++
 			c.expect(bucketDeletingFiles, appendDeletingKey(nil, f.MarkedForDeletionAt, f.ID), nil)
+		case f.State == FileInline && f.BatchCount > 0:
+			c.checkInlineFile(&f)
+		case f.State == FileGathered && f.BatchCount == 0:
+			c.totals.FilesGathered++
+			c.expect(bucketGatheredFiles, appendDeletingKey(nil, f.MarkedForDeletionAt, f.ID), nil)
 		default:
 			c.problem("file %d: state %d with batch_count %d", f.ID, f.State, f.BatchCount)
 		}
 		c.expect(bucketFileKeys, []byte(f.ObjectKey), key)
 		return nil
 	})
+	for _, id := range sortedKeys(c.inline) {
+		c.problem("file %d: has bytes in the state, and is not inline", id)
+	}
 	for _, id := range sortedKeys(c.refs) {
 		c.problem("file %d is missing, %d batches refer to it", id, c.refs[id])
 	}

@@ -104,6 +104,9 @@ var dumpTable = [bucketCount]struct {
 	bucketAccess:        {0, func([]byte) values { return values{} }, accessValues},
 	bucketUsers:         {0, func(k []byte) values { return values{"name": string(k)} }, userValues},
 	bucketACLs:          {0, aclOfKey, noValues},
+	bucketInlineFiles:   {fileKeySize, fileOfKey, inlineFileValues},
+	bucketInlineBytes:   {chunkKeySize, chunkOfKey, chunkValues},
+	bucketGatheredFiles: {deletingKeySize, deletingOfKey, noValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {
@@ -246,7 +249,7 @@ func fileValues(key, payload []byte) (values, error) {
 		"object_key": f.ObjectKey, "format": f.Format, "reason": f.Reason.String(), "state": f.State.String(),
 		"uploader_broker_id": f.UploaderBrokerID, "committed_at": f.CommittedAt, "size": f.Size, "batch_count": f.BatchCount,
 	}
-	if f.State == FileDeleting {
+	if f.State == FileDeleting || f.State == FileGathered {
 		v["marked_for_deletion_at"] = f.MarkedForDeletionAt
 	}
 	return v, err

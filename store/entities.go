@@ -115,14 +115,24 @@ type FileState uint8
 const (
 	FileUploaded FileState = 1
 	FileDeleting FileState = 2
+	FileInline   FileState = 3 // as uploaded, but its bytes lie in the state
+	FileGathered FileState = 4 // it was inline, and its batches were gathered or deleted
 )
 
 func (s FileState) String() string {
-	if s == FileDeleting {
+	switch s {
+	case FileDeleting:
 		return "deleting"
+	case FileInline:
+		return "inline"
+	case FileGathered:
+		return "gathered"
 	}
 	return "uploaded"
 }
+
+// HasObject says whether a file in this state has an object in object storage.
+func (s FileState) HasObject() bool { return s == FileUploaded || s == FileDeleting }
 
 // FileReason says what made a file.
 type FileReason uint8
@@ -149,7 +159,7 @@ type File struct {
 	State               FileState
 	UploaderBrokerID    int32
 	CommittedAt         int64
-	MarkedForDeletionAt int64 // when State is FileDeleting
+	MarkedForDeletionAt int64 // when State is FileDeleting or FileGathered
 	Size                int64
 	BatchCount          int64 // batch rows that refer to it
 }
@@ -229,6 +239,10 @@ type Totals struct {
 
 	Groups       int64 `json:"groups"`
 	GroupOffsets int64 `json:"group_offsets"`
+
+	FilesInline   int64 `json:"files_inline"`
+	FilesGathered int64 `json:"files_gathered"`
+	InlineBytes   int64 `json:"inline_bytes"`
 }
 
 // TierDoubt says that the state was set back: what remote storage lists of a topic that is

@@ -71,23 +71,27 @@ func (tx *WriteTx) CreateFile(f File, p Replay) error {
 	if f.BatchCount == 0 {
 		tx.markFile(&f, f.CommittedAt)
 	}
+	tx.putFile(&f, &p)
+	return nil
+}
+
+func (tx *WriteTx) putFile(f *File, p *Replay) {
 	tx.changes++
 	tx.meta.Totals.Replays++
 	delete(tx.files.slots, f.ID) // it may have been looked for
 	id := appendID(tx.arena.buf(fileKeySize), f.ID)
-	tx.putNew(bucketFiles, id, appendFile(tx.arena.buf(128), &f))
-	tx.putNew(bucketReplays, id, appendReplay(tx.arena.buf(160), &p))
+	tx.putNew(bucketFiles, id, appendFile(tx.arena.buf(128), f))
+	tx.putNew(bucketReplays, id, appendReplay(tx.arena.buf(160), p))
 	tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id)
-	return nil
 }
 
-// ExtendFile adds batches to a file that has some, and replaces its replay, which must exist.
+// ExtendFile adds batches to a file that has some, or none to any, and replaces its replay, which must exist.
 func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	f, ok, err := tx.File(id)
 	if err != nil {
 		return err
 	}
-	if !ok || f.State != FileUploaded {
+	if !ok || f.State != FileUploaded && batches > 0 {
 		return corrupt(bucketFiles, appendID(nil, id), "file to extend is missing or has no batch")
 	}
 	f.BatchCount += batches
@@ -97,7 +101,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	return tx.put(bucketReplays, appendID(tx.arena.buf(fileKeySize), id), appendReplay(tx.arena.buf(160), &p))
 }
 
-// releaseFile takes one batch from a file and says whether it was the last.
+// releaseFile takes one batch from a file and says whether its object may be deleted now.
 func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) {
 	s, err := tx.files.slot(&tx.ReadTx, id)
 	if err != nil {
@@ -109,6 +113,9 @@ func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) 
 	tx.files.touch(id, s)
 	if s.value.BatchCount--; s.value.BatchCount > 0 {
 		return false, nil
+	}
+	if s.value.State == FileInline {
+		return false, tx.dropInline(&s.value, nowMs)
 	}
 	tx.markFile(&s.value, nowMs)
 	return true, nil
@@ -124,19 +131,23 @@ func (tx *WriteTx) markFile(f *File, nowMs int64) {
 // DeletingFiles calls fn for each file marked for deletion before ms, oldest
 // mark first, then by file id, until it returns false.
 func (tx *ReadTx) DeletingFiles(beforeMs int64, fn func(*File) bool) error {
-	return tx.scan(bucketDeletingFiles, nil, func(k, _ []byte) (bool, error) {
+	return tx.markedFiles(bucketDeletingFiles, beforeMs, fn)
+}
+
+func (tx *ReadTx) markedFiles(index bucket, beforeMs int64, fn func(*File) bool) error {
+	return tx.scan(index, nil, func(k, _ []byte) (bool, error) {
 		if due := decodeTime(k) < beforeMs; !due {
 			return false, nil
 		}
 		f, ok, err := tx.File(decodeID(k[8:]))
 		if err == nil && !ok {
-			err = corrupt(bucketDeletingFiles, k, "file is missing")
+			err = corrupt(index, k, "file is missing")
 		}
 		return err == nil && fn(&f), err
 	})
 }
 
-// ForgetFile removes a file in state deleting, and its replay.
+// ForgetFile removes a file in state deleting or gathered, and its replay.
 func (tx *WriteTx) ForgetFile(f *File) error {
 	if _, err := tx.files.remove(tx, f.ID); err != nil {
 		return err
@@ -144,10 +155,14 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 	if err := tx.delete(bucketFileKeys, []byte(f.ObjectKey)); err != nil {
 		return err
 	}
-	if err := tx.delete(bucketDeletingFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), f.MarkedForDeletionAt, f.ID)); err != nil {
+	index, total := bucketDeletingFiles, &tx.meta.Totals.FilesDeleting
+	if f.State == FileGathered {
+		index, total = bucketGatheredFiles, &tx.meta.Totals.FilesGathered
+	}
+	if err := tx.delete(index, appendDeletingKey(tx.arena.buf(deletingKeySize), f.MarkedForDeletionAt, f.ID)); err != nil {
 		return err
 	}
-	tx.meta.Totals.FilesDeleting--
+	*total--
 	_, ok, err := tx.Replay(f.ID)
 	if err != nil || !ok {
 		return err

@@ -71,11 +71,17 @@ func (tx *ReadTx) LevelBatches(l *Log, n int) BatchCursor {
 // MergeBatches replaces the oldest n batches of a level below MergeLevels, of which there
 // must be so many, by one of the next: into, which has their offsets and bytes, gets an id. Files
 // are released as by TrimBatches, except the one that into is in. It updates l, which the caller puts.
+// Where into begins with the LastMerged of the next level, it replaces that one too.
 func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs int64) error {
 	from, to := l.level(level), l.level(level+1)
 	if to.ID == 0 {
 		tx.meta.LastLogID++
 		to.ID = tx.meta.LastLogID
+	}
+	if to.Batches() > 0 && into.BaseOffset < to.HighWatermark {
+		if err := tx.takeBackLast(&to); err != nil {
+			return err
+		}
 	}
 	oldest := to.Batches() == 0
 	for above := level + 2; above <= MergeLevels; above++ {

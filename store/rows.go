@@ -291,7 +291,8 @@ func appendMeta(b []byte, m *Meta) []byte {
 		b = binary.AppendVarint(b, v)
 	}
 	late := []uint64{m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless)}
-	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 {
+	inline := t.FilesInline != 0 || t.FilesGathered != 0
+	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 && !inline {
 		return b // earlier releases read no further
 	}
 	for _, v := range late {
@@ -300,11 +301,16 @@ func appendMeta(b []byte, m *Meta) []byte {
 	for _, v := range t.ByStage {
 		b = binary.AppendUvarint(b, uint64(v))
 	}
-	if m.Doubt.Index != 0 || t.Groups != 0 {
+	if m.Doubt.Index != 0 || t.Groups != 0 || inline {
 		b = binary.AppendVarint(binary.AppendUvarint(b, m.Doubt.Index), m.Doubt.CreatedMs)
 	}
-	if t.Groups != 0 { // and so there are no offsets
+	if t.Groups != 0 || inline { // without groups there are no offsets
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(t.Groups)), uint64(t.GroupOffsets))
+	}
+	if inline {
+		for _, v := range []int64{t.FilesInline, t.FilesGathered, t.InlineBytes} {
+			b = binary.AppendVarint(b, v)
+		}
 	}
 	return b
 }
@@ -333,6 +339,9 @@ func decodeMeta(payload []byte) (Meta, error) {
 	}
 	if len(r.buf) > 0 {
 		t.Groups, t.GroupOffsets = int64(r.uint()), int64(r.uint())
+	}
+	if len(r.buf) > 0 {
+		t.FilesInline, t.FilesGathered, t.InlineBytes = r.int(), r.int(), r.int()
 	}
 	return m, r.done(bucketMeta, metaKey)
 }

@@ -60,6 +60,7 @@ func sampleState(t testing.TB, s *Store) {
 	update(t, s, func(tx *WriteTx) {
 		sampleTrash(t, tx)
 		sampleAccess(t, tx)
+		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})

@@ -29,6 +29,7 @@ func newReplayer(dataDir string, featureLevel uint64) (*replayer, error) {
 		return nil, err
 	}
 	r := &replayer{dir: dir, settings: ops.DefaultSettings()}
+	r.settings.InlineBytes = ops.DefaultInlineBytes
 	if featureLevel == 0 && dataDir == "" {
 		featureLevel = ops.FeatureLevel
 	}

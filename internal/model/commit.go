@@ -13,6 +13,7 @@ type commitRequest struct {
 	Uploader  int32         `json:"uploader_broker_id"`
 	FileSize  int64         `json:"file_size"`
 	Batches   []commitBatch `json:"batches"`
+	Bytes     []byte        `json:"bytes,omitempty"`
 }
 
 // UnmarshalJSON fills in the defaults.
@@ -64,20 +65,26 @@ type commitBatchAnswer struct {
 }
 
 func (m *Model) commitFile(r commitRequest) (any, string) {
-	if !m.wellFormed(r) {
+	if !m.wellFormed(r) || len(r.Bytes) > 0 && !r.holdsItsBatches() {
 		return nil, invalidRequest
 	}
 	if len(r.Batches) == 0 {
 		return commitAnswer{Batches: []commitBatchAnswer{}}, ""
 	}
 	if m.cfg.FeatureLevel < groupsLevel && slices.ContainsFunc(r.Batches, func(b commitBatch) bool { return b.Begins }) {
-		return nil, "UNSUPPORTED_FEATURE_LEVEL"
+		return nil, unsupportedLevel
+	}
+	if m.cfg.FeatureLevel < inlineLevel && len(r.Bytes) > 0 {
+		return nil, unsupportedLevel
 	}
 	if f := m.file(r.ObjectKey); f != nil {
 		return m.replay(f, r)
 	}
 	if m.fenced(r.ObjectKey) {
 		return nil, keyFenced
+	}
+	if len(r.Bytes) > 0 && !m.takesBytes(r) {
+		return nil, "INLINE_REFUSED"
 	}
 	return m.commitNew(r), ""
 }
@@ -113,7 +120,7 @@ func (m *Model) commitNew(r commitRequest) commitAnswer {
 	m.nextFileID++
 	f := &file{
 		id: m.nextFileID, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize,
-		committedAt: m.now, markedAt: live,
+		committedAt: m.now, markedAt: live, bytes: r.Bytes,
 	}
 	m.files = append(m.files, f)
 	var answer commitAnswer

@@ -25,7 +25,7 @@ type markedFile struct {
 func (m *Model) getFilesToDelete(r filesToDeleteRequest) (any, string) {
 	answer := filesToDeleteAnswer{[]markedFile{}}
 	for _, f := range m.files {
-		if f.markedAt != live && f.markedAt < r.MarkedBefore {
+		if f.state() == "deleting" && f.markedAt < r.MarkedBefore {
 			answer.Files = append(answer.Files, markedFile{f.key, f.markedAt, f.size})
 		}
 	}
@@ -61,7 +61,7 @@ func (m *Model) deleteFiles(r deleteFilesRequest) (any, string) {
 
 func (m *Model) deleteFile(key string) string {
 	f := m.file(key)
-	if f == nil {
+	if f == nil || f.state() == "gathered" {
 		return noError
 	}
 	if f.markedAt == live {
@@ -126,7 +126,12 @@ type listFilesAnswer struct {
 }
 
 func (f *file) state() string {
-	if f.markedAt == live {
+	switch {
+	case f.inline() && f.markedAt == live:
+		return "inline"
+	case f.inline():
+		return "gathered"
+	case f.markedAt == live:
 		return "uploaded"
 	}
 	return "deleting"
@@ -151,7 +156,7 @@ func (m *Model) listFiles(r listRequest) (any, string) {
 	count := m.references()
 	var last int64
 	for _, f := range m.files {
-		if f.id <= after || r.State != "" && r.State != f.state() {
+		if f.id <= after || r.State == "" && f.inline() || r.State != "" && r.State != f.state() {
 			continue
 		}
 		if capped(len(answer.Files), r.Limit) {

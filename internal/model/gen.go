@@ -103,6 +103,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= undeleteLevel && g.one(16) {
 		chosen, plain = pick(g, trashGenerators...), true
 	}
+	if m.cfg.FeatureLevel >= inlineLevel && g.one(8) {
+		chosen, plain = pick(g, inlineGenerators...), false
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -25,6 +25,9 @@ func (g *Gen) commitFile(m *Model) any {
 			offset += g.upTo(3)
 		}
 	}
+	if m.cfg.FeatureLevel >= inlineLevel && !g.one(3) {
+		g.addBytes(&r, offset)
+	}
 	g.spoil(&r)
 	g.commits = append(g.commits, r)
 	g.commits = g.commits[max(0, len(g.commits)-recentCommits):]

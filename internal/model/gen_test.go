@@ -94,6 +94,12 @@ func TestGeneratorReachesTheTrash(t *testing.T) {
 		"undelete-topic TOPIC_ALREADY_EXISTS", "undelete-topic INVALID_REQUEST", "undelete-topic UNKNOWN_TOPIC_ID"})
 }
 
+func TestGeneratorReachesInlineFiles(t *testing.T) {
+	m := atLevel(inlineLevel)
+	m.cfg.InlineBytes = 10_000
+	reachOutcomes(t, m, []string{"commit-file error INLINE_REFUSED", "expire-gathered removed"})
+}
+
 // atLevel is a model at a feature level.
 func atLevel(level int) *Model {
 	cfg := DefaultConfig()

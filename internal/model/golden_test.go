@@ -28,7 +28,7 @@ func TestGoldenTraces(t *testing.T) {
 	for _, of := range []struct {
 		level    int
 		patterns []string
-	}{{2, []string{"*"}}, {3, []string{"level-3/*", "datapath-*"}}, {4, []string{"level-3/*", "level-4/*", "datapath-*"}}, {5, []string{"level-5/*"}}} {
+	}{{2, []string{"*"}}, {3, []string{"level-3/*", "datapath-*"}}, {4, []string{"level-3/*", "level-4/*", "datapath-*"}}, {5, []string{"level-5/*"}}, {6, []string{"level-6/*"}}} {
 		for _, pattern := range of.patterns {
 			files, err := filepath.Glob("../../testdata/golden/" + pattern + ".jsonl")
 			require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestGoldenTraces(t *testing.T) {
 
 func replayTrace(t *testing.T, level int, lines [][]byte) {
 	cfg := model.DefaultConfig()
-	cfg.FeatureLevel = level
+	cfg.FeatureLevel, cfg.InlineBytes = level, 256<<20
 	m := model.New(cfg)
 	for i, text := range lines {
 		var line traceLine

@@ -20,6 +20,7 @@ type mergeRequest struct {
 	Uploader  int32        `json:"uploader_broker_id"`
 	FileSize  int64        `json:"file_size"`
 	Batches   []mergeBatch `json:"batches"`
+	Gathers   bool         `json:"gathers,omitempty"`
 }
 
 // UnmarshalJSON fills in the defaults.
@@ -62,6 +63,9 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 	if !m.legalKey(r.ObjectKey) || slices.ContainsFunc(r.Batches, malformed) {
 		return nil, invalidRequest
 	}
+	if r.Gathers && m.cfg.FeatureLevel < inlineLevel {
+		return nil, unsupportedLevel
+	}
 	if len(r.Batches) == 0 {
 		return mergeAnswer{Batches: []mergedBatch{}}, ""
 	}
@@ -83,7 +87,7 @@ func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
 	f := &file{id: m.nextFileID + 1, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize, committedAt: m.now, markedAt: live, merged: true}
 	var answer mergeAnswer
 	for _, b := range r.Batches {
-		problem := m.mergeBatch(f, b)
+		problem := m.mergeBatch(f, b, r.Gathers)
 		m.changed = m.changed || problem == noError
 		answer.Batches = append(answer.Batches, mergedBatch{b.target, problem})
 	}
@@ -97,8 +101,11 @@ func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
 }
 
 // mergeBatch puts one batch in the place of others, or says why not.
-func (m *Model) mergeBatch(f *file, b mergeBatch) string {
+func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	l := m.log(b.target)
+	if gathers {
+		l = m.anyLog(b.target)
+	}
 	if l == nil {
 		return unknownPartition
 	}
@@ -113,7 +120,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch) string {
 	}
 	into.byteSize = 0
 	for i, x := range old {
-		if x.magic != into.magic || x.fileID == f.id && b.ByteOffset != inPlace {
+		if x.magic != into.magic || x.fileID == f.id && b.ByteOffset != inPlace || m.bytesOf(x) != nil && b.ByteOffset == inPlace {
 			return invalidRequest
 		}
 		if b.ByteOffset != inPlace { // the records say themselves when they were appended
@@ -142,6 +149,9 @@ func (m *Model) mergeBatch(f *file, b mergeBatch) string {
 	into.id = m.nextBatchID
 	into.merges++
 	l.batches = slices.Concat(l.batches[:from], []batch{into}, l.batches[from+len(old):])
+	if gathers && b.ByteOffset != inPlace {
+		l.joinAt(from)
+	}
 	return noError
 }
 

@@ -14,6 +14,7 @@ type Config struct {
 	ForgottenKeyRetentionMs int64 // how long delete-files fences a key
 	ObjectFenceRetentionMs  int64 // how long is-safe-to-delete-file fences a key
 	UndeleteWindowMs        int64 // how long trash-topics keeps a topic
+	InlineBytes             int64 // what may lie inline
 	MaxAnswerRows           int   // rows of one answer, over all its items
 	MaxPartitionsPerTopic   int   // partitions are below it
 	MaxObjectKeyBytes       int
@@ -134,6 +135,7 @@ type file struct {
 	replay      *replay
 	merged      bool // merge-batches made it
 	merge       *mergeReplay
+	bytes       []byte // that its commit brought along
 }
 
 // replay answers a retry; nil once expired rows were removed.
@@ -220,6 +222,7 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"expire-offsets":                  decoded((*Model).expireOffsets),
 	"expire-producers":                decoded((*Model).expireProducers),
 	"expire-fences":                   decoded((*Model).expireFences),
+	"expire-gathered":                 decoded((*Model).expireGathered),
 	"expire-replays":                  decoded((*Model).expireReplays),
 }
 
@@ -294,7 +297,9 @@ func (m *Model) markFiles() int64 {
 	for _, f := range m.files {
 		if f.markedAt == live && count[f.id] == 0 {
 			f.markedAt = m.now
-			marked++
+			if !f.inline() {
+				marked++
+			}
 		}
 	}
 	return marked

@@ -15,6 +15,7 @@ type findRequest struct {
 	Requests   []find    `json:"requests"`
 	MaxBytes   fetchSize `json:"fetch_max_bytes"`
 	MaxBatches natural   `json:"max_batches_per_partition"`
+	Inline     bool      `json:"inline,omitempty"`
 }
 
 type findAnswer struct {
@@ -38,6 +39,7 @@ type foundBatch struct {
 	AppendTimestamp int64  `json:"log_append_timestamp"`
 	MaxTime         int64  `json:"batch_max_timestamp"`
 	TimestampType   int8   `json:"timestamp_type"`
+	Bytes           []byte `json:"bytes,omitempty"`
 }
 
 func (m *Model) findBatches(r findRequest) (any, string) {
@@ -49,7 +51,7 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 		own := int64(q.MaxBytes) // of this partition
 		for _, b := range m.batchesFrom(q.target, q.StartingOffset, a.Error) {
 			withinBytes := own > 0 && left > 0
-			if rows > 0 && !withinBytes || capped(len(a.Batches), r.MaxBatches) || rows == m.cfg.MaxAnswerRows {
+			if rows > 0 && !withinBytes || capped(len(a.Batches), r.MaxBatches) || rows == m.cfg.MaxAnswerRows || !r.Inline && m.bytesOf(b) != nil {
 				break
 			}
 			a.Batches = append(a.Batches, m.foundBatch(q.target, b))
@@ -92,7 +94,7 @@ func (m *Model) foundBatch(at target, b batch) foundBatch {
 		BatchID: b.id, ObjectKey: m.fileByID(b.fileID).key, Magic: b.magic,
 		target: at, TopicName: m.topics[at.TopicID].name,
 		ByteOffset: b.byteOffset, ByteSize: b.byteSize, BaseOffset: b.baseOffset, LastOffset: b.lastOffset,
-		AppendTimestamp: b.appendTimestamp, MaxTime: b.maxTime, TimestampType: b.timestampType,
+		AppendTimestamp: b.appendTimestamp, MaxTime: b.maxTime, TimestampType: b.timestampType, Bytes: m.bytesOf(b),
 	}
 }
 

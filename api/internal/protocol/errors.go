@@ -29,6 +29,7 @@ var Errors = map[ops.Code]ErrorKind{
 	ops.MethodNotAllowed:        {Status: http.StatusMethodNotAllowed, Meaning: "The path takes another method; see Allow."},
 	ops.ObjectKeyConflict:       {Status: http.StatusConflict, Meaning: "The object key was committed before, with other content or too long ago."},
 	ops.ObjectKeyFenced:         {Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or was forgotten."},
+	ops.InlineRefused:           {Status: http.StatusConflict, Meaning: "The bytes of a commit are not taken: put them into an object."},
 	ops.RequestTooLarge:         {Status: http.StatusRequestEntityTooLarge, Meaning: "The body, its items or its log entry exceed a limit."},
 	ops.UnsupportedMediaType:    {Status: http.StatusUnsupportedMediaType, Meaning: "Bodies are application/json or application/msgpack."},
 	ops.Overloaded:              {Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too much is in flight; nothing was proposed."},

@@ -1,0 +1,89 @@
+package ops
+
+import (
+	"fmt"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// DefaultInlineBytes is Settings.InlineBytes of a cpnode that has an object store.
+const DefaultInlineBytes = 256 << 20
+
+const (
+	keyLatency    = "diskless.latency"
+	latencyBucket = "bucket"
+)
+
+// TakesInline says whether the records of a topic with this config may enter the log.
+func TakesInline(config map[string]string) bool { return config[keyLatency] != latencyBucket }
+
+func (r *CommitFileRequest) inline() bool { return len(r.Bytes) > 0 }
+
+// validateBytes refuses batches that could not be read from the bytes, or would be larger when gathered.
+func (r *CommitFileRequest) validateBytes() error {
+	if !r.inline() {
+		return nil
+	}
+	if r.FileSize != int64(len(r.Bytes)) {
+		return invalid("file_size", "must be %d, the size of bytes", len(r.Bytes))
+	}
+	end := int64(0)
+	for i := range r.Batches {
+		b := &r.Batches[i]
+		if b.ByteOffset < end || b.ByteSize > r.FileSize-b.ByteOffset {
+			return invalid(fmt.Sprintf("batches[%d].byte_offset", i), "the batch must lie within bytes, behind the one before it")
+		}
+		end = b.ByteOffset + b.ByteSize
+	}
+	return nil
+}
+
+func needsInlineLevel(field string, level uint64) *Error {
+	return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, InlineLevel, level)
+}
+
+// refusesBytes is the result of a new commit whose bytes the state does not take, else nil.
+func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
+	const cure = "; put them into an object, and commit that"
+	if !c.request.inline() {
+		return nil, nil
+	}
+	if c.inlineBytes == 0 {
+		return Errorf(InlineRefused, "bytes: the leader has no object store to gather them into, or inline.max.bytes is 0"+cure), nil
+	}
+	if held := tx.Meta().Totals.InlineBytes; c.request.FileSize > c.inlineBytes-held {
+		return Errorf(InlineRefused, "bytes: %d lie inline already, of at most %d (inline.max.bytes)"+cure, held, c.inlineBytes), nil
+	}
+	var seen store.TopicID
+	for i := range c.request.Batches {
+		if c.request.Batches[i].TopicID == seen {
+			continue
+		}
+		seen = c.request.Batches[i].TopicID
+		t, _, err := tx.Topic(seen)
+		if err != nil {
+			return nil, err
+		}
+		if !TakesInline(t.Config) {
+			return Errorf(InlineRefused, "bytes: topic %s has %s=%s"+cure, t.Name, keyLatency, latencyBucket), nil
+		}
+	}
+	return nil, nil
+}
+
+// written are the logs that got batches.
+func (p *commitPlan) written() (logs []store.LogKey) {
+	for i := range p.parts {
+		if part := &p.parts[i]; part.next != part.first {
+			logs = append(logs, part.key)
+		}
+	}
+	return logs
+}
+
+// withoutRecords has zeros in their place.
+func (c *commitFile) withoutRecords() any {
+	hidden := *c
+	hidden.request.Bytes, hidden.digest = make(Bytes, len(c.request.Bytes)), nil
+	return &hidden
+}

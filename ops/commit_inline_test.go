@@ -1,0 +1,132 @@
+package ops_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+var (
+	smallTopic = store.TopicID{15: 1}
+	smallBytes = bytes.Repeat([]byte("hello"), 20)
+)
+
+func small(key string) *ops.CommitFileRequest {
+	return &ops.CommitFileRequest{ObjectKey: key, FileSize: 100, Bytes: smallBytes, Batches: []ops.CommitBatch{ops.PlainBatch(smallTopic, 0, 1).At(0, 100)}}
+}
+
+func gathers(key string, ids ...int64) *ops.MergeBatchesRequest {
+	r := &ops.MergeBatchesRequest{ObjectKey: key, Gathers: true}
+	for i, id := range ids {
+		r.Batches = append(r.Batches, ops.MergeBatch{TopicID: smallTopic, FirstBatchID: id, Replaced: 1, ByteOffset: int64(100 * i), ByteSize: 100})
+	}
+	return r
+}
+
+// inlineNode has room for three small commits.
+func inlineNode(t *testing.T, level uint64, config map[string]string) *node {
+	n := newNode(t, rows(1))
+	n.settings.InlineBytes = 300
+	n.level(level)
+	n.takes(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: smallTopic, TopicName: "small", NumPartitions: 1, Config: config}}}, startMs)
+	return n
+}
+
+func (n *node) takes(r ops.Request, nowMs int64) any {
+	n.t.Helper()
+	answer, err := n.run(r, nowMs)
+	require.NoError(n.t, err)
+	return answer
+}
+
+func (n *node) refusesUnlogged(r ops.Request, says string) {
+	n.t.Helper()
+	logged := len(n.log)
+	_, err := n.run(r, startMs)
+	require.ErrorContains(n.t, err, says)
+	require.Len(n.t, n.log, logged)
+}
+
+func TestRefusedBytesNeverEnterTheLog(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel-1, nil)
+	n.refusesUnlogged(small("a"), "bytes: needs feature level 6")
+	n.refusesUnlogged(gathers("g", 1), "gathers: needs feature level 6")
+	inlineNode(t, ops.InlineLevel, map[string]string{"diskless.latency": "bucket"}).refusesUnlogged(small("a"), "diskless.latency=bucket")
+
+	n = inlineNode(t, ops.InlineLevel, nil)
+	wrong := small("a")
+	wrong.Batches[0].ByteOffset = 1
+	n.refusesUnlogged(wrong, "batches[0].byte_offset")
+	wrong.FileSize = 101
+	n.refusesUnlogged(wrong, "file_size: must be 100")
+	for _, key := range []string{"a", "b", "c", "a"} { // a repeat needs no room
+		n.takes(small(key), startMs)
+	}
+	n.refusesUnlogged(small("d"), "INLINE_REFUSED: bytes: 300 lie inline already")
+	n.settings.InlineBytes = 0
+	n.refusesUnlogged(small("d"), "no object store")
+}
+
+func TestCommitWithoutBytesIsLoggedAsBefore(t *testing.T) {
+	with, without := inlineNode(t, ops.InlineLevel-1, nil), inlineNode(t, ops.InlineLevel-1, nil)
+	r := small("a")
+	r.Bytes = ops.Bytes{}
+	with.takes(r, startMs)
+	r.Bytes, without.settings.InlineBytes = nil, 0
+	without.takes(r, startMs)
+	require.Equal(t, without.log, with.log)
+}
+
+func TestGatheredCommitIsAnsweredAgainUntilItIsForgotten(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel, nil)
+	first := n.takes(small("a"), startMs).(*ops.CommitFileResponse)
+	n.takes(gathers("g", 1), 2000)
+	n.takes(&ops.DeleteFilesRequest{ObjectKeys: []string{"a"}}, 2000)
+	end := 2000 + n.settings.ForgottenKeyRetentionMs
+	n.takes(&ops.ExpireGatheredRequest{}, end)
+	require.Equal(t, &ops.CommitFileResponse{Batches: first.Batches, Replayed: true}, n.takes(small("a"), end))
+	n.takes(&ops.ExpireGatheredRequest{}, end+1)
+	require.Equal(t, store.Totals{Topics: 1, LiveLogs: 1, Batches: 1, FilesUploaded: 1, Replays: 1}, n.meta().Totals)
+}
+
+// The batch that grows is the first and the last of blocks and of timestamp groups, which closing recounts.
+func TestGatheredBatchGrowsOverEntries(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel, nil)
+	for i := range int64(300) {
+		n.takes(small(fmt.Sprint("a", i)), startMs+2*i)
+		n.takes(small(fmt.Sprint("b", i)), startMs+2*i+1)
+		n.takes(gathers(fmt.Sprint("g", i), 4*i+1, 4*i+2), startMs)
+		require.Equal(t, i+1, n.meta().Totals.Batches)
+	}
+}
+
+// The object may be deleted from then on, so nothing more goes into it.
+func TestObjectLosesItsBatchesBetweenTwoEntries(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel, nil)
+	n.takes(small("a"), startMs)
+	n.takes(small("b"), startMs)
+	out, err := ops.Run(gathers("g", 1, 2), n.settings, n.view, func() int64 { return startMs }, func(cmd ops.Command) (any, error) {
+		defer n.takes(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: smallTopic, Offset: 1}}}, startMs)
+		return n.propose(cmd, startMs)
+	})
+	require.NoError(t, err)
+	require.Equal(t, ops.OffsetOutOfRange, out.Answer.(*ops.MergeBatchesResponse).Batches[1].Error)
+	require.EqualValues(t, 100, n.meta().Totals.InlineBytes)
+}
+
+func TestDumpedCommitHasNoRecords(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel, nil)
+	n.takes(small("a"), startMs)
+	e, err := ops.Decode(n.log[len(n.log)-1])
+	require.NoError(t, err)
+	cmd, hidden := ops.WithoutSecrets(e.Command)
+	require.True(t, hidden)
+	entry, err := ops.Encode(cmd, startMs)
+	require.NoError(t, err)
+	require.NotContains(t, string(entry), "hello")
+}

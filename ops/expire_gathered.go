@@ -1,0 +1,65 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// ExpireGatheredRequest forgets inline files that lost their last batch longer ago than anybody
+// repeats a commit. They have no object to delete, and leave no fence.
+type ExpireGatheredRequest struct {
+	MaxRows int64 `json:"max_rows" min:"0" doc:"Cap of files forgotten; 0 = all."`
+}
+
+// ExpireGatheredResponse counts the files forgotten. Next is always empty: the oldest go first.
+type ExpireGatheredResponse struct {
+	Removed int64  `json:"removed"`
+	Next    string `json:"next"`
+}
+
+// Validate has nothing to add to the tags.
+func (*ExpireGatheredRequest) Validate(Limits) error { return nil }
+
+// Begin logs entries of s.ExpireRows files.
+func (r *ExpireGatheredRequest) Begin(s Settings) Steps {
+	return &expireSteps{
+		began: &cutOff{}, left: budget(r.MaxRows), rows: s.ExpireRows,
+		command: func(asOfMs, rows int64) expiring {
+			return &dropGathered{asOfMs: asOfMs, retentionMs: s.ForgottenKeyRetentionMs, rows: rows}
+		},
+		respond: func(removed int64) any { return &ExpireGatheredResponse{Removed: removed} },
+	}
+}
+
+// dropGathered is the logged command.
+type dropGathered struct {
+	asOfMs      int64
+	retentionMs int64
+	rows        int64
+}
+
+func (*dropGathered) Op() string { return "expire-gathered" }
+
+func (c *dropGathered) fields() []any { return []any{&c.asOfMs, &c.retentionMs, &c.rows} }
+
+// Apply forgets at most rows files, the first to be gathered first.
+func (c *dropGathered) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	files, more, err := c.past(&tx.ReadTx, nowMs, c.rows)
+	for i := 0; i < len(files) && err == nil; i++ {
+		err = tx.ForgetFile(&files[i])
+	}
+	return expired{int64(len(files)), more}, err
+}
+
+// past is at most rows files whose time is over, and whether more follow.
+func (c *dropGathered) past(tx *store.ReadTx, nowMs, rows int64) (files []store.File, more bool, err error) {
+	err = tx.GatheredFiles(min(c.asOfMs, nowMs)-c.retentionMs, func(f *store.File) bool {
+		if more = int64(len(files)) >= rows; !more {
+			files = append(files, *f)
+		}
+		return !more
+	})
+	return files, more, err
+}
+
+func (c *dropGathered) finds(tx *store.ReadTx, nowMs int64) (bool, error) {
+	_, found, err := c.past(tx, nowMs, 0)
+	return found, err
+}

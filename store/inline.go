@@ -1,0 +1,142 @@
+package store
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// An inline file has no object: its bytes lie in the state, cut into chunks, until its last batch
+// is gone. Its row stays for a while after that, so that its commit can be answered again.
+//
+//	key of a chunk  | file id 8 | number 4 |
+const (
+	chunkKeySize = fileKeySize + 4
+	// chunkBytes lets four rows fill a page of 4 KiB. bbolt never splits a leaf of four rows,
+	// and writes one that overflows its page again as a whole.
+	chunkBytes = 984
+)
+
+func appendChunkKey(b []byte, fileID uint64, number int64) []byte {
+	return binary.BigEndian.AppendUint32(appendID(b, fileID), uint32(number))
+}
+
+func decodeChunkKey(key []byte) (fileID uint64, number int64) {
+	return decodeID(key), int64(binary.BigEndian.Uint32(key[fileKeySize:]))
+}
+
+func chunksOf(size int64) int64 { return (size + chunkBytes - 1) / chunkBytes }
+
+// CreateInlineFile is CreateFile for a file whose content the state keeps. logs are those that have
+// batches in it.
+func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []LogKey) {
+	f.State, f.Size = FileInline, int64(len(content))
+	if f.BatchCount == 0 {
+		tx.markGathered(&f, f.CommittedAt)
+	} else {
+		tx.putInline(f.ID, content, logs)
+	}
+	tx.putFile(&f, &p)
+}
+
+func (tx *WriteTx) putInline(id uint64, content []byte, logs []LogKey) {
+	tx.meta.Totals.FilesInline++
+	tx.meta.Totals.InlineBytes += int64(len(content))
+	row := tx.arena.buf(len(logs) * logKeySize)
+	for _, k := range logs {
+		row = appendLogKey(row, k)
+	}
+	tx.putNew(bucketInlineFiles, appendID(tx.arena.buf(fileKeySize), id), row)
+	number := int64(0)
+	for chunk := range slices.Chunk(content, chunkBytes) {
+		tx.putNew(bucketInlineBytes, appendChunkKey(tx.arena.buf(chunkKeySize), id, number), chunk)
+		number++
+	}
+}
+
+// dropInline removes the content of an inline file that has lost its last batch.
+func (tx *WriteTx) dropInline(f *File, nowMs int64) error {
+	tx.meta.Totals.FilesInline--
+	tx.meta.Totals.InlineBytes -= f.Size
+	tx.markGathered(f, nowMs)
+	for number := range chunksOf(f.Size) {
+		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.buf(chunkKeySize), f.ID, number)); err != nil {
+			return err
+		}
+	}
+	return tx.delete(bucketInlineFiles, appendID(tx.arena.buf(fileKeySize), f.ID))
+}
+
+func (tx *WriteTx) markGathered(f *File, nowMs int64) {
+	f.State, f.MarkedForDeletionAt = FileGathered, nowMs
+	tx.meta.Totals.FilesGathered++
+	tx.putRaw(bucketGatheredFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), nowMs, f.ID), nil)
+}
+
+// IsInline says whether the bytes of a batch lie in the state.
+func (tx *ReadTx) IsInline(b *Batch) (bool, error) {
+	if tx.meta.Totals.FilesInline == 0 {
+		return false, nil
+	}
+	_, ok, err := tx.get(bucketInlineFiles, appendID(tx.key[:0], b.FileID))
+	return ok, err
+}
+
+// AppendInline appends the bytes of an inline batch to dst.
+func (tx *ReadTx) AppendInline(dst []byte, b *Batch) ([]byte, error) {
+	dst = slices.Grow(dst, int(b.ByteSize))
+	for at, end := b.ByteOffset, b.ByteOffset+b.ByteSize; at < end; {
+		key := appendChunkKey(tx.key[:0], b.FileID, at/chunkBytes)
+		chunk, _, err := tx.get(bucketInlineBytes, key)
+		if err != nil {
+			return nil, err
+		}
+		from := at % chunkBytes
+		n := min(end-at, int64(len(chunk))-from)
+		if n <= 0 {
+			return nil, corrupt(bucketInlineBytes, key, "bytes of a batch are missing")
+		}
+		dst, at = append(dst, chunk[from:from+n]...), at+n
+	}
+	return dst, nil
+}
+
+// InlineFiles calls fn for each inline file, oldest first, until it returns false. logs are those
+// that had batches in it at its commit.
+func (tx *ReadTx) InlineFiles(fn func(f *File, logs []LogKey) bool) error {
+	return tx.scan(bucketInlineFiles, nil, func(key, payload []byte) (bool, error) {
+		logs, err := decodeInlineLogs(key, payload)
+		if err != nil {
+			return false, err
+		}
+		f, ok, err := tx.File(decodeID(key))
+		if err == nil && !ok {
+			err = corrupt(bucketInlineFiles, key, "file is missing")
+		}
+		return err == nil && fn(&f, logs), err
+	})
+}
+
+// OldestInline is the inline file that was committed first; its id is 0 where there is none.
+func (tx *ReadTx) OldestInline() (oldest File, err error) {
+	err = tx.InlineFiles(func(f *File, _ []LogKey) bool {
+		oldest = *f
+		return false
+	})
+	return oldest, err
+}
+
+func decodeInlineLogs(key, payload []byte) ([]LogKey, error) {
+	if len(payload) == 0 || len(payload)%logKeySize != 0 {
+		return nil, corrupt(bucketInlineFiles, key, "row does not decode")
+	}
+	logs := make([]LogKey, 0, len(payload)/logKeySize)
+	for k := range slices.Chunk(payload, logKeySize) {
+		logs = append(logs, decodeLogKey(k))
+	}
+	return logs, nil
+}
+
+// GatheredFiles is DeletingFiles for those that were inline.
+func (tx *ReadTx) GatheredFiles(beforeMs int64, fn func(*File) bool) error {
+	return tx.markedFiles(bucketGatheredFiles, beforeMs, fn)
+}

@@ -18,9 +18,8 @@ type commits struct {
 	ctx    context.Context
 	stop   context.CancelFunc
 
-	// broken are producers of which a batch was not committed, with the last ticket that had
-	// been given by then: what was taken up to there would leave a gap.
-	broken map[producerOf]uint64
+	// turn is full while a commit is under way, which alone uses early.
+	turn chan struct{}
 	// early are batches that did not follow what the state holds, refused once.
 	early map[sequenceOf]time.Time
 }
@@ -41,28 +40,41 @@ func producer(b *waiting) producerOf {
 }
 
 func newCommits(w *writer) *commits {
-	c := &commits{writer: w, broken: map[producerOf]uint64{}, early: map[sequenceOf]time.Time{}}
+	c := &commits{writer: w, turn: make(chan struct{}, 1), early: map[sequenceOf]time.Time{}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
 
-// commit commits an object that is put, and answers its batches.
-func (c *commits) commit(key string, size int64, placed []placedBatch) {
-	defer c.forget(placed)
+// file is what a commit is about: an object that is put, or bytes that go with it.
+type file struct {
+	key   string
+	size  int64
+	bytes []byte
+}
+
+// commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
+// batches without an answer. None of them is committed, or ever will be under this key.
+func (c *commits) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
+	c.turn <- struct{}{}
+	defer func() { <-c.turn }()
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		if placed = c.wanted(placed); len(placed) == 0 {
-			return
+			return nil, nil
 		}
-		answer, err := c.ask(key, size, placed)
+		answer, err := c.ask(c.request(f, placed))
 		if err == nil {
+			c.writer.metrics.inline.Add(float64(len(f.bytes)))
 			c.answer(placed, answer)
-			return
+			return nil, nil
 		}
-		c.writer.logger.Warn("kafka: records were not committed for now", "object", key, "error", err)
+		if f.bytes != nil && refusesBytes(err) {
+			return placed, err
+		}
+		c.writer.logger.Warn("kafka: records were not committed for now", "object", f.key, "error", err)
 		// Where nothing was committed, the next try may leave out who waits no more.
 		if !worthAnotherTry(err) || sleep.For(c.ctx, pause) != nil {
 			c.giveUp(placed)
-			return
+			return nil, nil
 		}
 	}
 }
@@ -72,9 +84,8 @@ func (c *commits) commit(key string, size int64, placed []placedBatch) {
 func (c *commits) wanted(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
-		last, broken := c.broken[producer(b.waiting)]
 		switch {
-		case broken && b.ticket <= last:
+		case c.writer.isBehindGap(b.waiting):
 			c.writer.metrics.notCommitted.Inc()
 			b.done(refused(kerr.NotEnoughReplicas))
 		case now.After(b.until):
@@ -86,19 +97,26 @@ func (c *commits) wanted(placed []placedBatch) []placedBatch {
 	return kept
 }
 
-// ask asks until there is a sure answer: a commit whose outcome is not known is repeated as it
-// was, and answered as the first time. An error says that nothing was committed, or that the
-// outcome is still not known.
-func (c *commits) ask(key string, size int64, placed []placedBatch) (*ops.CommitFileResponse, error) {
+func (c *commits) request(f file, placed []placedBatch) *ops.CommitFileRequest {
 	uploader, registered := c.writer.self()
-	request := &ops.CommitFileRequest{ObjectKey: key, Format: 1, UploaderBrokerID: uploader, FileSize: size,
+	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: f.size, Bytes: f.bytes,
 		Batches: make([]ops.CommitBatch, len(placed))}
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b)
 		_, again := c.early[sequenceOf{producer(b.waiting), b.records.sequence()}]
 		request.Batches[i].BeginsProducer = registered && again
 	}
-	unknown := false
+	return request
+}
+
+// ask asks until there is a sure answer: a commit whose outcome is not known is repeated as it
+// was, and answered as the first time. An error says that nothing was committed, or that the
+// outcome is still not known.
+func (c *commits) ask(request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+	unknown, inline, repeated := false, request.Bytes != nil, maxRepeated
+	if inline {
+		repeated = c.writer.inline.repeated
+	}
 	for began := time.Now(); ; {
 		answer, err := c.writer.plane.CommitFile(c.ctx, request)
 		switch {
@@ -108,13 +126,22 @@ func (c *commits) ask(key string, size int64, placed []placedBatch) (*ops.Commit
 			unknown = true
 		case !unknown:
 			return nil, err
+		case inline && refusesBytes(err): // which says nothing of the first try: that may still be on its way
+			if c.fence(request.ObjectKey) && elapsed(began) <= repeated {
+				return nil, err
+			}
 		}
 		// A deleted object's key is forgotten after a while, and a repeated commit would then count
 		// twice: long before that, and when the broker ends, the producers are left to ask again.
-		if time.Since(began) > maxRepeated || sleep.For(c.ctx, 100*time.Millisecond) != nil {
+		if sleep.For(c.ctx, 100*time.Millisecond) != nil || elapsed(began) > repeated {
 			return nil, ops.Errorf(ops.OutcomeUnknown, "%v", err)
 		}
 	}
+}
+
+// elapsed also counts the time for which the machine slept, which the monotonic clock does not.
+func elapsed(since time.Time) time.Duration {
+	return max(time.Since(since), time.Since(since.Round(0)))
 }
 
 // maxRepeated is half of forgotten.key.retention.ms.
@@ -177,9 +204,7 @@ const (
 // from being committed without it.
 func (c *commits) fail(b *waiting, e *kerr.Error) {
 	if b.records.producerID() >= 0 {
-		c.writer.mu.Lock()
-		c.broken[producer(b)] = c.writer.ticket
-		c.writer.mu.Unlock()
+		c.writer.breakAt(b)
 	}
 	c.writer.metrics.notCommitted.Inc()
 	b.done(refused(e))
@@ -189,22 +214,6 @@ func (c *commits) fail(b *waiting, e *kerr.Error) {
 func (c *commits) giveUp(placed []placedBatch) {
 	for _, b := range placed {
 		c.fail(b.waiting, kerr.RequestTimedOut)
-	}
-}
-
-// forget lets go of broken producers when all that they had under way is settled.
-func (c *commits) forget(placed []placedBatch) {
-	if len(c.broken) == 0 {
-		return
-	}
-	settled := uint64(0)
-	for _, b := range placed {
-		settled = max(settled, b.ticket)
-	}
-	for p, last := range c.broken {
-		if last <= settled {
-			delete(c.broken, p)
-		}
 	}
 }
 

@@ -35,6 +35,11 @@ type Config struct {
 	// CommitInterval is how often records are put into an object, unless it is full before
 	// (produce.commit.interval.ms).
 	CommitInterval time.Duration
+	// InlineMaxBytes of records travel in one commit instead of an object; 0: none do (produce.inline.max.bytes).
+	// Above InlineRateBytes a second of such batches all go into objects (produce.inline.rate.bytes).
+	// It needs an InlinePlane whose settings have InlineBytes.
+	InlineMaxBytes  int
+	InlineRateBytes int64
 	// MaxMessageBytes bounds one batch of records (max.message.bytes).
 	MaxMessageBytes int
 	// MaxTimestampAhead is how far in the future a record's time may be; a wrong one would
@@ -75,6 +80,7 @@ func DefaultConfig() Config {
 	return Config{
 		BrokerID: 1, ClusterID: "cpnode",
 		CommitInterval: 250 * time.Millisecond, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
+		InlineMaxBytes: 64 << 10, InlineRateBytes: 384 << 10,
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxGroupMembers: 10_000,
@@ -102,7 +108,7 @@ func (c *Config) Validate() error {
 		{"MemoryBytes", c.MemoryBytes, int64(c.MaxRequestBytes)}, {"CacheBytes", c.CacheBytes, 0}, {"MaxFetchBytes", int64(c.MaxFetchBytes), 1 << 10},
 		{"Partitions", int64(c.Partitions), 1}, {"MinSessionTimeout", int64(c.MinSessionTimeout), 1},
 		{"MaxSessionTimeout", int64(c.MaxSessionTimeout), int64(c.MinSessionTimeout)}, {"InitialRebalanceDelay", int64(c.InitialRebalanceDelay), 0},
-		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1},
+		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1}, {"InlineMaxBytes", int64(c.InlineMaxBytes), 0}, {"InlineRateBytes", c.InlineRateBytes, 0},
 	} {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)

@@ -6,6 +6,7 @@
 //	login.go     who a client is; rights.go what it may do; users.go and acls.go change both
 //	produce.go   checks batches (batch.go) and gives them to the writer
 //	writer.go    gathers them in one object at a time, puts it (put.go), and commits it (commit.go)
+//	inline.go    sends small ones in their commits instead; ways.go keeps a partition in order over both
 //	fetch.go     asks the control plane where records lie, and reads them there (reader.go)
 //	offsets.go   offsets by time
 //	metadata.go  brokers and topics; topics.go creates and deletes them, configs.go and admin.go

@@ -190,7 +190,7 @@ func (f *fetching) askAll(parts []*fetchedPart) {
 }
 
 func (f *fetching) ask(parts []*fetchedPart, options ...api.Option) bool {
-	request := &ops.FindBatchesRequest{FetchMaxBytes: min(max(f.request.MaxBytes, 0), f.broker.config.MaxFetchBytes)}
+	request := &ops.FindBatchesRequest{FetchMaxBytes: min(max(f.request.MaxBytes, 0), f.broker.config.MaxFetchBytes), Inline: f.broker.writer.inline.isKnown()}
 	for _, p := range parts {
 		request.Requests = append(request.Requests, p.find)
 	}
@@ -251,7 +251,7 @@ type readRow struct {
 }
 
 func (f *fetching) readRow(b *ops.FoundBatch, to chan<- readRow) {
-	content, err := f.broker.reader.read(f.ctx, b.ObjectKey, b.ByteOffset, b.ByteSize)
+	content, err := f.broker.reader.row(f.ctx, b)
 	to <- readRow{content, err}
 }
 

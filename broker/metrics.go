@@ -4,12 +4,13 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // metrics are what a broker counts. None has a series for a topic, a partition or a client.
 type metrics struct {
-	connections          prometheus.Gauge
-	requests             *prometheus.HistogramVec
-	produced, fetched    prometheus.Counter
-	notCommitted, hedged prometheus.Counter
-	putTime, written     prometheus.Histogram
-	cacheHits, cacheMiss prometheus.Counter
+	connections           prometheus.Gauge
+	requests              *prometheus.HistogramVec
+	produced, fetched     prometheus.Counter
+	notCommitted, hedged  prometheus.Counter
+	inline, inlineRefused prometheus.Counter
+	putTime, written      prometheus.Histogram
+	cacheHits, cacheMiss  prometheus.Counter
 }
 
 // latencies reach from a read out of memory to a producer's patience.
@@ -32,14 +33,16 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Help: "Time to put an object of records into the object store, with all tries."}),
 		written: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_size_bytes", Buckets: prometheus.ExponentialBuckets(1<<10, 4, 8),
 			Help: "Sizes of those objects: small ones cost as much as large ones in most stores."}),
-		cacheHits: counter("cache_hits_total", "Ranges of objects that were read from memory."),
-		cacheMiss: counter("cache_misses_total", "Ranges of objects that were read from the object store."),
+		inline:        counter("inline_bytes_total", "Records that travelled in their commits, without a put."),
+		inlineRefused: counter("inline_refused_total", "Commits whose bytes were refused, and went by the object store."),
+		cacheHits:     counter("cache_hits_total", "Ranges of objects that were read from memory."),
+		cacheMiss:     counter("cache_misses_total", "Ranges of objects that were read from the object store."),
 	}
 	for _, served := range apis {
 		m.requests.WithLabelValues(served.name)
 	}
 	if r != nil {
-		r.MustRegister(m.connections, m.requests, m.produced, m.fetched, m.notCommitted, m.hedged, m.putTime, m.written, m.cacheHits, m.cacheMiss)
+		r.MustRegister(m.connections, m.requests, m.produced, m.fetched, m.notCommitted, m.hedged, m.putTime, m.written, m.cacheHits, m.cacheMiss, m.inline, m.inlineRefused)
 	}
 	return m
 }

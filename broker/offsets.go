@@ -64,7 +64,7 @@ func (b *Broker) offsetAt(ctx context.Context, log ops.LogRef, timestamp int64) 
 // whole batch of that offset. The control plane knows the batches' largest times; which record it
 // is, the batch itself says.
 func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp int64, whole bool) (offset, at int64, err error) {
-	found, err := b.plane.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: 1,
+	found, err := b.plane.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: 1, Inline: b.writer.inline.isKnown(),
 		Requests: []ops.FindBatches{{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: from, MaxPartitionFetchBytes: math.MaxInt32}}})
 	if err != nil {
 		return -1, -1, err
@@ -79,7 +79,7 @@ func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp i
 	if row.TimestampType == 1 { // all of its records have that time
 		return max(from, row.BaseOffset), row.LogAppendTimestamp, nil
 	}
-	content, err := b.reader.read(ctx, row.ObjectKey, row.ByteOffset, row.ByteSize)
+	content, err := b.reader.row(ctx, row)
 	if err != nil {
 		return -1, -1, err
 	}

@@ -18,6 +18,8 @@ type waiting struct {
 	records recordBatch
 	// appendTime: the records get the time of their commit.
 	appendTime bool
+	// bucketOnly: the records must not enter the log.
+	bucketOnly bool
 	// until is when the producer has given up, and sends the batch again.
 	until time.Time
 	// ticket numbers the batches in the order in which they were taken.
@@ -101,5 +103,6 @@ func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topi
 	if problem != nil {
 		return nil, problem.Code
 	}
-	return &waiting{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: records, appendTime: accepted.appendTime}, 0
+	return &waiting{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: records, appendTime: accepted.appendTime,
+		bucketOnly: !ops.TakesInline(info.Config)}, 0
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -51,6 +52,14 @@ func (s *span) holds(from, size int64) bool {
 func newReader(objects objectstore.Store, limit int64, m *metrics) *reader {
 	return &reader{objects: objects, limit: limit, metrics: m, failed: quiet.Lines{For: time.Minute},
 		asking: make(chan struct{}, readsAtOnce), byAge: list.New(), byName: map[string][]*list.Element{}}
+}
+
+// row is the records of a batch that was found, which the caller must not change.
+func (r *reader) row(ctx context.Context, b *ops.FoundBatch) ([]byte, error) {
+	if len(b.Bytes) > 0 {
+		return []byte(b.Bytes), nil
+	}
+	return r.read(ctx, b.ObjectKey, b.ByteOffset, b.ByteSize)
 }
 
 // read is [from, from+size) of an object, which the caller must not change.

@@ -28,7 +28,8 @@ const maxUnderWay = 8
 
 // writer gathers the batches of all connections and partitions in one object at a time. While
 // it is put, the next one fills; they are committed one after the other, in the order in which
-// they were filled, so that the batches of a producer stay in theirs.
+// they were filled, so that the batches of a producer stay in theirs. Small batches pass them
+// in the inline lane where that changes the order of no partition: see way.
 type writer struct {
 	plane   ControlPlane
 	puts    *puts
@@ -40,6 +41,7 @@ type writer struct {
 	keys    string                             // what the keys of this process's objects begin with
 
 	commits *commits
+	inline  *inlineLane
 
 	mu       sync.Mutex
 	open     *object       // nil: no batch waits
@@ -48,7 +50,11 @@ type writer struct {
 	objectNo uint64
 	ticket   uint64
 	underWay int
-	idle     *sync.Cond // underWay went down
+	idle     *sync.Cond // something has arrived
+	ways     map[ops.LogRef]*way
+	// broken are producers of which a batch was not committed, with the last ticket that had
+	// been given by then: what was taken up to there would leave a gap.
+	broken map[producerOf]uint64
 }
 
 // object is one object on its way.
@@ -56,10 +62,18 @@ type object struct {
 	key     string
 	batches []*waiting
 	bytes   int
+	inline  bool            // it is a buffer of the inline lane
 	overdue bool            // its time has come, and others were under way
 	before  <-chan struct{} // over of the one before
+	behind  <-chan struct{} // over of an inline buffer that must be committed first
 	over    chan struct{}   // closed when its commit has an answer, or will never be asked for
 }
+
+func (o *object) hasRoom(b *waiting, maxBytes int) bool {
+	return o.bytes+len(b.records) <= maxBytes && len(o.batches) < objectBatches
+}
+
+func (o *object) add(b *waiting) { o.batches, o.bytes = append(o.batches, b), o.bytes+len(b.records) }
 
 // ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
 func ObjectPrefix(clusterID string) string { return clusterID + "/" }
@@ -68,6 +82,7 @@ func newWriter(plane ControlPlane, objects objectstore.Store, reader *reader, co
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &writer{plane: plane, puts: newPuts(objects, config.Logger, m), reader: reader, config: config, logger: config.Logger, metrics: m, self: self,
+		inline: newInlineLane(plane, config), ways: map[ops.LogRef]*way{}, broken: map[producerOf]uint64{},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", ObjectPrefix(config.ClusterID), time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	w.idle = sync.NewCond(&w.mu)
@@ -79,23 +94,40 @@ func newWriter(plane ControlPlane, objects objectstore.Store, reader *reader, co
 func (w *writer) add(batches []*waiting) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	now := time.Now()
 	for _, b := range batches {
-		if w.open != nil && (w.open.bytes+len(b.records) > objectBytes || len(w.open.batches) >= objectBatches) {
-			w.send()
-		}
-		if w.open == nil {
-			w.begin()
-		}
 		w.ticket++
 		b.ticket = w.ticket
-		w.open.batches, w.open.bytes = append(w.open.batches, b), w.open.bytes+len(b.records)
+		if w.inline.suits(b) {
+			w.inline.rate.add(len(b.records), now)
+		}
+		w.route(b, now)
 	}
+}
+
+// addToObject needs mu, as nextKey does.
+func (w *writer) addToObject(b *waiting, p *way) {
+	if w.open != nil && !w.open.hasRoom(b, objectBytes) {
+		w.send()
+	}
+	if w.open == nil {
+		w.begin()
+	}
+	w.open.add(b)
+	p.inObjects, p.object = p.inObjects+1, w.open
+	if p.inline > 0 {
+		w.open.behind = w.inline.last
+	}
+}
+
+func (w *writer) nextKey() string {
+	w.objectNo++
+	return fmt.Sprintf("%s%010d", w.keys, w.objectNo)
 }
 
 // begin needs mu, as send does.
 func (w *writer) begin() {
-	w.objectNo++
-	o := &object{key: fmt.Sprintf("%s%010d", w.keys, w.objectNo), over: make(chan struct{})}
+	o := &object{key: w.nextKey(), over: make(chan struct{})}
 	w.open = o
 	time.AfterFunc(w.gathering(), func() {
 		w.mu.Lock()
@@ -129,11 +161,12 @@ func (w *writer) send() {
 	w.open, o.before, w.last = nil, w.last, o.over
 	w.underWay++
 	go func() {
-		w.write(o)
+		body, placed := o.layOut()
+		w.write(o, body, placed)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.underWay--
-		w.idle.Broadcast()
+		w.arrived(o)
 		if w.open != nil && w.open.overdue {
 			w.send()
 		}
@@ -141,8 +174,7 @@ func (w *writer) send() {
 }
 
 // write puts an object and commits it. Every batch is answered, whatever happens.
-func (w *writer) write(o *object) {
-	body, placed := o.layOut()
+func (w *writer) write(o *object, body []byte, placed []placedBatch) {
 	ctx, cancel := context.WithDeadline(w.commits.ctx, o.until())
 	began := time.Now()
 	err := w.puts.put(ctx, o.key, body)
@@ -152,14 +184,16 @@ func (w *writer) write(o *object) {
 	if o.before != nil {
 		<-o.before
 	}
-	defer close(o.over)
+	if o.behind != nil {
+		<-o.behind
+	}
 	if err != nil {
 		w.logger.Warn("kafka: records could not be put into the object store in time; their producers send them again", "object", o.key, "bytes", len(body), "error", err)
 		w.commits.giveUp(placed)
 		return
 	}
 	w.reader.keep(o.key, body)
-	w.commits.commit(o.key, int64(len(body)), placed)
+	_, _ = w.commits.commit(file{key: o.key, size: int64(len(body))}, placed) // only bytes are handed back
 }
 
 // until is when the last of the producers has given up.
@@ -201,10 +235,10 @@ func (w *writer) finish(ctx context.Context) {
 	defer stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.open != nil {
-		w.send()
-	}
-	for w.underWay > 0 {
+	for len(w.ways) > 0 || w.inline.running {
+		if w.open != nil {
+			w.send()
+		}
 		w.idle.Wait()
 	}
 }

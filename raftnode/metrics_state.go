@@ -16,6 +16,9 @@ var (
 	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state: live; trash, which can be brought back; deleted, which wait for the purge.", "state")
 	descBatches   = stateDesc("cpnode_batches", "Retained batches.")
 	descFiles     = stateDesc("cpnode_files", "Files, by state.", "state")
+	descInline    = stateDesc("cpnode_inline_bytes", "Records that lie in the state until they are gathered into an object.")
+	descInlineMax = stateDesc("cpnode_inline_max_bytes", "Their bound, beyond which writes need the object store: inline.max.bytes.")
+	descInlineAge = stateDesc("cpnode_inline_oldest_age_seconds", "How long the oldest of them has waited; 0 without any.")
 	descReplays   = stateDesc("cpnode_commit_replays", "Commits that can be answered again.")
 	descProducers = stateDesc("cpnode_producer_states", "States of idempotent producers.")
 	descFences    = stateDesc("cpnode_object_fences", "Fenced object keys.")
@@ -34,7 +37,7 @@ func stateDesc(name, help string, labels ...string) *prometheus.Desc {
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes} {
+	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes} {
 		to <- d
 	}
 }
@@ -46,8 +49,12 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	var t store.Totals
 	var trash int64
+	var oldest store.File
 	err := c.node.store.View(func(tx *store.ReadTx) (err error) {
 		t = tx.Meta().Totals
+		if oldest, err = tx.OldestInline(); err != nil {
+			return err
+		}
 		trash, err = tx.LogsInTrash()
 		return err
 	})
@@ -59,6 +66,11 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(descBatches, t.Batches)
 		gauge(descFiles, t.FilesUploaded, "uploaded")
 		gauge(descFiles, t.FilesDeleting, "deleting")
+		gauge(descFiles, t.FilesInline, "inline")
+		gauge(descFiles, t.FilesGathered, "gathered")
+		gauge(descInline, t.InlineBytes)
+		gauge(descInlineMax, c.node.config.Settings.InlineBytes)
+		gauge(descInlineAge, c.secondsSince(&oldest))
 		gauge(descReplays, t.Replays)
 		gauge(descProducers, t.ProducerStates)
 		gauge(descFences, t.Fences)
@@ -81,4 +93,12 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(descFileBytes, s.Segments, "raft_wal")
 		}
 	}
+}
+
+// secondsSince is the age of a file, 0 of none.
+func (c stateCollector) secondsSince(f *store.File) int64 {
+	if f.ID == 0 {
+		return 0
+	}
+	return max(0, c.node.config.Now().UnixMilli()-f.CommittedAt) / 1000
 }

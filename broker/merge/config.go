@@ -37,3 +37,12 @@ func (c *Config) Validate() error {
 	}
 	return nil
 }
+
+// GatherConfig is inline.gather.* of the configuration: what lies inline is gathered when it is Bytes, or MaxAge old.
+type GatherConfig struct {
+	Bytes  int64
+	MaxAge time.Duration
+}
+
+// DefaultGatherConfig is what docs/configuration.md says.
+func DefaultGatherConfig() GatherConfig { return GatherConfig{Bytes: batchBytes, MaxAge: time.Minute} }

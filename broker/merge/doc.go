@@ -6,6 +6,8 @@
 //	plan.go    which batches are merged, as the state of this node has it
 //	copy.go    from the old objects into the new one
 //
+// The Gatherer does the same for batches that lie inline, in the state (gatherer.go, gathering.go).
+//
 // Records are copied as they are. Where a commit gave them their time, which the control plane
 // keeps for each batch, the copy says it itself.
 package merge

@@ -54,7 +54,7 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 	w := &world{t: t, state: s, objects: objectstore.NewMemory(nil), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_800_000_000_000)),
 		written: make([]int64, partitions), problems: map[string][]error{}}
 	require.NoError(t, s.Update(func(tx *store.WriteTx) error {
-		tx.SetFeatureLevel(ops.MergesLevel)
+		tx.SetFeatureLevel(ops.InlineLevel)
 		return nil
 	}))
 	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: int32(partitions)}}})
@@ -77,7 +77,7 @@ func (w *world) do(r ops.Write) any {
 }
 
 func (w *world) run(r ops.Write) (any, error) {
-	settings := ops.DefaultSettings()
+	settings := w.Settings()
 	if err := r.Validate(settings.Limits); err != nil {
 		return nil, err
 	}
@@ -153,6 +153,14 @@ func (w *world) commit(size int, partitions ...int) {
 }
 
 func (w *world) commitTo(key string, size int, timestampType int8, partitions ...int) {
+	r := w.file(key, size, timestampType, partitions...)
+	w.putBack(key, r.Bytes)
+	r.Bytes = nil
+	w.do(r)
+}
+
+// file is a commit with its bytes.
+func (w *world) file(key string, size int, timestampType int8, partitions ...int) *ops.CommitFileRequest {
 	w.commits++
 	var body []byte
 	var batches []ops.CommitBatch
@@ -163,8 +171,7 @@ func (w *world) commitTo(key string, size int, timestampType int8, partitions ..
 		batches, body = append(batches, batch), append(body, b...)
 		w.written[p]++
 	}
-	require.NoError(w.t, w.objects.Put(w.t.Context(), key, bytes.NewReader(body), int64(len(body))))
-	w.do(&ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: int64(len(body)), Batches: batches})
+	return &ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: int64(len(body)), Batches: batches, Bytes: body}
 }
 
 // rows is how many batches the control plane keeps of a partition.

@@ -3,8 +3,6 @@ package merge
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
 	"time"
 
@@ -34,17 +32,10 @@ type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 // Merger merges the batches of all partitions, cycle by cycle. One in a cluster is enough;
 // several do no harm but work for nothing.
 type Merger struct {
-	worker  *worker.Worker
-	config  Config
-	plane   ControlPlane
-	state   StateReader
-	objects objectstore.Store
-	prefix  func() string
-	keys    string // what the keys of this process's objects have behind the prefix
-
-	// Only a cycle, of which one runs at a time, uses these.
-	objectNo int
-	lost     map[string]bool
+	swapper
+	config Config
+	state  StateReader
+	lost   map[string]bool // of cycles, of which one runs at a time
 
 	written, bytes, replaced, merged, refused prometheus.Counter
 }
@@ -64,12 +55,8 @@ type Totals struct {
 // have it too, and batches in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
 	m := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
-	w := worker.New("merger", m, deps)
-	var process [8]byte
-	_, _ = rand.Read(process[:]) // it never fails
 	return &Merger{
-		worker: w, config: config, plane: plane, state: state, objects: objects, prefix: prefix, lost: map[string]bool{},
-		keys:     fmt.Sprintf("merged/%013d-%s/", w.Clock.Now().UnixMilli(), hex.EncodeToString(process[:])),
+		swapper: newSwapper(worker.New("merger", m, deps), plane, objects, prefix, "merged"), config: config, state: state, lost: map[string]bool{},
 		written:  m.Counter("objects_total", "Objects written with the records of older ones."),
 		bytes:    m.Counter("bytes_total", "Size of these objects."),
 		replaced: m.Counter("batches_replaced_total", "Batches that were replaced."),
@@ -131,24 +118,9 @@ func (m *Merger) paced(ctx context.Context, p *plan, t *Totals) error {
 	return m.wait(ctx, share-m.worker.Clock.Since(began))
 }
 
-func (m *Merger) wait(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	timer := m.worker.Clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.Chan():
-		return nil
-	}
-}
-
 // merge writes the object of a plan, and has it committed.
 func (m *Merger) merge(ctx context.Context, p *plan, t *Totals) error {
-	m.objectNo++
-	key := fmt.Sprintf("%s%s%010d", m.prefix(), m.keys, m.objectNo)
+	key := m.nextKey()
 	if p.bytes > 0 {
 		if err := m.write(ctx, key, p); err != nil {
 			return err
@@ -220,39 +192,4 @@ func (m *Merger) count(p *plan, answer *ops.MergeBatchesResponse, t *Totals) (us
 		m.bytes.Add(float64(p.bytes))
 	}
 	return used
-}
-
-const (
-	commitTries = 5
-	commitPause = time.Second
-)
-
-// commit asks again while the outcome is not known: the same request goes on where it stopped.
-func (m *Merger) commit(ctx context.Context, r *ops.MergeBatchesRequest) (*ops.MergeBatchesResponse, error) {
-	for try := 1; ; try++ {
-		answer, err := m.plane.MergeBatches(ctx, r)
-		if err == nil {
-			return answer, nil
-		}
-		if try == commitTries || !worker.Unavailable(err) || m.wait(ctx, commitPause) != nil {
-			return nil, fmt.Errorf("merging: %w", err)
-		}
-	}
-}
-
-// discardTimeout bounds the end of a Merger whose node leads no more.
-const discardTimeout = 5 * time.Second
-
-// discard deletes an object unless the control plane knows it. A commit of it that is still on
-// its way is refused from then on.
-func (m *Merger) discard(ctx context.Context, key string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
-	defer cancel()
-	answer, err := m.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
-	if err == nil && answer.Safe {
-		err = m.objects.Delete(ctx, []string{key})[0]
-	}
-	if err != nil {
-		m.worker.Logger.Warn("an object may be left that no file knows; cpnode check --objects finds it", "object", key, "error", err)
-	}
 }

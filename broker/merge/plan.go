@@ -154,14 +154,17 @@ func (p *planner) level(tx *store.ReadTx, k store.LogKey, l *store.Log, n int) (
 }
 
 // runs parts the oldest batches of a level into runs. It ends at the first one that is too
-// young or whose object others wrote, and says whether it ended for want of room.
+// young, inline, or whose object others wrote, and says whether it ended for want of room.
 func (p *planner) runs(tx *store.ReadTx, k store.LogKey, l *store.Log, level int) (runs []run, more bool, err error) {
 	room, bytes := p.room(), p.maxBytes-p.plan.bytes
 	c := tx.LevelBatches(l, level)
 	for c.Next() {
 		b := c.Batch()
-		if level == 0 && b.LogAppendTimestamp > p.before {
+		if level <= 1 && b.LogAppendTimestamp > p.before { // a gathering lifts young batches by one level
 			break
+		}
+		if inline, err := tx.IsInline(b); err != nil || inline {
+			return runs, false, err
 		}
 		if room--; room < 0 || bytes < min(b.ByteSize, batchBytes) {
 			return runs, true, nil

@@ -32,13 +32,18 @@ func eachBatch(ctx context.Context, client *api.Client, fn func(*ops.FoundBatch)
 }
 
 func eachBatchOfLog(ctx context.Context, client *api.Client, l *ops.LogInfo, fn func(*ops.FoundBatch)) error {
+	inline := false // asked for only where an answer ends early: earlier releases refuse the field
 	for next := l.LogStartOffset; next < l.HighWatermark; {
-		answer, err := client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: pageRows, Requests: []ops.FindBatches{
+		answer, err := client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: pageRows, Inline: inline, Requests: []ops.FindBatches{
 			{TopicID: l.TopicID, Partition: l.Partition, StartingOffset: next, MaxPartitionFetchBytes: math.MaxInt32}}})
 		if err != nil {
 			return err
 		}
 		batches := answer.Responses[0].Batches
+		if len(batches) == 0 && !inline && answer.Responses[0].Error == ops.None && next < answer.Responses[0].HighWatermark {
+			inline = true
+			continue
+		}
 		if len(batches) == 0 { // it was cut meanwhile, or ends here
 			return nil
 		}

@@ -161,6 +161,9 @@ func stateRows(row func(name, format string, args ...any), r *store.Report) {
 	row("logs", "%d live, %d soft-deleted", t.LiveLogs, t.DeletedLogs)
 	row("batches", "%d", t.Batches)
 	row("files", "%d uploaded, %d deleting", t.FilesUploaded, t.FilesDeleting)
+	if t.FilesInline+t.FilesGathered > 0 {
+		row("inline", "%d files with %s, %d gathered", t.FilesInline, size(t.InlineBytes), t.FilesGathered)
+	}
 	row("producers", "%d", t.ProducerStates)
 	row("fences", "%d", t.Fences)
 }

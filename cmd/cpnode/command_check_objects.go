@@ -139,10 +139,21 @@ func (c *objectsCheck) run() (*objectsFound, error) {
 	return c.compare(true)
 }
 
+// firstFiles is the first page that has any: those before it may have met inline files only.
+func (c *objectsCheck) firstFiles(limit int64, state string) (*ops.ListFilesResponse, error) {
+	for after := ""; ; {
+		page, err := c.client.ListFiles(c.cmd.Context(), &ops.ListFilesRequest{After: after, Limit: limit, State: state})
+		if err != nil || len(page.Files) > 0 || page.Next == "" {
+			return page, err
+		}
+		after = page.Next
+	}
+}
+
 // refuseEmptyCluster: to a cluster that knows no file every object is an orphan, and most
 // likely the wrong cluster was named.
 func (c *objectsCheck) refuseEmptyCluster() error {
-	page, err := c.client.ListFiles(c.cmd.Context(), &ops.ListFilesRequest{Limit: 1})
+	page, err := c.firstFiles(1, "")
 	if err == nil && len(page.Files) == 0 {
 		err = fmt.Errorf("this cluster knows no file, so every object would be deleted: is it the right one? (--endpoints)")
 	}
@@ -152,7 +163,7 @@ func (c *objectsCheck) refuseEmptyCluster() error {
 // refuseOtherStore: what another cluster keeps in its store would be orphans too.
 func (c *objectsCheck) refuseOtherStore() error {
 	const some = 20
-	page, err := c.client.ListFiles(c.cmd.Context(), &ops.ListFilesRequest{Limit: some, State: "uploaded"})
+	page, err := c.firstFiles(some, "uploaded")
 	if err != nil {
 		return err
 	}

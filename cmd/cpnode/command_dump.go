@@ -51,7 +51,8 @@ func dumpCommand() *cobra.Command {
 		Long: `Writes one JSON object a line, the first one saying what follows: with --state (the
 default) every row of the state, decoded; with --log every entry of the raft log,
 decoded and as the bytes that were logged. Changes nothing. cpnode replay takes a
-dumped log. The hashes of passwords and tokens are left out unless --with-secrets asks.`,
+dumped log. The hashes of passwords and tokens, and the records in a log, are left
+out unless --with-secrets asks. Of a state, records are never shown.`,
 		Example: `  cpnode dump cpnode-data > state.jsonl
   cpnode dump cpnode-data --log --file log.jsonl && cpnode replay log.jsonl`,
 		Args:    exactly(1),
@@ -59,7 +60,7 @@ dumped log. The hashes of passwords and tokens are left out unless --with-secret
 	}
 	c.Flags().BoolVar(&state, "state", false, "write the state")
 	c.Flags().BoolVar(&log, "log", false, "write the raft log")
-	c.Flags().BoolVar(&secrets, "with-secrets", false, "keep the hashes of passwords and tokens")
+	c.Flags().BoolVar(&secrets, "with-secrets", false, "keep the hashes of passwords and tokens, and the records in a log")
 	c.Flags().StringVarP(&output, "output", "o", "", "json, one object a line, or text, for people; any other name is that of --file")
 	c.Flags().StringVar(&to.file, "file", "", "write to this new file instead of the standard output")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -26,7 +26,7 @@ belongs to live topics; for that it goes through all of their batches.`,
 		Args: exactly(0),
 	}
 	f := addClientFlags(c)
-	state := c.Flags().String("state", "", "only files that are uploaded, or deleting")
+	state := c.Flags().String("state", "", "only files that are uploaded or deleting; or those without an object: inline, gathered")
 	limit := c.Flags().Int("limit", pageRows, "at most so many; 0 = all")
 	after := c.Flags().String("after", "", "begin behind this file id")
 	alive := c.Flags().Bool("alive", false, "show how much of each can still be read")

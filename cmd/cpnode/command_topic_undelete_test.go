@@ -50,6 +50,7 @@ func TestUndeleteWhatAKafkaClientDeleted(t *testing.T) {
 	mustRun(t, "topic", "create", "orders", "--config=retention.ms=777777777", e)
 	producer, admin := kafkaClient(t, addr), kadm.NewClient(kafkaClient(t, addr))
 	require.NoError(t, producer.ProduceSync(t.Context(), kgo.StringRecord("first")).FirstErr())
+	mustRun(t, "worker", "run", "gatherer", e) // so that the cleaner has an object to spare
 	var offsets kadm.Offsets
 	offsets.AddOffset("orders", 0, 1, -1)
 	require.NoError(t, admin.CommitAllOffsets(t.Context(), "readers", offsets))

@@ -24,8 +24,8 @@ func workerRunCommand() *cobra.Command {
 		Use:   "run NAME",
 		Short: "Carry out one cycle of a worker of the leader now",
 		Long: `Waits for a cycle that is under way, carries out one more and prints what it did.
-NAME is topic-purger, file-cleaner or orphan-scanner (where there is an object
-store), merger (where Kafka's clients are served),
+NAME is topic-purger, file-cleaner, gatherer or orphan-scanner (where there is
+an object store), merger (where Kafka's clients are served),
 consolidation-pruner, cross-tier-reporter, retention-enforcer, producer-expirer,
 offset-expirer, fence-expirer or replay-expirer. Exits 1 when the cycle failed, also after it did
 something. One that takes longer than two minutes is broken off; what it did stands.`,

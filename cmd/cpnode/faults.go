@@ -28,6 +28,7 @@ var (
 	faultDialFile = takeEnv("CPNODE_FAULT_DIAL_FILE")
 	// faultDelayFile names a file of lines "what milliseconds", read each time: a put into
 	// the object store or a get from it takes so much longer, or entries reach the state so late (apply).
+	// For stored and commit see cluster.Delays.
 	faultDelayFile = takeEnv("CPNODE_FAULT_DELAY_FILE")
 )
 

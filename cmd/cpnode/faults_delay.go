@@ -8,7 +8,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -49,7 +52,10 @@ func (s slowStore) Put(ctx context.Context, key string, body io.Reader, size int
 	if err := linger(ctx, "put"); err != nil {
 		return err
 	}
-	return s.Store.Put(ctx, key, body, size)
+	if err := s.Store.Put(ctx, key, body, size); err != nil {
+		return err
+	}
+	return linger(ctx, "stored")
 }
 
 // Get implements objectstore.Store.
@@ -68,4 +74,23 @@ func linger(ctx context.Context, what string) error {
 		}
 	}
 	return nil
+}
+
+// latePlane holds up the first try of an inline commit, as a network may, and lets its repeats pass.
+type latePlane struct {
+	*api.Embedded
+	held string // the latest key; a broker has one commit under way
+}
+
+func brokerPlane(plane *api.Embedded) broker.ControlPlane { return &latePlane{Embedded: plane} }
+
+// CommitFile implements broker.ControlPlane.
+func (p *latePlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, opts ...api.Option) (*ops.CommitFileResponse, error) {
+	by := delay("commit")
+	if by == 0 || r.Bytes == nil || r.ObjectKey == p.held {
+		return p.Embedded.CommitFile(ctx, r, opts...)
+	}
+	p.held = r.ObjectKey
+	time.AfterFunc(by, func() { _, _ = p.Embedded.CommitFile(ctx, r) }) // nobody hears the answer
+	return nil, ops.Errorf(ops.OutcomeUnknown, "held up")
 }

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -11,3 +13,5 @@ import (
 func injectFaults(_ *raftnode.Config, objects *objectstore.Lazy) (*objectstore.Lazy, error) {
 	return objects, nil
 }
+
+func brokerPlane(plane *api.Embedded) broker.ControlPlane { return plane }

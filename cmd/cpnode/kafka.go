@@ -44,7 +44,7 @@ func (s *service) serveKafka(ctx context.Context, plane *api.Embedded, all []*po
 	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the node may stop before it was ready
 		return err
 	}
-	b, err := broker.New(plane, s.objects, s.brokerConfig())
+	b, err := broker.New(brokerPlane(plane), s.objects, s.brokerConfig())
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,7 @@ var sections = []section{
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},
 	{"Orphan scanner", "Only with an object store (`object.store.type`).", []string{"orphan_scanner"}},
 	{"Merger", "Where Kafka's clients are served (`kafka.listen.addr`).", []string{"merger"}},
+	{"Small writes", "Records that lie inline, and the worker that gathers them where there is an object store.", []string{"inline", "gatherer"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
 	{"Consolidation pruner", "", []string{"consolidation_pruner"}},
 	{"Expirers", "Kinds: producers, offsets, fences and replays.", []string{"expirer"}},

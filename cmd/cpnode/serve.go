@@ -99,6 +99,9 @@ func (s *service) openNode() (err error) {
 	if s.objects, err = injectFaults(&c.Node, s.objects); err != nil {
 		return err
 	}
+	if s.objects != nil { // else nothing would gather them
+		c.Node.Settings.InlineBytes = c.InlineBytes
+	}
 	if s.node, err = raftnode.Open(c.Node); err != nil {
 		return explainOpen(err, *c)
 	}

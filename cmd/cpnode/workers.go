@@ -59,20 +59,21 @@ func startWorkers(c config.Config, node *raftnode.Node, plane *api.Embedded, fil
 	start(w, "fence-expirer", pruner.NewFenceExpirer(plane, c.Pruner, deps), expireTotals)
 	start(w, "replay-expirer", pruner.NewReplayExpirer(plane, c.Pruner, deps), expireTotals)
 	start(w, "cross-tier-reporter", reporter, reportTotals)
+	prefix := func() string { return broker.ObjectPrefix(node.Status().ClusterID) }
 	if objects != nil {
 		node.WhileLeading(func(ctx context.Context) { sayUnready(ctx, objects, logger) })
 		start(w, "file-cleaner", purger.NewFileCleaner(c.FileCleaner, files, objects, deps), cleanTotals)
 		start(w, "orphan-scanner", purger.NewOrphanScanner(c.OrphanScanner, plane, objects, deps), scanTotals)
+		start(w, "gatherer", merge.NewGatherer(c.Gather, plane, state, objects, prefix, deps), gatherTotals)
 	} else {
 		logger.Info("objects are not deleted: object.store.type is none")
-		for _, name := range []string{"file-cleaner", "orphan-scanner"} {
+		for _, name := range []string{"file-cleaner", "orphan-scanner", "gatherer"} {
 			w.once[name] = func(context.Context) ([]api.WorkerTotal, error) {
 				return nil, ops.Errorf(ops.InvalidRequest, "worker: %s has no object store; give object.store.type to all nodes, and restart them", name)
 			}
 		}
 	}
 	if objects != nil && c.ServesKafka() {
-		prefix := func() string { return broker.ObjectPrefix(node.Status().ClusterID) }
 		start(w, "merger", merge.New(c.Merge, plane, state, objects, prefix, deps), mergeTotals)
 	} else {
 		w.once["merger"] = func(context.Context) ([]api.WorkerTotal, error) {
@@ -152,6 +153,13 @@ func mergeTotals(t merge.Totals) []api.WorkerTotal {
 	return []api.WorkerTotal{
 		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced}, {Name: "batches", Value: t.Merged},
 		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: number(t.More)},
+	}
+}
+
+func gatherTotals(t merge.GatherTotals) []api.WorkerTotal {
+	return []api.WorkerTotal{
+		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced},
+		{Name: "batches_refused", Value: t.Refused}, {Name: "files_forgotten", Value: t.Forgotten},
 	}
 }
 

@@ -243,6 +243,25 @@ groups:
           action: >-
             Look for "kafka:" in the logs of the nodes: the object store or the control plane does not take records in time.
 
+      - alert: CpnodeInlineNotGathered
+        expr: min by (job) (cpnode_inline_oldest_age_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: small writes have not reached the object store for {{ $value | humanizeDuration }}"
+          action: >-
+            They are safe on the nodes. Run cpnode worker run gatherer, which says what fails: most likely the object store.
+
+      - alert: CpnodeInlineFillsUp
+        expr: >-
+          min by (job) ((cpnode_inline_max_bytes - cpnode_inline_bytes) / clamp_min(deriv(cpnode_inline_bytes[2m]), 100)
+          and cpnode_inline_oldest_age_seconds > 120) < 1200
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: in {{ $value | humanizeDuration }} small writes will wait for the object store"
+          action: >-
+            Bring the object store back. To gain time, raise inline.max.bytes and restart one node after the other.
+
   - name: cpnode-access
     rules:
       - alert: CpnodeClientsRefused

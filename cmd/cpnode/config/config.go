@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -43,6 +44,9 @@ type Config struct {
 	Pruner        pruner.Config
 	// Merge is how batches that Kafka's clients wrote are merged.
 	Merge merge.Config
+	// InlineBytes is Node.Settings.InlineBytes where there is an object store; Gather is when they move there.
+	InlineBytes int64
+	Gather      merge.GatherConfig
 	// ObjectStore is where the objects of files lie, of type NoObjectStore when that is
 	// not the node's business. Its secret key is not read yet: see LazyObjectStore.
 	ObjectStore objectstore.Config
@@ -75,6 +79,7 @@ func Default() Config {
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory, LogLevel: slog.LevelInfo, LogFormat: LogText,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merge.DefaultConfig(),
+		InlineBytes: ops.DefaultInlineBytes, Gather: merge.DefaultGatherConfig(),
 		ObjectStore: objectstore.Config{Type: NoObjectStore}, Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
 		OrphanScanner: purger.DefaultOrphanScannerConfig(),
 	}

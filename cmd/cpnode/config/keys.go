@@ -129,7 +129,7 @@ var stateKeys = []Key{
 	{"merge.max.batches.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.MergeRows, 1, 100_000) },
 		"The same of merge-batches, where one batch that replaces up to 256 is never parted."},
 	{"expire.max.rows.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.ExpireRows, 1, 100_000) },
-		"The same of expire-producers, expire-fences and expire-replays."},
+		"The same of expire-producers, expire-fences, expire-gathered and expire-replays."},
 	{"request.max.items.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.ItemRows, 1, 100_000) },
 		"Items that one log entry of an operation over many logs or files may take."},
 	{"broker.max.partitions.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.BrokerRows, 1, 100_000) },

@@ -1,0 +1,139 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// InlinePlane is a ControlPlane through which a broker can write and read records that lie in the state.
+// With any other it writes objects only, and reads inline records once they are gathered.
+type InlinePlane interface {
+	FeatureLevel() uint64
+	Settings() ops.Settings
+	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+}
+
+var _ InlinePlane = (*api.Embedded)(nil)
+
+const (
+	// inlineInterval lies between two inline commits: the smallest one writes 14 KB on every node.
+	inlineInterval = 5 * time.Millisecond
+	// maxBuffers wait for their turn. More is a burst, which an object takes faster.
+	maxBuffers = 8
+	// refusedFor is how long nothing goes inline after a refusal.
+	refusedFor = 5 * time.Second
+)
+
+// inlineLane is the buffers that travel in their commits, one after the other.
+type inlineLane struct {
+	plane    InlinePlane   // nil: there is none
+	maxBytes int           // of a buffer; 0: nothing goes inline
+	repeated time.Duration // for how long a commit may be repeated
+	refusals quiet.Lines
+
+	// These need the writer's mu.
+	rate    rate // of the batches that suit, whichever way they take
+	refused time.Time
+	buffers []*object     // not sent yet
+	last    chan struct{} // over of the newest one
+	running bool          // a goroutine sends them
+}
+
+func newInlineLane(plane ControlPlane, config *Config) *inlineLane {
+	l := &inlineLane{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: quiet.Lines{For: time.Minute}}
+	if l.plane, _ = plane.(InlinePlane); l.plane == nil {
+		return l
+	}
+	if s := l.plane.Settings(); s.InlineBytes > 0 {
+		l.maxBytes, l.repeated = config.InlineMaxBytes, min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	}
+	return l
+}
+
+// isKnown says whether every node understands requests about inline batches.
+func (l *inlineLane) isKnown() bool {
+	return l.plane != nil && l.plane.FeatureLevel() >= ops.InlineLevel
+}
+
+func (l *inlineLane) suits(b *waiting) bool { return !b.bucketOnly && len(b.records) <= l.maxBytes }
+
+func (l *inlineLane) isOpen(now time.Time) bool {
+	return !l.rate.high && now.Sub(l.refused) >= refusedFor && l.isKnown()
+}
+
+// addInline says whether there was room for the batch. It needs mu.
+func (w *writer) addInline(b *waiting) bool {
+	l := w.inline
+	if n := len(l.buffers); n == 0 || !l.buffers[n-1].hasRoom(b, l.maxBytes) {
+		if n == maxBuffers {
+			return false
+		}
+		l.last = make(chan struct{})
+		l.buffers = append(l.buffers, &object{key: w.nextKey(), inline: true, over: l.last})
+	}
+	l.buffers[len(l.buffers)-1].add(b)
+	if !l.running {
+		l.running = true
+		go w.sendInline()
+	}
+	return true
+}
+
+// sendInline commits buffers until none waits.
+func (w *writer) sendInline() {
+	for o := w.nextBuffer(); o != nil; o = w.nextBuffer() {
+		sent := time.Now()
+		w.writeInline(o)
+		w.mu.Lock()
+		w.arrived(o)
+		w.mu.Unlock()
+		time.Sleep(min(inlineInterval, w.config.CommitInterval) - time.Since(sent))
+	}
+}
+
+func (w *writer) nextBuffer() *object {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := w.inline
+	if l.running = len(l.buffers) > 0; !l.running {
+		w.idle.Broadcast()
+		return nil
+	}
+	o := l.buffers[0]
+	l.buffers = slices.Delete(l.buffers, 0, 1)
+	return o
+}
+
+// writeInline answers every batch of a buffer. One that is refused becomes an object without leaving the
+// lane, so nothing overtakes it.
+func (w *writer) writeInline(o *object) {
+	body, placed := o.layOut()
+	left, refusal := w.commits.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
+	if refusal == nil {
+		return
+	}
+	w.metrics.inlineRefused.Inc()
+	w.inline.refusals.Say("", func() { w.logger.Warn("kafka: small writes go by the object store for now", "reason", refusal) })
+	w.mu.Lock()
+	w.inline.refused, o.key = time.Now(), w.nextKey() // the old one may be fenced
+	w.mu.Unlock()
+	w.write(o, body, left)
+}
+
+// refusesBytes says whether the same records may be taken in an object.
+func refusesBytes(err error) bool {
+	var e *ops.Error
+	return errors.As(err, &e) && slices.Contains([]ops.Code{ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced}, e.Code)
+}
+
+// fence says whether no commit of the key was applied, and none ever will be.
+func (c *commits) fence(key string) bool {
+	answer, err := c.writer.inline.plane.IsSafeToDeleteFile(c.ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+	return err == nil && answer.Safe
+}

@@ -1,0 +1,186 @@
+package broker
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// keepingPlane keeps the numbers of batches in the order of their commits, once for each key.
+type keepingPlane struct {
+	ControlPlane
+	level  uint64
+	meddle func(*ops.CommitFileRequest) error // before an inline commit
+
+	mu     sync.Mutex
+	logs   map[int32][]int64
+	inline int             // batches
+	files  map[string]bool // false: fenced
+}
+
+func (p *keepingPlane) FeatureLevel() uint64 { return p.level }
+
+func (p *keepingPlane) Settings() ops.Settings {
+	return ops.Settings{InlineBytes: ops.DefaultInlineBytes, ForgottenKeyRetentionMs: 60_000}
+}
+
+func (p *keepingPlane) IsSafeToDeleteFile(_ context.Context, r *ops.IsSafeToDeleteFileRequest, _ ...api.Option) (*ops.IsSafeToDeleteFileResponse, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	safe := !p.files[r.ObjectKey]
+	if safe && r.Fence {
+		p.files[r.ObjectKey] = false
+	}
+	return &ops.IsSafeToDeleteFileResponse{Safe: safe}, nil
+}
+
+func (p *keepingPlane) CommitFile(_ context.Context, r *ops.CommitFileRequest, _ ...api.Option) (*ops.CommitFileResponse, error) {
+	if r.Bytes != nil && p.meddle != nil {
+		if err := p.meddle(r); err != nil {
+			return nil, err
+		}
+	}
+	return p.apply(r)
+}
+
+func (p *keepingPlane) apply(r *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if committed, known := p.files[r.ObjectKey]; committed {
+		return accept(r)
+	} else if known {
+		return nil, ops.Errorf(ops.ObjectKeyFenced, "fenced")
+	}
+	p.files[r.ObjectKey] = true
+	for _, b := range r.Batches {
+		p.logs[b.Partition] = append(p.logs[b.Partition], b.BatchMaxTimestamp)
+		if r.Bytes != nil {
+			p.inline++
+		}
+	}
+	return accept(r)
+}
+
+// lanes is a writer with both ways, and puts of 300 ms.
+type lanes struct {
+	*writer
+	plane *keepingPlane
+	sent  map[int32][]int64
+}
+
+func newLanes() *lanes {
+	w := newWritten()
+	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
+	p := &keepingPlane{level: ops.InlineLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
+	return &lanes{newWriter(p, w.store, w.reader, w.config, w.metrics, w.self), p, map[int32][]int64{}}
+}
+
+// send gives the writer the next batch of a partition, of no idempotent producer: the state would not
+// notice a wrong order. It tells how long the answer took.
+func (l *lanes) send(partition int32, size int) <-chan time.Duration {
+	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
+	l.sent[partition] = append(l.sent[partition], number)
+	records := append(batchOf(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
+	l.add([]*waiting{{log: ops.LogRef{Partition: partition}, records: records, until: began.Add(time.Hour), bucketOnly: partition == bucketPartition,
+		done: func(committed) { took <- time.Since(began) }}})
+	return took
+}
+
+const bucketPartition, largeBatch = 3, 100 << 10
+
+// steadily sends a batch every 10 ms, and says whether the last one was answered without a put.
+func (l *lanes) steadily(size int, length time.Duration) bool {
+	for range length / (10 * time.Millisecond) {
+		l.send(0, size)
+		time.Sleep(10 * time.Millisecond)
+	}
+	return <-l.send(0, size) <= inlineInterval
+}
+
+func (l *lanes) verify(t *testing.T) {
+	l.finish(t.Context())
+	time.Sleep(time.Minute) // for commits that come late
+	synctest.Wait()
+	require.Equal(t, l.sent, l.plane.logs)
+	require.Empty(t, l.ways)
+}
+
+func TestSmallBatchesPassThoseOfOtherPartitionsOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLanes()
+		l.send(0, largeBatch)
+		behind, bucket := l.send(0, 10), l.send(bucketPartition, 10)
+		require.Zero(t, <-l.send(1, 10))
+		require.Equal(t, inlineInterval, <-l.send(1, 10))
+		require.True(t, l.steadily(10, time.Second), "the partition comes back from the bucket")
+		require.Greater(t, min(<-behind, <-bucket), 300*time.Millisecond)
+		l.verify(t)
+	})
+}
+
+func TestHighTrafficGoesByTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLanes()
+		require.True(t, l.steadily(3000, 12*time.Second))
+		require.False(t, l.steadily(5000, 12*time.Second))
+		require.False(t, l.steadily(3000, 12*time.Second))
+		require.True(t, l.steadily(1000, 12*time.Second))
+		l.verify(t)
+	})
+}
+
+func TestNothingGoesInlineBelowItsLevel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLanes()
+		l.plane.level--
+		l.send(0, 10)
+		l.verify(t)
+		require.Zero(t, l.plane.inline)
+	})
+}
+
+func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLanes()
+		l.plane.meddle = func(*ops.CommitFileRequest) error { return ops.Errorf(ops.OutcomeUnknown, "no answer") }
+		require.Less(t, <-l.send(0, 10), 31*time.Second)
+		l.finish(t.Context())
+	})
+}
+
+// Commits are slow, refused, or reach the state long after their caller has stopped waiting.
+func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
+	for seed := range uint64(10) {
+		synctest.Test(t, func(t *testing.T) {
+			l, load, faults, late := newLanes(), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1)), ""
+			l.plane.meddle = func(r *ops.CommitFileRequest) error {
+				switch n := faults.IntN(100); {
+				case n == 0 || r.ObjectKey == late && n < 50:
+					return ops.Errorf(ops.InlineRefused, "full")
+				case n < 6:
+					late = r.ObjectKey
+					time.AfterFunc(time.Duration(faults.IntN(300))*time.Millisecond, func() { _, _ = l.plane.apply(r) })
+					return ops.Errorf(ops.OutcomeUnknown, "no answer")
+				case n < 12:
+					time.Sleep(time.Second)
+				}
+				return nil
+			}
+			for range 1500 {
+				l.send(load.Int32N(4), []int{10, 10, 10, 10, 10, 10, 10, 40 << 10, 40 << 10, largeBatch}[load.IntN(10)])
+				time.Sleep(time.Duration(load.IntN(100)) * time.Millisecond)
+			}
+			l.verify(t)
+			require.NotZero(t, l.plane.inline, "seed %d", seed)
+		})
+	}
+}

@@ -1,0 +1,189 @@
+package merge
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// GatherPlane is what the Gatherer needs of the control plane.
+type GatherPlane interface {
+	ControlPlane
+	ExpireGathered(context.Context, *ops.ExpireGatheredRequest, ...api.Option) (*ops.ExpireGatheredResponse, error)
+	Settings() ops.Settings
+}
+
+var _ GatherPlane = (*api.Embedded)(nil)
+
+const (
+	// gatherInterval lies between two looks at the state, which cost a few rows.
+	gatherInterval = time.Second
+	// putTimeout gives up on a store that stands still.
+	putTimeout = time.Minute
+	// expireRows are forgotten in a cycle: many times what brokers commit in that time.
+	expireRows = 10_000
+)
+
+// Gatherer moves the records that commits brought along from the state into objects. One in a cluster is enough.
+type Gatherer struct {
+	swapper
+	config GatherConfig
+	keeper GatherPlane
+	state  StateReader
+
+	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
+	oldest uint64
+	seen   time.Time
+
+	written, bytes, replaced, refused prometheus.Counter
+}
+
+// GatherTotals is what one cycle did.
+type GatherTotals struct {
+	Objects   int64
+	Bytes     int64
+	Replaced  int64 // inline batches
+	Refused   int64 // runs that had changed meanwhile
+	Forgotten int64 // files that were gathered long ago
+}
+
+// NewGatherer makes a Gatherer that does nothing until it runs. prefix is that of New.
+func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Gatherer {
+	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
+	return &Gatherer{
+		swapper: newSwapper(worker.New("gatherer", m, deps), plane, objects, prefix, "gathered"), config: config, keeper: plane, state: state,
+		written:  m.Counter("objects_total", "Objects written with records that lay inline."),
+		bytes:    m.Counter("bytes_total", "Size of these objects."),
+		replaced: m.Counter("batches_replaced_total", "Inline batches that were replaced."),
+		refused:  m.Counter("batches_refused_total", "Runs of batches that had changed meanwhile, and wait for the next round."),
+	}
+}
+
+// Run gathers what is due until ctx ends.
+func (g *Gatherer) Run(ctx context.Context) {
+	g.worker.Repeat(ctx, func() (time.Duration, error) {
+		_, err := g.cycle(ctx, false)
+		return gatherInterval, err
+	})
+}
+
+// RunOnce gathers all that lies inline now, due or not. The totals are true also with an error.
+func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) { return g.cycle(ctx, true) }
+
+func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, err error) {
+	err = g.worker.Once(ctx, func(ctx context.Context) error {
+		return errors.Join(g.gather(ctx, all, &totals), g.expire(ctx, &totals))
+	})
+	if totals.Replaced > 0 {
+		g.worker.Logger.Debug("gathered inline batches", "batches", totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)
+	}
+	return totals, err
+}
+
+// gather writes objects until nothing is due of what was there when it began.
+func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error {
+	for last := uint64(0); ; {
+		// Twice what is due: the object takes along what has come since.
+		next := gathering{maxBytes: 2 * max(g.config.Bytes, batchBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		err := g.state(ctx, func(tx *store.ReadTx) error {
+			if last == 0 {
+				last = tx.Meta().LastFileID
+			}
+			oldest, err := tx.OldestInline()
+			if err != nil || oldest.ID == 0 || oldest.ID > last || !all && !g.isDue(&oldest, tx.Meta().Totals.InlineBytes) {
+				return err
+			}
+			return next.fill(tx)
+		})
+		if err != nil || len(next.batches) == 0 {
+			return err
+		}
+		if moved, err := g.swap(ctx, &next, t); err != nil || !moved {
+			return err
+		}
+	}
+}
+
+func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
+	now := g.worker.Clock.Now()
+	if oldest.ID != g.oldest {
+		g.oldest, g.seen = oldest.ID, now
+	}
+	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.seen))
+	return age >= g.config.MaxAge || held >= min(g.config.Bytes, g.keeper.Settings().InlineBytes/2)
+}
+
+// swap writes the object and has it committed. It says whether any batch was taken.
+func (g *Gatherer) swap(ctx context.Context, next *gathering, t *GatherTotals) (moved bool, err error) {
+	key, before := g.nextKey(), t.Objects
+	defer func() {
+		if len(next.body) > 0 && t.Objects == before {
+			g.discard(ctx, key)
+		}
+	}()
+	if err := g.put(ctx, key, next.body); err != nil {
+		return false, fmt.Errorf("writing inline records: %w", err)
+	}
+	answer, err := g.commit(ctx, next.request(key))
+	return err == nil && g.count(next, answer, t), err
+}
+
+func (g *Gatherer) put(ctx context.Context, key string, body []byte) error {
+	if len(body) == 0 { // batches in objects filled the request
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, putTimeout)
+	defer cancel()
+	return g.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
+}
+
+func (g *Gatherer) count(next *gathering, answer *ops.MergeBatchesResponse, t *GatherTotals) (moved bool) {
+	var replaced, refused int64
+	for i, b := range next.batches {
+		if answer.Batches[i].Error != ops.None {
+			refused++
+		} else if b.ByteOffset != none {
+			replaced += b.Replaced
+		}
+	}
+	t.Replaced, t.Refused = t.Replaced+replaced, t.Refused+refused
+	g.replaced.Add(float64(replaced))
+	g.refused.Add(float64(refused))
+	if replaced > 0 {
+		t.Objects, t.Bytes = t.Objects+1, t.Bytes+int64(len(next.body))
+		g.written.Inc()
+		g.bytes.Add(float64(len(next.body)))
+	}
+	return refused < int64(len(next.batches))
+}
+
+// expire has files forgotten whose commits nobody repeats any more. It looks first: a write that finds
+// nothing to do still asks the other nodes who leads.
+func (g *Gatherer) expire(ctx context.Context, t *GatherTotals) error {
+	found, kept := false, time.Duration(g.keeper.Settings().ForgottenKeyRetentionMs)*time.Millisecond
+	err := g.state(ctx, func(tx *store.ReadTx) error {
+		return tx.GatheredFiles(g.worker.Clock.Now().Add(-kept).UnixMilli(), func(*store.File) bool {
+			found = true
+			return false
+		})
+	})
+	if err != nil || !found || !g.worker.KnowsAge(kept) {
+		return err
+	}
+	answer, err := g.keeper.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
+	if err != nil {
+		return fmt.Errorf("forgetting gathered files: %w", err)
+	}
+	t.Forgotten = answer.Removed
+	return nil
+}

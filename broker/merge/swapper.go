@@ -1,0 +1,84 @@
+package merge
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// swapper is what Merger and Gatherer share: it names new objects, and has their batches take the place of older ones.
+type swapper struct {
+	worker   *worker.Worker
+	plane    ControlPlane
+	objects  objectstore.Store
+	prefix   func() string
+	keys     string // what the keys of this process's objects have behind the prefix
+	objectNo int    // of cycles, of which one runs at a time
+}
+
+func newSwapper(w *worker.Worker, plane ControlPlane, objects objectstore.Store, prefix func() string, folder string) swapper {
+	var process [8]byte
+	_, _ = rand.Read(process[:]) // it never fails
+	return swapper{worker: w, plane: plane, objects: objects, prefix: prefix,
+		keys: fmt.Sprintf("%s/%013d-%s/", folder, w.Clock.Now().UnixMilli(), hex.EncodeToString(process[:]))}
+}
+
+func (s *swapper) nextKey() string {
+	s.objectNo++
+	return fmt.Sprintf("%s%s%010d", s.prefix(), s.keys, s.objectNo)
+}
+
+func (s *swapper) wait(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return nil
+	}
+	timer := s.worker.Clock.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-timer.Chan():
+		return nil
+	}
+}
+
+const (
+	commitTries = 5
+	commitPause = time.Second
+)
+
+// commit asks again while the outcome is not known: the same request goes on where it stopped.
+func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest) (*ops.MergeBatchesResponse, error) {
+	for try := 1; ; try++ {
+		answer, err := s.plane.MergeBatches(ctx, r)
+		if err == nil {
+			return answer, nil
+		}
+		if try == commitTries || !worker.Unavailable(err) || s.wait(ctx, commitPause) != nil {
+			return nil, fmt.Errorf("merging: %w", err)
+		}
+	}
+}
+
+// discardTimeout bounds the end of a worker whose node leads no more.
+const discardTimeout = 5 * time.Second
+
+// discard deletes an object unless the control plane knows it. A commit of it that is still on
+// its way is refused from then on.
+func (s *swapper) discard(ctx context.Context, key string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	answer, err := s.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+	if err == nil && answer.Safe {
+		err = s.objects.Delete(ctx, []string{key})[0]
+	}
+	if err != nil {
+		s.worker.Logger.Warn("an object may be left that no file knows; cpnode check --objects finds it", "object", key, "error", err)
+	}
+}

@@ -1,0 +1,17 @@
+package main
+
+import "github.com/cpnode/cpnode/internal/mutation"
+
+// inlineMutations are those of small writes.
+var inlineMutations = []mutation.Row{
+	{"inline: an object overtakes a buffer", "broker/writer.go",
+		"if p.inline > 0 {", "if p.inline < 0 {", test("./broker", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+	{"inline: a key is looked up and not fenced", "broker/inline.go",
+		"Fence: true", "Fence: false", test("./broker", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+	{"inline: a partition stays in the bucket", "broker/ways.go",
+		"p.object != w.open {", "p.object == nil {", test("./broker", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
+	{"inline: a gathered key is forgotten at once", "ops/expire_gathered.go",
+		"nowMs)-c.retentionMs", "nowMs)", test("./ops", "TestGatheredCommitIsAnsweredAgainUntilItIsForgotten")},
+	{"inline: batches go into an object that may be deleted", "ops/merge_apply.go",
+		"f.exists && f.State == store.FileDeleting", "!f.exists && f.State == store.FileDeleting", test("./ops", "TestObjectLosesItsBatchesBetweenTwoEntries")},
+}

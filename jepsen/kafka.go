@@ -29,7 +29,7 @@ func (r *running) openPorts() (err error) {
 		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
 			return err
 		}
-		n.Flags = slices.Concat(n.Flags, briefly)
+		n.Flags = slices.Concat(n.Flags, briefly, kafka.BothWays)
 	}
 	return nil
 }

@@ -125,26 +125,38 @@ func arrivals(ctx context.Context, c *kgo.Client, records int) (took []time.Dura
 }
 
 // startFar starts a cluster whose object store is slow.
-func startFar(ctx context.Context, beside string) (*peer, error) {
+func startFar(ctx context.Context, beside string, flags ...string) (*peer, error) {
 	dir, err := os.MkdirTemp(beside, "far-")
 	if err != nil {
 		return nil, err
 	}
-	program := filepath.Join(dir, "cpnode")
-	if err := cluster.Provide(ctx, "", program, "-tags", cluster.FaultsTag); err != nil {
-		return nil, err
+	program := filepath.Join(beside, "cpnode-faults")
+	if _, err := os.Stat(program); err != nil {
+		if err := cluster.Provide(ctx, "", program, "-tags", cluster.FaultsTag); err != nil {
+			return nil, err
+		}
 	}
 	p, err := newCpnode(program, dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := cluster.Interpose(p.cluster); err != nil {
+	for _, n := range p.cluster.Nodes {
+		cluster.AllowDelays(n)
+	}
+	p.cluster.Flags = append(p.cluster.Flags, flags...)
+	p.stop = func() {
+		p.cluster.Close()
+		_ = os.RemoveAll(dir) // else it goes at the end
+	}
+	if err := p.delay(slow); err != nil {
 		return nil, err
 	}
-	for _, n := range p.cluster.Nodes {
-		if err := cluster.Delay(n, slow); err != nil {
-			return nil, err
-		}
-	}
 	return p, p.restart(ctx)
+}
+
+func (p *peer) delay(by cluster.Delays) (err error) {
+	for _, n := range p.cluster.Nodes {
+		err = errors.Join(err, cluster.Delay(n, by))
+	}
+	return err
 }

@@ -1,14 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -113,21 +109,6 @@ func (p *peer) mostBatches(ctx context.Context) (most float64) {
 }
 
 // batches is how many rows of batches the state has.
-func (p *peer) batches(ctx context.Context) (n float64, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, p.cluster.Nodes[0].URL()+"/metrics", nil)
-	if err != nil {
-		return 0, err
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return 0, err
-	}
-	defer answer.Body.Close()
-	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
-		if text, ok := strings.CutPrefix(lines.Text(), "cpnode_batches "); ok {
-			_, err = fmt.Sscan(text, &n)
-			return n, err
-		}
-	}
-	return 0, io.ErrUnexpectedEOF
+func (p *peer) batches(ctx context.Context) (float64, error) {
+	return scrape(ctx, p.cluster.Nodes[:1], "cpnode_batches")
 }

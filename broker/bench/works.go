@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -39,6 +40,33 @@ func restarted(m measure, flags ...string) measure {
 	}
 }
 
+// ours is for what Apache Kafka has nothing like.
+func ours(m measure) measure {
+	return func(ctx context.Context, p *peer, length time.Duration, note note) error {
+		if p.cluster == nil {
+			return nil
+		}
+		return m(ctx, p, length, note)
+	}
+}
+
+// afar measures cpnode on a new cluster with these flags, whose object store is slow.
+func afar(m measure, flags ...string) measure {
+	return func(ctx context.Context, p *peer, length time.Duration, note note) error {
+		if p.cluster == nil {
+			return m(ctx, p, length, note)
+		}
+		far, err := startFar(ctx, filepath.Dir(p.cluster.Nodes[0].Dir), flags...)
+		if far != nil {
+			defer far.stop()
+		}
+		if err != nil {
+			return err
+		}
+		return m(ctx, far, length, note)
+	}
+}
+
 // long is what the names of works begin with that are measured only when they are named.
 const long = "long-"
 
@@ -54,7 +82,12 @@ var works = []work{
 	{"commits", "1,000 consumers commit 10 partitions each 5 s", commitOffsets},
 	{"idle", "10,000 idle connections", fresh(idleConnections)},
 	{"metadata", "metadata of 100,000 partitions", describeMany},
-	{long + "merge", "300,000 commits of 1 KiB to one partition", restarted(merge, "--produce.commit.interval.ms", "0")},
+	{long + "merge", "300,000 commits of 1 KiB to one partition", restarted(merge, "--produce.commit.interval.ms", "0", "--produce.inline.max.bytes", "0")},
+	{long + "small", "100 records of 1 KiB a second, puts of 100 ms", afar(small)},
+	{long + "small-beside-large", "the same while others write records of 1 MB", afar(besideLarge(small))},
+	{long + "ramp", "from 10 KB/s to 50 MB/s and back, puts of 100 ms", ours(afar(ramp))},
+	{long + "outage", "the bucket is away until the bound of inline bytes is reached", ours(outage)},
+	{long + "traffic", "latency, puts and disk against traffic, puts of 100 ms", ours(traffic)},
 }
 
 // producer is how a client gathers records.

@@ -1,12 +1,14 @@
 // Command brokers tests the Kafka port of three real processes under faults, with clients that
 // others wrote.
 //
-//	go run ./jepsen/brokers --test leaders|coordinator|objects [--for 10m] [--seed N] DIR
+//	go run ./jepsen/brokers --test leaders|coordinator|objects|small [--for 10m] [--seed N] DIR
 //
 // leaders: producers of Java, librdkafka and franz-go write while the puts of one broker take 2 s, it
 // is fenced and comes back, and the raft leader is killed; then again when nobody remembers them.
 // coordinator: the broker that coordinates a group is cut off from the others, and later killed.
 // objects: consumers change brokers while one is 5 s behind, and objects vanish under them.
+// small: records go inline and by the bucket while commits come late, topics are cut and deleted during a
+// gathering, and leaders are killed between its put and its entry.
 //
 // DIR must not exist yet. It is left with history, faults, logs and data, and can be judged again by
 // go run ./jepsen/check DIR. The exit code is 1 when anything is wrong.
@@ -26,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/kafka"
 )
 
 func main() { command.Main("brokers", start) }
@@ -37,10 +40,14 @@ type test struct {
 	options []kgo.Opt // of franz-go, beyond its defaults
 }
 
+// byTheBucket is for tests of slow puts and vanishing objects, which small records would not meet.
+var byTheBucket = []string{"--produce.inline.max.bytes", "0"}
+
 var tests = map[string]test{
-	"leaders":     {(*running).leaders, nil, []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(500 * time.Millisecond)}},
+	"leaders":     {(*running).leaders, byTheBucket, []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(500 * time.Millisecond)}},
 	"coordinator": {(*running).coordinator, nil, nil},
-	"objects":     {(*running).objects, vanishing, nil},
+	"objects":     {(*running).objects, slices.Concat(vanishing, byTheBucket), nil},
+	"small":       {(*running).small, slices.Concat(vanishing, kafka.BothWays), nil},
 }
 
 // options are what the command line says.

@@ -38,6 +38,11 @@ var followedTopics = []string{keptTopic, trimmedTopic, agedTopic}
 // objects has a follower's state 5 s behind, while records are merged, deleted and cleaned up and a topic
 // is made again and again. Readers change brokers all the time.
 func (r *running) objects(ctx context.Context) error {
+	return r.whileFollowed(ctx, []kafka.Writing{{Name: "writer", Every: 2 * franzGoInterval}}, r.fallBehind)
+}
+
+// whileFollowed does round after round of faults, while each topic has such writers, and readers.
+func (r *running) whileFollowed(ctx context.Context, writing []kafka.Writing, faults func(context.Context, *rebirths) error) error {
 	var writers []*kafka.Writer
 	for _, name := range followedTopics {
 		topic := history.Topic{Name: name, Partitions: followedPartitions}
@@ -47,11 +52,14 @@ func (r *running) objects(ctx context.Context) error {
 		if err := r.createTopic(ctx, topic); err != nil {
 			return err
 		}
-		w, err := r.clients.Write(kafka.Writing{Name: "writer-of-" + name, Topic: name, Every: 2 * franzGoInterval})
-		if err != nil {
-			return err
+		for _, what := range writing {
+			what.Name, what.Topic = what.Name+"-of-"+name, name
+			w, err := r.clients.Write(what)
+			if err != nil {
+				return err
+			}
+			writers = append(writers, w)
 		}
-		writers = append(writers, w)
 	}
 	readers, err := r.follow()
 	if err != nil {
@@ -59,7 +67,7 @@ func (r *running) objects(ctx context.Context) error {
 	}
 	b := &rebirths{run: r}
 	for round := 0; round == 0 || r.more(); round++ {
-		if err := r.fallBehind(ctx, b); err != nil {
+		if err := faults(ctx, b); err != nil {
 			return err
 		}
 	}

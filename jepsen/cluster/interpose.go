@@ -36,13 +36,21 @@ type Delays struct {
 	Put   time.Duration // how much longer it takes to put an object into the store
 	Get   time.Duration // the same for reading one
 	Apply time.Duration // how old an entry is when it reaches the node's state
+	// Stored is how long a put goes on when its object is there.
+	Stored time.Duration
+	// Commit is how late the first try of a broker's inline commit arrives; its outcome is unknown at once.
+	Commit time.Duration
 }
 
 // Delay slows the node, at once and until it is told otherwise. It is for the nodes of a cluster
 // that Interpose was called for.
 func Delay(n *Node, by Delays) error {
-	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\n", by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds()))
+	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\nstored %d\ncommit %d\n",
+		by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds(), by.Stored.Milliseconds(), by.Commit.Milliseconds()))
 }
+
+// AllowDelays lets Delay slow a node that has not run yet, without the proxies of Interpose, which cost time.
+func AllowDelays(n *Node) { n.Env[delayVar] = n.Dir + ".delays" }
 
 // replaceFile lets nobody read half of the content.
 func replaceFile(path, content string) error {

@@ -69,10 +69,10 @@ func (c *Clients) Start(ctx context.Context) (*Load, error) {
 		}
 	}
 	for _, w := range []Writing{
-		{Name: "in-order", Topic: lasting, Every: 150 * time.Millisecond},
+		{Name: "in-order", Topic: lasting, Every: 150 * time.Millisecond, Mixed: true},
 		{Name: "too", Topic: lasting, Every: 300 * time.Millisecond},
-		{Name: "plain", Topic: lasting, Every: 500 * time.Millisecond, Plain: true},
-		{Name: "brief", Topic: brief, Every: 300 * time.Millisecond},
+		{Name: "plain", Topic: lasting, Every: 500 * time.Millisecond, Plain: true, Mixed: true},
+		{Name: "brief", Topic: brief, Every: 300 * time.Millisecond, Mixed: true},
 	} {
 		writer, err := c.Write(w)
 		if err != nil {

@@ -23,6 +23,8 @@ type Writing struct {
 	// Plain writers are not idempotent. They send one record at a time, and now and then one that
 	// brokers must refuse.
 	Plain bool
+	// Mixed writers make some records too large to go inline at brokers with the flags BothWays.
+	Mixed bool
 }
 
 const (
@@ -91,6 +93,9 @@ func (w *Writer) send(topic string) {
 	record := &kgo.Record{Topic: topic, Key: fmt.Append(nil, w.next), Value: Value(w.Name, w.next)} // the key spreads them over partitions
 	request := &history.Produce{Writer: w.Name, Number: w.next, Idempotent: !w.Plain}
 	w.next++
+	if w.Mixed && rand.Float64() < largeChance {
+		record.Headers = []kgo.RecordHeader{{Key: "ballast", Value: Ballast(LargeBytes)}}
+	}
 	if w.Plain && rand.Float64() < refusedChance {
 		record.Timestamp = time.Now().Add(tooFarAhead)
 	}

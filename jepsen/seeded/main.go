@@ -62,6 +62,11 @@ func faults(count int, says string) tool {
 // tour finds a bug in how members change.
 func tour(says string) tool { return tool{"./jepsen/tour", []string{"--hold", "200ms"}, says} }
 
+// small finds a bug in the way of small writes.
+func small(says string) tool {
+	return tool{"./jepsen/brokers", []string{"--test", "small", "--for", "1s"}, says}
+}
+
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {
 	return tool{simulator, []string{"--seed", "1", "--seeds", fmt.Sprint(count), "--tries", "0"}, says}

@@ -79,6 +79,10 @@ var bugs = []mutation.Row{
 		"at.parts = append(at.parts, part{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)})",
 		"at.parts = append([]part{{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)}}, at.parts...)",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
+	{"inline: a small buffer overtakes a large one of its partition", "broker/ways.go",
+		"if p.inObjects == 0 && w.addInline(b) {", "if w.addInline(b) {", small("a record of slow-puts is out of its place")},
+	{"inline: a repeat goes by the bucket without a fence", "broker/commit.go",
+		"if c.fence(request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/reader.go",
 		"s.content[from-s.from:][:size:size]", "s.content[:size:size]", kafka(20, checker.CheckPolled)},
 	{"fetch passes over a batch of one record", "broker/fetch.go",

@@ -50,6 +50,7 @@ golden: build
 	bin/cpnode replay --verify --feature-level 3 testdata/golden/level-3/*.jsonl testdata/golden/datapath-*.jsonl
 	bin/cpnode replay --verify --feature-level 4 testdata/golden/level-3/*.jsonl testdata/golden/level-4/*.jsonl testdata/golden/datapath-*.jsonl
 	bin/cpnode replay --verify --feature-level 5 testdata/golden/level-5/*.jsonl
+	bin/cpnode replay --verify --feature-level 6 testdata/golden/level-5/*.jsonl testdata/golden/level-6/*.jsonl
 
 # Breaks the code in one place after the other; a named test must notice each time.
 mutants:

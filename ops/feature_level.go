@@ -8,8 +8,9 @@ import "fmt"
 // at that of its release. Level 2 brought brokers, partition registrations and the switch;
 // level 3 what may be believed of tiered storage, and a state's clock that can be set back;
 // level 4 consumer groups, the brokers that nodes are, and batches that are merged;
-// level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted.
-const FeatureLevel = 5
+// level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
+// level 6 commits that bring their bytes along.
+const FeatureLevel = 6
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.

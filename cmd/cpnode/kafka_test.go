@@ -50,11 +50,16 @@ func TestDevKeepsTheRecordsOfKafkaClients(t *testing.T) {
 	_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "theirs", Batches: []ops.CommitBatch{ops.PlainBatch(topic.TopicID, 0, 1).At(0, 1)}})
 	require.NoError(t, err)
 	endpoints := "--endpoints=" + n.URL()
+	mustRun(t, "worker", "run", "gatherer", endpoints)
+	objects := filepath.Join(dir, "objects", "*", "gathered", "*", "*")
+	gathered, err := filepath.Glob(objects)
+	require.NoError(t, err)
+	require.Len(t, gathered, 1)
 	mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints)
 	require.Contains(t, mustRun(t, "purge", "run", endpoints), "2 files marked")
 	require.NoError(t, nodes.Eventually(t.Context(), "the broker's object to be deleted", func() (bool, error) {
 		mustRun(t, "worker", "run", "file-cleaner", endpoints)
-		left, err := filepath.Glob(filepath.Join(dir, "objects", "*", "*", "*"))
+		left, err := filepath.Glob(objects)
 		return len(left) == 0, err
 	}))
 	files, err := n.client.ListFiles(t.Context(), &ops.ListFilesRequest{Limit: 10})
@@ -103,7 +108,7 @@ func startBrokers(t *testing.T) (c *cluster, addrs []string) {
 
 // keepProducing writes records, one after the other, until the returned function is called.
 func keepProducing(t *testing.T, addrs []string) (stop func()) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic("monitored"))
+	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic("monitored"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	require.NoError(t, err)
 	_, err = kadm.NewClient(c).CreateTopic(t.Context(), 1, -1, nil, "monitored")
 	require.NoError(t, err)
@@ -113,6 +118,7 @@ func keepProducing(t *testing.T, addrs []string) (stop func()) {
 		defer close(over)
 		for ctx.Err() == nil {
 			c.ProduceSync(ctx, kgo.StringRecord("v"))
+			c.ProduceSync(ctx, kgo.SliceRecord(make([]byte, 65<<10))) // too large to go inline
 		}
 	}()
 	return func() {

@@ -95,6 +95,7 @@ func recordLevel(t *testing.T) {
 	proposeGroups(t, nodes)
 	propose(t, nodes, &ops.SetAccessRequest{On: true})
 	proposeTrash(t, nodes, clock)
+	proposeInline(t, nodes, clock)
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them
@@ -132,6 +133,21 @@ func proposeTrash(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 	propose(t, nodes, &ops.PurgeDeletedLogsRequest{})
 }
 
+// proposeInline has two of three inline commits gathered into one batch, and forgotten.
+func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
+	id := store.TopicID{0xcc, 15: 1}
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "small", NumPartitions: 1}}})
+	for i := range 3 {
+		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("inline/", i), FileSize: 1200, Bytes: ops.Bytes(strings.Repeat("record", 200)),
+			Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
+	}
+	first := firstBatch(t, nodes[0], ops.LogRef{TopicID: id})
+	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "gathered", FileSize: 2400, Gathers: true, Batches: []ops.MergeBatch{
+		{TopicID: id, FirstBatchID: first, Replaced: 1, ByteSize: 1200}, {TopicID: id, FirstBatchID: first + 1, Replaced: 1, ByteOffset: 1200, ByteSize: 1200}}})
+	clock.Add(ops.DefaultSettings().ForgottenKeyRetentionMs + 1)
+	propose(t, nodes, &ops.ExpireGatheredRequest{})
+}
+
 // embeddedNode is a node of this process with its directory.
 type embeddedNode struct {
 	*raftnode.Node
@@ -154,6 +170,7 @@ func openThree(t *testing.T) ([]embeddedNode, *atomic.Int64) {
 		c.NodeID, c.RaftAddr, c.Peers, c.DataDir = p.ID, p.Addr, peers, filepath.Join(dir, p.ID)
 		c.ClockSettle, c.Now = 0, func() time.Time { return time.UnixMilli(clock.Load()) }
 		s := &c.Settings
+		s.InlineBytes = ops.DefaultInlineBytes
 		s.PurgeRows, s.PruneRows, s.RetentionRows, s.DeleteRecordsRows, s.ExpireRows, s.ItemRows, s.BrokerRows = 3, 3, 3, 3, 3, 3, 3
 		n, err := raftnode.Open(c)
 		require.NoError(t, err)
@@ -215,7 +232,7 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 
 // firstBatch is the id of a partition's first batch, once the node has it.
 func firstBatch(t *testing.T, n embeddedNode, ref ops.LogRef) (id int64) {
-	find := &ops.FindBatchesRequest{Requests: []ops.FindBatches{{TopicID: ref.TopicID, Partition: ref.Partition}}}
+	find := &ops.FindBatchesRequest{Inline: true, Requests: []ops.FindBatches{{TopicID: ref.TopicID, Partition: ref.Partition}}}
 	require.Eventually(t, func() bool {
 		_, err := n.View(t.Context(), raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 			answer, err := find.Query(tx, ops.DefaultLimits())

@@ -14,11 +14,19 @@ import (
 // this release; empty when nothing that they have changes.
 func upgradeEffects(ctx context.Context, client *api.Client) (string, error) {
 	status, err := client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-	if err != nil || status.FeatureLevel >= ops.TiersLevel || ops.FeatureLevel < ops.TiersLevel {
+	if err != nil || status.FeatureLevel >= ops.InlineLevel {
 		return "", err
 	}
-	return leftToLeaders(ctx, client)
+	if status.FeatureLevel >= ops.TiersLevel {
+		return recordsOnDisks, nil
+	}
+	left, err := leftToLeaders(ctx, client)
+	return left + recordsOnDisks, err
 }
+
+const recordsOnDisks = `Small writes of Kafka's clients will lie on the nodes' disks and in backups, and cross the raft port,
+unless inline.max.bytes is 0 or their topic has diskless.latency=bucket.
+`
 
 // leftToLeaders names the topics with logs that cpnode expires now, and from
 // ops.TiersLevel on leaves to the partitions' leaders.

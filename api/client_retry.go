@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
@@ -211,9 +210,13 @@ func about(pause time.Duration) time.Duration { return pause/2 + rand.N(pause/2)
 
 // giveUp is the error of a call whose last attempt ended with err. One that may
 // have taken effect still may, unless the object key is refused: then its entry is
-// refused too, if it comes.
+// refused too, if it comes. Refused bytes say nothing of it: there may be room by then.
 func (r *retries) giveUp(err error) error {
-	if r.unknown == nil || errors.Is(err, r.unknown) || protocol.Status(protocol.CodeOf(err)) == http.StatusConflict {
+	code := protocol.CodeOf(err)
+	if r.unknown == nil && r.open > 0 && r.call.verb.name == commitFileName && code != ops.InvalidRequest {
+		r.unknown = ops.Errorf(ops.OutcomeUnknown, "another node was asked too, and has not answered")
+	}
+	if r.unknown == nil || errors.Is(err, r.unknown) || code == ops.ObjectKeyConflict || code == ops.ObjectKeyFenced {
 		return err
 	}
 	return fmt.Errorf("%w; then: %s", r.unknown, err.Error())

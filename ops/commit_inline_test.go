@@ -130,3 +130,23 @@ func TestDumpedCommitHasNoRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, string(entry), "hello")
 }
+
+// A gathered batch ends with the newest records of its partition, and may be larger than all that is to be retained.
+func TestRetentionBySizeKeepsAGatheredBatchUntilAllOfItIsDue(t *testing.T) {
+	n := inlineNode(t, ops.InlineLevel, nil)
+	start := func() int64 {
+		r := &ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: smallTopic, RetentionBytes: 200, RetentionMs: -1}}}
+		return n.takes(r, startMs).(*ops.EnforceRetentionResponse).Responses[0].LogStartOffset
+	}
+	for _, key := range []string{"a", "b", "c"} {
+		n.takes(small(key), startMs)
+	}
+	n.takes(gathers("g", 1, 2, 3), startMs)
+	for _, key := range []string{"d", "e"} {
+		logged := len(n.log)
+		require.Zero(t, start())
+		require.Len(t, n.log, logged)
+		n.takes(small(key), startMs)
+	}
+	require.EqualValues(t, 3, start())
+}

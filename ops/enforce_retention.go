@@ -67,7 +67,7 @@ type retentionSteps struct {
 	answer  EnforcedRetention
 }
 
-// Next answers from the log's row alone when the oldest batch stays. Ages are counted by
+// Next answers without an entry when the oldest batch stays. Ages are counted by
 // the clock of the request: one of the state's that once was days ahead would make new
 // records look old.
 func (s *retentionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
@@ -79,8 +79,14 @@ func (s *retentionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ok && !s.command.leaves(tx, &l) && s.command.expired(&l) {
-		return s.Again(), nil
+	if ok && !s.command.leaves(tx, &l) {
+		due, err := s.command.expired(tx, &l)
+		if err != nil {
+			return nil, err
+		}
+		if due {
+			return s.Again(), nil
+		}
 	}
 	s.add(trimmed{exists: ok, logStart: l.LogStartOffset})
 	return nil, nil
@@ -136,10 +142,11 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	if err != nil || !ok || c.leaves(&tx.ReadTx, &l) {
 		return trimmed{exists: ok, logStart: l.LogStartOffset}, err
 	}
-	retained := l.ByteSize
+	retained, merged := l.ByteSize, mergedBatches(&tx.ReadTx, &l)
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, func(b *store.Batch) bool {
-		gone := c.drops(retained, b.Timestamp())
+		gone := c.drops(retained, b.Timestamp()) && (merged <= 0 || c.dropsAll(retained, b))
 		retained -= b.ByteSize
+		merged--
 		return gone
 	})
 	if err != nil || t.Batches == 0 {
@@ -151,7 +158,11 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	}
 	l.LogStartOffset = max(l.LogStartOffset, first)
 	followStart(&tx.ReadTx, &l, l.LogStartOffset)
-	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: c.expired(&l)}, tx.PutLog(c.log, l)
+	more, err := c.expired(&tx.ReadTx, &l)
+	if err != nil {
+		return nil, err
+	}
+	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: more}, tx.PutLog(c.log, l)
 }
 
 // leaves says whether the log is its leader's to expire.
@@ -160,8 +171,27 @@ func (*retainLog) leaves(tx *store.ReadTx, l *store.Log) bool {
 }
 
 // expired says whether the oldest batch of the log goes.
-func (c *retainLog) expired(l *store.Log) bool {
-	return l.Batches() > 0 && c.drops(l.ByteSize, l.EarliestBatchTimestamp)
+func (c *retainLog) expired(tx *store.ReadTx, l *store.Log) (bool, error) {
+	due := l.Batches() > 0 && c.drops(l.ByteSize, l.EarliestBatchTimestamp)
+	if !due || mergedBatches(tx, l) == 0 {
+		return due, nil
+	}
+	b, ok, err := firstBatch(tx, l)
+	return ok && c.dropsAll(l.ByteSize, &b), err
+}
+
+// mergedBatches is how many of the oldest batches stay until all of their records are due. A gathered one
+// may be larger than what is to be retained, and end with records that nobody has read yet.
+func mergedBatches(tx *store.ReadTx, l *store.Log) int64 {
+	if tx.Meta().FeatureLevel < InlineLevel {
+		return 0
+	}
+	return l.Batches() - l.BatchesOfLevel(0)
+}
+
+// dropsAll says whether even the last byte of a batch is due.
+func (c *retainLog) dropsAll(retained int64, b *store.Batch) bool {
+	return c.drops(retained-b.ByteSize+1, b.Timestamp())
 }
 
 // drops says whether a batch goes: retained is the size from it on.

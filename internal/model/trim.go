@@ -218,6 +218,9 @@ func (m *Model) expired(l *log, q retention) int {
 		tooLarge := q.Bytes >= 0 && retained > q.Bytes
 		tooOld := q.Ms >= 0 && b.timestamp() < now-q.Ms
 		retained -= b.byteSize
+		if b.merges > 0 && m.cfg.FeatureLevel >= inlineLevel && retained < q.Bytes {
+			tooLarge = false
+		}
 		return tooLarge || tooOld
 	})
 }

@@ -54,7 +54,7 @@ decoded and as the bytes that were logged. Changes nothing. cpnode replay takes 
 dumped log. The hashes of passwords and tokens, and the records in a log, are left
 out unless --with-secrets asks. Of a state, records are never shown.`,
 		Example: `  cpnode dump cpnode-data > state.jsonl
-  cpnode dump cpnode-data --log --file log.jsonl && cpnode replay log.jsonl`,
+  cpnode dump cpnode-data --log --with-secrets --file log.jsonl && cpnode replay log.jsonl`,
 		Args:    exactly(1),
 		GroupID: groupOffline,
 	}

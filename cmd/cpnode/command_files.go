@@ -19,7 +19,8 @@ func filesListCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List objects, oldest commit first",
 		Long: `An object stays until its last batch is gone. --alive shows how much of each
-belongs to live topics; for that it goes through all of their batches.`,
+belongs to live topics; for that it goes through all of their batches.
+Small writes have no object until they are gathered: --state inline lists them.`,
 		Example: `  cpnode files list --state deleting
   cpnode files list --alive
   cpnode files list --limit 0 -o json`,
@@ -82,6 +83,9 @@ func noFiles(state, after string) string {
 	}
 	if after != "" {
 		return none + " behind " + after
+	}
+	if state == "" {
+		return "no files with an object; --state inline lists small writes that have none yet"
 	}
 	return none + "; brokers make them with commit-file"
 }

@@ -27,9 +27,9 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	endpoint := "--endpoints=" + n.URL()
 	for want, args := range map[string][]string{
-		"no topics yet; `cpnode topic create NAME --partitions 3` makes one\n": {"topic", "list"},
-		"no files; brokers make them with commit-file\n":                       {"files", "list"},
-		"no files in state deleting; brokers make them with commit-file\n":     {"files", "list", "--state=deleting"},
+		"no topics yet; `cpnode topic create NAME --partitions 3` makes one\n":            {"topic", "list"},
+		"no files with an object; --state inline lists small writes that have none yet\n": {"files", "list"},
+		"no files in state deleting; brokers make them with commit-file\n":                {"files", "list", "--state=deleting"},
 		"no files behind 7\n": {"files", "list", "--after=7"},
 		"no classic topics; brokers register them with register-partitions\n":  {"switch", "status"},
 		"no deleted topic waits to be purged\nobjects to be deleted: 0, 0 B\n": {"purge", "status"},

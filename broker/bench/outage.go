@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
 
 const (
-	// outageRate is records a second: for each broker a little less than sends it to the bucket.
+	// outageRate is records a second, so that 40 minutes of 100 KB/s take five.
 	outageRate  = 900
 	outagePhase = 5 * time.Second
 	gatherLimit = 5 * time.Minute
@@ -21,7 +23,7 @@ const (
 func outage(ctx context.Context, p *peer, length time.Duration, to note) error {
 	bound := min(ops.DefaultInlineBytes, max(length, 3*outagePhase).Seconds()*outageRate*streamRecord)
 	return afar(func(ctx context.Context, p *peer, _ time.Duration, note note) error {
-		s, err := p.stream(ctx)
+		s, err := p.stream(ctx, kgo.ProducerBatchMaxBytes(int32(javaDefaults.batchBytes))) // a larger batch needs the bucket
 		if err != nil {
 			return err
 		}
@@ -33,7 +35,7 @@ func outage(ctx context.Context, p *peer, length time.Duration, to note) error {
 			}
 		}
 		return nil
-	}, "--inline.max.bytes", fmt.Sprint(int64(bound)))(ctx, p, length, to)
+	}, "--inline.max.bytes", fmt.Sprint(int64(bound)), "--produce.inline.rate.bytes", fmt.Sprint(10*outageRate*streamRecord))(ctx, p, length, to)
 }
 
 // absence is the steps of an outage.
@@ -69,6 +71,9 @@ func (a absence) fill(ctx context.Context) error {
 		held, err := a.held(ctx)
 		if err != nil || held > a.bound-2*outageRate*streamRecord {
 			return errors.Join(err, a.end(ctx, "bucket away"))
+		}
+		if float64(a.sent*streamRecord) > 2*a.bound {
+			return fmt.Errorf("records wait for the bucket though only %.0f bytes lie inline", held)
 		}
 		a.write(ctx, outageRate, time.Second)
 	}

@@ -98,13 +98,14 @@ type fetching struct {
 	request  *kmsg.FetchRequest
 	response *kmsg.FetchResponse
 	parts    []*fetchedPart
-	chosen   []chosenBatch // what the answer will hold, in the order of its partitions' rows
+	chosen   []chosenBatch // what the answer will hold, in the order in which it was read
 	bytes    int
 	failed   bool // a partition has an error, which is not kept waiting
 }
 
 // fetchedPart is one partition.
 type fetchedPart struct {
+	place  int // in the answer
 	topic  string
 	answer *kmsg.FetchResponseTopicPartition
 	find   ops.FindBatches
@@ -140,7 +141,7 @@ func (f *fetching) add(topic *kmsg.FetchRequestTopic, asked *kmsg.FetchRequestTo
 		f.fail(p, code)
 		return
 	}
-	f.parts = append(f.parts, &fetchedPart{topic: info.TopicName, answer: p, find: ops.FindBatches{
+	f.parts = append(f.parts, &fetchedPart{place: len(f.parts), topic: info.TopicName, answer: p, find: ops.FindBatches{
 		TopicID: info.TopicID, Partition: asked.Partition, StartingOffset: asked.FetchOffset, MaxPartitionFetchBytes: max(asked.PartitionMaxBytes, 0)}})
 }
 

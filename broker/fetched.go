@@ -17,7 +17,7 @@ import (
 // sent from where the reader has them. Only their headers are copied.
 type fetched struct {
 	*kmsg.FetchResponse
-	chosen []chosenBatch // those of a partition lie together
+	chosen []chosenBatch // those of a partition are in the order of their offsets
 	bytes  int           // of all
 	apart  []apart       // in the order of the frame
 	broker *Broker
@@ -53,6 +53,8 @@ const flexibleFetch = 12
 
 // AppendTo implements kmsg.Response, but for the records that parts has.
 func (f *fetched) AppendTo(out []byte) []byte {
+	// Marks are filled from the first to the last, and a partition whose object had gone was read after the others.
+	slices.SortStableFunc(f.chosen, func(a, b chosenBatch) int { return a.part.place - b.part.place })
 	for _, c := range f.chosen {
 		c.part.answer.RecordBatches = recordsMark
 	}

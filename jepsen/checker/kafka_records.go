@@ -59,6 +59,10 @@ func (p *polled) since(offset int64) []history.KafkaRecord {
 // checkAcknowledged looks for every acknowledged record at its offset, on every broker.
 func (l *kafkaLog) checkAcknowledged(v *Verdict) {
 	for _, a := range l.acks {
+		if a.offset < 0 {
+			l.checkSomewhere(v, a)
+			continue
+		}
 		if other, same := l.places.put(a.offset, a.id, a.line); !same {
 			v.fail(CheckKept, []int{a.line, other.line}, "%s: %s was acknowledged at offset %d, where %s is", l.name, a.id, a.offset, other.id)
 			continue
@@ -69,6 +73,17 @@ func (l *kafkaLog) checkAcknowledged(v *Verdict) {
 				v.fail(CheckKept, []int{a.line, f.line}, "%s: %s was acknowledged at offset %d, and is not there on broker %s", l.name, a.id, a.offset, f.node)
 				break
 			}
+		}
+	}
+}
+
+// checkSomewhere looks for a record that was acknowledged without its offset, in logs of which nothing was deleted.
+func (l *kafkaLog) checkSomewhere(v *Verdict, a acknowledged) {
+	for i := range l.finals {
+		f := &l.finals[i]
+		if f.from == 0 && !slices.ContainsFunc(f.records, func(r history.KafkaRecord) bool { return idOf(r) == a.id }) {
+			v.fail(CheckKept, []int{a.line, f.line}, "%s: %s was acknowledged, and is not on broker %s", l.name, a.id, f.node)
+			return
 		}
 	}
 }

@@ -71,6 +71,16 @@ func judgeKafka(t *testing.T, s *script) *Verdict {
 	return v
 }
 
+func TestRecordThatWasAcknowledgedWithoutAnOffset(t *testing.T) {
+	for missing, log := range [][]history.KafkaRecord{{{Writer: "w"}}, {}} {
+		s := &script{}
+		s.kafka(0, history.KafkaCreateTopic, &history.Topic{Name: "orders"}, &struct{}{})
+		s.kafka(1, history.KafkaProduce, &history.Produce{Writer: "w", Idempotent: true}, &history.Produced{Offset: -1})
+		s.kafka(2, history.KafkaReadAll, &struct{}{}, &history.Polled{Records: log}).Node = "a"
+		require.Len(t, judgeKafka(t, s).Violations, missing)
+	}
+}
+
 func TestKafkaHistoryThatHolds(t *testing.T) {
 	v := judgeKafka(t, kafkaHistory())
 	require.Empty(t, v.Violations)

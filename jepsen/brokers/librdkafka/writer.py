@@ -36,7 +36,9 @@ def send(partition, number):
 
     def answered(error, message):
         if error is None:
-            say("ok", one, time.time_ns(), f'{{"offset":{message.offset()}}}')
+            # A record whose answer was lost counts as written once a later one is. It has no offset then.
+            offset = -1 if message.offset() is None else message.offset()
+            say("ok", one, time.time_ns(), f'{{"offset":{offset}}}')
         else:
             say("unknown", one, time.time_ns(), error)
 

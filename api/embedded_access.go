@@ -32,7 +32,8 @@ func (e *Embedded) demand(by *access.Identity, n need) error {
 // authorize refuses a request that its caller may not make.
 func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *operation, req ops.Request) error {
 	var topics []topicRight
-	if !e.meets(by, op.need) {
+	// Of a client without a user the least right is noted that would do, where a look at the state does not matter.
+	if !e.meets(by, op.need) || by.Kind == access.Anonymous && op.audited {
 		topics = topicRights(req)
 	}
 	if len(topics) == 0 {
@@ -40,7 +41,7 @@ func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *opera
 	}
 	rights, err := e.nameTopics(ctx, topics)
 	for _, r := range rights {
-		if r.Operation == access.Create && e.guard.Allows(by, access.Create.Cluster()) {
+		if r.Operation == access.Create && by.Kind != access.Anonymous && e.guard.Allows(by, access.Create.Cluster()) {
 			continue
 		}
 		if err := e.guard.Authorize(by, r.Right); err != nil {

@@ -46,6 +46,7 @@ func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation
 	c := wireCall{op: op}
 	a := s.answer(w, r, &c, b)
 	op.done(started, a.code)
+	s.setLeader(w.Header()) // the call may have waited through an election
 	setInfo(w.Header(), &c, a)
 	challenge(w, r, a.code)
 	send(w, c.out, a)
@@ -153,11 +154,15 @@ func send(w http.ResponseWriter, f wire.Format, a wireAnswer) {
 	_, _ = io.WriteString(w, end)
 }
 
-// setCommon sets what every answer carries.
-func (s *Server) setCommon(h http.Header) {
+func (s *Server) setLeader(h http.Header) {
 	if leader := s.embedded.node.LeaderID(); leader != "" {
 		h.Set(protocol.HeaderLeader, leader)
 	}
+}
+
+// setCommon sets what every answer carries.
+func (s *Server) setCommon(h http.Header) {
+	s.setLeader(h)
 	h.Set(protocol.HeaderNode, s.embedded.id)
 	h.Set(protocol.HeaderFeatureLevel, strconv.FormatUint(s.embedded.node.FeatureLevel(), 10))
 }

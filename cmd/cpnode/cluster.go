@@ -73,10 +73,6 @@ func newClient(retryFor time.Duration, urls ...string) (*api.Client, error) {
 
 // leader waits until a node leads.
 func (c *cluster) leader(ctx context.Context) (*child, error) {
-	// A read that waits through an election names the leader from before it, so the second one counts.
-	if _, err := c.Leader(ctx); err != nil {
-		return nil, err
-	}
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return nil, err

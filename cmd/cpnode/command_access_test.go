@@ -40,7 +40,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitFailed, strings.Repeat("x", 5000), "user add ada --admin" + owner, "more than 1024 bytes"},
 		{exitOK, "forgotten\n", "user add ada --admin" + owner, "ada is an administrator"},
 		{exitOK, "", "topic create orders" + nobody, ""},
-		{exitOK, "", "access status" + owner, `127.0.0.1 +http .* ago +CLUSTER_ACTION on CLUSTER`},
+		{exitOK, "", "access status" + owner, `127.0.0.1 +http .* ago +CREATE on TOPIC "orders"`},
 		{exitOK, "y\n", "access on" + owner, "access is on"},
 		{exitFailed, "", "topic list" + nobody, "a user is needed.*--user"},
 		{exitFailed, "", "topic list" + ada, "credentials are wrong"},

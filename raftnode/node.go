@@ -111,11 +111,18 @@ func (n *Node) open() (err error) {
 	return n.metrics.register(n.gauges())
 }
 
+// slowOpen is the time from which the state, not the election, is what a start waits for.
+const slowOpen = 500 * time.Millisecond
+
 // openFiles opens the state first: its records are raft's snapshots, which the log
 // asks how much of it may be deleted.
 func (n *Node) openFiles(dir string) (err error) {
+	began := time.Now()
 	if err := n.repair.openState(dir); err != nil {
 		return err
+	}
+	if took := time.Since(began); took >= slowOpen {
+		n.logger.Info("the start waited for the state, all of whose pages are read and checked", "took", took.Round(time.Millisecond))
 	}
 	if err := n.checkCluster(); err != nil {
 		return err

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/hostport"
@@ -76,16 +78,34 @@ func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self
 	err = output.print(cmd.OutOrStdout(), restoreResult{made, found}, func(p *printer) {
 		p.line(fmt.Sprintf("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID))
 		found.print(p)
-		secure := ""
-		if !hostport.Loopback(self.Addr) {
-			secure = " --raft.secret.file SECRET"
-		}
-		p.line(fmt.Sprintf("next: %s serve --node-id %s --data-dir %s --raft-addr %s%s", program, made.NodeID, dir, self.Addr, secure))
+		p.line("next: " + serveLine(cmd.Flags(), dir, self))
 	})
 	if err == nil && asked && !found.whole() {
 		return errReported
 	}
 	return err
+}
+
+// serveLine starts the restored node on the same object store. It leaves out --config, which names the old peers.
+func serveLine(flags *pflag.FlagSet, dir string, self raftnode.Peer) string {
+	words := []string{program, "serve", "--node-id", self.ID, "--data-dir", shellWord(dir), "--raft-addr", shellWord(self.Addr)}
+	if !hostport.Loopback(self.Addr) {
+		words = append(words, "--raft.secret.file", "SECRET")
+	}
+	flags.Visit(func(f *pflag.Flag) {
+		if strings.HasPrefix(f.Name, "object.store.") {
+			words = append(words, "--"+f.Name, shellWord(f.Value.String()))
+		}
+	})
+	return strings.Join(words, " ")
+}
+
+// shellWord is text as it must be typed.
+func shellWord(text string) string {
+	if text != "" && !strings.ContainsAny(text, " \t\n'\"`\\$&|;<>()[]{}*?!#~") {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 func restore(file, dir string, self raftnode.Peer, stderr io.Writer) (made raftnode.RestoreReport, err error) {

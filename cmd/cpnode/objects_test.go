@@ -36,11 +36,14 @@ func TestRestoreLooksForItsObjects(t *testing.T) {
 	mustRun(t, "backup", file, "--endpoints="+w.URL())
 	var dir string
 	restore := func(flags ...string) []string {
-		dir = filepath.Join(t.TempDir(), "data")
+		dir = filepath.Join(t.TempDir(), "my data")
 		return append([]string{"restore", file, "--data-dir", dir, "--node-id", "n1"}, flags...)
 	}
 	objects := []string{"--object.store.type", "directory", "--object.store.directory", w.dir}
-	require.Contains(t, mustRun(t, restore(objects...)...), "objects: 3 needed, none missing\n")
+	said := mustRun(t, restore(objects...)...)
+	require.Contains(t, said, "objects: 3 needed, none missing\n")
+	require.Contains(t, said, " --data-dir '"+dir+"' ")
+	require.Contains(t, said, " --object.store.directory "+w.dir+" --object.store.type directory\n")
 	require.Regexp(t, `(?s)3 needed, NOT CHECKED.*file.cleaner.retention.period.ms`, mustRun(t, restore()...))
 	require.Equal(t, exitUsage, cpnode(t, restore(objects[:2]...)...).code)
 	require.NoDirExists(t, dir)

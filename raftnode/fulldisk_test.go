@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -305,4 +306,25 @@ func testAppendAfterACutWaitsForSpace(t *testing.T, kind string) {
 	require.NoError(t, err)
 	require.EqualValues(t, 2, last)
 	require.NoError(t, s.GetLog(2, &raft.Log{}))
+}
+
+func TestStateIsNotFetchedAgainAndAgainIntoAFullDisk(t *testing.T) {
+	t.Parallel()
+	c, disks := startOnSmallDisks(t, 0)
+	require.NoError(t, create(t, c.nodes[c.leader()], 9, 5000))
+	c.settled()
+	bad := c.followers()[0]
+	c.stop(bad)
+	path := filepath.Join(c.configs[bad].DataDir, datadir.StateFile)
+	require.NoError(t, writeAt(path, 32, 0xff))
+	disks[bad].fill(128 << 10)
+
+	n := c.start(bad)
+	m := n.missing.Load()
+	eventually(t, func() bool { return strings.Contains(m.reason(), "state.db.damaged may be moved") }, "the cure is named")
+	said := m.why.Load()
+	require.Never(t, func() bool { return m.why.Load() != said }, 2*refetchRetry, refetchRetry/10, "another try")
+	disks[bad].free()
+	ready(t, n)
+	c.settled()
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -149,14 +150,18 @@ func (r *repair) stateArrived() error {
 	return nil
 }
 
-const refetchRetry = time.Second
+const (
+	refetchRetry = time.Second
+	// refetchFullRetry is long because each try fills the disk that the log needs, and costs a sender its whole state.
+	refetchFullRetry = time.Minute
+)
 
 // refetch gets the state from another member, if it is missing. A node without other
 // members rebuilds it from its log, if that is whole.
 func (r *repair) refetch() {
 	for m := r.missing.Load(); m != nil; m = r.missing.Load() {
 		var problems []string
-		others := 0
+		others, full := 0, false
 		for _, s := range r.servers() {
 			if s.ID == r.id() {
 				continue
@@ -167,18 +172,32 @@ func (r *repair) refetch() {
 				return
 			}
 			problems = append(problems, fmt.Sprintf("%s: %v", peer.NameOf(s.ID), err))
+			if full = errors.Is(err, syscall.ENOSPC); full {
+				problems = append(problems, "make room for the state: "+datadir.StateFile+damagedSuffix+" may be moved elsewhere")
+				break
+			}
 		}
 		if others == 0 {
 			r.rebuild(m)
 			return
 		}
-		why := strings.Join(problems, "; ")
+		why, free := strings.Join(problems, "; "), diskFree(r.config.DataDir)
 		m.why.Store(&why)
 		r.quiet.Say(why, func() { r.logger.Warn("cannot fetch the state yet", "why", why) })
-		if wait(r.ctx, refetchRetry) != nil {
+		if r.pause(full, free) != nil {
 			return
 		}
 	}
+}
+
+// pause waits for the next try: after a full disk, until more is free than was.
+func (r *repair) pause(full bool, free int64) error {
+	for range refetchFullRetry / refetchRetry {
+		if err := wait(r.ctx, refetchRetry); err != nil || !full || diskFree(r.config.DataDir) > free {
+			return err
+		}
+	}
+	return nil
 }
 
 // rebuild applies the whole log to an empty state.

@@ -14,7 +14,10 @@ import (
 )
 
 const (
-	smallDiskBytes = 192 << 20
+	// smallDiskBytes holds the state of a long run twice, as a node needs that replaces it. Only what is used takes
+	// memory, so the disk shrinks to leave ballastBytes before it is filled.
+	smallDiskBytes = 4 << 30
+	ballastBytes   = 64 << 20
 	// minFree is below what is free on an empty small disk, and above what a node must
 	// keep for itself.
 	minFree = 16 << 20
@@ -60,6 +63,9 @@ func (d *SmallDisk) ballast() string { return filepath.Join(d.Root, "ballast") }
 
 // fill takes all that is free.
 func (d *SmallDisk) fill() error {
+	if err := leaveFree(d.Root, ballastBytes); err != nil {
+		return err
+	}
 	file, err := os.OpenFile(d.ballast(), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -71,7 +77,9 @@ func (d *SmallDisk) fill() error {
 	return errors.Join(err, file.Close())
 }
 
-func (d *SmallDisk) free() error { return os.Remove(d.ballast()) }
+func (d *SmallDisk) free() error {
+	return errors.Join(os.Remove(d.ballast()), resize(d.Root, smallDiskBytes))
+}
 
 // zeros is endless.
 type zeros struct{}

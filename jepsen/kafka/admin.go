@@ -146,6 +146,17 @@ func offsets(ctx context.Context, topic string, list func(context.Context, ...st
 	return all, nil
 }
 
+// Commit sets where a group without members goes on reading the first partition of a topic.
+func (a *Admin) Commit(ctx context.Context, group, topic string, offset int64) error {
+	begin := a.clients.recorder.Now()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, offset, -1)
+	err := a.client.CommitAllOffsets(ctx, group, offsets)
+	a.clients.done(&history.Record{Client: a.id, Op: history.KafkaCommit, Logs: at(topic, 0), Invoke: begin},
+		&history.CommittedOffset{Group: group, Offset: offset}, none{}, err)
+	return err
+}
+
 // Committed writes down where a group goes on reading a topic.
 func (a *Admin) Committed(ctx context.Context, group, topic string) error {
 	begin := a.clients.recorder.Now()

@@ -88,6 +88,7 @@ func (c *Clients) Start(ctx context.Context) (*Load, error) {
 	}
 	l.over.Go(l.change)
 	l.over.Go(l.pass)
+	l.over.Go(l.mark)
 	return l, nil
 }
 
@@ -153,6 +154,20 @@ func (l *Load) change() {
 			below := starts[p] + rand.Int64N(ends[p]-starts[p]+1)
 			return l.admin.DeleteRecords(ctx, lasting, p, below)
 		})
+	}
+}
+
+// mark commits offsets, and reads each back before the next. A commit that a fault loses shows here, while members
+// mostly write over it before anybody looks.
+func (l *Load) mark() {
+	const group, every = "marks", 200 * time.Millisecond
+	for offset := int64(1); l.working.Err() == nil; offset++ {
+		ctx, cancel := context.WithTimeout(l.working, patience)
+		_ = l.admin.Commit(ctx, group, brief, offset) // it is in the history
+		for read := false; !read && ctx.Err() == nil && l.wait(every); {
+			read = l.admin.Committed(ctx, group, brief) == nil
+		}
+		cancel()
 	}
 }
 

@@ -99,11 +99,15 @@ func (s *Summary) recovery(faults []nemesis.Fault) {
 // interval is the grain of availability.
 const interval = 100 * time.Millisecond
 
-// writes returns when commits were acknowledged, in order.
+// writes returns when commits were acknowledged, in order: records, where there were only Kafka's clients.
 func (s *Summary) writes(records []*history.Record) (acks []int64) {
 	asked, answered := map[int64]bool{}, map[int64]bool{}
+	counts := func(r *history.Record) bool { return r.Op == "commit-file" && r.Group == "" }
+	if !slices.ContainsFunc(records, counts) {
+		counts = func(r *history.Record) bool { return r.Op == history.KafkaProduce }
+	}
 	for _, r := range records {
-		if r.Op != "commit-file" || r.Group != "" {
+		if !counts(r) {
 			continue
 		}
 		for i := r.Invoke / int64(interval); i <= r.Return/int64(interval); i++ {

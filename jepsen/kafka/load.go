@@ -161,12 +161,10 @@ func (l *Load) change() {
 // mostly write over it before anybody looks.
 func (l *Load) mark() {
 	const group, every = "marks", 200 * time.Millisecond
-	for offset := int64(1); l.working.Err() == nil; offset++ {
+	for offset := int64(1); l.wait(every); offset++ {
 		ctx, cancel := context.WithTimeout(l.working, patience)
-		_ = l.admin.Commit(ctx, group, brief, offset) // it is in the history
-		for read := false; !read && ctx.Err() == nil && l.wait(every); {
-			read = l.admin.Committed(ctx, group, brief) == nil
-		}
+		_ = l.admin.Commit(ctx, group, brief, offset) // both are in the history
+		_ = until(ctx, "the offset of "+group, func() (bool, error) { return l.admin.Committed(ctx, group, brief) == nil, nil })
 		cancel()
 	}
 }

@@ -22,6 +22,8 @@ type client struct {
 	group  string // of its operations in the history
 	// insists: send repeats each request until it is answered. All of them may be repeated.
 	insists bool
+
+	strayCreate time.Time // when a request that makes a topic last had no answer
 }
 
 // running says whether the client is to begin another operation, after a pause.
@@ -132,6 +134,9 @@ func send[Q, A any](ctx context.Context, c *client, m method[Q, A], q *Q) *A {
 		asking, end := c.begin(ctx, writeTimeout)
 		answer := ask(asking, c, c.anyNode(), r, m, q)
 		end()
+		if r.Outcome == history.Unknown && r.Op == "create-topics" {
+			c.strayCreate = time.Now()
+		}
 		if !c.insists || r.Outcome == history.OK || !passing[r.Error] {
 			return answer
 		}
@@ -142,6 +147,12 @@ func send[Q, A any](ctx context.Context, c *client, m method[Q, A], q *Q) *A {
 	}
 	return nil
 }
+
+// strayFor is longer than any fault holds a request back.
+const strayFor = 30 * time.Second
+
+// mayDelete is false while a request that makes a topic may lie at a frozen node: it would make a deleted one again.
+func (c *client) mayDelete() bool { return time.Since(c.strayCreate) > strayFor }
 
 // passing are errors after which a request is repeated.
 var passing = map[ops.Code]bool{

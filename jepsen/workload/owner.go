@@ -80,7 +80,7 @@ func (o *owner) step(ctx context.Context) {
 		o.purge(ctx)
 	case p < 95:
 		o.fence(ctx)
-	default:
+	case o.mayDelete():
 		o.delete(ctx)
 	}
 }

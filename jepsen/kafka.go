@@ -29,8 +29,9 @@ func (r *running) openPorts() (err error) {
 		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
 			return err
 		}
-		n.Flags = slices.Concat(n.Flags, briefly, kafka.BothWays)
 	}
+	// The leader's settings count, and nodes that join later lead too.
+	r.cluster.Flags = slices.Concat(r.cluster.Flags, briefly, kafka.BothWays)
 	return nil
 }
 

@@ -45,6 +45,13 @@ func everyone(count int, says string, kinds ...string) tool {
 	return tool{"./jepsen", args, says}
 }
 
+// owners is everyone without Kafka's clients, for bugs that would stall those and end the run before its last checks.
+func owners(count int, says string) tool {
+	t := everyone(count, says)
+	t.args = append(t.args, "--kafka=false")
+	return t
+}
+
 // kafka is everyone without clients that have objects, and without brokers.
 func kafka(count int, says string, kinds ...string) tool {
 	t := everyone(count, says, kinds...)

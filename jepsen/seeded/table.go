@@ -39,7 +39,7 @@ var bugs = []mutation.Row{
 		faults(6, checker.CheckFiles)},
 	{"a file goes with its first batch", "store/files.go",
 		"if s.value.BatchCount--; s.value.BatchCount > 0 {", "if s.value.BatchCount--; s.value.BatchCount != 1 {",
-		everyone(15, "file of a batch is missing")},
+		owners(15, "file of a batch is missing")},
 	{"another leader in the same epoch, seen by brokers", "ops/partition.go",
 		"if newEpoch || r.Leader != p.reg.Leader {", "if newEpoch {", everyone(8, checker.CheckLeaders)},
 	{"flag before the prefix is in remote storage", "ops/commit_prefix_in_remote_storage.go",

@@ -83,9 +83,8 @@ func (r *running) openStore() error {
 		return err
 	}
 	r.store = store
-	for _, n := range r.cluster.Nodes {
-		n.Flags = slices.Concat(n.Flags, []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", dir}, pace)
-	}
+	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace,
+		[]string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", dir})
 	return nil
 }
 

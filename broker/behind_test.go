@@ -50,6 +50,13 @@ func (p behind) DescribeTopic(ctx context.Context, r *ops.DescribeTopicRequest, 
 	return p.Embedded.DescribeTopic(ctx, r, options...)
 }
 
+func (p behind) ListTopics(ctx context.Context, r *ops.ListTopicsRequest, options ...api.Option) (*ops.ListTopicsResponse, error) {
+	if p.silent.Load() && len(options) == 0 {
+		return nil, ops.Errorf(ops.NoLeader, "silent")
+	}
+	return p.Embedded.ListTopics(ctx, r, options...)
+}
+
 func (p behind) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error] {
 	return func(yield func(ops.WatchEvent, error) bool) {
 		for e, err := range p.Embedded.Watch(ctx, from) {
@@ -182,4 +189,6 @@ func TestOffsetsAreNotForgottenWithTheirTopic(t *testing.T) {
 	require.EqualValues(t, 7, fetched().Topics[0].Partitions[0].Offset)
 	plane.silent.Store(true)
 	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, fetched().ErrorCode)
+	request.Groups[0].Topics = nil
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, fetched().ErrorCode, "of all topics")
 }

@@ -203,15 +203,16 @@ func altered(r *kmsg.IncrementalAlterConfigsRequestResource, present map[string]
 	return config, ""
 }
 
-// listed is a list of words with one in it, or not.
-func listed(config map[string]string, name, word string, in bool) string {
+// listed is a list of words with the given ones in it, or not.
+func listed(config map[string]string, name, given string, in bool) string {
 	value, set := config[name]
 	if !set {
 		value = topicKeys[name].Default
 	}
-	words := slices.DeleteFunc(strings.Split(value, ","), func(w string) bool { return w == word || w == "" })
+	named := strings.Fields(strings.ReplaceAll(given, ",", " "))
+	words := slices.DeleteFunc(strings.Split(value, ","), func(w string) bool { return w == "" || slices.Contains(named, w) })
 	if in {
-		words = append(words, word)
+		words = append(words, named...)
 	}
 	return strings.Join(words, ",")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -20,22 +21,33 @@ func init() {
 	answered(0, 0, needs{topic: access.Describe}, (*Broker).describeTopicPartitions)
 }
 
-// eachTopic calls fn with each topic by name, from the one behind after on, until it returns false.
-func (b *Broker) eachTopic(ctx context.Context, after string, fn func(*ops.TopicInfo) bool) error {
-	for {
-		page, err := b.plane.ListTopics(ctx, &ops.ListTopicsRequest{After: after})
+// listTopics is the live topics by name. Without an answer of the cluster they are those that this node has: most
+// lists have no place for an error, and a consumer that subscribes by a pattern would give up its partitions.
+func (b *Broker) listTopics(ctx context.Context) (all []ops.TopicInfo, err error) {
+	var options []api.Option
+	for request := (ops.ListTopicsRequest{}); ; {
+		page, err := b.plane.ListTopics(ctx, &request, options...)
+		if err != nil && options == nil {
+			options = []api.Option{api.Stale()}
+			continue
+		}
 		if err != nil {
-			return err
+			b.logger.Warn("kafka: topics cannot be listed", "error", err)
+			return nil, err
 		}
-		for i := range page.Topics {
-			if page.Topics[i].DeletedAt < 0 && !fn(&page.Topics[i]) {
-				return nil
-			}
-		}
-		if after = page.Next; after == "" {
-			return nil
+		all = append(all, slices.DeleteFunc(page.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })...)
+		if request.After = page.Next; page.Next == "" {
+			slices.SortFunc(all, func(x, y ops.TopicInfo) int { return cmp.Compare(x.TopicName, y.TopicName) })
+			return all, nil
 		}
 	}
+}
+
+// seenTopics is those of listTopics that a client may know of.
+func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
+	c.lists(c.needs.topic.Topic)
+	all, _ := b.listTopics(ctx) // it is in the log
+	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })
 }
 
 // logDir stands for the object store, of which every broker has all.
@@ -71,12 +83,12 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 		dir.Topics = append(dir.Topics, topic)
 	}
 	if r.Topics == nil {
-		err := b.eachTopic(ctx, "", func(info *ops.TopicInfo) bool {
-			measure(info, numbers(info.Partitions))
-			return dir.ErrorCode == 0
-		})
+		all, err := b.listTopics(ctx)
 		if err != nil {
 			dir.ErrorCode = failure(err)
+		}
+		for i := 0; i < len(all) && dir.ErrorCode == 0; i++ {
+			measure(&all[i], numbers(all[i].Partitions))
 		}
 	}
 	for i := range r.Topics {
@@ -150,12 +162,10 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		begin = *r.Cursor
 	}
 	if len(r.Topics) == 0 {
-		c.lists(c.needs.topic.Topic)
-		err := b.eachTopic(ctx, "", func(info *ops.TopicInfo) bool {
-			return info.TopicName < begin.Topic || !c.seesTopic(info.TopicName) || page.add(info, begin)
-		})
-		if err != nil {
-			b.logger.Warn("kafka: topics cannot be listed", "error", err)
+		for _, info := range b.seenTopics(ctx, c) {
+			if info.TopicName >= begin.Topic && !page.add(&info, begin) {
+				break
+			}
 		}
 		return response
 	}

@@ -161,8 +161,7 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, r *kmsg.OffsetFetchR
 		}
 	}
 	if r.Topics == nil {
-		answer.Topics = b.allOffsets(ctx, c, committed)
-		return answer
+		return b.allOffsets(ctx, c, answer, committed)
 	}
 	for i := range r.Topics {
 		if denied[i] {
@@ -205,14 +204,17 @@ func (b *Broker) offsetsLater(answer kmsg.OffsetFetchResponseGroup, why error) k
 	return answer
 }
 
-// allOffsets is every partition that a group has committed, by topic.
-func (b *Broker) allOffsets(ctx context.Context, c *call, committed map[ops.LogRef]*ops.GroupOffset) []kmsg.OffsetFetchResponseGroupTopic {
+// allOffsets adds every partition that a group has committed, by topic.
+func (b *Broker) allOffsets(ctx context.Context, c *call, answer kmsg.OffsetFetchResponseGroup, committed map[ops.LogRef]*ops.GroupOffset) kmsg.OffsetFetchResponseGroup {
 	topics, at := []kmsg.OffsetFetchResponseGroupTopic{}, map[store.TopicID]int{}
 	for log, o := range committed {
 		i, ok := at[log.TopicID]
 		if !ok {
 			info, err := b.catalogue.find(ctx, "", log.TopicID, log.Partition)
-			if err != nil || info == nil || !c.seesTopic(info.TopicName) { // nil: it was just deleted
+			if err != nil {
+				return b.offsetsLater(answer, err)
+			}
+			if info == nil || !c.seesTopic(info.TopicName) { // nil: it was just deleted
 				continue
 			}
 			i = len(topics)
@@ -223,7 +225,8 @@ func (b *Broker) allOffsets(ctx context.Context, c *call, committed map[ops.LogR
 		}
 		topics[i].Partitions = append(topics[i].Partitions, fetchedOffset(log.Partition, o))
 	}
-	return topics
+	answer.Topics = topics
+	return answer
 }
 
 // fetchedOffset is an answer for one partition; nil: the group has not committed it.

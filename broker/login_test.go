@@ -124,7 +124,7 @@ func TestNothingIsServedBeforeALogin(t *testing.T) {
 
 func TestLoginHasADeadline(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for it")
+		t.Skip("takes the ten seconds that a client has to log in")
 	}
 	t.Parallel()
 	b := startGuarded(t, objectstore.NewMemory(nil))

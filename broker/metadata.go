@@ -23,7 +23,9 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	}
 	leaders := leadersFor(members, c.clientID)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
-		response.Topics = b.allTopics(ctx, c, leaders)
+		for _, info := range b.seenTopics(ctx, c) {
+			response.Topics = append(response.Topics, leaders.known(&info))
+		}
 	}
 	// Clients before version 4 cannot say that they only look, and make no topics by that.
 	for i := range r.Topics {
@@ -51,21 +53,6 @@ func controller(members []member) int32 {
 		return -1
 	}
 	return members[0].id
-}
-
-func (b *Broker) allTopics(ctx context.Context, c *call, l leaders) []kmsg.MetadataResponseTopic {
-	topics := []kmsg.MetadataResponseTopic{}
-	c.lists(c.needs.topic.Topic)
-	err := b.eachTopic(ctx, "", func(info *ops.TopicInfo) bool {
-		if c.seesTopic(info.TopicName) {
-			topics = append(topics, l.known(info))
-		}
-		return true
-	})
-	if err != nil {
-		b.logger.Warn("kafka: topics cannot be listed", "error", err)
-	}
-	return topics
 }
 
 func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l leaders) kmsg.MetadataResponseTopic {

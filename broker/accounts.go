@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/wire"
@@ -49,7 +48,7 @@ func unanswered(err error) verdict {
 	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
 		return because(kerr.UnsupportedVersion, err.Error())
 	}
-	return verdict{failure(err), kmsg.StringPtr(err.Error())}
+	return verdict{failure(err), new(err.Error())}
 }
 
 // changed is the verdict on a change of users or ACLs. Kafka's answers have no place for the nodes that lack it.

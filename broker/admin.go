@@ -21,8 +21,7 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	members := b.membersFor(ctx, c)
 	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(members)
 	for i := range members {
-		m := kmsg.NewDescribeClusterResponseBroker()
-		m.NodeID, m.Host, m.Port, m.Rack = members[i].id, members[i].host, members[i].port, members[i].zone()
+		m := kmsg.DescribeClusterResponseBroker{NodeID: members[i].id, Host: members[i].host, Port: members[i].port, Rack: members[i].zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
 	return response
@@ -32,11 +31,9 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
 	response := kmsg.NewPtrDeleteRecordsResponse()
 	for i := range r.Topics {
-		topic := kmsg.NewDeleteRecordsResponseTopic()
-		topic.Topic = r.Topics[i].Topic
+		topic := kmsg.DeleteRecordsResponseTopic{Topic: r.Topics[i].Topic}
 		for _, asked := range r.Topics[i].Partitions {
-			p := kmsg.NewDeleteRecordsResponseTopicPartition()
-			p.Partition = asked.Partition
+			p := kmsg.DeleteRecordsResponseTopicPartition{Partition: asked.Partition}
 			p.LowWatermark, p.ErrorCode = b.deleteBefore(ctx, c, topic.Topic, asked.Partition, asked.Offset)
 			c.audit(p.ErrorCode, "topic %q, partition %d, before offset %d", topic.Topic, asked.Partition, asked.Offset)
 			topic.Partitions = append(topic.Partitions, p)
@@ -65,8 +62,7 @@ func (b *Broker) deleteBefore(ctx context.Context, c *call, topic string, partit
 func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	response := kmsg.NewPtrCreatePartitionsResponse()
 	for _, asked := range r.Topics {
-		t := kmsg.NewCreatePartitionsResponseTopic()
-		t.Topic = asked.Topic
+		t := kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic}
 		if !c.mayTopic(asked.Topic) {
 			t.ErrorCode, t.ErrorMessage = topicRefused, c.lacks()
 			response.Topics = append(response.Topics, t)
@@ -79,7 +75,7 @@ func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePa
 		case info == nil:
 			t.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		case int64(asked.Count) <= info.Partitions:
-			t.ErrorCode, t.ErrorMessage = kerr.InvalidPartitions.Code, kmsg.StringPtr(fmt.Sprintf("the topic has %d partitions already", info.Partitions))
+			t.ErrorCode, t.ErrorMessage = kerr.InvalidPartitions.Code, new(fmt.Sprintf("the topic has %d partitions already", info.Partitions))
 		case !r.ValidateOnly:
 			t.ErrorCode, t.ErrorMessage = b.change(ctx, info, asked.Count, nil)
 			c.audit(t.ErrorCode, "topic %q, %d partitions", asked.Topic, asked.Count)
@@ -95,7 +91,7 @@ func (b *Broker) change(ctx context.Context, info *ops.TopicInfo, partitions int
 	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
 		{TopicID: info.TopicID, TopicName: info.TopicName, NumPartitions: partitions, Config: config}}}, api.Observe(&done))
 	if err != nil {
-		return failure(err), kmsg.StringPtr(err.Error())
+		return failure(err), new(err.Error())
 	}
 	b.catalogue.await(ctx, done)
 	if a := &answer.Topics[0]; a.Error != ops.None {
@@ -109,8 +105,7 @@ func (b *Broker) change(ctx context.Context, info *ops.TopicInfo, partitions int
 func (b *Broker) offsetForLeaderEpoch(ctx context.Context, c *call, r *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
 	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for i := range r.Topics {
-		topic := kmsg.NewOffsetForLeaderEpochResponseTopic()
-		topic.Topic = r.Topics[i].Topic
+		topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: r.Topics[i].Topic}
 		for _, asked := range r.Topics[i].Partitions {
 			p := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			p.Partition, p.LeaderEpoch, p.EndOffset = asked.Partition, -1, -1

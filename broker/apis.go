@@ -69,8 +69,7 @@ func now(r kmsg.Response) func() kmsg.Response { return func() kmsg.Response { r
 func (b *Broker) apiVersions(context.Context, *call, *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	for key, s := range apis {
-		k := kmsg.NewApiVersionsResponseApiKey()
-		k.ApiKey, k.MinVersion, k.MaxVersion = key, s.min, s.max
+		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
 		if key == int16(kmsg.Produce) {
 			k.MinVersion = 0
 		}
@@ -84,8 +83,15 @@ func (b *Broker) apiVersions(context.Context, *call, *kmsg.ApiVersionsRequest) *
 func unsupportedVersion() *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code
-	k := kmsg.NewApiVersionsResponseApiKey()
-	k.ApiKey, k.MinVersion, k.MaxVersion = apiVersionsKey, apis[apiVersionsKey].min, apis[apiVersionsKey].max
+	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: apis[apiVersionsKey].min, MaxVersion: apis[apiVersionsKey].max}
 	response.ApiKeys = append(response.ApiKeys, k)
 	return response
+}
+
+// text is a string of a request that may be null.
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
 }

@@ -219,10 +219,5 @@ func (c *commits) giveUp(placed []placedBatch) {
 
 // worthAnotherTry says whether a refusal may pass.
 func worthAnotherTry(err error) bool {
-	for _, code := range []ops.Code{ops.NoLeader, ops.Overloaded, ops.StorageFull, ops.ShuttingDown, ops.NotCaughtUp} {
-		if errors.Is(err, &ops.Error{Code: code}) {
-			return true
-		}
-	}
-	return false
+	return ops.HasCode(err, ops.NoLeader, ops.Overloaded, ops.StorageFull, ops.ShuttingDown, ops.NotCaughtUp)
 }

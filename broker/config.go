@@ -89,15 +89,11 @@ func DefaultConfig() Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	if c.AdvertisedAddr != "" {
-		if _, _, err := net.SplitHostPort(c.AdvertisedAddr); err != nil {
-			return fmt.Errorf("AdvertisedAddr: %q must be host:port", c.AdvertisedAddr)
-		}
+	if _, _, err := net.SplitHostPort(c.AdvertisedAddr); c.AdvertisedAddr != "" && err != nil {
+		return fmt.Errorf("AdvertisedAddr: %q must be host:port", c.AdvertisedAddr)
 	}
-	if c.TLSAdvertisedAddr != "" {
-		if _, _, err := net.SplitHostPort(c.TLSAdvertisedAddr); err != nil {
-			return fmt.Errorf("TLSAdvertisedAddr: %q must be host:port", c.TLSAdvertisedAddr)
-		}
+	if _, _, err := net.SplitHostPort(c.TLSAdvertisedAddr); c.TLSAdvertisedAddr != "" && err != nil {
+		return fmt.Errorf("TLSAdvertisedAddr: %q must be host:port", c.TLSAdvertisedAddr)
 	}
 	for _, f := range []struct {
 		name         string

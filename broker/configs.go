@@ -53,8 +53,7 @@ func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeC
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
-		answer := kmsg.NewDescribeConfigsResponseResource()
-		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
+		answer := kmsg.DescribeConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName}
 		answer.ErrorCode, answer.ErrorMessage = c.configRefusal(asked.ResourceType, asked.ResourceName)
 		if answer.ErrorCode == 0 && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
 			info, code, why := b.configured(ctx, asked.ResourceType, asked.ResourceName)
@@ -95,14 +94,14 @@ func describedConfig(config map[string]string, asked []string) []kmsg.DescribeCo
 // configured is the topic that a change of configs names.
 func (b *Broker) configured(ctx context.Context, kind kmsg.ConfigResourceType, name string) (info *ops.TopicInfo, code int16, why *string) {
 	if kind != kmsg.ConfigResourceTypeTopic {
-		return nil, kerr.InvalidRequest.Code, kmsg.StringPtr("only topics have configs that clients can change; those of a node are in its own configuration")
+		return nil, kerr.InvalidRequest.Code, new("only topics have configs that clients can change; those of a node are in its own configuration")
 	}
 	info, err := b.catalogue.current(ctx, name, store.TopicID{})
 	switch {
 	case err != nil:
-		return nil, failure(err), kmsg.StringPtr(err.Error())
+		return nil, failure(err), new(err.Error())
 	case info == nil:
-		return nil, kerr.UnknownTopicOrPartition.Code, kmsg.StringPtr("there is no such topic")
+		return nil, kerr.UnknownTopicOrPartition.Code, new("there is no such topic")
 	}
 	return info, 0, nil
 }
@@ -112,8 +111,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.I
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
-		answer := kmsg.NewIncrementalAlterConfigsResponseResource()
-		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
+		answer := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName}
 		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, c, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
 			return altered(asked, info.Config)
 		})
@@ -127,8 +125,7 @@ func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigs
 	response := kmsg.NewPtrAlterConfigsResponse()
 	for i := range r.Resources {
 		asked := &r.Resources[i]
-		answer := kmsg.NewAlterConfigsResponseResource()
-		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
+		answer := kmsg.AlterConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName}
 		answer.ErrorCode, answer.ErrorMessage = b.alter(ctx, c, asked.ResourceType, asked.ResourceName, r.ValidateOnly, func(info *ops.TopicInfo) (map[string]string, string) {
 			config := map[string]string{}
 			for name := range info.Config {

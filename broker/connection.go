@@ -2,7 +2,6 @@ package broker
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -93,8 +93,7 @@ func (c *connection) serve(ctx context.Context) {
 		Refuse(c.conn)
 	}
 	c.close()
-	var strange *strangeError
-	if errors.As(err, &strange) {
+	if strange, ok := errors.AsType[*strangeError](err); ok {
 		c.broker.logger.Warn("kafka: a connection was closed", "client", c.conn.RemoteAddr().String(), "reason", strange.reason)
 	}
 }
@@ -180,7 +179,7 @@ func arrivalTime(bytes int) time.Duration {
 // foreign says what a client speaks whose first bytes are no size of a request.
 func foreign(begin []byte, size int64, limit int) string {
 	switch {
-	case bytes.Equal(begin, []byte("GET ")) || bytes.Equal(begin, []byte("POST")) || bytes.Equal(begin, []byte("HEAD")) || bytes.Equal(begin, []byte("PUT ")):
+	case slices.Contains([]string{"GET ", "POST", "HEAD", "PUT "}, string(begin)):
 		return "it speaks HTTP; this port speaks Kafka's protocol"
 	case begin[0] == 0x16 && begin[1] == 3:
 		return "it speaks TLS; this port does not (security.protocol=PLAINTEXT)"
@@ -228,10 +227,7 @@ func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) 
 	if err := request.ReadFrom(header.Src); err != nil {
 		return nil, strangef("a %s, version %d, cannot be read: %v", kmsg.NameForKey(key), version, err)
 	}
-	r := &call{Request: request, conn: c, guard: c.login.guard, user: user, needs: served.needs}
-	if client != nil {
-		r.clientID = *client
-	}
+	r := &call{Request: request, clientID: text(client), conn: c, guard: c.login.guard, user: user, needs: served.needs}
 	return &answer{request: request, id: id, came: came, time: c.broker.metrics.requests.WithLabelValues(served.name), response: served.handle(c.broker, ctx, r)}, nil
 }
 

@@ -62,8 +62,7 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 	}
 	dir.Dir = logDir
 	measure := func(info *ops.TopicInfo, partitions []int32) {
-		topic := kmsg.NewDescribeLogDirsResponseDirTopic()
-		topic.Topic = info.TopicName
+		topic := kmsg.DescribeLogDirsResponseDirTopic{Topic: info.TopicName}
 		logs := &ops.GetLogInfoRequest{}
 		for _, p := range partitions {
 			logs.Requests = append(logs.Requests, ops.LogRef{TopicID: info.TopicID, Partition: p})
@@ -75,9 +74,7 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 		}
 		for _, s := range sizes.Responses {
 			if s.Error == ops.None {
-				p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
-				p.Partition, p.Size = s.Partition, s.ByteSize
-				topic.Partitions = append(topic.Partitions, p)
+				topic.Partitions = append(topic.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: s.Partition, Size: s.ByteSize})
 			}
 		}
 		dir.Topics = append(dir.Topics, topic)
@@ -113,11 +110,9 @@ func numbers(n int64) []int32 {
 func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
 	response := kmsg.NewPtrDescribeProducersResponse()
 	for i := range r.Topics {
-		topic := kmsg.NewDescribeProducersResponseTopic()
-		topic.Topic = r.Topics[i].Topic
+		topic := kmsg.DescribeProducersResponseTopic{Topic: r.Topics[i].Topic}
 		for _, asked := range r.Topics[i].Partitions {
-			p := kmsg.NewDescribeProducersResponseTopicPartition()
-			p.Partition = asked
+			p := kmsg.DescribeProducersResponseTopicPartition{Partition: asked}
 			var info *ops.TopicInfo
 			if info, p.ErrorCode = b.partition(ctx, c, topic.Topic, store.TopicID{}, asked); info != nil {
 				p.ActiveProducers, p.ErrorCode = b.producers(ctx, ops.LogRef{TopicID: info.TopicID, Partition: asked})
@@ -211,8 +206,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 			continue
 		}
 		if d.left == 0 {
-			next := kmsg.NewDescribeTopicPartitionsResponseNextCursor()
-			next.Topic, next.Partition = info.TopicName, from.Partition
+			next := kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: info.TopicName, Partition: from.Partition}
 			d.response.NextCursor = &next
 			break
 		}

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -60,7 +59,7 @@ func (m *members) register(ctx context.Context, r *ops.RegisterNodeBrokerRequest
 
 // tooNew is true also of what a leader of an earlier release says to a field that it does not know.
 func tooNew(err error) bool {
-	return errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) || errors.Is(err, &ops.Error{Code: ops.InvalidRequest})
+	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest)
 }
 
 // tell tries to add the TLS address to this broker's registration, and says whether that was done.

@@ -28,9 +28,7 @@ func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func(
 // moves or the client's time is over.
 func (b *Broker) fetchNow(ctx context.Context, c *call, r *kmsg.FetchRequest) kmsg.Response {
 	if r.SessionEpoch > 0 { // sessions are not kept: session 0 says so, and each fetch is whole
-		response := kmsg.NewPtrFetchResponse()
-		response.ErrorCode = kerr.FetchSessionIDNotFound.Code
-		return response
+		return &kmsg.FetchResponse{ErrorCode: kerr.FetchSessionIDNotFound.Code}
 	}
 	over := time.NewTimer(min(time.Duration(r.MaxWaitMillis)*time.Millisecond, maxFetchWait))
 	defer over.Stop()
@@ -122,7 +120,6 @@ func (b *Broker) newFetch(ctx context.Context, c *call, r *kmsg.FetchRequest) *f
 	f.response.Topics = make([]kmsg.FetchResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &f.response.Topics[i]
-		*topic = kmsg.NewFetchResponseTopic()
 		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
 		topic.Partitions = make([]kmsg.FetchResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
@@ -231,10 +228,8 @@ func (f *fetching) read(parts []*fetchedPart) {
 		}
 	}
 	const atOnce = 16
-	for i := range rows {
-		if i < atOnce {
-			go f.readRow(rows[i].batch, rows[i].content)
-		}
+	for _, r := range rows[:min(atOnce, len(rows))] {
+		go f.readRow(r.batch, r.content)
 	}
 	budget := int(min(max(f.request.MaxBytes, 0), f.broker.config.MaxFetchBytes))
 	for i, r := range rows {

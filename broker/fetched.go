@@ -42,11 +42,7 @@ type chosenBatch struct {
 
 // recordsMark stands for the records of a partition while the rest of an answer is encoded.
 // Nobody else knows it, so it is in no name.
-var recordsMark = func() []byte {
-	mark := make([]byte, 16)
-	_, _ = rand.Read(mark) // it never fails
-	return mark
-}()
+var recordsMark = []byte(rand.Text())
 
 // flexibleFetch is the first version with lengths of as many bytes as they need.
 const flexibleFetch = 12

@@ -24,31 +24,23 @@ func init() {
 // once, whatever the client sends next.
 func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrOffsetCommitResponse()
-	commit := group.Commit{Group: r.Group, Member: r.MemberID, Generation: r.Generation}
-	if r.InstanceID != nil {
-		commit.Instance = *r.InstanceID
-	}
+	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation}
 	allowed := c.mayGroup(r.Group)
 	var answers []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
-		*topic = kmsg.NewOffsetCommitResponseTopic()
 		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
 		topic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
 			from, p := &asked.Partitions[j], &topic.Partitions[j]
-			*p = kmsg.NewOffsetCommitResponseTopicPartition()
 			p.Partition = from.Partition
 			if !allowed {
 				p.ErrorCode = groupRefused
 				continue
 			}
 			info, code := b.partition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
-			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch}
-			if from.Metadata != nil {
-				offset.Metadata = *from.Metadata
-			}
+			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
 			switch {
 			case info == nil:
 				p.ErrorCode = code
@@ -95,9 +87,7 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 			one.Topics = []kmsg.OffsetFetchRequestGroupTopic{}
 		}
 		for _, t := range r.Topics {
-			topic := kmsg.NewOffsetFetchRequestGroupTopic()
-			topic.Topic, topic.Partitions = t.Topic, t.Partitions
-			one.Topics = append(one.Topics, topic)
+			one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 		}
 		answer := b.fetchOffsets(ctx, c, &one)
 		response.ErrorCode = answer.ErrorCode
@@ -107,12 +97,9 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 			}
 		}
 		for _, t := range answer.Topics {
-			topic := kmsg.NewOffsetFetchResponseTopic()
-			topic.Topic = t.Topic
+			topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				partition := kmsg.NewOffsetFetchResponseTopicPartition()
-				partition.Partition, partition.Offset, partition.LeaderEpoch, partition.Metadata, partition.ErrorCode = p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode
-				topic.Partitions = append(topic.Partitions, partition)
+				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
 			}
 			response.Topics = append(response.Topics, topic)
 		}
@@ -125,8 +112,7 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 }
 
 func (b *Broker) fetchOffsets(ctx context.Context, c *call, r *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
-	answer := kmsg.NewOffsetFetchResponseGroup()
-	answer.Group = r.Group
+	answer := kmsg.OffsetFetchResponseGroup{Group: r.Group}
 	if !c.mayGroup(r.Group) {
 		answer.ErrorCode = groupRefused
 		return answer
@@ -168,8 +154,7 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, r *kmsg.OffsetFetchR
 			answer.Topics = append(answer.Topics, withoutOffsets(&r.Topics[i], topicRefused))
 			continue
 		}
-		topic := kmsg.NewOffsetFetchResponseGroupTopic()
-		topic.Topic, topic.TopicID = r.Topics[i].Topic, r.Topics[i].TopicID
+		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: r.Topics[i].Topic, TopicID: r.Topics[i].TopicID}
 		for _, p := range r.Topics[i].Partitions {
 			var o *ops.GroupOffset
 			if topics[i] != nil {
@@ -219,9 +204,7 @@ func (b *Broker) allOffsets(ctx context.Context, c *call, answer kmsg.OffsetFetc
 			}
 			i = len(topics)
 			at[log.TopicID] = i
-			topic := kmsg.NewOffsetFetchResponseGroupTopic()
-			topic.Topic, topic.TopicID = info.TopicName, log.TopicID
-			topics = append(topics, topic)
+			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: info.TopicName, TopicID: log.TopicID})
 		}
 		topics[i].Partitions = append(topics[i].Partitions, fetchedOffset(log.Partition, o))
 	}
@@ -232,7 +215,7 @@ func (b *Broker) allOffsets(ctx context.Context, c *call, answer kmsg.OffsetFetc
 // fetchedOffset is an answer for one partition; nil: the group has not committed it.
 func fetchedOffset(partition int32, o *ops.GroupOffset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, kmsg.StringPtr("")
+	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, new("")
 	if o != nil {
 		p.Offset, p.LeaderEpoch, p.Metadata = o.Offset, o.LeaderEpoch, &o.Metadata
 	}
@@ -251,12 +234,10 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 	response.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
-		*topic = kmsg.NewOffsetDeleteResponseTopic()
 		topic.Topic = asked.Topic
 		topic.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
 			p := &topic.Partitions[j]
-			*p = kmsg.NewOffsetDeleteResponseTopicPartition()
 			p.Partition = asked.Partitions[j].Partition
 			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p.Partition)
 			if p.ErrorCode = code; info != nil {

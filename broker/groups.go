@@ -80,9 +80,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 		c.audit(g.ErrorCode, "group %q", g.Group)
 	}
 	for _, id := range denied {
-		g := kmsg.NewDeleteGroupsResponseGroup()
-		g.Group, g.ErrorCode = id, groupRefused
-		response.Groups = append(response.Groups, g)
+		response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: groupRefused})
 	}
 	return response
 }
@@ -138,8 +136,7 @@ func (b *Broker) coordinators(ctx context.Context, c *call, kind int8, ids []str
 		return all
 	}
 	for i := range all {
-		all[i] = kmsg.NewFindCoordinatorResponseCoordinator()
-		all[i].Key, all[i].NodeID, all[i].Port = ids[i], -1, -1
+		all[i] = kmsg.FindCoordinatorResponseCoordinator{Key: ids[i], NodeID: -1, Port: -1}
 	}
 	if kind != coordinatesGroups {
 		b.logger.Warn("kafka: transactions and share groups are not served", "ids", ids)

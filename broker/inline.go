@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -128,8 +127,7 @@ func (w *writer) writeInline(o *object) {
 
 // refusesBytes says whether the same records may be taken in an object.
 func refusesBytes(err error) bool {
-	var e *ops.Error
-	return errors.As(err, &e) && slices.Contains([]ops.Code{ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced}, e.Code)
+	return ops.HasCode(err, ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced)
 }
 
 // fence says whether no commit of the key was applied, and none ever will be.

@@ -56,8 +56,7 @@ func (c *connection) meet(ctx context.Context) error {
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return err
 		}
-		shaken := secure.ConnectionState()
-		state = &shaken
+		state = new(secure.ConnectionState())
 	}
 	c.login.peer = c.broker.config.Policy.Peer(access.PortKafka, c.login.listener, c.conn.RemoteAddr().String(), state)
 	return nil
@@ -125,9 +124,9 @@ func (b *Broker) saslAuthenticate(ctx context.Context, c *call, r *kmsg.SASLAuth
 	response, l := kmsg.NewPtrSASLAuthenticateResponse(), &c.conn.login
 	var err error
 	if l.exchange == nil {
-		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, kmsg.StringPtr("a login begins with SaslHandshake")
+		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, new("a login begins with SaslHandshake")
 	} else if response.SASLAuthBytes, err = l.step(ctx, r.SASLAuthBytes); err != nil {
-		response.ErrorCode, response.ErrorMessage = kerr.SaslAuthenticationFailed.Code, kmsg.StringPtr(err.Error())
+		response.ErrorCode, response.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
 	}
 	l.failed = response.ErrorCode != 0
 	return response

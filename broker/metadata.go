@@ -17,8 +17,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	members := b.membersFor(ctx, c)
 	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(members)
 	for i := range members {
-		m := kmsg.NewMetadataResponseBroker()
-		m.NodeID, m.Host, m.Port, m.Rack = members[i].id, members[i].host, members[i].port, members[i].zone()
+		m := kmsg.MetadataResponseBroker{NodeID: members[i].id, Host: members[i].host, Port: members[i].port, Rack: members[i].zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
 	leaders := leadersFor(members, c.clientID)
@@ -56,10 +55,7 @@ func controller(members []member) int32 {
 }
 
 func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l leaders) kmsg.MetadataResponseTopic {
-	name := ""
-	if r.Topic != nil {
-		name = *r.Topic
-	}
+	name := text(r.Topic)
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && name != "" && create && b.config.AutoCreateTopics {
 		if !c.mayCreate(name) {
@@ -95,7 +91,7 @@ func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopi
 // known is a topic with its partitions. Of each one, clients see the broker that leads it.
 func (l leaders) known(info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
-	t.Topic, t.TopicID = kmsg.StringPtr(info.TopicName), info.TopicID
+	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()

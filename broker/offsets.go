@@ -20,8 +20,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	response := kmsg.NewPtrListOffsetsResponse()
 	for i := range r.Topics {
 		asked := &r.Topics[i]
-		topic := kmsg.NewListOffsetsResponseTopic()
-		topic.Topic = asked.Topic
+		topic := kmsg.ListOffsetsResponseTopic{Topic: asked.Topic}
 		for _, p := range asked.Partitions {
 			answer := kmsg.NewListOffsetsResponseTopicPartition()
 			answer.Partition, answer.Offset, answer.Timestamp, answer.LeaderEpoch = p.Partition, -1, -1, 0

@@ -49,7 +49,6 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
-		*topic = kmsg.NewProduceResponseTopic()
 		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
 		topic.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {

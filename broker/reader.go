@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -123,13 +124,7 @@ func (r *reader) add(s *span) {
 func (r *reader) drop(e *list.Element) {
 	s := r.byAge.Remove(e).(*span)
 	r.bytes -= int64(len(s.content))
-	left := r.byName[s.key]
-	for i := range left {
-		if left[i] == e {
-			left = append(left[:i], left[i+1:]...)
-			break
-		}
-	}
+	left := slices.DeleteFunc(r.byName[s.key], func(other *list.Element) bool { return other == e })
 	if r.byName[s.key] = left; len(left) == 0 {
 		delete(r.byName, s.key)
 	}

@@ -80,7 +80,7 @@ var (
 
 // lacks says which right was just refused. It names the resource, so it is not for topics that were asked for by id.
 func (c *call) lacks() *string {
-	return kmsg.StringPtr(fmt.Sprintf("%s lacks %s", c.user.Principal(), c.lastAsked))
+	return new(fmt.Sprintf("%s lacks %s", c.user.Principal(), c.lastAsked))
 }
 
 // configRefusal is 0 where the client may see or change the config of a resource.

@@ -113,9 +113,7 @@ func (b *Broker) makeTopic(ctx context.Context, name string, partitions int32, c
 // deleteTopics deletes topics by name or by id.
 func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	for _, name := range r.TopicNames { // up to version 5
-		t := kmsg.NewDeleteTopicsRequestTopic()
-		t.Topic = &name
-		r.Topics = append(r.Topics, t)
+		r.Topics = append(r.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
 	response := kmsg.NewPtrDeleteTopicsResponse()
 	for i := range r.Topics {
@@ -125,12 +123,8 @@ func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopics
 }
 
 func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsRequestTopic) kmsg.DeleteTopicsResponseTopic {
-	t := kmsg.NewDeleteTopicsResponseTopic()
-	t.Topic, t.TopicID = r.Topic, r.TopicID
-	name := ""
-	if r.Topic != nil {
-		name = *r.Topic
-	}
+	t := kmsg.DeleteTopicsResponseTopic{Topic: r.Topic, TopicID: r.TopicID}
+	name := text(r.Topic)
 	// Whoever may describe a topic learns whether it exists, and its name.
 	hidden := func(name string) bool { return !c.mayAll() && !c.may(access.Describe.Topic(name)) }
 	if name != "" && hidden(name) {
@@ -141,27 +135,23 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 	switch {
 	case err != nil:
 		t.ErrorCode = failure(err)
-		return t
 	case known == nil && name == "":
 		t.ErrorCode = kerr.UnknownTopicID.Code
-		return t
 	case known == nil:
 		t.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		return t
 	case hidden(known.TopicName):
 		t.ErrorCode = topicRefused
-		return t
 	case !c.mayTopic(known.TopicName):
 		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicRefused, c.lacks()
-		return t
+	default:
+		t.Topic, t.TopicID = &known.TopicName, known.TopicID
+		var done api.Info
+		if err := b.discard(ctx, known.TopicID, &done); err != nil {
+			t.ErrorCode = failure(err)
+		} else {
+			b.catalogue.await(ctx, done)
+		}
+		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	}
-	t.Topic, t.TopicID = &known.TopicName, known.TopicID
-	var done api.Info
-	if err := b.discard(ctx, known.TopicID, &done); err != nil {
-		t.ErrorCode = failure(err)
-	} else {
-		b.catalogue.await(ctx, done)
-	}
-	c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	return t
 }

@@ -198,13 +198,7 @@ func (w *writer) write(o *object, body []byte, placed []placedBatch) {
 
 // until is when the last of the producers has given up.
 func (o *object) until() time.Time {
-	var latest time.Time
-	for _, b := range o.batches {
-		if b.until.After(latest) {
-			latest = b.until
-		}
-	}
-	return latest
+	return slices.MaxFunc(o.batches, func(x, y *waiting) int { return x.until.Compare(y.until) }).until
 }
 
 // placedBatch is a batch with its place in an object.

@@ -1,9 +1,10 @@
 package pruner
 
 import (
-	"fmt"
+	"cmp"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -77,30 +78,21 @@ func (c Config) Within(l ops.Limits) Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	for _, f := range []struct {
-		name     string
-		interval time.Duration
-	}{
-		{"ConsolidationInterval", c.ConsolidationInterval}, {"RetentionInterval", c.RetentionInterval},
-		{"ExpireInterval", c.ExpireInterval}, {"ExpireProducersInterval", c.ExpireProducersInterval},
-		{"ExpireOffsetsInterval", c.ExpireOffsetsInterval}, {"OffsetsRetention", c.OffsetsRetention}, {"ReportInterval", c.ReportInterval},
-	} {
-		if f.interval < time.Millisecond {
-			return fmt.Errorf("%s: %v must be at least 1ms", f.name, f.interval)
-		}
-	}
-	for _, f := range []struct {
-		name         string
-		value, least int64
-	}{
-		{"ConsolidationMaxBatches", c.ConsolidationMaxBatches, 0}, {"RetentionMaxBatches", c.RetentionMaxBatches, 0},
-		{"ProducerExpiration", int64(c.ProducerExpiration), 0}, {"ExpireMaxRows", c.ExpireMaxRows, 1},
-		{"PartitionsPerRequest", int64(c.PartitionsPerRequest), 1}, {"ReportsPerRequest", int64(c.ReportsPerRequest), 1},
-		{"TopicsPerPage", int64(c.TopicsPerPage), 1}, {"MaxPartitions", int64(c.MaxPartitions), 1},
-	} {
-		if f.value < f.least {
-			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)
-		}
-	}
-	return nil
+	return cmp.Or(
+		field.AtLeast("ConsolidationInterval", c.ConsolidationInterval, time.Millisecond),
+		field.AtLeast("RetentionInterval", c.RetentionInterval, time.Millisecond),
+		field.AtLeast("ExpireInterval", c.ExpireInterval, time.Millisecond),
+		field.AtLeast("ExpireProducersInterval", c.ExpireProducersInterval, time.Millisecond),
+		field.AtLeast("ExpireOffsetsInterval", c.ExpireOffsetsInterval, time.Millisecond),
+		field.AtLeast("OffsetsRetention", c.OffsetsRetention, time.Millisecond),
+		field.AtLeast("ReportInterval", c.ReportInterval, time.Millisecond),
+		field.AtLeast("ConsolidationMaxBatches", c.ConsolidationMaxBatches, 0),
+		field.AtLeast("RetentionMaxBatches", c.RetentionMaxBatches, 0),
+		field.AtLeast("ProducerExpiration", c.ProducerExpiration, 0),
+		field.AtLeast("ExpireMaxRows", c.ExpireMaxRows, 1),
+		field.AtLeast("PartitionsPerRequest", c.PartitionsPerRequest, 1),
+		field.AtLeast("ReportsPerRequest", c.ReportsPerRequest, 1),
+		field.AtLeast("TopicsPerPage", c.TopicsPerPage, 1),
+		field.AtLeast("MaxPartitions", c.MaxPartitions, 1),
+	)
 }

@@ -37,13 +37,5 @@ func divide[T any](items []T, send func([]T) error) error {
 
 // overItem says whether an error may be that of one item of a request.
 func overItem(err error) bool {
-	var e *ops.Error
-	if !errors.As(err, &e) {
-		return false
-	}
-	switch e.Code {
-	case ops.InvalidRequest, ops.RequestTooLarge, ops.Internal:
-		return true
-	}
-	return false
+	return ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge, ops.Internal)
 }

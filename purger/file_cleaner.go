@@ -1,6 +1,7 @@
 package purger
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/worker"
@@ -53,23 +55,15 @@ func DefaultFileCleanerConfig() FileCleanerConfig {
 
 // Validate names the first field that is wrong.
 func (c *FileCleanerConfig) Validate() error {
-	switch {
-	case c.Interval <= 0:
-		return fmt.Errorf("Interval: must be positive")
-	case c.Retention < 0:
-		return fmt.Errorf("Retention: must not be negative")
-	case c.MaxFilesPerCycle < 0:
-		return fmt.Errorf("MaxFilesPerCycle: must not be negative")
-	case c.StoreTimeout <= 0:
-		return fmt.Errorf("StoreTimeout: must be positive")
-	case c.BatchFiles < 1:
-		return fmt.Errorf("BatchFiles: must be at least 1")
-	case c.RoundFiles < 1:
-		return fmt.Errorf("RoundFiles: must be at least 1")
-	case c.PassedOver < 0:
-		return fmt.Errorf("PassedOver: must not be negative")
-	}
-	return nil
+	return cmp.Or(
+		field.AtLeast("Interval", c.Interval, 1),
+		field.AtLeast("Retention", c.Retention, 0),
+		field.AtLeast("MaxFilesPerCycle", c.MaxFilesPerCycle, 0),
+		field.AtLeast("StoreTimeout", c.StoreTimeout, 1),
+		field.AtLeast("BatchFiles", c.BatchFiles, 1),
+		field.AtLeast("RoundFiles", c.RoundFiles, 1),
+		field.AtLeast("PassedOver", c.PassedOver, 0),
+	)
 }
 
 // Within is the config with requests that a control plane with these limits takes, and
@@ -228,9 +222,7 @@ func (c *FileCleaner) batches(ctx context.Context, files []ops.FileToDelete, lis
 		}
 		tried += len(batch)
 		confirmed, err := c.deleteObjects(ctx, batch, total)
-		if failed == nil {
-			failed = err
-		}
+		failed = cmp.Or(failed, err)
 		if err := c.forget(ctx, confirmed, total); err != nil {
 			total.leaves(batch[0].MarkedForDeletionAt)
 			return tried, err
@@ -278,10 +270,7 @@ func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelet
 	c.bytes.Add(float64(bytes))
 	c.failed.Add(float64(failed))
 	if failed > 0 {
-		if cause := context.Cause(bounded); cause != nil {
-			err = cause
-		}
-		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, the first: %w", failed, len(batch), err)
+		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, the first: %w", failed, len(batch), cmp.Or(context.Cause(bounded), err))
 	}
 	return confirmed, err
 }

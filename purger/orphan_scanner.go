@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -64,12 +65,7 @@ func (s *OrphanScanner) Run(ctx context.Context) {
 	}
 	defer s.orphans.Set(0) // from then on it is for another node to say
 	defer s.bytes.Set(0)
-	for soon := true; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.worker.Clock.After(pace(s.config.Interval, soon)):
-		}
+	for soon := true; sleep.By(ctx, s.worker.Clock, pace(s.config.Interval, soon)) == nil; {
 		totals, err := s.RunOnce(ctx)
 		if err != nil && ctx.Err() == nil {
 			s.worker.Logger.Warn("objects that no file knows cannot be counted; orphan.scanner.interval.ms=0 stops trying", "error", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -164,12 +165,7 @@ func (f *finder) lookUpPage(ctx context.Context, page []objectstore.Object) erro
 	if err != nil {
 		return fmt.Errorf("looking up objects among the files: %w", err)
 	}
-	var orphans []*Finding
-	for _, o := range found {
-		if o != nil {
-			orphans = append(orphans, o)
-		}
-	}
+	orphans := slices.DeleteFunc(found, func(o *Finding) bool { return o == nil })
 	f.deleteOrphans(ctx, orphans)
 	for _, o := range orphans {
 		f.totals.Orphans++

@@ -1,6 +1,7 @@
 package purger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
@@ -40,13 +42,7 @@ func DefaultTopicPurgerConfig() TopicPurgerConfig {
 
 // Validate names the first field that is wrong.
 func (c *TopicPurgerConfig) Validate() error {
-	if c.Interval <= 0 {
-		return fmt.Errorf("Interval: must be positive")
-	}
-	if c.MaxBatchesPerCycle < 0 {
-		return fmt.Errorf("MaxBatchesPerCycle: must not be negative")
-	}
-	return nil
+	return cmp.Or(field.AtLeast("Interval", c.Interval, 1), field.AtLeast("MaxBatchesPerCycle", c.MaxBatchesPerCycle, 0))
 }
 
 // TopicPurger removes what soft-deleted logs hold, oldest delete first, in cycles that

@@ -1,6 +1,10 @@
 package switchover
 
-import "github.com/cpnode/cpnode/ops"
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/ops"
+)
 
 // deletePrefixes deletes what is queued, until the gate is closed. It takes no lock of a
 // role, so it waits for no fetcher and holds none up.
@@ -88,12 +92,7 @@ func deleteCovered(log LocalLog, seal, highest int64) error {
 
 // holdsPrefix says whether a log holds any record below the seal.
 func holdsPrefix(log LocalLog, seal int64) bool {
-	for _, s := range log.Segments() {
-		if s.Base < seal && s.Base < s.End {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(log.Segments(), func(s Segment) bool { return s.Base < seal && s.Base < s.End })
 }
 
 // spansSeal says whether all that a log holds below the seal is in the segment that goes on

@@ -1,15 +1,19 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -38,21 +42,14 @@ func DefaultConfig(brokerID int32) Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	switch {
-	case c.BrokerID < 0:
-		return fmt.Errorf("BrokerID: must not be negative")
-	case c.Interval <= 0:
-		return fmt.Errorf("Interval: must be positive")
-	case c.RetryInitial <= 0:
-		return fmt.Errorf("RetryInitial: must be positive")
-	case c.RetryMax < c.RetryInitial:
-		return fmt.Errorf("RetryMax: must be at least RetryInitial")
-	case c.CommitTimeout <= 0:
-		return fmt.Errorf("CommitTimeout: must be positive")
-	case c.ReplicaLagMax <= 0:
-		return fmt.Errorf("ReplicaLagMax: must be positive")
-	}
-	return nil
+	return cmp.Or(
+		field.AtLeast("BrokerID", c.BrokerID, 0),
+		field.AtLeast("Interval", c.Interval, 1),
+		field.AtLeast("RetryInitial", c.RetryInitial, 1),
+		field.AtLeast("RetryMax", c.RetryMax, c.RetryInitial),
+		field.AtLeast("CommitTimeout", c.CommitTimeout, 1),
+		field.AtLeast("ReplicaLagMax", c.ReplicaLagMax, 1),
+	)
 }
 
 // Deps are the broker's parts that the gate works with. Clock, Logger and Registerer may be
@@ -221,11 +218,7 @@ func (g *Gate) obtain(ref ops.LogRef) *partition {
 func (g *Gate) all() []*partition {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	all := make([]*partition, 0, len(g.partitions))
-	for _, p := range g.partitions {
-		all = append(all, p)
-	}
-	return all
+	return slices.Collect(maps.Values(g.partitions))
 }
 
 // hurry has what is due committed soon, without waiting for the interval.

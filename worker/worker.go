@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -88,15 +88,7 @@ func (w *Worker) Once(ctx context.Context, cycle func(context.Context) error) er
 // Unavailable says whether an error is that of a control plane that cannot answer now,
 // and not of what it was asked.
 func Unavailable(err error) bool {
-	var e *ops.Error
-	if !errors.As(err, &e) {
-		return false
-	}
-	switch e.Code {
-	case ops.NoLeader, ops.ShuttingDown, ops.OutcomeUnknown, ops.NotCaughtUp, ops.Overloaded:
-		return true
-	}
-	return false
+	return ops.HasCode(err, ops.NoLeader, ops.ShuttingDown, ops.OutcomeUnknown, ops.NotCaughtUp, ops.Overloaded)
 }
 
 // Repeat calls step, which carries out a cycle by Once and says how long to wait for
@@ -109,16 +101,7 @@ func (w *Worker) Repeat(ctx context.Context, step func() (time.Duration, error))
 		if ctx.Err() != nil {
 			return
 		}
-		w.sleep(ctx, w.pause(&t, wait, err))
-	}
-}
-
-func (w *Worker) sleep(ctx context.Context, d time.Duration) {
-	timer := w.Clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.Chan():
+		_ = sleep.By(ctx, w.Clock, w.pause(&t, wait, err))
 	}
 }
 

@@ -2,20 +2,18 @@ package main
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // consume reads what a producer has written in the same time.
-func consume(ctx context.Context, p *peer, length time.Duration, note note) (err error) {
+func consume(ctx context.Context, p *peer, length time.Duration, note note) error {
 	const recordBytes = 1 << 10
 	topic, err := p.topic(ctx, "consume", 10)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.drop(ctx, topic)) }()
 	filling := written{recordBytes: recordBytes, like: largeBatches}
 	if _, _, _, err := filling.write(ctx, p, topic, length); err != nil {
 		return err

@@ -17,12 +17,11 @@ import (
 const pace = 10 * time.Millisecond
 
 // latency is that of acknowledgements of few records.
-func latency(ctx context.Context, p *peer, length time.Duration, note note) (err error) {
+func latency(ctx context.Context, p *peer, length time.Duration, note note) error {
 	topic, err := p.topic(ctx, "latency", 1)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.drop(ctx, topic)) }()
 	c, err := p.client(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
 	if err != nil {
 		return err
@@ -70,16 +69,8 @@ const senders = 10
 var slow = cluster.Delays{Put: 100 * time.Millisecond, Get: 30 * time.Millisecond}
 
 // delivery is from the sending of a record to its arrival at a consumer,
-// over an object store that takes its time. Apache Kafka has none.
-func delivery(ctx context.Context, p *peer, length time.Duration, note note) (err error) {
-	if p.cluster == nil {
-		return nil
-	}
-	far, err := startFar(ctx, filepath.Dir(p.cluster.Nodes[0].Dir))
-	if err != nil {
-		return err
-	}
-	defer far.stop()
+// over an object store that takes its time.
+func delivery(ctx context.Context, far *peer, length time.Duration, note note) error {
 	topic, err := far.topic(ctx, "delivery", 1)
 	if err != nil {
 		return err

@@ -12,22 +12,16 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/cpnode/cpnode/jepsen/command"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := command(ctx, os.Args[1:]); err != nil && !errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
-	}
-}
+func main() { command.Main("bench", run) }
 
 // options are what the command line says.
 type options struct {
@@ -45,7 +39,7 @@ func (o *options) wants(work string) bool {
 	return slices.Contains(o.only, work)
 }
 
-func command(ctx context.Context, args []string) error {
+func run(ctx context.Context, args []string, out io.Writer) error {
 	o, err := parse(args)
 	if err != nil {
 		return err
@@ -72,18 +66,18 @@ func command(ctx context.Context, args []string) error {
 		}
 		for round := range o.rounds {
 			for _, p := range inTurn(peers, round) {
-				if err := w.measure(ctx, p, o.length, t.of(w, p)); err != nil {
+				if err := errors.Join(w.measure(ctx, p, o.length, t.of(w, p)), p.dropTopics(ctx)); err != nil {
 					// The rest is measured all the same: it took long to come here.
 					failed = errors.Join(failed, fmt.Errorf("%s of %s, round %d: %w", w.name, p.name, round+1, err))
 				}
 				if ctx.Err() != nil {
-					return errors.Join(failed, t.print(os.Stdout))
+					return errors.Join(failed, t.print(out))
 				}
 			}
 		}
 		fmt.Fprintln(os.Stderr, "measured:", w.name)
 	}
-	return errors.Join(failed, t.print(os.Stdout))
+	return errors.Join(failed, t.print(out))
 }
 
 // inTurn is the peers, each second time the other way round: who comes later finds a warmer

@@ -16,13 +16,12 @@ import (
 )
 
 // commitOffsets has many consumers, each a group of its own, commit now and then.
-func commitOffsets(ctx context.Context, p *peer, length time.Duration, note note) (err error) {
+func commitOffsets(ctx context.Context, p *peer, length time.Duration, note note) error {
 	const consumers, partitions, interval = 1000, 10, 5 * time.Second
 	topic, err := p.topic(ctx, "commits", partitions)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.drop(ctx, topic)) }()
 	c, err := p.client()
 	if err != nil {
 		return err
@@ -71,58 +70,35 @@ func commitOffsets(ctx context.Context, p *peer, length time.Duration, note note
 // idleConnections is the memory of clients that say nothing.
 func idleConnections(ctx context.Context, p *peer, _ time.Duration, note note) error {
 	const connections = 10_000
-	before, err := p.memory()
+	before, err := procstat.Of(p.pids...)
 	if err != nil {
 		return err
 	}
-	var open []net.Conn
-	defer func() {
-		for _, c := range open {
-			_ = c.Close() // nothing was said
-		}
-	}()
 	var dialer net.Dialer
 	for i := range connections {
 		c, err := dialer.DialContext(ctx, "tcp", p.addrs[i%len(p.addrs)])
 		if err != nil {
 			return fmt.Errorf("connection %d: %w (ulimit -n must be above %d)", i, err, connections)
 		}
-		open = append(open, c)
+		defer c.Close()
 	}
 	time.Sleep(time.Second) // until the last are taken
-	after, err := p.memory()
+	after, err := procstat.Of(p.pids...)
 	if err != nil {
 		return err
 	}
-	note("MiB more memory, three brokers", max(0, float64(after-before))/(1<<20))
+	note("MiB more memory, three brokers", max(0, float64(after.Resident-before.Resident))/(1<<20))
 	return nil
-}
-
-// memory is what the brokers have in the machine's, in bytes.
-func (p *peer) memory() (int64, error) {
-	all, err := procstat.Of(p.pids...)
-	return all.Resident, err
 }
 
 // describeMany asks for the metadata of more partitions than three brokers of Apache Kafka hold on
 // one machine.
-func describeMany(ctx context.Context, p *peer, _ time.Duration, note note) (err error) {
-	if p.cluster == nil {
-		return nil
-	}
+func describeMany(ctx context.Context, p *peer, _ time.Duration, note note) error {
 	const topics, partitions, asked = 100, 1000, 5
-	var made []string
-	defer func() {
-		for _, topic := range made {
-			err = errors.Join(err, p.drop(ctx, topic))
-		}
-	}()
 	for range topics {
-		topic, err := p.topic(ctx, "metadata", partitions)
-		if err != nil {
+		if _, err := p.topic(ctx, "metadata", partitions); err != nil {
 			return err
 		}
-		made = append(made, topic)
 	}
 	c, err := p.client()
 	if err != nil {
@@ -131,7 +107,7 @@ func describeMany(ctx context.Context, p *peer, _ time.Duration, note note) (err
 	defer c.Close()
 	for range asked {
 		began := time.Now()
-		found, err := kadm.NewClient(c).Metadata(ctx, made...)
+		found, err := kadm.NewClient(c).Metadata(ctx, p.topics...)
 		if err != nil {
 			return err
 		}

@@ -16,9 +16,6 @@ import (
 // merge writes a partition in very many small commits, and reads it from the beginning five
 // minutes later. Apache Kafka keeps no such rows.
 func merge(ctx context.Context, p *peer, _ time.Duration, note note) error {
-	if p.cluster == nil {
-		return nil
-	}
 	const commits, later = 300_000, 5 * time.Minute
 	topic, err := p.topic(ctx, "merge", 1)
 	if err != nil {
@@ -41,10 +38,7 @@ func merge(ctx context.Context, p *peer, _ time.Duration, note note) error {
 		return err
 	}
 	note("batches five minutes later", left)
-	if err := p.readOnce(ctx, topic, commits); err != nil {
-		return err
-	}
-	return p.drop(ctx, topic)
+	return p.readOnce(ctx, topic, commits)
 }
 
 // commitOneByOne writes records that are a commit each, through all brokers at once: clients are

@@ -26,7 +26,7 @@ type peer struct {
 	pids    []int
 	stop    func()
 	cluster *cluster.Cluster // nil of others than cpnode
-	topics  int              // made so far
+	topics  []string         // of the measurement under way
 }
 
 // start starts cpnode, and Apache Kafka where there is a script for it. What was started is

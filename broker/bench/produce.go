@@ -24,12 +24,11 @@ const (
 	warm = 0.2
 )
 
-func (w written) measure(ctx context.Context, p *peer, length time.Duration, note note) (err error) {
+func (w written) measure(ctx context.Context, p *peer, length time.Duration, note note) error {
 	topic, err := p.topic(ctx, "produce", w.partitions)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.drop(ctx, topic)) }()
 	a, took, used, err := w.write(ctx, p, topic, length)
 	if err != nil {
 		return err
@@ -39,7 +38,7 @@ func (w written) measure(ctx context.Context, p *peer, length time.Duration, not
 	if used > 0 {
 		note("MB a second of the brokers' processor time", bytes/mega/used.Seconds())
 	}
-	note("p50, ms", a.quantile(0.5))
+	note("p50, ms", quantile(a.latencies, 0.5))
 	return nil
 }
 
@@ -103,8 +102,6 @@ func (a *answers) forget() {
 }
 
 // quantile is the latency that a share q did not exceed, in milliseconds.
-func (a *answers) quantile(q float64) float64 { return quantile(a.latencies, q) }
-
 func quantile(of []time.Duration, q float64) float64 {
 	if len(of) == 0 {
 		return 0

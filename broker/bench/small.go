@@ -43,7 +43,7 @@ func small(ctx context.Context, p *peer, length time.Duration, note note) error 
 		note("to consumer "+zone+", p99, ms", quantile(ages[i], 0.99))
 	}
 	if p.cluster == nil {
-		return p.drop(ctx, s.topic)
+		return nil
 	}
 	note.quantiles("plain commit", plain)
 	puts, err := p.puts(ctx)
@@ -117,7 +117,7 @@ func besideLarge(m measure) measure {
 		}
 		err = m(ctx, p, length, note)
 		stop()
-		return errors.Join(err, writers.Wait(), p.drop(ctx, topic))
+		return errors.Join(err, writers.Wait())
 	}
 }
 

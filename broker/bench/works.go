@@ -36,7 +36,7 @@ func restarted(m measure, flags ...string) measure {
 		if err := p.restart(ctx, flags...); err != nil {
 			return err
 		}
-		return errors.Join(m(ctx, p, length, note), p.restart(ctx))
+		return errors.Join(m(ctx, p, length, note), p.dropTopics(ctx), p.restart(ctx))
 	}
 }
 
@@ -78,11 +78,11 @@ var works = []work{
 	{"produce-small", "produce, large batches, 100 bytes a record", written{partitions: 10, recordBytes: 100, like: largeBatches}.measure},
 	{"produce-wide", "produce, large batches, 1,000 partitions", written{partitions: 1000, recordBytes: 1 << 10, like: largeBatches}.measure},
 	{"consume", "consume from the beginning", consume},
-	{"delivery", "from produce to consume, 100 records a second, puts of 100 ms, gets of 30 ms", delivery},
+	{"delivery", "from produce to consume, 100 records a second, puts of 100 ms, gets of 30 ms", ours(afar(delivery))},
 	{"commits", "1,000 consumers commit 10 partitions each 5 s", commitOffsets},
 	{"idle", "10,000 idle connections", fresh(idleConnections)},
-	{"metadata", "metadata of 100,000 partitions", describeMany},
-	{long + "merge", "300,000 commits of 1 KiB to one partition", restarted(merge, "--produce.commit.interval.ms", "0", "--produce.inline.max.bytes", "0")},
+	{"metadata", "metadata of 100,000 partitions", ours(describeMany)},
+	{long + "merge", "300,000 commits of 1 KiB to one partition", restarted(ours(merge), "--produce.commit.interval.ms", "0", "--produce.inline.max.bytes", "0")},
 	{long + "small", "100 records of 1 KiB a second, puts of 100 ms", afar(small)},
 	{long + "small-beside-large", "the same while others write records of 1 MB", afar(besideLarge(small))},
 	{long + "ramp", "from 10 KB/s to 50 MB/s and back, puts of 100 ms", ours(afar(ramp))},
@@ -122,22 +122,23 @@ func (p *peer) topic(ctx context.Context, name string, partitions int) (topic st
 		return "", err
 	}
 	defer c.Close()
-	p.topics++
-	topic = fmt.Sprintf("%s-%d", name, p.topics)
+	topic = fmt.Sprintf("%s-%d", name, time.Now().UnixNano())
+	p.topics = append(p.topics, topic)
 	_, err = kadm.NewClient(c).CreateTopic(ctx, int32(partitions), -1, nil, topic)
 	return topic, err
 }
 
-// drop deletes a topic, so that its records take no room beside later ones.
-func (p *peer) drop(ctx context.Context, topic string) error {
+// dropTopics ends a measurement, so that its records take no room beside later ones.
+func (p *peer) dropTopics(ctx context.Context) error {
 	c, err := p.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	_, err = kadm.NewClient(c).DeleteTopic(ctx, topic)
-	return err
+	deleted, err := kadm.NewClient(c).DeleteTopics(ctx, p.topics...)
+	p.topics = nil
+	return errors.Join(err, deleted.Error())
 }
 
-// value is a record's content, which does not compress well.
+// value is a record's content, for producers that do not compress.
 func value(size int) []byte { return []byte(strings.Repeat("0123456789abcdef", size/16+1)[:size]) }

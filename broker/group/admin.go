@@ -126,7 +126,7 @@ func (c *Coordinator) Describe(ctx context.Context, r *kmsg.DescribeGroupsReques
 			if r.Version < 6 {
 				d.ErrorCode = 0
 			} else {
-				d.ErrorMessage = kmsg.StringPtr("Group " + d.Group + " not found.")
+				d.ErrorMessage = new("Group " + d.Group + " not found.")
 			}
 		}
 		a.Groups = append(a.Groups, d)
@@ -143,8 +143,7 @@ func (g *group) describe() kmsg.DescribeGroupsResponseGroup {
 		d.Protocol = g.protocol
 	}
 	for _, m := range g.sorted() {
-		each := kmsg.NewDescribeGroupsResponseGroupMember()
-		each.MemberID, each.InstanceID, each.ClientID, each.ClientHost = m.id, m.instance, m.client.ID, m.client.Host
+		each := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host}
 		if g.phase == stable {
 			each.ProtocolMetadata = m.metadata(g.protocol)
 		}
@@ -213,9 +212,7 @@ func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page
 		if exists, asked := have[row.GroupID]; asked && !exists || !allows(states, string(phases[i])) {
 			continue
 		}
-		listed := kmsg.NewListGroupsResponseGroup()
-		listed.Group, listed.ProtocolType, listed.GroupState, listed.GroupType = row.GroupID, row.ProtocolType, string(phases[i]), "classic"
-		to = append(to, listed)
+		to = append(to, kmsg.ListGroupsResponseGroup{Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: "classic"})
 	}
 	return to, nil
 }
@@ -251,9 +248,7 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 	}
 	a := kmsg.NewPtrDeleteGroupsResponse()
 	for i, s := range all {
-		each := kmsg.NewDeleteGroupsResponseGroup()
-		each.Group, each.ErrorCode = r.Groups[i], s.code
-		a.Groups = append(a.Groups, each)
+		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: r.Groups[i], ErrorCode: s.code})
 	}
 	return a
 }

@@ -91,7 +91,7 @@ func (t *term) look() time.Duration {
 		}
 		g.expire(now)
 		if !g.gone {
-			g.alarm.at = latest(g.next(), now.Add(time.Millisecond))
+			g.alarm.at = now.Add(max(g.next().Sub(now), time.Millisecond))
 			heap.Fix(&t.alarms, g.alarm.index)
 		}
 	}
@@ -170,13 +170,6 @@ func due(at, now time.Time) bool { return !at.IsZero() && !at.After(now) }
 
 func earliest(a, b time.Time) time.Time {
 	if b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
 		return b
 	}
 	return a

@@ -1,8 +1,8 @@
 package group
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -50,17 +51,12 @@ func DefaultConfig() Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	switch {
-	case c.MinSessionTimeout <= 0:
-		return fmt.Errorf("MinSessionTimeout: %s must be above 0", c.MinSessionTimeout)
-	case c.MaxSessionTimeout < c.MinSessionTimeout:
-		return fmt.Errorf("MaxSessionTimeout: %s must be at least MinSessionTimeout, %s", c.MaxSessionTimeout, c.MinSessionTimeout)
-	case c.InitialRebalanceDelay < 0:
-		return fmt.Errorf("InitialRebalanceDelay: %s must be at least 0", c.InitialRebalanceDelay)
-	case c.MaxMembers < 1:
-		return fmt.Errorf("MaxMembers: %d must be at least 1", c.MaxMembers)
-	}
-	return nil
+	return cmp.Or(
+		field.AtLeast("MinSessionTimeout", c.MinSessionTimeout, 1),
+		field.AtLeast("MaxSessionTimeout", c.MaxSessionTimeout, c.MinSessionTimeout),
+		field.AtLeast("InitialRebalanceDelay", c.InitialRebalanceDelay, 0),
+		field.AtLeast("MaxMembers", c.MaxMembers, 1),
+	)
 }
 
 // Coordinator is this broker's part in all groups.
@@ -213,6 +209,25 @@ func (t *term) enter(id string, do func(g *group, code int16)) {
 const maxParked = 20_000
 
 func (t *term) now() time.Time { return t.config.Clock.Now() }
+
+// Coordinates returns 0 if this broker coordinates the group, or else the error code that makes a
+// client look for the one that does.
+func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
+	return ask(ctx, c, id, func(code int16) int16 { return code }, func(_ *group, answer chan int16) { answer <- 0 })
+}
+
+// ask enters a group, and waits for the one answer that do gives, at once or later.
+func ask[R any](ctx context.Context, c *Coordinator, id string, refused func(code int16) R, do func(g *group, answer chan R)) R {
+	answer := make(chan R, 1)
+	c.enter(id, func(g *group, code int16) {
+		if code != 0 {
+			answer <- refused(code)
+			return
+		}
+		do(g, answer)
+	})
+	return await(ctx, answer, refused)
+}
 
 // await waits for an answer that is given under the lock, or for nobody to need it any more.
 func await[R any](ctx context.Context, answer <-chan R, refused func(code int16) R) R {

@@ -28,18 +28,11 @@ func (c *Coordinator) Join(ctx context.Context, client Client, r *kmsg.JoinGroup
 	if code := c.checkJoin(r); code != 0 {
 		return refused(code)
 	}
-	j := &joining{JoinGroupRequest: r, client: client, answer: make(chan *kmsg.JoinGroupResponse, 1)}
+	var protocols []protocol
 	for _, p := range r.Protocols { // copied: the request's bytes are not kept
-		j.protocols = append(j.protocols, protocol{p.Name, bytes.Clone(p.Metadata)})
+		protocols = append(protocols, protocol{p.Name, bytes.Clone(p.Metadata)})
 	}
-	c.enter(r.Group, func(g *group, code int16) {
-		if code != 0 {
-			j.answer <- refused(code)
-			return
-		}
-		g.join(j)
-	})
-	return await(ctx, j.answer, refused)
+	return ask(ctx, c, r.Group, refused, func(g *group, answer chan *kmsg.JoinGroupResponse) { g.join(&joining{r, client, protocols, answer}) })
 }
 
 // checkJoin is what can be said of a request without its group.
@@ -285,14 +278,12 @@ func (g *group) answerJoin(m *member, a *kmsg.JoinGroupResponse) {
 // joinAnswer tells a member of the new generation. Only the leader gets the list of members.
 func (g *group) joinAnswer(m *member) *kmsg.JoinGroupResponse {
 	a := kmsg.NewPtrJoinGroupResponse()
-	a.Generation, a.ProtocolType, a.Protocol, a.LeaderID, a.MemberID = g.generation, kmsg.StringPtr(g.protocolType), kmsg.StringPtr(g.protocol), g.leader, m.id
+	a.Generation, a.ProtocolType, a.Protocol, a.LeaderID, a.MemberID = g.generation, new(g.protocolType), new(g.protocol), g.leader, m.id
 	if m.id != g.leader {
 		return a
 	}
 	for _, each := range g.sorted() {
-		listed := kmsg.NewJoinGroupResponseMember()
-		listed.MemberID, listed.InstanceID, listed.ProtocolMetadata = each.id, each.instance, each.metadata(g.protocol)
-		a.Members = append(a.Members, listed)
+		a.Members = append(a.Members, kmsg.JoinGroupResponseMember{MemberID: each.id, InstanceID: each.instance, ProtocolMetadata: each.metadata(g.protocol)})
 	}
 	return a
 }

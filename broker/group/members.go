@@ -9,22 +9,14 @@ import (
 
 // Heartbeat keeps a member in its group, and tells it of a rebalance.
 func (c *Coordinator) Heartbeat(ctx context.Context, r *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse {
-	answered := func(code int16) *kmsg.HeartbeatResponse {
-		a := kmsg.NewPtrHeartbeatResponse()
-		a.ErrorCode = code
-		return a
-	}
 	if r.Group == "" {
-		return answered(kerr.InvalidGroupID.Code)
+		return heartbeatAnswer(kerr.InvalidGroupID.Code)
 	}
-	answer := make(chan *kmsg.HeartbeatResponse, 1)
-	c.enter(r.Group, func(g *group, code int16) {
-		if code == 0 {
-			code = g.heartbeat(r)
-		}
-		answer <- answered(code)
-	})
-	return await(ctx, answer, answered)
+	return ask(ctx, c, r.Group, heartbeatAnswer, func(g *group, answer chan *kmsg.HeartbeatResponse) { answer <- heartbeatAnswer(g.heartbeat(r)) })
+}
+
+func heartbeatAnswer(code int16) *kmsg.HeartbeatResponse {
+	return &kmsg.HeartbeatResponse{ErrorCode: code}
 }
 
 func (g *group) heartbeat(r *kmsg.HeartbeatRequest) int16 {
@@ -44,22 +36,12 @@ func (g *group) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 // LeaveGroup takes members out of their group.
 func (c *Coordinator) LeaveGroup(ctx context.Context, r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	refused := func(code int16) *kmsg.LeaveGroupResponse {
-		a := kmsg.NewPtrLeaveGroupResponse()
-		a.ErrorCode = code
-		return a
+		return &kmsg.LeaveGroupResponse{ErrorCode: code}
 	}
 	if r.Group == "" {
 		return refused(kerr.InvalidGroupID.Code)
 	}
-	answer := make(chan *kmsg.LeaveGroupResponse, 1)
-	c.enter(r.Group, func(g *group, code int16) {
-		if code != 0 {
-			answer <- refused(code)
-			return
-		}
-		answer <- g.leave(r)
-	})
-	return await(ctx, answer, refused)
+	return ask(ctx, c, r.Group, refused, func(g *group, answer chan *kmsg.LeaveGroupResponse) { answer <- g.leave(r) })
 }
 
 func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
@@ -69,8 +51,7 @@ func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	}
 	before := len(g.members)
 	for _, l := range leaving {
-		each := kmsg.NewLeaveGroupResponseMember()
-		each.MemberID, each.InstanceID, each.ErrorCode = l.MemberID, l.InstanceID, g.leaves(l)
+		each := kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: g.leaves(l)}
 		a.Members = append(a.Members, each)
 		if r.Version < 3 {
 			a.ErrorCode = each.ErrorCode

@@ -40,7 +40,7 @@ type storedMember struct {
 	Assignment  []byte
 }
 
-// A stored value is an array. These methods list its fields, for writing and for reading.
+// A stored value is an array of its fields, in the order in which they are declared.
 
 func (s *storedGroup) fields() []any {
 	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members}
@@ -52,25 +52,11 @@ func (m *storedMember) fields() []any {
 
 func (p *protocol) fields() []any { return []any{&p.Name, &p.Metadata} }
 
-// EncodeMsgpack and DecodeMsgpack are called by msgpack.
+// DecodeMsgpack is called by msgpack, which by itself takes no array of another length.
 
-func (s *storedGroup) EncodeMsgpack(enc *msgpack.Encoder) error { return encodeFields(enc, s.fields()) }
-func (s *storedGroup) DecodeMsgpack(dec *msgpack.Decoder) error { return decodeFields(dec, s.fields()) }
-func (m *storedMember) EncodeMsgpack(enc *msgpack.Encoder) error {
-	return encodeFields(enc, m.fields())
-}
-func (m *storedMember) DecodeMsgpack(dec *msgpack.Decoder) error {
-	return decodeFields(dec, m.fields())
-}
-func (p *protocol) EncodeMsgpack(enc *msgpack.Encoder) error { return encodeFields(enc, p.fields()) }
-func (p *protocol) DecodeMsgpack(dec *msgpack.Decoder) error { return decodeFields(dec, p.fields()) }
-
-func encodeFields(enc *msgpack.Encoder, fields []any) error {
-	if err := enc.EncodeArrayLen(len(fields)); err != nil {
-		return err
-	}
-	return enc.EncodeMulti(fields...)
-}
+func (s *storedGroup) DecodeMsgpack(d *msgpack.Decoder) error  { return decodeFields(d, s.fields()) }
+func (m *storedMember) DecodeMsgpack(d *msgpack.Decoder) error { return decodeFields(d, m.fields()) }
+func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFields(d, p.fields()) }
 
 // decodeFields keeps the value of missing fields, and skips unknown ones at the end.
 func decodeFields(dec *msgpack.Decoder, fields []any) error {
@@ -123,6 +109,7 @@ func (s *storedGroup) encode() []byte {
 	var out bytes.Buffer
 	enc := msgpack.NewEncoder(&out)
 	enc.UseCompactInts(true)
+	enc.UseArrayEncodedStructs(true)
 	if err := enc.Encode(s); err != nil {
 		panic(err) // fixed types into memory
 	}

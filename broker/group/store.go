@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -152,13 +153,7 @@ const shortPause, longPause = 20 * time.Millisecond, time.Second
 
 // wait waits a little, longer each time, and says whether the term goes on.
 func (t *term) wait(pause *time.Duration) bool {
-	timer := t.config.Clock.NewTimer(*pause)
-	defer timer.Stop()
+	err := sleep.By(t.ctx, t.config.Clock, *pause)
 	*pause = min(2**pause, longPause)
-	select {
-	case <-timer.Chan():
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
+	return err == nil
 }

@@ -13,24 +13,11 @@ func (c *Coordinator) Sync(ctx context.Context, r *kmsg.SyncGroupRequest) *kmsg.
 	if r.Group == "" {
 		return refusedSync(kerr.InvalidGroupID.Code)
 	}
-	answer := make(chan *kmsg.SyncGroupResponse, 1)
-	c.enter(r.Group, func(g *group, code int16) {
-		if code == 0 {
-			code = g.checkSync(r)
-		}
-		if code != 0 {
-			answer <- refusedSync(code)
-			return
-		}
-		g.sync(r, answer)
-	})
-	return await(ctx, answer, refusedSync)
+	return ask(ctx, c, r.Group, refusedSync, func(g *group, answer chan *kmsg.SyncGroupResponse) { g.sync(r, answer) })
 }
 
 func refusedSync(code int16) *kmsg.SyncGroupResponse {
-	r := kmsg.NewPtrSyncGroupResponse()
-	r.ErrorCode = code
-	return r
+	return &kmsg.SyncGroupResponse{ErrorCode: code}
 }
 
 func (g *group) checkSync(r *kmsg.SyncGroupRequest) int16 {
@@ -48,6 +35,10 @@ func (g *group) checkSync(r *kmsg.SyncGroupRequest) int16 {
 }
 
 func (g *group) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGroupResponse) {
+	if code := g.checkSync(r); code != 0 {
+		answer <- refusedSync(code)
+		return
+	}
 	m := g.members[r.MemberID]
 	m.synced = true
 	if g.phase == stable {
@@ -131,7 +122,5 @@ func (g *group) answerSync(m *member, a *kmsg.SyncGroupResponse) {
 }
 
 func (g *group) syncAnswer(m *member) *kmsg.SyncGroupResponse {
-	a := kmsg.NewPtrSyncGroupResponse()
-	a.ProtocolType, a.Protocol, a.MemberAssignment = kmsg.StringPtr(g.protocolType), kmsg.StringPtr(g.protocol), m.assignment
-	return a
+	return &kmsg.SyncGroupResponse{ProtocolType: new(g.protocolType), Protocol: new(g.protocol), MemberAssignment: m.assignment}
 }

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/field"
@@ -25,17 +26,12 @@ func DefaultConfig() Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	switch {
-	case c.Interval <= 0:
-		return field.Errorf("Interval", "must be positive")
-	case c.MinAge < 0:
-		return field.Errorf("MinAge", "must not be negative")
-	case c.MaxBytesPerSecond < 0:
-		return field.Errorf("MaxBytesPerSecond", "must not be negative")
-	case c.MaxObjectBytes < batchBytes:
-		return field.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", batchBytes)
-	}
-	return nil
+	return cmp.Or(
+		field.AtLeast("Interval", c.Interval, 1),
+		field.AtLeast("MinAge", c.MinAge, 0),
+		field.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
+		field.AtLeast("MaxObjectBytes", c.MaxObjectBytes, batchBytes),
+	)
 }
 
 // GatherConfig is inline.gather.* of the configuration: what lies inline is gathered when it is Bytes, or MaxAge old.

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -115,7 +116,7 @@ func (m *Merger) paced(ctx context.Context, p *plan, t *Totals) error {
 		return err
 	}
 	share := time.Duration(float64(p.bytes) / float64(m.config.MaxBytesPerSecond) * float64(time.Second))
-	return m.wait(ctx, share-m.worker.Clock.Since(began))
+	return sleep.By(ctx, m.worker.Clock, share-m.worker.Clock.Since(began))
 }
 
 // merge writes the object of a plan, and has it committed.

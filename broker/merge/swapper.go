@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/worker"
@@ -34,20 +35,6 @@ func (s *swapper) nextKey() string {
 	return fmt.Sprintf("%s%s%010d", s.prefix(), s.keys, s.objectNo)
 }
 
-func (s *swapper) wait(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	timer := s.worker.Clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.Chan():
-		return nil
-	}
-}
-
 const (
 	commitTries = 5
 	commitPause = time.Second
@@ -60,7 +47,7 @@ func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest) (*ops.
 		if err == nil {
 			return answer, nil
 		}
-		if try == commitTries || !worker.Unavailable(err) || s.wait(ctx, commitPause) != nil {
+		if try == commitTries || !worker.Unavailable(err) || sleep.By(ctx, s.worker.Clock, commitPause) != nil {
 			return nil, fmt.Errorf("merging: %w", err)
 		}
 	}

@@ -1,6 +1,4 @@
-// Package objectstore gives the workers of package purger access to the objects that
-// committed files lie in: to list, to delete, and to compare. Brokers write and read
-// objects by their own means; Put and Get are for tools and tests.
+// Package objectstore gives brokers and workers the objects that committed files lie in.
 //
 // There are three stores: [Directory], [S3] for any endpoint that speaks its protocol,
 // and [Memory]. [Open] makes the one that a [Config] names, [Lazy] puts that off until it
@@ -16,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 )
 
@@ -53,9 +52,5 @@ type Store interface {
 
 // failAll is the answer of Delete when nothing can be said of any key.
 func failAll(n int, err error) []error {
-	errs := make([]error, n)
-	for i := range errs {
-		errs[i] = err
-	}
-	return errs
+	return slices.Repeat([]error{err}, n)
 }

@@ -33,7 +33,9 @@ func noSuchUser(name string) AccessChange {
 // One that has none is returned as it is.
 func WithoutSecrets[T any](v T) (_ T, hidden bool) {
 	if s, ok := any(v).(interface{ withoutSecrets() any }); ok {
-		return s.withoutSecrets().(T), true
+		if clean := s.withoutSecrets(); clean != nil {
+			return clean.(T), true
+		}
 	}
 	if c, ok := any(v).(*commitFile); ok && c.request.inline() {
 		return c.withoutRecords().(T), true

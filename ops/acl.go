@@ -56,8 +56,8 @@ func (a *ACL) Network() netip.Prefix {
 }
 
 func checkACLs(acls []ACL) error {
-	if len(acls) > ACLsPerRequest {
-		return Errorf(RequestTooLarge, "acls: %d elements, at most %d", len(acls), ACLsPerRequest)
+	if err := atMost("acls", len(acls), ACLsPerRequest); err != nil {
+		return err
 	}
 	for i := range acls {
 		if err := acls[i].check(fmt.Sprintf("acls[%d].", i)); err != nil {
@@ -107,11 +107,6 @@ func writeACLs(acls []store.ACL, write func(*store.WriteTx, store.ACL) error) fu
 		return nil
 	}
 	return func(tx *store.WriteTx) error {
-		for _, acl := range acls {
-			if err := write(tx, acl); err != nil {
-				return err
-			}
-		}
-		return nil
+		return each(acls, func(acl store.ACL) error { return write(tx, acl) })
 	}
 }

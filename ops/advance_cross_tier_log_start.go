@@ -27,27 +27,12 @@ func (r *AdvanceCrossTierLogStartRequest) Validate(lim Limits) error {
 
 // Begin logs entries of s.ItemRows partitions.
 func (r *AdvanceCrossTierLogStartRequest) Begin(s Settings) Steps {
-	return &together[AdvanceLogStart, CrossTierLogStart]{
-		items: r.Requests, budget: s.ItemRows, weigh: weightOne[AdvanceLogStart],
-		decide:  decideAdvance,
-		command: func(items []AdvanceLogStart) Command { return &advanceLogStarts{items} },
-		respond: func(answers []CrossTierLogStart) any { return &AdvanceCrossTierLogStartResponse{Responses: answers} },
-	}
+	return logItems(r.Requests, s.ItemRows, weightOne, func(answers []CrossTierLogStart) any {
+		return &AdvanceCrossTierLogStartResponse{Responses: answers}
+	})
 }
 
-// advanceLogStarts is the logged command.
-type advanceLogStarts struct{ items []AdvanceLogStart }
-
-func (*advanceLogStarts) Op() string { return "advance-cross-tier-log-start" }
-
-func (c *advanceLogStarts) fields() []any { return []any{&c.items} }
-
-// Apply moves one row an item of the command.
-func (c *advanceLogStarts) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, decideAdvance)
-}
-
-func decideAdvance(tx *store.ReadTx, r *AdvanceLogStart, _ int64) (change[CrossTierLogStart], error) {
+func (r *AdvanceLogStart) decide(tx *store.ReadTx, _ int64) (change[CrossTierLogStart], error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	l, ok, err := tieredLog(tx, key)
 	if err != nil {

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/cpnode/cpnode/store"
@@ -103,19 +104,13 @@ type fencedSteps struct {
 
 func (s *fencedSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	_, fenced, err := tx.Fence(s.key)
-	if err != nil || !fenced {
-		return s.next(tx, nowMs, err)
-	}
-	_, exists, err := tx.FileByKey(s.key)
-	if err == nil && !exists {
-		err = keyFenced(s.key)
-	}
-	return s.next(tx, nowMs, err)
-}
-
-func (s *fencedSteps) next(tx *store.ReadTx, nowMs int64, err error) (Command, error) {
 	if err != nil {
 		return nil, err
+	}
+	if fenced {
+		if _, exists, err := tx.FileByKey(s.key); !exists {
+			return nil, cmp.Or[error](err, keyFenced(s.key))
+		}
 	}
 	return s.Steps.Next(tx, nowMs)
 }

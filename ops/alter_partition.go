@@ -34,47 +34,32 @@ func (r *AlterPartitionRequest) Validate(lim Limits) error {
 }
 
 // Begin logs one entry.
-func (r *AlterPartitionRequest) Begin(Settings) Steps {
-	return &once[*AlterPartitionResponse]{command: &alterPartition{*r}}
-}
+func (r *AlterPartitionRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// alterPartition is the logged command.
-type alterPartition struct{ request AlterPartitionRequest }
-
-func (*alterPartition) Op() string { return "alter-partition" }
-
-func (c *alterPartition) fields() []any { return membersOf(&c.request) }
-
-// Apply writes one registration.
-func (c *alterPartition) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *alterPartition) decide(tx *store.ReadTx, _ int64) (change[*AlterPartitionResponse], error) {
-	p, err := findPartition(tx, LogRef{c.request.TopicID, c.request.Partition})
+func (r *AlterPartitionRequest) decide(tx *store.ReadTx, _ int64) (change[*AlterPartitionResponse], error) {
+	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
 		return change[*AlterPartitionResponse]{}, err
 	}
-	code, err := c.check(tx, &p)
+	code, err := r.check(tx, &p)
 	answer := &AlterPartitionResponse{Error: code}
-	r := p.reg
-	r.ISR = only(r.Replicas, c.members())
-	if err != nil || code != None || slices.Equal(r.ISR, p.reg.ISR) {
+	reg := p.reg
+	reg.ISR = only(reg.Replicas, r.members())
+	if err != nil || code != None || slices.Equal(reg.ISR, p.reg.ISR) {
 		return change[*AlterPartitionResponse]{answer: answer}, err
 	}
-	return change[*AlterPartitionResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, r, false) }}, nil
+	return change[*AlterPartitionResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
 }
 
-func (c *alterPartition) members() []int32 {
-	ids := make([]int32, len(c.request.NewISR))
-	for i, m := range c.request.NewISR {
+func (r *AlterPartitionRequest) members() []int32 {
+	ids := make([]int32, len(r.NewISR))
+	for i, m := range r.NewISR {
 		ids[i] = m.BrokerID
 	}
 	return ids
 }
 
-func (c *alterPartition) check(tx *store.ReadTx, p *partition) (Code, error) {
-	r := &c.request
+func (r *AlterPartitionRequest) check(tx *store.ReadTx, p *partition) (Code, error) {
 	if p.problem != None {
 		return p.problem, nil
 	}
@@ -87,10 +72,10 @@ func (c *alterPartition) check(tx *store.ReadTx, p *partition) (Code, error) {
 	case p.state().Diskless(): // whose ISR is every live replica
 		return InvalidRequest, nil
 	}
-	if eligible, err := c.eligible(tx, p); err != nil || !eligible {
+	if eligible, err := r.eligible(tx, p); err != nil || !eligible {
 		return IneligibleReplica, err
 	}
-	if ids := c.members(); !distinct(ids) || !slices.Contains(ids, p.reg.Leader) {
+	if ids := r.members(); !distinct(ids) || !slices.Contains(ids, p.reg.Leader) {
 		return InvalidRequest, nil
 	}
 	return None, nil
@@ -98,8 +83,8 @@ func (c *alterPartition) check(tx *store.ReadTx, p *partition) (Code, error) {
 
 // eligible says whether every member is a live replica under its present epoch. A
 // broker that was away since the leader saw it may have lost what it had.
-func (c *alterPartition) eligible(tx *store.ReadTx, p *partition) (bool, error) {
-	for _, m := range c.request.NewISR {
+func (r *AlterPartitionRequest) eligible(tx *store.ReadTx, p *partition) (bool, error) {
+	for _, m := range r.NewISR {
 		b, ok, err := tx.Broker(m.BrokerID)
 		if err != nil || !ok || !b.KeepsReplicas() || b.Epoch != m.BrokerEpoch || !slices.Contains(p.reg.Replicas, m.BrokerID) {
 			return false, err

@@ -25,25 +25,11 @@ func (r *BeginSwitchResponse) WithoutMessage() any { return &BeginSwitchResponse
 // Validate has nothing to check beyond the field's bounds.
 func (*BeginSwitchRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry for the whole topic.
-func (r *BeginSwitchRequest) Begin(Settings) Steps {
-	return &once[*BeginSwitchResponse]{command: &beginSwitch{*r}}
-}
+// Begin logs one entry for the whole topic, whose registrations register-partitions bounds.
+func (r *BeginSwitchRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// beginSwitch is the logged command.
-type beginSwitch struct{ request BeginSwitchRequest }
-
-func (*beginSwitch) Op() string { return "begin-switch" }
-
-func (c *beginSwitch) fields() []any { return membersOf(&c.request) }
-
-// Apply writes the registrations of one topic, which register-partitions bounds.
-func (c *beginSwitch) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *beginSwitch) decide(tx *store.ReadTx, _ int64) (change[*BeginSwitchResponse], error) {
-	t, ok, err := tx.Topic(c.request.TopicID)
+func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*BeginSwitchResponse], error) {
+	t, ok, err := tx.Topic(r.TopicID)
 	switch {
 	case err != nil:
 		return change[*BeginSwitchResponse]{}, err
@@ -54,7 +40,7 @@ func (c *beginSwitch) decide(tx *store.ReadTx, _ int64) (change[*BeginSwitchResp
 	case t.Registrations == 0:
 		return notBegun(InvalidRequest, "the topic has no partitions")
 	}
-	classic, problem, err := c.classic(tx)
+	classic, problem, err := r.classic(tx)
 	switch {
 	case err != nil:
 		return change[*BeginSwitchResponse]{}, err
@@ -68,7 +54,7 @@ func (c *beginSwitch) decide(tx *store.ReadTx, _ int64) (change[*BeginSwitchResp
 		return notBegun(InvalidRequest, problem)
 	}
 	return change[*BeginSwitchResponse]{&BeginSwitchResponse{Error: None}, func(tx *store.WriteTx) error {
-		return c.write(tx, classic)
+		return r.write(tx, classic)
 	}}, nil
 }
 
@@ -78,8 +64,8 @@ func notBegun(code Code, why string) (change[*BeginSwitchResponse], error) {
 
 // classic is the partitions that are not in the switch yet, and what is wrong with the
 // first that cannot be.
-func (c *beginSwitch) classic(tx *store.ReadTx) (all []partition, problem string, err error) {
-	err = eachPartition(tx, c.request.TopicID, func(p *partition) bool {
+func (r *BeginSwitchRequest) classic(tx *store.ReadTx) (all []partition, problem string, err error) {
+	err = eachPartition(tx, r.TopicID, func(p *partition) bool {
 		if p.state() != StateClassic {
 			return true
 		}
@@ -99,15 +85,15 @@ func (c *beginSwitch) classic(tx *store.ReadTx) (all []partition, problem string
 	return all, problem, err
 }
 
-func (c *beginSwitch) write(tx *store.WriteTx, classic []partition) error {
+func (r *BeginSwitchRequest) write(tx *store.WriteTx, classic []partition) error {
 	for i := range classic {
-		r := classic[i].reg
-		r.ClassicToDisklessStartOffset = store.SwitchPending
-		if err := classic[i].put(tx, r, true); err != nil {
+		reg := classic[i].reg
+		reg.ClassicToDisklessStartOffset = store.SwitchPending
+		if err := classic[i].put(tx, reg, true); err != nil {
 			return err
 		}
 	}
-	return setConfig(tx, c.request.TopicID, keyDisklessEnable, "true")
+	return setConfig(tx, r.TopicID, keyDisklessEnable, "true")
 }
 
 // setConfig sets one key of a topic's config.

@@ -1,6 +1,10 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // A change of a broker goes over all partitions that it has a replica of, which may be
 // thousands: the first entry changes the broker's row and sets a durable cursor, and
@@ -52,23 +56,23 @@ func walk(tx *store.WriteTx, id int32, b store.Broker, rows int64) (more bool, e
 	if err := tx.PutBroker(id, b); err != nil || b.Walk.Kind == store.WalkNone { // elections look at it
 		return false, err
 	}
-	next, more, err := replicasFrom(&tx.ReadTx, id, b.Walk.Next, max(1, rows))
+	visit := firstRows[store.LogKey]{limit: max(1, rows)}
+	err = tx.ReplicasOf(id, b.Walk.Next, func(k store.LogKey, _ bool) bool {
+		b.Walk.Next = k // the one beyond the limit is where the next entry begins
+		return visit.add(k)
+	})
 	if err != nil {
 		return false, err
 	}
-	visit := next
-	if more {
-		b.Walk.Next, visit = next[len(next)-1], next[:len(next)-1]
-	}
-	for _, k := range visit {
+	for _, k := range visit.rows {
 		if err := visitReplica(tx, id, b.Walk.Kind, k); err != nil {
 			return false, err
 		}
 	}
-	if !more {
+	if !visit.more {
 		b.Walk = store.Walk{}
 	}
-	return more, tx.PutBroker(id, b)
+	return visit.more, tx.PutBroker(id, b)
 }
 
 // walkOf is the beginning of a walk, none for a node's broker: a registration may name its id
@@ -78,17 +82,6 @@ func walkOf(b *store.Broker, kind store.WalkKind) store.Walk {
 		return store.Walk{}
 	}
 	return store.Walk{Kind: kind}
-}
-
-// replicasFrom is the next partitions of a broker from a key on: with more, one
-// beyond the limit, which is where the next entry begins.
-func replicasFrom(tx *store.ReadTx, id int32, from store.LogKey, limit int64) (next []store.LogKey, more bool, err error) {
-	err = tx.ReplicasOf(id, from, func(k store.LogKey, _ bool) bool {
-		next = append(next, k)
-		more = int64(len(next)) > limit
-		return !more
-	})
-	return next, more, err
 }
 
 // visitReplica brings one partition in line with what became of one of its brokers.
@@ -114,7 +107,7 @@ func visitReplica(tx *store.WriteTx, id int32, kind store.WalkKind, k store.LogK
 // prefix of a partition that is not diskless may be with its last member alone, which
 // therefore stays, unless its disks are gone.
 func (p *partition) isrAfter(tx *store.ReadTx, id int32, kind store.WalkKind) ([]int32, error) {
-	others := without(p.reg.ISR, id)
+	others := slices.DeleteFunc(append([]int32{}, p.reg.ISR...), func(member int32) bool { return member == id })
 	switch diskless := p.state().Diskless(); {
 	case kind == store.WalkUnfence && diskless:
 		return only(p.reg.Replicas, append(others, id)), nil
@@ -128,17 +121,6 @@ func (p *partition) isrAfter(tx *store.ReadTx, id int32, kind store.WalkKind) ([
 		return p.reg.ISR, err
 	}
 	return others, nil
-}
-
-// without is the ids but one.
-func without(ids []int32, id int32) []int32 {
-	kept := []int32{}
-	for _, other := range ids {
-		if other != id {
-			kept = append(kept, other)
-		}
-	}
-	return kept
 }
 
 // walkSteps logs the command, if it changes something, and then what is left of the

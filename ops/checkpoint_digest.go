@@ -16,16 +16,9 @@ func (*CheckpointDigest) Validate(Limits) error { return nil }
 // Begin logs one entry, though it changes nothing: what counts is its place.
 func (*CheckpointDigest) Begin(Settings) Steps { return &checkpointSteps{} }
 
-type checkpointSteps struct{ answer any }
+type checkpointSteps struct{ once[Checkpoint] }
 
 func (*checkpointSteps) Next(*store.ReadTx, int64) (Command, error) { return &checkpointDigest{}, nil }
-
-func (s *checkpointSteps) Took(result any) bool {
-	s.answer = result
-	return true
-}
-
-func (s *checkpointSteps) Answer() any { return s.answer }
 
 // checkpointDigest is the logged command.
 type checkpointDigest struct{}

@@ -37,34 +37,18 @@ func (r *ClaimGroupsRequest) Validate(lim Limits) error {
 
 // Begin logs entries of s.ItemRows groups, and none while all of them are coordinated.
 func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
-	return &together[ClaimGroup, *ClaimedGroup]{
-		items: r.Groups, budget: s.ItemRows, weigh: func(c *ClaimGroup) int64 { return 1 + textWeight(c.GroupID) },
-		decide:  decideClaim,
-		command: func(items []ClaimGroup) Command { return &claimGroups{items} },
-		respond: func(answers []*ClaimedGroup) any {
-			answer := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(answers))}
-			for i, a := range answers {
-				answer.Groups[i] = *a
-			}
-			return answer
-		},
-	}
+	weigh := func(c *ClaimGroup) int64 { return 1 + textWeight(c.GroupID) }
+	return logItems(r.Groups, s.ItemRows, weigh, func(answers []*ClaimedGroup) any {
+		answer := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(answers))}
+		for i, a := range answers {
+			answer.Groups[i] = *a
+		}
+		return answer
+	})
 }
 
-// claimGroups is the logged command.
-type claimGroups struct{ items []ClaimGroup }
-
-func (*claimGroups) Op() string { return "claim-groups" }
-
-func (c *claimGroups) fields() []any { return []any{&c.items} }
-
-// Apply writes one row an item of the command.
-func (c *claimGroups) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, decideClaim)
-}
-
-// decideClaim leaves a group to a coordinator that lives, whoever asks.
-func decideClaim(tx *store.ReadTx, c *ClaimGroup, nowMs int64) (change[*ClaimedGroup], error) {
+// decide leaves a group to a coordinator that lives, whoever asks.
+func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup], error) {
 	g, known, err := tx.Group(c.GroupID)
 	if err != nil {
 		return change[*ClaimedGroup]{}, err

@@ -70,12 +70,7 @@ func (w logWriter) fields(fields []any) error {
 	if err := w.EncodeArrayLen(n); err != nil {
 		return err
 	}
-	for _, f := range fields[:n] {
-		if err := w.value(pointed(f)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return each(fields[:n], func(f any) error { return w.value(pointed(f)) })
 }
 
 func pointed(field any) reflect.Value {
@@ -125,15 +120,11 @@ func (w logWriter) structure(v reflect.Value, first int) error {
 	for n > first && v.Field(n-1).IsZero() {
 		n--
 	}
-	if err := w.EncodeArrayLen(n); err != nil {
-		return err
+	err := w.EncodeArrayLen(n)
+	for i := 0; i < n && err == nil; i++ {
+		err = w.value(v.Field(i))
 	}
-	for i := range n {
-		if err := w.value(v.Field(i)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 func (w logWriter) list(v reflect.Value) error {
@@ -299,15 +290,10 @@ func (r *logReader) bytes() ([]byte, error) {
 
 func (r *logReader) structure(v reflect.Value, first int) error {
 	n, err := r.fieldCount(first, v.NumField())
-	if err != nil {
-		return err
+	for i := 0; i < n && err == nil; i++ {
+		err = r.value(v.Field(i))
 	}
-	for i := range n {
-		if err := r.value(v.Field(i)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 func (r *logReader) list(v reflect.Value) error {

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -56,10 +58,7 @@ type CommittedBatch struct {
 
 // Validate refuses what would make the request wrong as a whole.
 func (r *CommitFileRequest) Validate(lim Limits) error {
-	if r.ObjectKey == "" || len(r.ObjectKey) > lim.ObjectKey {
-		return invalid("object_key", "must be 1 to %d bytes", lim.ObjectKey)
-	}
-	if err := atMost("batches", len(r.Batches), lim.Batches); err != nil {
+	if err := cmp.Or(checkObjectKey("object_key", r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {
@@ -80,15 +79,15 @@ func (r *CommitFileRequest) Begin(s Settings) Steps {
 }
 
 // knownAt refuses at lower levels what their releases do not know.
-func (r *CommitFileRequest) knownAt(level uint64) error {
-	if r.inline() && level < InlineLevel {
-		return needsInlineLevel("bytes", level)
+func (r *CommitFileRequest) knownAt(tx *store.ReadTx) error {
+	if err := needsLevel(tx, InlineLevel, "bytes", r.inline()); err != nil {
+		return err
 	}
 	i := slices.IndexFunc(r.Batches, func(b CommitBatch) bool { return b.BeginsProducer })
-	if i < 0 || level >= GroupsLevel {
+	if i < 0 || tx.Meta().FeatureLevel >= GroupsLevel {
 		return nil
 	}
-	return Errorf(UnsupportedFeatureLevel, "batches[%d].begins_producer: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", i, GroupsLevel, level)
+	return needsLevel(tx, GroupsLevel, fmt.Sprintf("batches[%d].begins_producer", i), true)
 }
 
 // commitSteps logs a commit unless its key is known or fenced already.
@@ -102,7 +101,7 @@ func (s *commitSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		s.answer = &CommitFileResponse{Batches: []CommittedBatch{}}
 		return nil, nil
 	}
-	if err := s.command.request.knownAt(tx.Meta().FeatureLevel); err != nil {
+	if err := s.command.request.knownAt(tx); err != nil {
 		return nil, err
 	}
 	result, err := s.command.settled(tx, nowMs)

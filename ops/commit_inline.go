@@ -38,10 +38,6 @@ func (r *CommitFileRequest) validateBytes() error {
 	return nil
 }
 
-func needsInlineLevel(field string, level uint64) *Error {
-	return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, InlineLevel, level)
-}
-
 // refusesBytes is the result of a new commit whose bytes the state does not take, else nil.
 func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
 	const cure = "; put them into an object, and commit that"

@@ -117,14 +117,10 @@ func (c *commitOffsets) fields() []any { return []any{&c.commits} }
 
 // Apply writes a row an offset of the command.
 func (c *commitOffsets) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	answers := make([]*CommittedOffsets, len(c.commits))
-	for i := range c.commits {
-		var err error
-		if answers[i], _, err = c.commits[i].carryOut(&tx.ReadTx, tx, nowMs); err != nil {
-			return nil, err
-		}
-	}
-	return answers, nil
+	return answerEach(c.commits, func(commit *OffsetCommit) (*CommittedOffsets, error) {
+		answer, _, err := commit.carryOut(&tx.ReadTx, tx, nowMs)
+		return answer, err
+	})
 }
 
 // writesOffsets says by reading whether a commit writes a row.

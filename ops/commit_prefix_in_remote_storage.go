@@ -37,34 +37,16 @@ func (r *CommitPrefixInRemoteStorageRequest) Validate(lim Limits) error {
 
 // Begin logs entries of s.ItemRows partitions.
 func (r *CommitPrefixInRemoteStorageRequest) Begin(s Settings) Steps {
-	return &together[CommitPrefix, CommittedPrefix]{
-		items: r.Requests, budget: s.ItemRows, weigh: weightOne[CommitPrefix],
-		decide:  decidePrefix,
-		command: func(items []CommitPrefix) Command { return &commitPrefixes{items} },
-		respond: func(answers []CommittedPrefix) any { return &CommitPrefixInRemoteStorageResponse{Responses: answers} },
-	}
+	return logItems(r.Requests, s.ItemRows, weightOne, func(answers []CommittedPrefix) any {
+		return &CommitPrefixInRemoteStorageResponse{Responses: answers}
+	})
 }
 
-// commitPrefixes is the logged command.
-type commitPrefixes struct{ items []CommitPrefix }
-
-func (*commitPrefixes) Op() string { return "commit-prefix-in-remote-storage" }
-
-func (c *commitPrefixes) fields() []any { return []any{&c.items} }
-
-// Apply writes one registration an item of the command.
-func (c *commitPrefixes) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, decidePrefix)
-}
-
-func decidePrefix(tx *store.ReadTx, r *CommitPrefix, _ int64) (change[CommittedPrefix], error) {
+func (r *CommitPrefix) decide(tx *store.ReadTx, _ int64) (change[CommittedPrefix], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	if err != nil {
-		return change[CommittedPrefix]{}, err
-	}
 	answer := CommittedPrefix{r.TopicID, r.Partition, p.problem}
-	if p.problem != None || p.reg.ClassicPrefixInRemoteStorage {
-		return change[CommittedPrefix]{answer: answer}, nil
+	if err != nil || p.problem != None || p.reg.ClassicPrefixInRemoteStorage {
+		return change[CommittedPrefix]{answer: answer}, err
 	}
 	if answer.Error = r.check(&p); answer.Error != None {
 		return change[CommittedPrefix]{answer: answer}, nil

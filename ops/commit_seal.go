@@ -46,35 +46,17 @@ const leastProducerBytes = 7
 // Begin logs entries of about s.ItemRows logs and producer states; the producers of one
 // partition are never split.
 func (r *CommitSealRequest) Begin(s Settings) Steps {
-	return &together[CommitSeal, CommittedSeal]{
-		items: r.Requests, budget: s.ItemRows,
-		weigh:   func(r *CommitSeal) int64 { return 1 + int64(len(r.ProducerStates)) },
-		decide:  decideSeal,
-		command: func(items []CommitSeal) Command { return &commitSeals{items} },
-		respond: func(answers []CommittedSeal) any { return &CommitSealResponse{Responses: answers} },
-	}
+	weigh := func(r *CommitSeal) int64 { return 1 + int64(len(r.ProducerStates)) }
+	return logItems(r.Requests, s.ItemRows, weigh, func(answers []CommittedSeal) any {
+		return &CommitSealResponse{Responses: answers}
+	})
 }
 
-// commitSeals is the logged command.
-type commitSeals struct{ items []CommitSeal }
-
-func (*commitSeals) Op() string { return "commit-seal" }
-
-func (c *commitSeals) fields() []any { return []any{&c.items} }
-
-// Apply writes the registrations, logs and producers of the command.
-func (c *commitSeals) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, decideSeal)
-}
-
-func decideSeal(tx *store.ReadTx, r *CommitSeal, nowMs int64) (change[CommittedSeal], error) {
+func (r *CommitSeal) decide(tx *store.ReadTx, nowMs int64) (change[CommittedSeal], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	if err != nil {
-		return change[CommittedSeal]{}, err
-	}
 	answer := CommittedSeal{r.TopicID, r.Partition, p.problem}
-	if p.problem != None || r.is(&p.reg) {
-		return change[CommittedSeal]{answer: answer}, nil
+	if err != nil || p.problem != None || r.is(&p.reg) {
+		return change[CommittedSeal]{answer: answer}, err
 	}
 	if answer.Error = r.check(&p); answer.Error != None {
 		return change[CommittedSeal]{answer: answer}, nil

@@ -17,28 +17,14 @@ type CreateAclsResponse struct {
 func (r *CreateAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
 // Begin logs one entry at most.
-func (r *CreateAclsRequest) Begin(Settings) Steps {
-	return &once[*CreateAclsResponse]{command: &createAcls{*r}}
-}
+func (r *CreateAclsRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// createAcls is the logged command.
-type createAcls struct{ request CreateAclsRequest }
-
-func (*createAcls) Op() string { return "create-acls" }
-
-func (c *createAcls) fields() []any { return membersOf(&c.request) }
-
-// Apply writes those that are new.
-func (c *createAcls) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *createAcls) decide(tx *store.ReadTx, _ int64) (out change[*CreateAclsResponse], err error) {
+func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out change[*CreateAclsResponse], err error) {
 	all, err := tx.Access()
 	if err != nil {
 		return out, err
 	}
-	_, missing, err := splitACLs(tx, c.request.ACLs)
+	_, missing, err := splitACLs(tx, r.ACLs)
 	if all.ACLs+int64(len(missing)) > maxACLs {
 		out.answer = &CreateAclsResponse{accessRefused(PolicyViolation, "there may be %d ACLs at most: delete some, or use prefixes", maxACLs), 0}
 		return out, err

@@ -37,24 +37,9 @@ func (r *CreateTokenRequest) withoutSecrets() any {
 }
 
 // Begin logs one entry at most.
-func (r *CreateTokenRequest) Begin(Settings) Steps {
-	return &once[*CreateTokenResponse]{command: &createToken{*r}}
-}
+func (r *CreateTokenRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// createToken is the logged command.
-type createToken struct{ request CreateTokenRequest }
-
-func (*createToken) Op() string { return "create-token" }
-
-func (c *createToken) fields() []any { return membersOf(&c.request) }
-
-// Apply adds the token to the user's row.
-func (c *createToken) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *createToken) decide(tx *store.ReadTx, nowMs int64) (out change[*CreateTokenResponse], err error) {
-	r := &c.request
+func (r *CreateTokenRequest) decide(tx *store.ReadTx, nowMs int64) (out change[*CreateTokenResponse], err error) {
 	u, exists, err := tx.User(r.User)
 	u.Tokens = withRoomForToken(u.Tokens, nowMs)
 	answer := accessChanged()
@@ -71,11 +56,6 @@ func (c *createToken) decide(tx *store.ReadTx, nowMs int64) (out change[*CreateT
 	}
 	out.answer = &CreateTokenResponse{answer}
 	return out, err
-}
-
-func (c *createToken) withoutSecrets() any {
-	hidden, _ := WithoutSecrets(&c.request)
-	return &createToken{*hidden}
 }
 
 // withRoomForToken drops one expired token from a full list. Others stay, in case the clock is wrong.

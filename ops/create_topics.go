@@ -143,27 +143,20 @@ func (c *createTopic) missing(tx *store.ReadTx) ([]int32, error) {
 // mergedConfig is a topic's config with the given keys set, and whether that
 // changes it. The config of a row is never changed in place.
 func mergedConfig(old, given map[string]string) (merged map[string]string, changed bool) {
-	merged = maps.Clone(old)
-	for k, v := range given {
-		if present, ok := old[k]; ok && present == v {
-			continue
-		}
-		if merged == nil {
-			merged = make(map[string]string, len(given))
-		}
-		merged[k], changed = v, true
+	if len(given) == 0 {
+		return old, false
 	}
-	return merged, changed
+	merged = make(map[string]string, len(old)+len(given))
+	maps.Copy(merged, old)
+	maps.Copy(merged, given)
+	return merged, !maps.Equal(merged, old)
 }
 
 func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32) error {
 	if err := tx.PutTopic(c.topic.TopicID, t); err != nil {
 		return err
 	}
-	for _, p := range missing {
-		if err := tx.CreateLog(store.LogKey{Topic: c.topic.TopicID, Partition: p}, store.NewLog(0, 0)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return each(missing, func(p int32) error {
+		return tx.CreateLog(store.LogKey{Topic: c.topic.TopicID, Partition: p}, store.NewLog(0, 0))
+	})
 }

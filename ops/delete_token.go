@@ -19,24 +19,9 @@ type DeleteTokenResponse struct{ AccessChange }
 func (*DeleteTokenRequest) Validate(Limits) error { return nil }
 
 // Begin logs one entry at most.
-func (r *DeleteTokenRequest) Begin(Settings) Steps {
-	return &once[*DeleteTokenResponse]{command: &deleteToken{*r}}
-}
+func (r *DeleteTokenRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// deleteToken is the logged command.
-type deleteToken struct{ request DeleteTokenRequest }
-
-func (*deleteToken) Op() string { return "delete-token" }
-
-func (c *deleteToken) fields() []any { return membersOf(&c.request) }
-
-// Apply takes the token out of the user's row.
-func (c *deleteToken) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *deleteToken) decide(tx *store.ReadTx, _ int64) (out change[*DeleteTokenResponse], err error) {
-	r := &c.request
+func (r *DeleteTokenRequest) decide(tx *store.ReadTx, _ int64) (out change[*DeleteTokenResponse], err error) {
 	u, _, err := tx.User(r.User)
 	if !slices.ContainsFunc(u.Tokens, ofTokenID(r.TokenID)) {
 		out.answer = &DeleteTokenResponse{accessRefused(ResourceNotFound, "user %q has no token %q", r.User, r.TokenID)}

@@ -14,24 +14,10 @@ type DeleteUserResponse struct{ AccessChange }
 func (*DeleteUserRequest) Validate(Limits) error { return nil }
 
 // Begin logs one entry at most.
-func (r *DeleteUserRequest) Begin(Settings) Steps {
-	return &once[*DeleteUserResponse]{command: &deleteUser{*r}}
-}
+func (r *DeleteUserRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// deleteUser is the logged command.
-type deleteUser struct{ request DeleteUserRequest }
-
-func (*deleteUser) Op() string { return "delete-user" }
-
-func (c *deleteUser) fields() []any { return membersOf(&c.request) }
-
-// Apply removes the user's row.
-func (c *deleteUser) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *deleteUser) decide(tx *store.ReadTx, _ int64) (out change[*DeleteUserResponse], err error) {
-	name := c.request.Name
+func (r *DeleteUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*DeleteUserResponse], err error) {
+	name := r.Name
 	if _, exists, err := tx.User(name); err != nil || !exists {
 		out.answer = &DeleteUserResponse{noSuchUser(name)}
 		return out, err

@@ -43,26 +43,22 @@ func (r *DescribeGroupsRequest) Validate(lim Limits) error {
 
 // Query reads two rows a group.
 func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer, size := &DescribeGroupsResponse{Groups: make([]DescribedGroup, len(r.GroupIDs))}, 0
-	for i, id := range r.GroupIDs {
-		g, ok, err := tx.Group(id)
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			answer.Groups[i] = DescribedGroup{Error: GroupIDNotFound, GroupInfo: GroupInfo{id, noBroker, -1, -1, -1, "", -1, -1}}
-			continue
+	size := 0
+	groups, err := answerEach(r.GroupIDs, func(id *string) (DescribedGroup, error) {
+		g, ok, err := tx.Group(*id)
+		if err != nil || !ok {
+			return DescribedGroup{Error: GroupIDNotFound, GroupInfo: GroupInfo{*id, noBroker, -1, -1, -1, "", -1, -1}}, err
 		}
 		state, err := tx.GroupState(g.ID)
-		if err != nil {
-			return nil, err
-		}
 		if size += len(state); size > maxStateBytes {
-			return nil, Errorf(RequestTooLarge, "group_ids: the states of these groups take more than %d bytes; ask for fewer", maxStateBytes)
+			err = Errorf(RequestTooLarge, "group_ids: the states of these groups take more than %d bytes; ask for fewer", maxStateBytes)
 		}
-		answer.Groups[i] = DescribedGroup{None, groupInfo(id, &g), state}
+		return DescribedGroup{None, groupInfo(*id, &g), state}, err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return answer, nil
+	return &DescribeGroupsResponse{Groups: groups}, nil
 }
 
 func groupInfo(id string, g *store.Group) GroupInfo {

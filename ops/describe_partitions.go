@@ -47,22 +47,18 @@ func (r *DescribePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	if err != nil {
 		return nil, err
 	}
-	answer := &DescribePartitionsResponse{Responses: make([]DescribedPartition, len(r.Requests))}
 	left := lim.AnswerRows
-	for i, ref := range r.Requests {
-		p, err := findPartition(tx, ref)
+	answers, err := answerEach(r.Requests, func(ref *LogRef) (DescribedPartition, error) {
+		p, err := findPartition(tx, *ref)
 		if err != nil {
-			return nil, err
+			return DescribedPartition{}, err
 		}
 		d, err := p.describe(tx, live)
-		if err != nil {
-			return nil, err
-		}
 		d.ProducerStates = d.ProducerStates[:min(left, len(d.ProducerStates))]
 		left -= len(d.ProducerStates)
-		answer.Responses[i] = d
-	}
-	return answer, nil
+		return d, err
+	})
+	return &DescribePartitionsResponse{Responses: answers}, err
 }
 
 func (p *partition) describe(tx *store.ReadTx, live []int32) (DescribedPartition, error) {

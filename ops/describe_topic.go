@@ -25,8 +25,14 @@ func (r *DescribeTopicRequest) Validate(Limits) error {
 }
 
 // Query reads one topic and its logs, whose number create-topics bounds.
-func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	id, t, ok, err := r.find(tx)
+func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err error) {
+	id := r.TopicID
+	if r.TopicName != "" {
+		if id, _, err = tx.TopicByName(r.TopicName); err != nil { // without one it is the zero id, which is no topic
+			return nil, err
+		}
+	}
+	t, ok, err := tx.Topic(id)
 	if err != nil {
 		return nil, err
 	}
@@ -41,17 +47,4 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		return true, nil
 	})
 	return answer, err
-}
-
-func (r *DescribeTopicRequest) find(tx *store.ReadTx) (store.TopicID, store.Topic, bool, error) {
-	id := r.TopicID
-	if r.TopicName != "" {
-		var ok bool
-		var err error
-		if id, ok, err = tx.TopicByName(r.TopicName); err != nil || !ok {
-			return id, store.Topic{}, false, err
-		}
-	}
-	t, ok, err := tx.Topic(id)
-	return id, t, ok, err
 }

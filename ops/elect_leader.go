@@ -28,40 +28,26 @@ const (
 func (*ElectLeaderRequest) Validate(Limits) error { return nil }
 
 // Begin logs one entry.
-func (r *ElectLeaderRequest) Begin(Settings) Steps {
-	return &once[*ElectLeaderResponse]{command: &electLeader{*r}}
-}
+func (r *ElectLeaderRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// electLeader is the logged command.
-type electLeader struct{ request ElectLeaderRequest }
-
-func (*electLeader) Op() string { return "elect-leader" }
-
-func (c *electLeader) fields() []any { return membersOf(&c.request) }
-
-// Apply writes one registration.
-func (c *electLeader) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *electLeader) decide(tx *store.ReadTx, _ int64) (change[*ElectLeaderResponse], error) {
-	p, err := findPartition(tx, LogRef{c.request.TopicID, c.request.Partition})
+func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (change[*ElectLeaderResponse], error) {
+	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
 		return change[*ElectLeaderResponse]{}, err
 	}
-	r, code := p.reg, p.problem
+	reg, code := p.reg, p.problem
 	switch {
 	case code != None:
-	case c.request.Election == ElectionUnclean:
-		code, err = p.electUnclean(tx, &r)
+	case r.Election == ElectionUnclean:
+		code, err = p.electUnclean(tx, &reg)
 	default:
-		code, err = p.electPreferred(tx, &r)
+		code, err = p.electPreferred(tx, &reg)
 	}
 	answer := &ElectLeaderResponse{Error: code}
 	if err != nil || code != None {
 		return change[*ElectLeaderResponse]{answer: answer}, err
 	}
-	return change[*ElectLeaderResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, r, false) }}, nil
+	return change[*ElectLeaderResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
 }
 
 // electPreferred makes the first replica the leader.

@@ -44,8 +44,7 @@ func (r *EnforceRetentionRequest) Begin(s Settings) Steps {
 		begin: func(e *EnforceRetention) Steps {
 			return &retentionSteps{
 				command: retainLog{log: store.LogKey{Topic: e.TopicID, Partition: e.Partition}, bytes: e.RetentionBytes, ms: e.RetentionMs},
-				began:   began, rows: s.RetentionRows, left: budget(r.MaxBatchesPerRequest),
-				answer: EnforcedRetention{TopicID: e.TopicID, Partition: e.Partition, Error: None},
+				began:   began, trimming: trimming{rows: s.RetentionRows, left: budget(r.MaxBatchesPerRequest)},
 			}
 		},
 		respond: func(answers []EnforcedRetention) any { return &EnforceRetentionResponse{Responses: answers} },
@@ -62,9 +61,7 @@ type retentionTurns struct {
 type retentionSteps struct {
 	command retainLog
 	began   *cutOff
-	rows    int64
-	left    int64 // of the client's cap
-	answer  EnforcedRetention
+	trimming
 }
 
 // Next answers without an entry when the oldest batch stays. Ages are counted by
@@ -99,26 +96,13 @@ func (s *retentionSteps) Again() Command {
 	return &cmd
 }
 
-// Took goes on while batches should go and the client's cap allows.
-func (s *retentionSteps) Took(result any) bool {
-	t := result.(trimmed)
-	s.add(t)
-	s.left -= t.batches
-	return !t.more || s.left <= 0
-}
-
-func (s *retentionSteps) add(t trimmed) {
-	a := &s.answer
-	if !t.exists {
-		*a = EnforcedRetention{a.TopicID, a.Partition, UnknownTopicOrPartition, -1, -1, -1}
-		return
+func (s *retentionSteps) Answer() any {
+	k, t := s.command.log, s.total
+	if code := t.problem(); code != None {
+		return EnforcedRetention{k.Topic, k.Partition, code, -1, -1, -1}
 	}
-	a.LogStartOffset = t.logStart
-	a.BatchesDeleted += t.batches
-	a.BytesDeleted += t.bytes
+	return EnforcedRetention{k.Topic, k.Partition, None, t.batches, t.bytes, t.logStart}
 }
-
-func (s *retentionSteps) Answer() any { return s.answer }
 
 // retainLog is the logged command.
 type retainLog struct {

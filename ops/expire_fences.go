@@ -21,7 +21,7 @@ func (*ExpireFencesRequest) Validate(Limits) error { return nil }
 // Begin logs entries of s.ExpireRows fences.
 func (r *ExpireFencesRequest) Begin(s Settings) Steps {
 	return &expireSteps{
-		began: &cutOff{}, left: budget(r.MaxRows), rows: s.ExpireRows,
+		left: budget(r.MaxRows), rows: s.ExpireRows,
 		command: func(asOfMs, rows int64) expiring { return &dropFences{asOfMs: asOfMs, rows: rows} },
 		respond: func(removed int64) any { return &ExpireFencesResponse{Removed: removed} },
 	}
@@ -39,33 +39,14 @@ func (c *dropFences) fields() []any { return []any{&c.asOfMs, &c.rows} }
 
 // Apply removes at most rows fences, the first to end first.
 func (c *dropFences) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	keys, more, err := c.ended(&tx.ReadTx, nowMs)
-	for _, key := range keys {
-		if err == nil {
-			err = tx.DropFence(key)
-		}
-	}
-	return expired{int64(len(keys)), more}, err
+	return dropOldest(tx, nowMs, c.rows, c.past, tx.DropFence)
 }
 
-// ended is at most rows keys whose fence no longer holds, and whether more follow.
-func (c *dropFences) ended(tx *store.ReadTx, nowMs int64) (keys []string, more bool, err error) {
-	asOf := min(c.asOfMs, nowMs)
-	err = tx.Fences(func(key string, untilMs int64) bool {
-		if untilMs > asOf {
-			return false
-		}
-		if more = int64(len(keys)) >= c.rows; more {
-			return false
-		}
-		keys = append(keys, key)
-		return true
-	})
-	return keys, more, err
+// past yields the keys whose fence no longer holds.
+func (c *dropFences) past(tx *store.ReadTx, nowMs int64, yield func(string) bool) error {
+	return tx.Fences(func(key string, untilMs int64) bool { return untilMs <= min(c.asOfMs, nowMs) && yield(key) })
 }
 
 func (c *dropFences) finds(tx *store.ReadTx, nowMs int64) (bool, error) {
-	first := dropFences{asOfMs: c.asOfMs, rows: 1}
-	keys, _, err := first.ended(tx, nowMs)
-	return len(keys) > 0, err
+	return findsOldest(tx, nowMs, c.past)
 }

@@ -20,7 +20,7 @@ func (*ExpireGatheredRequest) Validate(Limits) error { return nil }
 // Begin logs entries of s.ExpireRows files.
 func (r *ExpireGatheredRequest) Begin(s Settings) Steps {
 	return &expireSteps{
-		began: &cutOff{}, left: budget(r.MaxRows), rows: s.ExpireRows,
+		left: budget(r.MaxRows), rows: s.ExpireRows,
 		command: func(asOfMs, rows int64) expiring {
 			return &dropGathered{asOfMs: asOfMs, retentionMs: s.ForgottenKeyRetentionMs, rows: rows}
 		},
@@ -41,25 +41,14 @@ func (c *dropGathered) fields() []any { return []any{&c.asOfMs, &c.retentionMs, 
 
 // Apply forgets at most rows files, the first to be gathered first.
 func (c *dropGathered) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	files, more, err := c.past(&tx.ReadTx, nowMs, c.rows)
-	for i := 0; i < len(files) && err == nil; i++ {
-		err = tx.ForgetFile(&files[i])
-	}
-	return expired{int64(len(files)), more}, err
+	return dropOldest(tx, nowMs, c.rows, c.past, tx.ForgetFile)
 }
 
-// past is at most rows files whose time is over, and whether more follow.
-func (c *dropGathered) past(tx *store.ReadTx, nowMs, rows int64) (files []store.File, more bool, err error) {
-	err = tx.GatheredFiles(min(c.asOfMs, nowMs)-c.retentionMs, func(f *store.File) bool {
-		if more = int64(len(files)) >= rows; !more {
-			files = append(files, *f)
-		}
-		return !more
-	})
-	return files, more, err
+// past yields the files whose time is over.
+func (c *dropGathered) past(tx *store.ReadTx, nowMs int64, yield func(*store.File) bool) error {
+	return tx.GatheredFiles(min(c.asOfMs, nowMs)-c.retentionMs, yield)
 }
 
 func (c *dropGathered) finds(tx *store.ReadTx, nowMs int64) (bool, error) {
-	_, found, err := c.past(tx, nowMs, 0)
-	return found, err
+	return findsOldest(tx, nowMs, c.past)
 }

@@ -85,7 +85,6 @@ func (s *expireOffsetsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	if len(found.groups) > 0 {
 		return &dropOffsets{s.emptyBefore, found.groups}, nil
 	}
-	s.finish()
 	return nil, nil
 }
 
@@ -94,20 +93,15 @@ func (s *expireOffsetsSteps) Took(result any) bool {
 	s.answer.Offsets += dropped.offsets
 	s.answer.Groups += dropped.groups
 	s.left -= dropped.offsets
-	if s.unseen && s.left > 0 && s.look > 0 {
-		return false
-	}
-	s.finish()
-	return true
+	return !s.unseen || s.left <= 0 || s.look <= 0
 }
 
-func (s *expireOffsetsSteps) finish() {
+func (s *expireOffsetsSteps) Answer() any {
 	if s.unseen {
 		s.answer.Next = s.next.String()
 	}
+	return &s.answer
 }
-
-func (s *expireOffsetsSteps) Answer() any { return &s.answer }
 
 // expiredGroup is a group with those of its partitions whose offsets have expired; it goes too
 // when it has expired and none are left.
@@ -188,54 +182,34 @@ func (c *dropOffsets) fields() []any { return []any{&c.emptyBefore, &c.groups} }
 // Apply removes those of the command's offsets and groups that have still expired.
 func (c *dropOffsets) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	var dropped droppedOffsets
-	for i := range c.groups {
-		g, ok, err := tx.Group(c.groups[i].ID)
-		if err != nil {
-			return nil, err
+	err := each(c.groups, func(found expiredGroup) error {
+		g, ok, err := tx.Group(found.ID)
+		if err != nil || !ok {
+			return err
 		}
-		if !ok {
-			continue
+		if err := c.drop(tx, &g, found.Partitions, &dropped); err != nil || !groupExpired(&g, c.emptyBefore) {
+			return err
 		}
-		offsets, err := c.drop(tx, &g, c.groups[i].Partitions)
-		if err != nil {
-			return nil, err
-		}
-		dropped.offsets += offsets
-		if !groupExpired(&g, c.emptyBefore) {
-			continue
-		}
-		gone, err := dropIfEmpty(tx, c.groups[i].ID, g)
-		if err != nil {
-			return nil, err
-		}
+		gone, err := dropIfEmpty(tx, found.ID, g)
 		if gone {
 			dropped.groups++
 		}
-	}
-	return dropped, nil
+		return err
+	})
+	return dropped, err
 }
 
-func (c *dropOffsets) drop(tx *store.WriteTx, g *store.Group, partitions []store.LogKey) (dropped int64, err error) {
+func (c *dropOffsets) drop(tx *store.WriteTx, g *store.Group, partitions []store.LogKey, dropped *droppedOffsets) error {
 	var topics liveTopics
-	for _, k := range partitions {
+	return each(partitions, func(k store.LogKey) error {
 		o, ok, err := tx.GroupOffset(g.ID, k)
-		if err != nil {
-			return 0, err
+		if err != nil || !ok {
+			return err
 		}
-		if !ok {
-			continue
+		if expired, err := offsetExpired(&tx.ReadTx, &topics, g, k, &o, c.emptyBefore); err != nil || !expired {
+			return err
 		}
-		expired, err := offsetExpired(&tx.ReadTx, &topics, g, k, &o, c.emptyBefore)
-		if err != nil {
-			return 0, err
-		}
-		if !expired {
-			continue
-		}
-		if err := tx.DropGroupOffset(g.ID, k); err != nil {
-			return 0, err
-		}
-		dropped++
-	}
-	return dropped, nil
+		dropped.offsets++
+		return tx.DropGroupOffset(g.ID, k)
+	})
 }

@@ -64,15 +64,6 @@ type expireProducersSteps struct {
 }
 
 func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	idle, err := s.findIdle(tx)
-	if err != nil || len(idle) > 0 {
-		return &dropIdleProducers{idleBefore: s.idleBefore, producers: idle}, err
-	}
-	s.finish()
-	return nil, nil
-}
-
-func (s *expireProducersSteps) findIdle(tx *store.ReadTx) ([]producerRef, error) {
 	var idle []producerRef
 	limit := min(s.rows, s.left)
 	s.unseen = false
@@ -88,27 +79,25 @@ func (s *expireProducersSteps) findIdle(tx *store.ReadTx) ([]producerRef, error)
 		}
 		return true
 	})
-	return idle, err
+	if err != nil || len(idle) == 0 {
+		return nil, err
+	}
+	return &dropIdleProducers{idleBefore: s.idleBefore, producers: idle}, nil
 }
 
 func (s *expireProducersSteps) Took(result any) bool {
 	removed := result.(int64)
 	s.answer.Removed += removed
 	s.left -= removed
-	if s.unseen && s.left > 0 && s.look > 0 {
-		return false
-	}
-	s.finish()
-	return true
+	return !s.unseen || s.left <= 0 || s.look <= 0
 }
 
-func (s *expireProducersSteps) finish() {
+func (s *expireProducersSteps) Answer() any {
 	if s.unseen {
 		s.answer.Next = s.after.String()
 	}
+	return &s.answer
 }
-
-func (s *expireProducersSteps) Answer() any { return &s.answer }
 
 // dropIdleProducers is the logged command.
 type dropIdleProducers struct {
@@ -123,18 +112,13 @@ func (c *dropIdleProducers) fields() []any { return []any{&c.idleBefore, &c.prod
 // Apply removes those of the command's producers that are still idle.
 func (c *dropIdleProducers) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	removed := int64(0)
-	for _, ref := range c.producers {
+	err := each(c.producers, func(ref producerRef) error {
 		p, ok, err := tx.Producer(ref.LogID, ref.ProducerID)
-		if err != nil {
-			return nil, err
-		}
-		if !ok || p.UpdatedAt >= c.idleBefore {
-			continue
-		}
-		if err := tx.DropProducer(ref.LogID, ref.ProducerID); err != nil {
-			return nil, err
+		if err != nil || !ok || p.UpdatedAt >= c.idleBefore {
+			return err
 		}
 		removed++
-	}
-	return removed, nil
+		return tx.DropProducer(ref.LogID, ref.ProducerID)
+	})
+	return removed, err
 }

@@ -21,7 +21,7 @@ func (*ExpireReplaysRequest) Validate(Limits) error { return nil }
 // Begin logs entries of s.ExpireRows replays.
 func (r *ExpireReplaysRequest) Begin(s Settings) Steps {
 	return &expireSteps{
-		began: &cutOff{}, left: budget(r.MaxRows), rows: s.ExpireRows,
+		left: budget(r.MaxRows), rows: s.ExpireRows,
 		command: func(asOfMs, rows int64) expiring {
 			return &dropReplays{asOfMs: asOfMs, retentionMs: s.ReplayRetentionMs, rows: rows}
 		},
@@ -42,9 +42,25 @@ type expired struct {
 	more    bool
 }
 
+// dropOldest is the Apply of such a command: past finds the rows, and drop removes one.
+func dropOldest[T any](tx *store.WriteTx, nowMs, rows int64, past func(*store.ReadTx, int64, func(T) bool) error, drop func(T) error) (any, error) {
+	found := firstRows[T]{limit: rows}
+	if err := past(&tx.ReadTx, nowMs, found.add); err != nil {
+		return nil, err
+	}
+	return expired{int64(len(found.rows)), found.more}, each(found.rows, drop)
+}
+
+// findsOldest is its finds.
+func findsOldest[T any](tx *store.ReadTx, nowMs int64, past func(*store.ReadTx, int64, func(T) bool) error) (bool, error) {
+	var found firstRows[T]
+	err := past(tx, nowMs, found.add)
+	return found.more, err
+}
+
 // expireSteps goes on while there are rows to remove and the client's cap allows.
 type expireSteps struct {
-	began   *cutOff
+	began   cutOff
 	left    int64 // of the client's cap
 	rows    int64
 	command func(asOfMs, rows int64) expiring
@@ -87,30 +103,14 @@ func (c *dropReplays) fields() []any {
 // Apply removes at most rows replays. File ids grow with the clock, so the
 // oldest stand first; those that a wrong clock stamped may be left out by from.
 func (c *dropReplays) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	ids, more, err := c.past(&tx.ReadTx, nowMs)
-	for _, id := range ids {
-		if err == nil {
-			err = tx.DropReplay(id)
-		}
-	}
-	return expired{int64(len(ids)), more}, err
+	return dropOldest(tx, nowMs, c.rows, c.past, tx.DropReplay)
 }
 
-// past is at most rows files whose commit is no longer replayed, and whether
-// more follow.
-func (c *dropReplays) past(tx *store.ReadTx, nowMs int64) (ids []uint64, more bool, err error) {
-	asOf := min(c.asOfMs, nowMs)
-	err = tx.ReplaysFrom(c.from, func(fileID uint64, clockMs int64) bool {
-		if asOf-clockMs <= c.retentionMs {
-			return false
-		}
-		if more = int64(len(ids)) >= c.rows; more {
-			return false
-		}
-		ids = append(ids, fileID)
-		return true
+// past yields the files whose commit is no longer replayed.
+func (c *dropReplays) past(tx *store.ReadTx, nowMs int64, yield func(uint64) bool) error {
+	return tx.ReplaysFrom(c.from, func(fileID uint64, clockMs int64) bool {
+		return min(c.asOfMs, nowMs)-clockMs > c.retentionMs && yield(fileID)
 	})
-	return ids, more, err
 }
 
 func (c *dropReplays) finds(tx *store.ReadTx, nowMs int64) (found bool, err error) {
@@ -120,9 +120,7 @@ func (c *dropReplays) finds(tx *store.ReadTx, nowMs int64) (found bool, err erro
 	if err != nil {
 		return false, err
 	}
-	first := dropReplays{asOfMs: c.asOfMs, retentionMs: c.retentionMs, rows: 1, from: c.from}
-	ids, _, err := first.past(tx, nowMs)
-	return len(ids) > 0, err
+	return findsOldest(tx, nowMs, c.past)
 }
 
 // behindFuture is where the replays begin that no clock ahead has stamped, 0 where those are

@@ -1,6 +1,10 @@
 package ops
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // FeatureLevel is the highest level that this release supports. The level of a
 // cluster is in its state: it says which operations may be logged, and is raised
@@ -43,4 +47,12 @@ func Supported(level uint64) error {
 		return fmt.Errorf("the cluster is at feature level %d, this release supports %d: run a newer release on this node", level, FeatureLevel)
 	}
 	return nil
+}
+
+// needsLevel refuses a field that is used while the releases of the cluster's level do not know it.
+func needsLevel(tx *store.ReadTx, needed uint64, field string, used bool) error {
+	if !used || tx.Meta().FeatureLevel >= needed {
+		return nil
+	}
+	return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, needed, tx.Meta().FeatureLevel)
 }

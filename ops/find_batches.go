@@ -98,12 +98,9 @@ type finder struct {
 func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 	*a = FoundBatches{TopicID: r.TopicID, Partition: r.Partition, Error: None, LogStartOffset: -1, HighWatermark: -1, Batches: []FoundBatch{}}
 	l, ok, err := f.tx.LiveLog(store.LogKey{Topic: r.TopicID, Partition: r.Partition})
-	if err != nil {
-		return err
-	}
-	if !ok {
+	if err != nil || !ok {
 		a.Error = UnknownTopicOrPartition
-		return nil
+		return err
 	}
 	a.LogStartOffset, a.HighWatermark = l.LogStartOffset, l.HighWatermark
 	if r.StartingOffset < l.LogStartOffset || r.StartingOffset > l.HighWatermark {
@@ -155,12 +152,9 @@ func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 		f.topicID, f.topicName = r.TopicID, t.Name
 	}
 	key, err := f.tx.ObjectKey(b.FileID)
-	if err != nil {
-		return FoundBatch{}, err
-	}
 	return FoundBatch{
 		BatchID: int64(b.ID), ObjectKey: key, Magic: b.Magic, TopicID: r.TopicID, TopicName: f.topicName, Partition: r.Partition,
 		ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, BaseOffset: b.BaseOffset, LastOffset: b.LastOffset,
 		LogAppendTimestamp: b.LogAppendTimestamp, BatchMaxTimestamp: b.BatchMaxTimestamp, TimestampType: b.TimestampType,
-	}, nil
+	}, err
 }

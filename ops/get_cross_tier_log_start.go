@@ -28,15 +28,11 @@ func (r *GetCrossTierLogStartRequest) Validate(lim Limits) error {
 
 // Query reads one row a partition.
 func (r *GetCrossTierLogStartRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &GetCrossTierLogStartResponse{Responses: make([]CrossTierLogStart, len(r.Requests))}
-	for i, ref := range r.Requests {
-		l, ok, err := tieredLog(tx, store.LogKey{Topic: ref.TopicID, Partition: ref.Partition})
-		if err != nil {
-			return nil, err
-		}
-		answer.Responses[i] = crossTierLogStart(ref.TopicID, ref.Partition, &l, ok)
-	}
-	return answer, nil
+	answers, err := answerEach(r.Requests, func(ref *LogRef) (CrossTierLogStart, error) {
+		l, ok, err := tieredLog(tx, ref.key())
+		return crossTierLogStart(ref.TopicID, ref.Partition, &l, ok), err
+	})
+	return &GetCrossTierLogStartResponse{Responses: answers}, err
 }
 
 func crossTierLogStart(id store.TopicID, partition int32, l *store.Log, exists bool) CrossTierLogStart {

@@ -25,13 +25,9 @@ func (*GetFilesToDeleteRequest) Validate(Limits) error { return nil }
 
 // Query is one forward scan of what it returns.
 func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	answer, rows := &GetFilesToDeleteResponse{Files: []FileToDelete{}}, pageRows(r.Limit, lim)
+	files := firstRows[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
 	err := tx.DeletingFiles(r.MarkedBefore, func(f *store.File) bool {
-		if len(answer.Files) == rows {
-			return false
-		}
-		answer.Files = append(answer.Files, FileToDelete{f.ObjectKey, f.MarkedForDeletionAt, f.Size})
-		return true
+		return files.add(FileToDelete{f.ObjectKey, f.MarkedForDeletionAt, f.Size})
 	})
-	return answer, err
+	return &GetFilesToDeleteResponse{Files: orEmpty(files.rows)}, err
 }

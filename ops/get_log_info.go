@@ -8,6 +8,8 @@ type LogRef struct {
 	Partition int32         `json:"partition" min:"0"`
 }
 
+func (r LogRef) key() store.LogKey { return store.LogKey{Topic: r.TopicID, Partition: r.Partition} }
+
 // GetLogInfoRequest asks for the offsets and size of logs.
 type GetLogInfoRequest struct {
 	Requests []LogRef `json:"requests"`
@@ -43,15 +45,11 @@ func (r *GetLogInfoRequest) Validate(lim Limits) error {
 
 // Query reads one row a partition.
 func (r *GetLogInfoRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &GetLogInfoResponse{Responses: make([]LogInfo, len(r.Requests))}
-	for i, ref := range r.Requests {
-		l, ok, err := tieredLog(tx, store.LogKey{Topic: ref.TopicID, Partition: ref.Partition})
-		if err != nil {
-			return nil, err
-		}
-		answer.Responses[i] = logInfo(ref, &l, ok)
-	}
-	return answer, nil
+	answers, err := answerEach(r.Requests, func(ref *LogRef) (LogInfo, error) {
+		l, ok, err := tieredLog(tx, ref.key())
+		return logInfo(*ref, &l, ok), err
+	})
+	return &GetLogInfoResponse{Responses: answers}, err
 }
 
 func logInfo(ref LogRef, l *store.Log, exists bool) LogInfo {

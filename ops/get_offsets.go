@@ -91,15 +91,12 @@ func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
 		err = q.tx.GroupOffsets(g.ID, store.LogKey{}, take)
 		return offsets, err
 	}
-	for _, p := range asked.Partitions {
-		k := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
-		o, ok, err := q.tx.GroupOffset(g.ID, k)
-		if err == nil && ok {
-			_, err = take(k, &o)
+	err = each(asked.Partitions, func(p LogRef) error {
+		o, ok, err := q.tx.GroupOffset(g.ID, p.key())
+		if ok {
+			_, err = take(p.key(), &o)
 		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return offsets, nil
+		return err
+	})
+	return offsets, err
 }

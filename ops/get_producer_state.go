@@ -37,38 +37,21 @@ func (r *GetProducerStateRequest) Validate(lim Limits) error {
 
 // Query stops at lim.AnswerRows entries over all partitions, without an error.
 func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	answer := &GetProducerStateResponse{Responses: make([]ProducerStates, len(r.Requests))}
 	left := lim.AnswerRows
-	for i, ref := range r.Requests {
-		a := &answer.Responses[i]
-		*a = ProducerStates{TopicID: ref.TopicID, Partition: ref.Partition, Error: None, Entries: []ProducerState{}}
-		l, ok, err := tx.LiveLog(store.LogKey{Topic: ref.TopicID, Partition: ref.Partition})
-		if err != nil {
-			return nil, err
+	answers, err := answerEach(r.Requests, func(ref *LogRef) (ProducerStates, error) {
+		entries := []ProducerState{}
+		l, ok, err := tx.LiveLog(ref.key())
+		if err != nil || !ok {
+			return ProducerStates{ref.TopicID, ref.Partition, UnknownTopicOrPartition, entries}, err
 		}
-		if !ok {
-			a.Error = UnknownTopicOrPartition
-			continue
-		}
-		if a.Entries, err = producerEntries(tx, l.ID, left); err != nil {
-			return nil, err
-		}
-		left -= len(a.Entries)
-	}
-	return answer, nil
-}
-
-// producerEntries is at most limit remembered batches of a log.
-func producerEntries(tx *store.ReadTx, logID uint64, limit int) ([]ProducerState, error) {
-	entries := []ProducerState{}
-	err := tx.ProducersOfLog(logID, func(id int64, p *store.Producer) bool {
-		for _, e := range p.Recent() {
-			if len(entries) == limit {
-				return false
+		err = tx.ProducersOfLog(l.ID, func(id int64, p *store.Producer) bool {
+			for _, e := range p.Recent()[:min(p.Count, left)] {
+				entries = append(entries, ProducerState{id, p.Epoch, e.BaseSequence, e.LastSequence, e.AssignedOffset, e.BatchMaxTimestamp})
+				left--
 			}
-			entries = append(entries, ProducerState{id, p.Epoch, e.BaseSequence, e.LastSequence, e.AssignedOffset, e.BatchMaxTimestamp})
-		}
-		return true
+			return left > 0
+		})
+		return ProducerStates{ref.TopicID, ref.Partition, None, entries}, err
 	})
-	return entries, err
+	return &GetProducerStateResponse{Responses: answers}, err
 }

@@ -25,11 +25,8 @@ func groupExpired(g *store.Group, emptyBefore int64) bool {
 	return g.Members == 0 && g.EmptySince < emptyBefore
 }
 
-// offsetsIn is the partitions that a group has committed, at most limit of them.
+// offsetsIn is the partitions that a group has committed, at most limit of them, which is 1 or more.
 func offsetsIn(tx *store.ReadTx, group uint64, limit int64) (keys []store.LogKey, err error) {
-	if limit <= 0 {
-		return nil, nil
-	}
 	err = tx.GroupOffsets(group, store.LogKey{}, func(k store.LogKey, _ *store.GroupOffset) (bool, error) {
 		keys = append(keys, k)
 		return int64(len(keys)) < limit, nil

@@ -169,40 +169,25 @@ func (r *InitLog) writeProducers(tx *store.WriteTx, nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range r.ProducerStates {
+	return each(r.ProducerStates, func(s ProducerState) error {
 		p, known, err := tx.Producer(l.ID, s.ProducerID)
-		if err != nil {
+		if err != nil || known && s.ProducerEpoch < p.Epoch {
 			return err
-		}
-		if known && s.ProducerEpoch < p.Epoch {
-			continue
 		}
 		if !known || s.ProducerEpoch > p.Epoch {
 			p = store.Producer{Epoch: s.ProducerEpoch}
 		}
 		p.Remember(store.ProducerEntry{BaseSequence: s.BaseSequence, LastSequence: s.LastSequence, AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp})
 		p.UpdatedAt = nowMs
-		if err := tx.PutProducer(l.ID, s.ProducerID, p); err != nil {
-			return err
-		}
-	}
-	return nil
+		return tx.PutProducer(l.ID, s.ProducerID, p)
+	})
 }
 
 // dropProducers removes at most limit producer states of a log and returns how many.
 func dropProducers(tx *store.WriteTx, logID uint64, limit int64) (int64, error) {
-	var ids []int64
-	err := tx.ProducersOfLog(logID, func(id int64, _ *store.Producer) bool {
-		if int64(len(ids)) == limit {
-			return false
-		}
-		ids = append(ids, id)
-		return true
-	})
-	for _, id := range ids {
-		if err == nil {
-			err = tx.DropProducer(logID, id)
-		}
+	ids := firstRows[int64]{limit: limit}
+	if err := tx.ProducersOfLog(logID, func(id int64, _ *store.Producer) bool { return ids.add(id) }); err != nil {
+		return 0, err
 	}
-	return int64(len(ids)), err
+	return int64(len(ids.rows)), each(ids.rows, func(id int64) error { return tx.DropProducer(logID, id) })
 }

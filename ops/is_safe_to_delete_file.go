@@ -39,7 +39,6 @@ func (*fenceFile) Op() string { return "is-safe-to-delete-file" }
 
 func (c *fenceFile) fields() []any { return []any{&c.key, &c.fence, &c.fenceMs} }
 
-// Apply fences the key unless its file lives.
 // deadline is ms, which are not negative, behind a clock, or the last time there is.
 func deadline(nowMs, ms int64) int64 {
 	if nowMs > math.MaxInt64-ms {
@@ -48,6 +47,7 @@ func deadline(nowMs, ms int64) int64 {
 	return nowMs + ms
 }
 
+// Apply fences the key unless its file lives.
 func (c *fenceFile) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return applyDecided(c, tx, nowMs)
 }

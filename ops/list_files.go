@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/cpnode/cpnode/store"
@@ -37,10 +38,8 @@ type FileInfo struct {
 
 // Validate bounds the page and reads the position.
 func (r *ListFilesRequest) Validate(lim Limits) error {
-	if _, err := r.after(); err != nil {
-		return err
-	}
-	return checkListLimit(r.Limit, lim)
+	_, err := r.after()
+	return cmp.Or(err, checkListLimit(r.Limit, lim))
 }
 
 func (r *ListFilesRequest) after() (uint64, error) {

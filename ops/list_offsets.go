@@ -56,12 +56,9 @@ func (r *ListOffsetsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 func (r *ListOffset) find(tx *store.ReadTx, a *ListedOffset) error {
 	*a = ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
 	l, ok, err := tieredLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition})
-	if err != nil {
-		return err
-	}
-	if !ok {
+	if err != nil || !ok {
 		a.Error = UnknownTopicOrPartition
-		return nil
+		return err
 	}
 	switch r.Timestamp {
 	case timestampLatest:

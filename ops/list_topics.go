@@ -1,6 +1,10 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"cmp"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // ListTopicsRequest lists topics by id, also those that wait to be purged.
 type ListTopicsRequest struct {
@@ -27,10 +31,8 @@ type TopicInfo struct {
 
 // Validate bounds the page and reads the position.
 func (r *ListTopicsRequest) Validate(lim Limits) error {
-	if _, err := r.after(); err != nil {
-		return err
-	}
-	return checkListLimit(r.Limit, lim)
+	_, err := r.after()
+	return cmp.Or(err, checkListLimit(r.Limit, lim))
 }
 
 func (r *ListTopicsRequest) after() (store.TopicID, error) {

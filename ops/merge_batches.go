@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 
@@ -51,10 +52,7 @@ type MergedBatch struct {
 
 // Validate refuses what would make the request wrong as a whole.
 func (r *MergeBatchesRequest) Validate(lim Limits) error {
-	if err := checkObjectKey("object_key", r.ObjectKey, lim); err != nil {
-		return err
-	}
-	if err := atMost("batches", len(r.Batches), lim.Batches); err != nil {
+	if err := cmp.Or(checkObjectKey("object_key", r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {
@@ -93,14 +91,18 @@ type mergeSteps struct {
 }
 
 func (s *mergeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	if level := tx.Meta().FeatureLevel; s.request.Gathers && level < InlineLevel {
-		return nil, needsInlineLevel("gathers", level)
+	if err := needsLevel(tx, InlineLevel, "gathers", s.request.Gathers); err != nil {
+		return nil, err
 	}
-	for len(s.outcomes) < len(s.request.Batches) {
-		cmd, err := s.part()
+	if s.digest == "" {
+		digest, err := requestDigest(s.request)
 		if err != nil {
 			return nil, err
 		}
+		s.digest = hex.EncodeToString(digest[:])
+	}
+	for len(s.outcomes) < len(s.request.Batches) {
+		cmd := s.part()
 		file, known, err := cmd.settled(tx)
 		if err == nil && known == nil {
 			known, err = cmd.refusals(tx, &file)
@@ -120,14 +122,7 @@ func (s *mergeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 }
 
 // part is the command for the batches that come next.
-func (s *mergeSteps) part() (*mergeBatches, error) {
-	if s.digest == "" {
-		digest, err := requestDigest(s.request)
-		if err != nil {
-			return nil, err
-		}
-		s.digest = hex.EncodeToString(digest[:])
-	}
+func (s *mergeSteps) part() *mergeBatches {
 	left := s.request.Batches[len(s.outcomes):]
 	n := 0
 	for rows := int64(0); n < len(left) && (n == 0 || rows+left[n].Replaced <= s.rows); n++ {
@@ -135,17 +130,11 @@ func (s *mergeSteps) part() (*mergeBatches, error) {
 	}
 	cmd := &mergeBatches{object: *s.request, digest: s.digest, before: s.outcomes}
 	cmd.object.Batches = left[:n]
-	return cmd, nil
+	return cmd
 }
 
 // Again needs no look: the entry finds out what can be merged.
-func (s *mergeSteps) Again() Command {
-	cmd, err := s.part()
-	if err != nil { // Next says it
-		return nil
-	}
-	return cmd
-}
+func (s *mergeSteps) Again() Command { return s.part() }
 
 func (s *mergeSteps) Took(result any) bool {
 	r := result.(mergeResult)

@@ -22,9 +22,9 @@ func init() {
 	read[GetFilesToDeleteRequest, GetFilesToDeleteResponse]("get-files-to-delete", "List files whose objects may be deleted.")
 	frees[DeleteFilesRequest, DeleteFilesResponse, deleteFiles]("delete-files", "Forget files whose objects are gone.")
 	write[IsSafeToDeleteFileRequest, IsSafeToDeleteFileResponse, fenceFile]("is-safe-to-delete-file", "Ask whether an uploaded object is not committed.")
-	write[AdvanceCrossTierLogStartRequest, AdvanceCrossTierLogStartResponse, advanceLogStarts]("advance-cross-tier-log-start", "Report the lowest offsets in tiered storage.")
+	write[AdvanceCrossTierLogStartRequest, AdvanceCrossTierLogStartResponse, someItems[AdvanceLogStart, CrossTierLogStart, *AdvanceLogStart]]("advance-cross-tier-log-start", "Report the lowest offsets in tiered storage.")
 	write[InitDisklessLogRequest, InitDisklessLogResponse, initLogs]("init-diskless-log", "Begin the diskless part of logs.")
-	write[RepairDisklessLogRequest, RepairDisklessLogResponse, repairLogs]("repair-diskless-log", "Set the first diskless offset of logs.")
+	write[RepairDisklessLogRequest, RepairDisklessLogResponse, someItems[RepairLog, RepairedLog, *RepairLog]]("repair-diskless-log", "Set the first diskless offset of logs.")
 	frees[ExpireProducersRequest, ExpireProducersResponse, dropIdleProducers]("expire-producers", "Forget idle producers.").Background = true
 	frees[ExpireFencesRequest, ExpireFencesResponse, dropFences]("expire-fences", "Remove fences that no longer hold.").Background = true
 	frees[ExpireReplaysRequest, ExpireReplaysResponse, dropReplays]("expire-replays", "Remove the kept answers of old commits.").Background = true
@@ -33,22 +33,22 @@ func init() {
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)
-	write[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse, registerNodeBroker]("register-node-broker", "Register the broker that a node is.").since(GroupsLevel)
+	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register the broker that a node is.").since(GroupsLevel)
 	write[BrokerHeartbeatRequest, BrokerHeartbeatResponse, heartbeat]("broker-heartbeat", "Say that a broker is alive.").since(2).whenFull()
 	write[FenceBrokerRequest, FenceBrokerResponse, fenceBroker]("fence-broker", "Take a broker out of service.").since(2).whenFull()
 	write[UnfenceBrokerRequest, UnfenceBrokerResponse, unfenceBroker]("unfence-broker", "Put a broker back into service.").since(2).whenFull()
 	write[RegisterPartitionsRequest, RegisterPartitionsResponse, registerPartitions]("register-partitions", "Register partitions that brokers keep replicas of.").since(2)
-	write[AlterPartitionRequest, AlterPartitionResponse, alterPartition]("alter-partition", "Change the ISR of a partition, as its leader.").since(2).whenFull()
-	write[ElectLeaderRequest, ElectLeaderResponse, electLeader]("elect-leader", "Elect another leader of a partition.").since(2).whenFull()
-	write[BeginSwitchRequest, BeginSwitchResponse, beginSwitch]("begin-switch", "Begin to turn a classic topic into a diskless one.").since(2)
-	write[CommitSealRequest, CommitSealResponse, commitSeals]("commit-seal", "Commit from where on diskless storage owns partitions.").since(2).SealsLogs = true
-	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse, commitPrefixes]("commit-prefix-in-remote-storage", "Trust the remote copy of classic prefixes alone.").since(2)
-	write[OverrideSwitchRequest, OverrideSwitchResponse, overrideSwitch]("override-switch", "Change where a partition stands in its switch, as an operator.").since(2)
+	writeWhole[AlterPartitionRequest, AlterPartitionResponse]("alter-partition", "Change the ISR of a partition, as its leader.").since(2).whenFull()
+	writeWhole[ElectLeaderRequest, ElectLeaderResponse]("elect-leader", "Elect another leader of a partition.").since(2).whenFull()
+	writeWhole[BeginSwitchRequest, BeginSwitchResponse]("begin-switch", "Begin to turn a classic topic into a diskless one.").since(2)
+	write[CommitSealRequest, CommitSealResponse, someItems[CommitSeal, CommittedSeal, *CommitSeal]]("commit-seal", "Commit from where on diskless storage owns partitions.").since(2).SealsLogs = true
+	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse, someItems[CommitPrefix, CommittedPrefix, *CommitPrefix]]("commit-prefix-in-remote-storage", "Trust the remote copy of classic prefixes alone.").since(2)
+	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse]("override-switch", "Change where a partition stands in its switch, as an operator.").since(2)
 	read[DescribePartitionsRequest, DescribePartitionsResponse]("describe-partitions", "Read the registrations of partitions.").since(2)
 
 	// Consumer groups. Coordinators go on without space: what they write is as large as before.
-	write[ClaimGroupsRequest, ClaimGroupsResponse, claimGroups]("claim-groups", "Ask who coordinates consumer groups, and name who is to where nobody does.").since(GroupsLevel).whenFull()
-	write[PutGroupRequest, PutGroupResponse, putGroup]("put-group", "Keep how a consumer group stands after a rebalance.").since(GroupsLevel).whenFull()
+	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]]("claim-groups", "Ask who coordinates consumer groups, and name who is to where nobody does.").since(GroupsLevel).whenFull()
+	writeWhole[PutGroupRequest, PutGroupResponse]("put-group", "Keep how a consumer group stands after a rebalance.").since(GroupsLevel).whenFull()
 	read[DescribeGroupsRequest, DescribeGroupsResponse]("describe-groups", "Read consumer groups.").since(GroupsLevel)
 	read[ListGroupsRequest, ListGroupsResponse]("list-groups", "List consumer groups.").since(GroupsLevel)
 	write[CommitOffsetsRequest, CommitOffsetsResponse, commitOffsets]("commit-offsets", "Keep how far consumer groups have read.").since(GroupsLevel)
@@ -58,15 +58,15 @@ func init() {
 	frees[ExpireOffsetsRequest, ExpireOffsetsResponse, dropOffsets]("expire-offsets", "Forget offsets that nobody will ask for.").since(GroupsLevel).Background = true
 
 	// Users and rights. An administrator must get in, and shut others out, also when the disk is full.
-	write[PutUserRequest, PutUserResponse, putUser]("put-user", "Make or change a user.").since(AccessLevel).whenFull()
-	frees[DeleteUserRequest, DeleteUserResponse, deleteUser]("delete-user", "Remove a user.").since(AccessLevel)
+	writeWhole[PutUserRequest, PutUserResponse]("put-user", "Make or change a user.").since(AccessLevel).whenFull()
+	writeWhole[DeleteUserRequest, DeleteUserResponse]("delete-user", "Remove a user.").since(AccessLevel).whenFull()
 	read[ListUsersRequest, ListUsersResponse]("list-users", "List users and their tokens.").since(AccessLevel)
-	write[CreateTokenRequest, CreateTokenResponse, createToken]("create-token", "Give a user a token.").since(AccessLevel)
-	frees[DeleteTokenRequest, DeleteTokenResponse, deleteToken]("delete-token", "Revoke a token.").since(AccessLevel)
-	write[CreateAclsRequest, CreateAclsResponse, createAcls]("create-acls", "Allow or deny something.").since(AccessLevel).whenFull()
-	frees[DeleteAclsRequest, DeleteAclsResponse, deleteAcls]("delete-acls", "Remove ACLs.").since(AccessLevel)
+	writeWhole[CreateTokenRequest, CreateTokenResponse]("create-token", "Give a user a token.").since(AccessLevel)
+	writeWhole[DeleteTokenRequest, DeleteTokenResponse]("delete-token", "Revoke a token.").since(AccessLevel).whenFull()
+	writeWhole[CreateAclsRequest, CreateAclsResponse]("create-acls", "Allow or deny something.").since(AccessLevel).whenFull()
+	writeWhole[DeleteAclsRequest, DeleteAclsResponse]("delete-acls", "Remove ACLs.").since(AccessLevel).whenFull()
 	read[DescribeAclsRequest, DescribeAclsResponse]("describe-acls", "Find ACLs.").since(AccessLevel)
-	write[SetAccessRequest, SetAccessResponse, setAccess]("set-access", "Have every port ask for a user, or not.").since(AccessLevel).whenFull()
+	writeWhole[SetAccessRequest, SetAccessResponse]("set-access", "Have every port ask for a user, or not.").since(AccessLevel).whenFull()
 
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
@@ -83,6 +83,17 @@ func init() {
 	internal[advanceBroker]("advance-broker", "Go on with a change that goes over the partitions of a broker.").since(2)
 }
 
+// requestPointer and commandPointer let a line of the table name types, where the methods are those of pointers.
+type requestPointer[T any] interface {
+	*T
+	Write
+}
+
+type commandPointer[T any] interface {
+	*T
+	Command
+}
+
 // read registers a query by the types of its request and answer.
 func read[Req, Resp any, R interface {
 	*Req
@@ -93,34 +104,24 @@ func read[Req, Resp any, R interface {
 }
 
 // write registers a write by the types of its request, answer and command.
-func write[Req, Resp, Cmd any, R interface {
-	*Req
-	Write
-}, C interface {
-	*Cmd
-	Command
-}](name, summary string) *Operation {
+func write[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](name, summary string) *Operation {
 	return register(Operation{Name: name, Summary: summary,
 		NewRequest: func() Request { return R(new(Req)) }, NewResponse: func() any { return new(Resp) },
 		NewCommand: func() Command { return C(new(Cmd)) }})
 }
 
+// writeWhole registers a write that is logged as it was asked: see logWhole.
+func writeWhole[Req, Resp any, R requestPointer[Req], P decider[Req, *Resp]](name, summary string) *Operation {
+	return write[Req, Resp, wholeRequest[Req, *Resp, P], R](name, summary)
+}
+
 // frees registers a write that takes less space than it frees.
-func frees[Req, Resp, Cmd any, R interface {
-	*Req
-	Write
-}, C interface {
-	*Cmd
-	Command
-}](name, summary string) *Operation {
+func frees[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](name, summary string) *Operation {
 	return write[Req, Resp, Cmd, R, C](name, summary).whenFull()
 }
 
 // internal registers a command that no client asks for.
-func internal[Cmd any, C interface {
-	*Cmd
-	Command
-}](name, summary string) *Operation {
+func internal[Cmd any, C commandPointer[Cmd]](name, summary string) *Operation {
 	return register(Operation{Name: name, Summary: summary, RunsWhenFull: true, NewCommand: func() Command { return C(new(Cmd)) }})
 }
 

@@ -42,68 +42,45 @@ func (*OverrideSwitchRequest) Validate(Limits) error { return nil }
 
 // Begin logs one entry, or none for a dry run.
 func (r *OverrideSwitchRequest) Begin(s Settings) Steps {
-	return &overrideSteps{once[*OverrideSwitchResponse]{command: &overrideSwitch{*r}}, r.RemoteCleaned, s.TierDoubt}
-}
-
-// overrideSteps refuses at lower levels what their releases do not know.
-type overrideSteps struct {
-	once[*OverrideSwitchResponse]
-	remoteCleaned bool
-	noted         store.TierDoubt
-}
-
-func (s *overrideSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
-	if s.remoteCleaned && !knowsTiers(tx) {
-		return nil, Errorf(UnsupportedFeatureLevel, "remote_cleaned: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", TiersLevel, tx.Meta().FeatureLevel)
+	steps := logWhole(r)
+	steps.guard = func(tx *store.ReadTx) error {
+		if r.RemoteCleaned && knowsTiers(tx) && s.TierDoubt.Index > tx.Meta().Doubt.Index { // what comes would undo it
+			return Errorf(NoLeader, "the leader has still to note that the state was set back; try again in a moment")
+		}
+		return needsLevel(tx, TiersLevel, "remote_cleaned", r.RemoteCleaned)
 	}
-	if s.remoteCleaned && s.noted.Index > tx.Meta().Doubt.Index { // what comes would undo it
-		return nil, Errorf(NoLeader, "the leader has still to note that the state was set back; try again in a moment")
-	}
-	return s.once.Next(tx, nowMs)
+	return steps
 }
 
-// overrideSwitch is the logged command.
-type overrideSwitch struct{ request OverrideSwitchRequest }
-
-func (*overrideSwitch) Op() string { return "override-switch" }
-
-func (c *overrideSwitch) fields() []any { return membersOf(&c.request) }
-
-// Apply writes a registration, its log's row, and what the seal brought of producers.
-func (c *overrideSwitch) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *overrideSwitch) decide(tx *store.ReadTx, _ int64) (change[*OverrideSwitchResponse], error) {
-	if c.request.RemoteCleaned {
-		return c.decideCleaned(tx)
+func (r *OverrideSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*OverrideSwitchResponse], error) {
+	if r.RemoteCleaned {
+		return r.decideCleaned(tx)
 	}
-	p, err := findPartition(tx, LogRef{c.request.TopicID, c.request.Partition})
+	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
 		return change[*OverrideSwitchResponse]{}, err
 	}
-	answer := c.check(&p)
-	if answer.Error != None || c.request.DryRun {
+	answer := r.check(&p)
+	if answer.Error != None || r.DryRun {
 		return change[*OverrideSwitchResponse]{answer: answer}, nil
 	}
 	producers, err := tx.SealProducers(p.key)
 	if err != nil {
 		return change[*OverrideSwitchResponse]{}, err
 	}
-	if !c.request.ClearProducerStates {
+	if !r.ClearProducerStates {
 		producers = nil
 	}
-	r, changes := c.altered(p.reg)
+	reg, changes := r.altered(p.reg)
 	if !changes && len(producers) == 0 {
 		return change[*OverrideSwitchResponse]{answer: answer}, nil
 	}
-	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error { return c.write(tx, &p, r, producers) }}, nil
+	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error { return r.write(tx, &p, reg, producers) }}, nil
 }
 
 // decideCleaned lets a log be pruned again, and a classic one be switched, where something
 // keeps it from that.
-func (c *overrideSwitch) decideCleaned(tx *store.ReadTx) (none change[*OverrideSwitchResponse], err error) {
-	r := &c.request
+func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*OverrideSwitchResponse], err error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	l, ok, err := tx.LiveLog(key)
 	if err != nil {
@@ -153,8 +130,8 @@ func refused(code Code, format string, args ...any) *OverrideSwitchResponse {
 	return &OverrideSwitchResponse{Error: code, Message: fmt.Sprintf(format, args...)}
 }
 
-func (c *overrideSwitch) check(p *partition) *OverrideSwitchResponse {
-	r, old := &c.request, p.reg.ClassicToDisklessStartOffset
+func (r *OverrideSwitchRequest) check(p *partition) *OverrideSwitchResponse {
+	old := p.reg.ClassicToDisklessStartOffset
 	switch {
 	case p.problem != None:
 		return refused(p.problem, "there is no such partition")
@@ -179,65 +156,65 @@ func (c *overrideSwitch) check(p *partition) *OverrideSwitchResponse {
 	}
 	answer := &OverrideSwitchResponse{Error: None}
 	if r.DryRun {
-		answer.Unreadable = c.loses(old)
+		answer.Unreadable = r.loses(old)
 	}
 	return answer
 }
 
 // loses says which classic records a seal makes unreadable: those from it on, up to
 // where they end or the seal before.
-func (c *overrideSwitch) loses(old int64) []OffsetRange {
-	end := c.request.LogEndOffset
+func (r *OverrideSwitchRequest) loses(old int64) []OffsetRange {
+	end := r.LogEndOffset
 	if old >= 0 {
 		end = min(end, old)
 	}
-	if c.request.SealOffset >= end {
+	if r.SealOffset >= end {
 		return nil
 	}
-	return []OffsetRange{{c.request.SealOffset, end}}
+	return []OffsetRange{{r.SealOffset, end}}
 }
 
 // altered is a registration as asked for, and whether that changes anything. Arming
 // again does: its new leader epoch has brokers begin again.
-func (c *overrideSwitch) altered(r store.Registration) (store.Registration, bool) {
-	asked, old := c.request.SealOffset, r.ClassicToDisklessStartOffset
+func (r *OverrideSwitchRequest) altered(reg store.Registration) (store.Registration, bool) {
+	asked, old := r.SealOffset, reg.ClassicToDisklessStartOffset
 	if asked == old {
-		return r, asked == store.SwitchPending
+		return reg, asked == store.SwitchPending
 	}
 	if asked >= 0 && old < 0 {
-		r.DisklessLeaderEpoch = r.LeaderEpoch
+		reg.DisklessLeaderEpoch = reg.LeaderEpoch
 	}
-	r.ClassicToDisklessStartOffset = asked
-	r.SealedBy = noBroker // a retry of the leader's own seal is not this one
-	return r, true
+	reg.ClassicToDisklessStartOffset = asked
+	reg.SealedBy = noBroker // a retry of the leader's own seal is not this one
+	return reg, true
 }
 
 // write puts what the registration has become, forgets the producers that an earlier
 // seal came with, and has the log or the topic follow.
-func (c *overrideSwitch) write(tx *store.WriteTx, p *partition, r store.Registration, forget []store.SealProducer) error {
-	sealed := r.ClassicToDisklessStartOffset >= 0
-	if err := p.put(tx, r, !sealed); err != nil {
+func (r *OverrideSwitchRequest) write(tx *store.WriteTx, p *partition, reg store.Registration, forget []store.SealProducer) error {
+	sealed := reg.ClassicToDisklessStartOffset >= 0
+	if err := p.put(tx, reg, !sealed); err != nil {
 		return err
 	}
 	if !sealed {
-		return leaveSwitch(tx, c.request.TopicID)
+		return leaveSwitch(tx, r.TopicID)
 	}
 	if err := forgetSealProducers(tx, p.key, forget); err != nil {
 		return err
 	}
-	return c.writeLog(tx, p.key)
+	return r.writeLog(tx, p.key)
 }
 
 // writeLog has the diskless log begin at the seal: where one is, only that changes.
-func (c *overrideSwitch) writeLog(tx *store.WriteTx, key store.LogKey) error {
+func (r *OverrideSwitchRequest) writeLog(tx *store.WriteTx, key store.LogKey) error {
 	l, exists, err := tx.Log(key)
 	if err != nil {
 		return err
 	}
 	if !exists {
-		return tx.CreateLog(key, store.NewLog(c.request.LogStartOffset, c.request.SealOffset))
+		return tx.CreateLog(key, store.NewLog(r.LogStartOffset, r.SealOffset))
 	}
-	l.DisklessStartOffset = c.request.SealOffset
+	l.DisklessStartOffset = r.SealOffset
 	l.RemoteCleaned = 0 // more of the classic log lies above the seal now
 	return tx.PutLog(key, l)
 }

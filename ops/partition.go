@@ -60,13 +60,7 @@ func liveBrokers(tx *store.ReadTx) ([]int32, error) {
 
 // only is those of ids that are in the set, in their order.
 func only(ids, set []int32) []int32 {
-	kept := []int32{}
-	for _, id := range ids {
-		if slices.Contains(set, id) {
-			kept = append(kept, id)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(append([]int32{}, ids...), func(id int32) bool { return !slices.Contains(set, id) })
 }
 
 // checkLeader says whether a broker leads the partition under a leader epoch. Where

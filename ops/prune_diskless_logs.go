@@ -44,7 +44,7 @@ func (r *PruneDisklessLogsRequest) Begin(s Settings) Steps {
 		items: r.Requests,
 		begin: func(p *PruneLog) Steps {
 			return &pruneSteps{command: pruneLog{log: store.LogKey{Topic: p.TopicID, Partition: p.Partition}, highestRemote: p.HighestRemoteOffset},
-				noted: s.TierDoubt, rows: s.PruneRows, left: budget(r.MaxBatches), answer: PrunedLog{TopicID: p.TopicID, Partition: p.Partition, Error: None}}
+				noted: s.TierDoubt, trimming: trimming{rows: s.PruneRows, left: budget(r.MaxBatches)}}
 		},
 		respond: func(answers []PrunedLog) any { return &PruneDisklessLogsResponse{Responses: answers} },
 	}
@@ -54,9 +54,7 @@ func (r *PruneDisklessLogsRequest) Begin(s Settings) Steps {
 type pruneSteps struct {
 	command pruneLog
 	noted   store.TierDoubt
-	rows    int64
-	left    int64 // of the client's cap
-	answer  PrunedLog
+	trimming
 }
 
 func (s *pruneSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
@@ -79,26 +77,13 @@ func (s *pruneSteps) Again() Command {
 	return &cmd
 }
 
-// Took goes on while batches should go and the client's cap allows.
-func (s *pruneSteps) Took(result any) bool {
-	t := result.(trimmed)
-	s.add(t)
-	s.left -= t.batches
-	return !t.more || s.left <= 0
-}
-
-func (s *pruneSteps) add(t trimmed) {
-	a := &s.answer
+func (s *pruneSteps) Answer() any {
+	k, t := s.command.log, s.total
 	if code := t.problem(); code != None {
-		*a = PrunedLog{a.TopicID, a.Partition, code, -1, -1, -1, false, false}
-		return
+		return PrunedLog{k.Topic, k.Partition, code, -1, -1, -1, false, false}
 	}
-	a.LogStartOffset, a.MoreRemain, a.Blocked = t.logStart, t.more, t.blocked
-	a.BatchesDeleted += t.batches
-	a.BytesDeleted += t.bytes
+	return PrunedLog{k.Topic, k.Partition, None, t.logStart, t.batches, t.bytes, t.more, t.blocked}
 }
-
-func (s *pruneSteps) Answer() any { return s.answer }
 
 // pruneLog is the logged command.
 type pruneLog struct {

@@ -160,29 +160,19 @@ func (c *purgeLogs) findWork(tx *store.ReadTx) (found bool, err error) {
 }
 
 func (c *purgeLogs) inWindow(d store.DeletedLog) bool {
-	order := cmp.Compare(d.DeletedAt, c.end.DeletedAt)
-	if order == 0 {
-		order = d.Key.Topic.Compare(c.end.Key.Topic)
-	}
-	return order < 0 || order == 0 && d.Key.Partition <= c.end.Key.Partition
+	return cmp.Or(cmp.Compare(d.DeletedAt, c.end.DeletedAt), d.Key.Topic.Compare(c.end.Key.Topic), cmp.Compare(d.Key.Partition, c.end.Key.Partition)) <= 0
 }
 
 // Apply visits at most rows logs and takes at most rows rows from them.
 func (c *purgeLogs) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	result := purged{after: c.after}
-	var logs []store.DeletedLog
-	err := tx.DeletedLogs(&c.after, func(d store.DeletedLog) bool {
-		if int64(len(logs)) >= c.rows || !c.inWindow(d) {
-			return false
-		}
-		logs = append(logs, d)
-		return true
-	})
+	logs := firstRows[store.DeletedLog]{limit: c.rows}
+	err := tx.DeletedLogs(&c.after, func(d store.DeletedLog) bool { return c.inWindow(d) && logs.add(d) })
 	if err != nil {
 		return nil, err
 	}
 	p := purge{tx: tx, cmd: c, nowMs: nowMs, rows: c.rows, result: &result}
-	for _, d := range logs {
+	for _, d := range logs.rows {
 		done, err := p.log(d)
 		if err != nil {
 			return nil, err

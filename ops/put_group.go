@@ -27,24 +27,9 @@ type PutGroupResponse struct {
 func (*PutGroupRequest) Validate(Limits) error { return nil }
 
 // Begin logs one entry.
-func (r *PutGroupRequest) Begin(Settings) Steps {
-	return &once[*PutGroupResponse]{command: &putGroup{*r}}
-}
+func (r *PutGroupRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// putGroup is the logged command.
-type putGroup struct{ request PutGroupRequest }
-
-func (*putGroup) Op() string { return "put-group" }
-
-func (c *putGroup) fields() []any { return membersOf(&c.request) }
-
-// Apply writes the group's row and its state.
-func (c *putGroup) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *putGroup) decide(tx *store.ReadTx, nowMs int64) (change[*PutGroupResponse], error) {
-	r := &c.request
+func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (change[*PutGroupResponse], error) {
 	g, code, err := groupAt(tx, r.GroupID, r.GroupEpoch)
 	if code == None && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch {
 		code = InvalidRequest // it was overtaken

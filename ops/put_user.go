@@ -120,27 +120,9 @@ func (r *PutUserRequest) withoutSecrets() any {
 }
 
 // Begin logs one entry.
-func (r *PutUserRequest) Begin(Settings) Steps { return &once[*PutUserResponse]{command: &putUser{*r}} }
+func (r *PutUserRequest) Begin(Settings) Steps { return logWhole(r) }
 
-// putUser is the logged command.
-type putUser struct{ request PutUserRequest }
-
-func (*putUser) Op() string { return "put-user" }
-
-func (c *putUser) fields() []any { return membersOf(&c.request) }
-
-func (c *putUser) withoutSecrets() any {
-	hidden, _ := WithoutSecrets(&c.request)
-	return &putUser{*hidden}
-}
-
-// Apply writes the user's row, or removes it with the last credential.
-func (c *putUser) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
-}
-
-func (c *putUser) decide(tx *store.ReadTx, _ int64) (out change[*PutUserResponse], err error) {
-	r := &c.request
+func (r *PutUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*PutUserResponse], err error) {
 	all, err := tx.Access()
 	if err != nil {
 		return out, err

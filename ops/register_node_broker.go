@@ -37,37 +37,13 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 
 // Begin logs one entry, or none for an incarnation that is registered.
 func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps {
-	return &nodeBrokerSteps{once[*RegisterNodeBrokerResponse]{command: &registerNodeBroker{*r}}, r.TLSEndpoint != ""}
-}
-
-// nodeBrokerSteps log no field that the releases of the cluster's level do not know.
-type nodeBrokerSteps struct {
-	once[*RegisterNodeBrokerResponse]
-	withTLS bool
-}
-
-func (s *nodeBrokerSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
-	if level := tx.Meta().FeatureLevel; s.withTLS && level < AccessLevel {
-		return nil, Errorf(UnsupportedFeatureLevel, "tls_endpoint: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", AccessLevel, level)
-	}
-	return s.once.Next(tx, nowMs)
-}
-
-// registerNodeBroker is the logged command.
-type registerNodeBroker struct{ request RegisterNodeBrokerRequest }
-
-func (*registerNodeBroker) Op() string { return "register-node-broker" }
-
-func (c *registerNodeBroker) fields() []any { return membersOf(&c.request) }
-
-// Apply writes one broker.
-func (c *registerNodeBroker) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	steps := logWhole(r)
+	steps.guard = func(tx *store.ReadTx) error { return needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != "") }
+	return steps
 }
 
 // decide goes by the rules of register-broker, for a broker without disks.
-func (c *registerNodeBroker) decide(tx *store.ReadTx, _ int64) (change[*RegisterNodeBrokerResponse], error) {
-	r := &c.request
+func (r *RegisterNodeBrokerRequest) decide(tx *store.ReadTx, _ int64) (change[*RegisterNodeBrokerResponse], error) {
 	id, old, err := nodeBroker(tx, r.NodeID)
 	answer := &RegisterNodeBrokerResponse{Error: None, BrokerID: id, BrokerEpoch: old.Epoch}
 	if err == nil && old.IncarnationID == r.IncarnationID && old.TLSEndpoint == "" && r.TLSEndpoint != "" {

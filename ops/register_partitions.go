@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,10 +42,7 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 			return err
 		}
 	}
-	if err := checkConfig("config", r.Config); err != nil {
-		return err
-	}
-	return atMost("partitions", len(r.Partitions), lim.Items)
+	return cmp.Or(checkConfig("config", r.Config), atMost("partitions", len(r.Partitions), lim.Items))
 }
 
 // Begin logs one entry, all or nothing.
@@ -187,12 +185,7 @@ func (c *registerPartitions) write(tx *store.WriteTx, t store.Topic, missing []*
 	if err := tx.PutTopic(c.request.TopicID, t); err != nil {
 		return err
 	}
-	for _, asked := range missing {
-		if err := c.register(tx, asked); err != nil {
-			return err
-		}
-	}
-	return nil
+	return each(missing, func(asked *RegisterPartition) error { return c.register(tx, asked) })
 }
 
 // register writes a partition whose ISR is its live replicas.

@@ -1,8 +1,10 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -112,13 +114,17 @@ func (o *Operation) IsInternal() bool { return o.NewRequest == nil }
 
 var registry = map[string]*Operation{}
 
+// commandNames has the operation of each type of command.
+var commandNames = map[reflect.Type]string{}
+
 func register(op Operation) *Operation {
 	if _, dup := registry[op.Name]; dup {
 		panic(fmt.Sprintf("operation %s is registered twice", op.Name))
 	}
-	if op.FeatureLevel == 0 {
-		op.FeatureLevel = 1
+	if op.IsWrite() {
+		commandNames[reflect.TypeOf(op.NewCommand())] = op.Name
 	}
+	op.FeatureLevel = cmp.Or(op.FeatureLevel, 1)
 	registry[op.Name] = &op
 	return &op
 }

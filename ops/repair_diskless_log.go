@@ -33,30 +33,15 @@ func (r *RepairDisklessLogRequest) Validate(lim Limits) error {
 
 // Begin logs entries of s.ItemRows partitions.
 func (r *RepairDisklessLogRequest) Begin(s Settings) Steps {
-	return &together[RepairLog, RepairedLog]{
-		items: r.Requests, budget: s.ItemRows, weigh: weightOne[RepairLog],
-		decide:  decideRepair,
-		command: func(items []RepairLog) Command { return &repairLogs{items} },
-		respond: func(answers []RepairedLog) any { return &RepairDisklessLogResponse{Responses: answers} },
-	}
+	return logItems(r.Requests, s.ItemRows, weightOne, func(answers []RepairedLog) any {
+		return &RepairDisklessLogResponse{Responses: answers}
+	})
 }
 
-// repairLogs is the logged command.
-type repairLogs struct{ items []RepairLog }
-
-func (*repairLogs) Op() string { return "repair-diskless-log" }
-
-func (c *repairLogs) fields() []any { return []any{&c.items} }
-
-// Apply rewrites one row an item of the command.
-func (c *repairLogs) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, decideRepair)
-}
-
-// decideRepair refuses a registered partition, whether its log has begun or not. Else it
+// decide refuses a registered partition, whether its log has begun or not. Else it
 // takes any offset that is not negative, also one above the high watermark: it is there
 // to mend what went wrong elsewhere.
-func decideRepair(tx *store.ReadTx, r *RepairLog, _ int64) (change[RepairedLog], error) {
+func (r *RepairLog) decide(tx *store.ReadTx, _ int64) (change[RepairedLog], error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	answer := RepairedLog{r.TopicID, r.Partition, None}
 	if _, registered, err := tx.Registration(key); err != nil || registered { // override-switch mends that
@@ -65,18 +50,13 @@ func decideRepair(tx *store.ReadTx, r *RepairLog, _ int64) (change[RepairedLog],
 	}
 	l, ok, err := tx.LiveLog(key)
 	switch {
-	case err != nil:
-		return change[RepairedLog]{}, err
 	case !ok:
 		answer.Error = UnknownTopicOrPartition
-		return change[RepairedLog]{answer: answer}, nil
 	case r.DisklessStartOffset < 0:
 		answer.Error = InvalidRequest
-		return change[RepairedLog]{answer: answer}, nil
+	case r.DisklessStartOffset != l.DisklessStartOffset:
+		l.DisklessStartOffset = r.DisklessStartOffset
+		return change[RepairedLog]{answer, putLog(key, l)}, nil
 	}
-	if r.DisklessStartOffset == l.DisklessStartOffset {
-		return change[RepairedLog]{answer: answer}, nil
-	}
-	l.DisklessStartOffset = r.DisklessStartOffset
-	return change[RepairedLog]{answer, putLog(key, l)}, nil
+	return change[RepairedLog]{answer: answer}, err
 }

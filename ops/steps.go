@@ -35,10 +35,16 @@ func applyDecided[A any](cmd decided[A], tx *store.WriteTx, nowMs int64) (any, e
 // change.
 type once[A any] struct {
 	command decided[A]
+	guard   func(*store.ReadTx) error // may refuse the request before it is decided; nil for none
 	answer  A
 }
 
 func (s *once[A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if s.guard != nil {
+		if err := s.guard(tx); err != nil {
+			return nil, err
+		}
+	}
 	c, err := s.command.decide(tx, nowMs)
 	if err != nil || c.write != nil {
 		return s.command, err
@@ -122,7 +128,7 @@ func (s *together[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		if changes {
 			return s.command(s.items[:n]), nil
 		}
-		s.take(answers)
+		s.Took(answers)
 	}
 	return nil, nil
 }
@@ -150,13 +156,9 @@ func (s *together[R, A]) read(tx *store.ReadTx, items []R, nowMs int64) (answers
 	return answers, false, nil
 }
 
-func (s *together[R, A]) take(answers []A) {
-	s.answers = append(s.answers, answers...)
-	s.items = s.items[len(answers):]
-}
-
 func (s *together[R, A]) Took(result any) bool {
-	s.take(result.([]A))
+	answers := result.([]A)
+	s.answers, s.items = append(s.answers, answers...), s.items[len(answers):]
 	return len(s.items) == 0
 }
 
@@ -165,17 +167,13 @@ func (s *together[R, A]) Answer() any { return s.respond(orEmpty(s.answers)) }
 // applyTogether carries out the items of one entry in order, each decided on
 // what the ones before it left.
 func applyTogether[R, A any](tx *store.WriteTx, items []R, nowMs int64, decide func(*store.ReadTx, *R, int64) (change[A], error)) (any, error) {
-	answers := make([]A, len(items))
-	for i := range items {
-		c, err := decide(&tx.ReadTx, &items[i], nowMs)
+	return answerEach(items, func(item *R) (A, error) {
+		c, err := decide(&tx.ReadTx, item, nowMs)
 		if err != nil {
-			return nil, err
+			return c.answer, err
 		}
-		if answers[i], err = c.apply(tx); err != nil {
-			return nil, err
-		}
-	}
-	return answers, nil
+		return c.apply(tx)
+	})
 }
 
 // weightOne counts every item alike.
@@ -194,4 +192,38 @@ func orEmpty[A any](list []A) []A {
 		return []A{}
 	}
 	return list
+}
+
+// each calls do for the items in order, up to the first error.
+func each[T any](items []T, do func(T) error) error {
+	for _, item := range items {
+		if err := do(item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// answerEach answers the items in order, up to the first error.
+func answerEach[R, A any](items []R, answer func(*R) (A, error)) (answers []A, err error) {
+	answers = make([]A, len(items))
+	for i := 0; i < len(items) && err == nil; i++ {
+		answers[i], err = answer(&items[i])
+	}
+	return answers, err
+}
+
+// firstRows collects what a scan finds, up to a limit.
+type firstRows[T any] struct {
+	limit int64
+	rows  []T
+	more  bool // one beyond the limit was found
+}
+
+// add says whether the scan is to go on.
+func (f *firstRows[T]) add(row T) bool {
+	if f.more = int64(len(f.rows)) >= f.limit; !f.more {
+		f.rows = append(f.rows, row)
+	}
+	return !f.more
 }

@@ -153,11 +153,7 @@ func isRetention(v string) bool {
 }
 
 func isCleanupPolicy(v string) bool {
-	switch v {
-	case "delete", "compact", "delete,compact", "compact,delete":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"delete", "compact", "delete,compact", "compact,delete"}, v)
 }
 
 // fixedConfig are the keys that do not change once a topic exists.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/cpnode/cpnode/store"
@@ -26,12 +27,7 @@ func firstOffset(tx *store.ReadTx, l *store.Log) (int64, error) {
 }
 
 // budget is a client's cap, of which 0 means none.
-func budget(limit int64) int64 {
-	if limit == 0 {
-		return math.MaxInt64
-	}
-	return limit
-}
+func budget(limit int64) int64 { return cmp.Or(limit, math.MaxInt64) }
 
 // trimmed is the result of an entry that cuts one log from the front.
 type trimmed struct {
@@ -53,6 +49,26 @@ func (t *trimmed) problem() Code {
 		return OffsetOutOfRange
 	}
 	return None
+}
+
+// trimming is what the Steps that cut one log have in common.
+type trimming struct {
+	rows  int64   // of an entry
+	left  int64   // of the client's cap
+	total trimmed // the last result, with the batches and bytes of all
+}
+
+// Took goes on while batches should go and the client's cap allows.
+func (s *trimming) Took(result any) bool {
+	t := result.(trimmed)
+	s.left -= t.batches
+	s.add(t)
+	return !t.more || s.left <= 0
+}
+
+func (s *trimming) add(t trimmed) {
+	t.batches, t.bytes = t.batches+s.total.batches, t.bytes+s.total.bytes
+	s.total = t
 }
 
 // cutOff is the clock at which the first part of an operation began: what is

@@ -32,12 +32,9 @@ func (r *ElectLeaderRequest) Begin(Settings) Steps { return logWhole(r) }
 
 func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (change[*ElectLeaderResponse], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	if err != nil {
-		return change[*ElectLeaderResponse]{}, err
-	}
 	reg, code := p.reg, p.problem
 	switch {
-	case code != None:
+	case err != nil || code != None:
 	case r.Election == ElectionUnclean:
 		code, err = p.electUnclean(tx, &reg)
 	default:

@@ -44,55 +44,34 @@ func (r *ListOffsetsRequest) Validate(lim Limits) error {
 
 // Query finds a timestamp by the groups of the log, not by its batches.
 func (r *ListOffsetsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &ListOffsetsResponse{Responses: make([]ListedOffset, len(r.Requests))}
-	for i := range r.Requests {
-		if err := r.Requests[i].find(tx, &answer.Responses[i]); err != nil {
-			return nil, err
-		}
-	}
-	return answer, nil
+	answers, err := answerEach(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx) })
+	return &ListOffsetsResponse{Responses: answers}, err
 }
 
-func (r *ListOffset) find(tx *store.ReadTx, a *ListedOffset) error {
-	*a = ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
+func (r *ListOffset) find(tx *store.ReadTx) (ListedOffset, error) {
+	a := ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
 	l, ok, err := tieredLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition})
-	if err != nil || !ok {
+	var b store.Batch
+	switch asked := r.Timestamp; {
+	case !ok:
 		a.Error = UnknownTopicOrPartition
-		return err
-	}
-	switch r.Timestamp {
-	case timestampLatest:
+	case asked == timestampLatest:
 		a.Offset = l.HighWatermark
-	case timestampEarliest:
+	case asked == timestampEarliest && l.RemoteLogStartOffset != store.Absent:
+		a.Offset = l.RemoteLogStartOffset
+	case asked == timestampEarliest, asked == timestampEarliestLocal:
 		a.Offset = l.LogStartOffset
-		if l.RemoteLogStartOffset != store.Absent {
-			a.Offset = l.RemoteLogStartOffset
-		}
-	case timestampEarliestLocal:
-		a.Offset = l.LogStartOffset
-	case timestampLatestTiered: // nothing is tiered as far as this state knows
-	default:
-		return r.search(tx, &l, a)
-	}
-	return nil
-}
-
-// search answers the timestamps that need a look at batches.
-func (r *ListOffset) search(tx *store.ReadTx, l *store.Log, a *ListedOffset) error {
-	if r.Timestamp == timestampMax {
-		b, ok, err := tx.MaxTimestampBatch(l)
-		if ok {
+	case asked == timestampLatestTiered: // nothing is tiered as far as this state knows
+	case asked == timestampMax:
+		if b, ok, err = tx.MaxTimestampBatch(&l); ok {
 			a.Timestamp, a.Offset = b.Timestamp(), b.LastOffset
 		}
-		return err
-	}
-	if r.Timestamp < 0 {
+	case asked < 0:
 		a.Error = UnsupportedVersion
-		return nil
+	default:
+		if b, ok, err = tx.FirstBatchAtOrAfter(&l, asked); ok {
+			a.Timestamp, a.Offset = b.Timestamp(), max(b.BaseOffset, l.LogStartOffset)
+		}
 	}
-	b, ok, err := tx.FirstBatchAtOrAfter(l, r.Timestamp)
-	if ok {
-		a.Timestamp, a.Offset = b.Timestamp(), max(b.BaseOffset, l.LogStartOffset)
-	}
-	return err
+	return a, err
 }

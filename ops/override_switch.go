@@ -102,19 +102,15 @@ func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*Ov
 	if answer.Error != None || r.DryRun {
 		return change[*OverrideSwitchResponse]{answer: answer}, nil
 	}
-	blocked := false
+	var kept keeper
 	if ok {
-		kept, err := keeperOf(tx, key, &l, store.TierDoubt{})
-		if err != nil {
-			return none, err
-		}
-		blocked = kept.blocked
+		kept, err = keeperOf(tx, key, &l, store.TierDoubt{})
 	}
-	if !blocked && !reg.TwoLineages {
-		return change[*OverrideSwitchResponse]{answer: answer}, nil
+	if err != nil || !kept.blocked && !reg.TwoLineages {
+		return change[*OverrideSwitchResponse]{answer: answer}, err
 	}
 	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error {
-		if blocked {
+		if kept.blocked {
 			l.RemoteCleaned = tx.Meta().Doubt.Index + 1
 			if err := tx.PutLog(key, l); err != nil || !reg.TwoLineages {
 				return err

@@ -70,8 +70,7 @@ func (c *registerPartitions) decide(tx *store.ReadTx, nowMs int64) (change[*Regi
 	if err != nil {
 		return change[*RegisterPartitionsResponse]{}, err
 	}
-	refusal, err := c.check(tx, &t, known)
-	if err != nil || refusal != nil {
+	if refusal, err := c.check(tx, &t, known); err != nil || refusal != nil {
 		return change[*RegisterPartitionsResponse]{answer: refusal}, err
 	}
 	done := &RegisterPartitionsResponse{Error: None}

@@ -43,11 +43,8 @@ type ACL struct {
 
 // Access is the row, or the zero one.
 func (tx *ReadTx) Access() (Access, error) {
-	payload, ok, err := tx.get(bucketAccess, metaKey)
-	if err != nil || !ok {
-		return Access{}, err
-	}
-	return decodeAccess(metaKey, payload)
+	a, _, err := getRow(tx, bucketAccess, metaKey, decodeAccess)
+	return a, err
 }
 
 // ChangeAccess writes the row as change leaves it, with the next version.
@@ -67,12 +64,7 @@ func (tx *ReadTx) User(name string) (User, bool, error) {
 	if name == "" {
 		return User{}, false, nil
 	}
-	payload, ok, err := tx.get(bucketUsers, []byte(name))
-	if err != nil || !ok {
-		return User{}, false, err
-	}
-	u, err := decodeUser([]byte(name), payload)
-	return u, err == nil, err
+	return getRow(tx, bucketUsers, []byte(name), decodeUser)
 }
 
 // Users calls fn for each user, by name.

@@ -144,9 +144,7 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	}
 	l.HighWatermark = b.LastOffset + 1
 	l.ByteSize += b.ByteSize
-	if err := tx.countTime(l, &b); err != nil {
-		return err
-	}
+	tx.countTime(l, &b)
 	l.NextRow++
 	if l.NextRow%blockRows == 0 {
 		tx.closeTail(l.ID)

@@ -5,23 +5,13 @@ func (tx *ReadTx) Broker(id int32) (Broker, bool, error) { return tx.brokers.rea
 
 // Brokers calls fn for each broker, by id, until it returns false.
 func (tx *ReadTx) Brokers(fn func(id int32, b *Broker) bool) error {
-	if tx.write != nil {
-		tx.brokers.flush(tx.write)
-	}
-	return tx.scan(bucketBrokers, nil, func(key, payload []byte) (bool, error) {
-		b, err := decodeBroker(key, payload)
-		return err == nil && fn(decodeBrokerKey(key), &b), err
-	})
+	return tx.brokers.scan(tx, nil, 0, func(key []byte, b *Broker) (bool, error) { return fn(decodeBrokerKey(key), b), nil })
 }
 
 // PutBroker writes the row of a broker.
 func (tx *WriteTx) PutBroker(id int32, b Broker) error {
 	tx.changed(rowRef{kind: KindBroker, broker: id})
-	created, err := tx.brokers.write(tx, id, b)
-	if created {
-		tx.meta.Totals.Brokers++
-	}
-	return err
+	return tx.brokers.write(tx, id, b)
 }
 
 // NextBrokerEpoch is an epoch that no broker has had.

@@ -193,8 +193,19 @@ func (c *checker) scan(b bucket, keySize int, fn func(key, payload []byte) error
 	}
 }
 
-// expect counts an index row that must exist, and compares it.
-func (c *checker) expect(b bucket, key, payload []byte) {
+// scanDecoded is scan of the rows that decode; the others are problems.
+func scanDecoded[V any](c *checker, b bucket, keySize int, decode func(key, payload []byte) (V, error), fn func(key []byte, v V)) {
+	c.scan(b, keySize, func(key, payload []byte) error {
+		v, err := decode(key, payload)
+		if err == nil {
+			fn(key, v)
+		}
+		return err
+	})
+}
+
+// indexRow counts an index row that must exist, and reads it. The scan of its bucket tells of a damaged one.
+func (c *checker) indexRow(b bucket, key []byte) (payload []byte, ok bool) {
 	c.index[b]++
 	var row []byte
 	if rows := c.tx.Bucket([]byte(b.String())); rows != nil {
@@ -202,9 +213,14 @@ func (c *checker) expect(b bucket, key, payload []byte) {
 	}
 	if row == nil {
 		c.problem("bucket %s, key %x: row is missing", b, key)
-		return
 	}
-	if got, err := openRow(b, key, row); err == nil && !bytes.Equal(got, payload) {
+	payload, err := openRow(b, key, row)
+	return payload, err == nil
+}
+
+// expect compares such a row.
+func (c *checker) expect(b bucket, key, payload []byte) {
+	if got, ok := c.indexRow(b, key); ok && !bytes.Equal(got, payload) {
 		c.problem("bucket %s, key %x: row holds %x instead of %x", b, key, got, payload)
 	}
 }
@@ -217,18 +233,14 @@ func (c *checker) has(b bucket, key []byte) bool {
 // checkIndexes finds rows that nothing asked for: every row that must exist was
 // looked up, so the numbers tell.
 func (c *checker) checkIndexes() {
-	for _, index := range []struct {
-		bucket  bucket
-		keySize int
-	}{
-		{bucketTopicNames, 0}, {bucketDeletedLogs, deletedLogKeySize}, {bucketBatchTimes, batchTimeKeySize},
-		{bucketFileKeys, 0}, {bucketDeletingFiles, deletingKeySize}, {bucketFenceTimes, 0},
-		{bucketReplicas, replicaKeySize}, {bucketTrash, trashKeySize}, {bucketGatheredFiles, deletingKeySize},
+	for _, b := range []bucket{
+		bucketTopicNames, bucketDeletedLogs, bucketBatchTimes, bucketFileKeys, bucketDeletingFiles, bucketFenceTimes,
+		bucketReplicas, bucketTrash, bucketGatheredFiles,
 	} {
 		var rows int64
-		c.scan(index.bucket, index.keySize, func([]byte, []byte) error { rows++; return nil })
-		if rows != c.index[index.bucket] {
-			c.problem("bucket %s has %d rows, should have %d", index.bucket, rows, c.index[index.bucket])
+		c.scan(b, max(0, dumpTable[b].keySize), func([]byte, []byte) error { rows++; return nil })
+		if rows != c.index[b] {
+			c.problem("bucket %s has %d rows, should have %d", b, rows, c.index[b])
 		}
 	}
 }

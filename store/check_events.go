@@ -10,11 +10,7 @@ import (
 func (c *checker) checkEvents() {
 	last := Event{Index: c.meta.EventsFrom}
 	seen := epochHistory{checker: c, brokers: map[int32]int64{}, registrations: map[TopicID]map[int32]epochs{}}
-	c.scan(bucketEvents, eventKeySize, func(key, payload []byte) error {
-		e, err := decodeEvent(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketEvents, eventKeySize, decodeEvent, func(_ []byte, e Event) {
 		if e.Index <= last.Index || last.Seq > 0 && e.Seq != last.Seq+1 {
 			c.problem("event %d at entry %d follows event %d at entry %d", e.Seq, e.Index, last.Seq, last.Index)
 		}
@@ -22,7 +18,6 @@ func (c *checker) checkEvents() {
 			seen.follow(&e.Changes[i], e.Index)
 		}
 		last = e
-		return nil
 	})
 	if last.Seq != c.meta.LastEventSeq || last.Index > c.meta.AppliedIndex {
 		c.problem("the last event is %d at entry %d, should be %d and applied by entry %d", last.Seq, last.Index, c.meta.LastEventSeq, c.meta.AppliedIndex)

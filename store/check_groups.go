@@ -26,15 +26,10 @@ func (c *checker) checkGroups() {
 		}
 		return nil
 	})
-	c.scan(bucketGroupOffsets, groupOffsetKeySize, func(key, payload []byte) error {
-		o, err := decodeGroupOffset(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketGroupOffsets, groupOffsetKeySize, decodeGroupOffset, func(key []byte, o GroupOffset) {
 		c.totals.GroupOffsets++
 		if k := decodeGroupOffsetKey(key); !groups[k.group] || uint64(o.GroupEpoch) > c.meta.LastEpoch || o.GroupEpoch < int64(k.group) {
 			c.problem("offset of group %d in %s-%d: there is no such group, or its epoch %d was never the group's", k.group, k.log.Topic, k.log.Partition, o.GroupEpoch)
 		}
-		return nil
 	})
 }

@@ -21,11 +21,7 @@ type logCheck struct {
 
 func (c *checker) checkLogs() {
 	c.lists, c.logByKey = map[uint64]*logCheck{}, map[LogKey]*logCheck{}
-	c.scan(bucketLogs, logKeySize, func(key, payload []byte) error {
-		l, err := decodeLog(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketLogs, logKeySize, decodeLog, func(key []byte, l Log) {
 		k := decodeLogKey(key)
 		c.logByKey[k] = c.checkList(k, l)
 		for n := 1; n <= MergeLevels && l.merged != nil; n++ {
@@ -40,7 +36,6 @@ func (c *checker) checkLogs() {
 			c.problem("log %s-%d: remote storage was vouched for after index %d, the state was set back at %d", k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
 		}
 		c.checkLogOfTopic(k, &l)
-		return nil
 	})
 	for _, id := range slices.SortedFunc(maps.Keys(c.topics), TopicID.Compare) {
 		if t := c.topics[id]; t.counted != t.Logs || t.Deleted && t.Logs == 0 {
@@ -156,20 +151,13 @@ func (c *checker) checkTime(l *logCheck, level int, size uint64, b *Batch) {
 	if (l.row+1)%size != 0 {
 		return
 	}
-	c.index[bucketBatchTimes]++
 	key := appendBatchTimeKey(nil, l.ID, level, l.row/size)
-	row := c.tx.Bucket([]byte(bucketBatchTimes.String())).Get(key)
-	if row == nil {
-		c.problem("bucket batch_times, key %x: row is missing", key)
+	payload, ok := c.indexRow(bucketBatchTimes, key)
+	if !ok {
 		return
 	}
-	payload, err := openRow(bucketBatchTimes, key, row)
+	stored, err := decodeTimeGroup(key, payload)
 	if err != nil {
-		return // the scan of the bucket says so
-	}
-	r := rowReader{buf: payload}
-	stored := readTimeGroup(&r)
-	if err := r.done(bucketBatchTimes, key); err != nil {
 		c.problem("%v", err)
 		return
 	}

@@ -10,11 +10,7 @@ type topicCheck struct {
 
 func (c *checker) checkTopics() {
 	c.topics = map[TopicID]*topicCheck{}
-	c.scan(bucketTopics, topicKeySize, func(key, payload []byte) error {
-		t, err := decodeTopic(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketTopics, topicKeySize, decodeTopic, func(key []byte, t Topic) {
 		c.topics[TopicID(key)] = &topicCheck{Topic: t}
 		if t.InTrash() {
 			c.expect(bucketTrash, appendTrashKey(nil, t.PurgeAt, TopicID(key)), nil)
@@ -27,17 +23,12 @@ func (c *checker) checkTopics() {
 			// One live topic a name: the row of the name can point at one only.
 			c.expect(bucketTopicNames, []byte(t.Name), key)
 		}
-		return nil
 	})
 }
 
 // checkFiles recounts the references, and what each file needs in the indexes.
 func (c *checker) checkFiles() {
-	c.scan(bucketFiles, fileKeySize, func(key, payload []byte) error {
-		f, err := decodeFile(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketFiles, fileKeySize, decodeFile, func(key []byte, f File) {
 		if f.ID > c.meta.LastFileID {
 			c.problem("file %d: id is above the last one given, %d", f.ID, c.meta.LastFileID)
 		}
@@ -60,7 +51,6 @@ func (c *checker) checkFiles() {
 			c.problem("file %d: state %d with batch_count %d", f.ID, f.State, f.BatchCount)
 		}
 		c.expect(bucketFileKeys, []byte(f.ObjectKey), key)
-		return nil
 	})
 	for _, id := range sortedKeys(c.inline) {
 		c.problem("file %d: has bytes in the state, and is not inline", id)

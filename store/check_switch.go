@@ -7,11 +7,7 @@ import (
 
 func (c *checker) checkBrokers() {
 	epochs, nodes := map[int64]int32{}, map[string]int32{}
-	c.scan(bucketBrokers, brokerKeySize, func(key, payload []byte) error {
-		b, err := decodeBroker(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketBrokers, brokerKeySize, decodeBroker, func(key []byte, b Broker) {
 		c.totals.Brokers++
 		id := decodeBrokerKey(key)
 		if _, twice := epochs[b.Epoch]; twice || b.Epoch < 1 || uint64(b.Epoch) > c.meta.LastEpoch {
@@ -22,23 +18,18 @@ func (c *checker) checkBrokers() {
 			c.problem("broker %d: walk %s with fenced %t", id, b.Walk.Kind, b.Fenced)
 		}
 		if b.NodeID == "" {
-			return nil
+			return
 		}
 		if other, twice := nodes[b.NodeID]; twice || b.Walk.Kind != WalkNone {
 			c.problem("broker %d of node %s: has a walk, or the node is broker %d too", id, b.NodeID, other)
 		}
 		nodes[b.NodeID] = id
-		return nil
 	})
 }
 
 func (c *checker) checkRegistrations() {
 	c.registrations = map[LogKey]Registration{}
-	c.scan(bucketRegistrations, logKeySize, func(key, payload []byte) error {
-		r, err := decodeRegistration(key, payload)
-		if err != nil {
-			return err
-		}
+	scanDecoded(c, bucketRegistrations, logKeySize, decodeRegistration, func(key []byte, r Registration) {
 		k := decodeLogKey(key)
 		c.registrations[k] = r
 		c.totals.Registrations++
@@ -53,7 +44,6 @@ func (c *checker) checkRegistrations() {
 		for _, id := range r.Replicas {
 			c.expect(bucketReplicas, appendReplicaKey(nil, id, k), appendBool(nil, r.InISR(id)))
 		}
-		return nil
 	})
 	counted := map[TopicID]int64{}
 	for k := range c.registrations {

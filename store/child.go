@@ -147,21 +147,25 @@ const (
 
 // Check is Check in a child process. A child that dies is a file that is
 // damaged: the report says so.
-func (c Child) Check(ctx context.Context, path string) (Report, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Report{}, err
-	}
-	limit := checkTimeBase + time.Duration(info.Size()/checkBytesPerTime)*time.Second
-	result, err := c.Run(ctx, limit, "check", path)
-	if errors.Is(err, ErrChildDied) {
+func (c Child) Check(ctx context.Context, path string) (r Report, err error) {
+	if err = c.examine(ctx, &r, "check", path); errors.Is(err, ErrChildDied) {
 		return Report{Problems: []string{err.Error()}}, nil
 	}
+	return r, err
+}
+
+// examine runs a task that reads the whole file at path, and decodes its result.
+func (c Child) examine(ctx context.Context, into any, task, path string, more ...string) error {
+	info, err := os.Stat(path)
 	if err != nil {
-		return Report{}, err
+		return err
 	}
-	var r Report
-	return r, json.Unmarshal(result, &r)
+	limit := checkTimeBase + time.Duration(info.Size()/checkBytesPerTime)*time.Second
+	result, err := c.Run(ctx, limit, task, append([]string{path}, more...)...)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(result, into)
 }
 
 // CheckInChild is Check in a child process of this executable.

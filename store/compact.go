@@ -96,9 +96,7 @@ func copyBucket(from *bbolt.Bucket, db *bbolt.DB, b bucket) error {
 			if err != nil {
 				return err
 			}
-			if to.FillPercent = bucketTable[b].fill; to.FillPercent < compactFill {
-				to.FillPercent = compactFill
-			}
+			to.FillPercent = max(bucketTable[b].fill, compactFill)
 			for n := 0; key != nil && n < compactRows; n++ {
 				if err := to.Put(key, row); err != nil {
 					return err

@@ -15,12 +15,7 @@ import (
 // hash is fast, not cryptographic.
 type Digest struct{ hi, lo uint64 }
 
-func (d Digest) String() string {
-	var b [16]byte
-	binary.BigEndian.PutUint64(b[:], d.hi)
-	binary.BigEndian.PutUint64(b[8:], d.lo)
-	return hex.EncodeToString(b[:])
-}
+func (d Digest) String() string { return fmt.Sprintf("%016x%016x", d.hi, d.lo) }
 
 // MarshalText is String.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }

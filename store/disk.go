@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/cpnode/cpnode/internal/durable"
 )
 
 // disk makes every change to files but those that bbolt makes within a
@@ -99,12 +101,8 @@ func (d disk) remove(path string) error {
 
 // syncDir makes the names of the directory that path is in durable.
 func (d disk) syncDir(path string) error {
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
+	if err := d.saw(Change{Op: OpSyncDir, Path: filepath.Dir(path)}); err != nil {
 		return err
 	}
-	if err := d.saw(Change{Op: OpSyncDir, Path: filepath.Dir(path)}); err != nil {
-		return errors.Join(err, dir.Close())
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.Sync(durable.Machine, filepath.Dir(path))
 }

@@ -2,10 +2,7 @@ package store
 
 import (
 	"encoding/hex"
-	"errors"
 	"fmt"
-
-	"go.etcd.io/bbolt"
 )
 
 // Row is one row of a state, decoded for people and tools. Of a block of batches
@@ -22,50 +19,29 @@ type Row struct {
 // which wraps ErrCorrupt or ErrSchema when it is the file's. Damage of the pages
 // can make bbolt panic: check the file in a child before.
 func Dump(path string, head func(Meta) error, row func(Row) error) error {
-	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: defaultLockTimeout})
-	if err != nil {
+	return viewFile(path, func(tx *ReadTx) error {
+		err := head(tx.meta)
+		for b := bucketMeta + 1; b < bucketCount && err == nil; b++ {
+			err = dumpBucket(tx, b, row)
+		}
 		return err
-	}
-	err = db.View(func(btx *bbolt.Tx) error {
-		meta, err := layoutOf(btx)
-		if err != nil {
-			return err
-		}
-		if err := head(meta); err != nil {
-			return err
-		}
-		for b := bucketMeta + 1; b < bucketCount; b++ {
-			if err := dumpBucket(btx, b, row); err != nil {
-				return err
-			}
-		}
-		return nil
 	})
-	return errors.Join(err, db.Close())
 }
 
-func dumpBucket(btx *bbolt.Tx, b bucket, row func(Row) error) error {
+func dumpBucket(tx *ReadTx, b bucket, row func(Row) error) error {
 	d := dumpTable[b]
-	rows := btx.Bucket([]byte(b.String()))
-	if rows == nil {
-		return nil
-	}
-	return rows.ForEach(func(key, sealed []byte) error {
+	return tx.scan(b, nil, func(key, payload []byte) (bool, error) {
 		if d.keySize > 0 && len(key) != d.keySize || len(key) < -d.keySize {
-			return corrupt(b, key, "wrong length of key")
-		}
-		payload, err := openRow(b, key, sealed)
-		if err != nil {
-			return err
+			return false, corrupt(b, key, "wrong length of key")
 		}
 		if b == bucketBatches {
-			return dumpBlock(key, payload, row)
+			return true, dumpBlock(key, payload, row)
 		}
 		value, err := d.value(key, payload)
 		if err != nil {
-			return err
+			return false, err
 		}
-		return row(Row{Bucket: b.String(), Key: d.key(key), Value: value})
+		return true, row(Row{Bucket: b.String(), Key: d.key(key), Value: value})
 	})
 }
 
@@ -238,9 +214,8 @@ func mergedValues(l *Log) []values {
 }
 
 func batchTimeValues(key, payload []byte) (values, error) {
-	r := rowReader{buf: payload}
-	g := readTimeGroup(&r)
-	return values{"max_timestamp": g.max, "base_offset": g.base}, r.done(bucketBatchTimes, key)
+	g, err := decodeTimeGroup(key, payload)
+	return values{"max_timestamp": g.max, "base_offset": g.base}, err
 }
 
 func fileValues(key, payload []byte) (values, error) {
@@ -284,7 +259,6 @@ func producerValues(key, payload []byte) (values, error) {
 }
 
 func fenceValues(key, payload []byte) (values, error) {
-	r := rowReader{buf: payload}
-	until := r.int()
-	return values{"fenced_until": until}, r.done(bucketFences, key)
+	until, err := decodeFence(key, payload)
+	return values{"fenced_until": until}, err
 }

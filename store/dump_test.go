@@ -87,5 +87,5 @@ func TestDumpStopsAtDamage(t *testing.T) {
 }
 
 func dumpOf(db *bbolt.DB, row func(Row) error) error {
-	return db.View(func(tx *bbolt.Tx) error { return dumpBucket(tx, bucketFences, row) })
+	return db.View(func(tx *bbolt.Tx) error { return dumpBucket(&ReadTx{btx: tx}, bucketFences, row) })
 }

@@ -70,8 +70,7 @@ type rowRef struct {
 }
 
 func compareRefs(a, b rowRef) int {
-	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.broker, b.broker),
-		a.log.Topic.Compare(b.log.Topic), cmp.Compare(a.log.Partition, b.log.Partition))
+	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.broker, b.broker), compareLogKeys(a.log, b.log))
 }
 
 func topicRef(id TopicID) rowRef { return rowRef{kind: KindTopic, log: LogKey{Topic: id}} }
@@ -93,30 +92,23 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 	return tx.putEvent(index, slices.Compact(refs))
 }
 
-func (tx *WriteTx) putEvent(index uint64, refs []rowRef) (err error) {
+func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 	tx.meta.LastEventSeq++
 	b := binary.AppendUvarint(tx.arena.buf(64+128*len(refs)), tx.meta.LastEventSeq)
 	b = binary.AppendUvarint(b, uint64(len(refs)))
 	for _, ref := range refs {
-		if b, err = tx.appendChange(b, ref); err != nil {
+		key, row, err := tx.changedRow(ref)
+		if err != nil {
 			return err
 		}
+		b = append(b, byte(ref.kind))
+		b = appendString(appendString(b, string(key)), string(row))
 	}
-	if err := tx.put(bucketEvents, appendID(nil, index), b); err != nil {
-		return err
-	}
+	tx.putRaw(bucketEvents, appendID(nil, index), b)
 	return tx.trimEvents()
 }
 
-// appendChange appends the row that ref names as it is now.
-func (tx *WriteTx) appendChange(b []byte, ref rowRef) ([]byte, error) {
-	key, row, err := tx.changedRow(ref)
-	b = append(b, byte(ref.kind))
-	b = appendString(b, string(key))
-	return appendString(b, string(row)), err
-}
-
-// changedRow is the key and the row of a change.
+// changedRow is the key and the row of a change, as it is now.
 func (tx *WriteTx) changedRow(ref rowRef) (key, row []byte, err error) {
 	if ref.kind == KindBroker {
 		broker, _, err := tx.Broker(ref.broker)
@@ -157,12 +149,7 @@ func (tx *WriteTx) trimEvents() error {
 }
 
 // EventHistory is how many events the state keeps.
-func (tx *ReadTx) EventHistory() uint64 {
-	if tx.meta.EventHistory == 0 {
-		return DefaultEventHistory
-	}
-	return tx.meta.EventHistory
-}
+func (tx *ReadTx) EventHistory() uint64 { return cmp.Or(tx.meta.EventHistory, DefaultEventHistory) }
 
 // SetEventHistory sets how many events are kept, at least 1. A shorter history is
 // reached over the events that follow.

@@ -5,15 +5,12 @@ import "encoding/binary"
 // Fence is until when (exclusive, Unix ms) commits of an object key are refused.
 // An expired fence may still have its row: compare with the clock.
 func (tx *ReadTx) Fence(objectKey string) (untilMs int64, ok bool, err error) {
-	key := []byte(objectKey)
-	payload, ok, err := tx.get(bucketFences, key)
-	if err != nil || !ok {
-		return 0, false, err
-	}
+	return getRow(tx, bucketFences, []byte(objectKey), decodeFence)
+}
+
+func decodeFence(key, payload []byte) (untilMs int64, err error) {
 	r := rowReader{buf: payload}
-	untilMs = r.int()
-	err = r.done(bucketFences, key)
-	return untilMs, err == nil, err
+	return r.int(), r.done(bucketFences, key)
 }
 
 // PutFence fences an object key until the given time, whatever was set before.
@@ -23,9 +20,7 @@ func (tx *WriteTx) PutFence(objectKey string, untilMs int64) error {
 	}
 	tx.changes++
 	tx.meta.Totals.Fences++
-	if err := tx.put(bucketFences, []byte(objectKey), binary.AppendVarint(tx.arena.buf(16), untilMs)); err != nil {
-		return err
-	}
+	tx.putNew(bucketFences, []byte(objectKey), binary.AppendVarint(tx.arena.buf(16), untilMs))
 	tx.putRaw(bucketFenceTimes, appendFenceTimeKey(nil, untilMs, objectKey), nil)
 	return nil
 }

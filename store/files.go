@@ -13,21 +13,15 @@ func (tx *ReadTx) FileByKey(objectKey string) (File, bool, error) {
 	if len(payload) != fileKeySize {
 		return File{}, false, corrupt(bucketFileKeys, key, "not a file id")
 	}
-	f, ok, err := tx.File(decodeID(payload))
-	if err == nil && !ok {
-		err = corrupt(bucketFileKeys, key, "file is missing")
-	}
-	return f, ok, err
+	f, err := tx.files.referred(tx, decodeID(payload), bucketFileKeys, key, "file is missing")
+	return f, err == nil, err
 }
 
 // ObjectKey is the object key of a file that a batch refers to.
 func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 	key := appendID(tx.key[:0], fileID)
 	if tx.write != nil {
-		f, ok, err := tx.File(fileID)
-		if err == nil && !ok {
-			err = corrupt(bucketFiles, key, "file of a batch is missing")
-		}
+		f, err := tx.files.referred(tx, fileID, bucketFiles, key, "file of a batch is missing")
 		return f.ObjectKey, err
 	}
 	payload, ok, err := tx.get(bucketFiles, key)
@@ -48,13 +42,7 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 // Files calls fn for each file with an id above after, in order of id, until it
 // returns false.
 func (tx *ReadTx) Files(after uint64, fn func(*File) bool) error {
-	if tx.write != nil {
-		tx.files.flush(tx.write)
-	}
-	return tx.scan(bucketFiles, appendID(nil, after+1), func(key, payload []byte) (bool, error) {
-		f, err := decodeFile(key, payload)
-		return err == nil && fn(&f), err
-	})
+	return tx.files.scan(tx, appendID(nil, after+1), 0, func(_ []byte, f *File) (bool, error) { return fn(f), nil })
 }
 
 // NextFileID takes the next file id.
@@ -95,7 +83,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 		return corrupt(bucketFiles, appendID(nil, id), "file to extend is missing or has no batch")
 	}
 	f.BatchCount += batches
-	if _, err := tx.files.write(tx, id, f); err != nil {
+	if err := tx.files.write(tx, id, f); err != nil {
 		return err
 	}
 	return tx.put(bucketReplays, appendID(tx.arena.buf(fileKeySize), id), appendReplay(tx.arena.buf(160), &p))
@@ -139,17 +127,14 @@ func (tx *ReadTx) markedFiles(index bucket, beforeMs int64, fn func(*File) bool)
 		if due := decodeTime(k) < beforeMs; !due {
 			return false, nil
 		}
-		f, ok, err := tx.File(decodeID(k[8:]))
-		if err == nil && !ok {
-			err = corrupt(index, k, "file is missing")
-		}
+		f, err := tx.files.referred(tx, decodeID(k[8:]), index, k, "file is missing")
 		return err == nil && fn(&f), err
 	})
 }
 
 // ForgetFile removes a file in state deleting or gathered, and its replay.
 func (tx *WriteTx) ForgetFile(f *File) error {
-	if _, err := tx.files.remove(tx, f.ID); err != nil {
+	if err := tx.files.remove(tx, f.ID); err != nil {
 		return err
 	}
 	if err := tx.delete(bucketFileKeys, []byte(f.ObjectKey)); err != nil {
@@ -172,13 +157,7 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 
 // Replay is what was kept of the commit that made a file.
 func (tx *ReadTx) Replay(fileID uint64) (Replay, bool, error) {
-	key := appendID(tx.key[:0], fileID)
-	payload, ok, err := tx.get(bucketReplays, key)
-	if err != nil || !ok {
-		return Replay{}, false, err
-	}
-	p, err := decodeReplay(key, payload)
-	return p, err == nil, err
+	return getRow(tx, bucketReplays, appendID(tx.key[:0], fileID), decodeReplay)
 }
 
 // Replays calls fn with the file id and time of each replay, oldest first, until

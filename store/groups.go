@@ -11,25 +11,14 @@ func (tx *ReadTx) Group(id string) (Group, bool, error) { return tx.groups.read(
 // Groups calls fn for each group from an id on, by id, until it returns false. fn must not
 // write groups.
 func (tx *ReadTx) Groups(from string, fn func(id string, g *Group) (bool, error)) error {
-	if tx.write != nil {
-		tx.groups.flush(tx.write)
-	}
-	return tx.scan(bucketGroups, appendGroupKey(nil, from), func(key, payload []byte) (bool, error) {
-		g, err := decodeGroup(key, payload)
-		if err != nil {
-			return false, err
-		}
-		return fn(decodeGroupKey(key), &g)
+	return tx.groups.scan(tx, appendGroupKey(nil, from), 0, func(key []byte, g *Group) (bool, error) {
+		return fn(decodeGroupKey(key), g)
 	})
 }
 
 // PutGroup writes the row of a group.
 func (tx *WriteTx) PutGroup(id string, g Group) error {
-	created, err := tx.groups.write(tx, id, g)
-	if created {
-		tx.meta.Totals.Groups++
-	}
-	return err
+	return tx.groups.write(tx, id, g)
 }
 
 // DropGroup removes a group, whose offsets must be gone, with its state.
@@ -37,11 +26,7 @@ func (tx *WriteTx) DropGroup(id string, g Group) error {
 	if err := tx.PutGroupState(g.ID, nil); err != nil {
 		return err
 	}
-	removed, err := tx.groups.remove(tx, id)
-	if removed {
-		tx.meta.Totals.Groups--
-	}
-	return err
+	return tx.groups.remove(tx, id)
 }
 
 // NextGroupEpoch is an epoch that no group and no broker has had.
@@ -76,36 +61,18 @@ func (tx *ReadTx) GroupOffset(group uint64, k LogKey) (GroupOffset, bool, error)
 // GroupOffsets calls fn for each partition that a group has committed, from a key on, in
 // order of topic id and partition, until it returns false. fn must not write offsets.
 func (tx *ReadTx) GroupOffsets(group uint64, from LogKey, fn func(LogKey, *GroupOffset) (bool, error)) error {
-	if tx.write != nil {
-		tx.groupOffsets.flush(tx.write)
-	}
 	start := appendGroupOffsetKey(nil, groupOffsetKey{group, from})
-	return tx.scan(bucketGroupOffsets, start, func(key, payload []byte) (bool, error) {
-		if !bytes.HasPrefix(key, start[:8]) {
-			return false, nil
-		}
-		o, err := decodeGroupOffset(key, payload)
-		if err != nil {
-			return false, err
-		}
-		return fn(decodeGroupOffsetKey(key).log, &o)
+	return tx.groupOffsets.scan(tx, start, groupStateKeySize, func(key []byte, o *GroupOffset) (bool, error) {
+		return fn(decodeGroupOffsetKey(key).log, o)
 	})
 }
 
 // PutGroupOffset writes how far a group has read a partition.
 func (tx *WriteTx) PutGroupOffset(group uint64, k LogKey, o GroupOffset) error {
-	created, err := tx.groupOffsets.write(tx, groupOffsetKey{group, k}, o)
-	if created {
-		tx.meta.Totals.GroupOffsets++
-	}
-	return err
+	return tx.groupOffsets.write(tx, groupOffsetKey{group, k}, o)
 }
 
 // DropGroupOffset forgets it.
 func (tx *WriteTx) DropGroupOffset(group uint64, k LogKey) error {
-	removed, err := tx.groupOffsets.remove(tx, groupOffsetKey{group, k})
-	if removed {
-		tx.meta.Totals.GroupOffsets--
-	}
-	return err
+	return tx.groupOffsets.remove(tx, groupOffsetKey{group, k})
 }

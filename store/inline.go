@@ -108,10 +108,7 @@ func (tx *ReadTx) InlineFiles(fn func(f *File, logs []LogKey) bool) error {
 		if err != nil {
 			return false, err
 		}
-		f, ok, err := tx.File(decodeID(key))
-		if err == nil && !ok {
-			err = corrupt(bucketInlineFiles, key, "file is missing")
-		}
+		f, err := tx.files.referred(tx, decodeID(key), bucketInlineFiles, key, "file is missing")
 		return err == nil && fn(&f, logs), err
 	})
 }

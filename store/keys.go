@@ -73,8 +73,7 @@ func appendDeletedLogKey(b []byte, deletedAt int64, k LogKey) []byte {
 }
 
 func appendBatchKey(b []byte, logID uint64, baseOffset int64) []byte {
-	b = binary.BigEndian.AppendUint64(b, logID)
-	return binary.BigEndian.AppendUint64(b, uint64(baseOffset))
+	return appendID(appendID(b, logID), uint64(baseOffset))
 }
 
 func decodeBatchKey(b []byte) (logID uint64, baseOffset int64) {
@@ -96,8 +95,7 @@ func appendDeletingKey(b []byte, markedAt int64, fileID uint64) []byte {
 }
 
 func appendProducerKey(b []byte, logID uint64, producerID int64) []byte {
-	b = binary.BigEndian.AppendUint64(b, logID)
-	return binary.BigEndian.AppendUint64(b, uint64(producerID))
+	return appendID(appendID(b, logID), uint64(producerID))
 }
 
 func decodeProducerKey(b []byte) (logID uint64, producerID int64) {

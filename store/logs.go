@@ -18,19 +18,9 @@ func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 // LogsOfTopic calls fn for each log of the topic with a partition above after,
 // in order of partition, until it returns false; -1 is below all partitions.
 func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bool, error)) error {
-	if tx.write != nil {
-		tx.logs.flush(tx.write)
-	}
 	var room [logKeySize]byte
-	return tx.scan(bucketLogs, appendLogKey(room[:0], LogKey{id, after + 1}), func(key, payload []byte) (bool, error) {
-		if !bytes.HasPrefix(key, id[:]) {
-			return false, nil
-		}
-		l, err := decodeLog(key, payload)
-		if err != nil {
-			return false, err
-		}
-		return fn(decodeLogKey(key), &l)
+	return tx.logs.scan(tx, appendLogKey(room[:0], LogKey{id, after + 1}), topicKeySize, func(key []byte, l *Log) (bool, error) {
+		return fn(decodeLogKey(key), l)
 	})
 }
 
@@ -43,49 +33,30 @@ func NewLog(start, disklessStart int64) Log {
 // CreateLog gives l an internal id and writes it. Its topic must have a row; the
 // partition must not.
 func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
-	t, ok, err := tx.Topic(k.Topic)
+	t, err := tx.topics.referred(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a new log is missing")
 	if err != nil {
 		return err
 	}
-	if !ok {
-		return corrupt(bucketTopics, k.Topic[:], "topic of a new log is missing")
-	}
 	t.Logs++
 	tx.changed(topicRef(k.Topic))
-	if _, err := tx.topics.write(tx, k.Topic, t); err != nil {
+	if err := tx.topics.write(tx, k.Topic, t); err != nil {
 		return err
 	}
 	tx.meta.LastLogID++
 	l.ID = tx.meta.LastLogID
 	tx.meta.Totals.LiveLogs++
-	_, err = tx.logs.write(tx, k, l)
-	return err
+	return tx.logs.write(tx, k, l)
 }
 
 // PutLog writes the row of an existing live log.
 func (tx *WriteTx) PutLog(k LogKey, l Log) error {
-	_, err := tx.logs.write(tx, k, l)
-	return err
+	return tx.logs.write(tx, k, l)
 }
 
-func (tx *WriteTx) softDeleteLog(k LogKey, nowMs int64) error {
-	l, ok, err := tx.LiveLog(k)
-	if err != nil || !ok {
-		return err
-	}
+// queueForPurge soft-deletes a log, whose row the caller puts, and has it wait from nowMs on.
+func (tx *WriteTx) queueForPurge(k LogKey, l *Log, nowMs int64) {
 	l.Deleted, l.DeletedAt = true, nowMs
-	tx.meta.Totals.LiveLogs--
-	tx.meta.Totals.DeletedLogs++
-	if err := tx.PutLog(k, l); err != nil {
-		return err
-	}
-	return tx.queueForPurge(k, nowMs)
-}
-
-func (tx *WriteTx) queueForPurge(k LogKey, nowMs int64) error {
-	key := appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), nowMs, k)
-	tx.putRaw(bucketDeletedLogs, key, nil)
-	return nil
+	tx.putRaw(bucketDeletedLogs, appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), nowMs, k), nil)
 }
 
 // DeletedLog names a soft-deleted log; the order of purging is that of
@@ -125,21 +96,16 @@ func (tx *WriteTx) DropLog(k LogKey) error {
 	if err := tx.delete(bucketDeletedLogs, appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), l.DeletedAt, k)); err != nil {
 		return err
 	}
-	if _, err := tx.logs.remove(tx, k); err != nil {
+	if err := tx.logs.remove(tx, k); err != nil {
 		return err
 	}
 	tx.meta.Totals.DeletedLogs--
-	t, ok, err := tx.Topic(k.Topic)
+	t, err := tx.topics.referred(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a dropped log is missing")
 	if err != nil {
 		return err
 	}
-	if !ok {
-		return corrupt(bucketTopics, k.Topic[:], "topic of a dropped log is missing")
-	}
 	if t.Logs--; t.Logs == 0 {
-		_, err = tx.topics.remove(tx, k.Topic)
-		return err
+		return tx.topics.remove(tx, k.Topic)
 	}
-	_, err = tx.topics.write(tx, k.Topic, t)
-	return err
+	return tx.topics.write(tx, k.Topic, t)
 }

@@ -88,7 +88,7 @@ func (p *Point) Index() uint64 { return p.record.Index }
 // is older than the one committed last, or whose file was replaced, is let go of
 // instead. part makes the owner's part from that of the record before; nil keeps
 // it. After an error that wraps ErrSync the store takes no more transactions.
-func (p *Point) Commit(part func(last []byte) ([]byte, error)) error {
+func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
 	s := p.store
 	s.committing.Lock()
 	defer s.committing.Unlock()
@@ -105,9 +105,12 @@ func (p *Point) Commit(part func(last []byte) ([]byte, error)) error {
 	if p.db != s.pinnedDB && s.pinnedDB != nil || p.count < s.committed.Load() {
 		return nil
 	}
-	rec, err := s.complete(p.record, part)
-	if err != nil {
-		return err
+	rec := p.record
+	rec.Part = s.Record().Part
+	if part != nil {
+		if rec.Part, err = part(rec.Part); err != nil {
+			return err
+		}
 	}
 	if err := s.disk.syncDB(s.path, p.db); err != nil {
 		return s.failSync(err)
@@ -117,15 +120,6 @@ func (p *Point) Commit(part func(last []byte) ([]byte, error)) error {
 	}
 	s.pin(p, rec)
 	return nil
-}
-
-// complete adds the owner's part to a record.
-func (s *Store) complete(rec Record, part func(last []byte) ([]byte, error)) (_ Record, err error) {
-	rec.Part = s.Record().Part
-	if part != nil {
-		rec.Part, err = part(rec.Part)
-	}
-	return rec, err
 }
 
 // pin keeps the transaction of a committed point, in place of the one before.

@@ -9,25 +9,25 @@ import (
 // ReadFiles is Dump for the files alone: it calls fn for each, by id, until it returns false, and
 // returns the meta row.
 func ReadFiles(path string, fn func(File) bool) (meta Meta, err error) {
+	err = viewFile(path, func(tx *ReadTx) error {
+		meta = tx.meta
+		return tx.Files(0, func(f *File) bool { return fn(*f) })
+	})
+	return meta, err
+}
+
+// viewFile is View of a state file that no process has open for writing.
+func viewFile(path string, fn func(*ReadTx) error) error {
 	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: defaultLockTimeout})
 	if err != nil {
-		return meta, err
+		return err
 	}
-	err = db.View(func(btx *bbolt.Tx) (err error) {
-		if meta, err = layoutOf(btx); err != nil {
+	err = db.View(func(btx *bbolt.Tx) error {
+		var tx ReadTx
+		if err := tx.initKnown(btx); err != nil {
 			return err
 		}
-		rows := btx.Bucket([]byte(bucketFiles.String())).Cursor()
-		for key, sealed := rows.First(); key != nil; key, sealed = rows.Next() {
-			payload, err := openRow(bucketFiles, key, sealed)
-			if err != nil {
-				return err
-			}
-			if f, err := decodeFile(key, payload); err != nil || !fn(f) {
-				return err
-			}
-		}
-		return nil
+		return fn(&tx)
 	})
-	return meta, errors.Join(err, db.Close())
+	return errors.Join(err, db.Close())
 }

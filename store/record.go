@@ -229,13 +229,8 @@ func lockFile(f *os.File, timeout time.Duration) error {
 		if timeout <= 0 {
 			return fmt.Errorf("%w: %s", ErrLocked, f.Name())
 		}
-		pause(lockRetry)
+		time.Sleep(lockRetry) //nolint:forbidigo // waits for another process, outside of any transaction
 	}
-}
-
-// pause waits. No result depends on it.
-func pause(d time.Duration) {
-	time.Sleep(d) //nolint:forbidigo // waits for another process, outside of any transaction
 }
 
 // NewestRecord reads the newest record of the state file at path that belongs to

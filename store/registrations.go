@@ -13,27 +13,17 @@ func (tx *ReadTx) Registration(k LogKey) (Registration, bool, error) {
 // RegistrationsOfTopic calls fn for each registered partition of the topic, in order
 // of partition, until it returns false. fn must not write registrations.
 func (tx *ReadTx) RegistrationsOfTopic(id TopicID, fn func(LogKey, *Registration) (bool, error)) error {
-	return tx.Registrations(LogKey{Topic: id}, func(k LogKey, r *Registration) (bool, error) {
-		if k.Topic != id {
-			return false, nil
-		}
-		return fn(k, r)
+	return tx.registrations.scan(tx, id[:], topicKeySize, func(key []byte, r *Registration) (bool, error) {
+		return fn(decodeLogKey(key), r)
 	})
 }
 
 // Registrations calls fn for each registered partition from a key on, in order of
 // topic id and partition, until it returns false. fn must not write registrations.
 func (tx *ReadTx) Registrations(from LogKey, fn func(LogKey, *Registration) (bool, error)) error {
-	if tx.write != nil {
-		tx.registrations.flush(tx.write)
-	}
 	var room [logKeySize]byte
-	return tx.scan(bucketRegistrations, appendLogKey(room[:0], from), func(key, payload []byte) (bool, error) {
-		r, err := decodeRegistration(key, payload)
-		if err != nil {
-			return false, err
-		}
-		return fn(decodeLogKey(key), &r)
+	return tx.registrations.scan(tx, appendLogKey(room[:0], from), 0, func(key []byte, r *Registration) (bool, error) {
+		return fn(decodeLogKey(key), r)
 	})
 }
 
@@ -80,16 +70,14 @@ func (tx *WriteTx) PutRegistration(k LogKey, r Registration) error {
 		return err
 	}
 	tx.changed(rowRef{kind: KindRegistration, log: k})
-	_, err = tx.registrations.write(tx, k, r)
-	return err
+	return tx.registrations.write(tx, k, r)
 }
 
 func (tx *WriteTx) countRegistration(id TopicID, t Topic) error {
 	t.Registrations++
 	tx.meta.Totals.Registrations++
 	tx.changed(topicRef(id))
-	_, err := tx.topics.write(tx, id, t)
-	return err
+	return tx.topics.write(tx, id, t)
 }
 
 func (tx *WriteTx) countLeaderless(before, after bool) {
@@ -148,18 +136,13 @@ func (tx *WriteTx) dropRegistration(k LogKey, r *Registration, origin Origin) er
 	if err := tx.PutSealProducers(k, nil); err != nil {
 		return err
 	}
-	_, err := tx.registrations.remove(tx, k)
-	return err
+	return tx.registrations.remove(tx, k)
 }
 
 // SealProducers is the producers that the seal of a partition came with.
 func (tx *ReadTx) SealProducers(k LogKey) ([]SealProducer, error) {
-	key := appendLogKey(nil, k)
-	payload, ok, err := tx.get(bucketSealProducers, key)
-	if err != nil || !ok {
-		return nil, err
-	}
-	return decodeSealProducers(key, payload)
+	all, _, err := getRow(tx, bucketSealProducers, appendLogKey(nil, k), decodeSealProducers)
+	return all, err
 }
 
 // PutSealProducers writes them; none removes the row. They are apart from the

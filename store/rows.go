@@ -107,6 +107,20 @@ func (r *rowReader) done(b bucket, key []byte) error {
 	return nil
 }
 
+func appendInts[T int32 | int64](b []byte, all ...T) []byte {
+	for _, v := range all {
+		b = binary.AppendVarint(b, int64(v))
+	}
+	return b
+}
+
+func appendUints[T int64 | uint64](b []byte, all ...T) []byte {
+	for _, v := range all {
+		b = binary.AppendUvarint(b, uint64(v))
+	}
+	return b
+}
+
 func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
@@ -281,26 +295,18 @@ func decodeProducer(key, payload []byte) (Producer, error) {
 }
 
 func appendMeta(b []byte, m *Meta) []byte {
-	for _, v := range []uint64{m.SchemaVersion, m.FeatureLevel, m.AppliedIndex, m.AppliedTerm, m.LastFileID, m.LastBatchID, m.LastLogID, m.Digest.hi, m.Digest.lo} {
-		b = binary.AppendUvarint(b, v)
-	}
+	b = appendUints(b, m.SchemaVersion, m.FeatureLevel, m.AppliedIndex, m.AppliedTerm, m.LastFileID, m.LastBatchID, m.LastLogID, m.Digest.hi, m.Digest.lo)
 	b = append(b, m.ClusterID[:]...)
 	b = binary.AppendVarint(b, m.LastClockMs)
 	t := &m.Totals
-	for _, v := range []int64{t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences} {
-		b = binary.AppendVarint(b, v)
-	}
+	b = appendInts(b, t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences)
 	late := []uint64{m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless)}
 	inline := t.FilesInline != 0 || t.FilesGathered != 0
 	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 && !inline {
 		return b // earlier releases read no further
 	}
-	for _, v := range late {
-		b = binary.AppendUvarint(b, v)
-	}
-	for _, v := range t.ByStage {
-		b = binary.AppendUvarint(b, uint64(v))
-	}
+	b = appendUints(b, late...)
+	b = appendUints(b, t.ByStage[:]...)
 	if m.Doubt.Index != 0 || t.Groups != 0 || inline {
 		b = binary.AppendVarint(binary.AppendUvarint(b, m.Doubt.Index), m.Doubt.CreatedMs)
 	}
@@ -308,9 +314,7 @@ func appendMeta(b []byte, m *Meta) []byte {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(t.Groups)), uint64(t.GroupOffsets))
 	}
 	if inline {
-		for _, v := range []int64{t.FilesInline, t.FilesGathered, t.InlineBytes} {
-			b = binary.AppendVarint(b, v)
-		}
+		b = appendInts(b, t.FilesInline, t.FilesGathered, t.InlineBytes)
 	}
 	return b
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -72,12 +73,7 @@ type Options struct {
 	Watch func(Change) error
 }
 
-func (o *Options) lockTimeout() time.Duration {
-	if o.LockTimeout == 0 {
-		return defaultLockTimeout
-	}
-	return o.LockTimeout
-}
+func (o *Options) lockTimeout() time.Duration { return cmp.Or(o.LockTimeout, defaultLockTimeout) }
 
 // Store is an open state file. View may be called from any goroutine; Update
 // calls are serialised.
@@ -198,18 +194,13 @@ func boltOptions(o Options) *bbolt.Options {
 	// every commit; the hash map finds runs of pages in constant time.
 	b.NoFreelistSync = true
 	b.FreelistType = bbolt.FreelistMapType
-	b.InitialMmapSize = o.InitialMmapBytes
-	if b.InitialMmapSize == 0 {
-		b.InitialMmapSize = defaultMmapBytes
-	}
+	b.InitialMmapSize = cmp.Or(o.InitialMmapBytes, defaultMmapBytes)
 	b.MaxSize = o.MaxBytes
 	if o.Sync == SyncInterval {
 		// To map the file anew bbolt waits for all readers, and the pinned one would
 		// wait for the transaction: the file must never outgrow the mapping.
 		b.InitialMmapSize = max(b.InitialMmapSize, o.MaxBytes)
-		if b.MaxSize == 0 {
-			b.MaxSize = b.InitialMmapSize
-		}
+		b.MaxSize = cmp.Or(b.MaxSize, b.InitialMmapSize)
 	}
 	return &b
 }
@@ -221,8 +212,7 @@ func prepare(db *bbolt.DB) error {
 		if empty = btx.Bucket([]byte(bucketMeta.String())) == nil; empty {
 			return nil
 		}
-		_, err := layoutOf(btx)
-		return err
+		return new(ReadTx).initKnown(btx)
 	})
 	if err != nil || !empty {
 		return err
@@ -241,22 +231,21 @@ func prepare(db *bbolt.DB) error {
 	})
 }
 
-// layoutOf is the meta row of a file that has the buckets and the layout that
+// initKnown is init for a file that must have the buckets and the layout that
 // this release knows.
-func layoutOf(btx *bbolt.Tx) (Meta, error) {
+func (tx *ReadTx) initKnown(btx *bbolt.Tx) error {
 	for b := range bucket(bucketCount) {
 		if btx.Bucket([]byte(b.String())) == nil && !bucketTable[b].late {
-			return Meta{}, fmt.Errorf("%w: bucket %s is missing", ErrCorrupt, b)
+			return fmt.Errorf("%w: bucket %s is missing", ErrCorrupt, b)
 		}
 	}
-	var tx ReadTx
 	if err := tx.init(btx); err != nil {
-		return Meta{}, err
+		return err
 	}
 	if tx.meta.SchemaVersion != SchemaVersion {
-		return Meta{}, fmt.Errorf("%w: version %d, this release reads %d", ErrSchema, tx.meta.SchemaVersion, SchemaVersion)
+		return fmt.Errorf("%w: version %d, this release reads %d", ErrSchema, tx.meta.SchemaVersion, SchemaVersion)
 	}
-	return tx.meta, nil
+	return nil
 }
 
 // Path is the file's path.

@@ -27,11 +27,8 @@ func appendBroker(b []byte, v *Broker) []byte {
 func decodeBroker(key, payload []byte) (Broker, error) {
 	r := rowReader{buf: payload}
 	v := Broker{Epoch: r.int(), IncarnationID: r.string(), Rack: r.string()}
-	if n := r.count(); n > 0 {
-		v.Endpoints = make([]string, n)
-		for i := range v.Endpoints {
-			v.Endpoints[i] = r.string()
-		}
+	for range r.count() {
+		v.Endpoints = append(v.Endpoints, r.string())
 	}
 	v.Fenced, v.Walk.Kind = r.byte() == 1, WalkKind(r.byte())
 	if v.Walk.Kind > WalkUnfence {
@@ -54,9 +51,7 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 func appendRegistration(b []byte, v *Registration) []byte {
 	b = appendBrokerIDs(b, v.Replicas)
 	b = appendBrokerIDs(b, v.ISR)
-	for _, n := range []int32{v.Leader, v.LeaderEpoch, v.PartitionEpoch, v.DisklessLeaderEpoch, v.SealedBy} {
-		b = binary.AppendVarint(b, int64(n))
-	}
+	b = appendInts(b, v.Leader, v.LeaderEpoch, v.PartitionEpoch, v.DisklessLeaderEpoch, v.SealedBy)
 	b = binary.AppendVarint(b, v.ClassicToDisklessStartOffset)
 	b = appendBool(b, v.ClassicPrefixInRemoteStorage)
 	if v.TwoLineages { // a row without is what earlier releases wrote
@@ -80,11 +75,7 @@ func decodeRegistration(key, payload []byte) (Registration, error) {
 }
 
 func appendBrokerIDs(b []byte, ids []int32) []byte {
-	b = binary.AppendUvarint(b, uint64(len(ids)))
-	for _, id := range ids {
-		b = binary.AppendVarint(b, int64(id))
-	}
-	return b
+	return appendInts(binary.AppendUvarint(b, uint64(len(ids))), ids...)
 }
 
 func (r *rowReader) brokerIDs() []int32 {
@@ -103,9 +94,7 @@ func appendSealProducers(b []byte, all []SealProducer) []byte {
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for i := range all {
 		p := &all[i]
-		for _, v := range []int64{p.ProducerID, int64(p.Epoch), int64(p.BaseSequence), int64(p.LastSequence), p.AssignedOffset, p.BatchMaxTimestamp} {
-			b = binary.AppendVarint(b, v)
-		}
+		b = appendInts(b, p.ProducerID, int64(p.Epoch), int64(p.BaseSequence), int64(p.LastSequence), p.AssignedOffset, p.BatchMaxTimestamp)
 	}
 	return b
 }

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/cpnode/cpnode/store/internal/memtable"
+import (
+	"bytes"
+
+	"github.com/cpnode/cpnode/store/internal/memtable"
+)
 
 // table describes a bucket whose rows are read and written by key one at a time,
 // and holds those that a write transaction has touched. A row that many entries
@@ -10,7 +14,8 @@ type table[K comparable, V any] struct {
 	appendKey     func([]byte, K) []byte
 	appendRow     func([]byte, *V) []byte
 	decode        func(key, payload []byte) (V, error)
-	*staged[K, V] // nil in a read transaction
+	total         *int64 // counts the rows; nil where the totals go by more than that
+	*staged[K, V]        // nil in a read transaction
 }
 
 // staged is the rows of a table that the writer has decoded.
@@ -57,13 +62,33 @@ func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
 		}
 		return s.value, true, nil
 	}
-	key := t.appendKey(tx.key[:0], k)
-	payload, ok, err := tx.get(t.bucket, key)
-	if err != nil || !ok {
-		return v, false, err
+	return getRow(tx, t.bucket, t.appendKey(tx.key[:0], k), t.decode)
+}
+
+// referred is a row that another one refers to: without it, that one is damaged.
+func (t *table[K, V]) referred(tx *ReadTx, k K, by bucket, key []byte, problem string) (V, error) {
+	v, ok, err := t.read(tx, k)
+	if err == nil && !ok {
+		err = corrupt(by, key, problem)
 	}
-	v, err = t.decode(key, payload)
-	return v, err == nil, err
+	return v, err
+}
+
+// scan calls fn for each row from a key on that shares so many first bytes with it, until fn returns false.
+func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []byte, v *V) (bool, error)) error {
+	if tx.write != nil {
+		t.flush(tx.write)
+	}
+	return tx.scan(t.bucket, from, func(key, payload []byte) (bool, error) {
+		if !bytes.HasPrefix(key, from[:shared]) {
+			return false, nil
+		}
+		v, err := t.decode(key, payload)
+		if err != nil {
+			return false, err
+		}
+		return fn(key, &v)
+	})
 }
 
 // slot is the staged row of k, read from the file on first touch.
@@ -99,29 +124,34 @@ func (t *table[K, V]) newSlot() *slot[V] {
 	return s
 }
 
-// write stages the row and says whether it is new.
-func (t *table[K, V]) write(tx *WriteTx, k K, v V) (created bool, err error) {
+// write stages the row.
+func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
 	s, err := t.slot(&tx.ReadTx, k)
 	if err != nil {
-		return false, err
+		return err
+	}
+	if !s.exists && t.total != nil {
+		*t.total++
 	}
 	tx.changes++
-	created = !s.exists
 	s.value, s.exists = v, true
 	t.touch(k, s)
-	return created, nil
+	return nil
 }
 
-// remove stages the removal of the row and says whether it was there.
-func (t *table[K, V]) remove(tx *WriteTx, k K) (removed bool, err error) {
+// remove stages the removal of the row, if it is there.
+func (t *table[K, V]) remove(tx *WriteTx, k K) error {
 	s, err := t.slot(&tx.ReadTx, k)
 	if err != nil || !s.exists {
-		return false, err
+		return err
+	}
+	if t.total != nil {
+		*t.total--
 	}
 	tx.changes++
 	s.exists = false
 	t.touch(k, s)
-	return true, nil
+	return nil
 }
 
 // flush writes the changed rows. It must run before a scan of the bucket within the same

@@ -1,6 +1,9 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // To find a batch by timestamp without reading a partition, the largest batch
 // timestamp is kept per 256 and per 65,536 consecutive batches of a log. The
@@ -26,8 +29,13 @@ func appendTimeGroup(b []byte, g timeGroup) []byte {
 
 func readTimeGroup(r *rowReader) timeGroup { return timeGroup{max: r.int(), base: r.int()} }
 
+func decodeTimeGroup(key, payload []byte) (timeGroup, error) {
+	r := rowReader{buf: payload}
+	return readTimeGroup(&r), r.done(bucketBatchTimes, key)
+}
+
 // countTime adds the batch with row number l.NextRow to its groups.
-func (tx *WriteTx) countTime(l *Log, b *Batch) error {
+func (tx *WriteTx) countTime(l *Log, b *Batch) {
 	for level, size := range groupSizes {
 		g := &l.open[level]
 		if l.NextRow%size == 0 {
@@ -40,7 +48,6 @@ func (tx *WriteTx) countTime(l *Log, b *Batch) error {
 		key := appendBatchTimeKey(tx.arena.buf(batchTimeKeySize), l.ID, level, l.NextRow/size)
 		tx.putRaw(bucketBatchTimes, key, appendTimeGroup(tx.arena.buf(32), *g))
 	}
-	return nil
 }
 
 // dropTimes removes the groups that lost their last batch when the first row
@@ -62,16 +69,11 @@ func (tx *ReadTx) group(l *Log, level int, g uint64) (timeGroup, error) {
 		return l.open[level], nil
 	}
 	key := appendBatchTimeKey(tx.key[:0], l.ID, level, g)
-	payload, ok, err := tx.get(bucketBatchTimes, key)
-	if err != nil {
-		return timeGroup{}, err
+	tg, ok, err := getRow(tx, bucketBatchTimes, key, decodeTimeGroup)
+	if err == nil && !ok {
+		err = corrupt(bucketBatchTimes, key, "row is missing")
 	}
-	if !ok {
-		return timeGroup{}, corrupt(bucketBatchTimes, key, "row is missing")
-	}
-	r := rowReader{buf: payload}
-	tg := readTimeGroup(&r)
-	return tg, r.done(bucketBatchTimes, key)
+	return tg, err
 }
 
 // rows is the range of retained row numbers of group g of a level.
@@ -137,7 +139,7 @@ func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 	if l.Batches() == 0 {
 		return Batch{}, false, nil
 	}
-	top := int64(minTimestamp)
+	top := int64(math.MinInt64)
 	for n := range MergeLevels + 1 {
 		only := l.level(n)
 		if only.Batches() == 0 {
@@ -156,7 +158,7 @@ func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 // trusted, one that lost batches is looked into.
 func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error) {
 	size := groupSizes[level]
-	top := int64(minTimestamp)
+	top := int64(math.MinInt64)
 	for g := from / size; g <= (to-1)/size; g++ {
 		tg, err := tx.group(l, level, g)
 		if err != nil {
@@ -181,10 +183,8 @@ func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error
 	return top, nil
 }
 
-const minTimestamp = -1 << 63
-
 func (tx *ReadTx) maxOfRows(l *Log, tg timeGroup, rows uint64) (int64, error) {
-	top := int64(minTimestamp)
+	top := int64(math.MinInt64)
 	c := tx.Batches(l, tg.base)
 	for ; rows > 0 && c.Next(); rows-- {
 		top = max(top, c.Batch().Timestamp())

@@ -18,39 +18,29 @@ func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
 // Topics calls fn for each topic with an id above after, in order of id, until
 // it returns false. The zero id is below all topics.
 func (tx *ReadTx) Topics(after TopicID, fn func(TopicID, *Topic) (bool, error)) error {
-	if tx.write != nil {
-		tx.topics.flush(tx.write)
-	}
-	return tx.scan(bucketTopics, after[:], func(key, payload []byte) (bool, error) {
-		var id TopicID
-		if err := id.UnmarshalBinary(key); err != nil {
+	return tx.topics.scan(tx, after[:], 0, func(key []byte, t *Topic) (bool, error) {
+		if len(key) != topicKeySize {
 			return false, corrupt(bucketTopics, key, "not a topic id")
 		}
-		if id == after {
+		if TopicID(key) == after {
 			return true, nil
 		}
-		t, err := decodeTopic(key, payload)
-		if err != nil {
-			return false, err
-		}
-		return fn(id, &t)
+		return fn(TopicID(key), t)
 	})
 }
 
 // PutTopic writes the row of a live topic. The name of an existing one must not change.
 func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
-	tx.changed(topicRef(id))
-	created, err := tx.topics.write(tx, id, t)
-	if err != nil || !created {
+	_, known, err := tx.Topic(id)
+	if err != nil {
 		return err
 	}
-	tx.meta.Totals.Topics++
-	return tx.putTopicName(t.Name, id)
-}
-
-func (tx *WriteTx) putTopicName(name string, id TopicID) error {
-	tx.putRaw(bucketTopicNames, []byte(name), append(tx.arena.buf(topicKeySize+crcSize), id[:]...))
-	return nil
+	if !known {
+		tx.meta.Totals.Topics++
+		tx.putRaw(bucketTopicNames, []byte(t.Name), id[:])
+	}
+	tx.changed(topicRef(id))
+	return tx.topics.write(tx, id, t)
 }
 
 // SoftDeleteTopic stamps the live logs of a live topic, drops its registrations,
@@ -61,35 +51,25 @@ func (tx *WriteTx) SoftDeleteTopic(id TopicID, nowMs int64) (int64, error) {
 	if err != nil || !ok || t.Deleted {
 		return 0, err
 	}
-	if err := tx.delete(bucketTopicNames, []byte(t.Name)); err != nil {
+	if err := tx.retire(id, &t, nowMs); err != nil {
 		return 0, err
 	}
-	tx.meta.Totals.Topics--
 	if err := tx.dropRegistrations(id, t.Origin); err != nil {
 		return 0, err
 	}
 	t.Registrations = 0
-	tx.changed(topicRef(id))
 	if t.Logs == 0 {
-		_, err := tx.topics.remove(tx, id)
-		return 0, err
+		return 0, tx.topics.remove(tx, id)
 	}
+	return t.Logs, tx.rewriteTopic(id, t, func(k LogKey, l *Log) { tx.queueForPurge(k, l, nowMs) })
+}
+
+// retire frees the name of a live topic, and counts it and its logs as deleted. The caller writes their rows.
+func (tx *WriteTx) retire(id TopicID, t *Topic, nowMs int64) error {
 	t.Deleted, t.DeletedAt = true, nowMs
-	if _, err := tx.topics.write(tx, id, t); err != nil {
-		return 0, err
-	}
-	var keys []LogKey
-	err = tx.LogsOfTopic(id, -1, func(k LogKey, _ *Log) (bool, error) {
-		keys = append(keys, k)
-		return true, nil
-	})
-	if err != nil {
-		return 0, err
-	}
-	for _, k := range keys {
-		if err := tx.softDeleteLog(k, nowMs); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(keys)), nil
+	tx.meta.Totals.Topics--
+	tx.meta.Totals.LiveLogs -= t.Logs
+	tx.meta.Totals.DeletedLogs += t.Logs
+	tx.changed(topicRef(id))
+	return tx.delete(bucketTopicNames, []byte(t.Name))
 }

@@ -34,19 +34,12 @@ func (tx *ReadTx) LogsInTrash() (logs int64, err error) {
 // TrashTopic soft-deletes a live topic that has logs and no registrations, frees its name, and
 // keeps it from the purge. t is its row; purgeAt must not be 0.
 func (tx *WriteTx) TrashTopic(id TopicID, t Topic, nowMs, purgeAt int64) error {
-	if err := tx.delete(bucketTopicNames, []byte(t.Name)); err != nil {
+	if err := tx.retire(id, &t, nowMs); err != nil {
 		return err
 	}
+	t.PurgeAt = purgeAt
 	tx.putRaw(bucketTrash, appendTrashKey(nil, purgeAt, id), nil)
-	t.Deleted, t.DeletedAt, t.PurgeAt = true, nowMs, purgeAt
-	tx.meta.Totals.Topics--
-	tx.meta.Totals.LiveLogs -= t.Logs
-	tx.meta.Totals.DeletedLogs += t.Logs
-	tx.changed(topicRef(id))
-	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) error {
-		l.Deleted, l.DeletedAt = true, nowMs
-		return nil
-	})
+	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) { l.Deleted, l.DeletedAt = true, nowMs })
 }
 
 // UndeleteTopic makes a topic in the trash live again, under a name that must be free. t is its row.
@@ -54,18 +47,13 @@ func (tx *WriteTx) UndeleteTopic(id TopicID, t Topic, name string) error {
 	if err := tx.delete(bucketTrash, appendTrashKey(nil, t.PurgeAt, id)); err != nil {
 		return err
 	}
-	if err := tx.putTopicName(name, id); err != nil {
-		return err
-	}
+	tx.putRaw(bucketTopicNames, []byte(name), id[:])
 	t.Name, t.Deleted, t.DeletedAt, t.PurgeAt = name, false, 0, 0
 	tx.meta.Totals.Topics++
 	tx.meta.Totals.LiveLogs += t.Logs
 	tx.meta.Totals.DeletedLogs -= t.Logs
 	tx.changed(topicRef(id))
-	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) error {
-		l.Deleted, l.DeletedAt = false, 0
-		return nil
-	})
+	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) { l.Deleted, l.DeletedAt = false, 0 })
 }
 
 // ReleaseTopic hands a topic in the trash over to the purge, which is final. t is its row. Its logs
@@ -75,14 +63,11 @@ func (tx *WriteTx) ReleaseTopic(id TopicID, t Topic, nowMs int64) error {
 		return err
 	}
 	t.PurgeAt = 0
-	return tx.rewriteTopic(id, t, func(k LogKey, l *Log) error {
-		l.DeletedAt = nowMs
-		return tx.queueForPurge(k, nowMs)
-	})
+	return tx.rewriteTopic(id, t, func(k LogKey, l *Log) { tx.queueForPurge(k, l, nowMs) })
 }
 
 // rewriteTopic writes the row of a topic, and each of its logs as change leaves it.
-func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log) error) error {
+func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log)) error {
 	var keys []LogKey
 	var logs []Log
 	err := tx.LogsOfTopic(id, -1, func(k LogKey, l *Log) (bool, error) {
@@ -93,13 +78,10 @@ func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log) e
 		return err
 	}
 	for i, k := range keys {
-		if err := change(k, &logs[i]); err != nil {
-			return err
-		}
+		change(k, &logs[i])
 		if err := tx.PutLog(k, logs[i]); err != nil {
 			return err
 		}
 	}
-	_, err = tx.topics.write(tx, id, t)
-	return err
+	return tx.topics.write(tx, id, t)
 }

@@ -53,12 +53,12 @@ func (tx *ReadTx) init(btx *bbolt.Tx) error {
 		appendKey: func(b []byte, id TopicID) []byte { return append(b, id[:]...) }}
 	tx.logs = table[LogKey, Log]{bucket: bucketLogs, appendRow: appendLog, decode: decodeLog, appendKey: appendLogKey}
 	tx.files = table[uint64, File]{bucket: bucketFiles, appendRow: appendFile, decode: decodeFile, appendKey: appendID}
-	tx.producers = table[producerKey, Producer]{bucket: bucketProducers, appendRow: appendProducer, decode: decodeProducer,
+	tx.producers = table[producerKey, Producer]{bucket: bucketProducers, total: &tx.meta.Totals.ProducerStates, appendRow: appendProducer, decode: decodeProducer,
 		appendKey: func(b []byte, k producerKey) []byte { return appendProducerKey(b, k.logID, k.producerID) }}
-	tx.brokers = table[int32, Broker]{bucket: bucketBrokers, appendRow: appendBroker, decode: decodeBroker, appendKey: appendBrokerKey}
+	tx.brokers = table[int32, Broker]{bucket: bucketBrokers, total: &tx.meta.Totals.Brokers, appendRow: appendBroker, decode: decodeBroker, appendKey: appendBrokerKey}
 	tx.registrations = table[LogKey, Registration]{bucket: bucketRegistrations, appendRow: appendRegistration, decode: decodeRegistration, appendKey: appendLogKey}
-	tx.groups = table[string, Group]{bucket: bucketGroups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
-	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
+	tx.groups = table[string, Group]{bucket: bucketGroups, total: &tx.meta.Totals.Groups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
+	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, total: &tx.meta.Totals.GroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
 	payload, ok, err := tx.get(bucketMeta, metaKey)
 	if err != nil {
 		return err
@@ -104,6 +104,16 @@ func (tx *ReadTx) get(b bucket, key []byte) (payload []byte, ok bool, err error)
 	return payload, err == nil, err
 }
 
+// getRow is get, decoded.
+func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []byte) (V, error)) (v V, ok bool, err error) {
+	payload, ok, err := tx.get(b, key)
+	if err != nil || !ok {
+		return v, false, err
+	}
+	v, err = decode(key, payload)
+	return v, err == nil, err
+}
+
 // scan calls fn for each row of a bucket from a key on until it returns false. What
 // is staged must have been written.
 func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool, error)) error {
@@ -141,7 +151,7 @@ func (tx *WriteTx) putRaw(b bucket, key, payload []byte) {
 	tx.recent.tables[active].Put(int(b), key, payload, tx.recent.seq, nil)
 }
 
-// putNew is put of a logical row whose key was never used, without the search for an old one.
+// putNew is put of a logical row that is not there, without the search for an old one.
 func (tx *WriteTx) putNew(b bucket, key, payload []byte) {
 	tx.meta.Digest.add(rowHash(b, key, payload))
 	tx.putRaw(b, key, payload)

@@ -3,11 +3,9 @@ package store
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"time"
 )
 
 // verified is what a file holds from a pair of meta pages on.
@@ -31,18 +29,15 @@ func verifyState(f *os.File, metas metaPages) (v verified, err error) {
 	}
 	for b := range bucket(bucketCount) {
 		if _, ok := c.buckets[b.String()]; !ok && !bucketTable[b].late {
-			v.Problem = fmt.Sprintf("bucket %s is missing", b)
-			return v, nil
+			return verified{Problem: fmt.Sprintf("bucket %s is missing", b)}, nil
 		}
 	}
 	if c.meta == nil {
-		v.Problem = "the head of the state is missing"
-		return v, nil
+		return verified{Problem: "the head of the state is missing"}, nil
 	}
 	m := c.meta
 	if m.Digest != c.digest {
-		v.Problem = fmt.Sprintf("digest: stored %s, computed %s", m.Digest, c.digest)
-		return v, nil
+		return verified{Problem: fmt.Sprintf("digest: stored %s, computed %s", m.Digest, c.digest)}, nil
 	}
 	v.Index, v.Term, v.Digest, v.Schema = m.AppliedIndex, m.AppliedTerm, m.Digest, uint64(m.SchemaVersion)
 	return v, nil
@@ -113,19 +108,12 @@ func runVerify(args []string) (any, error) {
 // verify runs verifyState in a child process. A child that dies is a file that is
 // damaged.
 func (c Child) verify(path, metas string) (v verified, err error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return v, err
-	}
-	limit := checkTimeBase + time.Duration(info.Size()/checkBytesPerTime)*time.Second
-	result, err := c.Run(context.Background(), limit, verifyTask, path, metas)
+	err = c.examine(context.Background(), &v, verifyTask, path, metas)
 	switch {
 	case errors.Is(err, ErrChildDied):
 		return verified{Problem: err.Error()}, nil
 	case errors.Is(err, ErrNoChild):
 		return v, fmt.Errorf("%w: %s was not closed and the machine may have lost writes to it since: it cannot be verified without a child process: %w", ErrCorrupt, path, err)
-	case err != nil:
-		return v, err
 	}
-	return v, json.Unmarshal(result, &v)
+	return v, err
 }

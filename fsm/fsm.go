@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -78,8 +79,7 @@ type FSM struct {
 	shown   atomic.Uint64 // number of the last event that readers see
 	access  atomic.Uint64 // version of the users and rights that readers see
 
-	mu    sync.Mutex
-	moved chan struct{} // closed when an index moves or the FSM stops; nil while nobody waits
+	moved wake.All // when an index moves or the FSM stops
 }
 
 var _ raft.BatchingFSM = (*FSM)(nil)
@@ -157,7 +157,7 @@ func (f *FSM) carryOut(entries []*raft.Log, answers []any) error {
 	}
 	f.pass(entries)
 	f.reached.Store(max(f.reached.Load(), entries[len(entries)-1].Index))
-	f.wake()
+	f.moved.Wake()
 	if len(f.held.entries) > 0 {
 		f.owner.Held(false)
 	}
@@ -366,7 +366,7 @@ func (f *FSM) End(without uint64, err error) {
 func (f *FSM) end(err error) bool {
 	first := f.fatal.CompareAndSwap(nil, &err)
 	if first {
-		f.wake()
+		f.moved.Wake()
 	}
 	return first
 }
@@ -397,16 +397,7 @@ func (f *FSM) ClockMs() int64 { return f.clock.Load() }
 func (f *FSM) advance(index uint64) {
 	if index > f.applied.Load() {
 		f.applied.Store(index)
-		f.wake()
-	}
-}
-
-func (f *FSM) wake() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.moved != nil {
-		close(f.moved)
-		f.moved = nil
+		f.moved.Wake()
 	}
 }
 
@@ -414,7 +405,7 @@ func (f *FSM) wake() {
 // why the FSM has stopped.
 func (f *FSM) Wait(ctx context.Context, index uint64) error {
 	for f.applied.Load() < index {
-		moved := f.next() // before looking again, so that no move is missed
+		moved := f.moved.Next() // before looking again, so that no move is missed
 		if f.applied.Load() >= index {
 			return nil
 		}
@@ -424,10 +415,8 @@ func (f *FSM) Wait(ctx context.Context, index uint64) error {
 		if f.reached.Load() >= index && f.owner.Held != nil {
 			f.owner.Held(true)
 		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wake.Wait(ctx, moved); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -442,30 +431,18 @@ func (f *FSM) Events() uint64 { return f.events.Load() }
 // time: nobody waits for what a watcher reads.
 func (f *FSM) AwaitEvents(ctx context.Context, seq uint64) error {
 	for {
-		moved := f.next()
+		moved := f.moved.Next()
 		if f.shown.Load() > seq {
 			return nil
 		}
 		if err := f.Err(); err != nil {
 			return err
 		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wake.Wait(ctx, moved); err != nil {
+			return err
 		}
 	}
 }
 
 // Moved is closed at the next change of what the FSM has answered, or of what readers see.
-func (f *FSM) Moved() <-chan struct{} { return f.next() }
-
-// next is closed when an index moves the next time, or the FSM stops.
-func (f *FSM) next() <-chan struct{} {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.moved == nil {
-		f.moved = make(chan struct{})
-	}
-	return f.moved
-}
+func (f *FSM) Moved() <-chan struct{} { return f.moved.Next() }

@@ -43,8 +43,3 @@ func (m *members) dialKind(kind peer.Kind) peer.DialFunc {
 		return d.Conn, err
 	}
 }
-
-// dialer makes connections of one kind to one node.
-func (m *members) dialer(id raft.ServerID, kind peer.Kind) func(context.Context) (net.Conn, error) {
-	return func(ctx context.Context) (net.Conn, error) { return m.dialKind(kind)(ctx, id) }
-}

@@ -87,8 +87,7 @@ func (k *clocks) watch() {
 		slices.SortFunc(times, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 		steady = times[majority-1]
 	}
-	since := time.Now().Add(-steady)
-	k.steadySince.Store(&since)
+	k.steadySince.Store(new(time.Now().Add(-steady)))
 }
 
 // stateAhead is the state's clock less this node's, as far as it is above 0.
@@ -107,10 +106,8 @@ func rounded(d time.Duration) time.Duration {
 // KnowsAge says whether something that is as old as span by this node's clock truly is that
 // old. Whoever deletes by time asks it first: a clock may be or have been wrong, see
 // Config.ClockSettle.
-func (n *Node) KnowsAge(span time.Duration) bool { return n.clocks.knowsAge(span) }
-
-func (k *clocks) knowsAge(span time.Duration) bool {
-	return span <= 0 || k.marks(span).kind == agesKnown
+func (n *Node) KnowsAge(span time.Duration) bool {
+	return span <= 0 || n.clocks.marks(span).kind == agesKnown
 }
 
 // onItsWay is how long a request that asks for all up to now may take to come here.
@@ -120,11 +117,9 @@ const onItsWay = 2 * time.Second
 // to delete their objects. While this node cannot tell whether marks are truly that old, it is
 // the beginning of time, so that no file is found. A request for all files up to now is never
 // limited.
-func (n *Node) MarkedBefore(ms int64) int64 { return n.clocks.markedBefore(ms) }
-
-func (k *clocks) markedBefore(ms int64) int64 {
-	grace := time.Duration(min(k.clock()-ms, longestGrace.Milliseconds())) * time.Millisecond
-	if grace <= onItsWay || k.knowsAge(grace) {
+func (n *Node) MarkedBefore(ms int64) int64 {
+	grace := time.Duration(min(n.clock()-ms, longestGrace.Milliseconds())) * time.Millisecond
+	if grace <= onItsWay || n.KnowsAge(grace) {
 		return ms
 	}
 	return math.MinInt64

@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -33,9 +32,7 @@ func (b *Backup) Index() uint64 { return b.state.Index() }
 func (b *Backup) Size() int64 { return b.state.Size() }
 
 // WriteTo writes the stream, once.
-func (b *Backup) WriteTo(w io.Writer) (int64, error) {
-	return io.Copy(w, struct{ io.Reader }{b.state}) // not by its WriteTo, which knows no delays
-}
+func (b *Backup) WriteTo(w io.Writer) (int64, error) { return b.state.WriteTo(w) }
 
 // Release lets go of the state. It is idempotent.
 func (b *Backup) Release() { b.release() }
@@ -72,12 +69,8 @@ func (n *Node) Backup() (*Backup, error) {
 // serveState sends the state of this node once.
 func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	conn := peer.NewPatient(raw)
-	frame, err := peer.ReadFrame(conn, stateFrameLimit)
-	if err != nil {
-		return
-	}
 	var request stateRequest
-	if err := json.Unmarshal(frame, &request); err != nil {
+	if readJSON(conn, stateFrameLimit, &request) != nil {
 		return
 	}
 	// raft's index also counts entries that no state ever sees.
@@ -98,8 +91,7 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	if state != nil {
 		defer state.Release()
 	}
-	data, err := json.Marshal(said)
-	if err != nil || peer.WriteFrame(conn, data) != nil || said.Error != "" {
+	if writeJSON(conn, said) != nil || said.Error != "" {
 		return
 	}
 	n.logger.Info("sending the state", "to", from.NodeID, "index", said.Index, "bytes", said.Size)

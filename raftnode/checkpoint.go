@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -47,10 +49,7 @@ func (c *checkpoints) add(index uint64, digest store.Digest) {
 	if len(c.known) > keptCheckpoints {
 		c.known = append(c.known[:0], c.known[1:]...)
 	}
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wake.One(c.wake)
 }
 
 func (c *checkpoints) all() []checkpoint {
@@ -81,7 +80,7 @@ func (n *Node) proposeCheckpoints(ctx context.Context) {
 	if n.config.CheckpointInterval == 0 {
 		return
 	}
-	for wait(ctx, n.config.CheckpointInterval) == nil {
+	for sleep.For(ctx, n.config.CheckpointInterval) == nil {
 		var digest store.Digest
 		err := n.view(func(tx *store.ReadTx) error { digest = tx.Meta().Digest; return nil })
 		if err != nil || digest == n.divergence.checkpoints.last().Digest {
@@ -95,13 +94,8 @@ func (n *Node) proposeCheckpoints(ctx context.Context) {
 
 // judgeSelf compares each checkpoint with those of the voters.
 func (d *divergence) judgeSelf() {
-	for {
-		select {
-		case <-d.checkpoints.wake:
-			d.compare(d.checkpoints.last())
-		case <-d.ctx.Done():
-			return
-		}
+	for wake.Wait(d.ctx, d.checkpoints.wake) == nil {
+		d.compare(d.checkpoints.last())
 	}
 }
 
@@ -109,7 +103,7 @@ func (d *divergence) judgeSelf() {
 // checkpoint. A voter that does not answer may have either digest.
 func (d *divergence) compare(mine checkpoint) {
 	said := map[raft.ServerID]store.Digest{}
-	for d.checkpoints.last() == mine && wait(d.ctx, 0) == nil {
+	for d.checkpoints.last() == mine && d.ctx.Err() == nil {
 		all := voters(d.servers())
 		d.askDigests(all, mine, said)
 		switch v := judge(all, said, mine.Digest); v.verdict {
@@ -120,12 +114,12 @@ func (d *divergence) compare(mine checkpoint) {
 				ErrDiverged, mine.Index, mine.Digest, v.digest))
 			return
 		case divided:
-			_ = wait(d.ctx, dividedGrace)
+			sleep.For(d.ctx, dividedGrace)
 			d.fail(fmt.Errorf("%w: at log entry %d no majority of the voters has the same digest, this node has %s; run cpnode check on each node's directory: see Divided cluster in docs/operating.md",
 				ErrDiverged, mine.Index, mine.Digest))
 			return
 		}
-		_ = wait(d.ctx, judgeRetry)
+		sleep.For(d.ctx, judgeRetry)
 	}
 }
 
@@ -133,35 +127,21 @@ func (d *divergence) compare(mine checkpoint) {
 func (d *divergence) askDigests(all []raft.Server, mine checkpoint, said map[raft.ServerID]store.Digest) {
 	ctx, cancel := context.WithTimeout(d.ctx, controlTimeout)
 	defer cancel()
-	type reply struct {
-		id     raft.ServerID
-		report *nodeReport
-	}
-	replies, asked := make(chan reply), 0
-	for _, s := range all {
+	answers := atOnce(all, func(s raft.Server) []checkpoint {
 		if s.ID == d.id() {
-			said[s.ID] = mine.Digest
+			return []checkpoint{mine}
 		}
-		if _, known := said[s.ID]; known {
-			continue
-		}
-		asked++
-		go func() {
-			answer, err := d.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport})
-			if err != nil {
-				answer.Report = nil
+		if _, known := said[s.ID]; !known {
+			if answer, err := d.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport}); err == nil {
+				return answer.Report.Checkpoints
 			}
-			replies <- reply{s.ID, answer.Report}
-		}()
-	}
-	for range asked {
-		r := <-replies
-		if r.report == nil {
-			continue
 		}
-		for _, c := range r.report.Checkpoints {
+		return nil
+	})
+	for i, s := range all {
+		for _, c := range answers[i] {
 			if c.Index == mine.Index {
-				said[r.id] = c.Digest
+				said[s.ID] = c.Digest
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -63,12 +64,7 @@ func (k *clocks) ofVoters() []clockOf {
 // agrees says whether a majority of the voters' clocks is near a clock with this
 // offset.
 func (k *clocks) agrees(all []clockOf, offset time.Duration) bool {
-	near := 0
-	for _, c := range all {
-		if c.known && (c.offset-offset).Abs() <= k.config.ClockMaxSkew {
-			near++
-		}
-	}
+	near := count(all, func(c clockOf) bool { return c.known && (c.offset-offset).Abs() <= k.config.ClockMaxSkew })
 	return near > len(all)/2
 }
 
@@ -80,17 +76,13 @@ func (k *clocks) problem() (why string, off bool) {
 	if k.agrees(all, 0) {
 		return "", false
 	}
-	known := 0
 	far := ""
 	for _, c := range all {
-		if c.known {
-			known++
-		}
 		if c.known && c.offset.Abs() > k.config.ClockMaxSkew {
 			far += fmt.Sprintf(", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond))
 		}
 	}
-	if known <= len(all)/2 {
+	if count(all, func(c clockOf) bool { return c.known }) <= len(all)/2 {
 		return "the clocks of a majority are not known to this node", false
 	}
 	return fmt.Sprintf("this node's clock is more than %s from a majority's%s", k.config.ClockMaxSkew, far), true
@@ -116,7 +108,7 @@ func (k *clocks) awaitMajority(ctx context.Context) error {
 			asked = time.Now()
 			k.members.poll(ctx)
 		}
-		if err := wait(ctx, clockLook); err != nil {
+		if err := sleep.For(ctx, clockLook); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -81,9 +82,7 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.silentAfter() {
 		m.Problem = fmt.Sprintf("does not keep up: its log lacks what was committed %s ago", lag.Round(time.Second))
 	}
-	if p.problem != "" {
-		m.Problem = p.problem
-	}
+	m.Problem = cmp.Or(p.problem, m.Problem)
 	return m
 }
 

@@ -3,11 +3,13 @@ package raftnode
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
@@ -63,10 +65,7 @@ func (c *confirmer) join() *round {
 	defer c.mu.Unlock()
 	if c.next == nil {
 		c.next = &round{done: make(chan struct{})}
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		wake.One(c.wake)
 	}
 	return c.next
 }
@@ -82,13 +81,8 @@ func (c *confirmer) begin() *round {
 
 // run carries out rounds until ctx ends.
 func (c *confirmer) run(ctx context.Context) {
-	for {
-		select {
-		case <-c.wake:
-			c.carryOut(c.begin())
-		case <-ctx.Done():
-			return
-		}
+	for wake.Wait(ctx, c.wake) == nil {
+		c.carryOut(c.begin())
 	}
 }
 
@@ -142,7 +136,7 @@ func (c *confirmer) asker(id raft.ServerID) *peer.Asker {
 	defer c.askersMu.Unlock()
 	a := c.askers[id]
 	if a == nil {
-		a = peer.NewAsker(c.node.members.dialer(id, peer.KindTerm))
+		a = peer.NewAsker(func(ctx context.Context) (net.Conn, error) { return c.node.members.dialKind(peer.KindTerm)(ctx, id) })
 		c.askers[id] = a
 		c.node.run(func() { a.Run(c.node.ctx) })
 	}

@@ -57,8 +57,7 @@ func (n *Node) serveControl(conn net.Conn, from peer.Party) {
 		} else {
 			said = n.answerControl(&request, from)
 		}
-		data, err := json.Marshal(said)
-		if err != nil || conn.SetWriteDeadline(time.Now().Add(controlTimeout)) != nil || peer.WriteFrame(conn, data) != nil {
+		if conn.SetWriteDeadline(time.Now().Add(controlTimeout)) != nil || writeJSON(conn, said) != nil {
 			return
 		}
 	}
@@ -87,34 +86,41 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 
 // errorObject is what an error of a change looks like to another node.
 func errorObject(err error) *ops.Error {
-	var object *ops.Error
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &object):
+	if object, ok := errors.AsType[*ops.Error](err); ok || err == nil {
 		return object
-	default:
-		return ops.Errorf(ops.OutcomeUnknown, "%v", err)
 	}
+	return ops.Errorf(ops.OutcomeUnknown, "%v", err)
 }
 
-// askControl sends one request and waits for its answer until ctx ends.
-func askControl(ctx context.Context, conn net.Conn, request controlRequest) (controlAnswer, error) {
-	var said controlAnswer
+// askControl sends one request and waits for its answer until ctx ends. That to verbReport has a report.
+func askControl(ctx context.Context, conn net.Conn, request controlRequest) (said controlAnswer, err error) {
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
-	data, err := json.Marshal(request)
+	if err := writeJSON(conn, request); err != nil {
+		return said, err
+	}
+	if err = readJSON(conn, controlLimit, &said); err == nil && request.Verb == verbReport && said.Report == nil {
+		err = errNoReport
+	}
+	return said, err
+}
+
+// writeJSON writes one frame.
+func writeJSON(conn net.Conn, v any) error {
+	data, err := json.Marshal(v)
 	if err != nil {
-		return said, err
+		return err
 	}
-	if err := peer.WriteFrame(conn, data); err != nil {
-		return said, err
-	}
-	frame, err := peer.ReadFrame(conn, controlLimit)
+	return peer.WriteFrame(conn, data)
+}
+
+// readJSON reads one frame of at most limit bytes.
+func readJSON(conn net.Conn, limit int, into any) error {
+	frame, err := peer.ReadFrame(conn, limit)
 	if err != nil {
-		return said, err
+		return err
 	}
-	return said, json.Unmarshal(frame, &said)
+	return json.Unmarshal(frame, into)
 }
 
 // askAddr asks whoever answers at addr, who must be the node called name.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -67,13 +68,7 @@ func (c *core) self() peer.Party {
 func (c *core) id() raft.ServerID { return c.identity.Load().ServerID() }
 
 // run runs fn beside, until it returns; Close waits for it.
-func (c *core) run(fn func()) {
-	c.done.Add(1)
-	go func() {
-		defer c.done.Done()
-		fn()
-	}()
-}
+func (c *core) run(fn func()) { c.done.Go(fn) }
 
 // fail stops the node for good, in a state that it would be wrong to go on from.
 // It returns why: the first error it was called with. It does not wait.
@@ -158,5 +153,10 @@ func (c *core) lastSeen(index uint64) uint64 {
 
 // servers is raft's latest configuration.
 func (c *core) servers() []raft.Server { return c.raft.GetConfiguration().Configuration().Servers }
+
+// others is the servers but this node.
+func (c *core) others(servers []raft.Server) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.ID == c.id() })
+}
 
 func (c *core) clock() int64 { return c.wall.now() }

@@ -3,8 +3,9 @@ package raftnode
 import (
 	"context"
 	"encoding/json"
-	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -47,19 +48,13 @@ func (n *Node) Notes(ctx context.Context) map[string]json.RawMessage {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	notes := map[string]json.RawMessage{n.config.NodeID: n.ownNote()}
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, s := range n.servers() {
-		if s.ID == n.id() {
-			continue
-		}
-		asking.Go(func() {
-			said, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // without an answer there is no note
-			mu.Lock()
-			defer mu.Unlock()
-			notes[peer.NameOf(s.ID)] = said.Note
-		})
+	others := n.others(n.servers())
+	answers := atOnce(others, func(s raft.Server) json.RawMessage {
+		said, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // without an answer there is no note
+		return said.Note
+	})
+	for i, s := range others {
+		notes[peer.NameOf(s.ID)] = answers[i]
 	}
-	asking.Wait()
 	return notes
 }

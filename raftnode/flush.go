@@ -3,6 +3,7 @@ package raftnode
 import (
 	"time"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -28,10 +29,7 @@ func (f flusher) hold(urgent bool) {
 	if urgent {
 		ch = f.urgent
 	}
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
+	wake.One(ch)
 }
 
 // flushState runs until raft has ended, which is later than the node's context: what

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -49,7 +50,7 @@ func (m *members) form(ctx context.Context) error {
 		reason := strings.Join(waiting, "; ")
 		m.waiting.Store(&reason)
 		m.quiet.Say(reason, func() { m.logger.Info("waiting to be part of a cluster", "for", reason) })
-		if err := wait(ctx, formRetry); err != nil {
+		if err := sleep.For(ctx, formRetry); err != nil {
 			return err
 		}
 	}
@@ -74,21 +75,10 @@ func (r *reply) silence() string {
 // askPeers asks every other peer for its report.
 func (m *members) askPeers(ctx context.Context) []reply {
 	others := slices.DeleteFunc(slices.Clone(m.config.Peers), func(p Peer) bool { return p.ID == m.config.NodeID })
-	replies := make(chan reply, len(others))
-	for _, p := range others {
-		go func() {
-			said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
-			if err == nil && said.Report == nil {
-				err = errNoReport
-			}
-			replies <- reply{p, said.Report, err}
-		}()
-	}
-	all := make([]reply, len(others))
-	for i := range all {
-		all[i] = <-replies
-	}
-	return all
+	return atOnce(others, func(p Peer) reply {
+		said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
+		return reply{p, said.Report, err}
+	})
 }
 
 // formRound says whether this node is part of a cluster now, or why it waits.

@@ -176,21 +176,14 @@ func exchange(ctx context.Context, raw net.Conn, payload []byte, silent *time.Ti
 // with the node or when the other side has gone. It answers nil when this node turns out
 // not to lead and nothing was done: then the next leader is asked.
 func (n *Node) HandleForwarded(handler func(ctx context.Context, payload []byte) []byte) {
-	n.forwarding.handleForwarded(handler)
-}
-
-func (f *forwarding) handleForwarded(handler func(ctx context.Context, payload []byte) []byte) {
-	f.handler.Store(&handler)
+	n.forwarding.handler.Store(&handler)
 }
 
 // serveForwarded answers requests until the connection ends.
 func (f *forwarding) serveForwarded(conn net.Conn, _ peer.Party) {
 	for {
 		payload, err := peer.ReadFrame(conn, f.forwardRequestLimit())
-		if err != nil {
-			return
-		}
-		if err := f.answerForwarded(conn, payload); err != nil {
+		if err != nil || f.answerForwarded(conn, payload) != nil {
 			return
 		}
 	}

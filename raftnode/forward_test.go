@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -266,7 +267,7 @@ func TestForwardWaitsForALongAnswer(t *testing.T) {
 			begun <- struct{}{}
 			d, err := time.ParseDuration(string(payload))
 			if err == nil {
-				err = wait(ctx, d)
+				err = sleep.For(ctx, d)
 			}
 			ended <- err
 			return payload

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
@@ -48,17 +50,12 @@ func (h *health) watch() {
 	w := watcher{}
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			now := time.Now()
-			h.wall.look()
-			h.space.look(now)
-			h.certificate.Look(now)
-			h.judgeLeader(&w, now)
-		case <-h.ctx.Done():
-			return
-		}
+	for wake.Wait(h.ctx, ticker.C) == nil {
+		now := time.Now()
+		h.wall.look()
+		h.space.look(now)
+		h.certificate.Look(now)
+		h.judgeLeader(&w, now)
 	}
 }
 
@@ -128,7 +125,7 @@ func (h *health) yield(reason *unfit) {
 	ended := time.Now().Add(yieldRetry)
 	err := h.members.transferOnce(h.ctx, to)
 	// raft stops waiting after an election timeout; what it began may still succeed.
-	for err != nil && !h.leadership.anotherLeads() && time.Now().Before(ended) && wait(h.ctx, yieldLook) == nil {
+	for err != nil && !h.leadership.anotherLeads() && time.Now().Before(ended) && sleep.For(h.ctx, yieldLook) == nil {
 	}
 	if err != nil && !h.leadership.anotherLeads() {
 		h.logger.Warn("could not hand leadership over", "reason", reason.kind, "to", peer.NameOf(to.ID), "error", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -42,10 +43,6 @@ func (h *held) awaitRelease(ctx context.Context, later bool) error {
 	if h.waiting.Add(1) > maxWaiting && !later {
 		return ops.Errorf(ops.NoLeader, "leadership is being handed over")
 	}
-	select {
-	case <-*until:
-		return nil
-	case <-ctx.Done():
-		return nil // which the caller looks at
-	}
+	_ = wake.Wait(ctx, *until) // the caller looks at ctx
+	return nil
 }

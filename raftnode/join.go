@@ -25,15 +25,10 @@ func (m *members) readmitAlone(ctx context.Context, from peer.Party) error {
 		return invalid("a node of cluster %s is not taken in", from.Cluster)
 	}
 	servers := m.servers()
-	var others []raft.Server
-	for _, s := range servers {
-		switch {
-		case s.ID == from.ServerID():
-			return nil
-		case peer.NameOf(s.ID) == from.NodeID:
-			others = append(others, s)
-		}
+	if _, member := findServer(servers, from.ServerID()); member {
+		return nil
 	}
+	others := called(servers, from.NodeID)
 	if len(others) == 0 {
 		return invalid("%s is not a member: run cpnode cluster join %s=%s", from.NodeID, from.NodeID, from.Addr)
 	}
@@ -99,9 +94,6 @@ func (m *members) join(ctx context.Context, p Peer) (instance string, err error)
 	if err != nil {
 		return "", invalid("raft_addr: %v", err)
 	}
-	if said.Report == nil {
-		return "", invalid("raft_addr: %v", errNoReport)
-	}
 	r := said.Report
 	return r.Instance.String(), m.changeAlone(ctx, func(ctx context.Context) error { return m.joinAlone(ctx, r) })
 }
@@ -113,10 +105,8 @@ func (m *members) joinAlone(ctx context.Context, r *nodeReport) error {
 	if err := m.mayJoin(r); err != nil {
 		return err
 	}
-	for _, s := range m.servers() {
-		if peer.NameOf(s.ID) == r.NodeID { // its directory was lost
-			return m.readmitAlone(ctx, r.Party)
-		}
+	if len(called(m.servers(), r.NodeID)) > 0 { // its directory was lost
+		return m.readmitAlone(ctx, r.Party)
 	}
 	return m.carryOut(ctx, m.newLearner(r.Party))
 }
@@ -132,10 +122,8 @@ func (m *members) mayJoin(r *nodeReport) error {
 		return invalid("node_id: node %s runs a release that supports feature level %d, the cluster is at %d; upgrade it first", r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
 	}
 	for _, p := range r.Peers {
-		for _, s := range m.servers() {
-			if p.ID == peer.NameOf(s.ID) && p.ID != r.NodeID {
-				return nil
-			}
+		if p.ID != r.NodeID && len(called(m.servers(), p.ID)) > 0 {
+			return nil
 		}
 	}
 	return invalid("node_id: node %s was started with the peers %q, none of which is a member of this cluster", r.NodeID, peerList(r.Peers))

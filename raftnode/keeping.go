@@ -12,10 +12,7 @@ type keeping struct {
 
 // heard notes what the member has, and what was committed when it was asked.
 func (k *keeping) heard(has, committed uint64, now time.Time) {
-	if k.since.IsZero() {
-		k.goal, k.since = committed, now
-	}
-	if k.has = has; has >= k.goal {
+	if k.has = has; k.since.IsZero() || has >= k.goal {
 		k.goal, k.since = committed, now
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,7 +16,7 @@ const noteRetry = time.Second
 // onceUpgraded calls note until it succeeds, from the feature level on that knows what it logs.
 func (n *Node) onceUpgraded(ctx context.Context, level uint64, note func() error) {
 	for n.fsm.FeatureLevel() < level || note() != nil {
-		if wait(ctx, noteRetry) != nil {
+		if sleep.For(ctx, noteRetry) != nil {
 			return
 		}
 	}
@@ -73,7 +74,7 @@ func (n *Node) finishWalks(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			n.logger.Warn("cannot go on with the change of a broker", "brokers", unfinished, "error", err)
 		}
-		if wait(ctx, walkInterval) != nil {
+		if sleep.For(ctx, walkInterval) != nil {
 			return
 		}
 	}

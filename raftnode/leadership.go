@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
@@ -16,7 +17,7 @@ type leadership struct {
 	leads  atomic.Pointer[tenure]
 	duties *duties
 	held
-	elections elections
+	elections wake.All // when another node leads, or none, or this one is open
 }
 
 func newLeadership(c *core) *leadership { return &leadership{core: c, duties: newDuties(c.ctx)} }
@@ -62,7 +63,7 @@ func (l *leadership) begin(t *tenure) bool {
 		l.leads.CompareAndSwap(t, nil)
 		return false
 	}
-	l.elections.announce()
+	l.elections.Wake()
 	return true
 }
 

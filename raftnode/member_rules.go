@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -18,7 +19,7 @@ import (
 func (m *members) manage(ctx context.Context) {
 	for {
 		m.poll(ctx)
-		if wait(ctx, m.config.pollInterval) != nil {
+		if sleep.For(ctx, m.config.pollInterval) != nil {
 			return
 		}
 		if _, ok := m.nextChange(); ok {
@@ -129,7 +130,7 @@ func usesAddress(servers []raft.Server, addr string) bool {
 // promotable is a learner whose state has caught up.
 func (m *members) promotable(servers []raft.Server) (change, bool) {
 	for _, s := range servers {
-		twice := slices.ContainsFunc(servers, func(o raft.Server) bool { return o.ID != s.ID && peer.NameOf(o.ID) == peer.NameOf(s.ID) })
+		twice := len(called(servers, peer.NameOf(s.ID))) > 1
 		if s.Suffrage != raft.Voter && !twice && m.polls.of(s.ID).caughtUp >= pollsToPromote {
 			return addVoter(s.ID, s.Address, "it has caught up"), true
 		}

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,27 +27,14 @@ func newMembers(c *core, l *leadership) *members {
 
 // tolerated is how many of the voters that take entries a majority can do without.
 func (m *members) tolerated(servers []raft.Server) int {
-	all, take := voters(servers), 0
-	for _, s := range all {
-		if m.takesEntries(s.ID) {
-			take++
-		}
-	}
-	return max(0, take-(len(all)/2+1))
+	all := voters(servers)
+	return max(0, count(all, m.takesEntries)-(len(all)/2+1))
 }
 
 // outvotes says whether the voters that take entries are a majority once id is gone.
 func (m *members) outvotes(servers []raft.Server, id raft.ServerID) bool {
-	rest, take := 0, 0
-	for _, s := range voters(servers) {
-		if s.ID == id {
-			continue
-		}
-		rest++
-		if m.takesEntries(s.ID) {
-			take++
-		}
-	}
+	left := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == id })
+	rest, take := len(left), count(left, m.takesEntries)
 	return take > rest/2
 }
 
@@ -56,8 +44,8 @@ func (m *members) reachable(id raft.ServerID) bool {
 }
 
 // takesEntries says whether the member answers, and its log has what was committed some polls ago.
-func (m *members) takesEntries(id raft.ServerID) bool {
-	return m.reachable(id) && m.lag(id) < m.silentAfter()
+func (m *members) takesEntries(s raft.Server) bool {
+	return m.reachable(s.ID) && m.lag(s.ID) < m.silentAfter()
 }
 
 // lag is for how long the log of another member has lacked something that was committed.
@@ -78,10 +66,7 @@ func (m *members) soleVoter() bool { return len(voters(m.servers())) <= 1 }
 // the one which answered last.
 func (m *members) peersByName(servers []raft.Server) map[string]raft.ServerID {
 	byName := map[string]raft.ServerID{}
-	for _, s := range servers {
-		if s.ID == m.id() {
-			continue
-		}
+	for _, s := range m.others(servers) {
 		name := peer.NameOf(s.ID)
 		if other, twice := byName[name]; !twice || m.polls.of(s.ID).at.After(m.polls.of(other).at) {
 			byName[name] = s.ID
@@ -90,13 +75,22 @@ func (m *members) peersByName(servers []raft.Server) map[string]raft.ServerID {
 	return byName
 }
 
-func voters(servers []raft.Server) (all []raft.Server) {
-	for _, s := range servers {
-		if s.Suffrage == raft.Voter {
-			all = append(all, s)
+func voters(servers []raft.Server) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+}
+
+// called is the directories under a name, of which there are two while one replaces the other.
+func called(servers []raft.Server, name string) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return peer.NameOf(s.ID) != name })
+}
+
+func count[T any](all []T, counts func(T) bool) (n int) {
+	for _, one := range all {
+		if counts(one) {
+			n++
 		}
 	}
-	return all
+	return n
 }
 
 func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {

@@ -67,18 +67,13 @@ type timedSnapshot struct {
 // Persist implements raft.FSMSnapshot.
 func (s timedSnapshot) Persist(sink raft.SnapshotSink) error {
 	start := time.Now()
-	err := s.FSMSnapshot.Persist(sink)
-	s.metrics.persisted(start, time.Now(), err)
-	return err
-}
-
-func (m *metrics) persisted(began, ended time.Time, err error) {
-	if err != nil {
-		m.persistFails.Inc()
-		return
+	if err := s.FSMSnapshot.Persist(sink); err != nil {
+		s.metrics.persistFails.Inc()
+		return err
 	}
-	m.persistTime.Observe(ended.Sub(began).Seconds())
-	m.persistedAt.Set(unixSeconds(ended))
+	s.metrics.persistTime.Observe(time.Since(start).Seconds())
+	s.metrics.persistedAt.Set(unixSeconds(time.Now()))
+	return nil
 }
 
 func unixSeconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

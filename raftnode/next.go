@@ -2,40 +2,17 @@ package raftnode
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
-// elections wakes requests that wait for the next leader.
-type elections struct {
-	mu    sync.Mutex
-	moved chan struct{} // closed when another node leads, or none, or this one is open; nil while nobody waits
-}
-
-func (e *elections) next() <-chan struct{} {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.moved == nil {
-		e.moved = make(chan struct{})
-	}
-	return e.moved
-}
-
-func (e *elections) announce() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.moved != nil {
-		close(e.moved)
-		e.moved = nil
-	}
-}
-
 // observe announces what raft says of leaders, and takes it from nobody else.
-func (e *elections) observe(o *raft.Observation) bool {
+func (l *leadership) observe(o *raft.Observation) bool {
 	if _, ok := o.Data.(raft.LeaderObservation); ok {
-		e.announce()
+		l.elections.Wake()
 	}
 	return false
 }
@@ -67,7 +44,7 @@ func (l *leadership) awaitLeader(ctx context.Context, until time.Time, refused e
 	late := time.NewTimer(time.Until(until))
 	defer late.Stop()
 	for {
-		moved := l.elections.next() // before looking, so that no move is missed
+		moved := l.elections.Next() // before looking, so that no move is missed
 		if now, ok := l.serves(refused); ok {
 			return now, nil
 		}
@@ -86,13 +63,11 @@ func (l *leadership) awaitLeader(ctx context.Context, until time.Time, refused e
 // awaitOther waits until another node than one serves, and says whether it does.
 func (l *leadership) awaitOther(ctx context.Context, than raft.ServerID) bool {
 	for {
-		moved := l.elections.next()
+		moved := l.elections.Next()
 		if now, ok := l.serves(elected{}); ok && now.id != than {
 			return true
 		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
+		if wake.Wait(ctx, moved) != nil {
 			return false
 		}
 	}

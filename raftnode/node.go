@@ -203,7 +203,7 @@ func (n *Node) openRaft() (err error) {
 	if err != nil {
 		return err
 	}
-	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.leadership.elections.observe))
+	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.leadership.observe))
 	// raft says only to who ends it first when it has ended: that is one, for all others.
 	n.raftEnded = make(chan struct{})
 	go func() {

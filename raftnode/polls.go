@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
@@ -22,17 +23,16 @@ type poll struct {
 	busy  bool      // being asked
 	asked time.Time // when the last attempt began that has ended
 
-	report    *nodeReport // the last one, nil before any
-	at        time.Time
-	addr      string // where it answered
-	commit    uint64 // what its state was to hold at that moment
-	roundTrip time.Duration
-	offset    time.Duration // its clock less this node's
-	clock     int64         // this node's at that moment, in milliseconds
-	caughtUp  int           // answers in a row that were near the commit index
-	keeping   keeping       // up with what is committed
-	problem   string        // of the last attempt, empty when it was answered
-	absence   absence
+	report   *nodeReport // the last one, nil before any
+	at       time.Time
+	addr     string        // where it answered
+	commit   uint64        // what its state was to hold at that moment
+	offset   time.Duration // its clock less this node's
+	clock    int64         // this node's at that moment, in milliseconds
+	caughtUp int           // answers in a row that were near the commit index
+	keeping  keeping       // up with what is committed
+	problem  string        // of the last attempt, empty when it was answered
+	absence  absence
 
 	conn *peer.Dialed // kept between polls, used by who asks
 }
@@ -46,14 +46,11 @@ const pollsToPromote = 2
 const silentPolls = 3
 
 // begin returns the lines of servers that are to be asked now, and forgets others.
-func (p *polls) begin(servers []raft.Server, self raft.ServerID) map[raft.ServerID]*poll {
+func (p *polls) begin(servers []raft.Server) map[raft.ServerID]*poll {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ask, keep := map[raft.ServerID]*poll{}, map[raft.ServerID]*poll{}
 	for _, s := range servers {
-		if s.ID == self {
-			continue
-		}
 		line := p.all[s.ID]
 		if line == nil {
 			line = &poll{since: time.Now()}
@@ -74,16 +71,7 @@ func (p *polls) begin(servers []raft.Server, self raft.ServerID) map[raft.Server
 }
 
 // reset hangs up and forgets all, at the end of a leadership.
-func (p *polls) reset() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, line := range p.all {
-		if !line.busy {
-			line.hangUp()
-		}
-	}
-	p.all = nil
-}
+func (p *polls) reset() { p.begin(nil) }
 
 // done notes the outcome of one attempt.
 func (p *polls) done(id raft.ServerID, line *poll, note func(*poll)) {
@@ -118,7 +106,7 @@ func (p *poll) hangUp() {
 
 // poll asks every member that is not being asked. It does not wait.
 func (m *members) poll(ctx context.Context) {
-	for id, line := range m.polls.begin(m.servers(), m.id()) {
+	for id, line := range m.polls.begin(m.others(m.servers())) {
 		m.run(func() { m.pollOne(ctx, id, line) })
 	}
 }
@@ -138,12 +126,9 @@ func (m *members) askNow(ctx context.Context, within time.Duration, enough func(
 	defer context.AfterFunc(m.ctx, cancel)()
 	for since := time.Now(); ; {
 		m.poll(m.ctx)
-		err := wait(ctx, askAgain)
-		if enough(since) {
-			return true
-		}
-		if err != nil {
-			return false
+		err := sleep.For(ctx, askAgain)
+		if ok := enough(since); ok || err != nil {
+			return ok
 		}
 	}
 }
@@ -165,8 +150,7 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, line *poll) {
 			return
 		}
 		p.report, p.at, p.addr, p.commit, p.problem = r, now, p.conn.Addr, commit, ""
-		p.roundTrip = now.Sub(sent)
-		middle := m.config.Now().Add(-p.roundTrip / 2)
+		middle := m.config.Now().Add(-now.Sub(sent) / 2)
 		p.offset = time.UnixMilli(r.ClockMs).Sub(middle)
 		p.clock = m.clock()
 		p.keeping.heard(r.CommitIndex, committed, now)
@@ -194,8 +178,5 @@ func (m *members) askReport(ctx context.Context, id raft.ServerID, line *poll) (
 	}
 	sent := time.Now()
 	said, err := askControl(ctx, line.conn, controlRequest{Verb: verbReport})
-	if err == nil && said.Report == nil {
-		err = errNoReport
-	}
 	return said.Report, sent, err
 }

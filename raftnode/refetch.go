@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
@@ -161,12 +161,8 @@ const (
 func (r *repair) refetch() {
 	for m := r.missing.Load(); m != nil; m = r.missing.Load() {
 		var problems []string
-		others, full := 0, false
-		for _, s := range r.servers() {
-			if s.ID == r.id() {
-				continue
-			}
-			others++
+		others, full := r.others(r.servers()), false
+		for _, s := range others {
 			err := r.fetchState(s.ID, m)
 			if err == nil || r.missing.Load() == nil {
 				return
@@ -177,7 +173,7 @@ func (r *repair) refetch() {
 				break
 			}
 		}
-		if others == 0 {
+		if len(others) == 0 {
 			r.rebuild(m)
 			return
 		}
@@ -193,7 +189,7 @@ func (r *repair) refetch() {
 // pause waits for the next try: after a full disk, until more is free than was.
 func (r *repair) pause(full bool, free int64) error {
 	for range refetchFullRetry / refetchRetry {
-		if err := wait(r.ctx, refetchRetry); err != nil || !full || diskFree(r.config.DataDir) > free {
+		if err := sleep.For(r.ctx, refetchRetry); err != nil || !full || diskFree(r.config.DataDir) > free {
 			return err
 		}
 	}
@@ -261,21 +257,12 @@ func (r *repair) fetchState(id raft.ServerID, m *missingState) error {
 }
 
 func askState(conn net.Conn, index uint64) (said stateAnswer, err error) {
-	data, err := json.Marshal(stateRequest{index})
-	if err != nil {
+	if err := writeJSON(conn, stateRequest{index}); err != nil {
 		return said, err
 	}
-	if err := peer.WriteFrame(conn, data); err != nil {
+	switch err := readJSON(conn, stateFrameLimit, &said); {
+	case err != nil:
 		return said, err
-	}
-	frame, err := peer.ReadFrame(conn, stateFrameLimit)
-	if err != nil {
-		return said, err
-	}
-	if err := json.Unmarshal(frame, &said); err != nil {
-		return said, err
-	}
-	switch {
 	case said.Error != "":
 		return said, errors.New(said.Error)
 	case said.Index < index:

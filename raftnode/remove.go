@@ -3,12 +3,11 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
 // Remove takes a node out of the cluster for good. A leader that is to be removed
@@ -40,11 +39,10 @@ func (m *members) remove(ctx context.Context, id string, force bool) error {
 	return err
 }
 
-// removable is the directories under a name, of which there are two while one
-// replaces the other, in this order. At most one has a vote.
+// removable is the directories under a name, the older first. At most one has a vote.
 func (m *members) removable(id string, force bool) ([]raft.Server, error) {
 	servers := m.servers()
-	targets := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return peer.NameOf(s.ID) != id })
+	targets := called(servers, id)
 	if len(targets) == 0 {
 		return nil, invalid("node_id: %q is not a member", id)
 	}
@@ -77,7 +75,7 @@ func (m *members) removeSelf(ctx context.Context, force bool) error {
 				return said.Error
 			}
 		}
-		if err := wait(ctx, barrierRetry); err != nil {
+		if err := sleep.For(ctx, barrierRetry); err != nil {
 			return unknown("leadership was handed over; the next leader did not remove %s: %v", m.config.NodeID, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -17,13 +18,13 @@ func (m *members) lookOut(ctx context.Context) {
 	for !m.identity.Load().Removed {
 		m.electAlone()
 		if m.raft.State() != raft.Leader && !m.leadership.hearsLeader() && m.outOf(ctx) {
-			if err := m.leave(); err != nil {
+			if err := m.note(func(id *datadir.Identity) { id.Removed = true }); err != nil {
 				m.fail(err)
 				return
 			}
 			break
 		}
-		if wait(ctx, m.config.pollInterval) != nil {
+		if sleep.For(ctx, m.config.pollInterval) != nil {
 			return
 		}
 	}
@@ -44,42 +45,27 @@ func (m *members) outOf(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	asked := map[string]bool{m.config.NodeID: true}
-	type outcome struct {
-		removed bool
-		err     error
-	}
-	answers, count := make(chan outcome), 0
-	ask := func(name string, request func() (controlAnswer, error)) {
-		asked[name] = true
-		count++
-		go func() {
-			said, err := request()
-			answers <- outcome{err == nil && said.Report != nil && said.Report.Caller == standsRemoved, err}
-		}()
-	}
-	for _, s := range m.servers() {
-		if s.ID != m.id() {
-			ask(peer.NameOf(s.ID), func() (controlAnswer, error) { return m.askMember(ctx, s.ID, controlRequest{Verb: verbReport}) })
-		}
+	var questions []func() (controlAnswer, error)
+	for _, s := range m.others(m.servers()) {
+		asked[peer.NameOf(s.ID)] = true
+		questions = append(questions, func() (controlAnswer, error) { return m.askMember(ctx, s.ID, controlRequest{Verb: verbReport}) })
 	}
 	for _, p := range m.config.Peers { // those who came after this node's configuration
 		if !asked[p.ID] {
-			ask(p.ID, func() (controlAnswer, error) { return m.askAddr(ctx, p, controlRequest{Verb: verbReport}) })
+			questions = append(questions, func() (controlAnswer, error) { return m.askAddr(ctx, p, controlRequest{Verb: verbReport}) })
 		}
 	}
+	replies := atOnce(questions, func(ask func() (controlAnswer, error)) reply {
+		said, err := ask()
+		return reply{nodeReport: said.Report, err: err}
+	})
 	removed, refused := false, ""
-	for range count {
-		o := <-answers
-		removed = removed || o.removed
-		if errors.Is(o.err, peer.ErrRefused) {
-			refused = o.err.Error()
+	for _, r := range replies {
+		removed = removed || r.err == nil && r.Caller == standsRemoved
+		if errors.Is(r.err, peer.ErrRefused) {
+			refused = r.err.Error()
 		}
 	}
 	m.waiting.Store(&refused)
 	return removed
-}
-
-// leave remembers that the cluster goes on without this directory.
-func (m *members) leave() error {
-	return m.note(func(id *datadir.Identity) { id.Removed = true })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 )
@@ -17,7 +18,7 @@ const clockRetry = time.Second
 func (n *Node) keepClock(ctx context.Context) {
 	var said ageProblem
 	var since time.Time // that the state's clock has been ahead of a majority's
-	for wait(ctx, watchInterval) == nil {
+	for sleep.For(ctx, watchInterval) == nil {
 		n.clocks.watch()
 		said = n.clocks.sayAges(said)
 		switch {
@@ -51,7 +52,7 @@ func (k *clocks) noteClock() {
 	if k.config.ClockSettle == 0 {
 		return
 	}
-	for wait(k.ctx, min(k.config.ClockSettle, time.Minute)) == nil {
+	for sleep.For(k.ctx, min(k.config.ClockSettle, time.Minute)) == nil {
 		clock, steady, _ := k.wall.look()
 		id := k.identity.Load()
 		known := time.Duration(clock-id.SettledMs) * time.Millisecond
@@ -84,12 +85,8 @@ func (k *clocks) sayAges(said ageProblem) ageProblem {
 
 // aheadOfMajority says whether the state's clock is too far ahead of a majority's.
 func (k *clocks) aheadOfMajority() bool {
-	ahead, behind, all := k.stateAhead(), 0, k.ofVoters()
-	for _, c := range all {
-		if c.known && ahead-c.offset > k.config.ClockMaxSkew {
-			behind++
-		}
-	}
+	ahead, all := k.stateAhead(), k.ofVoters()
+	behind := count(all, func(c clockOf) bool { return c.known && ahead-c.offset > k.config.ClockMaxSkew })
 	return behind > len(all)/2
 }
 

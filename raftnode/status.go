@@ -36,17 +36,12 @@ var roles = map[raft.RaftState]string{
 // Status does not wait for anything.
 func (n *Node) Status() Status {
 	addr, id := n.raft.LeaderWithID()
-	s := Status{
-		NodeID: n.config.NodeID, Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(),
+	return Status{
+		NodeID: n.config.NodeID, ClusterID: n.identity.Load().ClusterText(), Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(),
 		LeaderID: peer.NameOf(id), LeaderAddr: string(addr),
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
-		Clock: n.clocks.status(), Fatal: n.Err(),
+		Peers: peersOf(n.servers()), Clock: n.clocks.status(), Fatal: n.Err(),
 	}
-	if self := n.identity.Load(); self.Formed() {
-		s.ClusterID = self.Cluster.String()
-	}
-	s.Peers = peersOf(n.servers())
-	return s
 }
 
 // Settings are those of the configuration.

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"time"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -50,12 +51,8 @@ func (n *Node) syncState() {
 // committed is fsm.Owner's Committed.
 func (n *Node) committed() {
 	_, due := n.store.Buffered()
-	if !due && max(n.store.Unrecorded(), n.bufferedEntries()/entriesPerTransaction) < uint64(n.config.StateSyncMaxTransactions) {
-		return
-	}
-	select {
-	case n.due <- struct{}{}:
-	default: // a sync point is on its way
+	if due || max(n.store.Unrecorded(), n.bufferedEntries()/entriesPerTransaction) >= uint64(n.config.StateSyncMaxTransactions) {
+		wake.One(n.due)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -75,7 +76,7 @@ func (m *members) handOver(ctx context.Context, to raft.ServerID) error {
 		return ops.Errorf(ops.NoLeader, "node %s does not stand for election: %v", peer.NameOf(to), err)
 	}
 	for m.raft.State() == raft.Leader {
-		if wait(ctx, successorLook) != nil {
+		if sleep.For(ctx, successorLook) != nil {
 			return ops.Errorf(ops.NoLeader, "node %s was not elected in time", peer.NameOf(to))
 		}
 	}
@@ -118,10 +119,7 @@ func (p *poll) keepsUp(since time.Time, last uint64) bool {
 func (m *members) best(since time.Time, last uint64) (best raft.Server, fit, all bool) {
 	var end uint64
 	all = true
-	for _, s := range voters(m.servers()) {
-		if s.ID == m.id() {
-			continue
-		}
+	for _, s := range m.others(voters(m.servers())) {
 		p := m.polls.of(s.ID)
 		all = all && p.asked.After(since)
 		if !p.keepsUp(since, last) {
@@ -151,10 +149,8 @@ func (m *members) named(id string) (raft.Server, error) {
 	if id == m.config.NodeID {
 		return raft.Server{}, invalid("node_id: %s leads already", id)
 	}
-	for _, s := range voters(m.servers()) {
-		if peer.NameOf(s.ID) == id {
-			return s, nil
-		}
+	if found := called(voters(m.servers()), id); len(found) > 0 {
+		return found[0], nil
 	}
 	return raft.Server{}, invalid("node_id: %q is not a voter", id)
 }

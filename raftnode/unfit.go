@@ -1,6 +1,9 @@
 package raftnode
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // unfit is a reason for this node not to lead.
 type unfit struct {
@@ -26,19 +29,22 @@ var unfitKinds = []unfitKind{unfitHangs, unfitSlow, unfitStuck, unfitSpace, unfi
 
 // unfit is why this leader should not lead, nil while it should.
 func (h *health) unfit(now time.Time) *unfit {
-	return first(h.hangUnfit(now), h.stuckUnfit(now), h.hostUnfit(now), h.clockUnfit())
+	return cmp.Or(h.hangUnfit(now), h.stuckUnfit(now), h.hostUnfit(now), h.clockUnfit())
 }
 
 // hostUnfit is what can be said of a follower as well.
 func (h *health) hostUnfit(now time.Time) *unfit {
-	return first(h.hangUnfit(now), h.stateUnfit(), h.slowUnfit(now), h.spaceUnfit())
-}
-
-func first(reasons ...*unfit) *unfit {
-	for _, reason := range reasons {
-		if reason != nil {
-			return reason
-		}
+	if hangs := h.hangUnfit(now); hangs != nil {
+		return hangs
+	}
+	if m := h.missing.Load(); m != nil {
+		return &unfit{unfitState, m.reason(), false}
+	}
+	if run, _ := h.log.Slow(now); h.config.LeaderSlowDisk > 0 && run >= h.config.LeaderSlowDisk {
+		return &unfit{unfitSlow, "writes to the raft log stay slow", false}
+	}
+	if low := h.space.low(); low != "" { // another node may have space
+		return &unfit{unfitSpace, low, false}
 	}
 	return nil
 }
@@ -47,13 +53,6 @@ func first(reasons ...*unfit) *unfit {
 func (h *health) hangUnfit(now time.Time) *unfit {
 	if h.diskHangs(now) {
 		return &unfit{unfitHangs, "a write to the raft log hangs", true}
-	}
-	return nil
-}
-
-func (h *health) slowUnfit(now time.Time) *unfit {
-	if run, _ := h.log.Slow(now); h.config.LeaderSlowDisk > 0 && run >= h.config.LeaderSlowDisk {
-		return &unfit{unfitSlow, "writes to the raft log stay slow", false}
 	}
 	return nil
 }
@@ -76,24 +75,9 @@ func (h *health) diskHangs(now time.Time) bool {
 	return h.config.LeaderSlowDisk > 0 && hangs >= h.config.LeaderSlowDisk
 }
 
-// spaceUnfit says that another node should lead, which may have space.
-func (h *health) spaceUnfit() *unfit {
-	if low := h.space.low(); low != "" {
-		return &unfit{unfitSpace, low, false}
-	}
-	return nil
-}
-
 func (h *health) clockUnfit() *unfit {
 	if why, off := h.clocks.problem(); off {
 		return &unfit{unfitClock, why, false}
-	}
-	return nil
-}
-
-func (h *health) stateUnfit() *unfit {
-	if m := h.missing.Load(); m != nil {
-		return &unfit{unfitState, m.reason(), false}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -24,9 +25,7 @@ const upgradeWait = 5 * time.Second
 // Errors: ErrNotLeader; *ops.Error with UNSUPPORTED_FEATURE_LEVEL, which names the
 // members that are not ready, or those of Propose.
 func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err error) {
-	if level == 0 {
-		level = n.config.featureLevel
-	}
+	level = cmp.Or(level, n.config.featureLevel)
 	if n.leadership.leading() == nil {
 		return 0, 0, ErrNotLeader
 	}

@@ -2,23 +2,8 @@ package raftnode
 
 import (
 	"context"
-	"time"
+	"sync"
 )
-
-// wait returns nil after d, unless ctx ends before.
-func wait(ctx context.Context, d time.Duration) error {
-	if d == 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 // await waits for fn, which calls raft, or until ctx ends: raft leaves some of its
 // futures without an answer when it is shut down.
@@ -31,4 +16,15 @@ func await(ctx context.Context, fn func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// atOnce calls ask for all items at the same time, and returns the answers in their order.
+func atOnce[T, A any](items []T, ask func(T) A) []A {
+	answers := make([]A, len(items))
+	var asking sync.WaitGroup
+	for i, item := range items {
+		asking.Go(func() { answers[i] = ask(item) })
+	}
+	asking.Wait()
+	return answers
 }

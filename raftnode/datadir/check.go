@@ -53,9 +53,7 @@ func Check(ctx context.Context, child store.Child, dir string) (r Report, err er
 
 // checkLocked is Check of a directory that the caller has locked.
 func checkLocked(ctx context.Context, child store.Child, dir string, id *Identity) (r Report, err error) {
-	if r.NodeID = id.NodeID; id.Formed() {
-		r.ClusterID = id.Cluster.String()
-	}
+	r.NodeID, r.ClusterID = id.NodeID, id.ClusterText()
 	if r.State, err = child.Check(ctx, filepath.Join(dir, StateFile)); err != nil {
 		return r, err
 	}

@@ -108,10 +108,7 @@ func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDu
 	if err := errors.Join(err, found.Err()); err != nil {
 		return err
 	}
-	dump := LogDump{NodeID: id.NodeID, FirstIndex: found.FirstIndex, LastIndex: found.LastIndex}
-	if id.Formed() {
-		dump.ClusterID = id.Cluster.String()
-	}
+	dump := LogDump{NodeID: id.NodeID, ClusterID: id.ClusterText(), FirstIndex: found.FirstIndex, LastIndex: found.LastIndex}
 	if err := head(dump); err != nil || found.FirstIndex == 0 {
 		return err
 	}
@@ -119,23 +116,13 @@ func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDu
 	if err != nil {
 		return err
 	}
-	return errors.Join(dumpEntries(ctx, log, dump, entry), log.Close())
-}
-
-func dumpEntries(ctx context.Context, log *raftlog.Store, dump LogDump, fn func(LogEntry) error) error {
-	for i := dump.FirstIndex; i <= dump.LastIndex; i++ {
+	err = log.Each(0, func(logged *raft.Log) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		var entry raft.Log
-		if err := log.GetLog(i, &entry); err != nil {
-			return err
-		}
-		if err := fn(describeEntry(&entry)); err != nil {
-			return err
-		}
-	}
-	return nil
+		return entry(describeEntry(logged))
+	})
+	return errors.Join(err, log.Close())
 }
 
 // StateDump is the head of a dumped state.
@@ -170,15 +157,11 @@ func DumpState(ctx context.Context, child store.Child, dir string, head func(Sta
 		return err
 	}
 	return store.Dump(path, func(m store.Meta) error {
-		dump := StateDump{
-			NodeID: id.NodeID, SchemaVersion: m.SchemaVersion, FeatureLevel: m.FeatureLevel,
+		return head(StateDump{
+			NodeID: id.NodeID, ClusterID: id.ClusterText(), SchemaVersion: m.SchemaVersion, FeatureLevel: m.FeatureLevel,
 			AppliedIndex: m.AppliedIndex, AppliedTerm: m.AppliedTerm, Digest: m.Digest.String(), LastClockMs: m.LastClockMs,
 			LastFileID: m.LastFileID, LastBatchID: m.LastBatchID, LastLogID: m.LastLogID, Totals: m.Totals,
-		}
-		if id.Formed() {
-			dump.ClusterID = id.Cluster.String()
-		}
-		return head(dump)
+		})
 	}, func(r store.Row) error {
 		return errors.Join(ctx.Err(), row(r))
 	})

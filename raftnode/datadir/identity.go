@@ -89,6 +89,14 @@ const (
 // Formed says whether the directory belongs to a cluster.
 func (id *Identity) Formed() bool { return id.Cluster != peer.ClusterID{} }
 
+// ClusterText is the id of that cluster for people, empty without one.
+func (id *Identity) ClusterText() string {
+	if !id.Formed() {
+		return ""
+	}
+	return id.Cluster.String()
+}
+
 // ServerID is what raft knows the directory by.
 func (id *Identity) ServerID() raft.ServerID { return peer.ServerID(id.NodeID, id.Instance) }
 

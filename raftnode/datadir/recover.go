@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
@@ -146,42 +145,29 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	first, err := log.FirstIndex()
-	if err != nil {
-		return nil, err
-	}
-	last, err := log.LastIndex()
-	if err != nil {
-		return nil, err
-	}
 	servers := at.Configuration.Servers
 	r.LastIndex, r.LastTerm, r.ahead = at.Index, at.Term, r.AppliedIndex > at.Index
-	for i := max(first, at.Index+1); i <= last && first > 0; i++ {
-		var entry raft.Log
-		if err := log.GetLog(i, &entry); err != nil {
-			return nil, err
-		}
+	err = log.Each(at.Index+1, func(entry *raft.Log) error {
 		if entry.Type == raft.LogConfiguration {
 			servers = raft.DecodeConfiguration(entry.Data).Servers
 		}
-		r.LastIndex, r.LastTerm = i, entry.Term
-		if i == r.AppliedIndex && entry.Term == appliedTerm {
+		r.LastIndex, r.LastTerm = entry.Index, entry.Term
+		if entry.Index == r.AppliedIndex && entry.Term == appliedTerm {
 			r.ahead = false
 		}
-	}
+		return nil
+	})
 	if r.ahead {
 		r.LastIndex, r.LastTerm, servers = r.AppliedIndex, appliedTerm, at.Configuration.Servers
 	}
-	return servers, nil
+	return servers, err
 }
 
 // recovered is what the node goes on as, and with whom.
 func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identity, []raft.Server, error) {
 	next := *id
 	next.Members, next.Removed = nil, false
-	if _, err := io.ReadFull(rand.Reader, next.Instance[:]); err != nil {
-		return next, nil, err
-	}
+	rand.Read(next.Instance[:]) // never fails
 	h := sha256.Sum256([]byte(id.Cluster.String() + "\n" + next.Instance.String() + "\n"))
 	copy(next.Cluster[:], h[:])
 	if len(peers) == 0 {

@@ -58,9 +58,7 @@ func Restore(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err e
 // nothing takes the directory for one.
 func restoreInto(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err error) {
 	id := Identity{Format: identityFormat, NodeID: self.ID, Joined: true}
-	if _, err := io.ReadFull(rand.Reader, id.Instance[:]); err != nil {
-		return r, err
-	}
+	rand.Read(id.Instance[:]) // never fails
 	id.Form([]Member{{self, id.Instance}})
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id.ServerID(), Address: raft.ServerAddress(self.Addr)}}}
 	m, doubt, err := restoreState(from, filepath.Join(dir, StateFile), id.Cluster, alone)

@@ -30,26 +30,18 @@ type Snapshots struct {
 	Stream func() (*store.Snapshot, error)
 
 	mu       sync.Mutex
-	received *receivedSnapshot // complete, and not restored yet
-	given    string            // id of the last one that was given up
+	received *snapshotSink // complete, and not restored yet
+	given    string        // id of the last one that was given up
 }
 
 var _ raft.SnapshotStore = (*Snapshots)(nil)
 
-// receivedSnapshot is a snapshot from another node.
-type receivedSnapshot struct {
-	meta     raft.SnapshotMeta
-	receiver *store.Receiver
-}
-
 func metaOf(p fsm.Position) *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
-		Version: raft.SnapshotVersionMax, ID: snapshotID(p.Index, p.Term), Index: p.Index, Term: p.Term,
+		Version: raft.SnapshotVersionMax, ID: fmt.Sprintf("%d-%d", p.Term, p.Index), Index: p.Index, Term: p.Term,
 		Configuration: p.Configuration, ConfigurationIndex: p.ConfigurationIndex,
 	}
 }
-
-func snapshotID(index, term uint64) string { return fmt.Sprintf("%d-%d", term, index) }
 
 // List returns the newest record, or nothing while there is none that says who the
 // members are. The size is not known before the snapshot is opened.
@@ -90,7 +82,7 @@ func (s *Snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if r, err := s.take(id); err != nil {
 		return nil, nil, err
 	} else if r != nil {
-		return &r.meta, &fsm.Received{Receiver: r.receiver, At: r.position()}, nil
+		return &r.meta, &fsm.Received{Receiver: r.receiver, At: r.at}, nil
 	}
 	// The record first: the state must not be older.
 	p, err := fsm.RecordedPosition(s.Store)
@@ -110,7 +102,7 @@ func (s *Snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 }
 
 // take hands out the received snapshot of that id, once: nil when there is none.
-func (s *Snapshots) take(id string) (*receivedSnapshot, error) {
+func (s *Snapshots) take(id string) (*snapshotSink, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if id == s.given {
@@ -123,10 +115,6 @@ func (s *Snapshots) take(id string) (*receivedSnapshot, error) {
 	r := s.received
 	s.received = nil
 	return r, nil
-}
-
-func (r *receivedSnapshot) position() fsm.Position {
-	return fsm.Position{Index: r.meta.Index, Term: r.meta.Term, Configuration: r.meta.Configuration, ConfigurationIndex: r.meta.ConfigurationIndex}
 }
 
 // Sending is a state on its way to another node.
@@ -181,9 +169,8 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	if version != raft.SnapshotVersionMax {
 		return nil, fmt.Errorf("snapshot version %d is not supported", version)
 	}
-	return &snapshotSink{to: s, meta: raft.SnapshotMeta{
-		Version: version, ID: snapshotID(index, term), Index: index, Term: term, Configuration: configuration, ConfigurationIndex: configurationIndex,
-	}}, nil
+	at := fsm.Position{Index: index, Term: term, Configuration: configuration, ConfigurationIndex: configurationIndex}
+	return &snapshotSink{to: s, at: at, meta: *metaOf(at)}, nil
 }
 
 // ErrGivenUp is why a snapshot is not there that raft has received: see receive.
@@ -204,6 +191,7 @@ func (s *Snapshots) Receive() (*store.Receiver, error) {
 // snapshotSink implements fsm.PositionSink. It is used by one goroutine.
 type snapshotSink struct {
 	to       *Snapshots
+	at       fsm.Position
 	meta     raft.SnapshotMeta
 	receiver *store.Receiver // nil for a snapshot of this node
 }
@@ -214,10 +202,7 @@ var _ fsm.PositionSink = (*snapshotSink)(nil)
 func (s *snapshotSink) ID() string { return s.meta.ID }
 
 // Position implements fsm.PositionSink.
-func (s *snapshotSink) Position() fsm.Position {
-	r := receivedSnapshot{meta: s.meta}
-	return r.position()
-}
+func (s *snapshotSink) Position() fsm.Position { return s.at }
 
 // Write receives the next bytes of a stream.
 func (s *snapshotSink) Write(p []byte) (n int, err error) {
@@ -241,7 +226,7 @@ func (s *snapshotSink) Close() error {
 	}
 	s.to.mu.Lock()
 	defer s.to.mu.Unlock()
-	s.to.received, s.to.given = &receivedSnapshot{s.meta, s.receiver}, ""
+	s.to.received, s.to.given = s, ""
 	return nil
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/internal/sleep"
 )
 
 // dialStagger is how long one address is tried alone: a host that is gone answers
@@ -35,11 +37,8 @@ func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string
 	for i, addr := range addrs {
 		go func() {
 			r := result{Dialed: Dialed{Addr: addr}}
-			select {
-			case <-time.After(time.Duration(i) * dialStagger):
+			if r.err = sleep.For(ctx, time.Duration(i)*dialStagger); r.err == nil {
 				r.Conn, _, r.err = nw.Dial(ctx, addr, kind, id)
-			case <-ctx.Done():
-				r.err = ctx.Err()
 			}
 			select {
 			case results <- r:

@@ -86,13 +86,9 @@ func (nw *Network) Heard(id raft.ServerID) string { return nw.book.of(id) }
 func (nw *Network) Refusals() uint64 { return nw.refusals.Load() }
 
 // Start lets others in.
-func (nw *Network) Start() {
-	nw.done.Add(1)
-	go nw.accept()
-}
+func (nw *Network) Start() { nw.done.Go(nw.accept) }
 
 func (nw *Network) accept() {
-	defer nw.done.Done()
 	for {
 		conn, err := nw.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {

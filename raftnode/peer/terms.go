@@ -5,10 +5,11 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 // A term question is eight bytes, a number of the asker's choice; its answer is
@@ -48,8 +49,7 @@ type question struct {
 type Asker struct {
 	dial func(context.Context) (net.Conn, error)
 
-	mu     sync.Mutex
-	latest *question
+	latest atomic.Pointer[question]
 	wake   chan struct{} // of one element: latest is set
 
 	conn net.Conn
@@ -63,46 +63,16 @@ func NewAsker(dial func(context.Context) (net.Conn, error)) *Asker {
 
 // Ask asks for the term of now, for as long as ctx says that somebody wants to know it. It
 // replaces the question that waits, if any, and does not block.
-func (a *Asker) Ask(ctx context.Context, answer func(term uint64)) { a.put(&question{ctx, answer}) }
-
-func (a *Asker) put(q *question) {
-	a.mu.Lock()
-	a.latest = q
-	a.mu.Unlock()
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (a *Asker) take() *question {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	q := a.latest
-	a.latest = nil
-	return q
-}
-
-// giveBack makes q wait again, unless there is a later one.
-func (a *Asker) giveBack(q *question) {
-	a.mu.Lock()
-	later := a.latest != nil
-	a.mu.Unlock()
-	if !later {
-		a.put(q)
-	}
+func (a *Asker) Ask(ctx context.Context, answer func(term uint64)) {
+	a.latest.Store(&question{ctx, answer})
+	wake.One(a.wake)
 }
 
 // Run asks until ctx ends.
 func (a *Asker) Run(ctx context.Context) {
 	defer a.hangUp()
-	for {
-		select {
-		case <-a.wake:
-		case <-ctx.Done():
-			return
-		}
-		q := a.take()
+	for wake.Wait(ctx, a.wake) == nil {
+		q := a.latest.Swap(nil)
 		if q == nil || q.ctx.Err() != nil {
 			continue
 		}
@@ -112,7 +82,9 @@ func (a *Asker) Run(ctx context.Context) {
 			continue
 		}
 		a.hangUp()
-		a.giveBack(q)
+		if a.latest.CompareAndSwap(nil, q) { // it waits again, unless there is a later one
+			wake.One(a.wake)
+		}
 		sleep.For(ctx, termRetry)
 	}
 }

@@ -47,25 +47,27 @@ func NewTransport(advertise string, dial DialFunc, logger hclog.Logger, observe 
 		}),
 		layer: layer, consumer: make(chan raft.RPC), moves: moves,
 	}
-	t.done.Add(1)
-	go t.pump(observe)
+	t.done.Go(func() { t.pump(observe) })
 	return t
 }
 
 func (t *Transport) pump(observe func(*raft.RPC)) {
-	defer t.done.Done()
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
 			observe(&rpc)
-			select {
-			case t.consumer <- rpc:
-			case <-t.layer.closed:
-				return
-			}
+			t.deliver(rpc)
 		case <-t.layer.closed:
 			return
 		}
+	}
+}
+
+// deliver hands a message to raft's main loop, unless the transport is closed.
+func (t *Transport) deliver(rpc raft.RPC) {
+	select {
+	case t.consumer <- rpc:
+	case <-t.layer.closed:
 	}
 }
 
@@ -82,17 +84,21 @@ func (t *Transport) heartbeat(rpc raft.RPC) {
 		t.beside(rpc)
 		return
 	}
-	select {
-	case t.consumer <- rpc:
-	case <-t.layer.closed:
-	}
+	t.deliver(rpc)
 }
 
 // Consumer is where raft takes its messages from.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
 
 // Serve hands raft a connection of another node, and returns when it is closed.
-func (t *Transport) Serve(conn net.Conn, from Party) { t.layer.offer(conn, from) }
+func (t *Transport) Serve(conn net.Conn, _ Party) {
+	served := &servedConn{Conn: conn, closed: make(chan struct{})}
+	select {
+	case t.layer.accepted <- served:
+		<-served.closed
+	case <-t.layer.closed:
+	}
+}
 
 // Mute cuts raft's connections to others and refuses new ones, until speak. raft sends
 // heartbeats beside its main loop, so a leader whose main loop hangs keeps its followers
@@ -111,10 +117,7 @@ func (t *Transport) Stand() {
 		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
 		RespChan: make(chan raft.RPCResponse, 1),
 	}
-	select {
-	case t.consumer <- rpc:
-	case <-t.layer.closed:
-	}
+	t.deliver(rpc)
 }
 
 // HaveStand makes another node do the same.
@@ -170,16 +173,6 @@ type streamAddr string
 func (streamAddr) Network() string { return "tcp" }
 
 func (a streamAddr) String() string { return string(a) }
-
-// offer hands a connection to the transport and waits until it has closed it.
-func (l *streamLayer) offer(conn net.Conn, _ Party) {
-	served := &servedConn{Conn: conn, closed: make(chan struct{})}
-	select {
-	case l.accepted <- served:
-		<-served.closed
-	case <-l.closed:
-	}
-}
 
 // Accept implements net.Listener.
 func (l *streamLayer) Accept() (net.Conn, error) {

@@ -50,12 +50,6 @@ type entriesOn struct{ Disk }
 // Close does nothing.
 func (entriesOn) Close() error { return nil }
 
-var (
-	_ entryLog = entriesOn{}
-	_ entryLog = boltEntries{}
-	_ entryLog = (*wal.Log)(nil)
-)
-
 // keySegments is the key of the list of segments, beside raft's promises. A log that
 // has it is in segments.
 var keySegments = []byte("Segments")

@@ -118,22 +118,26 @@ func (s *Store) LastTerm() (uint64, error) {
 // ScanGaps notes the entries after the state's index that the state machine will
 // never see. It is called once, before raft starts.
 func (s *Store) ScanGaps(applied uint64) error {
+	return s.Each(applied+1, func(entry *raft.Log) error {
+		s.gaps.add(entry)
+		return nil
+	})
+}
+
+// Each calls fn for the entries from an index on, up to the first error. Nobody must change the log meanwhile.
+func (s *Store) Each(from uint64, fn func(*raft.Log) error) error {
 	first, err := s.FirstIndex()
 	if err != nil {
 		return err
 	}
 	last, err := s.LastIndex()
-	if err != nil {
-		return err
-	}
-	for i := max(applied+1, first); first > 0 && i <= last; i++ {
+	for i := max(from, first); err == nil && first > 0 && i <= last; i++ {
 		var entry raft.Log
-		if err := s.GetLog(i, &entry); err != nil {
-			return err
+		if err = s.GetLog(i, &entry); err == nil {
+			err = fn(&entry)
 		}
-		s.gaps.add(&entry)
 	}
-	return nil
+	return err
 }
 
 // Close closes both parts.

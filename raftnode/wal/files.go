@@ -17,7 +17,10 @@ import (
 const suffix = ".wal"
 
 // files is the directory as raft-wal's segment package sees it.
-type files struct{ readOnly bool }
+type files struct {
+	readOnly bool
+	opened   **file // is set to the one that was opened last for writing
+}
 
 var _ types.VFS = files{}
 
@@ -39,7 +42,7 @@ func (files) ListDir(dir string) ([]string, error) {
 // Create makes a file of size zero bytes that is durable, so that one that is missing
 // or shorter later on is damage. What a failed attempt or a crash left under its name
 // is replaced: no list has it yet.
-func (files) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (v files) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	path := filepath.Join(dir, name)
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -51,7 +54,8 @@ func (files) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	if err := errors.Join(allocate(f, int64(size)), f.Sync(), SyncDir(dir)); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path))
 	}
-	return &file{File: f}, nil
+	*v.opened = &file{File: f}
+	return *v.opened, nil
 }
 
 // Delete removes a file that no list has any more.
@@ -72,7 +76,8 @@ func (v files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{File: f}, nil
+	*v.opened = &file{File: f}
+	return *v.opened, nil
 }
 
 // file knows how much of it is durable. It is written from the front to the back by

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftwal "github.com/hashicorp/raft-wal/segment"
-	"github.com/hashicorp/raft-wal/types"
 )
 
 // Errors of a log.
@@ -65,15 +65,13 @@ type Log struct {
 // a list that was never saved is that of a new log. Errors: ErrDamaged,
 // ErrListLost, or of the files.
 func Open(dir string, list List, o Options) (*Log, error) {
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = defaultSegmentBytes
-	}
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegmentBytes)
 	c, err := load(list)
 	if err != nil {
 		return nil, err
 	}
 	l := &Log{dir: dir, list: list, options: o, nextID: c.NextID}
-	l.filer = raftwal.NewFiler(dir, trackedFiles{files{readOnly: o.ReadOnly}, &l.opened})
+	l.filer = raftwal.NewFiler(dir, files{readOnly: o.ReadOnly, opened: &l.opened})
 	if len(c.Segments) == 0 {
 		err = l.begin()
 	} else {
@@ -83,27 +81,6 @@ func Open(dir string, list List, o Options) (*Log, error) {
 		return nil, errors.Join(err, l.release())
 	}
 	return l, nil
-}
-
-// trackedFiles notes the file that was opened last for writing.
-type trackedFiles struct {
-	files
-	opened **file
-}
-
-func (v trackedFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	return v.note(v.files.Create(dir, name, size))
-}
-
-func (v trackedFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
-	return v.note(v.files.OpenWriter(dir, name))
-}
-
-func (v trackedFiles) note(f types.WritableFile, err error) (types.WritableFile, error) {
-	if err == nil {
-		*v.opened = f.(*file)
-	}
-	return f, err
 }
 
 // begin makes a log without entries, unless there are files that hold some: then it

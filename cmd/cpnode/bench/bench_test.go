@@ -111,13 +111,14 @@ func TestQuantilesAreOfNearestRank(t *testing.T) {
 func TestTheFirstErrorStopsAllClients(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
-	_, err := measure(t.Context(), 4, time.Minute, func(_ context.Context, client int) error {
+	run := trial{ctx: t.Context()}
+	run.measure(4, time.Minute, func(_ context.Context, client int) error {
 		if client == 3 {
 			return broken
 		}
 		return nil
 	})
-	require.ErrorIs(t, err, broken)
+	require.ErrorIs(t, run.err, broken)
 }
 
 func TestFilesDrawDistinctPartitionsThatNeverTouch(t *testing.T) {
@@ -154,4 +155,16 @@ func TestReportSaysWhatWasMissed(t *testing.T) {
 		require.Contains(t, text, "PostgreSQL 15")
 	}
 	require.Contains(t, page.String(), "| 10 x 10 | 50 fetches/s | 900us |  |  |  | 100 fetches/s | 300us |  |  | 0.50 | 3.00 |")
+}
+
+// Every work must come through its steps without the results of those before, and keep the first error alone.
+func TestWorksDoNothingAfterAFailure(t *testing.T) {
+	t.Parallel()
+	o, broken := tinyOptions(t), errors.New("broken")
+	o.Peer = PeerEtcd
+	for _, w := range o.chosen() {
+		r := &runner{trial: &trial{t.Context(), o.Dir, broken}, options: o, report: &Report{}, stored: map[int]*stored{}}
+		w.run(r)
+		require.Same(t, broken, r.err, w.name)
+	}
 }

@@ -1,12 +1,11 @@
 package bench
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -18,6 +17,7 @@ import (
 
 // cluster is nodes in this process, on real files and loopback sockets.
 type cluster struct {
+	*trial
 	dir     string
 	configs []raftnode.Config
 	nodes   []*raftnode.Node
@@ -26,38 +26,21 @@ type cluster struct {
 
 // newCluster starts nodes under a directory that it makes and removes. sync is
 // their state.sync.
-func newCluster(ctx context.Context, parent string, nodes int, sync string) (*cluster, error) {
-	dir, err := os.MkdirTemp(parent, "cluster-")
-	if err != nil {
-		return nil, err
+func (t *trial) newCluster(nodes int, sync string) *cluster {
+	c := &cluster{trial: t, dir: t.tempDir("cluster-")}
+	for _, config := range t.clusterConfigs(c.dir, nodes) {
+		config.StateSync, config.Registerer = sync, prometheus.NewRegistry()
+		c.configs = append(c.configs, config)
 	}
-	c := &cluster{dir: dir}
-	if c.configs, err = clusterConfigs(dir, nodes); err != nil {
-		return nil, errors.Join(err, c.remove())
-	}
-	c.configure(func(config *raftnode.Config) { config.StateSync, config.Registerer = sync, prometheus.NewRegistry() })
-	if err := c.open(ctx); err != nil {
-		return nil, errors.Join(err, c.remove())
-	}
-	return c, nil
+	c.open()
+	return c
 }
 
-// configure changes the nodes' configurations, which counts from the next open on.
-func (c *cluster) configure(change func(*raftnode.Config)) {
-	for i := range c.configs {
-		change(&c.configs[i])
-	}
-}
-
-func clusterConfigs(dir string, nodes int) ([]raftnode.Config, error) {
+func (t *trial) clusterConfigs(dir string, nodes int) []raftnode.Config {
 	configs := make([]raftnode.Config, nodes)
 	peers := make([]raftnode.Peer, nodes)
 	for i := range peers {
-		addr, err := loopback.FreeAddr()
-		if err != nil {
-			return nil, err
-		}
-		peers[i] = raftnode.Peer{ID: fmt.Sprintf("n%d", i+1), Addr: addr}
+		peers[i] = raftnode.Peer{ID: fmt.Sprintf("n%d", i+1), Addr: try(t, loopback.FreeAddr)}
 	}
 	for i, p := range peers {
 		c := raftnode.DefaultConfig()
@@ -67,33 +50,29 @@ func clusterConfigs(dir string, nodes int) ([]raftnode.Config, error) {
 		}
 		configs[i] = c
 	}
-	return configs, nil
+	return configs
 }
 
 // open starts the nodes and waits until all are ready.
-func (c *cluster) open(ctx context.Context) error {
-	if err := c.start(); err != nil {
-		return err
-	}
-	return c.awaitReady(ctx)
+func (c *cluster) open() {
+	c.start()
+	c.awaitReady()
 }
 
-// start starts the nodes.
-func (c *cluster) start() error {
-	c.nodes, c.leader = nil, nil
-	for _, config := range c.configs {
-		n, err := raftnode.Open(config)
-		if err != nil {
-			return err
-		}
-		c.nodes = append(c.nodes, n)
+func (c *cluster) start() {
+	c.nodes, c.leader = make([]*raftnode.Node, len(c.configs)), nil
+	for i := range c.nodes {
+		c.startNode(i)
 	}
-	return nil
+}
+
+func (c *cluster) startNode(i int) {
+	c.nodes[i] = try(c.trial, func() (*raftnode.Node, error) { return raftnode.Open(c.configs[i]) })
 }
 
 // awaitReady waits until all nodes are ready and one of them leads.
-func (c *cluster) awaitReady(ctx context.Context) error {
-	return poll(ctx, "a cluster that is ready", func() bool {
+func (c *cluster) awaitReady() {
+	c.poll("a cluster that is ready", func() bool {
 		c.leader = nil
 		for i, n := range c.nodes {
 			if n.Ready() != nil {
@@ -108,37 +87,19 @@ func (c *cluster) awaitReady(ctx context.Context) error {
 }
 
 // close stops the nodes and keeps their files.
-func (c *cluster) close() error {
-	var errs []error
+func (c *cluster) close() {
 	for _, n := range c.nodes {
-		errs = append(errs, n.Close())
+		if n != nil {
+			c.check(n.Close())
+		}
 	}
 	c.nodes = nil
-	return errors.Join(errs...)
 }
 
 // remove stops the nodes and removes their files.
-func (c *cluster) remove() error { return errors.Join(c.close(), os.RemoveAll(c.dir)) }
-
-const (
-	pollInterval = time.Millisecond
-	pollTimeout  = time.Minute
-)
-
-// poll waits until cond holds.
-func poll(ctx context.Context, what string, cond func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
-		}
-	}
-	return nil
+func (c *cluster) remove() {
+	c.close()
+	c.check(os.RemoveAll(c.dir))
 }
 
 // write carries out w on the leader. R is the operation's response.
@@ -163,28 +124,35 @@ func read[R any](ctx context.Context, c *cluster, level raftnode.Level, q ops.Qu
 	return answer.(*R), nil
 }
 
+// change is write as a step of the trial. The answer is never nil.
+func change[R any](c *cluster, w ops.Write) *R {
+	return cmp.Or(try(c.trial, func() (*R, error) { return write[R](c.ctx, c, w) }), new(R))
+}
+
+// ask is a linearizable read as a step of the trial. The answer is never nil.
+func ask[R any](c *cluster, q ops.Query) *R {
+	return cmp.Or(try(c.trial, func() (*R, error) { return read[R](c.ctx, c, raftnode.Linearizable, q) }), new(R))
+}
+
 // topic is where batches go.
 type topic struct {
 	id         store.TopicID
 	partitions int
 }
 
-func (c *cluster) createTopic(ctx context.Context, partitions int) (topic, error) {
-	return createTopic(partitions, func(r *ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error) {
-		return write[ops.CreateTopicsResponse](ctx, c, r)
+func (c *cluster) createTopic(partitions int) topic {
+	return c.createTopicBy(partitions, func(r *ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error) {
+		return write[ops.CreateTopicsResponse](c.ctx, c, r)
 	})
 }
 
-func createTopic(partitions int, send func(*ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error)) (topic, error) {
-	t := topic{id: randomID(), partitions: partitions}
-	answer, err := send(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
-		TopicID: t.id, TopicName: "bench-" + t.id.String(), NumPartitions: int32(partitions), Config: map[string]string{},
-	}}})
-	if err != nil {
-		return t, err
+func (t *trial) createTopicBy(partitions int, send func(*ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error)) topic {
+	id := randomID()
+	r := &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
+		TopicID: id, TopicName: "bench-" + id.String(), NumPartitions: int32(partitions), Config: map[string]string{},
+	}}}
+	if answer := try(t, func() (*ops.CreateTopicsResponse, error) { return send(r) }); !t.failed() {
+		t.expect(answer.Topics[0].Error == ops.None, "create a topic: %s", answer.Topics[0].Error)
 	}
-	if code := answer.Topics[0].Error; code != ops.None {
-		return t, fmt.Errorf("create a topic: %s", code)
-	}
-	return t, nil
+	return topic{id, partitions}
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -92,7 +93,7 @@ func (c *fileClient) sign(b *ops.CommitBatch) {
 }
 
 // commitCall commits one file.
-type commitCall func(context.Context, *ops.CommitFileRequest) (*ops.CommitFileResponse, error)
+type commitCall func(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
 
 // commit is a call that commits the client's next file through send.
 func (f *files) commit(send commitCall) call {
@@ -110,19 +111,26 @@ func (f *files) commit(send commitCall) call {
 	}
 }
 
-func (c *cluster) commitFile(ctx context.Context, r *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+func (c *cluster) commitFile(ctx context.Context, r *ops.CommitFileRequest, _ ...api.Option) (*ops.CommitFileResponse, error) {
 	return write[ops.CommitFileResponse](ctx, c, r)
+}
+
+// commits is a call of so many clients that commits a usual file.
+func (c *cluster) commits(t topic, clients int) call {
+	return newFiles(t, clients, storedPerFile, false).commit(c.commitFile)
 }
 
 const loadClients = 128
 
 // load commits count batches in files of perFile.
-func (c *cluster) load(ctx context.Context, t topic, count, perFile int) error {
-	f := newFiles(t, loadClients, perFile, false)
-	commit := f.commit(c.commitFile)
+func (c *cluster) load(t topic, count, perFile int) {
+	if c.failed() {
+		return
+	}
+	commit := newFiles(t, loadClients, perFile, false).commit(c.commitFile)
 	var left atomic.Int64
 	left.Store(int64(count / perFile))
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(c.ctx)
 	for client := range loadClients {
 		group.Go(func() (err error) {
 			for err == nil && left.Add(-1) >= 0 {
@@ -131,7 +139,7 @@ func (c *cluster) load(ctx context.Context, t topic, count, perFile int) error {
 			return err
 		})
 	}
-	return group.Wait()
+	c.check(group.Wait())
 }
 
 func randomID() (id store.TopicID) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -16,14 +17,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// floorCluster is what Raft itself costs: the raft settings of our nodes, with
+// floorNode is what Raft itself costs: the raft settings of our nodes, with
 // raft-boltdb, over loopback TCP, on a state machine that does nothing.
-type floorCluster struct {
-	dir    string
-	nodes  []*floorNode
-	leader *floorNode
-}
-
 type floorNode struct {
 	raft      *raft.Raft
 	transport *raft.NetworkTransport
@@ -35,43 +30,29 @@ const (
 	floorPool    = 3
 )
 
-// newFloorCluster starts as many nodes under dir, which it makes and removes.
-func newFloorCluster(ctx context.Context, parent string, nodes int) (*floorCluster, error) {
-	dir, err := os.MkdirTemp(parent, "floor-")
-	if err != nil {
-		return nil, err
-	}
-	c := &floorCluster{dir: dir}
-	if err := c.open(ctx, nodes); err != nil {
-		return nil, errors.Join(err, c.remove())
-	}
-	return c, nil
-}
-
-func (c *floorCluster) open(ctx context.Context, nodes int) error {
-	configs, err := clusterConfigs(c.dir, nodes)
-	if err != nil {
-		return err
-	}
+// withFloor calls fn with the leader of so many floor nodes, which are removed after.
+func (t *trial) withFloor(nodes int, fn func(leader *floorNode)) {
+	dir := t.tempDir("floor-")
+	configs := t.clusterConfigs(dir, nodes)
 	var members raft.Configuration
 	for _, config := range configs {
 		members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(config.NodeID), Address: raft.ServerAddress(config.RaftAddr)})
 	}
-	for i := range configs {
-		n := &floorNode{}
-		c.nodes = append(c.nodes, n)
-		if err := n.open(&configs[i], members); err != nil {
-			return err
-		}
+	all, leader := make([]floorNode, nodes), -1
+	for i := 0; i < nodes && !t.failed(); i++ {
+		t.check(all[i].open(&configs[i], members))
 	}
-	return poll(ctx, "a leader of the floor", func() bool {
-		for _, n := range c.nodes {
-			if n.raft.State() == raft.Leader {
-				c.leader = n
-			}
-		}
-		return c.leader != nil
+	t.poll("a leader of the floor", func() bool {
+		leader = slices.IndexFunc(all, func(n floorNode) bool { return n.raft.State() == raft.Leader })
+		return leader >= 0
 	})
+	if !t.failed() {
+		fn(&all[leader])
+	}
+	for _, n := range all {
+		t.check(n.close())
+	}
+	t.check(os.RemoveAll(dir))
 }
 
 func (n *floorNode) open(config *raftnode.Config, members raft.Configuration) (err error) {
@@ -95,14 +76,6 @@ func (n *floorNode) open(config *raftnode.Config, members raft.Configuration) (e
 	return err
 }
 
-func (c *floorCluster) remove() error {
-	var errs []error
-	for _, n := range c.nodes {
-		errs = append(errs, n.close())
-	}
-	return errors.Join(append(errs, os.RemoveAll(c.dir))...)
-}
-
 func (n *floorNode) close() error {
 	var errs []error
 	if n.raft != nil {
@@ -118,9 +91,9 @@ func (n *floorNode) close() error {
 }
 
 // apply is a call that logs entry.
-func (c *floorCluster) apply(entry []byte) call {
+func (n *floorNode) apply(entry []byte) call {
 	return func(context.Context, int) error {
-		if err := c.leader.raft.Apply(entry, floorTimeout).Error(); err != nil {
+		if err := n.raft.Apply(entry, floorTimeout).Error(); err != nil {
 			return fmt.Errorf("floor: %w", err)
 		}
 		return nil

@@ -3,7 +3,6 @@ package bench
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -15,7 +14,6 @@ import (
 // bareRows is what bbolt itself costs: one row a batch, 60 bytes under partition
 // and offset, in a file of its own.
 type bareRows struct {
-	dir        string
 	db         *bbolt.DB
 	partitions int
 	rows       int // of each partition
@@ -36,27 +34,23 @@ func bareOptions() *bbolt.Options {
 	return &o
 }
 
-func newBareRows(parent string, partitions, rows int) (*bareRows, error) {
-	dir, err := os.MkdirTemp(parent, "rows-")
-	if err != nil {
-		return nil, err
+// withBolt calls fn with a bbolt file, which is closed after.
+func (t *trial) withBolt(path string, fn func(*bbolt.DB)) {
+	if db := try(t, func() (*bbolt.DB, error) { return bbolt.Open(path, 0o600, bareOptions()) }); db != nil {
+		fn(db)
+		t.check(db.Close())
 	}
-	b := &bareRows{dir: dir, partitions: partitions, rows: rows}
-	if b.db, err = bbolt.Open(filepath.Join(dir, "rows.db"), 0o600, bareOptions()); err == nil {
-		err = b.load()
-	}
-	if err != nil {
-		return nil, errors.Join(err, b.remove())
-	}
-	return b, nil
 }
 
-func (b *bareRows) remove() error {
-	var err error
-	if b.db != nil {
-		err = b.db.Close()
-	}
-	return errors.Join(err, os.RemoveAll(b.dir))
+// withBareRows calls fn with so many rows in each partition, which are removed after.
+func (t *trial) withBareRows(partitions, rows int, fn func(*bareRows)) {
+	path := filepath.Join(t.dir, "rows.db")
+	t.withBolt(path, func(db *bbolt.DB) {
+		if b := (&bareRows{db, partitions, rows}); t.check(b.load()) {
+			fn(b)
+		}
+	})
+	t.check(os.RemoveAll(path))
 }
 
 func appendBareKey(k []byte, partition, offset int) []byte {
@@ -66,27 +60,26 @@ func appendBareKey(k []byte, partition, offset int) []byte {
 // load writes the rows in the order of commits: offset by offset over all partitions.
 func (b *bareRows) load() error {
 	b.db.NoSync = true
-	value := make([]byte, bareValueBytes)
 	total := b.partitions * b.rows
 	for from := 0; from < total; from += bareLoadStep {
-		err := b.db.Update(func(tx *bbolt.Tx) error {
-			bucket, err := tx.CreateBucketIfNotExists(bareBucket)
-			if err != nil {
-				return err
-			}
-			for i := from; i < min(from+bareLoadStep, total); i++ {
-				if err := bucket.Put(appendBareKey(nil, i%b.partitions, i/b.partitions), value); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
+		if err := b.put(from, min(from+bareLoadStep, total)); err != nil {
 			return err
 		}
 	}
 	b.db.NoSync = false
 	return b.db.Sync()
+}
+
+// put writes a range of those rows in one transaction.
+func (b *bareRows) put(from, to int) error {
+	value := make([]byte, bareValueBytes)
+	return b.db.Update(func(tx *bbolt.Tx) error {
+		bucket, err := tx.CreateBucketIfNotExists(bareBucket)
+		for i := from; i < to && err == nil; i++ {
+			err = bucket.Put(appendBareKey(nil, i%b.partitions, i/b.partitions), value)
+		}
+		return err
+	})
 }
 
 // read gets rows by key: as many in a row, from a random one on, in each of a
@@ -135,9 +128,9 @@ func takeBare(row []byte) error {
 }
 
 // drain removes everything, oldest first within each partition, in durable
-// transactions of step rows, and is one call a transaction.
-func (b *bareRows) drain(step int) (calls int, err error) {
-	for more := true; more && err == nil; calls++ {
+// transactions of step rows.
+func (b *bareRows) drain(step int) (err error) {
+	for more := true; more && err == nil; {
 		err = b.db.Update(func(tx *bbolt.Tx) error {
 			keys := firstKeys(tx.Bucket(bareBucket), step)
 			more = len(keys) == step
@@ -149,7 +142,7 @@ func (b *bareRows) drain(step int) (calls int, err error) {
 			return nil
 		})
 	}
-	return calls, err
+	return err
 }
 
 // firstKeys are collected before any of them is deleted: deleting under a cursor

@@ -1,47 +1,27 @@
 package bench
 
 import (
-	"context"
-	"errors"
 	"net"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/ops"
 )
 
-// httpSide is a cluster's leader served over HTTP on loopback, and a client of it.
-type httpSide struct {
-	server *api.Server
-	served chan error
-	client *api.Client
-}
-
-func (c *cluster) serve() (*httpSide, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
+// overHTTP serves the leader on loopback while fn has a client of it.
+func (c *cluster) overHTTP(fn func(*api.Client)) {
+	l := try(c.trial, func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") })
+	if c.failed() {
+		return
 	}
-	client, err := api.NewClient(api.DefaultClientConfig("http://" + l.Addr().String()))
-	if err != nil {
-		return nil, errors.Join(err, l.Close())
+	server := api.NewServer(api.NewEmbedded(c.leader, api.EmbeddedConfig{}), api.ServerConfig{})
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(l) }()
+	c.withClient([]string{"http://" + l.Addr().String()}, fn)
+	c.check(server.Shutdown(c.ctx), <-served)
+}
+
+func (t *trial) withClient(urls []string, fn func(*api.Client)) {
+	if client, err := api.NewClient(api.DefaultClientConfig(urls...)); t.check(err) {
+		defer client.Close()
+		fn(client)
 	}
-	h := &httpSide{
-		server: api.NewServer(api.NewEmbedded(c.leader, api.EmbeddedConfig{}), api.ServerConfig{}),
-		served: make(chan error, 1), client: client,
-	}
-	go func() { h.served <- h.server.Serve(l) }()
-	return h, nil
-}
-
-func (h *httpSide) close(ctx context.Context) error {
-	h.client.Close()
-	return errors.Join(h.server.Shutdown(ctx), <-h.served)
-}
-
-func (h *httpSide) commitFile(ctx context.Context, r *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
-	return h.client.CommitFile(ctx, r)
-}
-
-func (h *httpSide) findBatches(ctx context.Context, q *ops.FindBatchesRequest) (*ops.FindBatchesResponse, error) {
-	return h.client.FindBatches(ctx, q, api.Stale())
 }

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -36,13 +36,12 @@ func thisMachine(dir, settings string) Machine {
 
 // fieldOf is the value of the first "name: value" line of a file.
 func fieldOf(path, name string) string {
-	f, err := os.Open(path)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return unknown
 	}
-	defer f.Close() //nolint:errcheck // only read
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		key, value, ok := strings.Cut(lines.Text(), ":")
+	for line := range strings.Lines(string(text)) {
+		key, value, ok := strings.Cut(line, ":")
 		if ok && strings.TrimSpace(key) == name {
 			return strings.TrimSpace(value)
 		}
@@ -75,7 +74,7 @@ func kernel() string {
 
 // fileSystem is the type of the mount that holds dir: the one with the longest path.
 func fileSystem(dir string) string {
-	mounts, err := os.ReadFile("/proc/mounts")
+	mounts, err := procfs.GetMounts()
 	if err != nil {
 		return unknown
 	}
@@ -83,13 +82,9 @@ func fileSystem(dir string) string {
 		return unknown
 	}
 	kind, longest := unknown, -1
-	for line := range strings.Lines(string(mounts)) {
-		f := strings.Fields(line)
-		if len(f) < 3 || len(f[1]) < longest {
-			continue
-		}
-		if rel, err := filepath.Rel(f[1], dir); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
-			kind, longest = f[2], len(f[1])
+	for _, m := range mounts {
+		if rel, err := filepath.Rel(m.MountPoint, dir); err == nil && filepath.IsLocal(rel) && len(m.MountPoint) >= longest {
+			kind, longest = m.FSType, len(m.MountPoint)
 		}
 	}
 	return kind
@@ -110,10 +105,4 @@ func commit() string {
 		}
 	}
 	return revision + dirty
-}
-
-// anonymousBytes is the memory of this process that is not page cache; ok is
-// false where the system does not tell.
-func anonymousBytes() (bytes int64, ok bool) {
-	return bytesOf("/proc/self/smaps_rollup", "Anonymous")
 }

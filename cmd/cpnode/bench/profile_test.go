@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -21,19 +22,21 @@ func BenchmarkCommit(b *testing.B) {
 }
 
 func benchmarkCommit(b *testing.B, overHTTP bool, partitions int) {
-	ctx := b.Context()
-	c, err := newCluster(ctx, b.TempDir(), 3, raftnode.StateSyncInterval)
-	require.NoError(b, err)
+	run := &trial{ctx: b.Context(), dir: b.TempDir()}
+	c := run.newCluster(3, raftnode.StateSyncInterval)
 	defer c.remove()
-	t, err := c.createTopic(ctx, partitions)
-	require.NoError(b, err)
-	send := commitCall(c.commitFile)
+	t := c.createTopic(partitions)
+	require.NoError(b, run.err)
 	if overHTTP {
-		side, err := c.serve()
-		require.NoError(b, err)
-		defer side.close(ctx)
-		send = side.commitFile
+		c.overHTTP(func(client *api.Client) { commitFromAll(b, t, client.CommitFile) })
+	} else {
+		commitFromAll(b, t, c.commitFile)
 	}
+	require.NoError(b, run.err)
+}
+
+func commitFromAll(b *testing.B, t topic, send commitCall) {
+	ctx := b.Context()
 	commit, before := newFiles(t, mostClients, 10, false).commit(send), used()
 	b.ReportAllocs()
 	b.ResetTimer()

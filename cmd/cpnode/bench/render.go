@@ -26,8 +26,8 @@ func (r *Report) WriteTable(w io.Writer) error {
 				fmt.Fprintf(&b, "    %s\n", text)
 			}
 		}
-		if s.reference != "" {
-			fmt.Fprintf(&b, "  %s\n", s.reference)
+		if reference, ok := references[s.work]; ok {
+			fmt.Fprintf(&b, "  %s\n", reference)
 		}
 	}
 	fmt.Fprintf(&b, "\n%s\n", r.score())
@@ -76,8 +76,8 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 				fmt.Fprintf(&b, "- %s: %s\n", l.Setup, text)
 			}
 		}
-		if s.reference != "" {
-			fmt.Fprintf(&b, "- %s\n", s.reference)
+		if reference, ok := references[s.work]; ok {
+			fmt.Fprintf(&b, "- %s\n", reference)
 		}
 	}
 	_, err := io.WriteString(w, b.String())
@@ -86,9 +86,8 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 
 // section is the lines of one work.
 type section struct {
-	work      string
-	reference string
-	lines     []*Line
+	work  string
+	lines []*Line
 }
 
 func (r *Report) sections() []section {
@@ -96,7 +95,7 @@ func (r *Report) sections() []section {
 	for i := range r.Lines {
 		l := &r.Lines[i]
 		if len(all) == 0 || all[len(all)-1].work != l.Work {
-			all = append(all, section{work: l.Work, reference: references[l.Work]})
+			all = append(all, section{work: l.Work})
 		}
 		all[len(all)-1].lines = append(all[len(all)-1].lines, l)
 	}

@@ -58,7 +58,7 @@ func microseconds(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1
 
 func (s sample) figures() Figures {
 	return Figures{Rate: s.rate(), Calls: len(s.latencies), P50: microseconds(s.quantile(0.5)), P99: microseconds(s.quantile(0.99)),
-		P999: microseconds(s.quantile(0.999)), Max: microseconds(s.max())}
+		P999: microseconds(s.quantile(0.999)), Max: microseconds(s.quantile(1))}
 }
 
 // against sets the line's floor.

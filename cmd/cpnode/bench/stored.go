@@ -1,14 +1,11 @@
 package bench
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
 // stored is a cluster that holds many batches in one topic.
@@ -23,63 +20,34 @@ type stored struct {
 const storedPerFile = 10
 
 // newStored loads batches over partitions.
-func (r *runner) newStored(ctx context.Context, nodes, batches, partitions int) (*stored, error) {
-	c, err := newCluster(ctx, r.dir, nodes, r.options.stateSync())
-	if err != nil {
-		return nil, err
-	}
-	s := &stored{cluster: c, batches: batches}
-	if err := s.fill(ctx, partitions); err != nil {
-		return nil, errors.Join(err, c.remove())
-	}
-	return s, nil
+func (r *runner) newStored(nodes, batches, partitions int) *stored {
+	c := r.newCluster(nodes, r.options.stateSync())
+	t := c.createTopic(partitions)
+	c.load(t, batches, storedPerFile)
+	return &stored{c, t, batches, c.endsOf(t)}
 }
 
-func (s *stored) fill(ctx context.Context, partitions int) (err error) {
-	if s.topic, err = s.createTopic(ctx, partitions); err != nil {
-		return err
-	}
-	if err := s.load(ctx, s.topic, s.batches, storedPerFile); err != nil {
-		return err
-	}
-	return s.readEnds(ctx)
-}
-
-func (s *stored) readEnds(ctx context.Context) (err error) {
-	s.ends, err = s.cluster.ends(ctx, s.topic)
-	return err
-}
-
-// ends are the high watermarks of a topic's partitions.
-func (c *cluster) ends(ctx context.Context, t topic) ([]int64, error) {
+// endsOf are the high watermarks of a topic's partitions.
+func (c *cluster) endsOf(t topic) (ends []int64) {
 	q := &ops.GetLogInfoRequest{}
 	for p := range t.partitions {
 		q.Requests = append(q.Requests, ops.LogRef{TopicID: t.id, Partition: int32(p)})
 	}
-	answer, err := read[ops.GetLogInfoResponse](ctx, c, raftnode.Linearizable, q)
-	if err != nil {
-		return nil, err
+	for _, l := range ask[ops.GetLogInfoResponse](c, q).Responses {
+		ends = append(ends, l.HighWatermark)
 	}
-	ends := make([]int64, t.partitions)
-	for i := range answer.Responses {
-		ends[i] = answer.Responses[i].HighWatermark
-	}
-	return ends, nil
+	return ends
 }
 
 // many is the state of Scale.Batches in up to 1,000 partitions, loaded when it is
 // first asked for and shared by the works that need one.
-func (r *runner) many(ctx context.Context, nodes int) (*stored, error) {
-	if s, ok := r.stored[nodes]; ok {
-		return s, nil
+func (r *runner) many(nodes int) *stored {
+	if r.stored[nodes] == nil {
+		batches := r.options.Scale.Batches
+		r.step("load %d batches on %s", batches, nodesText(nodes))
+		r.stored[nodes] = r.newStored(nodes, batches, storedPartitions(batches, 1000))
 	}
-	batches := r.options.Scale.Batches
-	r.step("load %d batches on %s", batches, nodesText(nodes))
-	s, err := r.newStored(ctx, nodes, batches, storedPartitions(batches, 1000))
-	if err == nil {
-		r.stored[nodes] = s
-	}
-	return s, err
+	return r.stored[nodes]
 }
 
 // storedPartitions is most, or what leaves each partition enough batches to find

@@ -1,13 +1,13 @@
 package bench
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -66,103 +66,69 @@ func (r *runner) commitPoints(nodes int) []commitPoint {
 
 // commit measures commits against the same entries on a state machine that does
 // nothing.
-func (r *runner) commit(ctx context.Context) error {
+func (r *runner) commit() {
 	for _, nodes := range r.options.Nodes {
-		floor, err := newFloorCluster(ctx, r.dir, nodes)
-		if err != nil {
-			return err
-		}
-		err = r.withCluster(ctx, nodes, func(c *cluster) error { return r.commitOn(ctx, c, floor) })
-		if err == nil && r.options.Sync == syncBoth {
-			err = r.withClusterOf(ctx, nodes, raftnode.StateSyncAlways, func(c *cluster) error { return r.commitAlways(ctx, c, floor) })
-		}
-		if err := errors.Join(err, floor.remove()); err != nil {
-			return err
-		}
+		r.withFloor(nodes, func(floor *floorNode) {
+			r.onClusters([]int{nodes}, func(c *cluster) { r.commitOn(c, floor) })
+			if r.options.Sync == syncBoth {
+				r.commitAlways(nodes, floor)
+			}
+		})
 	}
-	return nil
 }
 
 // commitAlways measures the usual commits on nodes that sync the state with every
 // transaction.
-func (r *runner) commitAlways(ctx context.Context, c *cluster, floor *floorCluster) error {
-	t, err := c.createTopic(ctx, usualPartitions)
-	if err != nil {
-		return err
-	}
+func (r *runner) commitAlways(nodes int, floor *floorNode) {
+	c := r.newCluster(nodes, raftnode.StateSyncAlways)
+	defer c.remove()
+	t := c.createTopic(usualPartitions)
 	for _, clients := range r.options.Scale.Clients {
 		p := commitPoint{clients: clients, perFile: 10, partitions: usualPartitions}
 		r.step("commit: %s, state.sync always", p.setup(len(c.nodes)))
-		line, err := r.commitPoint(ctx, c, floor, t, p)
-		if err != nil {
-			return err
-		}
+		line := r.commitPoint(c, floor, t, p)
 		line.Setup += ", state.sync always"
 	}
-	return nil
 }
 
-func (r *runner) commitOn(ctx context.Context, c *cluster, floor *floorCluster) error {
+func (r *runner) commitOn(c *cluster, floor *floorNode) {
 	topics, rates := map[int]topic{}, map[int]float64{}
 	for _, p := range r.commitPoints(len(c.nodes)) {
-		t, ok := topics[p.partitions]
-		if !ok {
-			var err error
-			if t, err = c.createTopic(ctx, p.partitions); err != nil {
-				return err
-			}
-			topics[p.partitions] = t
+		if _, ok := topics[p.partitions]; !ok {
+			topics[p.partitions] = c.createTopic(p.partitions)
 		}
 		r.step("commit: %s", p.setup(len(c.nodes)))
-		line, err := r.commitPoint(ctx, c, floor, t, p)
-		if err != nil {
-			return err
-		}
+		line := r.commitPoint(c, floor, topics[p.partitions], p)
 		if p == (commitPoint{clients: p.clients, perFile: 10, partitions: usualPartitions}) && len(c.nodes) > 1 {
 			rates[p.clients] = line.Rate
 			line.commitTargets(p.clients, rates)
 		}
 	}
-	return r.commitHTTP(ctx, c, topics[usualPartitions])
+	c.overHTTP(func(client *api.Client) { r.commitHTTP(c, client, topics[usualPartitions]) })
 }
 
 // usualPartitions are those that most targets speak of.
 const usualPartitions = 100
 
 // commitHTTP measures commits over HTTP against the same in process.
-func (r *runner) commitHTTP(ctx context.Context, c *cluster, t topic) error {
-	side, err := c.serve()
-	if err != nil {
-		return err
-	}
+func (r *runner) commitHTTP(c *cluster, client *api.Client, t topic) {
 	for _, clients := range []int{1, manyClients} {
 		p := commitPoint{clients: clients, perFile: 10, partitions: usualPartitions}
 		setup := p.setup(len(c.nodes)) + ", HTTP"
 		r.step("commit: %s", setup)
-		over, within := newFiles(t, clients, p.perFile, false), newFiles(t, clients, p.perFile, false)
-		ours, bound, err := r.point(ctx, clients, over.commit(side.commitFile), within.commit(c.commitFile))
-		if err != nil {
-			return errors.Join(err, side.close(ctx))
-		}
+		ours, bound := r.point(clients, newFiles(t, clients, p.perFile, false).commit(client.CommitFile), c.commits(t, clients))
 		r.add("commit", setup, "files/s", ours.figures()).against("in process", bound.figures())
 	}
-	return side.close(ctx)
 }
 
-func (r *runner) commitPoint(ctx context.Context, c *cluster, floor *floorCluster, t topic, p commitPoint) (*Line, error) {
+func (r *runner) commitPoint(c *cluster, floor *floorNode, t topic, p commitPoint) *Line {
 	f := newFiles(t, p.clients, p.perFile, p.idempotent)
-	entry, err := entryOf(filepath.Join(r.dir, "entry.db"), f.next(0))
-	if err != nil {
-		return nil, err
-	}
+	entry := try(r.trial, func() ([]byte, error) { return entryOf(filepath.Join(r.dir, "entry.db"), f.next(0)) })
 	f = newFiles(t, p.clients, p.perFile, p.idempotent) // as if no file had been made
-	ours, bound, err := r.point(ctx, p.clients, f.commit(c.commitFile), floor.apply(entry))
-	if err != nil {
-		return nil, err
-	}
+	ours, bound := r.point(p.clients, f.commit(c.commitFile), floor.apply(entry))
 	line := r.add("commit", p.setup(len(c.nodes)), "files/s", ours.figures()).against("no-op raft", bound.figures())
 	line.Note = usagePer(ours, bound)
-	return line, nil
+	return line
 }
 
 // commitTargets are those of three nodes, 10 batches a file and 100 partitions.

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -16,50 +15,34 @@ const (
 	trimCap  = 2_000
 )
 
-// drain is one way to remove all batches of a topic.
-type drain struct {
-	work string
-	// calls removes the batches; each call made is passed through timed.
-	calls func(ctx context.Context, c *cluster, t topic, timed func(func() (deleted int64, err error)) error) error
-}
+// drain is one way to remove all batches of a topic. It passes each kind of call through repeat, which times it and
+// makes it until no more is left.
+type drain func(c *cluster, t topic, repeat func(removal))
 
-func (r *runner) purge(ctx context.Context) error {
-	return r.drainAll(ctx, drain{"purge", purgeTopic})
-}
+// removal is one call of a drain.
+type removal func() (deleted int64, more bool)
 
-func (r *runner) prune(ctx context.Context) error {
-	return r.drainAll(ctx, drain{"prune", trimTopic(pruneOnce)})
-}
+func (r *runner) purge() { r.drainAll("purge", purgeTopic) }
 
-func (r *runner) retention(ctx context.Context) error {
-	return r.drainAll(ctx, drain{"retention", trimTopic(retainOnce)})
-}
+func (r *runner) prune() { r.drainAll("prune", trimTopic(pruneOnce)) }
+
+func (r *runner) retention() { r.drainAll("retention", trimTopic(retainOnce)) }
 
 // drainAll measures the drain on each cluster size, of files that hold nothing
 // else and, where the scale says so, of files shared over many partitions.
-func (r *runner) drainAll(ctx context.Context, d drain) error {
+func (r *runner) drainAll(work string, d drain) {
 	for _, nodes := range r.options.Nodes {
-		for _, partitions := range r.drainPartitions() {
-			err := r.withCluster(ctx, nodes, func(c *cluster) error { return r.drainOn(ctx, c, d, partitions) })
-			if err != nil {
-				return err
-			}
+		r.onClusters([]int{nodes}, func(c *cluster) { r.drainOn(c, work, d, ownPartitions) })
+		if r.options.Scale.Wide {
+			r.onClusters([]int{nodes}, func(c *cluster) { r.drainOn(c, work, d, sharedPartitions) })
 		}
 	}
-	return nil
 }
 
 const (
 	ownPartitions    = 10
 	sharedPartitions = 1000
 )
-
-func (r *runner) drainPartitions() []int {
-	if r.options.Scale.Wide {
-		return []int{ownPartitions, sharedPartitions}
-	}
-	return []int{ownPartitions}
-}
 
 // drainRun is what one drain saw: its own calls, and a client that committed
 // beside it, before and during.
@@ -69,46 +52,28 @@ type drainRun struct {
 	idle, during sample
 }
 
-func (r *runner) drainOn(ctx context.Context, c *cluster, d drain, partitions int) error {
+func (r *runner) drainOn(c *cluster, work string, d drain, partitions int) {
 	whose := "own files"
 	if partitions != ownPartitions {
 		whose = "shared files"
 	}
 	setup := fmt.Sprintf("%s, %d batches, %d partitions, %s", nodesText(len(c.nodes)), r.options.Scale.Drained, partitions, whose)
-	r.step("%s: %s", d.work, setup)
-	t, err := c.createTopic(ctx, partitions)
-	if err != nil {
-		return err
-	}
-	if err := c.load(ctx, t, r.options.Scale.Drained, loadPerFile); err != nil {
-		return err
-	}
-	beside, err := c.createTopic(ctx, 100)
-	if err != nil {
-		return err
-	}
-	before, err := r.bareDrain(partitions)
-	if err != nil {
-		return err
-	}
-	run, err := r.drainBeside(ctx, c, d, t, beside)
-	if err != nil {
-		return err
-	}
-	after, err := r.bareDrain(partitions)
-	if err != nil {
-		return err
-	}
+	r.step("%s: %s", work, setup)
+	t := c.createTopic(partitions)
+	c.load(t, r.options.Scale.Drained, loadPerFile)
+	beside := c.createTopic(100)
+	before := r.bareDrain(partitions)
+	run := r.drainBeside(c, d, t, beside)
+	after := r.bareDrain(partitions)
 	floor := join(before, after)
-	line := r.add(d.work, setup, "batches/s", perSecond(run.calls, int(run.deleted)))
+	line := r.add(work, setup, "batches/s", perSecond(run.calls, int(run.deleted)))
 	line.against("bare bbolt deletes", Figures{Rate: 2 * float64(r.options.Scale.Drained) / floor.took.Seconds()})
 	line.Note = fmt.Sprintf("%.3g s in %d calls, bare bbolt %.3g s", run.calls.took.Seconds(), len(run.calls.latencies), floor.took.Seconds()/2)
 	if partitions == ownPartitions {
 		factor := map[int]float64{1: 3, 3: 6}[len(c.nodes)]
 		line.atMost(fmt.Sprintf("at most %gx the time of bare deletes", factor), 1/line.Floor.RateRatio, factor)
 	}
-	r.stallLine(d.work, run)
-	return nil
+	r.stallLine(work, run)
 }
 
 // stallLine says what a client that committed beside noticed.
@@ -123,121 +88,77 @@ func (r *runner) stallLine(work string, run drainRun) {
 }
 
 // bareDrain is the same rows removed from bbolt by durable transactions of as many.
-func (r *runner) bareDrain(partitions int) (sample, error) {
-	b, err := newBareRows(r.dir, partitions, r.options.Scale.Drained/partitions)
-	if err != nil {
-		return sample{}, err
-	}
-	began := time.Now()
-	_, err = b.drain(int(ops.DefaultSettings().PurgeRows))
-	s := sample{took: time.Since(began)}
-	return s, errors.Join(err, b.remove())
+func (r *runner) bareDrain(partitions int) (s sample) {
+	r.withBareRows(partitions, r.options.Scale.Drained/partitions, func(b *bareRows) {
+		r.timed(&s, func() { r.check(b.drain(int(ops.DefaultSettings().PurgeRows))) })
+	})
+	return s
 }
 
 // drainBeside drains t while one client commits to another topic.
-func (r *runner) drainBeside(ctx context.Context, c *cluster, d drain, t, beside topic) (run drainRun, err error) {
-	commit := newFiles(beside, 1, 10, false).commit(c.commitFile)
-	if run.idle, err = measure(ctx, 1, r.options.Duration, commit); err != nil {
-		return run, err
+func (r *runner) drainBeside(c *cluster, d drain, t, beside topic) (run drainRun) {
+	commit := c.commits(beside, 1)
+	run.idle = r.measure(1, r.options.Duration, commit)
+	repeat := func(remove removal) {
+		for more := true; more && !r.failed(); {
+			var deleted int64
+			r.timed(&run.calls, func() { deleted, more = remove() })
+			run.deleted += deleted
+		}
 	}
-	client := startClients(ctx, 1, commit)
-	var calls []time.Duration
-	began := time.Now()
-	err = d.calls(ctx, c, t, func(fn func() (int64, error)) error {
-		start := time.Now()
-		deleted, err := fn()
-		calls = append(calls, time.Since(start))
-		run.deleted += deleted
-		return err
+	run.during = r.during(1, commit, func(context.Context) {
+		began := time.Now()
+		d(c, t, repeat)
+		run.calls.took = time.Since(began)
 	})
-	took := time.Since(began)
-	during, stopErr := client.stop()
-	run.during = during
-	run.calls = join(sample{took: took, latencies: calls})
-	if err := errors.Join(err, stopErr); err != nil {
-		return run, err
-	}
-	if run.deleted != int64(r.options.Scale.Drained) {
-		return run, fmt.Errorf("%d batches removed of %d", run.deleted, r.options.Scale.Drained)
-	}
-	return run, nil
+	r.expect(run.deleted == int64(r.options.Scale.Drained), "%d batches removed of %d", run.deleted, r.options.Scale.Drained)
+	return run
 }
 
-func deleteRequest(t topic) *ops.DeleteTopicsRequest {
-	return &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{t.id}}
+func (c *cluster) deleteTopic(t topic) {
+	logs := change[ops.DeleteTopicsResponse](c, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{t.id}}).LogsDeleted
+	c.expect(logs == int64(t.partitions), "delete-topics: %d logs deleted of %d", logs, t.partitions)
 }
 
 // purgeTopic deletes the topic and purges until nothing is left.
-func purgeTopic(ctx context.Context, c *cluster, t topic, timed func(func() (int64, error)) error) error {
-	if _, err := write[ops.DeleteTopicsResponse](ctx, c, deleteRequest(t)); err != nil {
-		return err
-	}
-	more := true
-	for more {
-		err := timed(func() (int64, error) {
-			answer, err := write[ops.PurgeDeletedLogsResponse](ctx, c, &ops.PurgeDeletedLogsRequest{MaxBatches: purgeCap})
-			if err != nil {
-				return 0, err
-			}
-			more = answer.MoreRemain
-			return answer.BatchesDeleted, nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func purgeTopic(c *cluster, t topic, repeat func(removal)) {
+	c.deleteTopic(t)
+	repeat(func() (int64, bool) {
+		answer := change[ops.PurgeDeletedLogsResponse](c, &ops.PurgeDeletedLogsRequest{MaxBatches: purgeCap})
+		return answer.BatchesDeleted, answer.MoreRemain
+	})
 }
 
 // trimOnce removes up to trimCap batches of a partition that ends at end.
-type trimOnce func(ctx context.Context, c *cluster, log ops.LogRef, end int64) (deleted int64, more bool, err error)
+type trimOnce func(c *cluster, log ops.LogRef, end int64) (deleted int64, more bool)
 
 // trimTopic calls once for each partition in turn until nothing is left of it.
-func trimTopic(once trimOnce) func(context.Context, *cluster, topic, func(func() (int64, error)) error) error {
-	return func(ctx context.Context, c *cluster, t topic, timed func(func() (int64, error)) error) error {
-		ends, err := c.ends(ctx, t)
-		if err != nil {
-			return err
+func trimTopic(once trimOnce) drain {
+	return func(c *cluster, t topic, repeat func(removal)) {
+		for p, end := range c.endsOf(t) {
+			repeat(func() (int64, bool) { return once(c, ops.LogRef{TopicID: t.id, Partition: int32(p)}, end) })
 		}
-		for p, end := range ends {
-			more := true
-			for more {
-				err := timed(func() (deleted int64, err error) {
-					deleted, more, err = once(ctx, c, ops.LogRef{TopicID: t.id, Partition: int32(p)}, end)
-					return deleted, err
-				})
-				if err != nil {
-					return err
-				}
-			}
-		}
-		return nil
 	}
 }
 
-func pruneOnce(ctx context.Context, c *cluster, log ops.LogRef, end int64) (int64, bool, error) {
-	answer, err := write[ops.PruneDisklessLogsResponse](ctx, c, &ops.PruneDisklessLogsRequest{MaxBatches: trimCap,
+func pruneOnce(c *cluster, log ops.LogRef, end int64) (int64, bool) {
+	answer := change[ops.PruneDisklessLogsResponse](c, &ops.PruneDisklessLogsRequest{MaxBatches: trimCap,
 		Requests: []ops.PruneLog{{TopicID: log.TopicID, Partition: log.Partition, HighestRemoteOffset: end - 1}}})
-	if err != nil {
-		return 0, false, err
+	if c.failed() {
+		return 0, false
 	}
 	a := &answer.Responses[0]
-	return itemResult(a.Error, a.BatchesDeleted, a.MoreRemain)
+	c.expect(a.Error == ops.None, "item answered %s", a.Error)
+	return a.BatchesDeleted, a.MoreRemain
 }
 
-func retainOnce(ctx context.Context, c *cluster, log ops.LogRef, _ int64) (int64, bool, error) {
-	answer, err := write[ops.EnforceRetentionResponse](ctx, c, &ops.EnforceRetentionRequest{MaxBatchesPerRequest: trimCap,
+func retainOnce(c *cluster, log ops.LogRef, _ int64) (int64, bool) {
+	answer := change[ops.EnforceRetentionResponse](c, &ops.EnforceRetentionRequest{MaxBatchesPerRequest: trimCap,
 		Requests: []ops.EnforceRetention{{TopicID: log.TopicID, Partition: log.Partition, RetentionBytes: 0, RetentionMs: -1}}})
-	if err != nil {
-		return 0, false, err
+	if c.failed() {
+		return 0, false
 	}
 	a := &answer.Responses[0]
-	return itemResult(a.Error, a.BatchesDeleted, a.BatchesDeleted == trimCap)
-}
-
-func itemResult(code ops.Code, deleted int64, more bool) (int64, bool, error) {
-	if code != ops.None {
-		return 0, false, fmt.Errorf("item answered %s", code)
-	}
-	return deleted, more, nil
+	c.expect(a.Error == ops.None, "item answered %s", a.Error)
+	return a.BatchesDeleted, a.BatchesDeleted == trimCap
 }

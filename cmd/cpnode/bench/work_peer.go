@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"fmt"
 )
 
@@ -12,36 +11,23 @@ const PeerEtcd = "etcd"
 var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2, manyClients: 3, mostClients: 4}
 
 // besideEtcd gives three processes of each the same work in turn.
-func (r *runner) besideEtcd(ctx context.Context) error {
+func (r *runner) besideEtcd() {
 	r.step("etcd: building it")
-	peer, err := startEtcd(ctx, r.dir)
-	if err != nil {
-		return err
-	}
+	peer := r.startEtcd()
 	defer peer.kill()
-	return r.withProcesses(ctx, func(p *processes) error {
-		t, err := p.createTopic(ctx, usualPartitions)
-		if err != nil {
-			return err
-		}
+	r.withProcesses(func(p *processes) {
+		t := p.createTopic(usualPartitions)
 		for _, clients := range r.options.Scale.Clients {
 			r.step("etcd: commits of %s", clientsText(clients))
-			s, err := r.inTurns(ctx, peer.turn("txn", clients), p.commits(t, clients), peer.turn("put", clients))
-			if err != nil {
-				return err
-			}
+			s := r.inTurns(peer.turn("txn", clients), p.commits(t, clients), peer.turn("put", clients))
 			r.addCommitsBesideEtcd(clients, s[1], s[0], s[2])
 		}
 		for _, clients := range []int{1, manyClients} {
 			r.step("etcd: reads of %s", clientsText(clients))
-			s, err := r.inTurns(ctx, p.turn(clients, p.read(t)), peer.turn("get", clients))
-			if err != nil {
-				return err
-			}
+			s := r.inTurns(p.turn(clients, p.read(t)), peer.turn("get", clients))
 			line := r.add(PeerEtcd, "linearizable reads, "+clientsText(clients), "reads/s", s[0].figures()).against("etcd, one key", s[1].figures())
 			line.atLeast("at least 1.4x etcd's rate", line.Floor.RateRatio, 1.4)
 		}
-		return nil
 	})
 }
 

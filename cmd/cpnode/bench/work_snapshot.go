@@ -2,16 +2,15 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
 // Snapshots are taken again and again, and the log is cut behind each of them.
@@ -32,98 +31,65 @@ func (r *runner) fewBatches() int { return max(100, r.options.Scale.Batches/100)
 // snapshot measures commits while snapshots are taken, against those without, and
 // the time of taking one of a small state and of a large one, with few commits
 // between two: what they change is synced too.
-func (r *runner) snapshot(ctx context.Context) error {
+func (r *runner) snapshot() {
 	if !slices.Contains(r.options.Nodes, 3) {
-		return nil
+		return
 	}
-	few, err := r.newStored(ctx, 3, r.fewBatches(), storedPartitions(r.fewBatches(), 1000))
-	if err != nil {
-		return err
-	}
+	few := r.newStored(3, r.fewBatches(), storedPartitions(r.fewBatches(), 1000))
 	r.step("snapshot: %d batches", few.batches)
-	_, small, err := few.underSnapshots(ctx, 1, r.options.Duration, few.seldom)
-	if err := errors.Join(err, few.remove()); err != nil {
-		return err
-	}
-	many, err := r.many(ctx, 3)
-	if err != nil {
-		return err
-	}
+	_, small := few.underSnapshots(1, r.options.Duration, few.seldom)
+	few.remove()
+	many := r.many(3)
 	r.step("snapshot: %d batches", many.batches)
-	_, large, err := many.underSnapshots(ctx, 1, r.options.Duration, many.seldom)
-	if err != nil {
-		return err
-	}
+	_, large := many.underSnapshots(1, r.options.Duration, many.seldom)
 	line := r.add("snapshot", fmt.Sprintf("3 nodes, %d batches, time of one on average", many.batches), "ms", Figures{Rate: large.average()})
 	line.against(fmt.Sprintf("%d batches", few.batches), Figures{Rate: small.average()})
 	line.atMost("independent of size: at most 2x", line.Floor.RateRatio, snapshotGrowth)
 	line.Note = fmt.Sprintf("%.0f snapshots of the large state, %.0f of the small one", large.count, small.count)
 	for _, clients := range []int{1, manyClients} {
-		if err := r.snapshotPoint(ctx, many, clients); err != nil {
-			return err
-		}
+		r.snapshotPoint(many, clients)
 	}
-	return nil
 }
 
 // seldom commits a file and pauses.
-func (s *stored) seldom(ctx context.Context, r *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+func (s *stored) seldom(ctx context.Context, r *ops.CommitFileRequest, _ ...api.Option) (*ops.CommitFileResponse, error) {
 	answer, err := s.commitFile(ctx, r)
 	sleep.For(ctx, snapshotInterval/2)
 	return answer, err
 }
 
 // snapshotPoint measures commits under snapshots between two halves without.
-func (r *runner) snapshotPoint(ctx context.Context, s *stored, clients int) error {
+func (r *runner) snapshotPoint(s *stored, clients int) {
 	setup := fmt.Sprintf("3 nodes, %s, %d batches, one after the other", clientsText(clients), s.batches)
 	r.step("snapshot: %s", setup)
 	d := r.options.Duration
-	before, err := measure(ctx, clients, d/2, newFiles(s.topic, clients, storedPerFile, false).commit(s.commitFile))
-	if err != nil {
-		return err
-	}
-	during, taken, err := s.underSnapshots(ctx, clients, d, s.commitFile)
-	if err != nil {
-		return err
-	}
-	after, err := measure(ctx, clients, d/2, newFiles(s.topic, clients, storedPerFile, false).commit(s.commitFile))
-	if err != nil {
-		return err
-	}
+	before := r.measure(clients, d/2, s.commits(s.topic, clients))
+	during, taken := s.underSnapshots(clients, d, s.commitFile)
+	after := r.measure(clients, d/2, s.commits(s.topic, clients))
 	line := r.add("snapshot", setup, "files/s", during.figures()).against("without", join(before, after).figures())
 	line.atMost("p99 of commits at most 2x", line.P99/line.Floor.P99, snapshotStall)
 	line.Note = fmt.Sprintf("%.0f snapshots", taken.count)
-	return nil
 }
 
-// underSnapshots opens the cluster anew to take snapshots while clients commit
+// underSnapshots opens the cluster anew to take snapshots as fast as there is something for them, while clients commit
 // through send, and as it was after that.
-func (s *stored) underSnapshots(ctx context.Context, clients int, d time.Duration, send commitCall) (during sample, taken timings, err error) {
+func (s *stored) underSnapshots(clients int, d time.Duration, send commitCall) (during sample, taken timings) {
 	was := slices.Clone(s.configs)
-	if err := s.takeSnapshots(ctx); err != nil {
-		return during, taken, err
+	s.close()
+	for i := range s.configs {
+		c := &s.configs[i]
+		c.SnapshotInterval, c.SnapshotThreshold, c.TrailingLogs = snapshotInterval, snapshotThreshold, snapshotTrailing
 	}
+	s.open()
 	commit := newFiles(s.topic, clients, storedPerFile, false).commit(send)
-	for err == nil && taken.count == 0 { // more than once when points are very short
-		if during, err = measure(ctx, clients, d, commit); err == nil {
-			taken, err = s.timings(snapshotMetric)
-		}
+	for !s.failed() && taken.count == 0 { // more than once when points are very short
+		during = s.measure(clients, d, commit)
+		taken = s.timings(snapshotMetric)
 	}
-	err = errors.Join(err, s.close())
+	s.close()
 	s.configs = was
-	return during, taken, errors.Join(err, s.open(ctx))
-}
-
-// takeSnapshots opens the cluster anew, to take snapshots as fast as there is
-// something for them.
-func (c *cluster) takeSnapshots(ctx context.Context) error {
-	if err := c.close(); err != nil {
-		return err
-	}
-	c.configure(func(config *raftnode.Config) {
-		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = snapshotInterval, snapshotThreshold, snapshotTrailing
-	})
-	return c.open(ctx)
+	s.open()
+	return during, taken
 }
 
 // Metrics of nodes that are read here.
@@ -139,13 +105,9 @@ type timings struct{ count, sum float64 }
 func (t timings) average() float64 { return 1000 * t.sum / max(1, t.count) }
 
 // timings adds up a histogram of all nodes.
-func (c *cluster) timings(metric string) (all timings, err error) {
+func (c *cluster) timings(metric string) (all timings) {
 	for i := range c.configs {
-		families, err := c.configs[i].Registerer.(prometheus.Gatherer).Gather()
-		if err != nil {
-			return all, err
-		}
-		for _, f := range families {
+		for _, f := range try(c.trial, c.configs[i].Registerer.(prometheus.Gatherer).Gather) {
 			if f.GetName() == metric {
 				h := f.GetMetric()[0].GetHistogram()
 				all.count += float64(h.GetSampleCount())
@@ -153,5 +115,5 @@ func (c *cluster) timings(metric string) (all timings, err error) {
 			}
 		}
 	}
-	return all, nil
+	return all
 }

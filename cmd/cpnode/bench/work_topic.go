@@ -13,12 +13,10 @@ import (
 const deepPartitions = 10
 
 // loadDeep commits count batches into partition 0 of a new topic.
-func (c *cluster) loadDeep(ctx context.Context, count int) (topic, error) {
-	t, err := c.createTopic(ctx, deepPartitions)
-	if err != nil {
-		return t, err
-	}
-	return t, c.load(ctx, topic{id: t.id, partitions: 1}, count, loadPerFile)
+func (c *cluster) loadDeep(count int) topic {
+	t := c.createTopic(deepPartitions)
+	c.load(topic{id: t.id, partitions: 1}, count, loadPerFile)
+	return t
 }
 
 // loadPerFile batches a file is how states are loaded where it makes no difference.
@@ -27,15 +25,12 @@ const loadPerFile = 100
 const listOffsetsTarget = 200 // microseconds
 
 // listOffsets measures the search by timestamp in one long partition.
-func (r *runner) listOffsets(ctx context.Context) error {
-	return r.withCluster(ctx, 1, func(c *cluster) error {
+func (r *runner) listOffsets() {
+	r.onClusters([]int{1}, func(c *cluster) {
 		count := r.options.Scale.Batches
 		r.step("list-offsets: load %d batches into one partition", count)
-		t, err := c.loadDeep(ctx, count)
-		if err != nil {
-			return err
-		}
-		s, err := measure(ctx, 1, r.options.Duration, func(ctx context.Context, _ int) error {
+		t := c.loadDeep(count)
+		s := r.measure(1, r.options.Duration, func(ctx context.Context, _ int) error {
 			q := &ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: t.id, Timestamp: firstTimestamp + rand.Int64N(int64(count))}}}
 			answer, err := read[ops.ListOffsetsResponse](ctx, c, raftnode.Stale, q)
 			if err == nil && answer.Responses[0].Offset < 0 {
@@ -43,12 +38,8 @@ func (r *runner) listOffsets(ctx context.Context) error {
 			}
 			return err
 		})
-		if err != nil {
-			return err
-		}
 		line := r.add("list-offsets", fmt.Sprintf("1 node, 1 client, by timestamp, partition of %d batches, stale", count), "calls/s", s.figures())
 		line.within("p50 at most 200 us", line.P50, listOffsetsTarget)
-		return nil
 	})
 }
 
@@ -59,48 +50,23 @@ const (
 )
 
 // deleteTopic measures delete-topics of small topics and of one large one.
-func (r *runner) deleteTopic(ctx context.Context) error {
-	for _, nodes := range r.options.Nodes {
-		if err := r.withCluster(ctx, nodes, func(c *cluster) error { return r.deleteTopicOn(ctx, c) }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (r *runner) deleteTopic() { r.onClusters(r.options.Nodes, r.deleteTopicOn) }
 
-func (r *runner) deleteTopicOn(ctx context.Context, c *cluster) error {
+func (r *runner) deleteTopicOn(c *cluster) {
 	count := r.options.Scale.Batches
 	r.step("delete-topic: load %d batches on %s", count, nodesText(len(c.nodes)))
-	large, err := c.loadDeep(ctx, count)
-	if err != nil {
-		return err
-	}
+	large := c.loadDeep(count)
 	small := make([]topic, smallTopics)
 	for i := range small {
-		if small[i], err = c.createTopic(ctx, deepPartitions); err != nil {
-			return err
-		}
-		if err := c.load(ctx, small[i], smallBatches, smallBatches); err != nil {
-			return err
-		}
+		small[i] = c.createTopic(deepPartitions)
+		c.load(small[i], smallBatches, smallBatches)
 	}
-	remove := func(t topic) error {
-		answer, err := write[ops.DeleteTopicsResponse](ctx, c, deleteRequest(t))
-		if err == nil && answer.LogsDeleted != deepPartitions {
-			err = fmt.Errorf("delete-topics: %d logs deleted of %d", answer.LogsDeleted, deepPartitions)
-		}
-		return err
+	var few, one sample
+	for _, t := range small {
+		r.timed(&few, func() { c.deleteTopic(t) })
 	}
-	few, err := repeat(ctx, smallTopics, func(i int) error { return remove(small[i]) })
-	if err != nil {
-		return err
-	}
-	one, err := repeat(ctx, 1, func(int) error { return remove(large) })
-	if err != nil {
-		return err
-	}
+	r.timed(&one, func() { c.deleteTopic(large) })
 	line := r.add("delete-topic", fmt.Sprintf("%s, 10 partitions, %d batches", nodesText(len(c.nodes)), count), "topics/s", one.figures())
 	line.against(fmt.Sprintf("%d topics of %d batches", smallTopics, smallBatches), few.figures())
 	line.atMost("no slower than the slowest small one", line.P50/line.Floor.Max, 1)
-	return nil
 }

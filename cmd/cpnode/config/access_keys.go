@@ -9,41 +9,30 @@ import (
 )
 
 var accessKeys = []Key{
-	{"super.users", false, func(c *Config) value { return principals{text{&c.SuperUsers, "User:NAME;..."}} },
+	{"super.users", false, func(c *Config) value { return principals(&c.SuperUsers) },
 		"Users and subjects of certificates who may do everything, whatever the ACLs say. Give all nodes the same."},
-	{"http.allowed.hosts", false, func(c *Config) value { return names{text{&c.AllowedHosts, "name,..."}} },
+	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
 		"Names by which http.addr on loopback may be called, as through a proxy; * is any. Addresses, localhost and this machine's name need no entry."},
 }
 
 // principals are written as in Kafka, with semicolons between them: the subjects of certificates have commas.
-type principals struct{ text }
-
-func (principals) Type() string { return "list" }
-
-func (p principals) Set(text string) error {
-	for _, principal := range splitPrincipals(text) {
-		if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
-			return fmt.Errorf("%q is not User:NAME, several separated by semicolons", principal)
+func principals(to *string) value {
+	return bind(to, "list", "User:NAME;...", asWritten, func(text string) (string, error) {
+		for _, principal := range splitPrincipals(text) {
+			if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
+				return "", fmt.Errorf("%q is not User:NAME, several separated by semicolons", principal)
+			}
 		}
-	}
-	return p.text.Set(text)
+		return text, nil
+	})
 }
 
 // nextPrincipal is where people, and lists in files, put a comma all the same.
 var nextPrincipal = regexp.MustCompile(`,\s*User:`)
 
-func splitPrincipals(text string) (items []string) {
-	for item := range strings.SplitSeq(nextPrincipal.ReplaceAllString(text, ";User:"), ";") {
-		if item = strings.TrimSpace(item); item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
+func splitPrincipals(text string) []string {
+	return split(nextPrincipal.ReplaceAllString(text, ";User:"), ";")
 }
-
-type names struct{ text }
-
-func (names) Type() string { return "list" }
 
 // SuperPrincipals is api.EmbeddedConfig.SuperUsers.
 func (c *Config) SuperPrincipals() string { return strings.Join(splitPrincipals(c.SuperUsers), ";") }

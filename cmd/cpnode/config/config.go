@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -114,16 +115,7 @@ func (c *Config) Validate() error {
 	if c.PprofAddr != "" && !hostport.Loopback(c.PprofAddr) {
 		return fmt.Errorf("pprof.addr: %s is not a loopback address; profiles show what is in memory: use 127.0.0.1, and a tunnel from elsewhere", c.PprofAddr)
 	}
-	if err := c.Merge.Validate(); err != nil {
-		return renamed(err)
-	}
-	if err := c.validateTLS(); err != nil {
-		return err
-	}
-	if err := c.validateKafka(); err != nil {
-		return err
-	}
-	return c.ValidateObjectStore()
+	return cmp.Or(renamed(c.Merge.Validate()), c.validateTLS(), c.validateKafka(), c.ValidateObjectStore())
 }
 
 // fieldKeys are the keys of what the parts' Validate names by field.
@@ -147,10 +139,7 @@ func renamed(err error) error {
 // ParsePeers reads id=host:port,... ; an empty text is no peers.
 func ParsePeers(text string) ([]raftnode.Peer, error) {
 	var peers []raftnode.Peer
-	for item := range strings.SplitSeq(text, ",") {
-		if item = strings.TrimSpace(item); item == "" {
-			continue
-		}
+	for _, item := range split(text, ",") {
 		id, addr, ok := strings.Cut(item, "=")
 		if !ok || id == "" || addr == "" {
 			return nil, fmt.Errorf("%q is not id=host:port", item)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -24,16 +25,8 @@ func Example() string {
 			if k.Name == "node.id" {
 				off = ""
 			}
-			fmt.Fprintf(&b, "%s%s: %s\n", off, k.Name, quoted(k.Value(&defaults)))
+			fmt.Fprintf(&b, "%s%s: %s\n", off, k.Name, cmp.Or(k.Value(&defaults), `""`)) // an empty value must not be none
 		}
 	}
 	return b.String()
-}
-
-// quoted keeps an empty value from being none.
-func quoted(value string) string {
-	if value == "" {
-		return `""`
-	}
-	return value
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -66,11 +67,9 @@ func onlyDocument(data []byte) (root *yaml.Node, err error) {
 
 // explainYAML names a tab, which nobody sees, as the reason if one is there.
 func explainYAML(data []byte, err error) error {
-	number := 0
-	for line := range strings.Lines(string(data)) {
-		number++
+	for i, line := range strings.Split(string(data), "\n") {
 		if indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]; strings.Contains(indent, "\t") {
-			return fmt.Errorf("line %d: begins with a tab; YAML takes spaces only", number)
+			return fmt.Errorf("line %d: begins with a tab; YAML takes spaces only", i+1)
 		}
 	}
 	return err
@@ -115,12 +114,7 @@ func (r *fileReader) mapping(prefix string, node *yaml.Node) error {
 }
 
 func (r *fileReader) holdsKeys(prefix string) bool {
-	for _, name := range r.names {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.names, func(name string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // plainValue is a value as a flag would have it. A list may be one in YAML, and its items id=value or id: value.

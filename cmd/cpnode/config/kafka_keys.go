@@ -6,13 +6,13 @@ import (
 )
 
 var kafkaKeys = []Key{
-	{"kafka.listen.addr", false, func(c *Config) value { return address{&c.KafkaAddr, true} },
+	{"kafka.listen.addr", false, func(c *Config) value { return address(&c.KafkaAddr, true) },
 		"Address to serve Kafka's clients on; empty: none. It needs an object store, the same one for all nodes."},
-	{"kafka.advertised.addr", false, func(c *Config) value { return address{&c.Kafka.AdvertisedAddr, true} },
+	{"kafka.advertised.addr", false, func(c *Config) value { return address(&c.Kafka.AdvertisedAddr, true) },
 		"Where Kafka's clients are told to find this node; empty: the address it serves them on."},
-	{"kafka.insecure", false, func(c *Config) value { return boolean{&c.KafkaInsecure} },
+	{"kafka.insecure", false, func(c *Config) value { return boolean(&c.KafkaInsecure) },
 		"Take SASL PLAIN without TLS, and Kafka's clients without a user beyond loopback: until access is on, they may change everything."},
-	{"broker.rack", false, func(c *Config) value { return text{&c.Kafka.Rack, ""} },
+	{"broker.rack", false, func(c *Config) value { return text(&c.Kafka.Rack, "") },
 		"Zone that this node is in; clients with diskless_az=ZONE in their client.id are sent to brokers of theirs."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
 		"How often records are put into an object at most, unless it is full: each one costs money in most stores."},
@@ -32,7 +32,7 @@ var kafkaKeys = []Key{
 		"Records that are kept in memory: what was written or read last."},
 	{"fetch.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxFetchBytes, 1024, gib) },
 		"Records in one answer to a Kafka client, but for its first batch."},
-	{"auto.create.topics.enable", false, func(c *Config) value { return boolean{&c.Kafka.AutoCreateTopics} },
+	{"auto.create.topics.enable", false, func(c *Config) value { return boolean(&c.Kafka.AutoCreateTopics) },
 		"Create a topic when a Kafka client asks for it."},
 	{"num.partitions", false, func(c *Config) value { return count(&c.Kafka.Partitions, 1, 10_000) },
 		"Partitions of a topic for which a Kafka client names no number."},

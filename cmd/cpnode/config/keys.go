@@ -38,7 +38,7 @@ func (k Key) Value(c *Config) string { return k.field(c).String() }
 func (k Key) Type() string { return k.field(new(Config)).Type() }
 
 // Allowed is the range of values, empty for any.
-func (k Key) Allowed() string { return k.field(new(Config)).Allowed() }
+func (k Key) Allowed() string { return k.field(new(Config)).allowed }
 
 // Bounds of times and sizes that several keys share.
 const (
@@ -61,54 +61,54 @@ var groups = []struct {
 var Keys = slices.Concat(nodeKeys, kafkaKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
 
 var nodeKeys = []Key{
-	{"node.id", true, func(c *Config) value { return text{&c.Node.NodeID, "1 to 64 letters, digits, . _ -"} },
+	{"node.id", true, func(c *Config) value { return text(&c.Node.NodeID, "1 to 64 letters, digits, . _ -") },
 		"Name of the node within its cluster, for ever."},
-	{"data.dir", true, func(c *Config) value { return path{&c.Node.DataDir} },
+	{"data.dir", true, func(c *Config) value { return path(&c.Node.DataDir) },
 		"Directory that holds everything the node keeps; made when missing."},
-	{"http.addr", true, func(c *Config) value { return address{&c.HTTPAddr, false} },
+	{"http.addr", true, func(c *Config) value { return address(&c.HTTPAddr, false) },
 		"Address to serve HTTP on; port 0 picks a free one."},
-	{"http.advertise", true, func(c *Config) value { return address{&c.HTTPAdvertise, true} },
+	{"http.advertise", true, func(c *Config) value { return address(&c.HTTPAdvertise, true) },
 		"Where clients reach this node, as it says at its start and to the other nodes; empty: the address it serves on, with the host of raft.advertise where it serves on all."},
-	{"raft.addr", true, func(c *Config) value { return address{&c.Node.RaftAddr, false} },
+	{"raft.addr", true, func(c *Config) value { return address(&c.Node.RaftAddr, false) },
 		"Address to listen on for the other nodes; port 0 picks a free one."},
-	{"raft.advertise", true, func(c *Config) value { return address{&c.Node.RaftAdvertise, true} },
+	{"raft.advertise", true, func(c *Config) value { return address(&c.Node.RaftAdvertise, true) },
 		"Where the other nodes reach this one; empty: its address in peers."},
-	{"peers", true, func(c *Config) value { return peers{&c.Node.Peers} },
+	{"peers", true, func(c *Config) value { return peers(&c.Node.Peers) },
 		"Every node of the cluster, this one included, the same on all that form it; empty at the first start: a cluster of one. Later, where to look for the others."},
-	{"insecure", true, func(c *Config) value { return boolean{&c.Insecure} },
+	{"insecure", true, func(c *Config) value { return boolean(&c.Insecure) },
 		"Trust the network: http.insecure, kafka.insecure and raft.insecure in one."},
-	{"http.insecure", false, func(c *Config) value { return boolean{&c.HTTPInsecure} },
+	{"http.insecure", false, func(c *Config) value { return boolean(&c.HTTPInsecure) },
 		"Allow http.addr beyond loopback, and passwords without TLS. Until access is on, whoever reaches it or https.addr may change everything."},
-	{"raft.insecure", false, func(c *Config) value { return boolean{&c.Node.Insecure} },
+	{"raft.insecure", false, func(c *Config) value { return boolean(&c.Node.Insecure) },
 		"Allow raft.addr beyond loopback without certificates or a secret."},
-	{"raft.tls.cert.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.CertFile} },
+	{"raft.tls.cert.file", false, func(c *Config) value { return path(&c.Node.RaftTLS.CertFile) },
 		"Certificate of this node in PEM, by which the other nodes know it for one of theirs; for server and client use. Read again when it changes."},
-	{"raft.tls.key.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.KeyFile} },
+	{"raft.tls.key.file", false, func(c *Config) value { return path(&c.Node.RaftTLS.KeyFile) },
 		"Its key in PEM."},
-	{"raft.tls.ca.file", false, func(c *Config) value { return path{&c.Node.RaftTLS.CAFile} },
+	{"raft.tls.ca.file", false, func(c *Config) value { return path(&c.Node.RaftTLS.CAFile) },
 		"Authorities in PEM that the certificates of all nodes are from; of nobody else, unless raft.tls.names is given."},
-	{"raft.tls.names", false, func(c *Config) value { return nameList{&c.Node.RaftTLSNames} },
+	{"raft.tls.names", false, func(c *Config) value { return nameList(&c.Node.RaftTLSNames) },
 		"Common or DNS names, one of which the certificate of each node bears; empty: every certificate of the authorities is a node's. Needed where they sign clients too."},
 	{"raft.tls.mode", false, func(c *Config) value {
-		return oneOf{&c.Node.RaftTLSMode, []string{peer.TLSAccept, peer.TLSDial, peer.TLSRequire}}
+		return oneOf(&c.Node.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
 	},
 		"Step by which a running cluster comes to TLS, each on all nodes before the next: accept takes TLS beside plain connections, dial makes its own with TLS too, require takes no plain ones."},
-	{"raft.secret.file", false, func(c *Config) value { return path{&c.Node.RaftSecretFile} },
+	{"raft.secret.file", false, func(c *Config) value { return path(&c.Node.RaftSecretFile) },
 		"Without TLS: file with a secret of at least 16 bytes, the same on all nodes, by which they know each other. It keeps strangers out, not those who can change packets on the way."},
 	{"dead.node.cleanup.ms", false, func(c *Config) value { return millis(&c.Node.DeadNodeCleanup, 0, year) },
 		"How long a voter may be silent before the leader removes it, while more than three are left; 0 is for ever."},
-	{"pprof.addr", false, func(c *Config) value { return address{&c.PprofAddr, true} },
+	{"pprof.addr", false, func(c *Config) value { return address(&c.PprofAddr, true) },
 		"Address on loopback to serve Go's profiles on, for go tool pprof; empty: none."},
-	{"log.level", true, func(c *Config) value { return level{&c.LogLevel} },
+	{"log.level", true, func(c *Config) value { return level(&c.LogLevel) },
 		"Least severe log line to write."},
-	{"log.format", true, func(c *Config) value { return oneOf{&c.LogFormat, []string{LogText, LogJSON}} },
+	{"log.format", true, func(c *Config) value { return oneOf(&c.LogFormat, LogText, LogJSON) },
 		"Form of log lines."},
 	{"log.slow.write.ms", false, func(c *Config) value { return millis(&c.Node.SlowWrite, 0, day) },
 		"Writes that take longer are logged by the leader, with where the time went; 0: none."},
 }
 
 var stateKeys = []Key{
-	{"batch.coalescing.enabled", false, func(c *Config) value { return boolean{&c.Node.Settings.Coalesce} },
+	{"batch.coalescing.enabled", false, func(c *Config) value { return boolean(&c.Node.Settings.Coalesce) },
 		"Join adjacent batches of a commit into one row."},
 	{"topic.undelete.window.ms", false, func(c *Config) value { return millis(&c.Node.Settings.UndeleteWindowMs, 0, 10*year) },
 		"How long a deleted topic keeps its records and can be brought back; 0: every deletion is final."},
@@ -137,7 +137,7 @@ var stateKeys = []Key{
 	{"broker.session.timeout.ms", false, func(c *Config) value { return millis(&c.Node.Settings.BrokerSessionMs, 100, day) },
 		"Silence of a broker after which it is fenced."},
 	{"state.sync", false, func(c *Config) value {
-		return oneOf{&c.Node.StateSync, []string{raftnode.StateSyncAlways, raftnode.StateSyncInterval}}
+		return oneOf(&c.Node.StateSync, raftnode.StateSyncAlways, raftnode.StateSyncInterval)
 	},
 		"When the state file is synced: with every transaction, or at sync points, from which the log brings back what a crash of the machine took."},
 	{"state.sync.interval.ms", false, func(c *Config) value { return millis(&c.Node.StateSyncInterval, 1, 3_600_000) },
@@ -208,7 +208,7 @@ var raftKeys = []Key{
 	{"raft.max.append.entries", false, func(c *Config) value { return count(&c.Node.MaxAppendEntries, 1, 1024) },
 		"Entries of one message, one write to the log and one transaction on the state."},
 	{"raft.log.store", false, func(c *Config) value {
-		return oneOf{&c.Node.RaftLogStore, []string{raftnode.LogStoreBoltDB, raftnode.LogStoreWAL}}
+		return oneOf(&c.Node.RaftLogStore, raftnode.LogStoreBoltDB, raftnode.LogStoreWAL)
 	},
 		"Where a new directory keeps the raft log: in one bbolt file, or in segment files with one sync an append. A directory that has a log keeps it where it is; nodes may differ."},
 	{"raft.log.max.bytes", false, func(c *Config) value { return bytes(&c.Node.LogMaxBytes, 0, 1024*gib) },

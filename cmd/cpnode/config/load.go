@@ -54,9 +54,8 @@ func AddFlags(flags *pflag.FlagSet, base Config) { addFlags(flags, base, Keys) }
 func AddObjectStoreFlags(flags *pflag.FlagSet) { addFlags(flags, Default(), objectStoreKeys) }
 
 func addFlags(flags *pflag.FlagSet, base Config, keys []Key) {
-	scratch := base
 	for _, k := range keys {
-		f := flags.VarPF(k.field(&scratch), k.Flag(), "", k.Meaning)
+		f := flags.VarPF(k.field(&base), k.Flag(), "", k.Meaning)
 		if f.Value.Type() == "bool" {
 			f.NoOptDefVal = "true"
 		}
@@ -132,17 +131,15 @@ func (l *Loaded) loadFile(path string) error {
 // parseEnviron is what of the environment begins with CPNODE_, of which nothing
 // may be unknown: a misspelt limit would be no limit.
 func parseEnviron(environ []string) (map[string]string, error) {
-	known := map[string]bool{}
 	var names []string
 	for _, k := range Keys {
-		known[k.Env()] = true
 		names = append(names, k.Env())
 	}
 	env := map[string]string{}
 	for _, item := range environ {
 		name, text, _ := strings.Cut(item, "=")
 		switch {
-		case known[name] || name == FileEnv:
+		case slices.Contains(names, name) || name == FileEnv:
 			env[name] = text
 		case strings.HasPrefix(name, envPrefix) && !belongsToOthers(name, text):
 			return nil, fmt.Errorf("%s: unknown key in the environment%s", name, wire.Suggest(name, names))

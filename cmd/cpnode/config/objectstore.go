@@ -28,10 +28,7 @@ func (c *Config) ValidateObjectStore() error {
 	}
 	store := c.ObjectStore
 	store.S3.SecretKey = c.ObjectSecretFile // stands for what it holds
-	if err := store.Validate(); err != nil {
-		return renamed(err)
-	}
-	return nil
+	return renamed(store.Validate())
 }
 
 // LazyObjectStore is the store, which is opened when it is needed, and nil when there is

@@ -7,16 +7,7 @@ import (
 )
 
 // path is the name of a file or directory.
-type path struct{ to *string }
-
-func (p path) Set(text string) (err error) {
-	*p.to, err = atHome(text)
-	return err
-}
-
-func (p path) String() string  { return *p.to }
-func (p path) Type() string    { return "string" }
-func (p path) Allowed() string { return "path" }
+func path(to *string) value { return bind(to, "string", "path", asWritten, atHome) }
 
 // atHome puts the home directory for a ~ at the beginning, which only a shell would do. What lies in a directory
 // that is called ~ is found there, as releases that knew no home left it.

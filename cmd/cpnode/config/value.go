@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -10,185 +9,160 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// value is one field of a Config as text. Set checks and stores; its error says
-// what is allowed. Type is one word for help and reference.
-type value interface {
-	pflag.Value
-	// Allowed is the range, for the reference; empty is any.
-	Allowed() string
+// value is one field of a Config as text, and a pflag.Value.
+type value struct {
+	kind    string             // one word for help and reference
+	allowed string             // the range, for the reference; empty is any
+	set     func(string) error // checks and stores; its error says what is allowed
+	get     func() string
 }
+
+func (v value) Set(text string) error { return v.set(text) }
+func (v value) String() string        { return v.get() }
+func (v value) Type() string          { return v.kind }
+
+// bind is the value of a field. Text that parse refuses leaves the field as it is.
+func bind[T any](to *T, kind, allowed string, format func(T) string, parse func(string) (T, error)) value {
+	set := func(text string) error {
+		v, err := parse(text)
+		if err == nil {
+			*to = v
+		}
+		return err
+	}
+	return value{kind, allowed, set, func() string { return format(*to) }}
+}
+
+func asWritten(text string) string { return text }
+
+func unchecked(text string) (string, error) { return text, nil }
 
 // unbounded is the largest number where the meaning sets no bound.
 const unbounded = math.MaxInt32
 
-type number[N ~int | ~int32 | ~int64 | ~uint64] struct {
-	to       *N
-	min, max int64
-	unit     string // of the text: int, bytes, ms or min
-	scale    int64  // of what is stored, in units
+type integer interface {
+	~int | ~int32 | ~int64 | ~uint64
 }
 
-func count[N ~int | ~int32 | ~int64 | ~uint64](to *N, least, most int64) value {
-	return &number[N]{to, least, most, "int", 1}
+// unit is what the text of a number counts.
+type unit struct {
+	name  string
+	hint  string // what a message adds about other units
+	parse func(string) (int64, error)
 }
 
-func bytes[N ~int | ~int32 | ~int64 | ~uint64](to *N, least, most int64) value {
-	return &number[N]{to, least, most, "bytes", 1}
+// number is stored as scale for each of its units.
+func number[N integer](to *N, least, most int64, scale N, u unit) value {
+	allowed := fmt.Sprintf("%d to %d", least, most)
+	format := func(n N) string { return strconv.FormatInt(int64(n/scale), 10) }
+	return bind(to, u.name, allowed, format, func(text string) (N, error) {
+		n, err := u.parse(strings.TrimSpace(text))
+		if err != nil || n < least || n > most {
+			return 0, fmt.Errorf("%q is not a whole number from %s%s", text, allowed, u.hint)
+		}
+		return N(n) * scale, nil
+	})
+}
+
+func count[N integer](to *N, least, most int64) value {
+	return number(to, least, most, 1, unit{"int", "", parseWhole})
+}
+
+func bytes[N integer](to *N, least, most int64) value {
+	return number(to, least, most, 1, unit{"bytes", " bytes, nor that in KiB, MiB, GiB, kB, MB or GB", parseBytes})
 }
 
 // millis is a time in whole milliseconds. The field counts milliseconds, unless
 // it is a time.Duration.
 func millis[N ~int64](to *N, least, most int64) value {
-	scale := int64(1)
+	scale := N(1)
 	if _, ok := any(to).(*time.Duration); ok {
-		scale = int64(time.Millisecond)
+		scale = N(time.Millisecond)
 	}
-	return &number[N]{to, least, most, "ms", scale}
+	parse := func(text string) (int64, error) { return parseTime(text, time.Millisecond) }
+	return number(to, least, most, scale, unit{"ms", " milliseconds, nor that in ms, s, m, h or d", parse})
 }
 
 // minutes is a time that Kafka counts in minutes.
 func minutes(to *time.Duration, least, most int64) value {
-	return &number[time.Duration]{to, least, most, "min", int64(time.Minute)}
+	parse := func(text string) (int64, error) { return parseTime(text, time.Minute) }
+	return number(to, least, most, time.Minute, unit{"min", " minutes, nor that in m, h or d", parse})
 }
 
-func (n *number[N]) Set(text string) error {
-	v, err := n.parse(strings.TrimSpace(text))
-	if err != nil || v < n.min || v > n.max {
-		return fmt.Errorf("%q is not a whole number from %d to %d%s", text, n.min, n.max, withUnits[n.unit])
+// byWord reads one of some words, in any case. expected is how a message names them.
+func byWord[T any](meanings map[string]T, expected string) func(string) (T, error) {
+	return func(text string) (T, error) {
+		meaning, ok := meanings[strings.ToLower(strings.TrimSpace(text))]
+		if !ok {
+			return meaning, fmt.Errorf("%q is not %s", text, expected)
+		}
+		return meaning, nil
 	}
-	*n.to = N(v * n.scale)
-	return nil
 }
-
-// withUnits is what a message adds about numbers that may have a unit.
-var withUnits = map[string]string{
-	"bytes": " bytes, nor that in KiB, MiB, GiB, kB, MB or GB",
-	"ms":    " milliseconds, nor that in ms, s, m, h or d",
-	"min":   " minutes, nor that in m, h or d",
-}
-
-func (n *number[N]) parse(text string) (int64, error) {
-	switch n.unit {
-	case "bytes":
-		return parseBytes(text)
-	case "ms":
-		return parseTime(text, time.Millisecond)
-	case "min":
-		return parseTime(text, time.Minute)
-	}
-	return parseWhole(text)
-}
-
-func (n *number[N]) String() string  { return strconv.FormatInt(int64(*n.to)/n.scale, 10) }
-func (n *number[N]) Type() string    { return n.unit }
-func (n *number[N]) Allowed() string { return fmt.Sprintf("%d to %d", n.min, n.max) }
-
-type boolean struct{ to *bool }
 
 // truths are the words for true and false in files of all kinds.
 var truths = map[string]bool{"true": true, "yes": true, "on": true, "1": true, "false": false, "no": false, "off": false, "0": false}
 
-func (b boolean) Set(text string) error {
-	truth, ok := truths[strings.ToLower(strings.TrimSpace(text))]
-	if !ok {
-		return fmt.Errorf("%q is not true or false", text)
+func boolean(to *bool) value {
+	return bind(to, "bool", "true, false", strconv.FormatBool, byWord(truths, "true or false"))
+}
+
+func oneOf(to *string, words ...string) value {
+	meanings := map[string]string{}
+	for _, word := range words {
+		meanings[strings.ToLower(word)] = word
 	}
-	*b.to = truth
-	return nil
+	return bind(to, "word", strings.Join(words, ", "), asWritten, byWord(meanings, strings.Join(words, " or ")))
 }
 
-func (b boolean) String() string  { return strconv.FormatBool(*b.to) }
-func (b boolean) Type() string    { return "bool" }
-func (b boolean) Allowed() string { return "true, false" }
+var levels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError}
 
-type oneOf struct {
-	to    *string
-	words []string
+func level(to *slog.Level) value {
+	format := func(l slog.Level) string { return strings.ToLower(l.String()) }
+	return bind(to, "word", "debug, info, warn, error", format, byWord(levels, "debug, info, warn or error"))
 }
-
-func (o oneOf) Set(text string) error {
-	for _, w := range o.words {
-		if strings.EqualFold(strings.TrimSpace(text), w) {
-			*o.to = w
-			return nil
-		}
-	}
-	return fmt.Errorf("%q is not %s", text, strings.Join(o.words, " or "))
-}
-
-func (o oneOf) String() string  { return *o.to }
-func (o oneOf) Type() string    { return "word" }
-func (o oneOf) Allowed() string { return strings.Join(o.words, ", ") }
-
-type level struct{ to *slog.Level }
-
-func (l level) Set(text string) error {
-	switch word := strings.ToLower(strings.TrimSpace(text)); word {
-	case "debug", "info", "warn", "error":
-		return l.to.UnmarshalText([]byte(word))
-	case "warning":
-		*l.to = slog.LevelWarn
-		return nil
-	}
-	return fmt.Errorf("%q is not debug, info, warn or error", text)
-}
-
-func (l level) String() string  { return strings.ToLower(l.to.String()) }
-func (l level) Type() string    { return "word" }
-func (l level) Allowed() string { return "debug, info, warn, error" }
 
 // text is a string that Validate checks, where anything is to be checked.
-type text struct {
-	to      *string
-	allowed string
+func text(to *string, allowed string) value { return bind(to, "string", allowed, asWritten, unchecked) }
+
+func address(to *string, optional bool) value {
+	return bind(to, "address", "host:port", asWritten, func(text string) (string, error) {
+		_, port, err := net.SplitHostPort(text)
+		if err == nil {
+			_, err = net.LookupPort("tcp", port)
+		}
+		if err != nil && (text != "" || !optional) {
+			return "", fmt.Errorf("%q is not host:port", text)
+		}
+		return text, nil
+	})
 }
 
-func (t text) Set(text string) error { *t.to = text; return nil }
-func (t text) String() string        { return *t.to }
-func (t text) Type() string          { return "string" }
-func (t text) Allowed() string       { return t.allowed }
-
-type address struct {
-	to       *string
-	optional bool
+func peers(to *[]raftnode.Peer) value {
+	return bind(to, "list", "id=host:port,...", formatPeers, func(text string) ([]raftnode.Peer, error) {
+		list, err := ParsePeers(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w, several separated by commas", err)
+		}
+		return list, nil
+	})
 }
 
-func (a address) Set(text string) error {
-	if text == "" && a.optional {
-		*a.to = ""
-		return nil
-	}
-	_, port, err := net.SplitHostPort(text)
-	if err == nil {
-		_, err = net.LookupPort("tcp", port)
-	}
-	if err != nil {
-		return fmt.Errorf("%q is not host:port", text)
-	}
-	*a.to = text
-	return nil
+// nameList is names with commas between them.
+func nameList(to *[]string) value {
+	format := func(names []string) string { return strings.Join(names, ",") }
+	return bind(to, "list", "name,...", format, func(text string) ([]string, error) { return split(text, ","), nil })
 }
 
-func (a address) String() string  { return *a.to }
-func (a address) Type() string    { return "address" }
-func (a address) Allowed() string { return "host:port" }
-
-type peers struct{ to *[]raftnode.Peer }
-
-func (p peers) Set(text string) error {
-	list, err := ParsePeers(text)
-	if err != nil {
-		return errors.New(err.Error() + ", several separated by commas")
+// split is the items of a list, without the spaces around them and without empty ones.
+func split(text, separator string) (items []string) {
+	for item := range strings.SplitSeq(text, separator) {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
 	}
-	*p.to = list
-	return nil
+	return items
 }
-
-func (p peers) String() string  { return formatPeers(*p.to) }
-func (p peers) Type() string    { return "list" }
-func (p peers) Allowed() string { return "id=host:port,..." }

@@ -42,11 +42,7 @@ var operationsOn = map[string][]access.Operation{
 var topicOperations = []access.Operation{access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs}
 
 func spelled(operations []access.Operation) string {
-	words := make([]string, len(operations))
-	for i, o := range operations {
-		words[i] = strings.ToLower(string(o))
-	}
-	return strings.Join(words, ", ")
+	return strings.ToLower(strings.Join(texts(operations), ", "))
 }
 
 // operationOf takes ClusterAction, cluster-action and CLUSTER_ACTION alike.

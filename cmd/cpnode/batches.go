@@ -10,12 +10,18 @@ import (
 
 // eachBatch calls fn for each batch of all live topics, log by log in the order of offsets. It holds a page at a time.
 func eachBatch(ctx context.Context, client *api.Client, fn func(*ops.FoundBatch)) error {
+	all := func(ops.TopicInfo) bool { return true }
+	return eachLog(ctx, client, all, func(_ string, l *ops.LogInfo) error { return eachBatchOfLog(ctx, client, l, fn) })
+}
+
+// eachLog calls fn for each log of the live topics that are wanted.
+func eachLog(ctx context.Context, client *api.Client, wanted func(ops.TopicInfo) bool, fn func(topic string, l *ops.LogInfo) error) error {
 	topics, err := listTopics(ctx, client)
 	if err != nil {
 		return err
 	}
 	for _, t := range topics.Topics {
-		if t.DeletedAt >= 0 {
+		if t.DeletedAt >= 0 || !wanted(t) {
 			continue
 		}
 		topic, err := client.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: t.TopicID})
@@ -23,7 +29,7 @@ func eachBatch(ctx context.Context, client *api.Client, fn func(*ops.FoundBatch)
 			return err
 		}
 		for _, l := range topic.Logs {
-			if err := eachBatchOfLog(ctx, client, &l, fn); err != nil {
+			if err := fn(t.TopicName, &l); err != nil {
 				return err
 			}
 		}

@@ -2,9 +2,8 @@ package main
 
 import (
 	"bufio"
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/ops"
@@ -35,11 +32,12 @@ type clientFlags struct {
 	tls       tlsFlags
 	login     loginFlags
 	output    *outputFormat
+	patience  time.Duration // for which to try when no node answers
 	attempt   time.Duration // for which an answer may take; 0: as long as any operation's
 }
 
 func addClientFlags(c *cobra.Command) *clientFlags {
-	f := &clientFlags{output: addOutputFlag(c)}
+	f := &clientFlags{output: addOutputFlag(c), patience: patience}
 	endpoints := []string{defaultEndpoint}
 	if list := os.Getenv(config.EndpointsEnv); list != "" {
 		endpoints = strings.Split(list, ",")
@@ -51,11 +49,8 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	return f
 }
 
-// connect makes the client, which connects with its first call.
-func (f *clientFlags) connect() (*api.Client, error) { return f.connectFor(patience) }
-
-// connectFor makes a client that tries for so long when no node answers.
-func (f *clientFlags) connectFor(retry time.Duration) (*api.Client, error) {
+// connect makes a client that tries for so long when no node answers.
+func (f *clientFlags) connect(retry time.Duration) (*api.Client, error) {
 	for i, url := range f.endpoints {
 		f.endpoints[i] = strings.TrimSpace(url)
 	}
@@ -64,10 +59,7 @@ func (f *clientFlags) connectFor(retry time.Duration) (*api.Client, error) {
 		return nil, err
 	}
 	c := api.DefaultClientConfig(f.endpoints...)
-	c.RetryFor, c.TLS = retry, secure
-	if f.attempt > 0 {
-		c.AttemptTimeout = f.attempt
-	}
+	c.RetryFor, c.TLS, c.AttemptTimeout = retry, secure, cmp.Or(f.attempt, c.AttemptTimeout)
 	if err := f.login.configure(&c); err != nil {
 		return nil, err
 	}
@@ -78,35 +70,6 @@ func (f *clientFlags) connectFor(retry time.Duration) (*api.Client, error) {
 	return client, err
 }
 
-// with makes a verb of run, which gets a client that is closed behind it.
-func (f *clientFlags) with(run func(cmd *cobra.Command, client *api.Client, args []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		client, err := f.connect()
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		return run(cmd, client, args)
-	}
-}
-
-// print writes an answer as the API does, or what text prints.
-func (f *clientFlags) print(cmd *cobra.Command, answer any, text func(*printer)) error {
-	if *f.output == outputText {
-		return f.output.print(cmd.OutOrStdout(), answer, text)
-	}
-	body, err := wire.Append(wire.JSON, nil, answer)
-	if err != nil {
-		return err
-	}
-	var indented bytes.Buffer
-	if err := json.Indent(&indented, body, "", "  "); err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), indented.String())
-	return err
-}
-
 // refused is the error of an item, nil for NONE.
 func refused(what string, code ops.Code) error {
 	if code == ops.None {
@@ -115,12 +78,14 @@ func refused(what string, code ops.Code) error {
 	return fmt.Errorf("%s: %s", what, code)
 }
 
+func addYesFlag(c *cobra.Command) *bool { return c.Flags().BoolP("yes", "y", false, "do not ask") }
+
 // confirmed asks the person at the terminal, unless --yes has said it.
 func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	if yes {
 		return nil
 	}
-	if f, ok := cmd.InOrStdin().(*os.File); ok && !isatty.IsTerminal(f.Fd()) {
+	if f, ok := cmd.InOrStdin().(*os.File); ok && !isTerminal(f) {
 		return usagef("%s Nobody can be asked here: give --yes", question)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
@@ -158,12 +123,7 @@ func awaitInput(ctx context.Context, read func() (string, error)) (string, error
 }
 
 // at shows a time of the wire, Unix milliseconds; - for none.
-func at(ms int64) string {
-	if ms < 0 {
-		return "-"
-	}
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05Z")
-}
+func at(ms int64) string { return knownAs(ms, time.UnixMilli(ms).UTC().Format(time.RFC3339)) }
 
 // size shows bytes for people.
 func size(bytes int64) string {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/door"
@@ -39,7 +40,7 @@ func places(c config.Config) (http, kafka int) {
 // guard lets at most so many clients in at a port at a time.
 func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometheus.Registerer) *door.Listener {
 	label := prometheus.Labels{"port": port}
-	full := prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_client_connections_full_total", ConstLabels: label,
+	full := promauto.With(r).NewCounter(prometheus.CounterOpts{Name: "cpnode_client_connections_full_total", ConstLabels: label,
 		Help: "Clients for whom the port had no connection left: the one that had been idle for longest made room, or they waited."})
 	var lines quiet.Lines
 	guarded := door.New(l, most, func() {
@@ -49,10 +50,9 @@ func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometh
 				"port", port, "connections", most)
 		})
 	})
-	r.MustRegister(full,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections", ConstLabels: label,
-			Help: "Connections of clients, by port: http, https, kafka or kafka_tls."}, func() float64 { return float64(guarded.Open()) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections_max", ConstLabels: label,
-			Help: "How many the port takes, by the limit of open files."}, func() float64 { return float64(most) }))
+	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections", ConstLabels: label,
+		Help: "Connections of clients, by port: http, https, kafka or kafka_tls."}, func() float64 { return float64(guarded.Open()) })
+	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections_max", ConstLabels: label,
+		Help: "How many the port takes, by the limit of open files."}, func() float64 { return float64(most) })
 	return guarded
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -77,10 +78,5 @@ func (c *cluster) leader(ctx context.Context) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range c.nodes {
-		if n.Node == leader {
-			return n, nil
-		}
-	}
-	panic("a leader outside of its cluster")
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *child) bool { return n.Node == leader })], nil
 }

@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,40 +29,30 @@ func clusterStatusCommand() *cobra.Command {
 endpoints for what it knows itself, says so, and exits 1.`,
 		Example: `  cpnode cluster status
   cpnode cluster status --endpoints http://10.0.0.1:7480,http://10.0.0.2:7480 -o json`,
-		Args: exactly(0),
 	}
 	f := addClientFlags(c)
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		client, err := f.connectFor(statusPatience)
-		if err != nil {
-			return err
+	f.patience = statusPatience
+	return f.command(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+		if errors.Is(err, &ops.Error{Code: ops.NoLeader}) {
+			return f.statusOfEach(s.cmd, err)
 		}
-		defer client.Close()
-		status, err := client.ClusterStatus(cmd.Context(), &api.ClusterStatusRequest{})
-		switch {
-		case errors.Is(err, &ops.Error{Code: ops.NoLeader}):
-			return f.statusOfEach(cmd, err)
-		case err != nil:
-			return err
-		}
-		return f.print(cmd, status, func(p *printer) { printCluster(p, status) })
-	}
-	return c
+		return s.report(status, err, func(p *printer) { printCluster(p, status) })
+	})
 }
 
 func printCluster(p *printer, s *api.ClusterStatusResponse) {
-	p.line(fmt.Sprintf("cluster %s, term %d\nfeature level %d, %s", s.ClusterID, s.Term, s.FeatureLevel, tolerates(s.FailuresTolerated)))
+	p.linef("cluster %s, term %d\nfeature level %d, %s", s.ClusterID, s.Term, s.FeatureLevel, tolerates(s.FailuresTolerated))
 	var end int64
 	for _, m := range s.Members {
 		if m.Leader {
 			end = m.LastIndex
 		}
 	}
-	rows := make([][]string, len(s.Members))
-	for i, m := range s.Members {
-		rows[i] = memberRow(m, end)
+	for _, m := range s.Members {
+		memberRow(p, m, end)
 	}
-	p.table([]string{"NAME", "ROLE", "ANSWERS", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL"}, rows)
+	p.table("NAME", "ROLE", "ANSWERS", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL")
 	for _, f := range s.Findings() {
 		if f.NodeID != "" {
 			p.line(f.NodeID + ": " + f.Cause)
@@ -77,17 +67,14 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 func printCure(p *printer, cure string) { p.line("  " + strings.ReplaceAll(cure, ". ", ".\n  ")) }
 
 func tolerates(failures int64) string {
-	switch failures {
-	case 0:
+	if failures == 0 {
 		return "tolerates NO further failure"
-	case 1:
-		return "tolerates 1 more failure"
 	}
-	return fmt.Sprintf("tolerates %d more failures", failures)
+	return "tolerates " + counted(failures, "more failure")
 }
 
-// memberRow is a line of the table, which fits 80 columns; end is the end of the leader's log.
-func memberRow(m api.MemberStatus, end int64) []string {
+// memberRow adds a line of the table, which fits 80 columns; end is the end of the leader's log.
+func memberRow(p *printer, m api.MemberStatus, end int64) {
 	role, answers, clock := m.Role, "yes", "-"
 	if m.Leader {
 		role = "leader"
@@ -100,10 +87,8 @@ func memberRow(m api.MemberStatus, end int64) []string {
 	} else if !m.Leader {
 		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)
 	}
-	return []string{
-		m.NodeID, orDash(role), answers, known(m.LastIndex, func(at int64) string { return strconv.FormatInt(max(0, end-at), 10) }),
-		orDash(m.RaftAddr), orDash(besides(m.HTTPAddr, m.RaftAddr)), clock, known(m.DiskFreeBytes, size), known(m.FeatureLevel, func(l int64) string { return strconv.FormatInt(l, 10) }),
-	}
+	p.row(m.NodeID, orDash(role), answers, knownAs(m.LastIndex, max(0, end-m.LastIndex)),
+		orDash(m.RaftAddr), orDash(besides(m.HTTPAddr, m.RaftAddr)), clock, knownAs(m.DiskFreeBytes, size(m.DiskFreeBytes)), known(m.FeatureLevel))
 }
 
 // besides is an address without its host where other has the same.
@@ -115,19 +100,16 @@ func besides(addr, other string) string {
 	return addr
 }
 
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func orDash(text string) string { return cmp.Or(text, "-") }
 
 // known shows a number, - for one that is not known.
-func known(n int64, show func(int64) string) string {
+func known(n int64) string { return knownAs(n, n) }
+
+func knownAs(n int64, shown any) string {
 	if n < 0 {
 		return "-"
 	}
-	return show(n)
+	return fmt.Sprint(shown)
 }
 
 // nodeStatus is what one endpoint said for itself.
@@ -160,10 +142,7 @@ func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 	if !answered {
 		return out.silence(reason)
 	}
-	if err := f.output.print(cmd.OutOrStdout(), out, out.print); err != nil {
-		return err
-	}
-	return errReported
+	return verdict(false, f.output.print(cmd, out, out.print))
 }
 
 // silence is the error when no endpoint answers. reason tells of one alone.
@@ -181,7 +160,7 @@ func (s *noLeaderStatus) silence(reason error) error {
 func (f *clientFlags) ownStatus(ctx context.Context, endpoint string) (*api.ClusterStatusResponse, error) {
 	one := *f
 	one.endpoints, one.attempt = []string{endpoint}, attemptTimeout
-	client, err := one.connectFor(0)
+	client, err := one.connect(0)
 	if err != nil {
 		return nil, err
 	}
@@ -191,30 +170,26 @@ func (f *clientFlags) ownStatus(ctx context.Context, endpoint string) (*api.Clus
 
 func (s *noLeaderStatus) print(p *printer) {
 	p.line("NO LEADER. What each node that answers knows of itself; the others may be down, or not among --endpoints:")
-	var rows [][]string
+	var findings []api.Finding
 	for _, n := range s.Nodes {
 		if n.Status == nil {
-			rows = append(rows, []string{n.Endpoint, "-", "-", "-", "-", n.Error})
+			p.row(n.Endpoint, "-", "-", "-", "-", n.Error)
 			continue
 		}
+		findings = append(findings, n.Status.Findings()...)
 		for _, m := range n.Status.Members {
 			if m.Reachable { // the node itself
-				rows = append(rows, []string{n.Endpoint, m.NodeID, strconv.FormatInt(n.Status.Term, 10), strconv.FormatInt(m.LastIndex, 10), strconv.FormatInt(m.AppliedIndex, 10), orDash(m.Problem)})
+				p.row(n.Endpoint, m.NodeID, n.Status.Term, m.LastIndex, m.AppliedIndex, orDash(m.Problem))
 			}
 		}
 	}
-	p.table([]string{"ENDPOINT", "NODE", "TERM", "LOG END", "APPLIED", "PROBLEM"}, rows)
+	p.table("ENDPOINT", "NODE", "TERM", "LOG END", "APPLIED", "PROBLEM")
 	said := map[string]bool{}
-	for _, n := range s.Nodes {
-		if n.Status == nil {
-			continue
-		}
-		for _, f := range n.Status.Findings() {
-			if !said[f.Title] {
-				said[f.Title] = true
-				p.line(f.Title + ":")
-				printCure(p, f.Cure)
-			}
+	for _, f := range findings {
+		if !said[f.Title] {
+			said[f.Title] = true
+			p.line(f.Title + ":")
+			printCure(p, f.Cure)
 		}
 	}
 }

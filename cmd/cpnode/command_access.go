@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,7 +14,7 @@ import (
 )
 
 func accessCommand() *cobra.Command {
-	return family("access", "Have every port ask for a user", groupAccess, accessStatusCommand(), accessOnCommand(), accessOffCommand())
+	return family("access", "Have every port ask for a user", accessStatusCommand(), accessOnCommand(), accessOffCommand())
 }
 
 func accessStatusCommand() *cobra.Command {
@@ -21,23 +22,17 @@ func accessStatusCommand() *cobra.Command {
 		Use:     "status",
 		Short:   "Show who comes without a user, and what access on would refuse them",
 		Example: "  cpnode access status",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		status, err := client.AccessStatus(cmd.Context(), &api.AccessStatusRequest{})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, status, func(p *printer) {
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.AccessStatus(ctx, &api.AccessStatusRequest{})
+		return s.report(status, err, func(p *printer) {
 			p.line(accessIs[status.On])
-			p.line(fmt.Sprintf("users: %d, ACLs: %d", status.Users, status.ACLs))
+			p.linef("users: %d, ACLs: %d", status.Users, status.ACLs)
 			if !status.On {
 				printStrangers(p, status)
 			}
 		})
 	})
-	return c
 }
 
 var accessIs = map[bool]string{
@@ -46,12 +41,11 @@ var accessIs = map[bool]string{
 }
 
 func printStrangers(p *printer, status *api.AccessStatusResponse) {
-	var rows [][]string
 	for _, s := range status.Anonymous {
 		ago := max(0, time.Since(time.UnixMilli(s.LastSeenAt))).Round(time.Second)
-		rows = append(rows, []string{s.Address, s.Port, ago.String() + " ago", s.Right})
+		p.row(s.Address, s.Port, ago.String()+" ago", s.Right)
 	}
-	p.tableOr("nobody has come without a user since the nodes started", []string{"WITHOUT A USER", "PORT", "LAST SEEN", "WOULD BE REFUSED"}, rows)
+	p.tableOr("nobody has come without a user since the nodes started", "WITHOUT A USER", "PORT", "LAST SEEN", "WOULD BE REFUSED")
 	if status.More {
 		p.line("there are more than the nodes remember")
 	}
@@ -68,12 +62,10 @@ func accessOnCommand() *cobra.Command {
 Connections without one end. The owner of a node's directory always gets in,
 with --data-dir.`,
 		Example: "  cpnode access status && cpnode access on",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		status, err := client.AccessStatus(cmd.Context(), &api.AccessStatusRequest{})
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.AccessStatus(ctx, &api.AccessStatusRequest{})
 		if err != nil {
 			return err
 		}
@@ -82,45 +74,42 @@ with --data-dir.`,
 			question = "There is no user yet. " + question
 		}
 		if !*yes && !status.On {
-			printStrangers(&printer{w: cmd.ErrOrStderr()}, status)
+			printStrangers(&printer{w: s.cmd.ErrOrStderr()}, status)
 		}
-		if err := confirmed(cmd, *yes || status.On, question); err != nil {
+		if err := confirmed(s.cmd, *yes || status.On, question); err != nil {
 			return err
 		}
-		return f.setAccess(cmd, client, true)
+		return s.setAccess(ctx, true)
 	})
-	return c
 }
 
 func accessOffCommand() *cobra.Command {
-	c := &cobra.Command{Use: "off", Short: "Let anybody in again, on loopback and with --insecure", Example: "  cpnode access off", Args: exactly(0)}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		if err := confirmed(cmd, *yes, "Let anybody do everything, on loopback and with --insecure?"); err != nil {
+	c := &cobra.Command{Use: "off", Short: "Let anybody in again, on loopback and with --insecure", Example: "  cpnode access off"}
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		if err := confirmed(s.cmd, *yes, "Let anybody do everything, on loopback and with --insecure?"); err != nil {
 			return err
 		}
-		return f.setAccess(cmd, client, false)
+		return s.setAccess(ctx, false)
 	})
-	return c
 }
 
-func (f *clientFlags) setAccess(cmd *cobra.Command, client *api.Client, on bool) error {
-	answer, err := client.SetAccess(cmd.Context(), &ops.SetAccessRequest{On: on})
+func (s *session) setAccess(ctx context.Context, on bool) error {
+	answer, err := s.SetAccess(ctx, &ops.SetAccessRequest{On: on})
 	if err != nil {
 		return err
 	}
-	return f.printChange(cmd, answer, accessIs[on])
+	return s.printChange(answer, accessIs[on])
 }
 
 // printChange says what came of a change of users or rights, and where it does not hold yet.
-func (f *clientFlags) printChange(cmd *cobra.Command, answer interface{ Change() *ops.AccessChange }, done string) error {
+func (s *session) printChange(answer interface{ Change() *ops.AccessChange }, done string) error {
 	change := answer.Change()
 	if change.Error != ops.None {
 		return errors.New(change.Message)
 	}
 	if len(change.Behind) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "not confirmed by %s: the old rules hold there until the node has caught up\n", strings.Join(change.Behind, ", "))
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "not confirmed by %s: the old rules hold there until the node has caught up\n", strings.Join(change.Behind, ", "))
 	}
-	return f.print(cmd, answer, func(p *printer) { p.line(done) })
+	return s.print(answer, func(p *printer) { p.line(done) })
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func aclCommand() *cobra.Command {
-	return family("acl", "Say what users may do, with Kafka's ACLs", groupAccess, aclAddCommand(), aclListCommand(), aclDeleteCommand())
+	return family("acl", "Say what users may do, with Kafka's ACLs", aclAddCommand(), aclListCommand(), aclDeleteCommand())
 }
 
 func aclAddCommand() *cobra.Command {
@@ -29,22 +29,20 @@ before all that allows. kafka-acls sees and changes the same ACLs.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
   cpnode acl add prometheus --allow describe --cluster`,
-		Args: exactly(1),
 	}
 	f := addClientFlags(c)
 	said := addACLFlags(c, f)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return f.command(c, func(ctx context.Context, s *session, args []string) error {
 		acls, err := said.whole(args[0])
 		if err != nil {
 			return err
 		}
-		answer, err := client.CreateAcls(cmd.Context(), &ops.CreateAclsRequest{ACLs: acls})
+		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
 		if err != nil {
 			return err
 		}
-		return f.printChange(cmd, answer, fmt.Sprintf("ACLs added: %d, there before: %d", answer.Created, int64(len(acls))-answer.Created))
+		return s.printChange(answer, fmt.Sprintf("ACLs added: %d, there before: %d", answer.Created, int64(len(acls))-answer.Created))
 	})
-	return c
 }
 
 func aclListCommand() *cobra.Command {
@@ -53,11 +51,10 @@ func aclListCommand() *cobra.Command {
 		Short:   "List ACLs",
 		Long:    "Lists ACLs. With --topic or --group: all that apply to it, by a prefix too.",
 		Example: "  cpnode acl list shop\n  cpnode acl list --topic orders",
-		Args:    atMostOne,
 	}
 	f := addClientFlags(c)
 	said := addACLFlags(c, f)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return f.command(c, func(ctx context.Context, s *session, args []string) error {
 		filters, err := said.filters(strings.Join(args, ""))
 		if err != nil {
 			return err
@@ -65,13 +62,9 @@ func aclListCommand() *cobra.Command {
 		for i := range filters {
 			filters[i].PatternType = ops.PatternMatch
 		}
-		acls, err := findACLs(cmd.Context(), client, filters)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, &ops.DescribeAclsResponse{ACLs: acls}, func(p *printer) { printACLs(p, acls) })
+		acls, err := findACLs(ctx, s.Client, filters)
+		return s.report(&ops.DescribeAclsResponse{ACLs: acls}, err, func(p *printer) { printACLs(p, acls) })
 	})
-	return c
 }
 
 func aclDeleteCommand() *cobra.Command {
@@ -81,31 +74,29 @@ func aclDeleteCommand() *cobra.Command {
 		Short:   "Delete ACLs of a user",
 		Long:    "Deletes the ACLs that acl add makes of the same words. What is left out is any.",
 		Example: "  cpnode acl delete shop --allow write --topic orders\n  cpnode acl delete shop",
-		Args:    exactly(1),
 	}
 	f := addClientFlags(c)
 	said := addACLFlags(c, f)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	yes := addYesFlag(c)
+	return f.command(c, func(ctx context.Context, s *session, args []string) error {
 		filters, err := said.filters(principalOf(args[0]))
 		if err != nil {
 			return err
 		}
-		acls, err := findACLs(cmd.Context(), client, filters)
+		acls, err := findACLs(ctx, s.Client, filters)
 		if err != nil || len(acls) == 0 {
 			return cmp.Or(err, errors.New("there is no such ACL; see "+program+" acl list"))
 		}
-		printACLs(&printer{w: cmd.ErrOrStderr()}, acls)
-		if err := confirmed(cmd, *yes, "Delete these?"); err != nil {
+		printACLs(&printer{w: s.cmd.ErrOrStderr()}, acls)
+		if err := confirmed(s.cmd, *yes, "Delete these?"); err != nil {
 			return err
 		}
-		answer, err := deleteACLs(cmd.Context(), client, acls)
+		answer, err := deleteACLs(ctx, s.Client, acls)
 		if err != nil {
 			return err
 		}
-		return f.printChange(cmd, answer, fmt.Sprintf("ACLs deleted: %d", answer.Deleted))
+		return s.printChange(answer, fmt.Sprintf("ACLs deleted: %d", answer.Deleted))
 	})
-	return c
 }
 
 // findACLs are those that any of the filters finds, which all have one principal.
@@ -134,7 +125,6 @@ func deleteACLs(ctx context.Context, client *api.Client, acls []ops.ACL) (*ops.D
 }
 
 func printACLs(p *printer, acls []ops.ACL) {
-	var rows [][]string
 	for _, a := range acls {
 		resource := strings.ToLower(a.ResourceType)
 		if a.ResourceType != ops.ResourceCluster {
@@ -143,10 +133,10 @@ func printACLs(p *printer, acls []ops.ACL) {
 		if a.PatternType == ops.PatternPrefixed {
 			resource += "*"
 		}
-		rows = append(rows, []string{harmless(strings.TrimPrefix(a.Principal, "User:")), resource, strings.ToLower(a.Permission + " " + a.Operation), harmless(a.Host)})
+		p.row(harmless(strings.TrimPrefix(a.Principal, "User:")), resource, strings.ToLower(a.Permission+" "+a.Operation), harmless(a.Host))
 	}
-	slices.SortFunc(rows, slices.Compare)
-	p.tableOr("no ACLs; add one with "+program+" acl add", []string{"USER", "RESOURCE", "RIGHT", "FROM"}, rows)
+	slices.SortFunc(p.rows, slices.Compare)
+	p.tableOr("no ACLs; add one with "+program+" acl add", "USER", "RESOURCE", "RIGHT", "FROM")
 }
 
 // harmless quotes a name that would not show as text in a terminal.

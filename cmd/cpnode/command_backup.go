@@ -27,43 +27,35 @@ copy is checked and synced before it gets its name; - is the standard output.
 cpnode check FILE looks into it, cpnode restore makes a new cluster of it.`,
 		Example: `  cpnode backup state.cpnode
   cpnode backup backups/$(date +%F).cpnode --endpoints http://10.0.0.2:7480`,
-		Args:    exactly(1),
-		GroupID: groupClient,
 	}
-	f := addClientFlags(c)
 	yes := c.Flags().BoolP("yes", "y", false, "replace FILE if it exists, without asking")
 	stale := c.Flags().Bool("stale", false, "do not ask the cluster what the last write is: also without a leader")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		copyState := client.Backup
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) (err error) {
+		var index uint64
 		if !*stale {
-			index, err := lastWrite(cmd.Context(), client)
-			if err != nil {
+			if index, err = lastWrite(ctx, s.Client); err != nil {
 				return err
-			}
-			copyState = func(ctx context.Context, w io.Writer, progress func(done, total int64)) (store.StreamInfo, error) {
-				return client.BackupSince(ctx, index, w, progress)
 			}
 		}
 		if args[0] == "-" {
-			return backupThrough(cmd, copyState)
+			return backupThrough(ctx, s, index)
 		}
 		if there, err := os.Stat(args[0]); err == nil {
 			if !there.Mode().IsRegular() {
 				return usagef("FILE: %s is not a regular file, and would be replaced by one", args[0])
 			}
-			if err := confirmed(cmd, *yes, args[0]+" exists. Replace it?"); err != nil {
+			if err := confirmed(s.cmd, *yes, args[0]+" exists. Replace it?"); err != nil {
 				return err
 			}
 		}
-		made, err := backup(cmd.Context(), copyState, args[0], cmd.ErrOrStderr())
+		made, err := backup(ctx, s, index, args[0])
 		if err != nil {
 			return err
 		}
-		return f.output.print(cmd.OutOrStdout(), made, func(p *printer) {
-			p.line(fmt.Sprintf("%s: %s, everything up to index %d (term %d)", made.File, size(made.Bytes), made.Index, made.Term))
+		return s.flags.output.print(s.cmd, made, func(p *printer) {
+			p.linef("%s: %s, everything up to index %d (term %d)", made.File, size(made.Bytes), made.Index, made.Term)
 		})
 	})
-	return c
 }
 
 // backedUp is the output of `cpnode backup -o json`.
@@ -73,9 +65,6 @@ type backedUp struct {
 	Index uint64 `json:"index"` // of the last log entry in it
 	Term  uint64 `json:"term"`
 }
-
-// stateCopier is api.Client.Backup, or what is as good.
-type stateCopier func(ctx context.Context, to io.Writer, progress func(done, total int64)) (store.StreamInfo, error)
 
 // lastWrite is the index of a log entry behind which no write had been answered.
 func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
@@ -91,13 +80,13 @@ func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
 }
 
 // backup leaves a whole file at path, or what was there before.
-func backup(ctx context.Context, copyState stateCopier, path string, progress io.Writer) (made backedUp, err error) {
+func backup(ctx context.Context, s *session, index uint64, path string) (made backedUp, err error) {
 	file, err := durable.Create(path)
 	if err != nil {
 		return made, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	info, err := copyState(ctx, file, showBytes(progress))
+	info, err := s.BackupSince(ctx, index, file, showBytes(s.cmd.ErrOrStderr()))
 	if err != nil {
 		return made, err
 	}
@@ -109,13 +98,13 @@ func backup(ctx context.Context, copyState stateCopier, path string, progress io
 }
 
 // backupThrough writes a backup for a program that reads it. Whether it was whole, the exit code says.
-func backupThrough(cmd *cobra.Command, copyState stateCopier) error {
-	if isTerminal(cmd.OutOrStdout()) {
+func backupThrough(ctx context.Context, s *session, index uint64) error {
+	if isTerminal(s.cmd.OutOrStdout()) {
 		return usagef("-: a backup is nothing to read; name a file, or a program: | gzip > state.cpnode.gz")
 	}
-	info, err := copyState(cmd.Context(), cmd.OutOrStdout(), showBytes(cmd.ErrOrStderr()))
+	info, err := s.BackupSince(ctx, index, s.cmd.OutOrStdout(), showBytes(s.cmd.ErrOrStderr()))
 	if err == nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "everything up to index %d (term %d)\n", info.Index, info.Term)
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "everything up to index %d (term %d)\n", info.Index, info.Term)
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -26,7 +25,7 @@ type benchFlags struct {
 func benchCommand() *cobra.Command {
 	f := benchFlags{options: bench.DefaultOptions()}
 	c := &cobra.Command{
-		Use: "bench [--quick]", GroupID: groupNode, Short: "Measure commits, reads and maintenance beside their floors", Args: exactly(0),
+		Use: "bench [--quick]", Short: "Measure commits, reads and maintenance beside their floors",
 		Long: `Bench runs nodes in this process, on real files and loopback sockets, and prints
 what they do beside what bounds them in the same run: the disk, Raft with a state
 machine that does nothing, bare bbolt rows. It takes about a quarter of an hour and
@@ -80,9 +79,7 @@ func (f *benchFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		}
 	}
 	if *f.output == outputJSON {
-		e := json.NewEncoder(stdout)
-		e.SetIndent("", "  ")
-		return e.Encode(report)
+		return indented(stdout).Encode(report)
 	}
 	return report.WriteTable(stdout)
 }

@@ -34,11 +34,10 @@ missing, and sizes that differ. The store is named as for serve, by flags, envir
   cpnode check state.cpnode -o json
   cpnode check --objects --config cpnode.yaml --endpoints http://10.0.0.1:7480
   cpnode check --objects --object.store.type directory --object.store.directory /objects --delete`,
-		GroupID: groupOffline,
 	}
 	f := addClientFlags(c)
 	objects := addObjectsFlags(c)
-	c.Args = func(cmd *cobra.Command, args []string) error { return objects.checkArgs(cmd, args) }
+	c.Args = objects.checkArgs
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if objects.wanted {
 			return checkObjects(cmd, f, objects)
@@ -47,13 +46,7 @@ missing, and sizes that differ. The store is named as for serve, by flags, envir
 		if err != nil {
 			return err
 		}
-		if err := f.output.print(cmd.OutOrStdout(), found, found.print); err != nil {
-			return err
-		}
-		if !found.Clean {
-			return errReported
-		}
-		return nil
+		return verdict(found.Clean, f.output.print(cmd, found, found.print))
 	}
 	return c
 }
@@ -112,81 +105,65 @@ func explainCheck(err error) error {
 }
 
 func (c checked) print(p *printer) {
-	var rows [][]string
-	row := func(name, format string, args ...any) {
-		rows = append(rows, []string{name, fmt.Sprintf(format, args...)})
-	}
-	state, log := c.parts()
+	state, log := c.State, c.Log
 	if c.Dir != nil {
-		row("node", "%s", c.Dir.NodeID)
-		row("cluster", "%s", c.Dir.ClusterID)
+		state, log = &c.Dir.State, &c.Dir.Log
+		p.row("node", c.Dir.NodeID)
+		p.row("cluster", c.Dir.ClusterID)
 	}
 	if state != nil {
-		stateRows(row, state)
+		stateRows(p, state)
 	}
 	if log != nil {
-		row("log entries", "%d to %d", log.FirstIndex, log.LastIndex)
-		row("log term", "%d", log.CurrentTerm)
+		p.row("log entries", fmt.Sprintf("%d to %d", log.FirstIndex, log.LastIndex))
+		p.row("log term", log.CurrentTerm)
 	}
 	if c.Dir != nil {
-		row("snapshot", "%s", orNone(c.Dir.SnapshotIndex))
+		p.row("snapshot", orNone(c.Dir.SnapshotIndex))
 	}
-	for _, problem := range c.problems() {
-		row("problem", "%s", problem)
-	}
-	verdict := "clean"
+	problemRows(p, c.Dir, state, log)
+	result := "clean"
 	if !c.Clean {
-		verdict = "DAMAGED"
+		result = "DAMAGED"
 	}
-	p.table([]string{c.Path, verdict}, rows)
+	p.table(c.Path, result)
 }
 
-// parts are what was checked of the two, nil what was not.
-func (c checked) parts() (*store.Report, *raftnode.LogReport) {
-	if c.Dir != nil {
-		return &c.Dir.State, &c.Dir.Log
-	}
-	return c.State, c.Log
-}
-
-func stateRows(row func(name, format string, args ...any), r *store.Report) {
+func stateRows(p *printer, r *store.Report) {
 	if r.Digest == "" {
-		row("state", "not readable")
+		p.row("state", "not readable")
 		return
 	}
 	t := r.Totals
-	row("applied index", "%d (term %d)", r.AppliedIndex, r.AppliedTerm)
-	row("digest", "%s", r.Digest)
-	row("topics", "%d", t.Topics)
-	row("logs", "%d live, %d soft-deleted", t.LiveLogs, t.DeletedLogs)
-	row("batches", "%d", t.Batches)
-	row("files", "%d uploaded, %d deleting", t.FilesUploaded, t.FilesDeleting)
+	p.row("applied index", fmt.Sprintf("%d (term %d)", r.AppliedIndex, r.AppliedTerm))
+	p.row("digest", r.Digest)
+	p.row("topics", t.Topics)
+	p.row("logs", fmt.Sprintf("%d live, %d soft-deleted", t.LiveLogs, t.DeletedLogs))
+	p.row("batches", t.Batches)
+	p.row("files", fmt.Sprintf("%d uploaded, %d deleting", t.FilesUploaded, t.FilesDeleting))
 	if t.FilesInline+t.FilesGathered > 0 {
-		row("inline", "%d files with %s, %d gathered", t.FilesInline, size(t.InlineBytes), t.FilesGathered)
+		p.row("inline", fmt.Sprintf("%d files with %s, %d gathered", t.FilesInline, size(t.InlineBytes), t.FilesGathered))
 	}
-	row("producers", "%d", t.ProducerStates)
-	row("fences", "%d", t.Fences)
+	p.row("producers", t.ProducerStates)
+	p.row("fences", t.Fences)
 }
 
-// problems is everything that is wrong, whatever part it is of.
-func (c checked) problems() []string {
-	var all []string
-	if c.Dir != nil && c.Dir.Problem != "" {
-		all = append(all, c.Dir.Problem)
+// problemRows are everything that is wrong with the parts that were checked.
+func problemRows(p *printer, dir *raftnode.DirReport, state *store.Report, log *raftnode.LogReport) {
+	if dir != nil && dir.Problem != "" {
+		p.row("problem", dir.Problem)
 	}
-	state, log := c.parts()
 	if state != nil {
-		for _, p := range state.Problems {
-			all = append(all, "state: "+p)
+		for _, problem := range state.Problems {
+			p.row("problem", "state: "+problem)
 		}
 		if state.MoreProblems > 0 {
-			all = append(all, fmt.Sprintf("state: %d more", state.MoreProblems))
+			p.row("problem", fmt.Sprintf("state: %d more", state.MoreProblems))
 		}
 	}
 	if log != nil && log.Problem != "" {
-		all = append(all, "raft log: "+log.Problem)
+		p.row("problem", "raft log: "+log.Problem)
 	}
-	return all
 }
 
 func orNone(index uint64) string {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +36,7 @@ func addObjectsFlags(c *cobra.Command) *objectsFlags {
 
 func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	if !f.wanted {
-		return exactly(1)(cmd, args)
+		return exactly(1, cmd, args)
 	}
 	switch {
 	case len(args) > 0:
@@ -70,32 +69,25 @@ type objectFinding struct {
 // objectsCheck is one comparison, of a store with the files that client knows.
 type objectsCheck struct {
 	*objectsFlags
-	cmd     *cobra.Command
-	client  *api.Client
+	*session
 	objects *objectstore.Lazy
 	before  time.Time
 }
 
-func checkObjects(cmd *cobra.Command, client *clientFlags, f *objectsFlags) error {
+func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error {
 	objects, err := openObjects(cmd)
 	if err != nil {
 		return err
 	}
 	defer objects.Close() //nolint:errcheck // only read, or answered
-	return client.with(func(cmd *cobra.Command, plane *api.Client, _ []string) error {
-		c := &objectsCheck{f, cmd, plane, objects, time.Now().Add(-f.olderThan)}
-		show := func(found *objectsFound) error {
-			return client.output.print(cmd.OutOrStdout(), found, func(p *printer) { printObjects(p, found, f) })
-		}
+	return flags.run(cmd, nil, func(_ context.Context, s *session, _ []string) error {
+		c := &objectsCheck{f, s, objects, time.Now().Add(-f.olderThan)}
 		found, err := c.run()
-		if err == nil {
-			err = show(found)
+		if err != nil {
+			return err
 		}
-		if err == nil && !found.Clean {
-			err = errReported
-		}
-		return err
-	})(cmd, nil)
+		return verdict(found.Clean, flags.output.print(cmd, found, func(p *printer) { printObjects(p, found, f) }))
+	})
 }
 
 // openObjects opens the store that flags, environment and file name.
@@ -139,21 +131,10 @@ func (c *objectsCheck) run() (*objectsFound, error) {
 	return c.compare(true)
 }
 
-// firstFiles is the first page that has any: those before it may have met inline files only.
-func (c *objectsCheck) firstFiles(limit int64, state string) (*ops.ListFilesResponse, error) {
-	for after := ""; ; {
-		page, err := c.client.ListFiles(c.cmd.Context(), &ops.ListFilesRequest{After: after, Limit: limit, State: state})
-		if err != nil || len(page.Files) > 0 || page.Next == "" {
-			return page, err
-		}
-		after = page.Next
-	}
-}
-
 // refuseEmptyCluster: to a cluster that knows no file every object is an orphan, and most
 // likely the wrong cluster was named.
 func (c *objectsCheck) refuseEmptyCluster() error {
-	page, err := c.firstFiles(1, "")
+	page, err := listFiles(c.cmd.Context(), c.Client, "", "", 1)
 	if err == nil && len(page.Files) == 0 {
 		err = fmt.Errorf("this cluster knows no file, so every object would be deleted: is it the right one? (--endpoints)")
 	}
@@ -163,17 +144,14 @@ func (c *objectsCheck) refuseEmptyCluster() error {
 // refuseOtherStore: what another cluster keeps in its store would be orphans too.
 func (c *objectsCheck) refuseOtherStore() error {
 	const some = 20
-	page, err := c.firstFiles(some, "uploaded")
-	if err != nil {
+	page, err := listFiles(c.cmd.Context(), c.Client, "uploaded", "", some)
+	if err != nil || len(page.Files) == 0 {
 		return err
 	}
 	for _, f := range page.Files {
 		if _, err := objectstore.GetRange(c.cmd.Context(), c.objects, f.ObjectKey, 0, min(f.Size, 1)); !errors.Is(err, objectstore.ErrNotFound) {
 			return err
 		}
-	}
-	if len(page.Files) == 0 {
-		return nil
 	}
 	return errOtherStore
 }
@@ -188,7 +166,7 @@ func (c *objectsCheck) compare(remove bool) (*objectsFound, error) {
 	}
 	show, began := progressOn(c.cmd.ErrOrStderr()), time.Now()
 	defer show("")
-	found.Totals, err = purger.FindOrphans(c.cmd.Context(), c.objects, c.client, purger.OrphanOptions{
+	found.Totals, err = purger.FindOrphans(c.cmd.Context(), c.objects, c.Client, purger.OrphanOptions{
 		ModifiedBefore: c.before, Delete: remove,
 		Found: func(f purger.Finding) { found.add(f, c.limit) },
 		Progress: func(t purger.OrphanTotals) {
@@ -200,7 +178,7 @@ func (c *objectsCheck) compare(remove bool) (*objectsFound, error) {
 	t := found.Totals
 	found.Clean = t.Orphans == t.Deleted && t.Missing == 0 && t.SizesDiffer == 0
 	if err == nil && t.Missing > 0 && t.Missing < t.Files {
-		found.Lost, err = findLost(c.cmd.Context(), c.client, found.missing)
+		found.Lost, err = findLost(c.cmd.Context(), c.Client, found.missing)
 	}
 	return found, err
 }
@@ -217,7 +195,7 @@ func (c *objectsCheck) expected() (total int64, err error) {
 	if err := c.objects.List(c.cmd.Context(), "", "", func(objectstore.Object) bool { total++; return true }); err != nil {
 		return 0, err
 	}
-	files, err := countFiles(c.cmd.Context(), c.client)
+	files, err := countFiles(c.cmd.Context(), c.Client)
 	return total + files, err
 }
 
@@ -254,31 +232,22 @@ func (o *objectsFound) add(f purger.Finding, limit int) {
 
 func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
 	if len(found.Findings) > 0 {
-		rows := make([][]string, len(found.Findings))
-		for i, o := range found.Findings {
-			rows[i] = []string{string(o.Kind), o.ObjectKey, sizeOrNone(o.Size), sizeOrNone(o.FileSize), at(o.ModifiedAt), outcome(o)}
+		for _, o := range found.Findings { // with exact sizes: they may differ by one
+			p.row(string(o.Kind), o.ObjectKey, known(o.Size), known(o.FileSize), at(o.ModifiedAt), outcome(o))
 		}
-		p.table([]string{"FOUND", "OBJECT KEY", "SIZE", "FILE SAYS", "MODIFIED", "DONE"}, rows)
+		p.table("FOUND", "OBJECT KEY", "SIZE", "FILE SAYS", "MODIFIED", "DONE")
 	}
 	if found.More > 0 {
-		p.line(fmt.Sprintf("and %d more: --limit 0 lists all", found.More))
+		p.linef("and %d more: --limit 0 lists all", found.More)
 	}
 	t := found.Totals
-	p.line(fmt.Sprintf("objects: %d looked at, %d of them younger than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
-		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted))
-	p.line(fmt.Sprintf("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer))
+	p.linef("objects: %d looked at, %d of them younger than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
+		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted)
+	p.linef("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
 	if t.Missing > 0 && t.Missing == t.Files {
 		p.line(errOtherStore.Error())
 	}
 	printLost(p, found.Lost)
-}
-
-// sizeOrNone shows bytes exactly: sizes that differ may do so by one.
-func sizeOrNone(bytes int64) string {
-	if bytes < 0 {
-		return "-"
-	}
-	return strconv.FormatInt(bytes, 10)
 }
 
 func outcome(f objectFinding) string {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return family("cluster", "Look at the cluster's nodes and change which they are", groupClient,
+	return family("cluster", "Look at the cluster's nodes and change which they are",
 		clusterStatusCommand(), clusterJoinCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterUpgradeCommand())
 }
 
@@ -24,23 +25,17 @@ func clusterJoinCommand() *cobra.Command {
 cluster's nodes and itself. ADDR is its raft address. It learns until it has caught
 up, and is then made a voter. Adding a member again changes nothing.`,
 		Example: "  cpnode cluster join n4=10.0.0.4:7400",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		name, addr, ok := strings.Cut(args[0], "=")
 		if !ok || name == "" || addr == "" {
 			return usagef("%q is not NAME=ADDR, such as n4=10.0.0.4:7400", args[0])
 		}
-		answer, err := client.ClusterJoin(cmd.Context(), &api.ClusterJoinRequest{NodeID: name, RaftAddr: addr})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.line(fmt.Sprintf("%s is a member (directory %s); a new one is made a voter once it has caught up: %s cluster status", name, answer.Instance, program))
+		answer, err := s.ClusterJoin(ctx, &api.ClusterJoinRequest{NodeID: name, RaftAddr: addr})
+		return s.report(answer, err, func(p *printer) {
+			p.linef("%s is a member (directory %s); a new one is made a voter once it has caught up: %s cluster status", name, answer.Instance, program)
 		})
 	})
-	return c
 }
 
 func clusterRemoveCommand() *cobra.Command {
@@ -51,22 +46,16 @@ func clusterRemoveCommand() *cobra.Command {
 leader hands over first. It is refused when the voters left that answer would be no
 majority: start those first, or --force it.`,
 		Example: "  cpnode cluster remove n3",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
+	yes := addYesFlag(c)
 	force := c.Flags().Bool("force", false, "also when the voters left that answer are no majority")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		if err := confirmed(cmd, *yes, fmt.Sprintf("Remove %s from the cluster? Its directory cannot come back.", args[0])); err != nil {
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Remove %s from the cluster? Its directory cannot come back.", args[0])); err != nil {
 			return err
 		}
-		answer, err := client.ClusterRemove(cmd.Context(), &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) { p.line(args[0] + " is removed; its process can be stopped") })
+		answer, err := s.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})
+		return s.report(answer, err, func(p *printer) { p.line(args[0] + " is removed; its process can be stopped") })
 	})
-	return c
 }
 
 func clusterTransferCommand() *cobra.Command {
@@ -75,20 +64,14 @@ func clusterTransferCommand() *cobra.Command {
 		Short:   "Hand leadership to another node",
 		Long:    "Hands leadership to the named node, or to any voter that is up to date. Writes pause for a moment.",
 		Example: "  cpnode cluster transfer n2",
-		Args:    atMostOne,
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &api.ClusterTransferRequest{NodeID: strings.Join(args, "")}
-		answer, err := client.ClusterTransfer(cmd.Context(), r)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.line("leadership was handed over to " + orUnknown(cmp.Or(answer.LeaderID, r.NodeID)))
+		answer, err := s.ClusterTransfer(ctx, r)
+		return s.report(answer, err, func(p *printer) {
+			p.line("leadership was handed over to " + cmp.Or(answer.LeaderID, r.NodeID, "a node that is not known yet"))
 		})
 	})
-	return c
 }
 
 func clusterUpgradeCommand() *cobra.Command {
@@ -100,41 +83,28 @@ cluster goes on as before and every node can go back to the old release; afterwa
 none can. It is refused, with the node's name, while a member does not answer or runs
 an older release. What changes for topics that you have is said before.`,
 		Example: "  cpnode cluster upgrade",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		effects, err := upgradeEffects(cmd.Context(), client)
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
 			return err
 		}
-		fmt.Fprint(cmd.ErrOrStderr(), effects)
-		status, err := client.ClusterStatus(cmd.Context(), &api.ClusterStatusRequest{})
+		effects, err := upgradeEffects(ctx, s.Client, status.FeatureLevel)
 		if err != nil {
 			return err
 		}
-		if err := confirmed(cmd, *yes || status.FeatureLevel >= ops.FeatureLevel, "Raise the feature level? No node can go back to an older release."); err != nil {
+		fmt.Fprint(s.cmd.ErrOrStderr(), effects)
+		if err := confirmed(s.cmd, *yes || status.FeatureLevel >= ops.FeatureLevel, "Raise the feature level? No node can go back to an older release."); err != nil {
 			return err
 		}
-		answer, err := client.ClusterUpgrade(cmd.Context(), &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
+		answer, err := s.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
+		return s.report(answer, err, func(p *printer) {
 			if answer.From == answer.To {
-				p.line(fmt.Sprintf("the cluster is at feature level %d already; this release supports %d", answer.To, ops.FeatureLevel))
+				p.linef("the cluster is at feature level %d already; this release supports %d", answer.To, ops.FeatureLevel)
 				return
 			}
-			p.line(fmt.Sprintf("feature level %d -> %d", answer.From, answer.To))
+			p.linef("feature level %d -> %d", answer.From, answer.To)
 		})
 	})
-	return c
-}
-
-func orUnknown(name string) string {
-	if name == "" {
-		return "a node that is not known yet"
-	}
-	return name
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/raftnode"
@@ -18,8 +16,6 @@ Nothing they hold changes. Segments of a raft log (raft.log.store: wal) have non
 stay as they are. It needs as much free space as they will take; a crash
 leaves each file as it was or compacted.`,
 		Example: "  cpnode compact cpnode-data",
-		Args:    exactly(1),
-		GroupID: groupOffline,
 	}
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -30,8 +26,8 @@ leaves each file as it was or compacted.`,
 		if err != nil {
 			return explainDump(err)
 		}
-		return output.print(cmd.OutOrStdout(), compacted{args[0], before, after}, func(p *printer) {
-			p.line(fmt.Sprintf("%s: %s before, %s now", args[0], size(before), size(after)))
+		return output.print(cmd, compacted{args[0], before, after}, func(p *printer) {
+			p.linef("%s: %s before, %s now", args[0], size(before), size(after))
 		})
 	}
 	return c

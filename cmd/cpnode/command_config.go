@@ -10,7 +10,7 @@ import (
 )
 
 func configCommand() *cobra.Command {
-	return family("config", "Show and check the configuration", groupNode, configPrintCommand(), configValidateCommand(), configExampleCommand(), configReferenceCommand())
+	return family("config", "Show and check the configuration", configPrintCommand(), configValidateCommand(), configExampleCommand(), configReferenceCommand())
 }
 
 // loadConfig is the configuration that a command was given, checked.
@@ -40,7 +40,6 @@ func configPrintCommand() *cobra.Command {
 		Use:     "print",
 		Short:   "Print every key, its value and where that came from",
 		Example: "  cpnode config print --config cpnode.yaml --node-id a",
-		Args:    exactly(0),
 	}
 	config.AddFlags(c.Flags(), config.Default())
 	output := addOutputFlag(c)
@@ -50,12 +49,15 @@ func configPrintCommand() *cobra.Command {
 			return usageError{err}
 		}
 		var values []keyValue
-		var rows [][]string
 		for _, k := range config.Keys {
-			v := keyValue{k.Name, k.Value(&l.Config), l.Origins[k.Name]}
-			values, rows = append(values, v), append(rows, []string{v.Key, v.Value, v.Origin})
+			values = append(values, keyValue{k.Name, k.Value(&l.Config), l.Origins[k.Name]})
 		}
-		return output.print(cmd.OutOrStdout(), values, func(p *printer) { p.table([]string{"KEY", "VALUE", "FROM"}, rows) })
+		return output.print(cmd, values, func(p *printer) {
+			for _, v := range values {
+				p.row(v.Key, v.Value, v.Origin)
+			}
+			p.table("KEY", "VALUE", "FROM")
+		})
 	}
 	return c
 }
@@ -65,7 +67,6 @@ func configValidateCommand() *cobra.Command {
 		Use:     "validate",
 		Short:   "Check the configuration as serve would, and the files that it names",
 		Example: "  cpnode config validate --config cpnode.yaml",
-		Args:    exactly(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := loadConfig(cmd, config.Default())
 			if err != nil {
@@ -90,7 +91,6 @@ func configExampleCommand() *cobra.Command {
 		Use:     "example",
 		Short:   "Print a configuration file with every key, its default and meaning",
 		Example: "  cpnode config example > cpnode.yaml",
-		Args:    exactly(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprint(cmd.OutOrStdout(), config.Example())
 			return err
@@ -102,7 +102,6 @@ func configReferenceCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "reference",
 		Short:  "Print docs/configuration.md",
-		Args:   exactly(0),
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprint(cmd.OutOrStdout(), config.Reference())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,8 +29,6 @@ and drained; a classic topic is turned into a diskless one; the nodes are stoppe
 their files checked; a Kafka client writes a record to one node and reads it from
 another. Then it serves on, to be looked at, until Ctrl-C. Exits 1 when anything of this does not hold.`,
 		Example: "  cpnode demo\n  cpnode demo --once",
-		Args:    exactly(0),
-		GroupID: groupNode,
 	}
 	once := c.Flags().Bool("once", false, "end after the story")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -180,10 +179,7 @@ func (s *story) forgetFiles(ctx context.Context) (forgotten int, err error) {
 		if err != nil || len(doomed.Files) == 0 {
 			return forgotten, err
 		}
-		request := &ops.DeleteFilesRequest{}
-		for _, f := range doomed.Files {
-			request.ObjectKeys = append(request.ObjectKeys, f.ObjectKey)
-		}
+		request := &ops.DeleteFilesRequest{ObjectKeys: nameEach(doomed.Files, func(f ops.FileToDelete) string { return f.ObjectKey })}
 		if _, err := s.cluster.all.DeleteFiles(ctx, request); err != nil {
 			return forgotten, err
 		}
@@ -213,7 +209,7 @@ func (s *story) check(ctx context.Context) error {
 // checkNodes checks the directories of stopped nodes, prints what was found, and
 // returns the digest that all share.
 func checkNodes(ctx context.Context, c *cluster, w io.Writer) (digest string, err error) {
-	var rows [][]string
+	p := printer{w: w}
 	var digests []string
 	for _, n := range c.nodes {
 		r, err := raftnode.CheckDir(ctx, store.Child{}, n.Dir)
@@ -224,15 +220,12 @@ func checkNodes(ctx context.Context, c *cluster, w io.Writer) (digest string, er
 			return "", fmt.Errorf("node %s: %w", n.ID, err)
 		}
 		t := r.State.Totals
-		rows = append(rows, []string{"         " + n.ID, "clean", fmt.Sprint(r.State.AppliedIndex), fmt.Sprint(t.Batches), fmt.Sprint(t.FilesUploaded), r.State.Digest})
+		p.row("         "+n.ID, "clean", r.State.AppliedIndex, t.Batches, t.FilesUploaded, r.State.Digest)
 		digests = append(digests, r.State.Digest)
 	}
-	p := printer{w: w}
-	p.table([]string{"         NODE", "STATE", "APPLIED", "BATCHES", "FILES", "DIGEST"}, rows)
-	for _, d := range digests {
-		if d != digests[0] {
-			return "", errors.New("the nodes' digests differ")
-		}
+	p.table("         NODE", "STATE", "APPLIED", "BATCHES", "FILES", "DIGEST")
+	if len(slices.Compact(digests)) > 1 {
+		return "", errors.New("the nodes' digests differ")
 	}
 	return digests[0], p.err
 }

@@ -17,34 +17,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// dumpOutput is where a dump goes: standard output unless a file is named.
-type dumpOutput struct {
-	file     string
-	forHuman bool
-}
-
-// of reads -o, which names a format, as with all commands, or a file.
-func (d *dumpOutput) of(output string) error {
-	switch output {
-	case "", string(outputJSON):
-	case string(outputText):
-		d.forHuman = true
-	default:
-		if d.file != "" {
-			return usagef("--file, --output: %s and %s are both files", d.file, output)
-		}
-		d.file = output
-	}
-	if d.file == "-" {
-		d.file = ""
-	}
-	return nil
-}
-
 func dumpCommand() *cobra.Command {
 	var log, state, secrets bool
-	var output string
-	var to dumpOutput
+	var output, file string
 	c := &cobra.Command{
 		Use:   "dump DIR [--state | --log]",
 		Short: "Write a stopped node's state or raft log as JSON lines",
@@ -55,14 +30,12 @@ dumped log. The hashes of passwords and tokens, and the records in a log, are le
 out unless --with-secrets asks. Of a state, records are never shown.`,
 		Example: `  cpnode dump cpnode-data > state.jsonl
   cpnode dump cpnode-data --log --with-secrets --file log.jsonl && cpnode replay log.jsonl`,
-		Args:    exactly(1),
-		GroupID: groupOffline,
 	}
 	c.Flags().BoolVar(&state, "state", false, "write the state")
 	c.Flags().BoolVar(&log, "log", false, "write the raft log")
 	c.Flags().BoolVar(&secrets, "with-secrets", false, "keep the hashes of passwords and tokens, and the records in a log")
 	c.Flags().StringVarP(&output, "output", "o", "", "json, one object a line, or text, for people; any other name is that of --file")
-	c.Flags().StringVar(&to.file, "file", "", "write to this new file instead of the standard output")
+	c.Flags().StringVar(&file, "file", "", "write to this new file instead of the standard output")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		d := dumpState
 		if log && state {
@@ -71,23 +44,26 @@ out unless --with-secrets asks. Of a state, records are never shown.`,
 		if log {
 			d = dumpLog
 		}
-		if err := to.of(output); err != nil {
-			return err
+		if format := outputFormat(output); format != "" && format != outputJSON && format != outputText {
+			if file != "" {
+				return usagef("--file, --output: %s and %s are both files", file, output)
+			}
+			file = output
 		}
 		if backup, err := isBackup(args[0]); err == nil && backup {
 			return fmt.Errorf("%s is a backup; dump takes the directory that `%s restore %[1]s --data-dir DIR --node-id NAME` makes of it", args[0], program)
 		}
 		run := func(w io.Writer) error {
 			lines := newDumpWriter(w, cmd.ErrOrStderr())
-			if to.forHuman {
+			if outputFormat(output) == outputText {
 				lines.json.SetIndent("", "  ")
 			}
 			return explainDump(errors.Join(d(cmd.Context(), args[0], lines, secrets), lines.close()))
 		}
-		if to.file == "" {
+		if file == "" || file == "-" {
 			return run(cmd.OutOrStdout())
 		}
-		return writeNewFile(to.file, run)
+		return writeNewFile(file, run)
 	}
 	return c
 }
@@ -147,7 +123,7 @@ func dumpLog(ctx context.Context, dir string, lines *dumpWriter, secrets bool) e
 		if l.LastIndex > 0 {
 			lines.total = int64(l.LastIndex - l.FirstIndex + 1)
 		}
-		return lines.head(logHead{dumpHead{dumpedLog, dumpFormat, release()}, l})
+		return lines.json.Encode(logHead{dumpHead{dumpedLog, dumpFormat, release()}, l})
 	}, func(e raftnode.LogEntry) error {
 		if !secrets {
 			if err := e.HideSecrets(); err != nil {
@@ -161,7 +137,7 @@ func dumpLog(ctx context.Context, dir string, lines *dumpWriter, secrets bool) e
 func dumpState(ctx context.Context, dir string, lines *dumpWriter, secrets bool) error {
 	lines.what = "rows"
 	return raftnode.DumpState(ctx, store.Child{}, dir, func(s raftnode.StateDump) error {
-		return lines.head(stateHead{dumpHead{dumpedState, dumpFormat, release()}, s})
+		return lines.json.Encode(stateHead{dumpHead{dumpedState, dumpFormat, release()}, s})
 	}, func(r store.Row) error {
 		if !secrets {
 			r.HideSecrets()
@@ -188,8 +164,6 @@ func newDumpWriter(w, progress io.Writer) *dumpWriter {
 	d.show("checking")
 	return d
 }
-
-func (d *dumpWriter) head(v any) error { return d.json.Encode(v) }
 
 // showEvery is how many lines are written between two looks at the progress.
 const showEvery = 4096

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +10,7 @@ import (
 )
 
 func filesCommand() *cobra.Command {
-	return family("files", "Look at the objects that hold batches", groupClient, filesListCommand())
+	return family("files", "Look at the objects that hold batches", filesListCommand())
 }
 
 func filesListCommand() *cobra.Command {
@@ -24,36 +23,22 @@ Small writes have no object until they are gathered: --state inline lists them.`
 		Example: `  cpnode files list --state deleting
   cpnode files list --alive
   cpnode files list --limit 0 -o json`,
-		Args: exactly(0),
 	}
-	f := addClientFlags(c)
 	state := c.Flags().String("state", "", "only files that are uploaded or deleting; or those without an object: inline, gathered")
 	limit := c.Flags().Int("limit", pageRows, "at most so many; 0 = all")
 	after := c.Flags().String("after", "", "begin behind this file id")
 	alive := c.Flags().Bool("alive", false, "show how much of each can still be read")
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--limit: must be >= 0")
 		}
-		client, err := f.connect()
-		if err != nil {
-			return err
+		files, err := listFiles(ctx, s.Client, *state, *after, *limit)
+		if err != nil || !*alive {
+			return s.report(files, err, func(p *printer) { printFiles(p, files, noFiles(*state, *after)) })
 		}
-		defer client.Close()
-		files, err := listFiles(cmd.Context(), client, *state, *after, *limit)
-		if err != nil {
-			return err
-		}
-		if !*alive {
-			return f.print(cmd, files, func(p *printer) { printFiles(p, files, noFiles(*state, *after)) })
-		}
-		measured, err := measureAlive(cmd.Context(), client, files)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, measured, func(p *printer) { measured.print(p, noFiles(*state, *after)) })
-	}
-	return c
+		measured, err := measureAlive(ctx, s.Client, files)
+		return s.report(measured, err, func(p *printer) { measured.print(p, noFiles(*state, *after)) })
+	})
 }
 
 // listFiles is the list up to limit files, 0 for all.
@@ -92,11 +77,10 @@ func noFiles(state, after string) string {
 
 // printFiles prints none when there are none.
 func printFiles(p *printer, files *ops.ListFilesResponse, none string) {
-	rows := make([][]string, len(files.Files))
-	for i, f := range files.Files {
-		rows[i] = fileRow(&f)
+	for _, f := range files.Files {
+		p.row(fileRow(&f)...)
 	}
-	p.tableOr(none, fileHeader(), rows)
+	p.tableOr(none, fileHeader()...)
 	printNext(p, files.Next)
 }
 
@@ -104,9 +88,8 @@ func fileHeader() []string {
 	return []string{"ID", "OBJECT KEY", "STATE", "SIZE", "BATCHES", "BROKER", "COMMITTED", "MARKED"}
 }
 
-func fileRow(f *ops.FileInfo) []string {
-	return []string{strconv.FormatInt(f.FileID, 10), f.ObjectKey, f.State, size(f.Size), strconv.FormatInt(f.BatchCount, 10),
-		strconv.Itoa(int(f.UploaderBrokerID)), at(f.CommittedAt), at(f.MarkedForDeletionAt)}
+func fileRow(f *ops.FileInfo) []any {
+	return []any{f.FileID, f.ObjectKey, f.State, size(f.Size), f.BatchCount, f.UploaderBrokerID, at(f.CommittedAt), at(f.MarkedForDeletionAt)}
 }
 
 func printNext(p *printer, next string) {

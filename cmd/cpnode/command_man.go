@@ -17,7 +17,6 @@ func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "man DIR",
 		Short:  "Write a man page for each command into a directory",
-		Args:   exactly(1),
 		Hidden: true,
 		RunE:   func(cmd *cobra.Command, args []string) error { return writeManPages(args[0], cmd.Root()) },
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func purgeCommand() *cobra.Command {
-	return family("purge", "Remove what deleted topics held", groupClient, purgeStatusCommand(), purgeRunCommand())
+	return family("purge", "Remove what deleted topics held", purgeStatusCommand(), purgeRunCommand())
 }
 
 func purgeStatusCommand() *cobra.Command {
@@ -22,17 +22,11 @@ func purgeStatusCommand() *cobra.Command {
 		Use:     "status",
 		Short:   "Show what waits to be purged, and which objects wait to be deleted",
 		Example: "  cpnode purge status",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		status, err := purgeState(cmd.Context(), client)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, status, func(p *printer) { printPurge(p, status) })
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := purgeState(ctx, s.Client)
+		return s.report(status, err, func(p *printer) { printPurge(p, status) })
 	})
-	return c
 }
 
 // purgeStatus is the output of `cpnode purge status -o json`.
@@ -67,7 +61,7 @@ func printPurge(p *printer, s *purgeStatus) {
 	if s.MoreFiles {
 		more = " or more"
 	}
-	p.line(fmt.Sprintf("objects to be deleted: %d%s, %s", len(s.Files), more, size(bytes)))
+	p.linef("objects to be deleted: %d%s, %s", len(s.Files), more, size(bytes))
 }
 
 // purgeCycle is what one call takes: enough to be worth it, little enough to show
@@ -82,35 +76,24 @@ func purgeRunCommand() *cobra.Command {
 last batch are marked, to be deleted from the object store later. Topics that
 can still be brought back stay; cpnode topic delete --now gives one up.`,
 		Example: "  cpnode purge run\n  cpnode purge run --max-batches 100000",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
 	limit := c.Flags().Int64("max-batches", 0, "stop after so many batches; 0 = when nothing is left")
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--max-batches: must be >= 0")
 		}
-		client, err := f.connect()
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		total, err := purge(cmd.Context(), client, *limit, cmd.ErrOrStderr())
+		total, err := purge(ctx, s.Client, *limit, s.cmd.ErrOrStderr())
 		if err != nil && total.BatchesDeleted+total.LogsPurged > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s before it failed; running it again goes on\n", purgedText(total))
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s before it failed; running it again goes on\n", purgedText(total))
 		}
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, total, func(p *printer) {
-			p.line(fmt.Sprintf("%s, %s marked", purgedText(total), counted(total.FilesMarked, "file")))
+		return s.report(total, err, func(p *printer) {
+			p.linef("%s, %s marked", purgedText(total), counted(total.FilesMarked, "file"))
 			if total.MoreRemain {
 				p.line("more remain")
 			}
-			printSpared(cmd.Context(), p, client)
+			printSpared(ctx, p, s.Client)
 		})
-	}
-	return c
+	})
 }
 
 func purgedText(t *ops.PurgeDeletedLogsResponse) string {
@@ -124,7 +107,7 @@ func printSpared(ctx context.Context, p *printer, client *api.Client) {
 		return
 	}
 	if kept := len(inTrash(all.Topics)); kept > 0 {
-		p.line(fmt.Sprintf("%s can still be brought back (`%s purge status`); `%[2]s topic delete ID --now` gives one up", counted(kept, "deleted topic"), program))
+		p.linef("%s can still be brought back (`%s purge status`); `%[2]s topic delete ID --now` gives one up", counted(kept, "deleted topic"), program)
 	}
 }
 

@@ -1,10 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,14 +36,12 @@ With --dry-run it changes nothing and may be given the directories of all nodes 
 are left: it says how far each has come and which to recover from.`,
 		Example: `  cpnode recover --dry-run data-n1 data-n2
   cpnode recover data-n2 --peers n2=10.0.0.2:7400,n4=10.0.0.4:7400`,
-		Args:    atLeastOne,
-		GroupID: groupOffline,
 	}
 	f.output = addOutputFlag(c)
 	c.Flags().StringVar(&f.peers, "peers", "", "members from now on, id=host:port,...: this node votes, the others are taken in when they start with empty directories; empty: this node alone")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only say what each directory holds and what can be lost")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
-	c.RunE = func(cmd *cobra.Command, dirs []string) error { return f.run(cmd, dirs) }
+	c.RunE = f.run
 	return c
 }
 
@@ -64,7 +63,7 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 		}
 	}
 	if f.dryRun {
-		return f.output.print(cmd.OutOrStdout(), found, func(p *printer) { printRecoverable(p, found) })
+		return f.output.print(cmd, found, func(p *printer) { printRecoverable(p, found) })
 	}
 	printRecoverable(&printer{w: cmd.ErrOrStderr()}, found)
 	if err := confirmed(cmd, f.yes, "Make "+dirs[0]+" the whole of a new cluster?"); err != nil {
@@ -74,8 +73,8 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	if err != nil {
 		return explainRecover(dirs[0], err)
 	}
-	return f.output.print(cmd.OutOrStdout(), done, func(p *printer) {
-		p.line(fmt.Sprintf("%s is node %s of the new cluster %s; start it as before", dirs[0], done.NodeID, done.NewClusterID))
+	return f.output.print(cmd, done, func(p *printer) {
+		p.linef("%s is node %s of the new cluster %s; start it as before", dirs[0], done.NodeID, done.NewClusterID)
 	})
 }
 
@@ -105,8 +104,7 @@ func explainRecover(dir string, err error) error {
 }
 
 func printRecoverable(p *printer, found []recoverable) {
-	rows := make([][]string, len(found))
-	for i, r := range found {
+	for _, r := range found {
 		var members []string
 		for _, m := range r.Members {
 			if m.Addr == "" {
@@ -115,36 +113,31 @@ func printRecoverable(p *printer, found []recoverable) {
 			}
 			members = append(members, m.ID+"="+m.Addr)
 		}
-		number := func(n uint64) string { return strconv.FormatUint(n, 10) }
-		rows[i] = []string{r.Dir, r.NodeID, number(r.LastIndex), number(r.LastTerm), number(r.AppliedIndex), number(r.Uncertain), strings.Join(members, ",")}
+		p.row(r.Dir, r.NodeID, r.LastIndex, r.LastTerm, r.AppliedIndex, r.Uncertain, strings.Join(members, ","))
 	}
-	p.table([]string{"DIRECTORY", "NODE", "LAST INDEX", "LAST TERM", "APPLIED", "UNCERTAIN", "MEMBERS"}, rows)
+	p.table("DIRECTORY", "NODE", "LAST INDEX", "LAST TERM", "APPLIED", "UNCERTAIN", "MEMBERS")
 	for _, r := range found {
 		if r.Removed {
-			p.line(fmt.Sprintf("%s was removed from its cluster, which has gone on without it", r.Dir))
+			p.linef("%s was removed from its cluster, which has gone on without it", r.Dir)
 		}
 	}
 	best := furthest(found)
 	switch {
 	case len(found) > 1:
-		p.line(fmt.Sprintf("recover from %s: no other of these has come further", best.Dir))
+		p.linef("recover from %s: no other of these has come further", best.Dir)
 	case len(best.Members) > 1:
 		p.line("another node that is left may have come further, with acknowledged writes that this one does not have: compare all that are left with --dry-run")
 	}
 	if best.Uncertain > 0 {
-		p.line(fmt.Sprintf("%d entries after the applied ones may never have been committed; they become part of the state", best.Uncertain))
+		p.linef("%d entries after the applied ones may never have been committed; they become part of the state", best.Uncertain)
 	}
-	p.line(fmt.Sprintf("what the lost nodes committed after index %d is lost; nothing here can tell how much that is", best.LastIndex))
+	p.linef("what the lost nodes committed after index %d is lost; nothing here can tell how much that is", best.LastIndex)
 }
 
 // furthest is the directory that an election would prefer: by last term, then by
 // last index.
 func furthest(found []recoverable) recoverable {
-	best := found[0]
-	for _, r := range found[1:] {
-		if r.LastTerm > best.LastTerm || r.LastTerm == best.LastTerm && r.LastIndex > best.LastIndex {
-			best = r
-		}
-	}
-	return best
+	return slices.MaxFunc(found, func(a, b recoverable) int {
+		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
+	})
 }

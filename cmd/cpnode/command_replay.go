@@ -40,8 +40,6 @@ The last entries of a log may never have been committed: --to leaves them out.`,
   cpnode replay --data-dir cpnode-data captured.jsonl
   cpnode replay log.jsonl --to 5120 --digest 6f1c0a4a2a8c5d0be3f1f2f5b5b0a7de
   cpnode replay log.jsonl --from backup.cpnode`,
-		Args:    atLeastOne,
-		GroupID: groupOffline,
 	}
 	c.Flags().BoolVar(&f.verify, "verify", false, "compare with the answers in the file")
 	c.Flags().StringVar(&f.dataDir, "data-dir", "", "begin with a copy of the state in this directory of a stopped node")

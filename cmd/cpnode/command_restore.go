@@ -18,7 +18,7 @@ import (
 )
 
 func restoreCommand() *cobra.Command {
-	var dir, advertise string
+	var dir string
 	var self raftnode.Peer
 	c := &cobra.Command{
 		Use:   "restore FILE --data-dir DIR --node-id NAME",
@@ -32,12 +32,10 @@ Objects are not part of a backup. Name their store as for serve, and it looks
 whether they are still there. If a store that flags or --config name lacks one,
 the directory is made all the same, and the exit code is 1.`,
 		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7400",
-		Args:    exactly(1),
-		GroupID: groupOffline,
 	}
 	c.Flags().StringVar(&dir, "data-dir", "", "directory to make, or an empty one")
 	c.Flags().StringVar(&self.ID, "node-id", "", "name of the node")
-	c.Flags().StringVar(&advertise, "raft-advertise", config.Default().Node.RaftAddr, "where other nodes will reach it, host:port")
+	c.Flags().StringVar(&self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "where other nodes will reach it, host:port")
 	config.AddObjectStoreFlags(c.Flags())
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -47,7 +45,6 @@ the directory is made all the same, and the exit code is 1.`,
 		case self.ID == "":
 			return usagef("--node-id: must be given")
 		}
-		self.Addr = advertise
 		return runRestore(cmd, output, args[0], dir, self)
 	}
 	return c
@@ -75,15 +72,12 @@ func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self
 		return err
 	}
 	found := checkRestored(cmd.Context(), dir, objects, unopened)
-	err = output.print(cmd.OutOrStdout(), restoreResult{made, found}, func(p *printer) {
-		p.line(fmt.Sprintf("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID))
+	err = output.print(cmd, restoreResult{made, found}, func(p *printer) {
+		p.linef("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID)
 		found.print(p)
 		p.line("next: " + serveLine(cmd.Flags(), dir, self))
 	})
-	if err == nil && asked && !found.whole() {
-		return errReported
-	}
-	return err
+	return verdict(!asked || found.whole(), err)
 }
 
 // serveLine starts the restored node on the same object store. It leaves out --config, which names the old peers.

@@ -22,8 +22,6 @@ order; the first time, it forms once all of them have seen each other.`,
 		Example: `  P=a=127.0.0.1:7491,b=127.0.0.1:7492,c=127.0.0.1:7493
   cpnode serve --node-id a --data-dir data-a --peers $P \
     --http-addr 127.0.0.1:7481 --raft-addr 127.0.0.1:7491`,
-		Args:    exactly(0),
-		GroupID: groupNode,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := loadConfig(cmd, config.Default())
 			if err != nil {
@@ -53,8 +51,6 @@ func devCommand() *cobra.Command {
 		Short: "Run one node to develop against",
 		Example: `  cpnode dev               keeps its data in ./cpnode-data
   cpnode dev --ephemeral   forgets it at the end`,
-		Args:    exactly(0),
-		GroupID: groupNode,
 	}
 	config.AddFlags(c.Flags(), devConfig())
 	ephemeral := c.Flags().Bool("ephemeral", false, "keep the data in a temporary directory, and remove it at the end")

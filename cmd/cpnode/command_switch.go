@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 )
 
 func switchCommand() *cobra.Command {
-	return family("switch", "Turn classic topics into diskless ones", groupClient,
+	return family("switch", "Turn classic topics into diskless ones",
 		switchBeginCommand(), switchStatusCommand(), switchOverrideCommand(), switchWatchCommand())
 }
 
@@ -26,26 +27,23 @@ func switchBeginCommand() *cobra.Command {
 logs, upload what is below the seal, and give it up on the local disks once it is in
 remote storage; cpnode switch status shows how far they are.`,
 		Example: "  cpnode switch begin orders",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topic, err := describeTopic(cmd.Context(), client, args[0])
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topic, err := describeTopic(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
-		answer, err := client.BeginSwitch(cmd.Context(), &ops.BeginSwitchRequest{TopicID: topic.TopicID})
+		answer, err := s.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: topic.TopicID})
 		if err != nil {
 			return err
 		}
 		if answer.Error != ops.None {
 			return fmt.Errorf("topic %s: %s: %s", topic.TopicName, answer.Error, answer.Message)
 		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.line(fmt.Sprintf("topic %s is in the switch; `%s switch status %s` shows how far", topic.TopicName, program, topic.TopicName))
+		return s.print(answer, func(p *printer) {
+			p.linef("topic %s is in the switch; `%s switch status %s` shows how far", topic.TopicName, program, topic.TopicName)
 		})
 	})
-	return c
 }
 
 func switchStatusCommand() *cobra.Command {
@@ -53,30 +51,24 @@ func switchStatusCommand() *cobra.Command {
 		Use:     "status [TOPIC]",
 		Short:   "Show where the classic records of partitions are, and what is not pruned",
 		Example: "  cpnode switch status\n  cpnode switch status orders -o json",
-		Args:    atMostOne,
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topics, born, err := switchedTopics(cmd.Context(), client, args)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topics, born, err := switchedTopics(ctx, s.Client, args)
 		if err != nil {
 			return err
 		}
 		all := &ops.DescribePartitionsResponse{Responses: []ops.DescribedPartition{}}
 		for i := range topics {
-			partitions, err := registeredPartitions(cmd.Context(), client, &topics[i])
+			partitions, err := registeredPartitions(ctx, s.Client, &topics[i])
 			if err != nil {
 				return err
 			}
 			all.Responses = append(all.Responses, partitions...)
 		}
-		blocked, err := blockedPartitions(cmd.Context(), client, born)
-		if err != nil {
-			return err
-		}
+		blocked, err := blockedPartitions(ctx, s.Client, born)
 		all.Responses = append(all.Responses, blocked...)
-		return f.print(cmd, all, func(p *printer) { printPartitions(p, all.Responses, noPartitions(args)) })
+		return s.report(all, err, func(p *printer) { printPartitions(p, all.Responses, noPartitions(args)) })
 	})
-	return c
 }
 
 // switchedTopics is the topic that is named, or all that began as classic ones, and apart
@@ -107,37 +99,27 @@ func switchedTopics(ctx context.Context, client *api.Client, names []string) (cl
 
 // blockedPartitions is those of topics that are not pruned, registered or not.
 func blockedPartitions(ctx context.Context, client *api.Client, topics []ops.TopicInfo) (found []ops.DescribedPartition, err error) {
-	var names []string
-	request := &ops.DescribePartitionsRequest{}
-	ask := func() error {
-		page, err := client.DescribePartitions(ctx, request)
+	var logs []ops.LogRef
+	names := map[store.TopicID]string{}
+	for _, t := range topics {
+		names[t.TopicID] = t.TopicName
+		for p := range int32(t.Partitions) {
+			logs = append(logs, ops.LogRef{TopicID: t.TopicID, Partition: p})
+		}
+	}
+	for some := range slices.Chunk(logs, pageRows) {
+		page, err := client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: some})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for i, p := range page.Responses {
 			if p.Blocked {
-				p.TopicName = names[i]
+				p.TopicName = names[some[i].TopicID]
 				found = append(found, p)
 			}
 		}
-		names, request.Requests = nil, nil
-		return nil
 	}
-	for _, t := range topics {
-		for p := range int32(t.Partitions) {
-			names, request.Requests = append(names, t.TopicName), append(request.Requests, ops.LogRef{TopicID: t.TopicID, Partition: p})
-			if len(names) < pageRows {
-				continue
-			}
-			if err := ask(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if len(names) > 0 {
-		err = ask()
-	}
-	return found, err
+	return found, nil
 }
 
 // maxPartitions is how many numbers of partitions are tried at most: their numbers may
@@ -175,31 +157,21 @@ func noPartitions(names []string) string {
 
 // printPartitions prints none when there are none.
 func printPartitions(p *printer, partitions []ops.DescribedPartition, none string) {
-	var rows [][]string
 	var blocked []string
-	for i := range partitions {
-		d := &partitions[i]
+	for _, d := range partitions {
 		if d.Blocked {
 			blocked = append(blocked, fmt.Sprintf("%s %d", d.TopicName, d.Partition))
 		}
 		if d.Error != ops.None { // it has a log and no registration
 			continue
 		}
-		rows = append(rows, []string{fmt.Sprintf("%s-%d", d.TopicName, d.Partition), string(d.State), sealText(d.ClassicToDisklessStartOffset), brokerText(d.Leader),
-			strconv.Itoa(int(d.LeaderEpoch)), brokersText(d.ISR), brokersText(d.Replicas), brokersText(d.AdvertisedReplicas)})
+		p.row(fmt.Sprintf("%s-%d", d.TopicName, d.Partition), string(d.State), known(d.ClassicToDisklessStartOffset), brokerText(d.Leader),
+			d.LeaderEpoch, brokersText(d.ISR), brokersText(d.Replicas), brokersText(d.AdvertisedReplicas))
 	}
-	p.tableOr(none, []string{"PARTITION", "STATE", "SEAL", "LEADER", "EPOCH", "ISR", "REPLICAS", "ADVERTISED"}, rows)
+	p.tableOr(none, "PARTITION", "STATE", "SEAL", "LEADER", "EPOCH", "ISR", "REPLICAS", "ADVERTISED")
 	if len(blocked) > 0 {
-		p.line(fmt.Sprintf("not pruned until remote storage is cleaned, see %s switch override --help: %s", program, strings.Join(blocked, ", ")))
+		p.linef("not pruned until remote storage is cleaned, see %s switch override --help: %s", program, strings.Join(blocked, ", "))
 	}
-}
-
-// sealText is where diskless storage begins, - where that is not known.
-func sealText(offset int64) string {
-	if offset < 0 {
-		return "-"
-	}
-	return strconv.FormatInt(offset, 10)
 }
 
 func brokerText(id int32) string {
@@ -209,10 +181,4 @@ func brokerText(id int32) string {
 	return strconv.Itoa(int(id))
 }
 
-func brokersText(ids []int32) string {
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		texts[i] = strconv.Itoa(int(id))
-	}
-	return strings.Join(texts, ",")
-}
+func brokersText(ids []int32) string { return strings.Join(texts(ids), ",") }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 
@@ -72,34 +73,31 @@ what is newer than the backup must go. cpnode switch status shows which wait.`,
 		Example: `  cpnode switch override orders 3 --seal 1200 --log-start-offset 0 --log-end-offset 1300 --dry-run
   cpnode switch override orders 3 --abort
   cpnode switch override orders 3 --remote-cleaned`,
-		Args: exactly(2),
 	}
-	f := addClientFlags(c)
 	var o overrideFlags
 	o.add(c.Flags())
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		partition, err := strconv.ParseInt(args[1], 10, 32)
 		if err != nil || partition < 0 {
 			return usagef("PARTITION: %q is not a number of a partition", args[1])
 		}
 		r := &ops.OverrideSwitchRequest{Partition: int32(partition), LogStartOffset: o.logStart, LogEndOffset: o.logEnd, ClearProducerStates: o.clearProducers, RemoteCleaned: o.remoteCleaned}
-		if r.SealOffset, err = o.offset(cmd.Flags().Changed("seal")); err != nil {
+		if r.SealOffset, err = o.offset(s.cmd.Flags().Changed("seal")); err != nil {
 			return err
 		}
-		topic, err := describeTopic(cmd.Context(), client, args[0])
+		topic, err := describeTopic(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
 		r.TopicID = topic.TopicID
-		return o.run(cmd, f, client, fmt.Sprintf("%s-%d", topic.TopicName, partition), r)
+		return o.run(ctx, s, fmt.Sprintf("%s-%d", topic.TopicName, partition), r)
 	})
-	return c
 }
 
 // run tries the override, asks, and carries it out.
-func (o *overrideFlags) run(cmd *cobra.Command, f *clientFlags, client *api.Client, what string, r *ops.OverrideSwitchRequest) error {
+func (o *overrideFlags) run(ctx context.Context, s *session, what string, r *ops.OverrideSwitchRequest) error {
 	r.DryRun = true
-	answer, err := override(cmd, client, what, r)
+	answer, err := override(ctx, s.Client, what, r)
 	if err != nil {
 		return err
 	}
@@ -108,20 +106,18 @@ func (o *overrideFlags) run(cmd *cobra.Command, f *clientFlags, client *api.Clie
 		effect = what + " is pruned again by what remote storage lists"
 	}
 	if o.dryRun {
-		return f.print(cmd, answer, func(p *printer) { p.line("would: " + effect) })
+		return s.print(answer, func(p *printer) { p.line("would: " + effect) })
 	}
-	if err := confirmed(cmd, o.yes, effect+". Go on?"); err != nil {
+	if err := confirmed(s.cmd, o.yes, effect+". Go on?"); err != nil {
 		return err
 	}
 	r.DryRun = false
-	if answer, err = override(cmd, client, what, r); err != nil {
-		return err
-	}
-	return f.print(cmd, answer, func(p *printer) { p.line("done: " + effect) })
+	answer, err = override(ctx, s.Client, what, r)
+	return s.report(answer, err, func(p *printer) { p.line("done: " + effect) })
 }
 
-func override(cmd *cobra.Command, client *api.Client, what string, r *ops.OverrideSwitchRequest) (*ops.OverrideSwitchResponse, error) {
-	answer, err := client.OverrideSwitch(cmd.Context(), r)
+func override(ctx context.Context, client *api.Client, what string, r *ops.OverrideSwitchRequest) (*ops.OverrideSwitchResponse, error) {
+	answer, err := client.OverrideSwitch(ctx, r)
 	if err == nil && answer.Error != ops.None {
 		err = fmt.Errorf("%s: %s: %s", what, answer.Error, answer.Message)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,25 +22,22 @@ func switchWatchCommand() *cobra.Command {
 		Long: `Prints a line for each topic, broker and partition that changes, until Ctrl-C. With
 -o json each event is a line, as the API sends it.`,
 		Example: "  cpnode switch watch\n  cpnode switch watch --from-index 0 -o json",
-		Args:    exactly(0),
 	}
-	f := addClientFlags(c)
 	from := c.Flags().Uint64("from-index", 0, "also what changed after this log entry; default: from now on")
 	limit := c.Flags().Int("events", 0, "end after so many events; 0 = go on")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--events: must be >= 0")
 		}
-		w, err := newWatch(cmd, client, *f.output)
+		w, err := newWatch(s.cmd, s.Client, *s.flags.output)
 		if err != nil {
 			return err
 		}
-		if !cmd.Flags().Changed("from-index") {
+		if !s.cmd.Flags().Changed("from-index") {
 			*from = w.index
 		}
-		return w.follow(cmd.Context(), client, *from, *limit)
+		return w.follow(ctx, s.Client, *from, *limit)
 	})
-	return c
 }
 
 // watch prints events.
@@ -96,7 +94,7 @@ func (w *watch) print(e *ops.WatchEvent) error {
 	}
 	p := printer{w: w.out}
 	for _, line := range w.lines(e) {
-		p.line(fmt.Sprintf("%-8d %s", e.Index, line))
+		p.linef("%-8d %s", e.Index, line)
 	}
 	return p.err
 }
@@ -125,14 +123,9 @@ func (w *watch) lines(e *ops.WatchEvent) (lines []string) {
 	}
 	for _, p := range e.Partitions {
 		lines = append(lines, fmt.Sprintf("%s-%d: %s, seal %s, leader %s epoch %d, isr %s", w.name(p.TopicID), p.Partition, p.State,
-			sealText(p.ClassicToDisklessStartOffset), brokerText(p.Leader), p.LeaderEpoch, brokersText(p.ISR)))
+			known(p.ClassicToDisklessStartOffset), brokerText(p.Leader), p.LeaderEpoch, brokersText(p.ISR)))
 	}
 	return lines
 }
 
-func (w *watch) name(id store.TopicID) string {
-	if name, ok := w.names[id]; ok {
-		return name
-	}
-	return id.String()
-}
+func (w *watch) name(id store.TopicID) string { return cmp.Or(w.names[id], id.String()) }

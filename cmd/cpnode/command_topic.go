@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,7 @@ import (
 )
 
 func topicCommand() *cobra.Command {
-	return family("topic", "Create, look at, change and delete topics", groupClient,
+	return family("topic", "Create, look at, change and delete topics",
 		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(), topicDeleteRecordsCommand())
 }
 
@@ -30,13 +29,11 @@ func topicCreateCommand() *cobra.Command {
 exists with another configuration, nothing is changed: see cpnode topic alter.`,
 		Example: `  cpnode topic create orders --partitions 3
   cpnode topic create orders --partitions 6 --config retention.ms=86400000`,
-		Args: exactly(1),
 	}
-	f := addClientFlags(c)
 	partitions := c.Flags().Int32("partitions", 1, "how many partitions the topic is to have")
 	id := c.Flags().String("id", "", "topic id to use; default: that of the topic, or a new one")
 	settings := c.Flags().StringToString("config", nil, "config keys to set, key=value")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if *partitions < 1 {
 			return usagef("--partitions: must be > 0")
 		}
@@ -44,7 +41,7 @@ exists with another configuration, nothing is changed: see cpnode topic alter.`,
 		if err := (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits()); err != nil {
 			return usageError{err}
 		}
-		present, err := presentTopic(cmd.Context(), client, &topic, *id)
+		present, err := presentTopic(ctx, s.Client, &topic, *id)
 		if err != nil {
 			return err
 		}
@@ -54,11 +51,8 @@ exists with another configuration, nothing is changed: see cpnode topic alter.`,
 			}
 			topic.Config = nil
 		}
-		answer, err := createTopic(cmd.Context(), client, topic)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
+		answer, err := createTopic(ctx, s.Client, topic)
+		return s.report(answer, err, func(p *printer) {
 			created := answer.Topics[0]
 			text := fmt.Sprintf("topic %s  %s  partitions created: %d", args[0], created.TopicID, created.PartitionsCreated)
 			if present != nil {
@@ -67,7 +61,6 @@ exists with another configuration, nothing is changed: see cpnode topic alter.`,
 			p.line(text)
 		})
 	})
-	return c
 }
 
 // createTopic fails where the control plane refuses the topic.
@@ -141,29 +134,25 @@ func topicListCommand() *cobra.Command {
 		SuggestFor: []string{"topics"},
 		Short:      "List all topics, deleted ones until they are purged",
 		Example:    "  cpnode topic list -o json",
-		Args:       exactly(0),
 	}
-	f := addClientFlags(c)
 	deleted := c.Flags().Bool("deleted", false, "only deleted ones that can be brought back")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		all, err := listTopics(cmd.Context(), client)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		all, err := listTopics(ctx, s.Client)
 		if err != nil {
 			return err
 		}
 		if *deleted {
 			all.Topics = inTrash(all.Topics)
-			return f.print(cmd, all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topic can be brought back") })
+			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topic can be brought back") })
 		}
-		return f.print(cmd, all, func(p *printer) {
+		return s.print(all, func(p *printer) {
 			slices.SortStableFunc(all.Topics, func(a, b ops.TopicInfo) int { return strings.Compare(a.TopicName, b.TopicName) })
-			rows := make([][]string, len(all.Topics))
-			for i, t := range all.Topics {
-				rows[i] = []string{t.TopicName, t.TopicID.String(), strconv.FormatInt(t.Partitions, 10), t.Origin, at(t.DeletedAt)}
+			for _, t := range all.Topics {
+				p.row(t.TopicName, t.TopicID.String(), t.Partitions, t.Origin, at(t.DeletedAt))
 			}
-			p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` makes one", program), []string{"NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED"}, rows)
+			p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` makes one", program), "NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED")
 		})
 	})
-	return c
 }
 
 // listTopics is the whole list.
@@ -191,17 +180,11 @@ func topicDescribeCommand() *cobra.Command {
 		SuggestFor: []string{"show", "get", "info"},
 		Short:      "Show a topic's partitions",
 		Example:    "  cpnode topic describe orders",
-		Args:       exactly(1),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topic, err := describeTopic(cmd.Context(), client, args[0])
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, topic, func(p *printer) { printTopic(p, topic) })
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topic, err := describeTopic(ctx, s.Client, args[0])
+		return s.report(topic, err, func(p *printer) { printTopic(p, topic) })
 	})
-	return c
 }
 
 var errNoTopic = errors.New(string(ops.UnknownTopicOrPartition))
@@ -222,7 +205,7 @@ func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*o
 }
 
 func printTopic(p *printer, t *ops.DescribeTopicResponse) {
-	p.line(fmt.Sprintf("topic %s  %s  %s", t.TopicName, t.TopicID, t.Origin))
+	p.linef("topic %s  %s  %s", t.TopicName, t.TopicID, t.Origin)
 	if t.PurgeAt != 0 {
 		p.line("deleted at " + at(t.DeletedAt) + ", can be brought back until " + at(t.PurgeAt))
 	} else if t.DeletedAt >= 0 {
@@ -231,12 +214,11 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
 		p.line("  " + key + "=" + t.Config[key])
 	}
-	rows := make([][]string, len(t.Logs))
-	for i, l := range t.Logs {
-		rows[i] = []string{strconv.Itoa(int(l.Partition)), strconv.FormatInt(l.LogStartOffset, 10), strconv.FormatInt(l.HighWatermark, 10),
-			strconv.FormatInt(l.DisklessStartOffset, 10), strconv.FormatInt(l.RemoteLogStartOffset, 10), size(l.ByteSize), strings.TrimPrefix(string(l.Error), string(ops.None))}
+	for _, l := range t.Logs {
+		p.row(l.Partition, l.LogStartOffset, l.HighWatermark,
+			l.DisklessStartOffset, l.RemoteLogStartOffset, size(l.ByteSize), strings.TrimPrefix(string(l.Error), string(ops.None)))
 	}
-	p.tableOr(noLogs(t), []string{"PARTITION", "LOG START", "HIGH WATERMARK", "DISKLESS START", "REMOTE START", "SIZE", ""}, rows)
+	p.tableOr(noLogs(t), "PARTITION", "LOG START", "HIGH WATERMARK", "DISKLESS START", "REMOTE START", "SIZE", "")
 }
 
 // noLogs is what to say of a topic without diskless logs.

@@ -25,47 +25,41 @@ func topicAlterCommand() *cobra.Command {
 retention would then delete records, it says how many and asks first.`,
 		Example: `  cpnode topic alter orders --config retention.ms=86400000
   cpnode topic alter orders --unset retention.ms`,
-		Args: exactly(1),
 	}
-	f := addClientFlags(c)
 	set := c.Flags().StringToString("config", nil, "config keys to set, key=value")
 	unset := c.Flags().StringSlice("unset", nil, "config keys to set back to their defaults")
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		config, err := alteredConfig(*set, *unset)
 		if err != nil {
 			return err
 		}
-		topic, err := describeTopic(cmd.Context(), client, args[0])
+		topic, err := describeTopic(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
-		before, err := beyondRetention(cmd.Context(), client, topic, nil)
+		before, err := beyondRetention(ctx, s.Client, topic, nil)
 		if err != nil {
 			return err
 		}
-		after, err := beyondRetention(cmd.Context(), client, topic, config)
+		after, err := beyondRetention(ctx, s.Client, topic, config)
 		if err != nil {
 			return err
 		}
 		if after > before {
 			question := fmt.Sprintf("With this, retention deletes about %s of topic %s for good. Change it?", counted(after, "record"), topic.TopicName)
-			if err := confirmed(cmd, *yes, question); err != nil {
+			if err := confirmed(s.cmd, *yes, question); err != nil {
 				return err
 			}
 		}
-		answer, err := createTopic(cmd.Context(), client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config})
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, answer, func(p *printer) {
+		answer, err := createTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config})
+		return s.report(answer, err, func(p *printer) {
 			p.line("topic " + topic.TopicName + " is changed")
 			for _, key := range slices.Sorted(maps.Keys(config)) {
 				p.line("  " + key + "=" + config[key])
 			}
 		})
 	})
-	return c
 }
 
 // alteredConfig is what keys are to be: a key that is unset is given its default.
@@ -101,10 +95,8 @@ func topicConfig(written map[string]string) map[string]string {
 
 // beyondRetention is about how many records a topic has that retention deletes, if config changes that of the topic.
 func beyondRetention(ctx context.Context, client *api.Client, t *ops.DescribeTopicResponse, config map[string]string) (records int64, err error) {
-	rule := maps.Clone(t.Config)
-	if rule == nil {
-		rule = map[string]string{}
-	}
+	rule := map[string]string{}
+	maps.Copy(rule, t.Config)
 	maps.Copy(rule, config)
 	if !strings.Contains(topicSetting(rule, "cleanup.policy"), "delete") {
 		return 0, nil

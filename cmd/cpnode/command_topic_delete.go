@@ -23,30 +23,24 @@ cpnode topic undelete brings it back. Then it is purged; see cpnode purge.
 A deletion is final with --now, for a topic whose partitions are registered with
 brokers, and below feature level 5. The question says so.`,
 		Example: "  cpnode topic delete orders\n  cpnode topic delete orders --now --yes",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
+	yes := addYesFlag(c)
 	now := c.Flags().Bool("now", false, "for good, to free the space; also one deleted before")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topic, err := topicToDelete(cmd.Context(), client, args[0], *now)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topic, err := topicToDelete(ctx, s.Client, args[0], *now)
 		if err != nil {
 			return err
 		}
-		outlook, err := deletionOutlook(cmd.Context(), client, topic.TopicID, *now)
+		outlook, err := deletionOutlook(ctx, s.Client, topic.TopicID, *now)
 		if err != nil {
 			return err
 		}
-		if err := confirmed(cmd, *yes, deleteQuestion(topic)+" "+outlook); err != nil {
+		if err := confirmed(s.cmd, *yes, deleteQuestion(topic)+" "+outlook); err != nil {
 			return err
 		}
-		deleted, err := deleteTopic(cmd.Context(), client, topic.TopicID, *now)
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, deleted, func(p *printer) { printDeleted(p, topic, deleted.PurgeAt) })
+		deleted, err := deleteTopic(ctx, s.Client, topic.TopicID, *now)
+		return s.report(deleted, err, func(p *printer) { printDeleted(p, topic, deleted.PurgeAt) })
 	})
-	return c
 }
 
 // topicToDelete is the live topic of a name; where there is none, --now means the deleted one.
@@ -117,8 +111,8 @@ func deleteQuestion(t *ops.DescribeTopicResponse) string {
 func printDeleted(p *printer, t *ops.DescribeTopicResponse, purgeAt int64) {
 	done := fmt.Sprintf("topic %s deleted (%s)", t.TopicName, counted(len(t.Logs), "log"))
 	if purgeAt == 0 {
-		p.line(fmt.Sprintf("%s, which is final; `%s purge run` removes what it held", done, program))
+		p.linef("%s, which is final; `%s purge run` removes what it held", done, program)
 		return
 	}
-	p.line(fmt.Sprintf("%s; `%s topic undelete %s` brings it back until %s", done, program, t.TopicName, at(purgeAt)))
+	p.linef("%s; `%s topic undelete %s` brings it back until %s", done, program, t.TopicName, at(purgeAt))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -20,16 +20,14 @@ func topicDeleteRecordsCommand() *cobra.Command {
 		Long: `Lets partitions begin at an offset, and deletes what lies before it. -1 is the end: all
 records that are there now.`,
 		Example: "  cpnode topic delete-records orders --before 0=1500,1=-1",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
 	before := c.Flags().StringToInt64("before", nil, "first offset to keep, by partition")
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if len(*before) == 0 {
 			return usagef("--before: must be given, such as 0=1500")
 		}
-		topic, err := describeTopic(cmd.Context(), client, args[0])
+		topic, err := describeTopic(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
@@ -41,17 +39,17 @@ records that are there now.`,
 			}
 			r.Requests = append(r.Requests, ops.DeleteRecords{TopicID: topic.TopicID, Partition: int32(partition), Offset: (*before)[text]})
 		}
-		if err := confirmed(cmd, *yes, fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
 			return err
 		}
-		answer, err := client.DeleteRecords(cmd.Context(), r)
+		answer, err := s.DeleteRecords(ctx, r)
 		if err != nil {
 			return err
 		}
-		err = f.print(cmd, answer, func(p *printer) {
+		err = s.print(answer, func(p *printer) {
 			for _, a := range answer.Responses {
 				if a.Error == ops.None {
-					p.line(fmt.Sprintf("%s-%d begins at offset %d", topic.TopicName, a.Partition, a.LogStartOffset))
+					p.linef("%s-%d begins at offset %d", topic.TopicName, a.Partition, a.LogStartOffset)
 				}
 			}
 		})
@@ -60,5 +58,4 @@ records that are there now.`,
 		}
 		return err
 	})
-	return c
 }

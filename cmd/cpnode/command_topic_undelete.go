@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,17 +23,15 @@ func topicUndeleteCommand() *cobra.Command {
 		Long: `Brings back a deleted topic with its id, records, configuration, producers and
 group offsets. cpnode topic list --deleted shows which can be, and until when.`,
 		Example: "  cpnode topic undelete orders\n  cpnode topic undelete orders --name orders-old",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
 	newName := c.Flags().String("name", "", "name that it is to have; default: the one it had")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		topic, err := topicInTrash(cmd.Context(), client, args[0])
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topic, err := topicInTrash(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
 		name := cmp.Or(*newName, topic.TopicName)
-		answer, err := client.UndeleteTopic(cmd.Context(), &ops.UndeleteTopicRequest{TopicID: topic.TopicID, TopicName: name})
+		answer, err := s.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: topic.TopicID, TopicName: name})
 		switch {
 		case err != nil:
 			return err
@@ -43,11 +40,10 @@ group offsets. cpnode topic list --deleted shows which can be, and until when.`,
 		case answer.Error != ops.None:
 			return fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
 		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.line(fmt.Sprintf("topic %s  %s  is back with %s", name, topic.TopicID, counted(topic.Partitions, "partition")))
+		return s.print(answer, func(p *printer) {
+			p.linef("topic %s  %s  is back with %s", name, topic.TopicID, counted(topic.Partitions, "partition"))
 		})
 	})
-	return c
 }
 
 // topicInTrash is the one topic of a name or an id that can be brought back. Among several it does not guess.
@@ -84,9 +80,8 @@ func inTrash(topics []ops.TopicInfo) []ops.TopicInfo {
 
 // printDeletedTopics prints none when there are none.
 func printDeletedTopics(p *printer, topics []ops.TopicInfo, none string) {
-	rows := make([][]string, len(topics))
-	for i, t := range topics {
-		rows[i] = []string{t.TopicName, t.TopicID.String(), strconv.FormatInt(t.Partitions, 10), at(t.DeletedAt), at(cmp.Or(t.PurgeAt, -1))}
+	for _, t := range topics {
+		p.row(t.TopicName, t.TopicID.String(), t.Partitions, at(t.DeletedAt), at(cmp.Or(t.PurgeAt, -1)))
 	}
-	p.tableOr(none, []string{"NAME", "ID", "LOGS LEFT", "DELETED", "KEPT UNTIL"}, rows)
+	p.tableOr(none, "NAME", "ID", "LOGS LEFT", "DELETED", "KEPT UNTIL")
 }

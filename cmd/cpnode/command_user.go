@@ -1,20 +1,18 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
 func userCommand() *cobra.Command {
-	return family("user", "Add, change and delete users", groupAccess,
+	return family("user", "Add, change and delete users",
 		userAddCommand(), userPasswordCommand(), userRoleCommand(), userListCommand(), userDeleteCommand())
 }
 
@@ -29,20 +27,17 @@ do nothing until cpnode acl add allows it.
 With --admin --data-dir it also gives a user who exists a new password.`,
 		Example: `  sudo cpnode user add ada --admin --data-dir /var/lib/cpnode
   cpnode user add shop --user ada < shop.password`,
-		Args: exactly(1),
 	}
-	f := addClientFlags(c)
 	admin := c.Flags().Bool("admin", false, "the user may do everything")
 	without := c.Flags().Bool("no-password", false, "the user logs in with tokens only")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		r := &ops.PutUserRequest{Name: args[0], MustBeNew: !*admin || f.login.dataDir == ""}
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		r := &ops.PutUserRequest{Name: args[0], MustBeNew: !*admin || s.flags.login.dataDir == ""}
 		done := fmt.Sprintf("%s is a user; give it rights with %s acl add", r.Name, program)
 		if *admin {
 			r.Role, done = ops.RoleAdmin, r.Name+" is an administrator"
 		}
-		return f.putUser(cmd, client, r, !*without, done)
+		return s.putUser(ctx, r, !*without, done)
 	})
-	return c
 }
 
 func userPasswordCommand() *cobra.Command {
@@ -53,31 +48,26 @@ func userPasswordCommand() *cobra.Command {
 		Long: `Replaces a password, and ends the user's sessions of the page. Tokens stay, and
 so do Kafka's connections that have logged in; deleting the user ends those.`,
 		Example: "  cpnode user password shop",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		return f.putUser(cmd, client, &ops.PutUserRequest{Name: args[0], MustExist: true}, true, args[0]+" has a new password")
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		return s.putUser(ctx, &ops.PutUserRequest{Name: args[0], MustExist: true}, true, args[0]+" has a new password")
 	})
-	return c
 }
 
 func userRoleCommand() *cobra.Command {
-	c := &cobra.Command{Use: "role NAME admin|user", Short: "Make a user an administrator, or no longer", Example: "  cpnode user role ada admin", Args: exactly(2)}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
+	c := &cobra.Command{Use: "role NAME admin|user", Short: "Make a user an administrator, or no longer", Example: "  cpnode user role ada admin"}
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &ops.PutUserRequest{Name: args[0], MustExist: true, Role: strings.ToLower(args[1])}
-		return f.putUser(cmd, client, r, false, fmt.Sprintf("%s has the role %s", r.Name, r.Role))
+		return s.putUser(ctx, r, false, fmt.Sprintf("%s has the role %s", r.Name, r.Role))
 	})
-	return c
 }
 
-func (f *clientFlags) putUser(cmd *cobra.Command, client *api.Client, r *ops.PutUserRequest, withPassword bool, done string) error {
+func (s *session) putUser(ctx context.Context, r *ops.PutUserRequest, withPassword bool, done string) error {
 	if err := r.Validate(ops.DefaultLimits()); err != nil { // before somebody types a password twice
 		return usageError{err}
 	}
 	if withPassword {
-		password, err := newPassword(cmd, r.Name)
+		password, err := newPassword(s.cmd, r.Name)
 		if err != nil {
 			return err
 		}
@@ -85,37 +75,31 @@ func (f *clientFlags) putUser(cmd *cobra.Command, client *api.Client, r *ops.Put
 			return err
 		}
 	}
-	answer, err := client.PutUser(cmd.Context(), r)
+	answer, err := s.PutUser(ctx, r)
 	if err != nil {
 		return err
 	}
 	if answer.Error == ops.DuplicateResource {
 		return fmt.Errorf("%s, and was not changed; see %s user password, and user role", answer.Message, program)
 	}
-	return f.printChange(cmd, answer, done)
+	return s.printChange(answer, done)
 }
 
 func userListCommand() *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List users", Example: "  cpnode user list", Args: exactly(0)}
-	f := addClientFlags(c)
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, _ []string) error {
-		answer, err := client.ListUsers(cmd.Context(), &ops.ListUsersRequest{})
-		if err != nil {
-			return err
-		}
-		var rows [][]string
-		for _, u := range answer.Users {
-			var mechanisms []string
-			for _, credential := range u.Credentials {
-				mechanisms = append(mechanisms, credential.Mechanism)
+	c := &cobra.Command{Use: "list", Short: "List users", Example: "  cpnode user list"}
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		answer, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
+		return s.report(answer, err, func(p *printer) {
+			for _, u := range answer.Users {
+				var mechanisms []string
+				for _, credential := range u.Credentials {
+					mechanisms = append(mechanisms, credential.Mechanism)
+				}
+				p.row(u.Name, u.Role, orDash(strings.Join(mechanisms, ", ")), len(u.Tokens))
 			}
-			rows = append(rows, []string{u.Name, u.Role, cmp.Or(strings.Join(mechanisms, ", "), "-"), strconv.Itoa(len(u.Tokens))})
-		}
-		return f.print(cmd, answer, func(p *printer) {
-			p.tableOr("no users; add one with "+program+" user add NAME", []string{"NAME", "ROLE", "PASSWORD", "TOKENS"}, rows)
+			p.tableOr("no users; add one with "+program+" user add NAME", "NAME", "ROLE", "PASSWORD", "TOKENS")
 		})
 	})
-	return c
 }
 
 func userDeleteCommand() *cobra.Command {
@@ -125,29 +109,26 @@ func userDeleteCommand() *cobra.Command {
 		Long: `Deletes a user with password and tokens; its connections and sessions end. What
 it was allowed goes too, so that a later user of the name inherits nothing.`,
 		Example: "  cpnode user delete shop",
-		Args:    exactly(1),
 	}
-	f := addClientFlags(c)
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask")
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		if err := confirmed(cmd, *yes, fmt.Sprintf("Delete the user %s with its rights?", args[0])); err != nil {
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the user %s with its rights?", args[0])); err != nil {
 			return err
 		}
-		answer, err := client.DeleteUser(cmd.Context(), &ops.DeleteUserRequest{Name: args[0]})
+		answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: args[0]})
 		if err != nil {
 			return err
 		}
-		if err := f.printChange(cmd, answer, args[0]+" is deleted"); err != nil {
+		if err := s.printChange(answer, args[0]+" is deleted"); err != nil {
 			return err
 		}
-		rights, err := client.DescribeAcls(cmd.Context(), &ops.DescribeAclsRequest{Principal: principalOf(args[0]), Permission: ops.Allow})
+		rights, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principalOf(args[0]), Permission: ops.Allow})
 		if err == nil {
-			_, err = deleteACLs(cmd.Context(), client, rights.ACLs)
+			_, err = deleteACLs(ctx, s.Client, rights.ACLs)
 		}
 		if err != nil {
 			return fmt.Errorf("its ACLs are left, which %s acl delete %s removes: %w", program, args[0], err)
 		}
 		return nil
 	})
-	return c
 }

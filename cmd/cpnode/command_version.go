@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"runtime"
 	"runtime/debug"
 
@@ -50,14 +49,13 @@ func versionCommand() *cobra.Command {
 		Use:     "version",
 		Short:   "Say which release this is",
 		Example: "  cpnode version -o json",
-		Args:    exactly(0),
 	}
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		v := versions{release(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, ops.FeatureLevel, store.SchemaVersion}
-		return output.print(cmd.OutOrStdout(), v, func(p *printer) {
-			p.line(fmt.Sprintf("cpnode %s (%s, %s)", v.Version, v.Go, v.Platform))
-			p.line(fmt.Sprintf("feature level %d, state layout %d", v.FeatureLevel, v.StateLayout))
+		return output.print(cmd, v, func(p *printer) {
+			p.linef("cpnode %s (%s, %s)", v.Version, v.Go, v.Platform)
+			p.linef("feature level %d, state layout %d", v.FeatureLevel, v.StateLayout)
 		})
 	}
 	return c

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,7 +12,7 @@ import (
 )
 
 func workerCommand() *cobra.Command {
-	return family("worker", "Have the leader's background workers do their work now", groupClient, workerRunCommand())
+	return family("worker", "Have the leader's background workers do their work now", workerRunCommand())
 }
 
 // cyclePatience is how long a cycle is waited for: less than the two minutes that a node
@@ -31,16 +31,12 @@ offset-expirer, fence-expirer or replay-expirer. Exits 1 when the cycle failed, 
 something. One that takes longer than two minutes is broken off; what it did stands.`,
 		Example: `  cpnode worker run topic-purger
   cpnode worker run file-cleaner -o json`,
-		Args: exactly(1),
 	}
 	f := addClientFlags(c)
 	f.attempt = cyclePatience
-	c.RunE = f.with(func(cmd *cobra.Command, client *api.Client, args []string) error {
-		answer, err := client.RunWorker(cmd.Context(), &api.RunWorkerRequest{Worker: args[0]})
-		if err != nil {
-			return err
-		}
-		if err := f.print(cmd, answer, func(p *printer) { printTotals(p, answer) }); err != nil {
+	return f.command(c, func(ctx context.Context, s *session, args []string) error {
+		answer, err := s.RunWorker(ctx, &api.RunWorkerRequest{Worker: args[0]})
+		if err := s.report(answer, err, func(p *printer) { printTotals(p, answer) }); err != nil {
 			return err
 		}
 		if answer.Error != ops.None {
@@ -48,13 +44,11 @@ something. One that takes longer than two minutes is broken off; what it did sta
 		}
 		return nil
 	})
-	return c
 }
 
 func printTotals(p *printer, answer *api.RunWorkerResponse) {
-	rows := make([][]string, len(answer.Totals))
-	for i, t := range answer.Totals {
-		rows[i] = []string{t.Name, strconv.FormatInt(t.Value, 10)}
+	for _, t := range answer.Totals {
+		p.row(t.Name, t.Value)
 	}
-	p.table([]string{"TOTAL", "VALUE"}, rows)
+	p.table("TOTAL", "VALUE")
 }

@@ -57,7 +57,7 @@ func (f *clientFlags) completeFlag(c *cobra.Command, flag string, source nameSou
 // offer has no names where anything fails: the command itself will say why.
 func (f *clientFlags) offer(cmd *cobra.Command, source nameSource, prefix string) []string {
 	cmd.SetIn(strings.NewReader("")) // without a terminal, no password is asked for
-	client, err := f.connectFor(completionPatience)
+	client, err := f.connect(completionPatience)
 	if err != nil {
 		return nil
 	}
@@ -73,21 +73,19 @@ func (f *clientFlags) offer(cmd *cobra.Command, source nameSource, prefix string
 	return slices.Compact(names)
 }
 
-func liveTopicNames(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-	all, err := listTopics(ctx, client, api.Stale())
-	if err != nil {
-		return nil, err
-	}
-	live := slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
-	return nameEach(live, func(t ops.TopicInfo) string { return t.TopicName }), nil
-}
+var (
+	liveTopicNames    = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
+	trashedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+)
 
-func trashedTopicNames(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-	all, err := listTopics(ctx, client, api.Stale())
-	if err != nil {
-		return nil, err
+func topicNamesWithout(unwanted func(ops.TopicInfo) bool) nameSource {
+	return func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
+		all, err := listTopics(ctx, client, api.Stale())
+		if err != nil {
+			return nil, err
+		}
+		return nameEach(slices.DeleteFunc(all.Topics, unwanted), func(t ops.TopicInfo) string { return t.TopicName }), nil
 	}
-	return nameEach(inTrash(all.Topics), func(t ops.TopicInfo) string { return t.TopicName }), nil
 }
 
 func groupNames(ctx context.Context, client *api.Client, prefix string) ([]string, error) {

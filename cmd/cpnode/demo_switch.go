@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
@@ -25,7 +26,7 @@ func (s *story) turnDiskless(ctx context.Context) error {
 	if _, err := all.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&before)); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context, *api.Client) error{registerDemoBrokers, registerDemoLedger, beginDemoSwitch, sealDemoLedger, flagDemoLedger, fenceDemoBrokers} {
+	for _, step := range []func(context.Context, *api.Client) error{registerDemoBrokers, registerDemoLedger, beginDemoSwitch, sealDemoLedger, fenceDemoBrokers} {
 		if err := step(ctx, all); err != nil {
 			return err
 		}
@@ -68,6 +69,7 @@ func beginDemoSwitch(ctx context.Context, all *api.Client) error {
 	return refused("begin-switch "+r.Message, r.Error)
 }
 
+// sealDemoLedger commits the seal, and then that all below it is in remote storage.
 func sealDemoLedger(ctx context.Context, all *api.Client) error {
 	p, err := demoPartition(ctx, all)
 	if err != nil {
@@ -78,20 +80,15 @@ func sealDemoLedger(ctx context.Context, all *api.Client) error {
 	if err != nil {
 		return err
 	}
-	return refused("commit-seal", r.Responses[0].Error)
-}
-
-func flagDemoLedger(ctx context.Context, all *api.Client) error {
-	p, err := demoPartition(ctx, all)
-	if err != nil {
+	if err := refused("commit-seal", r.Responses[0].Error); err != nil {
 		return err
 	}
-	r, err := all.CommitPrefixInRemoteStorage(ctx, &ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{TopicID: demoLedger.id, BrokerID: p.Leader,
+	flagged, err := all.CommitPrefixInRemoteStorage(ctx, &ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{TopicID: demoLedger.id, BrokerID: p.Leader,
 		LeaderEpoch: p.LeaderEpoch, HighestRemoteOffset: demoSeal - 1}}})
 	if err != nil {
 		return err
 	}
-	return refused("commit-prefix-in-remote-storage", r.Responses[0].Error)
+	return refused("commit-prefix-in-remote-storage", flagged.Responses[0].Error)
 }
 
 // fenceDemoBrokers ends the sessions of brokers that nobody will hear any more.
@@ -137,10 +134,9 @@ func (s *story) replayWatch(ctx context.Context, from uint64) error {
 			break
 		}
 	}
-	for i, want := range []ops.PartitionState{ops.StateClassic, ops.StateSwitchPending, ops.StatePrefixWaitingForUpload, ops.StatePrefixInRemoteStorage} {
-		if i >= len(states) || states[i] != want {
-			return fmt.Errorf("the watch showed the states %v", states)
-		}
+	want := []ops.PartitionState{ops.StateClassic, ops.StateSwitchPending, ops.StatePrefixWaitingForUpload, ops.StatePrefixInRemoteStorage}
+	if len(states) < len(want) || !slices.Equal(states[:len(want)], want) {
+		return fmt.Errorf("the watch showed the states %v", states)
 	}
 	return nil
 }

@@ -2,10 +2,12 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // compareAnswers is nil when two answers are the same JSON: keys in any order,
@@ -20,12 +22,10 @@ func compareAnswers(op string, recorded, replayed []byte) error {
 	if err != nil {
 		return err
 	}
-	where, a, b := firstDifference("", want, got)
-	if where == "" {
-		return nil
+	if found := firstDifference("", want, got); found != "" {
+		return fmt.Errorf("%s answers otherwise at %s\nof\n  recorded  %s\n  replayed  %s", op, found, recorded, replayed)
 	}
-	return fmt.Errorf("%s answers otherwise at %s\n  recorded  %s\n  replayed  %s\nof\n  recorded  %s\n  replayed  %s",
-		op, where, brief(a), brief(b), recorded, replayed)
+	return nil
 }
 
 func exactJSON(text []byte) (value any, err error) {
@@ -39,38 +39,31 @@ type absent struct{}
 
 // firstDifference is the path of the first difference, with what either side has
 // there; empty when there is none.
-func firstDifference(path string, want, got any) (where string, a, b any) {
+func firstDifference(path string, want, got any) (found string) {
 	switch w := want.(type) {
 	case map[string]any:
 		if g, ok := got.(map[string]any); ok {
-			return firstInObject(path, w, g)
+			all := maps.Clone(w)
+			maps.Copy(all, g)
+			delete(all, "message")
+			for _, key := range slices.Sorted(maps.Keys(all)) {
+				found = cmp.Or(found, firstDifference(path+"."+key, member(w, key), member(g, key)))
+			}
+			return found
 		}
 	case []any:
 		if g, ok := got.([]any); ok {
-			return firstInList(path, w, g)
+			for i := 0; i < max(len(w), len(g)) && found == ""; i++ {
+				found = firstDifference(fmt.Sprintf("%s[%d]", path, i), element(w, i), element(g, i))
+			}
+			return found
 		}
 	default:
 		if want == got {
-			return "", nil, nil
+			return ""
 		}
 	}
-	return path, want, got
-}
-
-func firstInObject(path string, want, got map[string]any) (string, any, any) {
-	all := maps.Clone(want)
-	maps.Copy(all, got)
-	delete(all, "message")
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		at := key
-		if path != "" {
-			at = path + "." + key
-		}
-		if where, a, b := firstDifference(at, member(want, key), member(got, key)); where != "" {
-			return where, a, b
-		}
-	}
-	return "", nil, nil
+	return fmt.Sprintf("%s\n  recorded  %s\n  replayed  %s", strings.TrimPrefix(path, "."), brief(want), brief(got))
 }
 
 func member(object map[string]any, key string) any {
@@ -78,15 +71,6 @@ func member(object map[string]any, key string) any {
 		return v
 	}
 	return absent{}
-}
-
-func firstInList(path string, want, got []any) (string, any, any) {
-	for i := range max(len(want), len(got)) {
-		if where, a, b := firstDifference(fmt.Sprintf("%s[%d]", path, i), element(want, i), element(got, i)); where != "" {
-			return where, a, b
-		}
-	}
-	return "", nil, nil
 }
 
 func element(list []any, i int) any {

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -92,16 +91,11 @@ func dialElsewhere(ctx context.Context, addr string) (net.Conn, error) {
 
 // said is what a file of lines "what value" says of it; nothing when it has no such line.
 func said(path, what string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close() //nolint:errcheck // it was only read
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		if name, value, ok := strings.Cut(lines.Text(), " "); ok && name == what {
+	text, err := os.ReadFile(path)
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if name, value, ok := strings.Cut(line, " "); ok && name == what {
 			return value, nil
 		}
 	}
-	return "", lines.Err()
+	return "", err
 }

@@ -41,14 +41,13 @@ func measureAlive(ctx context.Context, client *api.Client, files *ops.ListFilesR
 
 func (a *aliveFiles) print(p *printer, none string) {
 	var alive, all int64
-	rows := make([][]string, len(a.Files))
-	for i, f := range a.Files {
-		rows[i] = append(fileRow(&f.FileInfo), shareOf(f.AliveBytes, f.Size))
+	for _, f := range a.Files {
+		p.row(append(fileRow(&f.FileInfo), shareOf(f.AliveBytes, f.Size))...)
 		alive, all = alive+f.AliveBytes, all+f.Size
 	}
-	p.tableOr(none, append(fileHeader(), "ALIVE"), rows)
-	if len(rows) > 0 {
-		p.line(fmt.Sprintf("alive: %s of %s", shareOf(alive, all), size(all)))
+	p.tableOr(none, append(fileHeader(), "ALIVE")...)
+	if len(a.Files) > 0 {
+		p.linef("alive: %s of %s", shareOf(alive, all), size(all))
 	}
 	printNext(p, a.Next)
 }

@@ -3,66 +3,60 @@ package main
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"strings"
-
-	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
-// ports is where a node is found, as it says at its start.
-type ports struct {
-	node, data      string
-	http            string // a URL
-	raft            string // where it listens
-	told            string // where the other nodes look for it
-	kafka           string // empty for none
-	https, kafkaTLS string // the same with TLS, where clients are told to go; empty for none
-}
-
-func portsOf(c config.Config, node *raftnode.Node, l *listeners) ports {
-	p := ports{c.Node.NodeID, c.Node.DataDir, "http://" + c.Node.HTTPAdvertise, node.RaftAddr(), node.RaftAdvertised(), l.kafka.addr(), "", l.kafkaTLS.advertised}
-	if l.https.advertised != "" {
-		p.https = "https://" + l.https.advertised
+// announce says where the node is found, and returns what says that it is ready.
+func (s *service) announce(out io.Writer) (ready func()) {
+	if s.not.greets {
+		s.introduce(out)
+		return func() { s.invite(out) }
 	}
-	return p
+	l := s.listeners
+	s.logger.Info("serving", "release", release(), "node", s.config.Node.NodeID, "http", l.http.url(), "raft", s.node.RaftAddr(), "raft_advertised", s.node.RaftAdvertised(),
+		"kafka", l.kafka.addr(), "data", s.config.Node.DataDir, "https", l.https.url(), "kafka_tls", l.kafkaTLS.advertised)
+	return func() { s.logger.Info("ready") }
 }
 
-// log says it to whoever reads the log.
-func (p *ports) log(logger *slog.Logger) {
-	logger.Info("serving", "release", release(), "node", p.node, "http", p.http, "raft", p.raft, "raft_advertised", p.told, "kafka", p.kafka, "data", p.data,
-		"https", p.https, "kafka_tls", p.kafkaTLS)
+// url is where clients find a port of HTTP, whose name is its scheme; empty for none.
+func (p *port) url() string {
+	if p.advertised == "" {
+		return ""
+	}
+	return p.name + "://" + p.advertised
 }
 
 // introduce says it to the person who started the node, in one write: a reader has all of it or nothing.
-func (p *ports) introduce(to io.Writer) {
+func (s *service) introduce(to io.Writer) {
+	l := s.listeners
 	var text strings.Builder
-	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), p.node)
-	if p.kafka != "" {
-		fmt.Fprintf(&text, "  kafka %s\n", p.kafka)
+	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), s.config.Node.NodeID)
+	if l.kafka.addr() != "" {
+		fmt.Fprintf(&text, "  kafka %s\n", l.kafka.addr())
 	}
-	if p.kafkaTLS != "" {
-		fmt.Fprintf(&text, "  kafka %s with TLS\n", p.kafkaTLS)
+	if l.kafkaTLS.advertised != "" {
+		fmt.Fprintf(&text, "  kafka %s with TLS\n", l.kafkaTLS.advertised)
 	}
-	if p.https != "" {
-		fmt.Fprintf(&text, "  https %s\n", p.https)
+	if l.https.url() != "" {
+		fmt.Fprintf(&text, "  https %s\n", l.https.url())
 	}
-	raft := p.raft
-	if p.told != raft {
-		raft += ", reached by the other nodes at " + p.told
+	raft := s.node.RaftAddr()
+	if s.node.RaftAdvertised() != raft {
+		raft += ", reached by the other nodes at " + s.node.RaftAdvertised()
 	}
-	fmt.Fprintf(&text, "  http  %s\n  raft  %s\n  data  %s\n", p.http, raft, p.data)
-	fmt.Fprintf(&text, "Until it is ready, %s/readyz says for what it waits. Ctrl-C stops it.\n", p.http)
+	fmt.Fprintf(&text, "  http  %s\n  raft  %s\n  data  %s\n", l.http.url(), raft, s.config.Node.DataDir)
+	fmt.Fprintf(&text, "Until it is ready, %s/readyz says for what it waits. Ctrl-C stops it.\n", l.http.url())
 	fmt.Fprint(to, text.String())
 }
 
 // invite says what to do next, once the node is ready.
-func (p *ports) invite(to io.Writer) {
+func (s *service) invite(to io.Writer) {
+	l := s.listeners
 	fmt.Fprintf(to, "Ready. Try:\n")
-	if p.kafka != "" {
-		fmt.Fprintf(to, "  echo hello | kcat -b %s -t greetings -P; kcat -b %s -t greetings -C -e\n", p.kafka, p.kafka)
+	if l.kafka.addr() != "" {
+		fmt.Fprintf(to, "  echo hello | kcat -b %s -t greetings -P; kcat -b %s -t greetings -C -e\n", l.kafka.addr(), l.kafka.addr())
 	}
-	fmt.Fprintf(to, "  %s topic create orders --partitions 3 --endpoints %s\n", program, p.http)
-	fmt.Fprintf(to, "  %s/ui in a browser\n", p.http)
-	fmt.Fprintf(to, "  curl %s/readyz; curl %s/metrics; curl %s/openapi.json\n", p.http, p.http, p.http)
+	fmt.Fprintf(to, "  %s topic create orders --partitions 3 --endpoints %s\n", program, l.http.url())
+	fmt.Fprintf(to, "  %s/ui in a browser\n", l.http.url())
+	fmt.Fprintf(to, "  curl %s/readyz; curl %[1]s/metrics; curl %[1]s/openapi.json\n", l.http.url())
 }

@@ -73,9 +73,9 @@ func (s *service) brokerConfig() broker.Config {
 // awaitReady returns the port once the node is ready. Until then clients wait; where there are other
 // brokers, they are sent away instead, so that they try those.
 func (p *port) awaitReady(ctx context.Context, node *raftnode.Node, others bool) (net.Listener, error) {
-	l, ok := p.listener.(*net.TCPListener)
+	l := p.listener.(*net.TCPListener)
 	for node.Ready() != nil && ctx.Err() == nil {
-		if !ok || !others {
+		if !others {
 			time.Sleep(readyInterval)
 			continue
 		}
@@ -93,10 +93,7 @@ func (p *port) awaitReady(ctx context.Context, node *raftnode.Node, others bool)
 			broker.Refuse(conn)
 		}
 	}
-	if ok {
-		return l, l.SetDeadline(time.Time{})
-	}
-	return p.listener, nil
+	return l, l.SetDeadline(time.Time{})
 }
 
 // begun is a port at which one client was accepted already.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +19,7 @@ import (
 type load struct {
 	cluster *cluster
 	topics  []loadTopic
-	stop    chan struct{}
+	stopped atomic.Bool
 	writers *errgroup.Group
 	failed  <-chan struct{} // closed when a writer had to give up
 
@@ -51,9 +52,11 @@ const (
 
 // startLoad makes the topics and starts writers.
 func startLoad(ctx context.Context, c *cluster, writers int, topics ...loadTopic) (*load, error) {
-	l := &load{cluster: c, topics: topics, stop: make(chan struct{}), acked: map[ackedBatch]string{}, lastAck: time.Now()}
-	if err := l.createTopics(ctx); err != nil {
-		return nil, err
+	l := &load{cluster: c, topics: topics, acked: map[ackedBatch]string{}, lastAck: time.Now()}
+	for _, t := range topics {
+		if _, err := createTopic(ctx, c.all, ops.CreateTopic{TopicID: t.id, TopicName: t.name, NumPartitions: t.partitions}); err != nil {
+			return nil, err
+		}
 	}
 	l.writers, ctx = errgroup.WithContext(ctx)
 	l.failed = ctx.Done()
@@ -64,26 +67,9 @@ func startLoad(ctx context.Context, c *cluster, writers int, topics ...loadTopic
 	return l, nil
 }
 
-func (l *load) createTopics(ctx context.Context) error {
-	request := &ops.CreateTopicsRequest{}
-	for _, t := range l.topics {
-		request.Topics = append(request.Topics, ops.CreateTopic{TopicID: t.id, TopicName: t.name, NumPartitions: t.partitions})
-	}
-	answer, err := l.cluster.all.CreateTopics(ctx, request)
-	if err != nil {
-		return err
-	}
-	for i, t := range answer.Topics {
-		if err := refused("topic "+l.topics[i].name, t.Error); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // finish lets every writer have its last file acknowledged, and waits for them.
 func (l *load) finish() error {
-	close(l.stop)
+	l.stopped.Store(true)
 	return l.writers.Wait()
 }
 
@@ -105,17 +91,13 @@ type writer struct {
 }
 
 func (w *writer) run(ctx context.Context) error {
-	for {
-		select {
-		case <-w.load.stop:
-			return nil
-		default:
-		}
+	for !w.load.stopped.Load() {
 		if err := w.commitOne(ctx); err != nil {
 			return fmt.Errorf("writer %d: %w", w.id, err)
 		}
 		w.files++
 	}
+	return nil
 }
 
 // commitOne sends one file to one node after the other, under one key, until it is
@@ -127,7 +109,7 @@ func (w *writer) commitOne(ctx context.Context) error {
 		node := w.load.cluster.nodes[(w.id+w.attempts)%len(w.load.cluster.nodes)]
 		w.attempts++
 		answer, err = node.client.CommitFile(ctx, request)
-		if refusal := (&ops.Error{}); errors.As(err, &refusal) && refusal.Code == ops.InvalidRequest {
+		if errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) {
 			return false, err
 		}
 		return err == nil, nil

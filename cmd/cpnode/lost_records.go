@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -42,22 +41,21 @@ func printLost(p *printer, lost []lostRecords) {
 		return
 	}
 	p.line("\nThe missing objects held these records, at which readers stop:")
-	rows := make([][]string, len(lost))
 	past := map[string]map[int32]int64{}
-	for i, l := range lost {
-		rows[i] = []string{l.TopicName, strconv.Itoa(int(l.Partition)), fmt.Sprintf("%d to %d", l.FirstOffset, l.LastOffset)}
+	for _, l := range lost {
+		p.row(l.TopicName, l.Partition, fmt.Sprintf("%d to %d", l.FirstOffset, l.LastOffset))
 		if past[l.TopicName] == nil {
 			past[l.TopicName] = map[int32]int64{}
 		}
 		past[l.TopicName][l.Partition] = l.LastOffset + 1
 	}
-	p.table([]string{"TOPIC", "PARTITION", "OFFSETS"}, rows)
+	p.table("TOPIC", "PARTITION", "OFFSETS")
 	p.line("Put the objects back, or let readers begin behind them. That deletes what lies before, too:")
 	for _, topic := range slices.Sorted(maps.Keys(past)) {
 		var before []string
 		for _, partition := range slices.Sorted(maps.Keys(past[topic])) {
 			before = append(before, fmt.Sprintf("%d=%d", partition, past[topic][partition]))
 		}
-		p.line(fmt.Sprintf("  %s topic delete-records %s --before %s", program, topic, strings.Join(before, ",")))
+		p.linef("  %s topic delete-records %s --before %s", program, topic, strings.Join(before, ","))
 	}
 }

@@ -47,7 +47,6 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	cmd, err := root.ExecuteContextC(ctx)
 	defer lastWords(cmd)
 	stderr = cmd.ErrOrStderr()
-	var usage usageError
 	switch {
 	case err == nil:
 		return exitOK
@@ -55,7 +54,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return exitFailed
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		return exitInterrupted
-	case errors.As(err, &usage):
+	case errors.As(err, new(usageError)):
 		fmt.Fprintf(stderr, "cpnode: %v\nSee: %s --help\n", err, asTyped(cmd.CommandPath()))
 		return exitUsage
 	case errors.Is(err, &ops.Error{Code: ops.Unauthenticated}):
@@ -69,6 +68,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 // errReported ends a command that has said itself why it failed.
 var errReported = errors.New("reported")
+
+// verdict ends a command that has printed what it found; err is that of printing.
+func verdict(good bool, err error) error {
+	if err == nil && !good {
+		return errReported
+	}
+	return err
+}
 
 // usageError is a command line that makes no sense, or a configuration.
 type usageError struct{ error }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 )
@@ -42,21 +43,26 @@ func (o *outputFormat) String() string { return string(*o) }
 func (o *outputFormat) Type() string { return "format" }
 
 // print writes v as JSON, or what text prints.
-func (o *outputFormat) print(w io.Writer, v any, text func(*printer)) error {
+func (o *outputFormat) print(cmd *cobra.Command, v any, text func(*printer)) error {
 	if *o == outputJSON {
-		e := json.NewEncoder(w)
-		e.SetIndent("", "  ")
-		return e.Encode(v)
+		return indented(cmd.OutOrStdout()).Encode(v)
 	}
-	p := printer{w: w}
+	p := printer{w: cmd.OutOrStdout()}
 	text(&p)
 	return p.err
 }
 
+func indented(w io.Writer) *json.Encoder {
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e
+}
+
 // printer writes for people, and keeps the first error.
 type printer struct {
-	w   io.Writer
-	err error
+	w    io.Writer
+	err  error
+	rows [][]string // of the next table
 }
 
 func (p *printer) line(text string) {
@@ -65,26 +71,35 @@ func (p *printer) line(text string) {
 	}
 }
 
-// table writes rows under a header in columns.
-func (p *printer) table(header []string, rows [][]string) {
+func (p *printer) linef(format string, args ...any) { p.line(fmt.Sprintf(format, args...)) }
+
+// row adds a row to the next table.
+func (p *printer) row(cells ...any) { p.rows = append(p.rows, texts(cells)) }
+
+func texts[T any](items []T) []string {
+	return nameEach(items, func(item T) string { return fmt.Sprint(item) })
+}
+
+// table writes the rows so far under a header in columns.
+func (p *printer) table(header ...string) {
 	if p.err != nil {
 		return
 	}
 	t := tabwriter.NewWriter(p.w, 0, 0, 2, ' ', 0)
-	for _, row := range append([][]string{header}, rows...) {
+	for _, row := range append([][]string{header}, p.rows...) {
 		fmt.Fprintln(t, strings.TrimRight(strings.Join(row, "\t"), "\t"))
 	}
-	p.err = t.Flush()
+	p.rows, p.err = nil, t.Flush()
 }
 
 // tableOr is table, and without rows a line that says what there is none of, and how to
 // get some.
-func (p *printer) tableOr(none string, header []string, rows [][]string) {
-	if len(rows) == 0 {
+func (p *printer) tableOr(none string, header ...string) {
+	if len(p.rows) == 0 {
 		p.line(none)
 		return
 	}
-	p.table(header, rows)
+	p.table(header...)
 }
 
 // isTerminal says whether a person watches w, who wants to see progress.
@@ -93,13 +108,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// counted is a number with its noun, whose plural must be regular: 1 batch, 2 batches.
+// counted is a number with its noun: 1 batch, 2 batches.
 func counted[N int | int64](n N, noun string) string {
-	switch {
-	case n == 1:
-		return "1 " + noun
-	case strings.HasSuffix(noun, "ch"):
-		return fmt.Sprintf("%d %ses", n, noun)
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprint(n, " ", english.PluralWord(int(n), noun, ""))
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"net/http"
 	"net/http/pprof"
 	"time"
@@ -12,13 +11,10 @@ import (
 // mostProfilers may be connected at a time.
 const mostProfilers = 8
 
-// profiles serves Go's profiles, for as long as the process runs.
-type profiles struct{ server *http.Server }
-
-// serveProfiles does nothing without an address.
-func serveProfiles(addr string) (*profiles, error) {
+// serveProfiles serves Go's profiles until stop is called. It does nothing without an address.
+func serveProfiles(addr string) (stop func() error, _ error) {
 	if addr == "" {
-		return &profiles{}, nil
+		return func() error { return nil }, nil
 	}
 	listener, err := listen("pprof.addr", addr)
 	if err != nil {
@@ -29,16 +25,7 @@ func serveProfiles(addr string) (*profiles, error) {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	p := &profiles{&http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ConnState: door.HTTP}}
-	go p.serve(door.New(listener, mostProfilers, func() {}))
-	return p, nil
-}
-
-func (p *profiles) serve(l net.Listener) { _ = p.server.Serve(l) } // it ends with Close
-
-func (p *profiles) close() error {
-	if p.server == nil {
-		return nil
-	}
-	return p.server.Close()
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ConnState: door.HTTP}
+	go server.Serve(door.New(listener, mostProfilers, func() {})) //nolint:errcheck // it ends with Close
+	return server.Close, nil
 }

@@ -18,7 +18,6 @@ type replayer struct {
 	dir      string
 	store    *store.Store
 	settings ops.Settings
-	index    uint64
 }
 
 // newReplayer begins with a copy of the state of a stopped node, or with an empty
@@ -50,13 +49,8 @@ func (r *replayer) open(dataDir string) (err error) {
 			return err
 		}
 	}
-	if r.store, err = store.Open(path, store.Options{Sync: store.SyncNever}); err != nil {
-		return err
-	}
-	return r.store.View(func(tx *store.ReadTx) error {
-		r.index = tx.Meta().AppliedIndex
-		return nil
-	})
+	r.store, err = store.Open(path, store.Options{Sync: store.SyncNever})
+	return err
 }
 
 // raise brings the state to a feature level, which never goes back.
@@ -82,7 +76,6 @@ func (r *replayer) close() error { return errors.Join(r.store.Close(), os.Remove
 func (r *replayer) do(t *trace) ([]byte, error) {
 	answer, err := r.run(t)
 	var refused *ops.Error
-	var malformed *wire.FieldError
 	switch {
 	case err == nil:
 		if a, ok := answer.(interface{ WithoutMessage() any }); ok {
@@ -94,7 +87,7 @@ func (r *replayer) do(t *trace) ([]byte, error) {
 		return errorLine(refused.Code), nil
 	case errors.Is(err, wire.ErrTooLarge):
 		return errorLine(ops.RequestTooLarge), nil
-	case errors.As(err, &malformed):
+	case errors.As(err, new(*wire.FieldError)):
 		return errorLine(ops.InvalidRequest), nil
 	}
 	return nil, err
@@ -146,8 +139,7 @@ func (r *replayer) apply(cmd ops.Command, nowMs int64) (result any, err error) {
 		if result, err = ops.Apply(tx, entry); err != nil {
 			return err
 		}
-		r.index++
-		return tx.SetApplied(r.index, 1)
+		return tx.SetApplied(tx.Meta().AppliedIndex+1, 1)
 	})
 	return result, err
 }

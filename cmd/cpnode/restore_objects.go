@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,19 +83,19 @@ func (o *restoredObjects) print(p *printer) {
 	case o.Needed == 0:
 		return
 	case o.whole():
-		p.line(fmt.Sprintf("objects: %d needed, none missing", o.Needed))
+		p.linef("objects: %d needed, none missing", o.Needed)
 		return
 	case !o.Checked:
-		p.line(fmt.Sprintf("objects: %d needed, NOT CHECKED: %s", o.Needed, o.Problem))
+		p.linef("objects: %d needed, NOT CHECKED: %s", o.Needed, o.Problem)
 	default:
-		p.line(fmt.Sprintf("objects: %d needed, %d MISSING or of another size, such as:\n  %s", o.Needed, o.Missing, strings.Join(o.MissingKeys, "\n  ")))
+		p.linef("objects: %d needed, %d MISSING or of another size, such as:\n  %s", o.Needed, o.Missing, strings.Join(o.MissingKeys, "\n  "))
 	}
 	if o.Missing == o.Needed {
 		p.line("None is there: is it the right store?")
 	}
 	age := max(0, time.Since(time.UnixMilli(o.LastWriteAt))).Round(time.Second)
-	p.line(fmt.Sprintf(`Once the node runs, `+"`%s check --objects`"+` names the records that are lost.
+	p.linef(`Once the node runs, `+"`%s check --objects`"+` names the records that are lost.
 A backup stays whole for file.cleaner.retention.period.ms (default: %s); the
 last write in this one is %s old. Set that above the time between two backups
-plus the time until a restore: 2d for daily backups.`, program, purger.DefaultFileCleanerConfig().Retention, age))
+plus the time until a restore: 2d for daily backups.`, program, purger.DefaultFileCleanerConfig().Retention, age)
 }

@@ -29,30 +29,32 @@ and decides when an object may go: three nodes, one raft log, no database.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
-	root.AddGroup(&cobra.Group{ID: groupNode, Title: "Run a node:"}, &cobra.Group{ID: groupClient, Title: "Talk to a cluster:"},
-		&cobra.Group{ID: groupAccess, Title: "Say who may do what:"}, &cobra.Group{ID: groupOffline, Title: "Look into what is stored:"})
-	root.AddCommand(
-		serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand(),
-		clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(),
-		userCommand(), tokenCommand(), aclCommand(), accessCommand(),
-		checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand(),
-		versionCommand(), manCommand(),
-	)
+	addCommands(root, "Run a node:", serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
+	addCommands(root, "Talk to a cluster:", clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand())
+	addCommands(root, "Say who may do what:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
+	addCommands(root, "Look into what is stored:", checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
+	addCommands(root, "", versionCommand(), manCommand())
 	return root
 }
 
-// The groups of commands in the help.
-const (
-	groupNode    = "node"
-	groupClient  = "client"
-	groupAccess  = "access"
-	groupOffline = "offline"
-)
+// addCommands lists commands under a title of the help, or under cobra's own where that is empty.
+func addCommands(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	if title != "" {
+		parent.AddGroup(&cobra.Group{ID: title, Title: title})
+	}
+	for _, c := range commands {
+		c.GroupID = title
+		if c.Args == nil {
+			c.Args = argumentsOfUse
+		}
+	}
+	parent.AddCommand(commands...)
+}
 
 // family is a command that only holds others.
-func family(use, short, group string, commands ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, GroupID: group, Args: unknownCommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
-	c.AddCommand(commands...)
+func family(use, short string, commands ...*cobra.Command) *cobra.Command {
+	c := &cobra.Command{Use: use, Short: short, Args: unknownCommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	addCommands(c, "", commands...)
 	return c
 }
 
@@ -64,11 +66,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if known := elsewhere(cmd.Root(), args[0]); known != nil {
 		return usagef("unknown command %q (did you mean %s?)", args[0], asTyped(known.CommandPath()))
 	}
-	var names []string
-	for _, c := range cmd.Commands() {
-		names = append(names, c.Name())
-	}
-	return usagef("unknown command %q%s", args[0], wire.Suggest(args[0], names))
+	return usagef("unknown command %q%s", args[0], wire.Suggest(args[0], nameEach(cmd.Commands(), (*cobra.Command).Name)))
 }
 
 // elsewhere is the command where people find what they look for under a name, nil for none.
@@ -84,40 +82,32 @@ func elsewhere(in *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// exactly checks the number of arguments, which are named in a command's Use.
-func exactly(n int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) != n {
-			noun := "arguments"
-			if n == 1 {
-				noun = "argument"
-			}
-			return usagef("takes %d %s, not %d: %s", n, noun, len(args), cmd.UseLine())
-		}
-		return nil
-	}
-}
-
-// atMostOne is for commands whose argument may be left out.
-func atMostOne(cmd *cobra.Command, args []string) error {
-	if len(args) > 1 {
+// argumentsOfUse checks the number of arguments by what Use names before its flags: A B, [A], or A...
+func argumentsOfUse(cmd *cobra.Command, args []string) error {
+	named, _, _ := strings.Cut(strings.ReplaceAll(cmd.Use, "[--", "--"), "--")
+	several, optional := strings.Contains(named, "..."), strings.Contains(named, "[")
+	switch {
+	case !several && !optional:
+		return exactly(len(strings.Fields(named))-1, cmd, args)
+	case several && len(args) == 0:
+		return usagef("takes at least one argument: %s", cmd.UseLine())
+	case !several && len(args) > 1:
 		return usagef("takes at most one argument, not %d: %s", len(args), cmd.UseLine())
 	}
 	return nil
 }
 
-// atLeastOne is for commands that take files.
-func atLeastOne(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return usagef("takes at least one argument: %s", cmd.UseLine())
+func exactly(n int, cmd *cobra.Command, args []string) error {
+	if len(args) != n {
+		return usagef("takes %s, not %d: %s", counted(n, "argument"), len(args), cmd.UseLine())
 	}
 	return nil
 }
 
 // flagError adds the name that was likely meant to pflag's error.
 func flagError(cmd *cobra.Command, err error) error {
-	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
 		return usageError{err}
 	}
 	var names []string

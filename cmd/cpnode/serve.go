@@ -60,11 +60,11 @@ func serve(cmd *cobra.Command, c config.Config, not unasked, unread func()) (err
 		return err
 	}
 	defer s.listeners.close()
-	profiles, err := serveProfiles(c.PprofAddr)
+	stopProfiles, err := serveProfiles(c.PprofAddr)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, profiles.close()) }()
+	defer func() { err = errors.Join(err, stopProfiles()) }()
 	if s.objects, err = c.LazyObjectStore(); err != nil {
 		return err
 	}
@@ -123,14 +123,14 @@ func (s *service) run(cmd *cobra.Command) error {
 	if s.not.objects {
 		files = ownFiles{embedded, s.node}
 	}
-	startWorkers(c, s.node, embedded, files, s.objects, s.logger, s.registry)
+	s.startWorkers(embedded, files)
 	stopWatching := s.listeners.watchCertificate(s.registry)
 	defer stopWatching()
 	stopKafka := s.startKafka(embedded)
 	server := api.NewServer(embedded, api.ServerConfig{Version: release(), Gatherer: s.registry, Access: c.HTTPPolicy(), AllowedHosts: c.Hosts()})
 	served := s.startHTTP(server)
 	notify(s.logger, stateListening)
-	err := await(cmd.Context(), s.logger, s.node, served, s.announce(cmd.OutOrStdout()))
+	err := s.await(cmd.Context(), served, s.announce(cmd.OutOrStdout()))
 	notify(s.logger, stateStopping)
 	stopKafka() // what it has taken still goes into the log
 	return errors.Join(err, shutDown(server, s.node))
@@ -150,17 +150,6 @@ func (s *service) startHTTP(server *api.Server) <-chan error {
 		go func() { served <- server.Serve(l) }()
 	}
 	return served
-}
-
-// announce says where the node is found, and returns what says that it is ready.
-func (s *service) announce(out io.Writer) (ready func()) {
-	ports := portsOf(s.config, s.node, s.listeners)
-	if s.not.greets {
-		ports.introduce(out)
-		return func() { ports.invite(out) }
-	}
-	ports.log(s.logger)
-	return func() { s.logger.Info("ready") }
 }
 
 // inBackground runs work until stop is called, which waits for it.
@@ -184,22 +173,22 @@ func newRegistry(said *outlet.Writer) (*prometheus.Registry, error) {
 
 // await returns when it is time to stop, with the reason unless that is a signal. It
 // calls ready once, when the node can serve for the first time.
-func await(ctx context.Context, logger *slog.Logger, node *raftnode.Node, served <-chan error, ready func()) error {
+func (s *service) await(ctx context.Context, served <-chan error, ready func()) error {
 	look := time.NewTicker(readyInterval)
 	defer look.Stop()
 	for {
 		select {
 		case <-look.C:
-			if node.Ready() == nil {
+			if s.node.Ready() == nil {
 				ready()
-				notify(logger, stateServing)
+				notify(s.logger, stateServing)
 				look.Stop()
 			}
 		case <-ctx.Done():
-			logger.Info("stopping", "role", node.Status().Role)
+			s.logger.Info("stopping", "role", s.node.Status().Role)
 			return nil
-		case <-node.Stopped():
-			return fmt.Errorf("this node has stopped and must be looked at: %w; see %s check", node.Err(), program)
+		case <-s.node.Stopped():
+			return fmt.Errorf("this node has stopped and must be looked at: %w; see %s check", s.node.Err(), program)
 		case err := <-served:
 			return err
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -12,12 +13,11 @@ import (
 
 // upgradeEffects is what people must know before the feature level is raised to that of
 // this release; empty when nothing that they have changes.
-func upgradeEffects(ctx context.Context, client *api.Client) (string, error) {
-	status, err := client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-	if err != nil || status.FeatureLevel >= ops.InlineLevel {
-		return "", err
+func upgradeEffects(ctx context.Context, client *api.Client, level int64) (string, error) {
+	if level >= ops.InlineLevel {
+		return "", nil
 	}
-	if status.FeatureLevel >= ops.TiersLevel {
+	if level >= ops.TiersLevel {
 		return recordsOnDisks, nil
 	}
 	left, err := leftToLeaders(ctx, client)
@@ -31,28 +31,16 @@ unless inline.max.bytes is 0 or their topic has diskless.latency=bucket.
 // leftToLeaders names the topics with logs that cpnode expires now, and from
 // ops.TiersLevel on leaves to the partitions' leaders.
 func leftToLeaders(ctx context.Context, client *api.Client) (string, error) {
-	topics, err := listTopics(ctx, client)
-	if err != nil {
-		return "", err
-	}
 	var names []string
-	for _, t := range topics.Topics {
-		if t.DeletedAt >= 0 || !pruner.Expires(t.Config) {
-			continue
+	expires := func(t ops.TopicInfo) bool { return pruner.Expires(t.Config) }
+	err := eachLog(ctx, client, expires, func(topic string, l *ops.LogInfo) error {
+		if l.OlderElsewhere() {
+			names = append(names, topic)
 		}
-		topic, err := client.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: t.TopicID})
-		if err != nil {
-			return "", err
-		}
-		for i := range topic.Logs {
-			if topic.Logs[i].OlderElsewhere() {
-				names = append(names, t.TopicName)
-				break
-			}
-		}
-	}
-	if len(names) == 0 {
-		return "", nil
+		return nil
+	})
+	if names = slices.Compact(names); err != nil || len(names) == 0 {
+		return "", err
 	}
 	const shown = 20
 	more := ""

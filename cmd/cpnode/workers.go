@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/jonboulle/clockwork"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/survey"
@@ -39,10 +38,10 @@ type workers struct {
 }
 
 // startWorkers makes the background workers of a node, which run while it leads, and
-// lets plane answer for them. files are those whose objects lie in objects, which is nil
-// when there is no object store.
-func startWorkers(c config.Config, node *raftnode.Node, plane *api.Embedded, files purger.FileForgetter, objects *objectstore.Lazy, logger *slog.Logger, registerer prometheus.Registerer) {
-	deps := worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: node.KnowsAge, Logger: logger, Registerer: registerer}
+// lets plane answer for them. files are those whose objects lie in its store.
+func (s *service) startWorkers(plane *api.Embedded, files purger.FileForgetter) {
+	c, node, objects, logger := s.config, s.node, s.objects, s.logger
+	deps := worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: node.KnowsAge, Logger: logger, Registerer: s.registry}
 	limits := c.Node.Settings.Limits
 	c.FileCleaner, c.Pruner = c.FileCleaner.Within(limits), c.Pruner.Within(limits)
 	state := func(ctx context.Context, fn func(*store.ReadTx) error) error {

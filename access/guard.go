@@ -37,7 +37,7 @@ type Guard struct {
 	superUsers map[string]bool // by name
 	logger     *slog.Logger
 	lines      quiet.Lines
-	metrics    *metrics
+	refusals   *prometheus.CounterVec
 
 	loading sync.Mutex
 	loaded  atomic.Pointer[rules]
@@ -56,8 +56,9 @@ func New(state State, config Config) *Guard {
 			g.superUsers[name] = true
 		}
 	}
+	g.sessions.byHash, g.strangers.seen = map[string]session{}, map[visit]*Stranger{}
 	g.loaded.Store(&rules{})
-	g.metrics = newMetrics(config.Registerer, g)
+	g.refusals = newMetrics(config.Registerer, g)
 	return g
 }
 
@@ -129,7 +130,7 @@ func (g *Guard) Authorize(id *Identity, right Right) error {
 	if err := g.Check(id); err != nil {
 		return err
 	}
-	g.metrics.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
+	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
 	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
 		g.logger.Warn("a user lacks a right", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", right.String())
 	})

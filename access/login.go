@@ -23,7 +23,7 @@ const (
 
 // turnAway counts and logs a failed login, and is what the client hears.
 func (g *Guard) turnAway(id *Identity, why string) error {
-	g.metrics.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
+	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
 	g.lines.Say(id.Port+id.address()+why, func() {
 		g.logger.Warn("a client was not let in", "name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why)
 	})
@@ -53,7 +53,7 @@ func (g *Guard) Unnamed(peer Peer) (*Identity, error) {
 	switch {
 	case peer.Subject != "":
 		id = peer.as(ByCertificate, peer.Subject)
-	case peer.Asked || g.rules().On:
+	case g.Asks(peer):
 		return nil, g.turnAway(&id, reasonNoUser)
 	}
 	return &id, nil

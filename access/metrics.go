@@ -10,14 +10,13 @@ const (
 	refusedRight = "unauthorized"
 )
 
-type metrics struct{ refusals *prometheus.CounterVec }
-
-func newMetrics(r prometheus.Registerer, g *Guard) *metrics {
-	m := &metrics{promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_access_refusals_total",
-		Help: "Clients that were refused: unauthenticated for missing or wrong credentials, unauthorized for a missing right."}, []string{"port", "reason"})}
+// newMetrics returns the counter of refusals.
+func newMetrics(r prometheus.Registerer, g *Guard) *prometheus.CounterVec {
+	refusals := promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_access_refusals_total",
+		Help: "Clients that were refused: unauthenticated for missing or wrong credentials, unauthorized for a missing right."}, []string{"port", "reason"})
 	for _, port := range []string{PortHTTP, PortKafka} {
-		m.refusals.WithLabelValues(port, refusedLogin)
-		m.refusals.WithLabelValues(port, refusedRight)
+		refusals.WithLabelValues(port, refusedLogin)
+		refusals.WithLabelValues(port, refusedRight)
 	}
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_access_on", Help: "1 while every port asks for a user."}, func() float64 {
 		if g.rules().On {
@@ -25,5 +24,5 @@ func newMetrics(r prometheus.Registerer, g *Guard) *metrics {
 		}
 		return 0
 	})
-	return m
+	return refusals
 }

@@ -29,9 +29,6 @@ func (g *Guard) OpenSession(id *Identity) (secret string, ends time.Time) {
 	secret, ends = rand.Text(), now.Add(sessionLasts)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byHash == nil {
-		s.byHash = map[string]session{}
-	}
 	s.makeRoom(id.Name, now)
 	s.byHash[hashOf(secret)] = session{*id, ends}
 	return secret, ends

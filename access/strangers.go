@@ -1,6 +1,7 @@
 package access
 
 import (
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -53,16 +54,9 @@ func (s *strangers) saw(id *Identity, right Right) {
 }
 
 func (s *strangers) makeRoom(now time.Time) bool {
-	if s.seen == nil {
-		s.seen = map[visit]*Stranger{}
-	}
 	if len(s.seen) >= maxStrangers && now.Sub(s.swept) > time.Second {
 		s.swept = now
-		for key, old := range s.seen {
-			if now.Sub(time.UnixMilli(old.LastSeenAt)) > strangerStays {
-				delete(s.seen, key)
-			}
-		}
+		maps.DeleteFunc(s.seen, func(_ visit, old *Stranger) bool { return now.Sub(time.UnixMilli(old.LastSeenAt)) > strangerStays })
 	}
 	return len(s.seen) < maxStrangers
 }

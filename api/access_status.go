@@ -40,13 +40,7 @@ func (e *Embedded) note() json.RawMessage {
 	return text
 }
 
-var accessStatusVerb = &verb{
-	name: "access-status", summary: "Ask whether access is on, and who still comes without a user.", admin: true,
-	newRequest: func() ops.Request { return new(AccessStatusRequest) }, newResponse: func() any { return new(AccessStatusResponse) },
-	run: runAccessStatus,
-}
-
-func runAccessStatus(ctx context.Context, e *Embedded, _ ops.Request, _ raftnode.ReadOptions) (any, Info, error) {
+func accessStatus(ctx context.Context, e *Embedded, _ *AccessStatusRequest, _ raftnode.ReadOptions) (*AccessStatusResponse, raftnode.ReadInfo, error) {
 	answer := &AccessStatusResponse{}
 	answer.On, answer.Users, answer.ACLs = e.guard.Summary()
 	for node, text := range e.node.Notes(ctx) {
@@ -58,7 +52,7 @@ func runAccessStatus(ctx context.Context, e *Embedded, _ ops.Request, _ raftnode
 	}
 	slices.Sort(answer.Silent)
 	answer.Anonymous = sumStrangers(answer.Anonymous)
-	return answer, Info{AppliedIndex: e.node.Status().AppliedIndex}, nil
+	return answer, raftnode.ReadInfo{AppliedIndex: e.node.Status().AppliedIndex}, nil
 }
 
 // sumStrangers sorts them, and makes one of those that several nodes have seen.

@@ -28,7 +28,7 @@ func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info
 	resp, err := c.roundTrip(req)
 	if err != nil {
 		c.lost(ctx, endpoint)
-		return nil, Info{}, transportError(cl, err)
+		return nil, Info{}, unansweredError(cl, err)
 	}
 	defer resp.Body.Close()
 	body, err := c.readBody(resp)
@@ -110,24 +110,16 @@ func infoOf(h http.Header) Info {
 	return info
 }
 
-// transportError is the error of an attempt without an answer: nothing was done
-// when no connection was made.
-func transportError(cl *call, err error) error {
-	if unreached(err) {
-		return &noAnswer{ops.NoLeader, err}
-	}
-	return unansweredError(cl, err)
-}
-
 // unreached says that no connection was made, to the node or to the proxy on the way.
 func unreached(err error) bool {
 	var dial *net.OpError
 	return refusedTLS(err) || errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect")
 }
 
-// unansweredError is the error of an attempt that a node may have carried out.
+// unansweredError is the error of an attempt without an answer. A node may have carried it out, unless no connection
+// was made.
 func unansweredError(cl *call, err error) error {
-	if cl.verb.write {
+	if cl.verb.write && !unreached(err) {
 		return &noAnswer{ops.OutcomeUnknown, err}
 	}
 	return &noAnswer{ops.NoLeader, err}

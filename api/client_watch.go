@@ -79,11 +79,7 @@ func (w *clientWatch) run(ctx context.Context) error {
 
 // final says whether every node would answer so, at any time.
 func final(err error) bool {
-	var e *ops.Error
-	if !errors.As(err, &e) {
-		return false
-	}
-	kind, known := protocol.Errors[e.Code]
+	kind, known := protocol.Errors[protocol.CodeOf(err)]
 	return known && kind.Status < 500 && !kind.Elsewhere
 }
 

@@ -112,9 +112,7 @@ var _ ControlPlane = (*Embedded)(nil)
 // and keeps the sessions of brokers while this node leads. So make exactly one for each node.
 func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	config.Limits = cmp.Or(config.Limits, node.Settings().Limits, ops.DefaultLimits())
-	if config.Logger == nil {
-		config.Logger = slog.New(slog.DiscardHandler)
-	}
+	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	e := &Embedded{
 		node: node, id: node.Status().NodeID, limits: config.Limits, logger: config.Logger,
 		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},

@@ -86,8 +86,11 @@ func (e *Embedded) nameTopics(ctx context.Context, topics []topicRight) (rights 
 	return rights, err
 }
 
-// runAllowed carries out a valid request for a caller who may make it.
-func (e *Embedded) runAllowed(ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+// run carries out a decoded request on this node, if it is valid and its caller may make it.
+func (e *Embedded) run(ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+	if err := req.Validate(e.limits); err != nil {
+		return nil, Info{}, err
+	}
 	version := e.node.AccessVersion()
 	if err := e.authorize(ctx, by, op, req); err != nil {
 		return nil, Info{}, err

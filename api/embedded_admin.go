@@ -33,7 +33,7 @@ var adminVerbs = []*verb{
 		from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 	}),
-	accessStatusVerb,
+	looking("access-status", "Ask whether access is on, and who still comes without a user.", accessStatus),
 	direct(commitFilesName, "Commit several objects, each by itself.", true, commitFiles),
 	direct("run-worker", "Carry out one cycle of a background worker now.", true, runWorker),
 	direct("report-remote-offsets", "Say what tiered storage holds, for the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),

@@ -57,14 +57,6 @@ func (e *Embedded) survive(op *operation, answer func(*ops.Error)) {
 	}
 }
 
-// run carries out a decoded request on this node.
-func (e *Embedded) run(ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error) {
-	if err := req.Validate(e.limits); err != nil {
-		return nil, Info{}, err
-	}
-	return e.runAllowed(ctx, by, op, req, read)
-}
-
 // explain is the answer for err. What nobody foresaw is logged, here and once.
 // Where no leader is known the node says why, such as that it was removed.
 func (e *Embedded) explain(op *operation, err error) *ops.Error {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/internal/budget"
@@ -31,25 +32,23 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, memory *budget.Budget) *metrics {
+	with := promauto.With(r)
 	m := &metrics{
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_requests_total",
+		requests: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_requests_total",
 			Help: "Requests by operation and outcome: OK, or the code of the error object."}, []string{"operation", "outcome"}),
-		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_request_duration_seconds",
+		durations: with.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_request_duration_seconds",
 			Help: "Time from a request to its answer, by operation.", Buckets: durationBuckets}, []string{"operation"}),
-		successes: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_request_last_success_timestamp_seconds",
+		successes: with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_request_last_success_timestamp_seconds",
 			Help: "When a request was last answered with OK by this node, by operation, in Unix time; 0: never."}, []string{"operation"}),
-		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cpnode_requests_in_flight",
+		inFlight: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_requests_in_flight",
 			Help: "Requests that are being answered."}),
-		sent: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_total",
+		sent: with.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_total",
 			Help: "Requests that this node handed on to the leader."}),
-		served: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_served_total",
+		served: with.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_served_total",
 			Help: "Requests that other nodes handed on to this one."}),
 	}
-	held := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_requests_held_bytes",
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_requests_held_bytes",
 		Help: "Memory of the requests that are being read and carried out, as request.memory.bytes counts it."}, func() float64 { return float64(memory.Held()) })
-	if r != nil {
-		r.MustRegister(held, m.requests, m.durations, m.successes, m.inFlight, m.sent, m.served)
-	}
 	return m
 }
 

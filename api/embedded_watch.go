@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
@@ -86,19 +87,16 @@ type watchMetrics struct {
 
 func newWatchMetrics(m *metrics, r prometheus.Registerer) *watchMetrics {
 	w := &watchMetrics{
-		subscribers: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cpnode_watch_subscribers",
+		subscribers: promauto.With(r).NewGauge(prometheus.GaugeOpts{Name: "cpnode_watch_subscribers",
 			Help: "Watches that this node serves, over HTTP and in process."}),
-		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_watch_events_total",
+		events: promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_watch_events_total",
 			Help: "Events read for watches, by kind: change, reset, rows or reset-end."}, []string{"kind"}),
-		closed: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_watch_closed_behind_total",
+		closed: promauto.With(r).NewCounter(prometheus.CounterOpts{Name: "cpnode_watch_closed_behind_total",
 			Help: "Watches that were closed because their client was too far behind."}),
 		requests: m.of(protocol.WatchName),
 	}
 	for _, kind := range []string{ops.WatchChange, ops.WatchReset, ops.WatchRows, ops.WatchResetEnd} {
 		w.events.WithLabelValues(kind)
-	}
-	if r != nil {
-		r.MustRegister(w.subscribers, w.events, w.closed)
 	}
 	return w
 }

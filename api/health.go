@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -78,10 +79,7 @@ func (m *MemberStatus) finding() Finding {
 	if m.Reachable {
 		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " has a problem", m.Problem, "Read its log, and start it again if it has stopped."}
 	}
-	cause := m.Problem
-	if cause == "" {
-		cause = "the leader has had no answer from it"
-	}
+	cause := cmp.Or(m.Problem, "the leader has had no answer from it")
 	return Finding{Degraded, m.NodeID, "node " + m.NodeID + " does not answer", cause,
 		"Start it, or mend the network to it. If it is gone for good, run `cpnode cluster remove " + m.NodeID + "` and add another."}
 }
@@ -95,9 +93,7 @@ func (s *ClusterStatusResponse) withoutLeader() Finding {
 		if own, ok := m.remedied(Down); ok {
 			return own
 		}
-		if m.Problem != "" {
-			f.Cause = m.Problem
-		}
+		f.Cause = cmp.Or(m.Problem, f.Cause)
 	}
 	return f
 }

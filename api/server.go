@@ -131,7 +131,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: this node is not called %q: use its address, or add the name to http.allowed.hosts", hostName(r.Host)))
 	case !ok && serveUI(w, r):
 	case !ok:
-		s.refuse(w, r, unknownOperation(strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
+		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "there is no %q; /openapi.json lists what there is", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
 		w.Header().Set("Allow", strings.Join(rt.methods, ", "))
 		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s takes %s", r.URL.Path, strings.Join(rt.methods, " or ")))
@@ -144,13 +144,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // refuse answers what reaches no operation, in the format that Accept likes where
 // it can be told.
-func (s *Server) refuse(w http.ResponseWriter, r *http.Request, e *ops.Error) {
+func (s *Server) refuse(w http.ResponseWriter, r *http.Request, err error) {
+	e, _ := protocol.ErrorFor(err)
 	s.embedded.metrics.requests.WithLabelValues(unknownName, string(e.Code)).Inc()
 	out, _ := protocol.AnswerFormat(r.Header, wire.JSON)
 	challenge(w, r, e.Code)
 	send(w, out, failed(out, nil, e))
-}
-
-func unknownOperation(name string) *ops.Error {
-	return ops.Errorf(ops.UnknownOperation, "there is no %q; /openapi.json lists what there is", name)
 }

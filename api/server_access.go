@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -98,8 +97,7 @@ func (s *Server) admit(w http.ResponseWriter, r *http.Request, n need) *access.I
 		err = s.embedded.demand(by, n)
 	}
 	if err != nil {
-		refused, _ := protocol.ErrorFor(err)
-		s.refuse(w, r, refused)
+		s.refuse(w, r, err)
 		return nil
 	}
 	return by

@@ -71,7 +71,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", backupMediaType)
 	h.Set("Content-Length", strconv.FormatInt(b.Size(), 10))
 	h.Set(protocol.HeaderAppliedIndex, strconv.FormatUint(b.Index(), 10))
-	if _, err := b.WriteTo(&patientWriter{to: w, control: http.NewResponseController(w)}); err != nil {
+	if _, err := b.WriteTo(&patientWriter{w, http.NewResponseController(w), protocol.BackupStall}); err != nil {
 		s.embedded.logger.Warn("a backup was cut short", "error", err)
 		s.embedded.backups.done(started, ops.OutcomeUnknown)
 		panic(http.ErrAbortHandler) // the connection too, so that the reader knows
@@ -81,13 +81,14 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 
 // patientWriter gives each part of an answer its own time.
 type patientWriter struct {
-	to      io.Writer
-	control *http.ResponseController
+	to       io.Writer
+	control  *http.ResponseController
+	patience time.Duration // for one part, and until the next
 }
 
 func (p *patientWriter) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
-		if err = p.control.SetWriteDeadline(time.Now().Add(protocol.BackupStall)); err != nil {
+		if err = p.control.SetWriteDeadline(time.Now().Add(p.patience)); err != nil {
 			return n, err
 		}
 		var wrote int

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -76,10 +77,8 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, c *wireCall, b *
 func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *buffers) (refused *ops.Error) {
 	var refusedAccept *ops.Error
 	c.in, refused = protocol.BodyFormat(r.Header)
-	if c.out, refusedAccept = protocol.AnswerFormat(r.Header, c.in); refused == nil {
-		refused = refusedAccept
-	}
-	if refused != nil {
+	c.out, refusedAccept = protocol.AnswerFormat(r.Header, c.in)
+	if refused = cmp.Or(refused, refusedAccept); refused != nil {
 		return refused
 	}
 	var err error

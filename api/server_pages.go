@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"reflect"
@@ -86,13 +87,9 @@ func sendHealth(w http.ResponseWriter, r *http.Request, h health) {
 		sendJSON(w, status, h)
 		return
 	}
-	text := "ok"
-	if !h.OK {
-		text = h.Reason
-	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write([]byte(text + "\n"))
+	_, _ = w.Write([]byte(cmp.Or(h.Reason, "ok") + "\n"))
 }
 
 // version is the answer of /version.

@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api/internal/protocol"
 )
 
 // sessionPath is where a browser trades a password for a token of this node, so that it need not keep the password.
@@ -26,8 +25,7 @@ func (s *Server) session(w http.ResponseWriter, r *http.Request) {
 	}
 	by, err := s.sessionUser(r)
 	if err != nil {
-		refused, _ := protocol.ErrorFor(err)
-		s.refuse(w, r, refused)
+		s.refuse(w, r, err)
 		return
 	}
 	answer := session{User: by.Principal()}

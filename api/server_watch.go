@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -126,16 +127,14 @@ func watchFrom(r *http.Request) (from uint64, err error) {
 
 // eventStream writes server-sent events.
 type eventStream struct {
-	to       http.ResponseWriter
-	control  *http.ResponseController
-	patience time.Duration // for one write, and until the next
-	buf      []byte
+	patientWriter
+	buf []byte
 }
 
 // openEventStream begins the answer. Each write has a time of its own, in place of that
 // for a whole answer.
 func (s *Server) openEventStream(w http.ResponseWriter) (*eventStream, error) {
-	stream := &eventStream{to: w, control: http.NewResponseController(w), patience: s.heartbeat + protocol.WatchStall}
+	stream := &eventStream{patientWriter: patientWriter{w, http.NewResponseController(w), s.heartbeat + protocol.WatchStall}}
 	h := w.Header()
 	h.Set("Content-Type", watchMediaType)
 	h.Set("Cache-Control", "no-store")
@@ -157,7 +156,7 @@ func (s *eventStream) send(events []ops.WatchEvent) error {
 			return err
 		}
 		s.buf = append(s.buf, "\n\n"...)
-		if err := s.write(); err != nil {
+		if _, err := s.Write(s.buf); err != nil {
 			return err
 		}
 	}
@@ -166,14 +165,6 @@ func (s *eventStream) send(events []ops.WatchEvent) error {
 
 // comment writes what clients skip.
 func (s *eventStream) comment(text string) error {
-	s.buf = append(s.buf[:0], ": "+text+"\n\n"...)
-	return errors.Join(s.write(), s.control.Flush())
-}
-
-func (s *eventStream) write() error {
-	if err := s.control.SetWriteDeadline(time.Now().Add(s.patience)); err != nil {
-		return err
-	}
-	_, err := s.to.Write(s.buf)
-	return err
+	_, err := io.WriteString(s, ": "+text+"\n\n")
+	return errors.Join(err, s.control.Flush())
 }

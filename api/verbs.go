@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -58,11 +59,7 @@ func makeVerbs() map[string]*verb {
 
 // allVerbs is every verb, by name.
 func allVerbs() []*verb {
-	all := make([]*verb, 0, len(verbs))
-	for _, name := range slices.Sorted(maps.Keys(verbs)) {
-		all = append(all, verbs[name])
-	}
-	return all
+	return slices.SortedFunc(maps.Values(verbs), func(a, b *verb) int { return cmp.Compare(a.name, b.name) })
 }
 
 func runWrite(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.ReadOptions) (any, Info, error) {

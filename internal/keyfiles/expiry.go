@@ -57,10 +57,6 @@ func (e *Expiry) Run(ctx context.Context) {
 func (e *Expiry) Metric(name string) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name,
 		Help: "When the certificate of this node for " + e.For + " ends, in Unix time; 0: it has none."}, func() float64 {
-		ends := e.Ends()
-		if ends.IsZero() {
-			return 0
-		}
-		return float64(ends.Unix())
+		return float64(max(0, e.Ends().Unix()))
 	})
 }

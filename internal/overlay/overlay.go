@@ -3,6 +3,7 @@
 package overlay
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,11 +38,7 @@ func Write(dir, below string, changes ...Change) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		from, ok := all.Replace[right]
-		if !ok {
-			from = right
-		}
-		code, err := c.in(from)
+		code, err := c.in(cmp.Or(all.Replace[right], right))
 		to := filepath.Join(dir, fmt.Sprintf("changed%d.go", i))
 		if err := errors.Join(err, os.WriteFile(to, code, 0o600)); err != nil {
 			return "", err

@@ -2,10 +2,12 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -23,8 +25,8 @@ type event struct {
 // running is a package whose tests have begun.
 type running struct {
 	began  time.Time
-	at     string                      // the test that began last
-	output map[string]*strings.Builder // by test; of the package itself under ""
+	at     string            // the test that began last
+	output map[string][]byte // by test; of the package itself under ""
 }
 
 // report says how the tests go.
@@ -45,15 +47,10 @@ func (r *report) follow(events io.Reader, patience time.Duration) {
 	lines := make(chan []byte)
 	go func() {
 		defer close(lines)
-		in := bufio.NewReader(events)
-		for {
-			line, err := in.ReadBytes('\n')
-			if len(line) > 0 {
-				lines <- line
-			}
-			if err != nil {
-				return
-			}
+		in := bufio.NewScanner(events)
+		in.Buffer(nil, math.MaxInt)
+		for in.Scan() {
+			lines <- bytes.Clone(in.Bytes())
 		}
 	}()
 	silence := time.NewTicker(patience)
@@ -77,7 +74,7 @@ func (r *report) follow(events io.Reader, patience time.Duration) {
 func (r *report) take(line []byte) bool {
 	var e event
 	if err := json.Unmarshal(line, &e); err != nil {
-		fmt.Fprintf(r.out, "%s", line) // not of go test, but of who ran it
+		fmt.Fprintf(r.out, "%s\n", line) // not of go test, but of who ran it
 		return true
 	}
 	if e.Action == "build-output" {
@@ -89,7 +86,7 @@ func (r *report) take(line []byte) bool {
 	}
 	p := r.packages[e.Package]
 	if p == nil {
-		p = &running{began: time.Now(), output: map[string]*strings.Builder{}}
+		p = &running{began: time.Now(), output: map[string][]byte{}}
 		r.packages[e.Package] = p
 	}
 	switch e.Action {
@@ -97,7 +94,7 @@ func (r *report) take(line []byte) bool {
 		p.at = e.Test
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(e.Output, "FAIL") { // the end says so
-			p.write(e.Test, e.Output)
+			p.output[e.Test] = append(p.output[e.Test], e.Output...)
 		}
 	case "pass", "skip":
 		if e.Test != "" {
@@ -113,13 +110,6 @@ func (r *report) take(line []byte) bool {
 	return false
 }
 
-func (p *running) write(test, output string) {
-	if p.output[test] == nil {
-		p.output[test] = &strings.Builder{}
-	}
-	p.output[test].WriteString(output)
-}
-
 // end reports a package, with the output of the tests that did not pass.
 func (r *report) end(e event, p *running) bool {
 	delete(r.packages, e.Package)
@@ -129,7 +119,7 @@ func (r *report) end(e event, p *running) bool {
 	if e.Action == "fail" {
 		r.failed = append(r.failed, e.Package)
 		for _, test := range slices.Sorted(maps.Keys(p.output)) {
-			r.tail(p.output[test].String())
+			r.tail(string(p.output[test]))
 		}
 	}
 	verdict := map[string]string{"pass": "ok  ", "fail": "FAIL"}[e.Action]

@@ -28,8 +28,7 @@ type Operation struct {
 func Document(operations []Operation, pages []Page, examples map[string]Example) []byte {
 	components := wire.NewComponents()
 	paths := object{}
-	for i := range operations {
-		o := &operations[i]
+	for _, o := range operations {
 		paths[protocol.OperationPath+o.Name] = object{"post": o.describe(components, examples[o.Name])}
 	}
 	for i := range pages {
@@ -147,19 +146,10 @@ func headerRefs(more ...string) object {
 	return headers
 }
 
-func errorStatuses() []int {
-	var statuses []int
-	for _, kind := range protocol.Errors {
-		statuses = append(statuses, kind.Status)
-	}
-	slices.Sort(statuses)
-	return slices.Compact(statuses)
-}
-
 // addRefusals adds the answers with error objects.
 func addRefusals(responses object) {
-	for _, status := range errorStatuses() {
-		responses[strconv.Itoa(status)] = ref("responses", ResponseName(status))
+	for _, kind := range protocol.Errors {
+		responses[strconv.Itoa(kind.Status)] = ref("responses", ResponseName(kind.Status))
 	}
 }
 
@@ -169,18 +159,15 @@ func ResponseName(status int) string { return "Error" + strconv.Itoa(status) }
 // errorResponses describes the answers of each status other than 200.
 func errorResponses(components *wire.Components) object {
 	schema := components.Answer(protocol.ErrorType)
+	byStatus := map[int][]string{}
+	for code, kind := range protocol.Errors {
+		byStatus[kind.Status] = append(byStatus[kind.Status], fmt.Sprintf("`%s`: %s", code, kind.Meaning))
+	}
 	responses := object{}
-	for _, status := range errorStatuses() {
-		var meanings []string
-		for code, kind := range protocol.Errors {
-			if kind.Status == status {
-				meanings = append(meanings, fmt.Sprintf("`%s`: %s", code, kind.Meaning))
-			}
-		}
+	for status, meanings := range byStatus {
 		slices.Sort(meanings)
-		response := object{"description": strings.Join(meanings, " "), "headers": headerRefs(),
+		responses[ResponseName(status)] = object{"description": strings.Join(meanings, " "), "headers": headerRefs(),
 			"content": object{protocol.MediaTypes[wire.JSON]: object{"schema": schema}, protocol.MediaTypes[wire.Msgpack]: object{"schema": schema}}}
-		responses[ResponseName(status)] = response
 	}
 	return responses
 }

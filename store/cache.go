@@ -33,6 +33,9 @@ func (c *cache) lend(tx *WriteTx) {
 	tx.registrations.staged = c.registrations.within(fewRows)
 	tx.groups.staged = c.groups.within(fewRows)
 	tx.groupOffsets.staged = c.groupOffsets.within(manyRows)
+	totals := &tx.meta.Totals
+	c.producers.total, c.brokers.total = &totals.ProducerStates, &totals.Brokers
+	c.groups.total, c.groupOffsets.total = &totals.Groups, &totals.GroupOffsets
 	if c.tails == nil || len(c.tails) > manyRows {
 		c.tails = map[uint64]*tail{}
 	}

@@ -14,8 +14,7 @@ type table[K comparable, V any] struct {
 	appendKey     func([]byte, K) []byte
 	appendRow     func([]byte, *V) []byte
 	decode        func(key, payload []byte) (V, error)
-	total         *int64 // counts the rows; nil where the totals go by more than that
-	*staged[K, V]        // nil in a read transaction
+	*staged[K, V] // nil in a read transaction
 }
 
 // staged is the rows of a table that the writer has decoded.
@@ -23,6 +22,7 @@ type staged[K comparable, V any] struct {
 	slots   map[K]*slot[V]
 	spare   []slot[V] // slots are made many at a time
 	changed []change[K, V]
+	total   *int64 // counts the rows in the present transaction; nil where the totals go by more than that
 }
 
 type change[K comparable, V any] struct {

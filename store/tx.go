@@ -53,12 +53,12 @@ func (tx *ReadTx) init(btx *bbolt.Tx) error {
 		appendKey: func(b []byte, id TopicID) []byte { return append(b, id[:]...) }}
 	tx.logs = table[LogKey, Log]{bucket: bucketLogs, appendRow: appendLog, decode: decodeLog, appendKey: appendLogKey}
 	tx.files = table[uint64, File]{bucket: bucketFiles, appendRow: appendFile, decode: decodeFile, appendKey: appendID}
-	tx.producers = table[producerKey, Producer]{bucket: bucketProducers, total: &tx.meta.Totals.ProducerStates, appendRow: appendProducer, decode: decodeProducer,
+	tx.producers = table[producerKey, Producer]{bucket: bucketProducers, appendRow: appendProducer, decode: decodeProducer,
 		appendKey: func(b []byte, k producerKey) []byte { return appendProducerKey(b, k.logID, k.producerID) }}
-	tx.brokers = table[int32, Broker]{bucket: bucketBrokers, total: &tx.meta.Totals.Brokers, appendRow: appendBroker, decode: decodeBroker, appendKey: appendBrokerKey}
+	tx.brokers = table[int32, Broker]{bucket: bucketBrokers, appendRow: appendBroker, decode: decodeBroker, appendKey: appendBrokerKey}
 	tx.registrations = table[LogKey, Registration]{bucket: bucketRegistrations, appendRow: appendRegistration, decode: decodeRegistration, appendKey: appendLogKey}
-	tx.groups = table[string, Group]{bucket: bucketGroups, total: &tx.meta.Totals.Groups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
-	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, total: &tx.meta.Totals.GroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
+	tx.groups = table[string, Group]{bucket: bucketGroups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
+	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
 	payload, ok, err := tx.get(bucketMeta, metaKey)
 	if err != nil {
 		return err

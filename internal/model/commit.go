@@ -19,10 +19,8 @@ type commitRequest struct {
 // UnmarshalJSON fills in the defaults.
 func (r *commitRequest) UnmarshalJSON(text []byte) error {
 	type plain commitRequest
-	p := plain{Format: 1}
-	err := json.Unmarshal(text, &p)
-	*r = commitRequest(p)
-	return err
+	*r = commitRequest{Format: 1}
+	return json.Unmarshal(text, (*plain)(r))
 }
 
 type commitBatch struct {
@@ -44,10 +42,8 @@ type commitBatch struct {
 // UnmarshalJSON fills in the defaults.
 func (b *commitBatch) UnmarshalJSON(text []byte) error {
 	type plain commitBatch
-	p := plain{Magic: 2, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1}
-	err := json.Unmarshal(text, &p)
-	*b = commitBatch(p)
-	return err
+	*b = commitBatch{Magic: 2, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1}
+	return json.Unmarshal(text, (*plain)(b))
 }
 
 type commitAnswer struct {
@@ -110,9 +106,7 @@ func (m *Model) replay(f *file, r commitRequest) (any, string) {
 	if !known || !reflect.DeepEqual(f.replay.request, r) {
 		return nil, keyConflict
 	}
-	answer := f.replay.answer
-	answer.Replayed = true
-	return answer, ""
+	return commitAnswer{f.replay.answer.Batches, true}, ""
 }
 
 func (m *Model) commitNew(r commitRequest) commitAnswer {
@@ -120,7 +114,7 @@ func (m *Model) commitNew(r commitRequest) commitAnswer {
 	m.nextFileID++
 	f := &file{
 		id: m.nextFileID, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize,
-		committedAt: m.now, markedAt: live, bytes: r.Bytes,
+		committedAt: m.now, markedAt: live, reason: "produce", bytes: r.Bytes,
 	}
 	m.files = append(m.files, f)
 	var answer commitAnswer
@@ -203,12 +197,7 @@ func orderError(inOrder bool) string {
 	return outOfOrder
 }
 
-func sequenceAfter(last int32) int32 {
-	if last == math.MaxInt32 {
-		return 0
-	}
-	return last + 1
-}
+func sequenceAfter(last int32) int32 { return int32((int64(last) + 1) % (1 << 31)) }
 
 // remember adds an accepted batch, whose offset is the high watermark still, to its producer's history.
 func (l *log) remember(b *commitBatch, now int64) {

@@ -12,8 +12,8 @@ type filesToDeleteRequest struct {
 	Limit        natural `json:"limit"`
 }
 
-type filesToDeleteAnswer struct {
-	Files []markedFile `json:"files"`
+type filesOf[T any] struct {
+	Files []T `json:"files"`
 }
 
 type markedFile struct {
@@ -23,7 +23,7 @@ type markedFile struct {
 }
 
 func (m *Model) getFilesToDelete(r filesToDeleteRequest) (any, string) {
-	answer := filesToDeleteAnswer{[]markedFile{}}
+	answer := filesOf[markedFile]{[]markedFile{}}
 	for _, f := range m.files {
 		if f.state() == "deleting" && f.markedAt < r.MarkedBefore {
 			answer.Files = append(answer.Files, markedFile{f.key, f.markedAt, f.size})
@@ -39,10 +39,6 @@ type deleteFilesRequest struct {
 	ObjectKeys []string `json:"object_keys"`
 }
 
-type deleteFilesAnswer struct {
-	Files []deletedFile `json:"files"`
-}
-
 type deletedFile struct {
 	ObjectKey string `json:"object_key"`
 	Error     string `json:"error"`
@@ -52,11 +48,7 @@ func (m *Model) deleteFiles(r deleteFilesRequest) (any, string) {
 	if slices.ContainsFunc(r.ObjectKeys, func(key string) bool { return !m.legalKey(key) }) {
 		return nil, invalidRequest
 	}
-	answer := deleteFilesAnswer{[]deletedFile{}}
-	for _, key := range r.ObjectKeys {
-		answer.Files = append(answer.Files, deletedFile{key, m.deleteFile(key)})
-	}
-	return answer, ""
+	return filesOf[deletedFile]{mapped(r.ObjectKeys, func(key string) deletedFile { return deletedFile{key, m.deleteFile(key)} })}, ""
 }
 
 func (m *Model) deleteFile(key string) string {
@@ -137,20 +129,10 @@ func (f *file) state() string {
 	return "deleting"
 }
 
-func (f *file) reason() string {
-	if f.merged {
-		return "merge"
-	}
-	return "produce"
-}
-
 func (m *Model) listFiles(r listRequest) (any, string) {
-	var after int64
-	if r.After != "" {
-		var err error
-		if after, err = strconv.ParseInt(r.After, 10, 64); err != nil {
-			return nil, invalidRequest
-		}
+	after, err := strconv.ParseInt(cmp.Or(r.After, "0"), 10, 64)
+	if err != nil {
+		return nil, invalidRequest
 	}
 	answer := listFilesAnswer{Files: []fileRow{}}
 	count := m.references()
@@ -165,7 +147,7 @@ func (m *Model) listFiles(r listRequest) (any, string) {
 		}
 		last = f.id
 		answer.Files = append(answer.Files, fileRow{
-			f.id, f.key, f.format, f.reason(), f.state(), f.uploader, f.committedAt, f.markedAt, f.size, count[f.id],
+			f.id, f.key, f.format, f.reason, f.state(), f.uploader, f.committedAt, f.markedAt, f.size, count[f.id],
 		})
 	}
 	return answer, ""
@@ -176,12 +158,7 @@ type expireRequest struct {
 }
 
 func (m *Model) expireFences(r expireRequest) (any, string) {
-	var expired []string
-	for _, key := range slices.Sorted(maps.Keys(m.fences)) {
-		if !m.fenced(key) {
-			expired = append(expired, key)
-		}
-	}
+	expired := slices.DeleteFunc(slices.Sorted(maps.Keys(m.fences)), m.fenced)
 	slices.SortStableFunc(expired, func(a, b string) int { return cmp.Compare(m.fences[a], m.fences[b]) })
 	expired = expired[:withinCap(len(expired), r.MaxRows)]
 	for _, key := range expired {

@@ -180,12 +180,7 @@ func (g *Gen) topicName() string { return fmt.Sprintf("t-%d", g.r.Intn(topicName
 
 // target names mostly a log that is there, in any order of the maps but always the same for the same seed.
 func (g *Gen) target(m *Model) target {
-	var known []target
-	for _, id := range slices.Sorted(maps.Keys(m.topics)) {
-		for _, p := range slices.Sorted(maps.Keys(m.topics[id].logs)) {
-			known = append(known, target{id, p})
-		}
-	}
+	known := m.allLogs()
 	if len(known) == 0 || g.one(20) {
 		return target{g.topicID(), partition(g.r.Intn(partitions + 1))}
 	}

@@ -15,7 +15,7 @@ func (g *Gen) commitFile(m *Model) any {
 	plan := plannedSequences{}
 	offset := g.upTo(2)
 	for range g.r.Intn(7) {
-		b := g.batch(m, plan, offset)
+		b := g.batchAt(m, plan, g.target(m), offset)
 		if len(r.Batches) > 0 && g.one(3) { // another batch of the same log: these are joined
 			b = g.batchAt(m, plan, r.Batches[len(r.Batches)-1].target, offset)
 		}
@@ -52,10 +52,6 @@ func (g *Gen) spoil(r *commitRequest) {
 	case 4:
 		b.Partition = -1
 	}
-}
-
-func (g *Gen) batch(m *Model, plan plannedSequences, offset int64) commitBatch {
-	return g.batchAt(m, plan, g.target(m), offset)
 }
 
 func (g *Gen) batchAt(m *Model, plan plannedSequences, at target, offset int64) commitBatch {

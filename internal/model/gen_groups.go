@@ -97,7 +97,7 @@ func (g *Gen) committable(m *Model) target {
 }
 
 func (g *Gen) commitOffsets(m *Model) any {
-	return commitOffsets{some(g, func() offsetCommit {
+	return commitsOf[offsetCommit]{some(g, func() offsetCommit {
 		id, epoch := g.group(m)
 		newest := int64(0)
 		if known := m.groups[id]; known != nil {

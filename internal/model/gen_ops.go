@@ -17,7 +17,7 @@ func (g *Gen) findBatches(m *Model) any {
 }
 
 func (g *Gen) listOffsets(m *Model) any {
-	return listOffsetsRequest{some(g, func() listOffset {
+	return requests[listOffset]{some(g, func() listOffset {
 		at := g.target(m)
 		if g.one(2) {
 			return listOffset{at, -g.upTo(6)}
@@ -27,11 +27,11 @@ func (g *Gen) listOffsets(m *Model) any {
 }
 
 func (g *Gen) targets(m *Model) any {
-	return targets{some(g, func() target { return g.target(m) })}
+	return requests[target]{some(g, func() target { return g.target(m) })}
 }
 
 func (g *Gen) createTopics(m *Model) any {
-	return createTopicsRequest{some(g, func() createTopic {
+	return topicsOf[createTopic]{some(g, func() createTopic {
 		r := createTopic{
 			TopicID: g.topicID(), Name: g.topicName(),
 			FirstPartition: partition(g.r.Intn(2)), NumPartitions: partition(g.r.Intn(partitions + 1)),
@@ -98,7 +98,7 @@ func (g *Gen) describeTopic(*Model) any {
 }
 
 func (g *Gen) deleteRecords(m *Model) any {
-	return deleteRecordsRequest{some(g, func() deleteRecords {
+	return requests[deleteRecords]{some(g, func() deleteRecords {
 		at := g.target(m)
 		return deleteRecords{at, g.offset(m, at)}
 	})}
@@ -168,14 +168,14 @@ func (g *Gen) listFiles(m *Model) any {
 }
 
 func (g *Gen) advance(m *Model) any {
-	return advanceRequest{some(g, func() advance {
+	return requests[advance]{some(g, func() advance {
 		at := g.target(m)
 		return advance{at, natural(max(0, g.offset(m, at)))}
 	})}
 }
 
 func (g *Gen) initLogs(m *Model) any {
-	return initRequest{some(g, func() initLog {
+	return requests[initLog]{some(g, func() initLog {
 		seal := pick(g, 0, g.upTo(30), g.upTo(30))
 		r := initLog{
 			target: target{g.topicID(), partition(g.r.Intn(partitions))}, Name: g.topicName(),
@@ -210,7 +210,7 @@ func (g *Gen) producerEntries() []producerEntry {
 }
 
 func (g *Gen) repair(m *Model) any {
-	return repairRequest{some(g, func() repair {
+	return requests[repair]{some(g, func() repair {
 		at := g.target(m)
 		return repair{at, max(0, g.offset(m, at))}
 	})}

@@ -83,11 +83,7 @@ func (g *Gen) replicas() []int32 {
 	if g.one(60) {
 		return pick(g, []int32{}, []int32{1, 1})
 	}
-	ids := []int32{}
-	for _, i := range g.r.Perm(brokers)[:1+g.r.Intn(3)] {
-		ids = append(ids, int32(1+i))
-	}
-	return ids
+	return mapped(g.r.Perm(brokers)[:1+g.r.Intn(3)], func(i int) int32 { return int32(1 + i) })
 }
 
 // registered names mostly a partition that is registered.
@@ -122,7 +118,7 @@ func (g *Gen) leader(r *registration) leaderRef {
 
 func (g *Gen) alterPartition(m *Model) any {
 	at, r := g.registered(m)
-	q := alterPartition{at, g.leader(r), r.partEpoch, []isrMember{}}
+	q := alterPartition{at, g.leader(r), r.partEpoch, []brokerID{}}
 	if g.one(8) {
 		q.PartEpoch--
 	}
@@ -132,7 +128,7 @@ func (g *Gen) alterPartition(m *Model) any {
 	}
 	for _, id := range ids {
 		if (all || id == r.leader || g.one(2)) && m.brokers[id] != nil {
-			q.ISR = append(q.ISR, isrMember{id, m.brokers[id].epoch - int64(g.r.Intn(12)/11)})
+			q.ISR = append(q.ISR, brokerID{id, m.brokers[id].epoch - int64(g.r.Intn(12)/11)})
 		}
 	}
 	return q
@@ -152,7 +148,7 @@ func (g *Gen) beginSwitch(m *Model) any {
 }
 
 func (g *Gen) commitSeal(m *Model) any {
-	return sealRequest{some(g, func() commitSeal {
+	return requests[commitSeal]{some(g, func() commitSeal {
 		at, r := g.registered(m)
 		q := commitSeal{at, g.leader(r), g.upTo(5), g.upTo(30), []producerEntry{}}
 		if r.seal >= 0 && g.one(2) {
@@ -166,7 +162,7 @@ func (g *Gen) commitSeal(m *Model) any {
 }
 
 func (g *Gen) commitPrefix(m *Model) any {
-	return prefixRequest{some(g, func() commitPrefix {
+	return requests[commitPrefix]{some(g, func() commitPrefix {
 		at, r := g.registered(m)
 		return commitPrefix{at, g.leader(r), g.upTo(max(0, r.seal)), max(-1, r.seal) - g.upTo(2)}
 	})}
@@ -192,11 +188,9 @@ func (g *Gen) override(m *Model) any {
 // vouch is mostly for a log that is blocked.
 func (g *Gen) vouch(m *Model) any {
 	at := g.target(m)
-	for _, id := range slices.Sorted(maps.Keys(m.topics)) {
-		for _, p := range slices.Sorted(maps.Keys(m.topics[id].logs)) {
-			if known := (target{id, p}); m.blocked(known) && g.one(2) {
-				at = known
-			}
+	for _, known := range m.allLogs() {
+		if m.blocked(known) && g.one(2) {
+			at = known
 		}
 	}
 	q := override{target: at, Seal: noSwitch, Clear: g.one(10), Dry: g.one(6), Clean: true}
@@ -207,5 +201,5 @@ func (g *Gen) vouch(m *Model) any {
 }
 
 func (g *Gen) describePartitions(m *Model) any {
-	return targets{some(g, func() target { at, _ := g.registered(m); return at })}
+	return requests[target]{some(g, func() target { at, _ := g.registered(m); return at })}
 }

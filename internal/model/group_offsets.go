@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-type commitOffsets struct {
-	Commits []offsetCommit `json:"commits"`
+type commitsOf[T any] struct {
+	Commits []T `json:"commits"`
 }
 
 type offsetCommit struct {
@@ -27,10 +27,8 @@ type committedOffset struct {
 // UnmarshalJSON fills in the default.
 func (o *committedOffset) UnmarshalJSON(text []byte) error {
 	type plain committedOffset
-	p := plain{LeaderEpoch: -1}
-	err := json.Unmarshal(text, &p)
-	*o = committedOffset(p)
-	return err
+	*o = committedOffset{LeaderEpoch: -1}
+	return json.Unmarshal(text, (*plain)(o))
 }
 
 type committedOffsets struct {
@@ -39,12 +37,8 @@ type committedOffsets struct {
 	Errors []string `json:"errors"`
 }
 
-type commitsAnswer struct {
-	Commits []committedOffsets `json:"commits"`
-}
-
-func (m *Model) commitOffsets(r commitOffsets) (any, string) {
-	answer := commitsAnswer{[]committedOffsets{}}
+func (m *Model) commitOffsets(r commitsOf[offsetCommit]) (any, string) {
+	answer := commitsOf[committedOffsets]{[]committedOffsets{}}
 	for _, c := range r.Commits {
 		a := committedOffsets{c.ID, noError, []string{}}
 		if g := m.groups[c.ID]; g == nil || g.Epoch != c.Epoch {

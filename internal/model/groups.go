@@ -98,11 +98,7 @@ type claimedGroup struct {
 }
 
 func (m *Model) claimGroups(r groupsOf[claimGroup]) (any, string) {
-	answer := groupsOf[claimedGroup]{[]claimedGroup{}}
-	for _, c := range r.Groups {
-		answer.Groups = append(answer.Groups, m.claim(c))
-	}
-	return answer, ""
+	return groupsOf[claimedGroup]{mapped(r.Groups, m.claim)}, ""
 }
 
 func (m *Model) claim(c claimGroup) claimedGroup {
@@ -201,10 +197,8 @@ type listedGroups struct {
 // UnmarshalJSON fills in the defaults.
 func (r *listGroups) UnmarshalJSON(text []byte) error {
 	type plain listGroups
-	p := plain{Broker: nobody, Limit: 100}
-	err := json.Unmarshal(text, &p)
-	*r = listGroups(p)
-	return err
+	*r = listGroups{Broker: nobody, Limit: 100}
+	return json.Unmarshal(text, (*plain)(r))
 }
 
 func (m *Model) listGroups(r listGroups) (any, string) {

@@ -7,11 +7,7 @@ type advance struct {
 	RemoteStart natural `json:"remote_log_start_offset"`
 }
 
-type advanceRequest struct {
-	Requests []advance `json:"requests"`
-}
-
-func (m *Model) advanceCrossTierLogStart(r advanceRequest) (any, string) {
+func (m *Model) advanceCrossTierLogStart(r requests[advance]) (any, string) {
 	return each(r.Requests, func(q advance) crossTierAnswer {
 		l := m.log(q.target)
 		if l == nil {
@@ -40,16 +36,12 @@ type initLog struct {
 	Producers     []producerEntry `json:"producer_states"`
 }
 
-type initRequest struct {
-	Requests []initLog `json:"requests"`
-}
-
 type itemAnswer struct {
 	target
 	Error string `json:"error"`
 }
 
-func (m *Model) initDisklessLog(r initRequest) (any, string) {
+func (m *Model) initDisklessLog(r requests[initLog]) (any, string) {
 	for _, q := range r.Requests {
 		if slices.ContainsFunc(q.Producers, func(p producerEntry) bool { return p.ProducerID < 0 || p.Epoch < 0 }) {
 			return nil, invalidRequest
@@ -114,11 +106,7 @@ type repair struct {
 	DisklessStart int64 `json:"diskless_start_offset"`
 }
 
-type repairRequest struct {
-	Requests []repair `json:"requests"`
-}
-
-func (m *Model) repairDisklessLog(r repairRequest) (any, string) {
+func (m *Model) repairDisklessLog(r requests[repair]) (any, string) {
 	return each(r.Requests, func(q repair) itemAnswer {
 		if t := m.topics[q.TopicID]; t != nil && t.parts[q.Partition] != nil {
 			return itemAnswer{q.target, invalidRequest}

@@ -9,7 +9,7 @@ type mark [3]int64
 // marked is what has a mark: a log, a registration or a broker.
 type marked struct {
 	kind string
-	logKey
+	target
 	broker int32
 }
 
@@ -18,10 +18,10 @@ func (m *Model) watch() {
 	seen := map[marked]mark{}
 	for id, t := range m.topics {
 		for p, l := range t.logs {
-			seen[marked{kind: "log", logKey: logKey{id, p}}] = mark{l.start, l.highWatermark, l.remoteStart}
+			seen[marked{kind: "log", target: target{id, p}}] = mark{l.start, l.highWatermark, l.remoteStart}
 		}
 		for p, r := range t.parts {
-			seen[marked{kind: "registration", logKey: logKey{id, p}}] = mark{int64(r.leaderEpoch), int64(r.partEpoch)}
+			seen[marked{kind: "registration", target: target{id, p}}] = mark{int64(r.leaderEpoch), int64(r.partEpoch)}
 		}
 	}
 	for id, b := range m.brokers {

@@ -26,10 +26,8 @@ type mergeRequest struct {
 // UnmarshalJSON fills in the defaults.
 func (r *mergeRequest) UnmarshalJSON(text []byte) error {
 	type plain mergeRequest
-	p := plain{Format: 1}
-	err := json.Unmarshal(text, &p)
-	*r = mergeRequest(p)
-	return err
+	*r = mergeRequest{Format: 1}
+	return json.Unmarshal(text, (*plain)(r))
 }
 
 type mergeBatch struct {
@@ -41,13 +39,8 @@ type mergeBatch struct {
 }
 
 type mergeAnswer struct {
-	Batches  []mergedBatch `json:"batches"`
-	Replayed bool          `json:"replayed"`
-}
-
-type mergedBatch struct {
-	target
-	Error string `json:"error"`
+	Batches  []itemAnswer `json:"batches"`
+	Replayed bool         `json:"replayed"`
 }
 
 // mergeReplay answers a merge again.
@@ -67,15 +60,13 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 		return nil, unsupportedLevel
 	}
 	if len(r.Batches) == 0 {
-		return mergeAnswer{Batches: []mergedBatch{}}, ""
+		return mergeAnswer{Batches: []itemAnswer{}}, ""
 	}
 	if f := m.file(r.ObjectKey); f != nil {
 		if f.merge == nil || !reflect.DeepEqual(f.merge.request, r) {
 			return nil, keyConflict
 		}
-		answer := f.merge.answer
-		answer.Replayed = true
-		return answer, ""
+		return mergeAnswer{f.merge.answer.Batches, true}, ""
 	}
 	if _, fenced := m.fences[r.ObjectKey]; fenced { // however old the fence is
 		return nil, keyFenced
@@ -84,12 +75,12 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 }
 
 func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
-	f := &file{id: m.nextFileID + 1, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize, committedAt: m.now, markedAt: live, merged: true}
+	f := &file{id: m.nextFileID + 1, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize, committedAt: m.now, markedAt: live, reason: "merge"}
 	var answer mergeAnswer
 	for _, b := range r.Batches {
 		problem := m.mergeBatch(f, b, r.Gathers)
 		m.changed = m.changed || problem == noError
-		answer.Batches = append(answer.Batches, mergedBatch{b.target, problem})
+		answer.Batches = append(answer.Batches, itemAnswer{b.target, problem})
 	}
 	if m.references()[f.id] > 0 {
 		f.merge = &mergeReplay{r, answer}

@@ -80,11 +80,6 @@ type topic struct {
 	parts     map[partition]*registration
 }
 
-type logKey struct {
-	id        topicID
-	partition partition
-}
-
 type log struct {
 	start, highWatermark, disklessStart int64
 	remoteStart                         int64 // none until reported
@@ -133,7 +128,7 @@ type file struct {
 	committedAt int64
 	markedAt    int64 // live: referred to by a batch
 	replay      *replay
-	merged      bool // merge-batches made it
+	reason      string // produce or merge
 	merge       *mergeReplay
 	bytes       []byte // that its commit brought along
 }
@@ -245,6 +240,17 @@ func (m *Model) log(at target) *log {
 	return t.logs[at.Partition]
 }
 
+// allLogs names the logs in order, also those of deleted topics.
+func (m *Model) allLogs() (all []target) {
+	for id, t := range m.topics {
+		for p := range t.logs {
+			all = append(all, target{id, p})
+		}
+	}
+	slices.SortFunc(all, target.compare)
+	return all
+}
+
 // topicNamed returns the live topic of that name, or nil.
 func (m *Model) topicNamed(name string) *topic {
 	for _, t := range m.topics {
@@ -309,44 +315,28 @@ func (m *Model) markFiles() int64 {
 func (m *Model) Clone() *Model {
 	c := *m
 	c.fences, c.marks = maps.Clone(m.fences), maps.Clone(m.marks)
-	c.topics, c.brokers = map[topicID]*topic{}, map[int32]*broker{}
-	for id, b := range m.brokers {
-		copied := *b
-		c.brokers[id] = &copied
-	}
-	c.groups = map[string]*group{}
-	for id, g := range m.groups {
-		copied := *g
-		copied.offsets = maps.Clone(g.offsets)
-		c.groups[id] = &copied
-	}
-	for id, t := range m.topics {
-		c.topics[id] = t.clone()
-	}
-	c.files = make([]*file, len(m.files))
-	for i, f := range m.files {
-		copied := *f // what a replay holds is never written to
-		c.files[i] = &copied
-	}
+	c.files = mapped(m.files, func(f *file) *file { return new(*f) }) // what a replay holds is never written to
+	c.brokers = cloned(m.brokers, func(*broker) {})
+	c.groups = cloned(m.groups, func(g *group) { g.offsets = maps.Clone(g.offsets) })
+	c.topics = cloned(m.topics, func(t *topic) {
+		t.config = maps.Clone(t.config)
+		t.parts = cloned(t.parts, func(*registration) {}) // lists are never changed in place
+		t.logs = cloned(t.logs, func(l *log) {
+			l.batches = slices.Clone(l.batches)
+			l.producers = cloned(l.producers, func(p *producer) { p.entries = slices.Clone(p.entries) })
+		})
+	})
 	return &c
 }
 
-func (t *topic) clone() *topic {
-	c := *t
-	c.config, c.logs, c.parts = maps.Clone(t.config), map[partition]*log{}, map[partition]*registration{}
-	for p, r := range t.parts {
-		copied := *r // lists are never changed in place
-		c.parts[p] = &copied
+// cloned copies a map and its values. detach replaces what a copy still shares with its original.
+func cloned[K comparable, V any](from map[K]*V, detach func(*V)) map[K]*V {
+	to := make(map[K]*V, len(from))
+	for key, value := range from {
+		to[key] = new(*value)
+		detach(to[key])
 	}
-	for p, l := range t.logs {
-		copied := *l
-		copied.batches, copied.producers = slices.Clone(l.batches), map[int64]*producer{}
-		for id, state := range l.producers {
-			copied.producers[id] = &producer{state.epoch, slices.Clone(state.entries), state.updatedAt}
-		}
-		c.logs[p] = &copied
-	}
-	return &c
+	return to
 }
 
 // ClockMs returns the clock of the last operation that changed something.

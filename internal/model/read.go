@@ -45,8 +45,7 @@ type foundBatch struct {
 func (m *Model) findBatches(r findRequest) (any, string) {
 	var rows int
 	left := int64(r.MaxBytes) // of the whole request; below 0 after the batch that crosses it
-	answer := responses[findAnswer]{Responses: []findAnswer{}}
-	for _, q := range r.Requests {
+	return each(r.Requests, func(q find) findAnswer {
 		a := m.findStart(q.target, q.StartingOffset)
 		own := int64(q.MaxBytes) // of this partition
 		for _, b := range m.batchesFrom(q.target, q.StartingOffset, a.Error) {
@@ -59,9 +58,8 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 			own -= b.byteSize
 			left -= b.byteSize
 		}
-		answer.Responses = append(answer.Responses, a)
-	}
-	return answer, ""
+		return a
+	}), ""
 }
 
 // findStart answers one partition of a find without its batches.
@@ -82,11 +80,7 @@ func (m *Model) batchesFrom(at target, offset int64, err string) []batch {
 		return nil
 	}
 	batches := m.log(at).batches
-	first := slices.IndexFunc(batches, func(b batch) bool { return b.lastOffset >= offset })
-	if first < 0 {
-		return nil
-	}
-	return batches[first:]
+	return batches[countWhile(batches, func(b batch) bool { return b.lastOffset < offset }):]
 }
 
 func (m *Model) foundBatch(at target, b batch) foundBatch {
@@ -103,10 +97,6 @@ type listOffset struct {
 	Timestamp int64 `json:"timestamp"`
 }
 
-type listOffsetsRequest struct {
-	Requests []listOffset `json:"requests"`
-}
-
 type listOffsetAnswer struct {
 	target
 	Error     string `json:"error"`
@@ -114,7 +104,7 @@ type listOffsetAnswer struct {
 	Offset    int64  `json:"offset"`
 }
 
-func (m *Model) listOffsets(r listOffsetsRequest) (any, string) {
+func (m *Model) listOffsets(r requests[listOffset]) (any, string) {
 	return each(r.Requests, func(q listOffset) listOffsetAnswer {
 		l := m.log(q.target)
 		if l == nil {
@@ -172,7 +162,7 @@ type logInfo struct {
 	RemoteStart   int64  `json:"remote_log_start_offset"`
 }
 
-func (m *Model) getLogInfo(r targets) (any, string) {
+func (m *Model) getLogInfo(r requests[target]) (any, string) {
 	return each(r.Requests, m.logInfo), ""
 }
 
@@ -200,7 +190,7 @@ type producerEntry struct {
 	MaxTime      int64 `json:"batch_max_timestamp"`
 }
 
-func (m *Model) getProducerState(r targets) (any, string) {
+func (m *Model) getProducerState(r requests[target]) (any, string) {
 	rows := 0
 	return each(r.Requests, func(at target) producerAnswer {
 		l := m.log(at)
@@ -231,7 +221,7 @@ type crossTierAnswer struct {
 	RemoteStart int64  `json:"remote_log_start_offset"`
 }
 
-func (m *Model) getCrossTierLogStart(r targets) (any, string) {
+func (m *Model) getCrossTierLogStart(r requests[target]) (any, string) {
 	return each(r.Requests, func(at target) crossTierAnswer {
 		l := m.log(at)
 		if l == nil {

@@ -170,33 +170,27 @@ func (m *Model) registerBroker(r registerBroker) (any, string) {
 
 type brokerID struct {
 	ID    int32 `json:"broker_id"`
-	Epoch int64 `json:"broker_epoch"` // broker-heartbeat only
+	Epoch int64 `json:"broker_epoch"` // not of fence-broker and unfence-broker
 }
 
 type plainAnswer struct {
 	Error string `json:"error"`
 }
 
-func (m *Model) fenceBroker(r brokerID) (any, string) {
-	b := m.brokers[r.ID]
-	if b == nil {
-		return plainAnswer{"BROKER_ID_NOT_REGISTERED"}, ""
-	}
-	if !b.fenced {
-		m.takeOut(r.ID, false)
-	}
-	return plainAnswer{noError}, ""
-}
+func (m *Model) fenceBroker(r brokerID) (any, string) { return m.setFenced(r.ID, true), "" }
 
-func (m *Model) unfenceBroker(r brokerID) (any, string) {
-	b := m.brokers[r.ID]
-	if b == nil {
-		return plainAnswer{"BROKER_ID_NOT_REGISTERED"}, ""
+func (m *Model) unfenceBroker(r brokerID) (any, string) { return m.setFenced(r.ID, false), "" }
+
+func (m *Model) setFenced(id int32, fenced bool) plainAnswer {
+	switch b := m.brokers[id]; {
+	case b == nil:
+		return plainAnswer{"BROKER_ID_NOT_REGISTERED"}
+	case fenced && !b.fenced:
+		m.takeOut(id, false)
+	case !fenced && b.fenced:
+		m.unfence(id)
 	}
-	if b.fenced {
-		m.unfence(r.ID)
-	}
-	return plainAnswer{noError}, ""
+	return plainAnswer{noError}
 }
 
 type heartbeatAnswer struct {
@@ -236,7 +230,7 @@ type described struct {
 	Blocked    bool            `json:"blocked,omitempty"`
 }
 
-func (m *Model) describePartitions(r targets) (any, string) {
+func (m *Model) describePartitions(r requests[target]) (any, string) {
 	return each(r.Requests, func(at target) described {
 		t, p, problem := m.registered(at)
 		blocked := m.knowsTiers() && m.blocked(at)

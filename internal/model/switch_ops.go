@@ -69,11 +69,7 @@ func (m *Model) checkRegister(r registerPartitions) string {
 
 // unique says that ids are some and none twice.
 func unique(ids []int32) bool {
-	seen := map[int32]bool{}
-	for _, id := range ids {
-		seen[id] = true
-	}
-	return len(ids) > 0 && len(seen) == len(ids)
+	return len(ids) > 0 && len(slices.Compact(slices.Sorted(slices.Values(ids)))) == len(ids)
 }
 
 func (m *Model) register(r registerPartitions) {
@@ -100,11 +96,6 @@ func (m *Model) register(r registerPartitions) {
 	}
 }
 
-type isrMember struct {
-	ID    int32 `json:"broker_id"`
-	Epoch int64 `json:"broker_epoch"`
-}
-
 type leaderRef struct {
 	Broker      int32 `json:"broker_id"`
 	LeaderEpoch int32 `json:"leader_epoch"`
@@ -125,8 +116,8 @@ func (l leaderRef) check(r *registration) string {
 type alterPartition struct {
 	target
 	leaderRef
-	PartEpoch int32       `json:"partition_epoch"`
-	ISR       []isrMember `json:"new_isr"`
+	PartEpoch int32      `json:"partition_epoch"`
+	ISR       []brokerID `json:"new_isr"`
 }
 
 func (m *Model) alterPartition(q alterPartition) (any, string) {
@@ -240,11 +231,7 @@ type commitSeal struct {
 	Producers []producerEntry `json:"producer_states"`
 }
 
-type sealRequest struct {
-	Requests []commitSeal `json:"requests"`
-}
-
-func (m *Model) commitSeal(r sealRequest) (any, string) {
+func (m *Model) commitSeal(r requests[commitSeal]) (any, string) {
 	return each(r.Requests, func(q commitSeal) itemAnswer {
 		t, p, problem := m.registered(q.target)
 		if problem != noError || p.seal >= 0 && p.seal == q.Offset && p.sealedBy == q.Broker && q.Broker != nobody && p.sealEpoch == q.LeaderEpoch {
@@ -273,11 +260,7 @@ type commitPrefix struct {
 	Remote   int64 `json:"highest_remote_offset"`
 }
 
-type prefixRequest struct {
-	Requests []commitPrefix `json:"requests"`
-}
-
-func (m *Model) commitPrefix(r prefixRequest) (any, string) {
+func (m *Model) commitPrefix(r requests[commitPrefix]) (any, string) {
 	return each(r.Requests, func(q commitPrefix) itemAnswer {
 		t, p, problem := m.registered(q.target)
 		if problem != noError || p.flag {
@@ -349,10 +332,7 @@ func (m *Model) vouch(q override) (any, string) {
 		return nil, "UNSUPPORTED_FEATURE_LEVEL"
 	}
 	l := m.log(q.target)
-	var p *registration
-	if t := m.topics[q.TopicID]; t != nil && t.deletedAt == live {
-		p = t.parts[q.Partition]
-	}
+	_, p, _ := m.registered(q.target)
 	if l == nil && (p == nil || !p.twoLineages) {
 		return overrideAnswer{Error: unknownPartition}, ""
 	}

@@ -14,8 +14,8 @@ const (
 	classic  = "classic"
 )
 
-type createTopicsRequest struct {
-	Topics []createTopic `json:"topics"`
+type topicsOf[T any] struct {
+	Topics []T `json:"topics"`
 }
 
 type createTopic struct {
@@ -26,17 +26,13 @@ type createTopic struct {
 	Config         map[string]string `json:"config"`
 }
 
-type createTopicsAnswer struct {
-	Topics []createTopicAnswer `json:"topics"`
-}
-
 type createTopicAnswer struct {
 	TopicID topicID `json:"topic_id"`
 	Error   string  `json:"error"`
 	Created int     `json:"partitions_created"`
 }
 
-func (m *Model) createTopics(r createTopicsRequest) (any, string) {
+func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 	for _, t := range r.Topics {
 		for key, value := range t.Config {
 			if !legalConfig(key, value) {
@@ -44,7 +40,7 @@ func (m *Model) createTopics(r createTopicsRequest) (any, string) {
 			}
 		}
 	}
-	answer := createTopicsAnswer{Topics: []createTopicAnswer{}}
+	answer := topicsOf[createTopicAnswer]{Topics: []createTopicAnswer{}}
 	for _, t := range r.Topics {
 		item := createTopicAnswer{t.TopicID, m.checkCreate(t), none}
 		if item.Error == noError {
@@ -184,9 +180,8 @@ const (
 // UnmarshalJSON fills in the defaults and refuses a limit that is too large.
 func (r *listRequest) UnmarshalJSON(text []byte) error {
 	type plain listRequest
-	p := plain{Limit: defaultListLimit}
-	err := json.Unmarshal(text, &p)
-	*r = listRequest(p)
+	*r = listRequest{Limit: defaultListLimit}
+	err := json.Unmarshal(text, (*plain)(r))
 	if err == nil && r.Limit > maxListLimit {
 		return errRefused
 	}
@@ -231,7 +226,7 @@ func (t *topic) row() topicRow {
 	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt}
 }
 
-type describeRequest struct {
+type topicRef struct {
 	TopicID topicID `json:"topic_id"`
 	Name    string  `json:"topic_name"`
 }
@@ -242,7 +237,7 @@ type describeAnswer struct {
 	Logs []logInfo `json:"logs"`
 }
 
-func (m *Model) describeTopic(r describeRequest) (any, string) {
+func (m *Model) describeTopic(r topicRef) (any, string) {
 	if (r.TopicID == "") == (r.Name == "") {
 		return nil, invalidRequest
 	}

@@ -15,10 +15,6 @@ type trashRequest struct {
 	DryRun   bool      `json:"dry_run"`
 }
 
-type trashAnswer struct {
-	Topics []trashedTopic `json:"topics"`
-}
-
 type trashedTopic struct {
 	TopicID     topicID `json:"topic_id"`
 	LogsDeleted int     `json:"logs_deleted"`
@@ -26,7 +22,7 @@ type trashedTopic struct {
 }
 
 func (m *Model) trashTopics(r trashRequest) (any, string) {
-	answer := trashAnswer{[]trashedTopic{}}
+	answer := topicsOf[trashedTopic]{[]trashedTopic{}}
 	for _, id := range r.TopicIDs {
 		on := m
 		if r.DryRun {
@@ -81,17 +77,12 @@ func (m *Model) trash() []*topic {
 	return slices.DeleteFunc(all, func(t *topic) bool { return t.purgeAt == 0 })
 }
 
-type undeleteRequest struct {
-	TopicID topicID `json:"topic_id"`
-	Name    string  `json:"topic_name"`
-}
-
 type undeleteAnswer struct {
 	Error        string `json:"error"`
 	LogsRestored int    `json:"logs_restored"`
 }
 
-func (m *Model) undeleteTopic(r undeleteRequest) (any, string) {
+func (m *Model) undeleteTopic(r topicRef) (any, string) {
 	t := m.topics[r.TopicID]
 	if t == nil {
 		return undeleteAnswer{Error: "UNKNOWN_TOPIC_ID"}, ""
@@ -122,7 +113,7 @@ func (g *Gen) trashTopics(m *Model) any {
 }
 
 func (g *Gen) undeleteTopic(m *Model) any {
-	r := undeleteRequest{g.topicID(), pick(g, "", "", "", g.topicName(), g.topicName(), "no name")}
+	r := topicRef{g.topicID(), pick(g, "", "", "", g.topicName(), g.topicName(), "no name")}
 	if trash := m.trash(); len(trash) > 0 && !g.one(4) {
 		r.TopicID = pick(g, trash...).id
 	}

@@ -48,17 +48,13 @@ type deleteRecords struct {
 	Offset int64 `json:"offset"`
 }
 
-type deleteRecordsRequest struct {
-	Requests []deleteRecords `json:"requests"`
-}
-
 type deleteRecordsAnswer struct {
 	target
 	Error    string `json:"error"`
 	LogStart int64  `json:"log_start_offset"`
 }
 
-func (m *Model) deleteRecords(r deleteRecordsRequest) (any, string) {
+func (m *Model) deleteRecords(r requests[deleteRecords]) (any, string) {
 	return each(r.Requests, func(q deleteRecords) deleteRecordsAnswer {
 		l := m.log(q.target)
 		if l == nil {
@@ -247,7 +243,7 @@ func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 	window = slices.DeleteFunc(window, m.dropIfEmpty)
 	answer.Logs = before - len(window)
 	for _, at := range window {
-		l := m.topics[at.id].logs[at.partition]
+		l := m.topics[at.TopicID].logs[at.Partition]
 		n := len(l.batches)
 		if r.MaxBatches > 0 {
 			n = min(n, int(r.MaxBatches)-answer.Batches)
@@ -265,33 +261,24 @@ func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 }
 
 // deletedLogs returns the soft-deleted logs outside the trash, the one deleted first first.
-func (m *Model) deletedLogs() []logKey {
-	var found []logKey
-	for id, t := range m.topics {
-		if t.deletedAt != live && t.purgeAt == 0 {
-			for p := range t.logs {
-				found = append(found, logKey{id, p})
-			}
-		}
-	}
-	slices.SortFunc(found, func(a, b logKey) int {
-		return cmp.Or(
-			cmp.Compare(m.topics[a.id].finalAt, m.topics[b.id].finalAt),
-			cmp.Compare(a.id, b.id),
-			cmp.Compare(a.partition, b.partition))
+func (m *Model) deletedLogs() []target {
+	found := slices.DeleteFunc(m.allLogs(), func(at target) bool {
+		t := m.topics[at.TopicID]
+		return t.deletedAt == live || t.purgeAt != 0
 	})
+	slices.SortStableFunc(found, func(a, b target) int { return cmp.Compare(m.topics[a.TopicID].finalAt, m.topics[b.TopicID].finalAt) })
 	return found
 }
 
 // dropIfEmpty removes a soft-deleted log without batches, and its topic with the last log.
-func (m *Model) dropIfEmpty(at logKey) bool {
-	t := m.topics[at.id]
-	if len(t.logs[at.partition].batches) > 0 {
+func (m *Model) dropIfEmpty(at target) bool {
+	t := m.topics[at.TopicID]
+	if len(t.logs[at.Partition].batches) > 0 {
 		return false
 	}
-	delete(t.logs, at.partition)
+	delete(t.logs, at.Partition)
 	if len(t.logs) == 0 {
-		delete(m.topics, at.id)
+		delete(m.topics, at.TopicID)
 	}
 	return true
 }

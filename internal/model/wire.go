@@ -90,9 +90,9 @@ func (t target) compare(other target) int {
 	return cmp.Or(cmp.Compare(t.TopicID, other.TopicID), cmp.Compare(t.Partition, other.Partition))
 }
 
-// targets is the request of the reads that ask for logs.
-type targets struct {
-	Requests []target `json:"requests"`
+// requests is the request of most operations on logs.
+type requests[R any] struct {
+	Requests []R `json:"requests"`
 }
 
 // responses is the answer of the operations that take a list of requests.
@@ -102,11 +102,16 @@ type responses[A any] struct {
 
 // each answers the items of a request in order.
 func each[R, A any](requests []R, answer func(R) A) responses[A] {
-	answers := make([]A, 0, len(requests))
-	for _, r := range requests {
-		answers = append(answers, answer(r))
+	return responses[A]{mapped(requests, answer)}
+}
+
+// mapped is what f makes of each item, in order, and not nil.
+func mapped[T, U any](items []T, f func(T) U) []U {
+	made := make([]U, 0, len(items))
+	for _, item := range items {
+		made = append(made, f(item))
 	}
-	return responses[A]{answers}
+	return made
 }
 
 // capped says whether n things are as many as a cap allows, 0 being no cap.

@@ -1,39 +1,27 @@
 package network
 
 import (
+	"context"
 	"net"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
 )
 
 // gate is one direction of a link.
 type gate struct {
 	mu     sync.Mutex
-	opened chan struct{} // closed while the gate is open
+	opened chan struct{} // nil while the gate is open; closed when it opens
 	delay  time.Duration
 	rate   int       // bytes a second that pass on all connections together, 0: as many as come
 	taken  time.Time // until when the bytes that were let in keep a narrow gate busy
 }
 
-func newGate() *gate {
-	g := &gate{opened: make(chan struct{})}
-	close(g.opened)
-	return g
-}
-
-func (g *gate) isOpen() bool {
-	select {
-	case <-g.opened:
-		return true
-	default:
-		return false
-	}
-}
-
 func (g *gate) shut() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.isOpen() {
+	if g.opened == nil {
 		g.opened = make(chan struct{})
 	}
 }
@@ -43,8 +31,9 @@ func (g *gate) open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.delay, g.rate, g.taken = 0, 0, time.Time{}
-	if !g.isOpen() {
+	if g.opened != nil {
 		close(g.opened)
+		g.opened = nil
 	}
 }
 
@@ -87,44 +76,30 @@ func (g *gate) takes(n int) time.Duration {
 }
 
 // pass waits until the gate is open, and has let n bytes through; false when the connection is over
-// or the link closed before.
-func (g *gate) pass(n int, over, closed <-chan struct{}) bool {
+// before.
+func (g *gate) pass(ctx context.Context, n int) bool {
 	g.mu.Lock()
 	opened, delay := g.opened, g.delay+g.takes(n)
 	g.mu.Unlock()
-	if !await(opened, over, closed) {
-		return false
+	if opened != nil {
+		select {
+		case <-opened:
+		case <-ctx.Done():
+			return false
+		}
 	}
-	if delay == 0 {
-		return true
-	}
-	late := make(chan struct{})
-	timer := time.AfterFunc(delay, func() { close(late) })
-	defer timer.Stop()
-	return await(late, over, closed)
-}
-
-// await says whether the first one came before the others.
-func await(first, over, closed <-chan struct{}) bool {
-	select {
-	case <-first:
-		return true
-	case <-over:
-		return false
-	case <-closed:
-		return false
-	}
+	return delay == 0 || sleep.For(ctx, delay) == nil
 }
 
 // copyBytes is how much is let through at a time.
 const copyBytes = 32 << 10
 
 // copy copies until the source ends, and lets its end pass the gate like its bytes.
-func (g *gate) copy(to, from net.Conn, over, closed <-chan struct{}) {
+func (g *gate) copy(ctx context.Context, to, from net.Conn) {
 	buf := make([]byte, copyBytes)
 	for {
 		n, err := from.Read(buf[:g.atOnce()])
-		if !g.pass(n, over, closed) {
+		if !g.pass(ctx, n) {
 			return
 		}
 		if n > 0 {

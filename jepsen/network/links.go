@@ -6,6 +6,7 @@
 package network
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"sync"
@@ -37,7 +38,7 @@ func (l *Links) Between(from, to, addr string) (string, error) {
 		}
 		l.links[p] = k
 	}
-	return l.links[p].addr(), nil
+	return l.links[p].listener.Addr().String(), nil
 }
 
 // Cut holds up all that node from sends to node to, on connections of either's making,
@@ -61,10 +62,10 @@ func (l *Links) each(from, to string, fn func(*gate)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if k := l.links[pair{from, to}]; k != nil {
-		fn(k.there)
+		fn(&k.there)
 	}
 	if k := l.links[pair{to, from}]; k != nil {
-		fn(k.back)
+		fn(&k.back)
 	}
 }
 
@@ -91,8 +92,8 @@ func (l *Links) Close() {
 type link struct {
 	listener    net.Listener
 	target      string
-	there, back *gate // of what the one that connects sends, and of what it is sent
-	closed      chan struct{}
+	there, back gate               // of what the one that connects sends, and of what it is sent
+	end         context.CancelFunc // of its connections
 	done        sync.WaitGroup
 }
 
@@ -101,51 +102,39 @@ func newLink(target string) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &link{listener: l, target: target, there: newGate(), back: newGate(), closed: make(chan struct{})}
-	k.done.Go(k.accept)
+	ctx, end := context.WithCancel(context.Background())
+	k := &link{listener: l, target: target, end: end}
+	k.done.Go(func() { k.accept(ctx) })
 	return k, nil
 }
 
-func (k *link) addr() string { return k.listener.Addr().String() }
-
-func (k *link) accept() {
+func (k *link) accept(ctx context.Context) {
 	for {
 		conn, err := k.listener.Accept()
 		if err != nil {
 			return // it is closed
 		}
-		k.done.Go(func() { k.relay(conn) })
+		k.done.Go(func() { k.relay(ctx, conn) })
 	}
 }
 
 // relay connects to the target, and copies both ways until either ends. A target that
 // is down shows as a connection that ends at once.
-func (k *link) relay(near net.Conn) {
+func (k *link) relay(ctx context.Context, near net.Conn) {
 	defer near.Close()
 	far, err := net.Dial("tcp", k.target)
 	if err != nil {
 		return
 	}
 	defer far.Close()
-	over := make(chan struct{})
-	go func() {
-		select {
-		case <-k.closed:
-		case <-over:
-		}
-		near.Close()
-		far.Close()
-	}()
-	var copies sync.WaitGroup
-	var once sync.Once
-	end := func() { once.Do(func() { close(over) }) }
-	copies.Go(func() { k.there.copy(far, near, over, k.closed); end() })
-	copies.Go(func() { k.back.copy(near, far, over, k.closed); end() })
-	copies.Wait()
+	ctx, end := context.WithCancel(ctx)
+	k.done.Go(func() { k.there.copy(ctx, far, near); end() })
+	k.done.Go(func() { k.back.copy(ctx, near, far); end() })
+	<-ctx.Done()
 }
 
 func (k *link) close() {
-	close(k.closed)
+	k.end()
 	k.listener.Close() //nolint:errcheck // nobody needs it any more
 	k.done.Wait()
 }

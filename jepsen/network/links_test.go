@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/loopback"
 )
 
 // ends is a connection from node a to node b through a proxy.
@@ -114,7 +116,7 @@ func TestSlow(t *testing.T) {
 // A narrow gate lets so much through in a time, whichever connections it comes on, until it opens.
 func TestNarrowGate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate()
+		var g gate
 		require.Equal(t, copyBytes, g.atOnce())
 		require.Zero(t, g.takes(copyBytes))
 		g.narrow(1000)
@@ -143,9 +145,11 @@ func TestNarrow(t *testing.T) {
 func TestTargetIsDown(t *testing.T) {
 	l := New()
 	t.Cleanup(l.Close)
-	addr, err := l.Between("a", "b", "127.0.0.1:1")
+	down, err := loopback.FreeAddr()
 	require.NoError(t, err)
-	same, err := l.Between("a", "b", "127.0.0.1:1")
+	addr, err := l.Between("a", "b", down)
+	require.NoError(t, err)
+	same, err := l.Between("a", "b", down)
 	require.NoError(t, err)
 	require.Equal(t, addr, same)
 	c, err := net.Dial("tcp", addr)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/internal/overlay"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -19,14 +19,9 @@ import (
 func (r *running) binaryPath() string { return filepath.Join(r.dir, checker.BinaryFile) }
 
 // provide makes the binaries. Kinds of faults that they do not allow are left out.
-func (r *running) provide(ctx context.Context) error {
-	if err := cluster.Provide(ctx, r.binary, r.binaryPath(), "-tags", cluster.FaultsTag); err != nil {
-		return err
-	}
-	injects, err := cluster.HasFaults(r.binaryPath())
-	if err != nil {
-		return err
-	}
+func (r *running) provide(ctx context.Context) {
+	must.Do(cluster.Provide(ctx, r.binary, r.binaryPath(), "-tags", cluster.FaultsTag))
+	injects := must.Get(cluster.HasFaults(r.binaryPath()))
 	for _, name := range []string{nemesis.KindCut, nemesis.KindMix, nemesis.KindSlow, nemesis.KindClock, nemesis.KindBoot} {
 		if !injects {
 			r.leaveOut(name, "the binary was built without the tag "+cluster.FaultsTag)
@@ -36,32 +31,23 @@ func (r *running) provide(ctx context.Context) error {
 		r.leaveOut(nemesis.KindUpgrade, "nothing is known of the release after --cpnode")
 	}
 	if !r.has(nemesis.KindUpgrade) {
-		return nil
+		return
 	}
 	r.nemesis.Next = filepath.Join(r.dir, "next")
-	return provideNext(ctx, r.nemesis.Next)
+	provideNext(ctx, r.nemesis.Next)
 }
 
 // provideNext builds a release like this one of the next feature level.
-func provideNext(ctx context.Context, target string) error {
-	dir, err := os.MkdirTemp("", "next-")
-	if err != nil {
-		return err
-	}
+func provideNext(ctx context.Context, target string) {
+	dir := must.Get(os.MkdirTemp("", "next-"))
 	defer os.RemoveAll(dir)
-	root, err := cluster.ModuleRoot(ctx)
-	if err != nil {
-		return err
-	}
+	root := must.Get(cluster.ModuleRoot(ctx))
 	const line = "const FeatureLevel = %d\n"
-	path, err := overlay.Write(dir, "", overlay.Change{
+	path := must.Get(overlay.Write(dir, "", overlay.Change{
 		File: filepath.Join(root, "ops", "feature_level.go"),
 		Old:  fmt.Sprintf(line, ops.FeatureLevel), New: fmt.Sprintf(line, ops.FeatureLevel+1),
-	})
-	if err != nil {
-		return err
-	}
-	return cluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path)
+	}))
+	must.Do(cluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
 }
 
 // Pace of the workers. An object stays longer than a writer goes on trying to commit it:
@@ -73,42 +59,29 @@ var pace = []string{
 }
 
 // openStore gives the nodes a directory for objects, which their workers clean up.
-func (r *running) openStore() error {
+func (r *running) openStore() {
 	dir := filepath.Join(r.dir, checker.ObjectsDir)
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	store, err := objectstore.OpenDirectory(dir)
-	if err != nil {
-		return err
-	}
-	r.store = store
+	must.Do(os.Mkdir(dir, 0o700))
+	r.store = must.Get(objectstore.OpenDirectory(dir))
 	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace,
 		[]string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", dir})
-	return nil
 }
 
 // equip gives the cluster, which has not run yet, what its faults and clients need. What
 // that leaves behind is taken away by end, when no process is left.
-func (r *running) equip() (end func() error, err error) {
+func (r *running) equip() (end func() error) {
 	end = func() error { return nil }
 	if r.objects || r.kafka {
-		if err := r.openStore(); err != nil {
-			return end, err
-		}
+		r.openStore()
 	}
 	if r.kafka {
-		if err := r.openPorts(); err != nil {
-			return end, err
-		}
+		r.openPorts()
 	}
 	if r.has(nemesis.KindSlow) {
 		cluster.ReadLogs(r.cluster)
 	}
 	if r.has(nemesis.KindCut) || r.has(nemesis.KindMix) || r.has(nemesis.KindSlow) {
-		if err := cluster.Interpose(r.cluster); err != nil {
-			return end, err
-		}
+		must.Do(cluster.Interpose(r.cluster))
 	}
 	if r.has(nemesis.KindDisk) {
 		nodes := r.cluster.Nodes
@@ -119,10 +92,9 @@ func (r *running) equip() (end func() error, err error) {
 			r.nemesis.Disk, end = disk, disk.Close
 		}
 	}
-	if r.nemesis.Kinds = r.kinds; len(r.kinds) == 0 && (r.length > 0 || r.count > 0) {
-		return end, errors.New("no kind of fault is left")
-	}
-	return end, nil
+	r.nemesis.Kinds = r.kinds
+	must.Hold(len(r.kinds) > 0 || r.length == 0 && r.count == 0, "no kind of fault is left")
+	return end
 }
 
 func (r *running) has(name string) bool { return slices.Contains(nemesis.Names(r.kinds), name) }

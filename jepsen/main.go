@@ -10,8 +10,8 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 )
 
@@ -43,15 +44,13 @@ type options struct {
 // operationsPerSecond are recorded when it is not said how many in all.
 const operationsPerSecond = 50
 
-func start(ctx context.Context, args []string, out io.Writer) error {
-	o, err := parse(args)
-	if err == nil {
-		_, err = run(ctx, o, out)
-	}
+func start(ctx context.Context, args []string, out io.Writer) (err error) {
+	defer must.Catch(&err)
+	_, err = run(ctx, parse(args), out)
 	return err
 }
 
-func parse(args []string) (o options, err error) {
+func parse(args []string) (o options) {
 	flags := flag.NewFlagSet("jepsen", flag.ContinueOnError)
 	all, _ := nemesis.Select("all")
 	kinds := flags.String("faults", "kill,pause", "kinds of faults, or all: "+strings.Join(nemesis.Names(all), ", "))
@@ -64,31 +63,19 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.kafka, "kafka", true, "with producers, consumer groups and administrators that speak Kafka's protocol")
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "what chooses faults and operations; their times differ all the same")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run; built from this module when not given")
-	if err := flags.Parse(args); err != nil {
-		return o, err
-	}
-	if o.count < 0 || o.operations < 0 || o.length < 0 || o.nodes < 3 || o.nodes > 7 {
-		return o, errors.New("count, for and ops must be at least 0, nodes 3 to 7")
-	}
-	if o.kinds, err = nemesis.Select(*kinds); err != nil {
-		return o, err
-	}
-	o.dir, err = command.NewDir(flags)
-	return o, err
+	must.Do(flags.Parse(args))
+	must.Hold(o.count >= 0 && o.operations >= 0 && o.length >= 0 && o.nodes >= 3 && o.nodes <= 7, "count, for and ops must be at least 0, nodes 3 to 7")
+	o.kinds = must.Get(nemesis.Select(*kinds))
+	o.dir = must.Get(command.NewDir(flags))
+	return o
 }
 
 // duration is about how long the faults take.
 func (o *options) duration() time.Duration {
-	if o.length > 0 {
-		return o.length
-	}
-	return nemesis.Periods(max(1, o.count), o.kinds)
+	return cmp.Or(o.length, nemesis.Periods(max(1, o.count), o.kinds))
 }
 
 // recorded is how many operations are recorded at least.
 func (o *options) recorded() int {
-	if o.operations > 0 {
-		return o.operations
-	}
-	return max(1, int(o.duration().Seconds()*operationsPerSecond))
+	return cmp.Or(o.operations, max(1, int(o.duration().Seconds()*operationsPerSecond)))
 }

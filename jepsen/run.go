@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/jepsen/workload"
@@ -32,7 +33,7 @@ const pause = 100 * time.Millisecond
 // run records a run in its directory, and judges it.
 func run(ctx context.Context, o options, out io.Writer) (*checker.Report, error) {
 	r := &running{options: o, out: out}
-	if err := r.provide(ctx); err != nil {
+	if err := must.Try(func() { r.provide(ctx) }); err != nil {
 		return nil, err
 	}
 	return page.Judge(ctx, o.dir, o.seed, r.record(ctx), out)
@@ -54,36 +55,24 @@ type running struct {
 // record runs cluster, clients and faults, from the first start of the nodes until
 // they have stopped. No process is left.
 func (r *running) record(ctx context.Context) (err error) {
+	defer must.Catch(&err)
 	var ids []string
 	for i := range r.nodes {
 		ids = append(ids, string(rune('a'+i)))
 	}
-	if r.cluster, err = cluster.New(r.binaryPath(), r.dir, ids...); err != nil {
-		return err
-	}
+	r.cluster = must.Get(cluster.New(r.binaryPath(), r.dir, ids...))
 	r.cluster.Flags = cluster.Judged
-	end, err := r.equip()
-	if err != nil {
-		return err
-	}
+	end := r.equip()
 	defer func() {
 		r.cluster.Close()
 		err = errors.Join(err, end())
 	}()
 	fmt.Fprintf(r.out, "seed %d; %s of %v, %d operations, %d nodes under %s\n", r.seed, r.extent(), nemesis.Names(r.kinds), r.recorded(), r.nodes, r.dir)
-	if err := r.cluster.Start(ctx); err != nil {
-		return err
-	}
-	if r.recorder, err = history.Create(filepath.Join(r.dir, checker.HistoryFile)); err != nil {
-		return err
-	}
+	must.Do(r.cluster.Start(ctx))
+	r.recorder = must.Get(history.Create(filepath.Join(r.dir, checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	if err := r.work(ctx); err != nil {
-		return err
-	}
-	if err := r.closePorts(ctx); err != nil {
-		return err
-	}
+	r.work(ctx)
+	r.closePorts(ctx)
 	return r.cluster.StopAlike(ctx)
 }
 
@@ -97,7 +86,7 @@ func (r *running) extent() string {
 
 // work lets clients work through all faults, until enough is recorded, and then
 // reads everything from every node.
-func (r *running) work(ctx context.Context) error {
+func (r *running) work(ctx context.Context) {
 	config := workload.Config{Readers: workload.ReadersPerNode * r.nodes, Seed: r.seed, Operations: r.recorded(), Duration: r.duration(), Brokers: r.brokers, Pause: pause}
 	if r.has(nemesis.KindSlow) {
 		config.Command = r.binaryPath()
@@ -105,73 +94,57 @@ func (r *running) work(ctx context.Context) error {
 	if r.objects {
 		config.Owners, config.Keep, config.Objects = owners, keepFor, r.store
 	}
-	for _, n := range r.cluster.Nodes {
-		config.Nodes = append(config.Nodes, workload.Endpoint{ID: n.ID, URL: n.URL()})
-	}
-	load, err := workload.New(config, r.recorder)
-	if err != nil {
-		return err
-	}
+	config.Nodes = workload.Endpoints(r.cluster)
+	load := must.Get(workload.New(config, r.recorder))
 	defer load.Close()
-	if err := load.Create(ctx); err != nil {
-		return err
-	}
-	if _, err := r.cluster.Settle(ctx); err != nil {
-		return err
-	}
+	must.Do(load.Create(ctx))
+	must.Get(r.cluster.Settle(ctx))
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	load.Start(working)
-	if err = r.startKafka(working); err == nil {
-		err = r.disturb(ctx)
-	}
+	err := must.Try(func() {
+		if r.kafka {
+			r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(working))
+		}
+		r.disturb(ctx)
+	})
 	if err != nil {
 		giveUp() // nobody may answer any more
 	}
 	load.Stop()
-	if err = errors.Join(err, r.stopKafka(working)); err != nil {
-		return err
+	if r.clients != nil { // they wait until they have had what they were promised
+		err = errors.Join(err, r.clients.Stop(working))
 	}
-	return r.readAll(ctx, load)
+	must.Do(err)
+	r.readAll(ctx, load)
 }
 
 // readAll waits until the nodes have nothing left to do, and reads everything from each.
-func (r *running) readAll(ctx context.Context, load *workload.Workload) error {
+func (r *running) readAll(ctx context.Context, load *workload.Workload) {
 	if r.objects || r.kafka {
-		if err := errors.Join(load.AwaitQuiet(ctx), r.sweep(ctx)); err != nil {
-			return err
-		}
+		must.Do(errors.Join(load.AwaitQuiet(ctx), must.Try(func() { r.sweep(ctx) })))
 	}
-	index, err := r.cluster.Settle(ctx)
-	if err != nil {
-		return err
-	}
+	index := must.Get(r.cluster.Settle(ctx))
+	var err error // the judge gets all that can be read
 	if r.objects {
 		err = load.ListAll(ctx, index)
 	}
-	return errors.Join(err, load.ReadAll(ctx, index), r.readKafka(ctx, index))
+	must.Do(errors.Join(err, load.ReadAll(ctx, index), must.Try(func() { r.readKafka(ctx, index) })))
 }
 
 // disturb returns when all faults are done and enough operations recorded.
-func (r *running) disturb(ctx context.Context) error {
+func (r *running) disturb(ctx context.Context) {
 	n := &r.nemesis
 	n.Cluster, n.Random, n.Now = r.cluster, rand.New(rand.NewPCG(r.seed, nemesisStream)), r.recorder.Now
 	faults := filepath.Join(r.dir, checker.FaultsFile)
-	if err := os.WriteFile(faults, nil, 0o600); err != nil {
-		return err
-	}
-	err := n.Run(ctx, r.more, func(f nemesis.Fault) error {
+	must.Do(os.WriteFile(faults, nil, 0o600))
+	must.Do(n.Run(ctx, r.more, func(f nemesis.Fault) error {
 		r.report(f)
 		return nemesis.Append(faults, f)
-	})
-	for err == nil && r.recorder.Count() < r.recorded() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
+	}))
+	for r.recorder.Count() < r.recorded() {
+		must.Sleep(ctx, 10*time.Millisecond)
 	}
-	return err
 }
 
 // more says whether another fault is to come after so many.

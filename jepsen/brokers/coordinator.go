@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"net"
-	"strconv"
 	"sync"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 const (
@@ -29,34 +28,22 @@ const (
 
 // coordinator cuts brokers off that coordinate groups, and kills them. Clients reach them all the
 // time.
-func (r *running) coordinator(ctx context.Context) error {
-	if err := r.createTopic(ctx, history.Topic{Name: readTopic, Partitions: readPartitions}); err != nil {
-		return err
-	}
-	w, err := r.clients.Write(kafka.Writing{Name: "writer", Topic: readTopic, Every: franzGoInterval})
-	if err != nil {
-		return err
-	}
-	g, err := r.joinGroups(ctx)
-	if err != nil {
-		return err
-	}
+func (r *running) coordinator(ctx context.Context) {
+	r.createTopic(ctx, history.Topic{Name: readTopic, Partitions: readPartitions})
+	w := must.Get(r.clients.Write(kafka.Writing{Name: "writer", Topic: readTopic, Every: franzGoInterval}))
+	g := r.joinGroups(ctx)
 	watching, end := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { r.watchOffsets(watching, g.names) })
 	defer watch.Wait()
 	defer end()
 	for round := 0; round == 0 || r.more(); round++ {
-		if err := r.cutCoordinatorOff(ctx, g, g.names[round%len(g.names)]); err != nil {
-			return err
-		}
-		if err := r.killCoordinator(ctx, g, g.names[len(g.names)-1]); err != nil {
-			return err
-		}
+		r.cutCoordinatorOff(ctx, g, g.names[round%len(g.names)])
+		r.killCoordinator(ctx, g, g.names[len(g.names)-1])
 	}
 	end()
 	watch.Wait()
-	return errors.Join(patiently(ctx, w.Stop), g.leave(ctx))
+	must.Do(errors.Join(patiently(ctx, w.Stop), g.leave(ctx)))
 }
 
 // watchOffsets writes down where groups are. A read that fails says nothing.
@@ -71,60 +58,39 @@ func (r *running) watchOffsets(ctx context.Context, groups []string) {
 }
 
 // coordinatorOf is the node whose broker coordinates a group.
-func (r *running) coordinatorOf(ctx context.Context, group string) (at *cluster.Node, err error) {
-	admin, err := r.looker()
-	if err != nil {
-		return nil, err
-	}
+func (r *running) coordinatorOf(ctx context.Context, group string) (at *cluster.Node) {
+	admin := r.looker()
 	defer admin.Close()
-	return at, cluster.Eventually(ctx, "a coordinator of group "+group, func() (bool, error) {
+	must.Await(ctx, "a coordinator of group "+group, func() bool {
 		found := admin.FindGroupCoordinators(ctx, group)[group]
-		for _, n := range r.cluster.Nodes {
-			if found.Err == nil && net.JoinHostPort(found.Host, strconv.Itoa(int(found.Port))) == n.KafkaAddr {
-				at = n
-			}
-		}
-		return at != nil, ctx.Err()
+		at = r.nodeAt(found.Host, found.Port)
+		return found.Err == nil && at != nil
 	})
+	return at
 }
 
 // cutCoordinatorOff cuts the coordinator of a group off from the other nodes, though not from its
 // clients. Meanwhile the static members are started again.
-func (r *running) cutCoordinatorOff(ctx context.Context, g *groups, group string) error {
-	n, err := r.coordinatorOf(ctx, group)
-	if err != nil {
-		return err
-	}
+func (r *running) cutCoordinatorOff(ctx context.Context, g *groups, group string) {
+	n := r.coordinatorOf(ctx, group)
 	length := min(longestCut, max(leastCut, r.length/2))
-	return r.fault(ctx, "coordinator cut off", n, func() error {
+	r.fault(ctx, "coordinator cut off", n, func() {
 		defer r.cluster.Links.Heal()
 		cluster.CutOff(r.cluster, n, true, true)
 		until := time.Now().Add(length)
-		if err := sleep.For(ctx, r.between(length/3, length*2/3)); err != nil { // mostly when there is another one
-			return err
-		}
-		if err := g.restartStatic(ctx); err != nil {
-			return err
-		}
-		return sleep.For(ctx, time.Until(until))
+		must.Sleep(ctx, r.between(length/3, length*2/3)) // mostly when there is another one
+		g.restartStatic(ctx)
+		must.Sleep(ctx, time.Until(until))
 	})
 }
 
 // killCoordinator kills the coordinator of a group, whose members keep what they have.
-func (r *running) killCoordinator(ctx context.Context, g *groups, group string) error {
-	if err := g.awaitShared(ctx); err != nil {
-		return err
-	}
-	n, err := r.coordinatorOf(ctx, group)
-	if err != nil {
-		return err
-	}
+func (r *running) killCoordinator(ctx context.Context, g *groups, group string) {
+	g.awaitShared(ctx)
+	n := r.coordinatorOf(ctx, group)
 	before := g.moved()
-	if err := r.killFor(ctx, "coordinator killed", n, deadFor); err != nil {
-		return err
-	}
+	r.killFor(ctx, "coordinator killed", n, deadFor)
 	if moved := g.moved() - before; moved > 0 {
 		r.clients.Failed("group "+javaGroup, "the death of a coordinator moved partitions among its members")
 	}
-	return nil
 }

@@ -6,43 +6,35 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 )
 
 // fault does something to a node, and writes down when all nodes were ready again. Others may be
 // done meanwhile.
-func (r *running) fault(ctx context.Context, kind string, n *cluster.Node, do func() error) error {
+func (r *running) fault(ctx context.Context, kind string, n *cluster.Node, do func()) {
 	f := nemesis.Fault{Kind: kind, Nodes: []string{n.ID}}
-	if err := f.Take(ctx, r.cluster, r.recorder.Now, do); err != nil {
-		return err
-	}
-	return nemesis.Append(r.path(checker.FaultsFile), f)
+	must.Do(f.Take(ctx, r.cluster, r.recorder.Now, do))
+	must.Do(nemesis.Append(r.path(checker.FaultsFile), f))
 }
 
 // killFor kills a node, and starts it again after a while.
-func (r *running) killFor(ctx context.Context, kind string, n *cluster.Node, down time.Duration) error {
-	return r.fault(ctx, kind, n, func() error {
+func (r *running) killFor(ctx context.Context, kind string, n *cluster.Node, down time.Duration) {
+	r.fault(ctx, kind, n, func() {
 		n.Kill()
-		if err := sleep.For(ctx, down); err != nil {
-			return err
-		}
-		return n.Start()
+		must.Sleep(ctx, down)
+		must.Do(n.Start())
 	})
 }
 
 // slowWhile has a node slow at something while something else is done.
-func (r *running) slowWhile(ctx context.Context, kind string, n *cluster.Node, by cluster.Delays, do func() error) error {
-	return r.fault(ctx, kind, n, func() error {
-		if err := cluster.Delay(n, by); err != nil {
-			return err
-		}
-		if err := do(); err != nil {
-			return err
-		}
-		return cluster.Delay(n, cluster.Delays{})
+func (r *running) slowWhile(ctx context.Context, kind string, n *cluster.Node, by cluster.Delays, do func()) {
+	r.fault(ctx, kind, n, func() {
+		must.Do(cluster.Delay(n, by))
+		do()
+		must.Do(cluster.Delay(n, cluster.Delays{}))
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // foreign is a client in another language, which says what it does on its standard output. A line is
@@ -43,28 +44,19 @@ type foreign struct {
 }
 
 // startForeign starts a client, whose standard error goes to a file of its own.
-func (r *running) startForeign(name string, command *exec.Cmd) (*foreign, error) {
+func (r *running) startForeign(name string, command *exec.Cmd) *foreign {
 	f := &foreign{name: name, number: r.clients.Number(), run: r, ahead: time.Now().UnixNano() - r.recorder.Now(), process: command,
 		over: make(chan struct{}), underWay: map[string]*history.Record{}, next: map[string]int64{}}
-	errors, err := os.OpenFile(r.path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
+	errors := must.Get(os.OpenFile(r.path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 	defer errors.Close() //nolint:errcheck // the process has its own
 	command.Stderr = errors
-	if f.input, err = command.StdinPipe(); err != nil {
-		return nil, err
-	}
-	output, err := command.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := command.Start(); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
+	f.input = must.Get(command.StdinPipe())
+	output := must.Get(command.StdoutPipe())
+	err := command.Start()
+	must.Hold(err == nil, "%s: %w", name, err)
 	go f.listen(output)
 	r.foreigners = append(r.foreigners, f)
-	return f, nil
+	return f
 }
 
 // longestLine is enough for a poll of 500 records.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 const (
@@ -29,44 +29,33 @@ type groups struct {
 	franzGo []*kafka.Member
 }
 
-func (r *running) joinGroups(ctx context.Context) (*groups, error) {
+func (r *running) joinGroups(ctx context.Context) *groups {
 	g := &groups{run: r, names: []string{franzGoGroup}}
-	for i := range 2 {
-		m, err := g.joinFranzGo(i)
-		if err != nil {
-			return nil, err
-		}
-		g.franzGo = append(g.franzGo, m)
-	}
+	g.franzGo = []*kafka.Member{g.joinFranzGo(0), g.joinFranzGo(1)}
 	if r.runtimes.classpath != "" {
-		static, err := g.joinStatic()
-		if err != nil {
-			return nil, err
-		}
-		other, err := r.startForeign("java-dynamic", r.runtimes.java("Member", r.bootstrap()[1], readTopic, javaGroup, "java-dynamic"))
-		if err != nil {
-			return nil, err
-		}
+		static := g.joinStatic()
+		other := r.startForeign("java-dynamic", r.runtimes.java("Member", r.cluster.KafkaAddrs()[1], readTopic, javaGroup, "java-dynamic"))
 		g.java, g.names = []*foreign{static, other}, append(g.names, javaGroup)
 	}
-	return g, g.awaitShared(ctx)
+	g.awaitShared(ctx)
+	return g
 }
 
 // joinFranzGo starts a member, which is the static one if it is the first.
-func (g *groups) joinFranzGo(i int) (*kafka.Member, error) {
-	return g.run.clients.At(g.run.bootstrap()[i]).Join(kafka.Membership{
-		Group: franzGoGroup, Name: fmt.Sprint("franz-go-", i), Topic: readTopic, Static: i == 0, Session: franzGoSession})
+func (g *groups) joinFranzGo(i int) *kafka.Member {
+	return must.Get(g.run.clients.At(g.run.cluster.KafkaAddrs()[i]).Join(kafka.Membership{
+		Group: franzGoGroup, Name: fmt.Sprint("franz-go-", i), Topic: readTopic, Static: i == 0, Session: franzGoSession}))
 }
 
-func (g *groups) joinStatic() (*foreign, error) {
-	return g.run.startForeign(staticMember, g.run.runtimes.java("Member", g.run.bootstrap()[0], readTopic, javaGroup, staticMember, "static"))
+func (g *groups) joinStatic() *foreign {
+	return g.run.startForeign(staticMember, g.run.runtimes.java("Member", g.run.cluster.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
 }
 
 // awaitShared waits until each member of Java's group has its share for a while.
-func (g *groups) awaitShared(ctx context.Context) error {
+func (g *groups) awaitShared(ctx context.Context) {
 	const quiet = 3 * time.Second
 	moved, since := -1, time.Now()
-	return cluster.Eventually(ctx, "members to share the partitions", func() (bool, error) {
+	must.Await(ctx, "members to share the partitions", func() bool {
 		if now := g.moved(); now != moved {
 			moved, since = now, time.Now()
 		}
@@ -74,7 +63,7 @@ func (g *groups) awaitShared(ctx context.Context) error {
 		for _, m := range g.java {
 			owned += m.owns()
 		}
-		return len(g.java) == 0 || owned == readPartitions && time.Since(since) > quiet, nil
+		return len(g.java) == 0 || owned == readPartitions && time.Since(since) > quiet
 	})
 }
 
@@ -87,16 +76,13 @@ func (g *groups) moved() (times int) {
 }
 
 // restartStatic ends the static member of each group, and starts it again.
-func (g *groups) restartStatic(ctx context.Context) (err error) {
+func (g *groups) restartStatic(ctx context.Context) {
 	g.franzGo[0].Leave()
-	if g.franzGo[0], err = g.joinFranzGo(0); err != nil || len(g.java) == 0 {
-		return err
+	g.franzGo[0] = g.joinFranzGo(0)
+	if len(g.java) > 0 {
+		must.Do(patiently(ctx, g.java[0].Stop))
+		g.java[0] = g.joinStatic()
 	}
-	if err := patiently(ctx, g.java[0].Stop); err != nil {
-		return err
-	}
-	g.java[0], err = g.joinStatic()
-	return err
 }
 
 func (g *groups) leave(ctx context.Context) (err error) {

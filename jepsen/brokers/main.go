@@ -17,7 +17,6 @@ package main
 import (
 	"context"
 	"flag"
-	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -29,13 +28,14 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/command"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 func main() { command.Main("brokers", start) }
 
 // test works until r.more says that the time is over, and ends its clients.
 type test struct {
-	run     func(*running, context.Context) error
+	run     func(*running, context.Context)
 	flags   []string  // of the nodes
 	options []kgo.Opt // of franz-go, beyond its defaults
 }
@@ -59,27 +59,20 @@ type options struct {
 	binary string // of cpnode; empty: built from this module
 }
 
-func parse(args []string) (o options, err error) {
+func parse(args []string) (o options) {
 	names := strings.Join(slices.Sorted(maps.Keys(tests)), ", ")
 	flags := flag.NewFlagSet("brokers", flag.ContinueOnError)
 	flags.StringVar(&o.test, "test", "", "what to test: "+names)
 	flags.DurationVar(&o.length, "for", 10*time.Minute, "how long faults go on; each test takes at least one round of them")
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "what chooses nodes and times")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run, of a build with the tag faults; built from this module when not given")
-	if err := flags.Parse(args); err != nil {
-		return o, err
-	}
-	if tests[o.test].run == nil {
-		return o, fmt.Errorf("test must be one of %s", names)
-	}
-	o.dir, err = command.NewDir(flags)
-	return o, err
+	must.Do(flags.Parse(args))
+	must.Hold(tests[o.test].run != nil, "test must be one of %s", names)
+	o.dir = must.Get(command.NewDir(flags))
+	return o
 }
 
-func start(ctx context.Context, args []string, out io.Writer) error {
-	o, err := parse(args)
-	if err != nil {
-		return err
-	}
-	return run(ctx, o, out)
+func start(ctx context.Context, args []string, out io.Writer) (err error) {
+	defer must.Catch(&err)
+	return run(ctx, parse(args), out)
 }

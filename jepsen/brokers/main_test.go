@@ -55,7 +55,7 @@ func TestForeign(t *testing.T) {
 	require.NoError(t, err)
 	r := &running{options: options{dir: dir}, recorder: recorder, clients: kafka.New(recorder, nil)}
 	now := time.Now().UnixNano()
-	f, err := r.startForeign("shell", exec.Command("sh", "-c", fmt.Sprintf(`read topic
+	f := r.startForeign("shell", exec.Command("sh", "-c", fmt.Sprintf(`read topic
 echo "begin 1 %[1]d own $topic/0 {}"
 echo "begin 2 %[1]d produce $topic/1 {}"
 echo "ok 2 %[2]d {}"
@@ -63,7 +63,6 @@ echo "begin 3 %[1]d produce $topic/1 {}"
 echo "failed it is fenced"
 echo "ok 4 %[1]d {}"
 read end`, now, now+5)))
-	require.NoError(t, err)
 	f.Turn("orders")
 	require.Eventually(t, func() bool { return f.owns() == 1 && f.moved() == 1 }, time.Minute, time.Millisecond)
 	require.NoError(t, f.Stop(t.Context()))

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // vanishing are settings with which objects go while a state that is behind still names them, and
@@ -37,47 +37,37 @@ var followedTopics = []string{keptTopic, trimmedTopic, agedTopic}
 
 // objects has a follower's state 5 s behind, while records are merged, deleted and cleaned up and a topic
 // is made again and again. Readers change brokers all the time.
-func (r *running) objects(ctx context.Context) error {
-	return r.whileFollowed(ctx, []kafka.Writing{{Name: "writer", Every: 2 * franzGoInterval}}, r.fallBehind)
+func (r *running) objects(ctx context.Context) {
+	r.whileFollowed(ctx, []kafka.Writing{{Name: "writer", Every: 2 * franzGoInterval}}, r.fallBehind)
 }
 
 // whileFollowed does round after round of faults, while each topic has such writers, and readers.
-func (r *running) whileFollowed(ctx context.Context, writing []kafka.Writing, faults func(context.Context, *rebirths) error) error {
+func (r *running) whileFollowed(ctx context.Context, writing []kafka.Writing, faults func(context.Context, *rebirths)) {
 	var writers []*kafka.Writer
 	for _, name := range followedTopics {
 		topic := history.Topic{Name: name, Partitions: followedPartitions}
 		if name == agedTopic {
 			topic.RetentionMs = agedFor.Milliseconds()
 		}
-		if err := r.createTopic(ctx, topic); err != nil {
-			return err
-		}
+		r.createTopic(ctx, topic)
 		for _, what := range writing {
 			what.Name, what.Topic = what.Name+"-of-"+name, name
-			w, err := r.clients.Write(what)
-			if err != nil {
-				return err
-			}
-			writers = append(writers, w)
+			writers = append(writers, must.Get(r.clients.Write(what)))
 		}
 	}
-	readers, err := r.follow()
-	if err != nil {
-		return err
-	}
+	readers := r.follow()
 	b := &rebirths{run: r}
 	for round := 0; round == 0 || r.more(); round++ {
-		if err := faults(ctx, b); err != nil {
-			return err
-		}
+		faults(ctx, b)
 	}
+	var err error
 	for _, w := range writers {
 		err = errors.Join(err, patiently(ctx, w.Stop))
 	}
 	for _, reader := range readers {
-		err = errors.Join(err, r.awaitEnd(ctx, reader), patiently(ctx, reader.stop))
+		err = errors.Join(err, must.Try(func() { r.awaitEnd(ctx, reader) }), patiently(ctx, reader.stop))
 	}
-	return err
+	must.Do(err)
 }
 
 // reader reads the topics without a group.
@@ -88,93 +78,73 @@ type reader struct {
 }
 
 // follow starts a reader of each client that is installed.
-func (r *running) follow() (readers []reader, err error) {
-	var zones []string
-	for _, n := range r.cluster.Nodes {
-		zones = append(zones, n.ID)
-	}
+func (r *running) follow() (readers []reader) {
+	zones := cluster.IDs(r.cluster.Nodes)
 	f := r.clients.Follow(kafka.Following{Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays})
 	readers = append(readers, reader{"franz-go", f.Next, func(context.Context) error { f.Stop(); return nil }})
 	if r.runtimes.classpath != "" {
 		args := append([]string{r.bootstrapList(), strings.Join(followedTopics, ","), fmt.Sprint(followedPartitions)}, zones...)
-		j, err := r.startForeign("java", r.runtimes.java("Reader", args...))
-		if err != nil {
-			return nil, err
-		}
+		j := r.startForeign("java", r.runtimes.java("Reader", args...))
 		readers = append(readers, reader{"java", j.readUpTo, j.Stop})
 	}
-	return readers, nil
+	return readers
 }
 
 // fallBehind has a follower's state 5 s behind for a while.
-func (r *running) fallBehind(ctx context.Context, b *rebirths) error {
-	leader, err := r.cluster.Leader(ctx)
-	if err != nil {
-		return err
-	}
+func (r *running) fallBehind(ctx context.Context, b *rebirths) {
+	leader := must.Get(r.cluster.Leader(ctx))
 	late := r.any()
 	for late == leader {
 		late = r.any()
 	}
-	return r.slowWhile(ctx, "state 5 s behind", late, cluster.Delays{Apply: behind}, func() error {
+	r.slowWhile(ctx, "state 5 s behind", late, cluster.Delays{Apply: behind}, func() {
 		for i := range changesWhileBehind {
-			if err := sleep.For(ctx, r.between(0, 2*time.Second)); err != nil {
-				return err
-			}
-			change := r.trim
+			must.Sleep(ctx, r.between(0, 2*time.Second))
 			switch i % 4 {
 			case 1:
-				change = func(ctx context.Context) error { return r.readAfresh(ctx, late) }
+				r.readAfresh(ctx, late)
 			case 3:
-				change = b.again
-			}
-			if err := change(ctx); err != nil {
-				return err
+				b.again(ctx)
+			default:
+				r.trim(ctx)
 			}
 		}
-		return nil
 	})
 }
 
 // readAfresh reads everything at one broker, whose state names objects that are gone.
-func (r *running) readAfresh(ctx context.Context, at *cluster.Node) error {
+func (r *running) readAfresh(ctx context.Context, at *cluster.Node) {
 	f := r.clients.Follow(kafka.Following{Name: "new reader", Topics: followedTopics, Partitions: followedPartitions, Zones: []string{at.ID}, Stays: time.Hour})
 	defer f.Stop()
-	return r.awaitEnd(ctx, reader{name: f.Name, next: f.Next})
+	r.awaitEnd(ctx, reader{name: f.Name, next: f.Next})
 }
 
 // trim deletes some of the records of a partition.
-func (r *running) trim(ctx context.Context) error {
+func (r *running) trim(ctx context.Context) {
 	starts, ends, err := r.admin.Ends(ctx, trimmedTopic)
-	if err != nil {
-		return err
-	}
+	must.Do(err)
 	p := r.random.Int32N(followedPartitions)
-	return r.admin.DeleteRecords(ctx, trimmedTopic, p, starts[p]+r.random.Int64N(ends[p]-starts[p]+1))
+	must.Do(r.admin.DeleteRecords(ctx, trimmedTopic, p, starts[p]+r.random.Int64N(ends[p]-starts[p]+1)))
 }
 
 // awaitEnd waits until a reader has come to where the topics end now, but for what is deleted meanwhile.
-func (r *running) awaitEnd(ctx context.Context, of reader) error {
+func (r *running) awaitEnd(ctx context.Context, of reader) {
 	ends := map[string]map[int32]int64{}
 	for _, topic := range followedTopics {
 		var err error
-		if _, ends[topic], err = r.admin.Ends(ctx, topic); err != nil {
-			return err
-		}
+		_, ends[topic], err = r.admin.Ends(ctx, topic)
+		must.Do(err)
 	}
 	for _, topic := range followedTopics {
 		for p, end := range ends[topic] {
-			err := cluster.Eventually(ctx, fmt.Sprintf("%s to read %s/%d up to %d", of.name, topic, p, end), func() (bool, error) {
+			must.Await(ctx, fmt.Sprintf("%s to read %s/%d up to %d", of.name, topic, p, end), func() bool {
 				if of.next(topic, p) >= end {
-					return true, nil
+					return true
 				}
 				starts, _, err := r.admin.Ends(ctx, topic)
-				return starts[p] >= end, err
+				must.Do(err)
+				return starts[p] >= end
 			})
-			if err != nil {
-				return err
-			}
 		}
 	}
-	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
@@ -53,28 +54,17 @@ func (r *running) path(name string) string { return filepath.Join(r.dir, name) }
 
 // record runs the test, from the first start of the nodes until they have stopped. No process is left.
 func (r *running) record(ctx context.Context) (err error) {
-	if err := r.equip(); err != nil {
-		return err
-	}
+	defer must.Catch(&err)
+	r.equip()
 	defer r.cluster.Close()
-	if err := r.cluster.Start(ctx); err != nil {
-		return err
-	}
-	if r.control, err = r.cluster.Client(); err != nil {
-		return err
-	}
+	must.Do(r.cluster.Start(ctx))
+	r.control = must.Get(r.cluster.Client())
 	defer r.control.Close()
-	if r.recorder, err = history.Create(r.path(checker.HistoryFile)); err != nil {
-		return err
-	}
+	r.recorder = must.Get(history.Create(r.path(checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	if err := os.WriteFile(r.path(checker.FaultsFile), nil, 0o600); err != nil {
-		return err
-	}
-	r.clients = kafka.New(r.recorder, r.bootstrap(), tests[r.test].options...)
-	if r.admin, err = r.clients.Admin(); err != nil {
-		return err
-	}
+	must.Do(os.WriteFile(r.path(checker.FaultsFile), nil, 0o600))
+	r.clients = kafka.New(r.recorder, r.cluster.KafkaAddrs(), tests[r.test].options...)
+	r.admin = must.Get(r.clients.Admin())
 	defer r.admin.Close()
 	r.provideRuntimes(ctx)
 	defer func() {
@@ -82,85 +72,54 @@ func (r *running) record(ctx context.Context) (err error) {
 			f.kill()
 		}
 	}()
-	if err := tests[r.test].run(r, ctx); err != nil {
-		return err
-	}
-	if err := r.readAll(ctx); err != nil {
-		return err
-	}
-	return r.stop(ctx)
+	tests[r.test].run(r, ctx)
+	r.readAll(ctx)
+	r.stop(ctx)
+	return nil
 }
 
 // stop ends the nodes, whose files must be clean.
-func (r *running) stop(ctx context.Context) error {
-	if err := r.cluster.Stop(); err != nil {
-		return err
-	}
+func (r *running) stop(ctx context.Context) {
+	must.Do(r.cluster.Stop())
 	for _, n := range r.cluster.Nodes {
-		found, err := r.cluster.Check(ctx, n)
-		if err != nil {
-			return err
-		}
+		found := must.Get(r.cluster.Check(ctx, n))
 		if !found.Clean {
 			r.clients.Failed("node "+n.ID, "cpnode check finds damage")
 		}
 	}
-	return nil
 }
 
 // equip makes the nodes. Each is a broker in a zone of its own, and has the same directory for objects.
-func (r *running) equip() (err error) {
-	if r.cluster, err = cluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"); err != nil {
-		return err
-	}
+func (r *running) equip() {
+	r.cluster = must.Get(cluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"))
 	r.cluster.Flags = cluster.Judged
-	if err := cluster.Interpose(r.cluster); err != nil {
-		return err
-	}
+	must.Do(cluster.Interpose(r.cluster))
 	objects := r.path("records")
-	if err := os.Mkdir(objects, 0o700); err != nil {
-		return err
-	}
+	must.Do(os.Mkdir(objects, 0o700))
 	for _, n := range r.cluster.Nodes {
-		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
-			return err
-		}
+		n.KafkaAddr = must.Get(loopback.FreeAddr())
 		n.Flags = slices.Concat(n.Flags, []string{"--broker.rack", n.ID,
 			"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects}, tests[r.test].flags)
 	}
-	return nil
 }
 
-// bootstrap is the addresses of all brokers.
-func (r *running) bootstrap() (addrs []string) {
-	for _, n := range r.cluster.Nodes {
-		addrs = append(addrs, n.KafkaAddr)
-	}
-	return addrs
-}
-
-func (r *running) bootstrapList() string { return strings.Join(r.bootstrap(), ",") }
+func (r *running) bootstrapList() string { return strings.Join(r.cluster.KafkaAddrs(), ",") }
 
 // more says whether there is time for another round of faults.
 func (r *running) more() bool { return time.Duration(r.recorder.Now()) < r.length }
 
 // createTopic makes a topic that is read by everybody at the end.
-func (r *running) createTopic(ctx context.Context, topic history.Topic) error {
+func (r *running) createTopic(ctx context.Context, topic history.Topic) {
 	r.topics = append(r.topics, topic.Name)
-	return r.admin.EnsureTopic(ctx, topic)
+	must.Do(r.admin.EnsureTopic(ctx, topic))
 }
 
 // readAll reads what every broker has.
-func (r *running) readAll(ctx context.Context) error {
-	if _, err := r.cluster.Settle(ctx); err != nil {
-		return err
-	}
+func (r *running) readAll(ctx context.Context) {
+	must.Get(r.cluster.Settle(ctx))
 	for _, n := range r.cluster.Nodes {
 		for _, topic := range r.topics {
-			if err := r.clients.ReadAll(ctx, n.ID, n.KafkaAddr, topic); err != nil {
-				return err
-			}
+			must.Do(r.clients.ReadAll(ctx, n.ID, n.KafkaAddr, topic))
 		}
 	}
-	return nil
 }

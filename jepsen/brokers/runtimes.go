@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // runtimes start clients in other languages. What is not installed is empty.
@@ -21,45 +22,35 @@ type runtimes struct {
 // provideRuntimes installs the libraries as broker/clients does, and compiles what is to run. Without
 // a runtime the others go on.
 func (r *running) provideRuntimes(ctx context.Context) {
-	root, err := cluster.ModuleRoot(ctx)
-	if err == nil {
+	var root string
+	err := must.Try(func() {
+		root = must.Get(cluster.ModuleRoot(ctx))
 		r.runtimes.source = filepath.Join(root, "jepsen", "brokers")
-		r.runtimes.classpath, err = r.provideJava(ctx, root)
-	}
+		r.runtimes.classpath = r.provideJava(ctx, root)
+	})
 	if err != nil {
 		fmt.Fprintln(r.out, "no Java clients:", err)
 	}
-	if r.runtimes.python, err = libraries(ctx, root, "confluent-kafka"); err != nil {
+	if err := must.Try(func() { r.runtimes.python = libraries(ctx, root, "confluent-kafka") }); err != nil {
 		fmt.Fprintln(r.out, "no librdkafka:", err)
 	}
 }
 
 // libraries installs a client of broker/clients, and says where its libraries are.
-func libraries(ctx context.Context, root, client string) (string, error) {
+func libraries(ctx context.Context, root, client string) string {
 	command := exec.CommandContext(ctx, filepath.Join(root, "broker", "clients", "run"), "--home", client)
 	command.Stderr = os.Stderr
-	home, err := command.Output()
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(strings.TrimSpace(string(home)), "lib"), nil
+	home := must.Get(command.Output())
+	return filepath.Join(strings.TrimSpace(string(home)), "lib")
 }
 
-func (r *running) provideJava(ctx context.Context, root string) (classpath string, err error) {
-	lib, err := libraries(ctx, root, "java")
-	if err != nil {
-		return "", err
-	}
-	sources, err := filepath.Glob(filepath.Join(r.runtimes.source, "java", "*.java"))
-	if err != nil {
-		return "", err
-	}
+func (r *running) provideJava(ctx context.Context, root string) (classpath string) {
+	lib := libraries(ctx, root, "java")
+	sources := must.Get(filepath.Glob(filepath.Join(r.runtimes.source, "java", "*.java")))
 	classes := r.path("java")
 	out, err := exec.CommandContext(ctx, "javac", append([]string{"-cp", lib + "/*", "-d", classes}, sources...)...).CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("javac: %w: %s", err, out)
-	}
-	return classes + ":" + lib + "/*", nil
+	must.Hold(err == nil, "javac: %w: %s", err, out)
+	return classes + ":" + lib + "/*"
 }
 
 // java is a command that runs a class of the directory java. It is small and soon under way, since

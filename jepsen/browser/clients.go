@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // clients are the applications of a small shop. They work until their context ends.
@@ -36,13 +37,11 @@ var readers = []struct {
 	records      int
 }{{"analytics", "clicks", 10_000}, {"shipping", "orders", 10_000}, {"shipping", "orders", 10_000}, {"billing", "orders", 2}}
 
-func (c *clients) connect(options ...kgo.Opt) (*kgo.Client, error) {
+func (c *clients) connect(options ...kgo.Opt) *kgo.Client {
 	login := kgo.SASL(scram.Auth{User: "shop", Pass: c.password}.AsSha256Mechanism())
-	client, err := kgo.NewClient(append(options, login, kgo.SeedBrokers(c.brokers...), kgo.MetadataMinAge(beat))...)
-	if err == nil {
-		c.all = append(c.all, client)
-	}
-	return client, err
+	client := must.Get(kgo.NewClient(append(options, login, kgo.SeedBrokers(c.brokers...), kgo.MetadataMinAge(beat))...))
+	c.all = append(c.all, client)
+	return client
 }
 
 func (c *clients) close() {
@@ -52,35 +51,24 @@ func (c *clients) close() {
 	c.working.Wait()
 }
 
-func (c *clients) work(ctx context.Context) error {
-	producer, err := c.connect(kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	if err != nil {
-		return err
-	}
+func (c *clients) work(ctx context.Context) {
+	producer := c.connect(kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	admin := kadm.NewClient(producer)
 	for topic, records := range topics {
-		if _, err := admin.CreateTopic(ctx, 6, -1, nil, topic); err != nil {
-			return err
-		}
+		must.Get(admin.CreateTopic(ctx, 6, -1, nil, topic))
 		c.working.Go(func() { produce(ctx, producer, topic, records) })
 	}
 	for _, r := range readers {
-		consumer, err := c.connect(kgo.WithContext(ctx), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
-		if err != nil {
-			return err
-		}
+		consumer := c.connect(kgo.WithContext(ctx), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
 		c.working.Go(func() {
 			for sleep.For(ctx, beat) == nil {
 				consumer.PollRecords(ctx, r.records)
 			}
 		})
 	}
-	if _, err := admin.CreateTopic(ctx, 2, -1, nil, "old-carts"); err != nil {
-		return err
-	}
-	written := producer.ProduceSync(ctx, &kgo.Record{Topic: "old-carts", Value: []byte("socks")})
-	_, err = admin.DeleteTopic(ctx, "old-carts")
-	return errors.Join(written.FirstErr(), err)
+	must.Get(admin.CreateTopic(ctx, 2, -1, nil, "old-carts"))
+	must.Do(producer.ProduceSync(ctx, &kgo.Record{Topic: "old-carts", Value: []byte("socks")}).FirstErr())
+	must.Get(admin.DeleteTopic(ctx, "old-carts"))
 }
 
 // produce writes in waves, so that a chart has something to show.
@@ -95,21 +83,17 @@ func produce(ctx context.Context, producer *kgo.Client, topic string, records fl
 }
 
 // abandon has a group read one record, and leave.
-func (c *clients) abandon(ctx context.Context, group string) error {
+func (c *clients) abandon(ctx context.Context, group string) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
 	defer cancel()
-	consumer, err := c.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics("payments"), kgo.DisableAutoCommit())
-	if err != nil {
-		return err
-	}
-	return errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx))
+	consumer := c.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics("payments"), kgo.DisableAutoCommit())
+	must.Do(errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx)))
 }
 
 // grow adds 100,000 partitions.
-func (c *clients) grow(ctx context.Context) error {
-	client, err := c.connect()
-	for i := 0; i < 100 && err == nil; i++ {
-		_, err = kadm.NewClient(client).CreateTopic(ctx, 1000, -1, nil, fmt.Sprintf("tenant-%03d", i))
+func (c *clients) grow(ctx context.Context) {
+	admin := kadm.NewClient(c.connect())
+	for i := range 100 {
+		must.Get(admin.CreateTopic(ctx, 1000, -1, nil, fmt.Sprintf("tenant-%03d", i)))
 	}
-	return err
 }

@@ -13,78 +13,50 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
-func main() {
-	binary := flag.String("binary", "bin/cpnode", "the cpnode to run")
-	pictures := flag.String("pictures", "bin/page", "where the pictures go")
-	flag.Parse()
-	if err := run(*binary, *pictures); err != nil {
-		fmt.Fprintln(os.Stderr, "browser:", err)
-		os.Exit(1)
-	}
-}
+func main() { command.Main("browser", run) }
 
-func run(binary, pictures string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	dir, err := os.MkdirTemp("", "cpnode-page-")
-	if err != nil {
-		return err
-	}
-	s, err := newStage(binary, dir)
-	if err == nil {
-		err = tell(ctx, s, pictures)
-		stop()
-		s.close()
-	}
-	if err != nil {
+func run(ctx context.Context, args []string, _ io.Writer) (err error) {
+	defer must.Catch(&err)
+	flags := flag.NewFlagSet("browser", flag.ExitOnError)
+	binary := flags.String("binary", "bin/cpnode", "the cpnode to run")
+	pictures := flags.String("pictures", "bin/page", "where the pictures go")
+	must.Do(flags.Parse(args))
+	dir := must.Get(os.MkdirTemp("", "cpnode-page-"))
+	if err := must.Try(func() { tell(ctx, newStage(*binary, dir), *pictures) }); err != nil {
 		return fmt.Errorf("%w; the logs of the nodes are in %s", err, dir)
 	}
 	return os.RemoveAll(dir)
 }
 
-// tell runs the story, whose standard output is its cues.
-func tell(ctx context.Context, s *stage, pictures string) error {
-	root, err := cluster.ModuleRoot(ctx)
-	if err != nil {
-		return err
-	}
+// tell runs the story, whose standard output is its cues, and closes the stage.
+func tell(ctx context.Context, s *stage, pictures string) {
+	defer s.close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop() // the clients work until then
+	root := must.Get(cluster.ModuleRoot(ctx))
 	chromium, err := exec.LookPath("chromium")
-	if err != nil {
-		return fmt.Errorf("install Chromium: %w", err)
-	}
+	must.Hold(err == nil, "install Chromium: %w", err)
 	story := exec.CommandContext(ctx, "node", filepath.Join(root, "jepsen", "browser", "story.js"), chromium, pictures)
 	story.Stderr = os.Stderr
-	cues, outErr := story.StdoutPipe()
-	answers, inErr := story.StdinPipe()
-	if err := errors.Join(outErr, inErr); err != nil {
-		return err
-	}
-	if err := story.Start(); err != nil {
-		return err
-	}
-	return errors.Join(follow(ctx, s, cues, answers), answers.Close(), story.Wait())
+	cues, answers := must.Get(story.StdoutPipe()), must.Get(story.StdinPipe())
+	must.Do(story.Start())
+	must.Do(errors.Join(must.Try(func() { follow(ctx, s, cues, answers) }), answers.Close(), story.Wait()))
 }
 
 // follow answers each cue with a line of JSON.
-func follow(ctx context.Context, s *stage, cues io.Reader, answers io.Writer) error {
+func follow(ctx context.Context, s *stage, cues io.Reader, answers io.Writer) {
 	lines := bufio.NewScanner(cues)
 	for lines.Scan() {
 		cue, argument, _ := strings.Cut(lines.Text(), " ")
-		answer, err := s.act(ctx, cue, argument)
-		if err != nil {
-			return fmt.Errorf("%s: %w", cue, err)
-		}
-		if err := json.NewEncoder(answers).Encode(answer); err != nil {
-			return err
-		}
+		must.In(cue, func() { must.Do(json.NewEncoder(answers).Encode(s.act(ctx, cue, argument))) })
 	}
-	return lines.Err()
+	must.Do(lines.Err())
 }

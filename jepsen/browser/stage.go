@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // stage is the cluster that the story looks at.
@@ -16,22 +16,16 @@ type stage struct {
 	clients clients
 }
 
-func newStage(binary, dir string) (*stage, error) {
-	c, err := cluster.New(binary, dir, "n1", "n2", "n3")
-	if err != nil {
-		return nil, err
-	}
+func newStage(binary, dir string) *stage {
+	c := must.Get(cluster.New(binary, dir, "n1", "n2", "n3"))
 	objects := filepath.Join(dir, "objects")
 	c.Flags = append(c.Flags, "--object.store.type", "directory", "--object.store.directory", objects,
 		"--clock.settle.ms", "0", "--group.initial.rebalance.delay.ms", "0", "--merge.interval.ms", "5000", "--merge.min.age.ms", "5000")
-	s := &stage{cluster: c}
 	for _, n := range c.Nodes {
-		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
-			return nil, err
-		}
-		s.clients.brokers = append(s.clients.brokers, n.KafkaAddr)
+		n.KafkaAddr = must.Get(loopback.FreeAddr())
 	}
-	return s, os.Mkdir(objects, 0o700)
+	must.Do(os.Mkdir(objects, 0o700))
+	return &stage{cluster: c, clients: clients{brokers: c.KafkaAddrs()}}
 }
 
 func (s *stage) close() {
@@ -47,24 +41,26 @@ type node struct {
 	Binary string `json:"binary"`
 }
 
-func (s *stage) act(ctx context.Context, cue, argument string) (any, error) {
+func (s *stage) act(ctx context.Context, cue, argument string) any {
 	switch cue {
 	case "start":
 		var nodes []node
 		for _, n := range s.cluster.Nodes {
 			nodes = append(nodes, node{n.ID, n.URL(), n.Dir, n.Binary})
 		}
-		return nodes, s.cluster.Start(ctx)
+		must.Do(s.cluster.Start(ctx))
+		return nodes
 	case "kill":
 		s.cluster.Node(argument).Kill()
-		return nil, nil
 	case "work":
 		s.clients.password = argument
-		return nil, s.clients.work(ctx)
+		s.clients.work(ctx)
 	case "abandon":
-		return nil, s.clients.abandon(ctx, argument)
+		s.clients.abandon(ctx, argument)
 	case "grow":
-		return nil, s.clients.grow(ctx)
+		s.clients.grow(ctx)
+	default:
+		must.Fail("there is no such cue")
 	}
-	return nil, errors.New("there is no such cue")
+	return nil
 }

@@ -13,23 +13,19 @@ func checkBrokerEpochs(v *Verdict, records []*history.Record) error {
 		epoch int64
 	}
 	last := map[int32]registration{}
-	for i, r := range records {
-		if r.Group != history.GroupSwitch || r.Op != "register-broker" || r.Outcome != history.OK {
-			continue
+	return eachOf(records, history.GroupSwitch, func(line int, r *history.Record) error {
+		if r.Op != "register-broker" || r.Outcome != history.OK {
+			return nil
 		}
-		err := decoded(r, func(q *ops.RegisterBrokerRequest, a *ops.RegisterBrokerResponse) {
+		return decoded(r, func(q *ops.RegisterBrokerRequest, a *ops.RegisterBrokerResponse) {
 			if a.Error != ops.None {
 				return
 			}
 			before, known := last[q.BrokerID]
 			if known && a.BrokerEpoch <= before.epoch {
-				v.fail(CheckLeaders, []int{before.line, i + 1}, "broker %d: its epoch goes from %d to %d", q.BrokerID, before.epoch, a.BrokerEpoch)
+				v.fail(CheckLeaders, []int{before.line, line}, "broker %d: its epoch goes from %d to %d", q.BrokerID, before.epoch, a.BrokerEpoch)
 			}
-			last[q.BrokerID] = registration{i + 1, a.BrokerEpoch}
+			last[q.BrokerID] = registration{line, a.BrokerEpoch}
 		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	})
 }

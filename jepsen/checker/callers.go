@@ -145,16 +145,6 @@ func waits(records []*history.Record, faults []nemesis.Fault) map[string]map[str
 	return all
 }
 
-// heldUp is for how long the machine ran nobody.
-func heldUp(records []*history.Record) (all time.Duration) {
-	for _, r := range records {
-		if r.Op == history.HeldUp {
-			all += time.Duration(r.Return - r.Invoke)
-		}
-	}
-	return all
-}
-
 // printWaits writes a line for each kind of fault.
 func (s *Summary) printWaits(out io.Writer) error {
 	names := map[string]bool{}

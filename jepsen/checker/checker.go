@@ -54,16 +54,6 @@ type Report struct {
 	Doctored string
 }
 
-// explained are the errors of whole requests that only these faults explain.
-func explained(faults []nemesis.Fault) (codes []ops.Code) {
-	for _, f := range faults {
-		if strings.HasPrefix(f.Kind, nemesis.FullDisk) {
-			return []ops.Code{ops.StorageFull}
-		}
-	}
-	return nil
-}
-
 // Check judges the run in dir, whose nodes have stopped. Its error is a directory
 // that cannot be judged.
 func Check(ctx context.Context, dir string, config Config) (*Report, error) {
@@ -81,7 +71,9 @@ func Check(ctx context.Context, dir string, config Config) (*Report, error) {
 			return nil, err
 		}
 	}
-	config.Excused = append(config.Excused, explained(faults)...)
+	if slices.ContainsFunc(faults, func(f nemesis.Fault) bool { return strings.HasPrefix(f.Kind, nemesis.FullDisk) }) {
+		config.Excused = append(config.Excused, ops.StorageFull)
+	}
 	p, err := r.checkHistory(records, config, dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, HistoryFile), err)
@@ -89,11 +81,8 @@ func Check(ctx context.Context, dir string, config Config) (*Report, error) {
 	if err := checkCallers(&r.Verdict, records, faults); err != nil {
 		return nil, err
 	}
-	r.Summary = summarize(records, faults, len(p.names))
-	if len(p.nodes) > 0 {
-		return r, r.checkFiles(ctx, dir, p.nodes)
-	}
-	return r, nil
+	r.Summary = summarize(records, faults, len(p.logs))
+	return r, r.checkFiles(ctx, dir, p.nodes)
 }
 
 // CheckSoFar judges a history that goes on, read at a moment when no operation was
@@ -156,8 +145,7 @@ func (v *Verdict) checkAnswers(records []*history.Record, excused []ops.Code) (*
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range p.names {
-		l := p.logs[name]
+	for _, l := range p.inOrder {
 		for _, check := range []func(*Verdict){l.checkCommits, l.checkOffsets, l.checkFresh, l.checkMinIndex, l.checkIndex} {
 			check(v)
 		}
@@ -172,14 +160,14 @@ func (p *parsed) checkLinearizable(v *Verdict, config Config, dir string) error 
 	var mu sync.Mutex
 	var searches errgroup.Group
 	searches.SetLimit(config.Parallel)
-	for i, name := range p.names {
+	for i, l := range p.inOrder {
 		searches.Go(func() error {
 			path := ""
 			if dir != "" {
 				path = filepath.Join(dir, fmt.Sprintf("partition-%d.html", i))
 			}
 			var found Verdict
-			p.logs[name].checkLinearizable(&found, config.Budget, path)
+			l.checkLinearizable(&found, config.Budget, path)
 			mu.Lock()
 			defer mu.Unlock()
 			v.Violations, v.Unknown = append(v.Violations, found.Violations...), append(v.Unknown, found.Unknown...)

@@ -64,9 +64,7 @@ func (l *log) checkCommits(v *Verdict) {
 				v.fail(CheckRetries, []int{first.line, p.line}, "%s: %s is at offsets %d to %d and at %d to %d", l.name, c.id, first.base, first.last, p.base, p.last)
 				break
 			}
-			if key == "" {
-				key = p.key
-			}
+			key = cmp.Or(key, p.key)
 			if p.key != "" && p.key != key {
 				v.fail(CheckRetries, []int{first.line, p.line}, "%s: %s is in object %s and in %s", l.name, c.id, key, p.key)
 				break
@@ -139,22 +137,10 @@ func (l *log) checkOffsets(v *Verdict) {
 	}
 }
 
-// logOf is the log that each commit is for.
-func (p *parsed) logOf() map[*commit]*log {
-	of := map[*commit]*log{}
-	for _, l := range p.logs {
-		for _, c := range l.commits {
-			of[c] = l
-		}
-	}
-	return of
-}
-
 // checkWhole checks that the batches of one file took effect all, or none.
 func (p *parsed) checkWhole(v *Verdict) {
-	logOf := p.logOf()
 	missing := func(c *commit) bool {
-		_, mayBe := logOf[c].fillings[c]
+		_, mayBe := c.log.fillings[c]
 		return len(c.places()) == 0 && !mayBe
 	}
 	told := map[*commit]bool{} // by the first batch that is missing; retries are the same
@@ -164,7 +150,7 @@ func (p *parsed) checkWhole(v *Verdict) {
 		if there >= 0 && not >= 0 && !told[file[not]] {
 			a, b := file[there], file[not]
 			told[b] = true
-			v.fail(CheckWhole, append(a.lines(), a.places()[0].line), "%v took effect in %s, but not in %s", a.keys, logOf[a].name, logOf[b].name)
+			v.fail(CheckWhole, append(a.lines(), a.places()[0].line), "%v took effect in %s, but not in %s", a.keys, a.log.name, b.log.name)
 		}
 	}
 }

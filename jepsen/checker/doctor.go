@@ -39,7 +39,7 @@ var errNothingToDoctor = errors.New("the history has nothing that could be docto
 
 // loseCommit takes an acknowledged commit out of what the nodes hold at the end.
 func (p *parsed) loseCommit() (string, error) {
-	for _, l := range p.inOrder() {
+	for _, l := range p.inOrder {
 		for _, c := range l.commits {
 			a := c.acknowledged()
 			lost := 0
@@ -63,7 +63,7 @@ func (p *parsed) loseCommit() (string, error) {
 
 // giveOffsetTwice gives a commit the offsets of another one.
 func (p *parsed) giveOffsetTwice() (string, error) {
-	for _, l := range p.inOrder() {
+	for _, l := range p.inOrder {
 		var first *commit
 		for _, c := range l.commits {
 			switch {
@@ -85,7 +85,7 @@ func (p *parsed) giveOffsetTwice() (string, error) {
 // ageRead lets a linearizable read see the log as it was before the last commit that
 // had been acknowledged when it began.
 func (p *parsed) ageRead() (string, error) {
-	for _, l := range p.inOrder() {
+	for _, l := range p.inOrder {
 		for _, r := range l.reads {
 			if r.record.Stale || r.record.Final || r.record.Op != "get-log-info" {
 				continue
@@ -111,14 +111,6 @@ func (l *log) lastBefore(at int64) (last *attempt) {
 	return last
 }
 
-// inOrder are the logs by name.
-func (p *parsed) inOrder() (logs []*log) {
-	for _, name := range p.names {
-		logs = append(logs, p.logs[name])
-	}
-	return logs
-}
-
 // change changes the answer of a record, which was decoded before.
 func change[A any](r *history.Record, fn func(*A)) {
 	var answer A
@@ -126,9 +118,5 @@ func change[A any](r *history.Record, fn func(*A)) {
 		panic(err) // it was decoded before
 	}
 	fn(&answer)
-	data, err := json.Marshal(&answer)
-	if err != nil {
-		panic(err) // it is plain data
-	}
-	r.Response = data
+	r.Response = history.Encode(&answer)
 }

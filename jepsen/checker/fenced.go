@@ -8,7 +8,6 @@ import (
 
 // fenced is an attempt of a commit that was refused because its object key is fenced.
 type fenced struct {
-	line   int
 	record *history.Record
 	key    string
 	file   []*commit // its batches
@@ -18,11 +17,10 @@ type fenced struct {
 // earlier attempt may have committed the object, and that no batch may have been left in
 // it, so that the nodes deleted it. A late attempt is refused then.
 func (p *parsed) checkFenced(v *Verdict) {
-	logOf := p.logOf()
 	for _, f := range p.fenced {
 		for _, c := range f.file {
-			if !c.mayHaveBegun(f) || !c.mayBeElsewhere(f) && !logOf[c].mayHaveDeleted(c, f.record) {
-				v.fail(CheckAnswers, c.lines(), "%s was fenced, and its batch in %s was not deleted", f.key, logOf[c].name)
+			if !c.mayHaveBegun(f) || !c.mayBeElsewhere(f) && !c.log.mayHaveDeleted(c, f.record) {
+				v.fail(CheckAnswers, c.lines(), "%s was fenced, and its batch in %s was not deleted", f.key, c.log.name)
 				break
 			}
 		}

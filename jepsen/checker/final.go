@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/cpnode/cpnode/jepsen/history"
@@ -37,24 +38,21 @@ func (p *parsed) checkHeld(v *Verdict) {
 	if len(p.nodes) == 0 && p.shared {
 		v.unknown("no node was read at the end")
 	}
-	for _, name := range p.names {
-		l := p.logs[name]
+	for _, l := range p.inOrder {
 		var first *held
 		for _, node := range p.nodes {
 			h := l.held(node)
 			if h == nil {
-				v.unknown("%s was not read from node %s at the end", name, node)
+				v.unknown("%s was not read from node %s at the end", l.name, node)
 				continue
 			}
 			l.checkHoles(v, node, h)
 			l.checkAcknowledged(v, node, h)
 			l.checkLogStart(v, node, h)
-			if first == nil {
-				first = h
-			}
+			first = cmp.Or(first, h)
 			if h.start != first.start || h.end != first.end || !slices.Equal(h.batches, first.batches) {
 				v.fail(CheckReplicas, []int{first.line, h.line}, "%s: node %s holds %d batches, offsets %d to %d; node %s %d, offsets %d to %d, or others",
-					name, p.nodes[0], len(first.batches), first.start, first.end, node, len(h.batches), h.start, h.end)
+					l.name, p.nodes[0], len(first.batches), first.start, first.end, node, len(h.batches), h.start, h.end)
 			}
 		}
 	}

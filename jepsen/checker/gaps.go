@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -111,14 +112,10 @@ func (c *commit) begin() int64 {
 func reaches(records int64, commits []*commit) bool {
 	sums := map[int64]bool{0: true}
 	for _, c := range commits {
-		var more []int64
-		for sum := range sums {
+		for sum := range maps.Clone(sums) {
 			if sum+c.records <= records {
-				more = append(more, sum+c.records)
+				sums[sum+c.records] = true
 			}
-		}
-		for _, sum := range more {
-			sums[sum] = true
 		}
 	}
 	return sums[records]

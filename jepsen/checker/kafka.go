@@ -93,22 +93,16 @@ func CheckKafka(records []*history.Record) (*Verdict, error) {
 // checkKafka checks the operations of the group. Time and memory grow with the history alone.
 func checkKafka(v *Verdict, records []*history.Record) error {
 	k := &kafka{v: v, topics: map[string]*kafkaTopic{}, logs: map[string]*kafkaLog{}, nodes: map[string]bool{}}
-	for i, r := range records {
-		if r.Group != history.GroupKafka {
-			continue
-		}
-		if err := k.add(i+1, r); err != nil {
-			return fmt.Errorf("line %d: %w", i+1, err)
-		}
+	if err := eachOf(records, history.GroupKafka, k.add); err != nil {
+		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(k.logs)) {
-		l := k.logs[name]
+	for _, l := range byName(k.logs) {
 		k.checkReadEverywhere(l)
 		for _, check := range []func(*Verdict){l.checkFinals, l.checkAcknowledged, l.checkPolled, l.checkPlaces, l.checkGaps, l.checkStarts} {
 			check(v)
 		}
 		for _, group := range slices.Sorted(maps.Keys(l.groups)) {
-			l.groups[group].check(v, fmt.Sprintf("%s, group %s", name, group))
+			l.groups[group].check(v, fmt.Sprintf("%s, group %s", l.name, group))
 		}
 	}
 	return nil

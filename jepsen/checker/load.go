@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cpnode/cpnode/jepsen/history"
@@ -11,9 +12,8 @@ import (
 
 // parsed is a history by partition.
 type parsed struct {
-	records []*history.Record
 	logs    map[string]*log
-	names   []string // of logs, in order
+	inOrder []*log   // by name
 	shared  bool     // there were clients without a group
 	nodes   []string // that were read at the end, in order
 	files   [][]*commit
@@ -37,6 +37,7 @@ type log struct {
 // commit is one batch that a client wants in a log once, in all the attempts to get
 // it there. A file holds at most one batch of a log.
 type commit struct {
+	log           *log
 	id            string
 	keys          []string // of the objects that it was sent in
 	records, size int64
@@ -87,28 +88,43 @@ type found struct {
 // parse sorts a history by partition. Its error is a history that cannot be read;
 // answers that must not be are violations.
 func parse(records []*history.Record, excused []ops.Code, v *Verdict) (*parsed, error) {
-	p := &parsed{records: records, excused: excused, logs: map[string]*log{}}
-	for i, r := range records {
-		if err := p.add(i+1, r, v); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
-		}
+	p := &parsed{excused: excused, logs: map[string]*log{}}
+	if err := eachOf(records, "", func(line int, r *history.Record) error { return p.add(line, r, v) }); err != nil {
+		return nil, err
 	}
-	for name, l := range p.logs {
-		p.names = append(p.names, name)
+	p.inOrder = byName(p.logs)
+	for _, l := range p.inOrder {
 		l.link(v)
 		l.evidence = l.collectEvidence()
 		l.fillings = l.fill()
 	}
-	slices.Sort(p.names)
 	slices.Sort(p.nodes)
 	p.nodes = slices.Compact(p.nodes)
 	return p, nil
 }
 
-func (p *parsed) add(line int, r *history.Record, v *Verdict) error {
-	if r.Group != "" {
-		return nil // see checkGroups
+// eachOf calls add with the operations of a group, until one cannot be read.
+func eachOf(records []*history.Record, group string, add func(line int, r *history.Record) error) error {
+	for i, r := range records {
+		if r.Group != group {
+			continue
+		}
+		if err := add(i+1, r); err != nil {
+			return fmt.Errorf("line %d: %w", i+1, err)
+		}
 	}
+	return nil
+}
+
+// byName is the values in the order of their keys.
+func byName[V any](all map[string]V) (values []V) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		values = append(values, all[name])
+	}
+	return values
+}
+
+func (p *parsed) add(line int, r *history.Record, v *Verdict) error {
 	p.shared = true
 	if r.Op != "commit-file" || r.Error != ops.ObjectKeyFenced { // see checkFenced
 		v.checkError(line, r, p.excused)
@@ -165,7 +181,7 @@ func (p *parsed) addCommit(line int, r *history.Record, v *Verdict) error {
 		}
 		p.files = append(p.files, file)
 		if r.Error == ops.ObjectKeyFenced {
-			p.fenced = append(p.fenced, fenced{line, r, q.ObjectKey, file})
+			p.fenced = append(p.fenced, fenced{r, q.ObjectKey, file})
 		}
 	})
 }
@@ -179,7 +195,7 @@ func (l *log) commit(key string, b *ops.CommitBatch) *commit {
 	}
 	c := l.byID[id]
 	if c == nil {
-		c = &commit{id: id, records: b.LastOffset - b.BaseOffset + 1, size: b.ByteSize}
+		c = &commit{log: l, id: id, records: b.LastOffset - b.BaseOffset + 1, size: b.ByteSize}
 		l.byID[id], l.commits = c, append(l.commits, c)
 	}
 	if !slices.Contains(c.keys, key) {

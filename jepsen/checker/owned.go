@@ -50,13 +50,8 @@ type ownedBatch struct {
 // checkOwned checks the operations of the group in order, and returns what it learned.
 func checkOwned(v *Verdict, records []*history.Record, config Config) (*owned, error) {
 	o := &owned{v: v, config: config, topics: map[store.TopicID]*ownedTopic{}, fenced: map[string]int{}, sent: map[string]int64{}, finals: map[string]map[string]bool{}}
-	for i, r := range records {
-		if r.Group != history.GroupObjects {
-			continue
-		}
-		if err := o.add(i+1, r); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
-		}
+	if err := eachOf(records, history.GroupObjects, o.add); err != nil {
+		return nil, err
 	}
 	o.checkFinals()
 	return o, nil

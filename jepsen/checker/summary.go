@@ -41,7 +41,7 @@ type FaultFigures struct {
 }
 
 func summarize(records []*history.Record, faults []nemesis.Fault, partitions int) Summary {
-	s := Summary{Operations: map[string]map[history.Outcome]int{}, Faults: map[string]FaultFigures{}, Waits: waits(records, faults), HeldUp: heldUp(records), Partitions: partitions}
+	s := Summary{Operations: map[string]map[history.Outcome]int{}, Faults: map[string]FaultFigures{}, Waits: waits(records, faults), Partitions: partitions}
 	for _, r := range records {
 		name := nameOf(r)
 		if r.Group != "" {
@@ -51,6 +51,9 @@ func summarize(records []*history.Record, faults []nemesis.Fault, partitions int
 			s.Operations[name] = map[history.Outcome]int{}
 		}
 		s.Operations[name][r.Outcome]++
+		if r.Op == history.HeldUp {
+			s.HeldUp += time.Duration(r.Return - r.Invoke)
+		}
 		s.Length = max(s.Length, time.Duration(r.Return))
 	}
 	s.recovery(faults)

@@ -64,27 +64,17 @@ func checkSwitched(v *Verdict, records []*history.Record, config Config) error {
 		}
 		return all[name]
 	}
-	for i, r := range records {
-		if r.Group != history.GroupSwitch {
-			continue
-		}
-		v.checkError(i+1, r, config.Excused)
-		if err := errors.Join(addSwitched(of, i+1, r), addFlag(of, i+1, r), addOverride(of, i+1, r)); err != nil {
-			return fmt.Errorf("line %d: %w", i+1, err)
-		}
+	err := eachOf(records, history.GroupSwitch, func(line int, r *history.Record) error {
+		v.checkError(line, r, config.Excused)
+		return errors.Join(addSwitched(of, line, r), addFlag(of, line, r), addOverride(of, line, r))
+	})
+	if err != nil {
+		return err
 	}
-	for _, name := range sortedNames(all) {
-		all[name].check(v)
+	for _, s := range byName(all) {
+		s.check(v)
 	}
 	return checkBrokerEpochs(v, records)
-}
-
-func sortedNames(all map[string]*switched) (names []string) {
-	for name := range all {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }
 
 func addSwitched(of func(store.TopicID, int32) *switched, line int, r *history.Record) error {

@@ -16,9 +16,9 @@ type Verdict struct {
 
 // Violation is something that must never happen.
 type Violation struct {
-	Check string // its name, the same for all violations of a kind
-	Text  string
-	Lines []int // of the history
+	Check string `json:"check"` // its name, the same for all violations of a kind
+	Text  string `json:"text"`
+	Lines []int  `json:"lines"` // of the history
 }
 
 // Names of checks.

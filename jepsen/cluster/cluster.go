@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/network"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -64,11 +65,7 @@ func New(binary, dir string, ids ...string) (*Cluster, error) {
 
 // Peers is nodes as --peers takes them.
 func Peers(nodes ...*Node) string {
-	var all []string
-	for _, n := range nodes {
-		all = append(all, n.ID+"="+n.RaftAddr)
-	}
-	return strings.Join(all, ",")
+	return strings.Join(each(nodes, func(n *Node) string { return n.ID + "=" + n.RaftAddr }), ",")
 }
 
 // Add makes one more node, with addresses of its own; it does not run yet. Flags
@@ -89,7 +86,7 @@ func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
 // Drop takes a node out of those that are started, waited for and stopped together.
 // It is left as it is, until Close.
 func (c *Cluster) Drop(n *Node) {
-	c.Nodes = slices.DeleteFunc(c.Nodes, func(other *Node) bool { return other == n })
+	c.Nodes = c.Others(n)
 	c.dropped = append(c.dropped, n)
 }
 
@@ -154,10 +151,8 @@ func (c *Cluster) stopLeaderLast(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, n := range c.Nodes {
-		if n != leader {
-			err = errors.Join(err, n.Stop())
-		}
+	for _, n := range c.Others(leader) {
+		err = errors.Join(err, n.Stop())
 	}
 	return errors.Join(err, leader.Stop())
 }
@@ -209,11 +204,26 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
 func (c *Cluster) Release(binary string) error { return os.Rename(binary, c.binary) }
 
 // URLs are where the nodes answer.
-func (c *Cluster) URLs() (urls []string) {
-	for _, n := range c.Nodes {
-		urls = append(urls, n.URL())
+func (c *Cluster) URLs() []string { return each(c.Nodes, (*Node).URL) }
+
+// KafkaAddrs are where they serve Kafka's clients.
+func (c *Cluster) KafkaAddrs() []string {
+	return each(c.Nodes, func(n *Node) string { return n.KafkaAddr })
+}
+
+// IDs are those of nodes, in their order.
+func IDs(nodes []*Node) []string { return each(nodes, func(n *Node) string { return n.ID }) }
+
+func each(nodes []*Node, of func(*Node) string) (all []string) {
+	for _, n := range nodes {
+		all = append(all, of(n))
 	}
-	return urls
+	return all
+}
+
+// Others are all nodes but one.
+func (c *Cluster) Others(but *Node) []*Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == but })
 }
 
 // Client asks all nodes, and goes on to the next when one does not answer.
@@ -279,9 +289,7 @@ func Within(ctx context.Context, patience time.Duration, what string, ok func() 
 		if done, err := ok(); err != nil || done {
 			return err
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if sleep.For(ctx, pollInterval) != nil {
 			return context.Cause(ctx)
 		}
 	}

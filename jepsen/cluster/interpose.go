@@ -69,11 +69,11 @@ func Interpose(c *Cluster) error {
 
 // CutOff holds up what a node sends to all others, what it is sent, or both, until the links heal.
 func CutOff(c *Cluster, n *Node, sends, hears bool) {
-	for _, other := range c.Nodes {
-		if sends && other != n {
+	for _, other := range c.Others(n) {
+		if sends {
 			c.Links.Cut(n.ID, other.ID)
 		}
-		if hears && other != n {
+		if hears {
 			c.Links.Cut(other.ID, n.ID)
 		}
 	}
@@ -84,10 +84,7 @@ func CutOff(c *Cluster, n *Node, sends, hears bool) {
 func wire(c *Cluster) error {
 	for _, n := range c.Nodes {
 		var lines strings.Builder
-		for _, other := range c.Nodes {
-			if other == n {
-				continue
-			}
+		for _, other := range c.Others(n) {
 			proxy, err := c.Links.Between(n.ID, other.ID, other.RaftAddr)
 			if err != nil {
 				return err

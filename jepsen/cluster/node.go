@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -156,10 +157,7 @@ func (n *Node) ended() error {
 	if err != nil {
 		return err
 	}
-	how := n.err
-	if how == nil {
-		how = errors.New("exit status 0")
-	}
+	how := cmp.Or(n.err, errors.New("exit status 0"))
 	return fmt.Errorf("node %s ended: %w\n%s", n.ID, how, log[max(0, len(log)-keep):])
 }
 

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,10 +40,7 @@ func (r *Recorder) Add(record *Record) {
 	line, err := json.Marshal(record)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.err == nil {
-		r.err = err
-	}
-	if r.err == nil {
+	if r.err = cmp.Or(r.err, err); r.err == nil {
 		_, r.err = r.buf.Write(append(line, '\n'))
 	}
 	if record.Outcome != Refused && record.Group == "" {
@@ -75,16 +73,18 @@ func (r *Recorder) Close() error {
 }
 
 // Read reads a whole history; the operation of line n is at n-1.
-func Read(path string) ([]*Record, error) {
+func Read(path string) ([]*Record, error) { return ReadLines[*Record](path) }
+
+// ReadLines reads a file with one JSON value a line.
+func ReadLines[T any](path string) (records []T, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	var records []*Record
 	for d := json.NewDecoder(bufio.NewReader(f)); d.More(); {
-		r := &Record{}
-		if err := d.Decode(r); err != nil {
+		var r T
+		if err := d.Decode(&r); err != nil {
 			return nil, fmt.Errorf("%s: line %d: %w", path, len(records)+1, err)
 		}
 		records = append(records, r)

@@ -1,8 +1,8 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -46,8 +46,7 @@ func (a *Admin) CreateTopic(ctx context.Context, topic history.Topic) error {
 	return a.do(history.KafkaCreateTopic, nil, &topic, none{}, func() error {
 		configs := map[string]*string{}
 		if topic.RetentionMs > 0 {
-			ms := strconv.FormatInt(topic.RetentionMs, 10)
-			configs[retention] = &ms
+			configs[retention] = new(strconv.FormatInt(topic.RetentionMs, 10))
 		}
 		_, err := a.client.CreateTopic(ctx, topic.Partitions, -1, configs, topic.Name)
 		return err
@@ -56,14 +55,7 @@ func (a *Admin) CreateTopic(ctx context.Context, topic history.Topic) error {
 
 // EnsureTopic asks until the topic is there: an attempt without an answer may have made it.
 func (a *Admin) EnsureTopic(ctx context.Context, topic history.Topic) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return until(ctx, "topic "+topic.Name, func() (bool, error) {
-		asking, answered := context.WithTimeout(ctx, askFor)
-		defer answered()
-		err := a.CreateTopic(asking, topic)
-		return err == nil || errors.Is(err, kerr.TopicAlreadyExists), err
-	})
+	return insist(ctx, "topic "+topic.Name, kerr.TopicAlreadyExists, func(ctx context.Context) error { return a.CreateTopic(ctx, topic) })
 }
 
 // AlterTopic changes what is not 0: there are more partitions then, or another retention.
@@ -71,10 +63,7 @@ func (a *Admin) AlterTopic(ctx context.Context, topic history.Topic) error {
 	return a.do(history.KafkaAlterTopic, nil, &topic, none{}, func() error {
 		if topic.Partitions > 0 {
 			changed, err := a.client.UpdatePartitions(ctx, int(topic.Partitions), topic.Name)
-			if err == nil {
-				err = changed.Error()
-			}
-			if err != nil {
+			if err = cmp.Or(err, changed.Error()); err != nil {
 				return err
 			}
 		}
@@ -133,10 +122,7 @@ func (a *Admin) Ends(ctx context.Context, topic string) (starts, ends map[int32]
 // offsets is one offset of each partition.
 func offsets(ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (map[int32]int64, error) {
 	listed, err := list(ctx, topic)
-	if err == nil {
-		err = listed.Error()
-	}
-	if err != nil {
+	if err = cmp.Or(err, listed.Error()); err != nil {
 		return nil, err
 	}
 	all := map[int32]int64{}
@@ -148,23 +134,18 @@ func offsets(ctx context.Context, topic string, list func(context.Context, ...st
 
 // Commit sets where a group without members goes on reading the first partition of a topic.
 func (a *Admin) Commit(ctx context.Context, group, topic string, offset int64) error {
-	begin := a.clients.recorder.Now()
-	var offsets kadm.Offsets
-	offsets.AddOffset(topic, 0, offset, -1)
-	err := a.client.CommitAllOffsets(ctx, group, offsets)
-	a.clients.done(&history.Record{Client: a.id, Op: history.KafkaCommit, Logs: at(topic, 0), Invoke: begin},
-		&history.CommittedOffset{Group: group, Offset: offset}, none{}, err)
-	return err
+	return a.do(history.KafkaCommit, at(topic, 0), &history.CommittedOffset{Group: group, Offset: offset}, none{}, func() error {
+		var offsets kadm.Offsets
+		offsets.AddOffset(topic, 0, offset, -1)
+		return a.client.CommitAllOffsets(ctx, group, offsets)
+	})
 }
 
 // Committed writes down where a group goes on reading a topic.
 func (a *Admin) Committed(ctx context.Context, group, topic string) error {
 	begin := a.clients.recorder.Now()
 	committed, err := a.client.FetchOffsetsForTopics(ctx, group, topic)
-	if err == nil {
-		err = committed.Error()
-	}
-	if err != nil {
+	if err = cmp.Or(err, committed.Error()); err != nil {
 		return err
 	}
 	for p, o := range committed[topic] {

@@ -107,13 +107,8 @@ func (l *Load) failed(err error) {
 
 // retain has the records of one topic go by their time.
 func (l *Load) retain(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return until(ctx, "retention of "+brief, func() (bool, error) {
-		asking, answered := context.WithTimeout(ctx, askFor)
-		defer answered()
-		err := l.admin.AlterTopic(asking, history.Topic{Name: brief, RetentionMs: retainFor.Milliseconds()})
-		return err == nil, err
+	return insist(ctx, "retention of "+brief, nil, func(ctx context.Context) error {
+		return l.admin.AlterTopic(ctx, history.Topic{Name: brief, RetentionMs: retainFor.Milliseconds()})
 	})
 }
 
@@ -133,27 +128,18 @@ func (l *Load) sit(seat Membership) {
 	}
 }
 
-// change is an administrator. What has no answer is not repeated.
+// change is an administrator. What has no answer is not repeated: it is in the history.
 func (l *Load) change() {
-	ask := func(do func(context.Context) error) {
-		ctx, cancel := context.WithTimeout(l.working, askFor)
-		defer cancel()
-		_ = do(ctx) // it is in the history
-	}
 	for partitions := int32(firstParts); l.wait(changeEvery); {
-		ask(func(ctx context.Context) error {
-			if rand.IntN(20) == 0 && partitions < mostParts {
-				partitions++
-				return l.admin.AlterTopic(ctx, history.Topic{Name: lasting, Partitions: partitions})
-			}
-			starts, ends, err := l.admin.Ends(ctx, lasting)
-			if err != nil {
-				return err
-			}
+		ctx, cancel := context.WithTimeout(l.working, askFor)
+		if rand.IntN(20) == 0 && partitions < mostParts {
+			partitions++
+			_ = l.admin.AlterTopic(ctx, history.Topic{Name: lasting, Partitions: partitions})
+		} else if starts, ends, err := l.admin.Ends(ctx, lasting); err == nil {
 			p := rand.Int32N(int32(len(starts)))
-			below := starts[p] + rand.Int64N(ends[p]-starts[p]+1)
-			return l.admin.DeleteRecords(ctx, lasting, p, below)
-		})
+			_ = l.admin.DeleteRecords(ctx, lasting, p, starts[p]+rand.Int64N(ends[p]-starts[p]+1))
+		}
+		cancel()
 	}
 }
 
@@ -184,10 +170,7 @@ func (l *Load) pass() {
 		l.wait(passFor)
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		l.failed(w.Stop(ctx))
-		l.failed(until(ctx, topic.Name+" to be deleted", func() (bool, error) {
-			err := l.admin.DeleteTopic(ctx, topic.Name)
-			return err == nil || errors.Is(err, kerr.UnknownTopicOrPartition), err
-		}))
+		l.failed(insist(ctx, topic.Name+" to be deleted", kerr.UnknownTopicOrPartition, func(ctx context.Context) error { return l.admin.DeleteTopic(ctx, topic.Name) }))
 		cancel()
 	}
 }
@@ -239,6 +222,18 @@ func (l *Load) awaitGone(ctx context.Context) error {
 	return until(ctx, "the records of "+brief+" to go", func() (bool, error) {
 		starts, ends, err := l.admin.Ends(ctx, brief)
 		return err == nil && starts[0] == ends[0], err
+	})
+}
+
+// insist repeats a change until it succeeds, or fails with already: an attempt without an answer has made it.
+func insist(ctx context.Context, what string, already error, change func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return until(ctx, what, func() (bool, error) {
+		asking, answered := context.WithTimeout(ctx, askFor)
+		defer answered()
+		err := change(asking)
+		return err == nil || errors.Is(err, already), err
 	})
 }
 

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -53,9 +54,7 @@ type ownership struct {
 
 // Join starts a member.
 func (c *Clients) Join(what Membership) (*Member, error) {
-	if what.Session == 0 {
-		what.Session = librarySession
-	}
+	what.Session = cmp.Or(what.Session, librarySession)
 	m := &Member{Membership: what, clients: c, owned: map[int32]*ownership{}}
 	m.working, m.end = context.WithCancel(context.Background())
 	options := []kgo.Opt{

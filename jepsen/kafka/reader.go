@@ -10,43 +10,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // ReadAll writes down all that one broker gives of a topic, when nobody writes any more. Whichever
 // broker leads a partition, this one is asked: each serves them all.
 func (c *Clients) ReadAll(ctx context.Context, node, addr, topic string) error {
-	if err := c.readAll(ctx, node, addr, topic); err != nil {
+	if err := must.Try(func() { c.readAll(ctx, node, addr, topic) }); err != nil {
 		return fmt.Errorf("reading %s from broker %s: %w", topic, node, err)
 	}
 	return nil
 }
 
-func (c *Clients) readAll(ctx context.Context, node, addr, topic string) error {
+func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 	only := kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, addr)
 	})
 	client, id, err := c.client(only)
-	if err != nil {
-		return err
-	}
+	must.Do(err)
 	defer client.Close()
 	begin, admin := c.recorder.Now(), kadm.NewClient(client)
-	starts, err := offsets(ctx, topic, admin.ListStartOffsets)
-	if err != nil {
-		return err
-	}
-	ends, err := offsets(ctx, topic, admin.ListEndOffsets)
-	if err != nil {
-		return err
-	}
-	read, err := readTo(ctx, client, topic, starts, ends)
-	if err != nil {
-		return err
-	}
+	starts := must.Get(offsets(ctx, topic, admin.ListStartOffsets))
+	ends := must.Get(offsets(ctx, topic, admin.ListEndOffsets))
+	read := readTo(ctx, client, topic, starts, ends)
 	// What retention removed meanwhile is no part of it.
-	if starts, err = offsets(ctx, topic, admin.ListStartOffsets); err != nil {
-		return err
-	}
+	starts = must.Get(offsets(ctx, topic, admin.ListStartOffsets))
 	for p, start := range starts {
 		answer := &history.Polled{LogStart: start, Records: []history.KafkaRecord{}}
 		for _, r := range read[p] {
@@ -56,11 +44,10 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) error {
 		}
 		c.done(&history.Record{Client: id, Node: node, Op: history.KafkaReadAll, Logs: at(topic, p), Invoke: begin, Final: true}, none{}, answer, nil)
 	}
-	return nil
 }
 
 // readTo reads each partition from its start to its end, or to where retention has removed all.
-func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends map[int32]int64) (map[int32][]history.KafkaRecord, error) {
+func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends map[int32]int64) map[int32][]history.KafkaRecord {
 	from, read := map[int32]kgo.Offset{}, map[int32][]history.KafkaRecord{}
 	next := maps.Clone(starts)
 	for p := range ends {
@@ -75,7 +62,7 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 			}
 		}
 		if left == 0 {
-			return read, nil
+			return read
 		}
 		polling, cancel := context.WithTimeout(ctx, pollFor)
 		fetches := client.PollFetches(polling)
@@ -88,9 +75,7 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 			continue
 		}
 		starts, err := offsets(ctx, topic, kadm.NewClient(client).ListStartOffsets)
-		if err != nil {
-			return nil, fmt.Errorf("%d partitions are not read to their end: %w", left, err)
-		}
+		must.Hold(err == nil, "%d partitions are not read to their end: %w", left, err)
 		for p, start := range starts {
 			next[p] = max(next[p], start)
 		}

@@ -11,7 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/history"
 )
 
@@ -77,9 +79,7 @@ func (w *Writer) run() {
 		if !w.Plain {
 			records += rand.IntN(burst)
 		}
-		select {
-		case <-time.After(rand.N(2 * w.Every * time.Duration(records))):
-		case <-w.working.Done():
+		if sleep.For(w.working, rand.N(2*w.Every*time.Duration(records))) != nil {
 			return
 		}
 		for topic := *w.topic.Load(); topic != "" && records > 0; records-- {
@@ -137,9 +137,7 @@ type requestCounter struct{ atomic.Int64 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (c *requestCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if key == produceKey {
+	if key == kmsg.Produce.Int16() {
 		c.Add(1)
 	}
 }
-
-const produceKey = 0

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 const (
@@ -92,17 +93,15 @@ func (zeros) Read(p []byte) (int, error) {
 
 // fillDisk fills the disk of the node that has a small one, which now and then leads,
 // and frees it. The node goes on without a restart.
-func (n *Nemesis) fillDisk(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) fillDisk(ctx context.Context, f *Fault, leader *cluster.Node) {
 	victim := n.Disk.Node
 	if victim != leader && n.Random.IntN(2) == 0 {
-		if err := n.handOver(ctx, victim); err != nil {
-			return err
-		}
+		n.handOver(ctx, victim)
 		leader, f.Begin = victim, n.Now()
 	}
 	f.Kind, f.Nodes = FullDisk+" of "+role(victim, leader), []string{victim.ID}
 	if err := n.Disk.fill(); err != nil {
-		return errors.Join(err, n.Disk.free())
+		must.Do(errors.Join(err, n.Disk.free()))
 	}
-	return errors.Join(sleep.For(ctx, fullFor.choose(n.Random)), n.Disk.free())
+	must.Do(errors.Join(sleep.For(ctx, fullFor.choose(n.Random)), n.Disk.free()))
 }

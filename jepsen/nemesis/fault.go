@@ -3,9 +3,12 @@ package nemesis
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // Fault is one thing that was done to the cluster, and how long it took until all
@@ -22,10 +25,10 @@ type Fault struct {
 	Note  string   `json:"note,omitempty"`
 }
 
-// Take does what the fault is, and notes when it began and ended, and when all nodes were ready again.
-func (f *Fault) Take(ctx context.Context, c *cluster.Cluster, now func() int64, do func() error) error {
+// Take runs the scenario of the fault, and notes when it began and ended, and when all nodes were ready again.
+func (f *Fault) Take(ctx context.Context, c *cluster.Cluster, now func() int64, do func()) error {
 	f.Begin = now()
-	err := do()
+	err := must.Try(do)
 	f.End = now()
 	if err == nil {
 		err = c.AwaitReady(ctx)
@@ -36,34 +39,12 @@ func (f *Fault) Take(ctx context.Context, c *cluster.Cluster, now func() int64, 
 
 // Append adds a fault to a file, one JSON line each.
 func Append(path string, f Fault) error {
-	line, err := json.Marshal(f)
-	if err != nil {
-		return err
-	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	if _, err := file.Write(append(line, '\n')); err != nil {
-		_ = file.Close()
-		return err
-	}
-	return file.Close()
+	return errors.Join(json.NewEncoder(file).Encode(f), file.Close())
 }
 
 // Read reads such a file.
-func Read(path string) (faults []Fault, err error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close() //nolint:errcheck // it was only read
-	for d := json.NewDecoder(file); d.More(); {
-		var f Fault
-		if err := d.Decode(&f); err != nil {
-			return nil, err
-		}
-		faults = append(faults, f)
-	}
-	return faults, nil
-}
+func Read(path string) ([]Fault, error) { return history.ReadLines[Fault](path) }

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
@@ -11,7 +12,7 @@ import (
 // Kind is one kind of fault.
 type Kind struct {
 	Name string
-	do   func(n *Nemesis, ctx context.Context, f *Fault, leader *cluster.Node) error
+	do   func(n *Nemesis, ctx context.Context, f *Fault, leader *cluster.Node)
 }
 
 // Names of kinds that need more than processes and signals.
@@ -48,22 +49,13 @@ func Select(list string) (chosen []Kind, err error) {
 		return kinds, nil
 	}
 	for name := range strings.SplitSeq(list, ",") {
-		k, ok := kind(name)
-		if !ok {
+		i := slices.Index(Names(kinds), name)
+		if i < 0 {
 			return nil, fmt.Errorf("no kind of fault is called %q; there are %s", name, strings.Join(Names(kinds), ", "))
 		}
-		chosen = append(chosen, k)
+		chosen = append(chosen, kinds[i])
 	}
 	return chosen, nil
-}
-
-func kind(name string) (Kind, bool) {
-	for _, k := range kinds {
-		if k.Name == name {
-			return k, true
-		}
-	}
-	return Kind{}, false
 }
 
 // Names are those of kinds, in their order.

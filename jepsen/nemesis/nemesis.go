@@ -91,7 +91,7 @@ func (n *Nemesis) one(ctx context.Context, k Kind) (f Fault, err error) {
 	if err != nil {
 		return f, err
 	}
-	if err := f.Take(ctx, n.Cluster, n.Now, func() error { return k.do(n, ctx, &f, leader) }); err != nil {
+	if err := f.Take(ctx, n.Cluster, n.Now, func() { k.do(n, ctx, &f, leader) }); err != nil {
 		return f, err
 	}
 	return f, sleep.For(ctx, quietFor.choose(n.Random))

@@ -3,8 +3,8 @@ package nemesis
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // cuts are what can be wrong with a network, each until it heals.
@@ -36,33 +36,27 @@ var cuts = []struct {
 }
 
 // cut makes one cut, and heals it.
-func (n *Nemesis) cut(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) cut(ctx context.Context, f *Fault, leader *cluster.Node) {
 	n.breakLinks(f, leader)
-	err := sleep.For(ctx, cutFor.choose(n.Random))
-	n.Cluster.Links.Heal()
-	return err
+	defer n.Cluster.Links.Heal()
+	must.Sleep(ctx, cutFor.choose(n.Random))
 }
 
 func (n *Nemesis) breakLinks(f *Fault, leader *cluster.Node) {
 	c := cuts[n.Random.IntN(len(cuts))]
-	f.Kind = c.kind
-	for _, node := range c.make(n, leader, n.other(leader)) {
-		f.Nodes = append(f.Nodes, node.ID)
-	}
+	f.Kind, f.Nodes = c.kind, cluster.IDs(c.make(n, leader, n.other(leader)))
 }
 
 // mix kills, pauses or hands over while the network is cut.
-func (n *Nemesis) mix(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) mix(ctx context.Context, f *Fault, leader *cluster.Node) {
 	n.breakLinks(f, leader)
 	defer n.Cluster.Links.Heal()
-	if err := sleep.For(ctx, secondAfter.choose(n.Random)); err != nil {
-		return err
-	}
+	must.Sleep(ctx, secondAfter.choose(n.Random))
 	second := Fault{}
-	do := []func(*Nemesis, context.Context, *Fault, *cluster.Node) error{(*Nemesis).kill, (*Nemesis).pause}[n.Random.IntN(2)]
-	err := do(n, ctx, &second, leader)
+	do := []func(*Nemesis, context.Context, *Fault, *cluster.Node){(*Nemesis).kill, (*Nemesis).pause}[n.Random.IntN(2)]
+	err := must.Try(func() { do(n, ctx, &second, leader) })
 	f.Note, f.Kind, f.Nodes = f.Kind+", meanwhile "+second.Kind, "mix", append(f.Nodes, second.Nodes...)
-	return err
+	must.Do(err)
 }
 
 // cutOff cuts one node off from all others: what it sends, what it is sent, or both.
@@ -80,10 +74,8 @@ func (n *Nemesis) cutLink(a, b *cluster.Node) []*cluster.Node {
 // slowLinks slows every direction between any two nodes, each by another time.
 func (n *Nemesis) slowLinks() []*cluster.Node {
 	for _, from := range n.Cluster.Nodes {
-		for _, to := range n.Cluster.Nodes {
-			if from != to {
-				n.Cluster.Links.Slow(from.ID, to.ID, linkDelay.choose(n.Random))
-			}
+		for _, to := range n.Cluster.Others(from) {
+			n.Cluster.Links.Slow(from.ID, to.ID, linkDelay.choose(n.Random))
 		}
 	}
 	return n.Cluster.Nodes

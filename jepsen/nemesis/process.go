@@ -2,11 +2,10 @@ package nemesis
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 const (
@@ -17,133 +16,107 @@ const (
 )
 
 // act is something done to one node for a while; meanwhile is called in the middle.
-type act func(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func() error) error
+type act func(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func())
 
 // kill kills one node, mostly the leader, or all at once, and starts them again.
-func (n *Nemesis) kill(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) kill(ctx context.Context, f *Fault, leader *cluster.Node) {
 	if n.Random.Float64() < allChance {
-		return n.killAll(ctx, f)
+		n.killAll(ctx, f)
+		return
 	}
-	return n.hit(ctx, f, leader, "kill ", killFor, downFor)
+	n.hit(ctx, f, leader, "kill ", killFor, downFor)
 }
 
-func (n *Nemesis) killAll(ctx context.Context, f *Fault) error {
-	f.Kind = "kill all"
+func (n *Nemesis) killAll(ctx context.Context, f *Fault) {
+	f.Kind, f.Nodes = "kill all", cluster.IDs(n.Cluster.Nodes)
 	for _, node := range n.Cluster.Nodes {
-		f.Nodes = append(f.Nodes, node.ID)
 		node.Kill()
 	}
-	if err := sleep.For(ctx, downFor.choose(n.Random)); err != nil {
-		return err
-	}
-	var errs []error
+	must.Sleep(ctx, downFor.choose(n.Random))
 	for _, node := range n.Cluster.Nodes {
-		errs = append(errs, node.Start())
+		must.Do(node.Start())
 	}
-	return errors.Join(errs...)
 }
 
 // pause stops one node, mostly the leader, or all followers, for a while.
-func (n *Nemesis) pause(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) pause(ctx context.Context, f *Fault, leader *cluster.Node) {
 	if n.Random.Float64() < isolateChance {
-		return n.pauseFollowers(ctx, f, leader)
+		n.pauseFollowers(ctx, f, leader)
+		return
 	}
-	return n.hit(ctx, f, leader, "pause ", holdFor, pauseFor)
+	n.hit(ctx, f, leader, "pause ", holdFor, pauseFor)
 }
 
 // hit does something to one node, mostly the leader, and maybe pauses another one
 // meanwhile.
-func (n *Nemesis) hit(ctx context.Context, f *Fault, leader *cluster.Node, name string, do act, length bounds) error {
+func (n *Nemesis) hit(ctx context.Context, f *Fault, leader *cluster.Node, name string, do act, length bounds) {
 	victim := leader
 	if n.Random.Float64() < followerChance {
 		victim = n.other(leader)
 	}
 	f.Kind, f.Nodes = name+role(victim, leader), []string{victim.ID}
-	meanwhile := func() error { return nil }
+	meanwhile := func() {}
 	if n.Random.Float64() < secondChance {
 		second := n.other(victim)
 		f.Kind, f.Nodes = f.Kind+", pause another", append(f.Nodes, second.ID)
-		meanwhile = func() error { return n.second(ctx, second) }
+		meanwhile = func() { n.second(ctx, second) }
 	}
-	return do(ctx, victim, length.choose(n.Random), meanwhile)
+	do(ctx, victim, length.choose(n.Random), meanwhile)
 }
 
 // pauseFollowers pauses all but the leader for longer than it goes on without them:
 // what it logged alone meanwhile has an effect after all when it is elected again.
-func (n *Nemesis) pauseFollowers(ctx context.Context, f *Fault, leader *cluster.Node) error {
-	f.Kind = "pause all followers"
-	var errs []error
-	for _, node := range n.Cluster.Nodes {
-		if node != leader {
-			f.Nodes = append(f.Nodes, node.ID)
-			errs = append(errs, node.Pause())
-		}
+func (n *Nemesis) pauseFollowers(ctx context.Context, f *Fault, leader *cluster.Node) {
+	followers := n.Cluster.Others(leader)
+	f.Kind, f.Nodes = "pause all followers", cluster.IDs(followers)
+	for _, node := range followers {
+		must.Do(node.Pause())
 	}
-	errs = append(errs, sleep.For(ctx, isolateFor.choose(n.Random)))
-	for _, id := range f.Nodes {
-		errs = append(errs, n.Cluster.Node(id).Resume())
+	must.Sleep(ctx, isolateFor.choose(n.Random))
+	for _, node := range followers {
+		must.Do(node.Resume())
 	}
-	return errors.Join(errs...)
 }
 
 // killFor is an act: the node is down for so long.
-func killFor(ctx context.Context, node *cluster.Node, down time.Duration, meanwhile func() error) error {
+func killFor(ctx context.Context, node *cluster.Node, down time.Duration, meanwhile func()) {
 	node.Kill()
-	if err := meanwhile(); err != nil {
-		return err
-	}
-	if err := sleep.For(ctx, down); err != nil {
-		return err
-	}
-	return node.Start()
+	meanwhile()
+	must.Sleep(ctx, down)
+	must.Do(node.Start())
 }
 
 // holdFor is an act: the node does nothing for so long.
-func holdFor(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func() error) error {
-	if err := node.Pause(); err != nil {
-		return err
-	}
-	if err := meanwhile(); err != nil {
-		return err
-	}
-	if err := sleep.For(ctx, length); err != nil {
-		return err
-	}
-	return node.Resume()
+func holdFor(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func()) {
+	must.Do(node.Pause())
+	meanwhile()
+	must.Sleep(ctx, length)
+	must.Do(node.Resume())
 }
 
 // second pauses another node for a moment, a moment later.
-func (n *Nemesis) second(ctx context.Context, node *cluster.Node) error {
-	if err := sleep.For(ctx, secondAfter.choose(n.Random)); err != nil {
-		return err
-	}
-	return holdFor(ctx, node, secondPauseFor.choose(n.Random), func() error { return nil })
+func (n *Nemesis) second(ctx context.Context, node *cluster.Node) {
+	must.Sleep(ctx, secondAfter.choose(n.Random))
+	holdFor(ctx, node, secondPauseFor.choose(n.Random), func() {})
 }
 
 // restartAll stops and starts one node after the other, the leader when its turn comes,
 // each when the one before is ready: what an operator does for a new configuration.
-func (n *Nemesis) restartAll(ctx context.Context, f *Fault, _ *cluster.Node) error {
+func (n *Nemesis) restartAll(ctx context.Context, f *Fault, _ *cluster.Node) {
 	f.Kind = "rolling restart"
-	return n.rollOver(ctx, f)
+	n.rollOver(ctx, f)
 }
 
-func (n *Nemesis) rollOver(ctx context.Context, f *Fault) error {
+func (n *Nemesis) rollOver(ctx context.Context, f *Fault) {
 	for _, node := range n.Cluster.Nodes {
 		f.Nodes = append(f.Nodes, node.ID)
-		if err := restart(ctx, node); err != nil {
-			return err
-		}
+		restart(ctx, node)
 	}
-	return nil
 }
 
 // restart ends a node as an operator does, and waits until it is back.
-func restart(ctx context.Context, node *cluster.Node) error {
-	if err := node.Stop(); err != nil {
-		return err
-	}
-	if err := node.Start(); err != nil {
-		return err
-	}
-	return node.AwaitReady(ctx)
+func restart(ctx context.Context, node *cluster.Node) {
+	must.Do(node.Stop())
+	must.Do(node.Start())
+	must.Do(node.AwaitReady(ctx))
 }

@@ -2,13 +2,12 @@ package nemesis
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 const (
@@ -21,59 +20,52 @@ const (
 // slows are parts that stand still or are slow while a majority is whole. They take turns.
 var slows = []struct {
 	kind string
-	do   func(n *Nemesis, ctx context.Context, f *Fault, leader, other *cluster.Node) error
+	do   func(n *Nemesis, ctx context.Context, f *Fault, leader, other *cluster.Node)
 }{
-	{"frozen leader", func(_ *Nemesis, ctx context.Context, f *Fault, leader, _ *cluster.Node) error {
-		return freeze(ctx, f, leader)
+	{"frozen leader", func(_ *Nemesis, ctx context.Context, f *Fault, leader, _ *cluster.Node) {
+		freeze(ctx, f, leader)
 	}},
 	{"unread log of the leader", (*Nemesis).leaveUnread},
-	{"frozen follower", func(_ *Nemesis, ctx context.Context, f *Fault, _, other *cluster.Node) error {
-		return freeze(ctx, f, other)
+	{"frozen follower", func(_ *Nemesis, ctx context.Context, f *Fault, _, other *cluster.Node) {
+		freeze(ctx, f, other)
 	}},
 	{"narrow link to a follower", (*Nemesis).narrow},
 }
 
 // slow has one part be slow. Who uses the others must hardly notice.
-func (n *Nemesis) slow(ctx context.Context, f *Fault, leader *cluster.Node) error {
+func (n *Nemesis) slow(ctx context.Context, f *Fault, leader *cluster.Node) {
 	s := slows[n.slowed%len(slows)]
 	n.slowed++
 	f.Kind, f.Whole = s.kind, true
-	return s.do(n, ctx, f, leader, n.other(leader))
+	s.do(n, ctx, f, leader, n.other(leader))
 }
 
-func freeze(ctx context.Context, f *Fault, victim *cluster.Node) error {
+func freeze(ctx context.Context, f *Fault, victim *cluster.Node) {
 	f.Nodes, f.Away = []string{victim.ID}, []string{victim.ID}
-	return holdFor(ctx, victim, frozenFor, func() error { return nil })
+	holdFor(ctx, victim, frozenFor, func() {})
 }
 
 // leaveUnread has nobody read what the leader says, and gives it something to say.
-func (n *Nemesis) leaveUnread(ctx context.Context, f *Fault, leader, other *cluster.Node) error {
+func (n *Nemesis) leaveUnread(ctx context.Context, f *Fault, leader, other *cluster.Node) {
 	f.Nodes, f.Away = []string{leader.ID, other.ID}, []string{other.ID}
 	defer cluster.Unread(leader)()
-	if err := other.Stop(); err != nil {
-		return err
-	}
-	return errors.Join(other.Start(), sleep.For(ctx, slowFor))
+	must.Do(other.Stop())
+	must.Do(other.Start())
+	must.Sleep(ctx, slowFor)
 }
 
 // narrow has a follower fall behind, whom the leader still hears.
-func (n *Nemesis) narrow(ctx context.Context, f *Fault, leader, other *cluster.Node) error {
+func (n *Nemesis) narrow(ctx context.Context, f *Fault, leader, other *cluster.Node) {
 	f.Nodes = []string{leader.ID, other.ID}
 	n.Cluster.Links.Narrow(leader.ID, other.ID, narrowRate)
 	defer n.Cluster.Links.Heal()
-	if err := sleep.For(ctx, slowFor); err != nil {
-		return err
-	}
-	return n.admin(ctx, "the cluster's status", func(ctx context.Context, c *api.Client) error {
-		s, err := c.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-		if err != nil {
-			return err
-		}
+	must.Sleep(ctx, slowFor)
+	n.admin(ctx, "the cluster's status", func(c *api.Client) {
+		s := status(ctx, c)
 		ends := map[string]int64{}
 		for _, m := range s.Members {
 			ends[m.NodeID] = m.LastIndex
 		}
 		f.Note = fmt.Sprintf("%d entries behind", ends[s.LeaderID]-ends[other.ID])
-		return nil
 	})
 }

@@ -50,14 +50,8 @@ func Write(dir string, seed uint64, r *checker.Report) (path string, err error) 
 	d := newDocument(seed, r)
 	var text, html strings.Builder
 	fmt.Fprintf(&text, "seed %d\n", seed)
-	if err := r.Print(&text); err != nil {
-		return "", err
-	}
 	asJSON, err := json.MarshalIndent(d, "", "  ")
-	if err != nil {
-		return "", err
-	}
-	if err := layout.Execute(&html, view{d, r, draw(r)}); err != nil {
+	if err := errors.Join(err, r.Print(&text), layout.Execute(&html, view{d, r, draw(r)})); err != nil {
 		return "", err
 	}
 	path = filepath.Join(dir, PageFile)
@@ -85,7 +79,7 @@ type document struct {
 	Recovery        int64                   `json:"recovery_median_ms"`
 	LongestRecovery int64                   `json:"recovery_longest_ms"`
 	Expired         int                     `json:"expired_batches"`
-	Violations      []violation             `json:"violations"`
+	Violations      []checker.Violation     `json:"violations"`
 	Unknown         []string                `json:"unknown"`
 }
 
@@ -100,28 +94,19 @@ type faultFigures struct {
 	WriteGap int64 `json:"longest_write_gap_ms"`
 }
 
-type violation struct {
-	Check string `json:"check"`
-	Text  string `json:"text"`
-	Lines []int  `json:"lines"`
-}
-
 func newDocument(seed uint64, r *checker.Report) *document {
 	s := &r.Summary
 	d := &document{
 		OK: r.OK(), Verdict: r.Word(), Seed: seed, Length: s.Length.Milliseconds(), Partitions: s.Partitions, Total: len(r.Records),
 		Operations: map[string]outcomes{}, FaultsTotal: len(r.Faults), Faults: map[string]faultFigures{}, WriteGap: s.WriteGap.Milliseconds(), GapAt: s.GapAt.Milliseconds(),
 		Available: s.Available, Recovery: s.Recovery.Milliseconds(), LongestRecovery: s.LongestRecovery.Milliseconds(), Expired: r.Expired,
-		Violations: []violation{}, Unknown: append([]string{}, r.Unknown...),
+		Violations: append([]checker.Violation{}, r.Violations...), Unknown: append([]string{}, r.Unknown...),
 	}
 	for name, o := range s.Operations {
 		d.Operations[name] = outcomes{o[history.OK], o[history.Refused], o[history.Unknown]}
 	}
 	for kind, f := range s.Faults {
 		d.Faults[kind] = faultFigures{f.Times, f.WriteGap.Milliseconds()}
-	}
-	for _, v := range r.Violations {
-		d.Violations = append(d.Violations, violation(v))
 	}
 	return d
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"html/template"
@@ -64,10 +65,7 @@ var shades = map[string]string{
 func (p *plot) faults(all []nemesis.Fault) {
 	for _, f := range all {
 		word, _, _ := strings.Cut(f.Kind, " ")
-		color, ok := shades[word]
-		if !ok {
-			color = "#888"
-		}
+		color := cmp.Or(shades[word], "#888")
 		from, to := p.x(f.Begin), p.x(f.Ready)
 		for _, top := range []int{rateTop, latencyTop} {
 			fmt.Fprintf(p, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s" fill-opacity="0.25"><title>%s (%s), %s from %s on. %s</title></rect>`,

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -110,11 +112,11 @@ func (c *cluster) leader() *node {
 // look is how often a wait looks again.
 const look = 100 * time.Millisecond
 
-// await waits until cond is nil, for a while; its error is the last that cond gave.
-func await(ctx context.Context, limit time.Duration, cond func() error) error {
+// await repeats a step until it does not fail, for a while; its error is the last failure.
+func await(ctx context.Context, limit time.Duration, step func()) error {
 	end := time.Now().Add(limit)
 	for {
-		err := cond()
+		err := must.Try(step)
 		if err == nil || ctx.Err() != nil || time.Now().After(end) {
 			return errors.Join(err, ctx.Err())
 		}
@@ -122,67 +124,44 @@ func await(ctx context.Context, limit time.Duration, cond func() error) error {
 	}
 }
 
-// allReady is nil when every node serves and one leads.
-func (c *cluster) allReady() error {
+// allReady fails unless every node serves and one leads.
+func (c *cluster) allReady() {
 	for _, n := range c.nodes {
-		if err := n.ready(); err != nil {
-			return err
-		}
+		n.ready()
 	}
-	if c.leader() == nil {
-		return errors.New("nobody leads")
-	}
-	return nil
+	must.Hold(c.leader() != nil, "nobody leads")
 }
 
 // othersReady says whether all nodes but one serve.
 func (c *cluster) othersReady(but *node) bool {
-	for _, n := range c.nodes {
-		if n != but && n.ready() != nil {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != but && must.Try(n.ready) != nil })
 }
 
-// settled is the index at which all nodes are, nil error when they are.
-func (c *cluster) settled(ctx context.Context) (index uint64, err error) {
-	for i, n := range c.nodes {
-		m, err := n.head(ctx)
-		if err != nil {
-			return 0, err
-		}
-		if i > 0 && m.AppliedIndex != index {
-			return 0, fmt.Errorf("node %s is at entry %d, node %s at %d", n.peer.ID, m.AppliedIndex, c.nodes[0].peer.ID, index)
-		}
-		index = m.AppliedIndex
+// settled is the index at which all nodes must be.
+func (c *cluster) settled(ctx context.Context) uint64 {
+	index := c.nodes[0].head(ctx).AppliedIndex
+	for _, n := range c.nodes[1:] {
+		at := n.head(ctx).AppliedIndex
+		must.Hold(at == index, "node %s is at entry %d, node %s at %d", n.peer.ID, at, c.nodes[0].peer.ID, index)
 	}
-	return index, nil
+	return index
 }
 
 // head is the head of a node's state, with all that it has answered when it leads.
-func (n *node) head(ctx context.Context) (m store.Meta, err error) {
-	p := n.running()
-	if p == nil {
-		return m, fmt.Errorf("node %s is down", n.peer.ID)
-	}
-	_, err = p.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+func (n *node) head(ctx context.Context) (m store.Meta) {
+	must.Do(n.up().view(ctx, func(tx *store.ReadTx) error {
 		m = tx.Meta()
 		return nil
-	})
-	return m, err
+	}))
+	return m
 }
 
 // leftovers is the head of a node's state, and how many files are due to be forgotten: those
 // that were marked while clocks were ahead are not, for days.
-func (n *node) leftovers(ctx context.Context) (m store.Meta, due int, err error) {
-	p := n.running()
-	if p == nil {
-		return m, 0, fmt.Errorf("node %s is down", n.peer.ID)
-	}
-	_, err = p.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+func (n *node) leftovers(ctx context.Context) (m store.Meta, due int) {
+	must.Do(n.up().view(ctx, func(tx *store.ReadTx) error {
 		m = tx.Meta()
 		return tx.DeletingFiles(time.Now().Add(time.Hour).UnixMilli(), func(*store.File) bool { due++; return true })
-	})
-	return m, due, err
+	}))
+	return m, due
 }

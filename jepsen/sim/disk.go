@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/store"
@@ -52,8 +51,6 @@ func newDisk(dir string) *disk {
 }
 
 func (d *disk) has(f diskFault) bool { return d.faults[f].Load() }
-
-func (d *disk) slowness() time.Duration { return time.Duration(d.slow.Load()) }
 
 // Free bytes that a healthy and a nearly full disk have.
 const (

@@ -93,9 +93,7 @@ func (l *logDisk) find(index uint64) (int, bool) {
 // that another goroutine could wait for: a slow disk may wait here. As in raftnode/wal,
 // entries behind a hole begin the log anew: a snapshot covers all before them.
 func (l *logUse) StoreLogs(entries []*raft.Log) error {
-	if d := l.disk.slowness(); d > 0 {
-		time.Sleep(d)
-	}
+	time.Sleep(time.Duration(l.disk.slow.Load()))
 	return l.write(func() error { return l.append(entries) }, func() { _ = l.append(entries[:len(entries)/2]) })
 }
 
@@ -119,10 +117,7 @@ func (l *logDisk) append(entries []*raft.Log) error {
 // DeleteOldest implements raftnode.LogDisk.
 func (l *logUse) DeleteOldest(last uint64) error {
 	return l.delete(func() int {
-		i, found := l.find(last)
-		if found {
-			i++
-		}
+		i, _ := l.find(last + 1)
 		return i
 	}, func(n int) { l.entries = slices.Clone(l.entries[n:]) })
 }
@@ -149,7 +144,7 @@ func (l *logUse) Set(key, value []byte) error {
 	return l.write(func() error {
 		l.promises[string(key)] = slices.Clone(value)
 		return nil
-	}, nil)
+	}, func() {})
 }
 
 // Get implements raftnode.LogDisk.
@@ -180,9 +175,7 @@ func (l *logUse) write(whole func() error, half func()) error {
 	case l.disk.has(logFull):
 		return &fs.PathError{Op: "write", Path: "raft.log", Err: syscall.ENOSPC}
 	case end == endBefore:
-		if half != nil {
-			half()
-		}
+		half()
 		l.by.tripped()
 		return errCrashed
 	}

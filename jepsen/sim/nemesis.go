@@ -2,13 +2,12 @@ package sim
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -17,12 +16,12 @@ type nemesis struct {
 	*cluster
 	// members is held by the one fault that changes the members: the log of a second
 	// node must not be lost before the first has its own again.
-	members chan struct{}
+	members sync.Mutex
 }
 
 // disturb carries out all faults at their times, and returns when all are over.
 func (c *cluster) disturb(ctx context.Context) {
-	n := nemesis{c, make(chan struct{}, 1)}
+	n := nemesis{cluster: c}
 	began := time.Now()
 	var all sync.WaitGroup
 	for _, f := range c.scenario.Faults {
@@ -53,10 +52,8 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		for _, other := range n.nodes {
 			n.crash(other, f, true)
 		}
-		return true
 	case WrongBoot:
 		n.bootWrong(ctx, f)
-		return true
 	case Stop:
 		return n.order(ctx, at, order{down: f.For})
 	case Transfer:
@@ -179,7 +176,7 @@ func (n *nemesis) transfer(ctx context.Context, at *node, f Fault) bool {
 // machine. A node whose log begins after the records of the state that are left says so,
 // and must be given a new disk.
 func (n *nemesis) lie(ctx context.Context, at *node, f Fault) bool {
-	if n.allReady() != nil {
+	if must.Try(n.allReady) != nil {
 		return false
 	}
 	n.damage(ctx, at, stateLies, f)
@@ -250,13 +247,11 @@ func (n *nemesis) other(at *node, f Fault) *node {
 
 // alone runs what changes the members, unless something else does.
 func (n *nemesis) alone(fn func() bool) bool {
-	select {
-	case n.members <- struct{}{}:
-		defer func() { <-n.members }()
-		return fn()
-	default:
+	if !n.members.TryLock() {
 		return false
 	}
+	defer n.members.Unlock()
+	return fn()
 }
 
 // backAgain is how long it may take a node to become a voter again once all is well.
@@ -266,7 +261,7 @@ const backAgain = 5 * time.Minute
 // again.
 func (n *nemesis) wipe(ctx context.Context, at *node, f Fault) bool {
 	before := at.running()
-	if n.allReady() != nil || !n.order(ctx, at, order{wipe: true, down: f.For}) {
+	if must.Try(n.allReady) != nil || !n.order(ctx, at, order{wipe: true, down: f.For}) {
 		return false
 	}
 	n.awaitVoter(ctx, at, before)
@@ -276,46 +271,36 @@ func (n *nemesis) wipe(ctx context.Context, at *node, f Fault) bool {
 // awaitVoter waits until a node whose process was another before votes, as far as the
 // run lasts.
 func (n *nemesis) awaitVoter(ctx context.Context, at *node, before *process) {
-	err := await(ctx, backAgain, func() error { return n.votes(ctx, at, before) })
+	err := await(ctx, backAgain, func() { n.votes(ctx, at, before) })
 	if err != nil && ctx.Err() == nil {
 		n.fail("node %s is no voter again after %s: %v", at.peer.ID, backAgain, err)
 	}
 }
 
-// votes is nil when the leader counts the directory of a node's new process as a voter.
-func (n *nemesis) votes(ctx context.Context, at *node, before *process) error {
-	if at.running() == before {
-		return errors.New("it was not started again")
-	}
-	if err := at.ready(); err != nil {
-		return err
-	}
-	return n.atLeader(ctx, func(ctx context.Context, p *process) error {
-		s, err := p.node.Cluster(ctx)
-		if err != nil {
-			return err
-		}
+// votes fails unless the leader counts the directory of a node's new process as a voter.
+func (n *nemesis) votes(ctx context.Context, at *node, before *process) {
+	must.Hold(at.running() != before, "it was not started again")
+	at.ready()
+	n.atLeader(ctx, func(ctx context.Context, p *process) {
+		s := must.Get(p.node.Cluster(ctx))
 		var roles []string // two while one directory replaces another
 		for _, m := range s.Members {
 			if m.ID == at.peer.ID {
 				roles = append(roles, m.Role)
 			}
 		}
-		if len(roles) != 1 || roles[0] != "voter" {
-			return fmt.Errorf("the leader counts it as %v", roles)
-		}
-		return nil
+		must.Hold(slices.Equal(roles, []string{"voter"}), "the leader counts it as %v", roles)
 	})
 }
 
 // removeAndJoin takes a node out of the cluster for good, and brings a new one in its
 // place, as an operator does.
 func (n *nemesis) removeAndJoin(ctx context.Context, at *node, f Fault) bool {
-	if n.allReady() != nil {
+	if must.Try(n.allReady) != nil {
 		return false
 	}
 	before := at.running()
-	err := await(ctx, backAgain, func() error { return n.remove(ctx, at) })
+	err := await(ctx, backAgain, func() { n.remove(ctx, at) })
 	if err != nil {
 		n.say("%s was not removed: %v", at.peer.ID, err)
 		return false
@@ -323,14 +308,10 @@ func (n *nemesis) removeAndJoin(ctx context.Context, at *node, f Fault) bool {
 	for ctx.Err() == nil && !n.order(ctx, at, order{wipe: true, down: f.For}) {
 		n.say("%s was removed, and does not run", at.peer.ID)
 	}
-	err = await(ctx, backAgain, func() error {
-		if n.votes(ctx, at, before) == nil {
-			return nil
+	err = await(ctx, backAgain, func() {
+		if must.Try(func() { n.votes(ctx, at, before) }) != nil {
+			n.atLeader(ctx, func(ctx context.Context, p *process) { must.Get(p.node.Join(ctx, at.peer)) })
 		}
-		return n.atLeader(ctx, func(ctx context.Context, p *process) error {
-			_, err := p.node.Join(ctx, raftnode.Peer{ID: at.peer.ID, Addr: at.peer.Addr})
-			return err
-		})
 	})
 	if err != nil && ctx.Err() == nil {
 		n.fail("node %s cannot join again: %v", at.peer.ID, err)
@@ -340,27 +321,20 @@ func (n *nemesis) removeAndJoin(ctx context.Context, at *node, f Fault) bool {
 }
 
 // remove takes a node out of the cluster, unless it is out already.
-func (n *nemesis) remove(ctx context.Context, at *node) error {
-	return n.atLeader(ctx, func(ctx context.Context, p *process) error {
-		s, err := p.node.Cluster(ctx)
-		if err != nil || !slices.ContainsFunc(s.Members, func(m raftnode.MemberStatus) bool { return m.ID == at.peer.ID }) {
-			return err
+func (n *nemesis) remove(ctx context.Context, at *node) {
+	n.atLeader(ctx, func(ctx context.Context, p *process) {
+		s := must.Get(p.node.Cluster(ctx))
+		if slices.ContainsFunc(s.Members, func(m raftnode.MemberStatus) bool { return m.ID == at.peer.ID }) {
+			must.Do(p.node.Remove(ctx, at.peer.ID, false))
 		}
-		return p.node.Remove(ctx, at.peer.ID, false)
 	})
 }
 
 // atLeader does something at the node that leads.
-func (n *nemesis) atLeader(ctx context.Context, fn func(context.Context, *process) error) error {
-	leader := n.leader()
-	if leader == nil {
-		return errors.New("nobody leads")
-	}
-	p := leader.running()
-	if p == nil {
-		return errors.New("the leader has gone")
-	}
+func (c *cluster) atLeader(ctx context.Context, fn func(context.Context, *process)) {
+	leader := c.leader()
+	must.Hold(leader != nil, "nobody leads")
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	return fn(ctx, p)
+	fn(ctx, leader.up())
 }

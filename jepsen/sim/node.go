@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -35,7 +35,6 @@ type node struct {
 	mu      sync.Mutex
 	process *process // nil while none runs
 	down    time.Duration
-	runs    int
 }
 
 // order is what an operator does to a node that runs.
@@ -109,7 +108,6 @@ func (n *node) close(p *process) {
 
 // start opens a node. Its error comes with the process that did not come up.
 func (n *node) start() (p *process, err error) {
-	n.runs++
 	n.excused.Store(n.disk.unsound())
 	p = newProcess(n.disk, n.cluster.network.start(n.peer.Addr), n.random)
 	p.node, err = raftnode.Open(n.config(p))
@@ -224,14 +222,15 @@ func (n *node) call(fn func(api.ControlPlane) error) error {
 	}
 }
 
-// ready is nil when the node runs and serves.
-func (n *node) ready() error {
+// up is the process, which must run.
+func (n *node) up() *process {
 	p := n.running()
-	if p == nil {
-		return fmt.Errorf("node %s is down", n.peer.ID)
-	}
-	if err := p.node.Ready(); err != nil {
-		return fmt.Errorf("node %s: %w", n.peer.ID, err)
-	}
-	return nil
+	must.Hold(p != nil, "node %s is down", n.peer.ID)
+	return p
+}
+
+// ready fails unless the node runs and serves.
+func (n *node) ready() {
+	err := n.up().node.Ready()
+	must.Hold(err == nil, "node %s: %w", n.peer.ID, err)
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -27,12 +28,11 @@ type process struct {
 	ended atomic.Bool
 	over  chan struct{} // closed with it
 
-	mu     sync.Mutex
-	trips  []trip
-	counts [writeKinds]int
-	power  bool // it ended by a power cut, which left:
-	left   map[string][]byte
-	err    error
+	mu    sync.Mutex
+	trips []trip
+	power bool // it ended by a power cut, which left:
+	left  map[string][]byte
+	err   error
 }
 
 // writeKind is what a trip counts.
@@ -41,7 +41,6 @@ type writeKind int
 const (
 	logWrites    writeKind = iota // writes to the log and the promises
 	stateChanges                  // changes to the files of the state
-	writeKinds
 )
 
 // when is the place of an end by a write.
@@ -78,7 +77,6 @@ func (p *process) endAt(t trip) {
 func (p *process) count(kind writeKind) when {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.counts[kind]++
 	for i := range p.trips {
 		t := &p.trips[i]
 		if t.kind != kind {
@@ -185,4 +183,10 @@ func (p *process) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.trips = nil
+}
+
+// view reads the node's own state.
+func (p *process) view(ctx context.Context, fn func(*store.ReadTx) error) error {
+	_, err := p.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, fn)
+	return err
 }

@@ -12,10 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -159,31 +158,26 @@ func (r *run) execute() {
 
 // live is everything between the start of the nodes and their end.
 func (r *run) live(ctx context.Context) (err error) {
-	if err := await(ctx, beginWithin, r.allReady); err != nil {
-		return fmt.Errorf("the cluster does not form: %w", err)
-	}
-	if r.recorder, err = history.Create(filepath.Join(r.dir, checker.HistoryFile)); err != nil {
-		return err
-	}
+	defer must.Catch(&err)
+	within(ctx, beginWithin, "the cluster does not form", r.allReady)
+	r.recorder = must.Get(history.Create(filepath.Join(r.dir, checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	if err := r.prepare(ctx); err != nil {
-		return err
-	}
-	if err := r.work(ctx); err != nil {
-		return err
-	}
-	if err := await(ctx, quietWithin, func() error { return r.quiet(ctx) }); err != nil {
-		return fmt.Errorf("the cluster does not come to rest: %w", err)
-	}
+	r.prepare(ctx)
+	r.work(ctx)
+	within(ctx, quietWithin, "the cluster does not come to rest", func() { r.quiet(ctx) })
 	r.rest()
-	if err := sleep.For(ctx, restFor); err != nil {
-		return err
-	}
-	return r.readAll(ctx)
+	must.Sleep(ctx, restFor)
+	r.readAll(ctx)
+	return nil
+}
+
+// within is await for what the run cannot go on without.
+func within(ctx context.Context, limit time.Duration, otherwise string, step func()) {
+	must.In(otherwise, func() { must.Do(await(ctx, limit, step)) })
 }
 
 // prepare makes the clients and what they work on.
-func (r *run) prepare(ctx context.Context) (err error) {
+func (r *run) prepare(ctx context.Context) {
 	config := workload.Config{
 		Readers: workload.ReadersPerNode * len(r.nodes), Seed: r.scenario.Seed, Operations: operationsFor, Duration: Length,
 		Owners: owners, Keep: keepFor, Objects: r.objects, Brokers: true, Pause: pause,
@@ -191,32 +185,20 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	for _, n := range r.nodes {
 		config.Nodes = append(config.Nodes, workload.Endpoint{ID: n.peer.ID, Call: n.call})
 	}
-	if r.load, err = workload.New(config, r.recorder); err != nil {
-		return err
-	}
-	if err := await(ctx, beginWithin, func() error { return r.load.Create(ctx) }); err != nil {
-		return fmt.Errorf("no topic can be made: %w", err)
-	}
-	if err := await(ctx, beginWithin, func() error { return r.upgrade(ctx) }); err != nil {
-		return fmt.Errorf("the cluster does not go up to its feature level: %w", err)
-	}
-	return await(ctx, settleWithin, func() error {
-		_, err := r.settled(ctx)
-		return err
-	})
+	r.load = must.Get(workload.New(config, r.recorder))
+	within(ctx, beginWithin, "no topic can be made", func() { must.Do(r.load.Create(ctx)) })
+	within(ctx, beginWithin, "the cluster does not go up to its feature level", func() { r.atLeader(ctx, upgrade) })
+	must.Do(await(ctx, settleWithin, func() { r.settled(ctx) }))
 }
 
 // upgrade raises the feature level to what all nodes know.
-func (r *run) upgrade(ctx context.Context) error {
-	n := nemesis{cluster: r.cluster}
-	return n.atLeader(ctx, func(ctx context.Context, p *process) error {
-		_, _, err := p.node.Upgrade(ctx, 0)
-		return err
-	})
+func upgrade(ctx context.Context, leader *process) {
+	_, _, err := leader.node.Upgrade(ctx, 0)
+	must.Do(err)
 }
 
 // work lets the clients work through all faults, and until all is well again.
-func (r *run) work(ctx context.Context) error {
+func (r *run) work(ctx context.Context) {
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	r.load.Start(working)
@@ -228,69 +210,37 @@ func (r *run) work(ctx context.Context) error {
 	}
 	r.load.Stop()
 	r.pruned, r.cleaned = r.load.Tiered()
-	return err
+	must.Do(err)
 }
 
-// quiet is nil when nothing is left to do: every deleted log is purged, every object
+// quiet fails unless nothing is left to do: every deleted log is purged, every object
 // that nothing refers to is deleted, and all nodes hold the same.
-func (r *run) quiet(ctx context.Context) error {
-	for _, n := range r.nodes {
-		p := n.running()
-		if p == nil {
-			return fmt.Errorf("node %s is down", n.peer.ID)
-		}
-	}
-	m, due, err := r.nodes[0].leftovers(ctx)
-	switch {
-	case err != nil:
-		return err
-	case m.Totals.DeletedLogs > 0 || due > 0:
-		return fmt.Errorf("%d deleted logs are not purged, %d files not forgotten", m.Totals.DeletedLogs, due)
-	}
-	_, err = r.settled(ctx)
-	return err
+func (r *run) quiet(ctx context.Context) {
+	m, due := r.nodes[0].leftovers(ctx)
+	must.Hold(m.Totals.DeletedLogs == 0 && due == 0, "%d deleted logs are not purged, %d files not forgotten", m.Totals.DeletedLogs, due)
+	r.settled(ctx)
 }
 
 // readAll reads what every node holds, and compares it.
-func (r *run) readAll(ctx context.Context) error {
+func (r *run) readAll(ctx context.Context) {
 	var index uint64
-	err := await(ctx, settleWithin, func() (err error) { // an entry of the nodes' own may just have come
-		index, err = r.settled(ctx)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("the nodes do not stay where they are: %w", err)
-	}
-	if err := r.load.ReadAll(ctx, index); err != nil {
-		return err
-	}
-	var first store.Meta
-	for i, n := range r.nodes {
-		m, err := n.head(ctx)
-		switch {
-		case err != nil:
-			return err
-		case i == 0:
-			first = m
-		case m.AppliedIndex == first.AppliedIndex && m.Digest != first.Digest:
+	// An entry of the nodes' own may just have come.
+	within(ctx, settleWithin, "the nodes do not stay where they are", func() { index = r.settled(ctx) })
+	must.Do(r.load.ReadAll(ctx, index))
+	first := r.nodes[0].head(ctx)
+	for _, n := range r.nodes[1:] {
+		if m := n.head(ctx); m.AppliedIndex == first.AppliedIndex && m.Digest != first.Digest {
 			r.fail("nodes %s and %s hold different states at entry %d", r.nodes[0].peer.ID, n.peer.ID, m.AppliedIndex)
 		}
 	}
-	return r.checkObjects(ctx)
+	r.checkObjects(ctx)
 }
 
 // checkObjects looks for files whose object was deleted under them.
-func (r *run) checkObjects(ctx context.Context) error {
-	request := &ops.ListFilesRequest{State: "uploaded"}
-	return r.nodes[0].call(func(p api.ControlPlane) error {
-		answer, err := p.ListFiles(ctx, request)
-		if err == nil {
-			if gone := r.objects.gone(answer.Files); len(gone) > 0 {
-				r.fail("objects of files in use were deleted: %v", gone)
-			}
-		}
-		return err
-	})
+func (r *run) checkObjects(ctx context.Context) {
+	answer := must.Get(r.nodes[0].up().plane.ListFiles(ctx, &ops.ListFilesRequest{State: "uploaded"}))
+	gone := r.objects.gone(answer.Files)
+	must.Hold(len(gone) == 0, "objects of files in use were deleted: %v", gone)
 }
 
 // checkFiles checks the state file of every node, which has stopped.

@@ -10,8 +10,6 @@ import (
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
 
@@ -32,13 +30,9 @@ func (c *cluster) startWorkers(p *process) {
 	prune.ConsolidationInterval, prune.RetentionInterval, prune.ExpireInterval = workEvery, workEvery, workEvery
 	prune.ExpireProducersInterval, prune.ExpireOffsetsInterval = workEvery, workEvery
 	remote := pruner.NewRemoteOffsets(prune.MaxPartitions)
-	state := func(ctx context.Context, fn func(*store.ReadTx) error) error {
-		_, err := p.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, fn)
-		return err
-	}
 	deps := worker.Deps{Random: c.chance, KnowsAge: p.node.KnowsAge}
 	for _, run := range []func(context.Context){
-		purger.NewTopicPurger(purge, p.plane, state, deps).Run,
+		purger.NewTopicPurger(purge, p.plane, p.view, deps).Run,
 		purger.NewFileCleaner(clean, p.plane, c.objects, deps).Run,
 		pruner.NewConsolidationPruner(p.plane, remote, nil, prune, deps).Run,
 		pruner.NewRetentionEnforcer(p.plane, prune, deps).Run,

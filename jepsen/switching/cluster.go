@@ -16,6 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -35,38 +36,26 @@ type cluster struct {
 type process struct {
 	cmd   *exec.Cmd
 	stdin io.Closer // its end is the child's, whatever becomes of this process
-	done  chan struct{}
-	err   error // once it is done
+	ending
+	err error // once it is over
 }
 
 // serveVerb is the first argument of a child.
 const serveVerb = "serve-broker"
 
-// newCluster starts the brokers of a new cluster in dir.
-func newCluster(dir string, l layout, timeline io.Writer) (*cluster, error) {
+// newCluster lays out a new cluster in dir; no broker runs yet.
+func newCluster(dir string, l layout, timeline io.Writer) *cluster {
 	for _, d := range []string{objectsDir(dir), remoteDir(dir), pointsDir(dir)} {
-		if err := os.MkdirAll(d, 0o700); err != nil {
-			return nil, err
-		}
+		must.Do(os.MkdirAll(d, 0o700))
 	}
-	if err := l.write(dir); err != nil {
-		return nil, err
-	}
+	l.write(dir)
 	c := &cluster{dir: dir, layout: l, processes: map[int32]*process{}, timeline: timeline, began: time.Now()}
 	var endpoints []string
 	for _, a := range l.Brokers {
 		endpoints = append(endpoints, "http://"+a.HTTP)
 	}
-	var err error
-	if c.client, err = api.NewClient(api.DefaultClientConfig(endpoints...)); err != nil {
-		return nil, err
-	}
-	for _, a := range l.Brokers {
-		if err := c.start(a.ID); err != nil {
-			return nil, errors.Join(err, c.close())
-		}
-	}
-	return c, nil
+	c.client = must.Get(api.NewClient(api.DefaultClientConfig(endpoints...)))
+	return c
 }
 
 // say writes a line of the timeline.
@@ -79,35 +68,22 @@ func (c *cluster) outputFile(broker int32) string {
 }
 
 // start runs a broker, which must not run.
-func (c *cluster) start(broker int32) error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(brokerDir(c.dir, broker), 0o700); err != nil {
-		return err
-	}
-	output, err := os.OpenFile(c.outputFile(broker), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
+func (c *cluster) start(broker int32) {
+	program := must.Get(os.Executable())
+	must.Do(os.MkdirAll(brokerDir(c.dir, broker), 0o700))
+	output := must.Get(os.OpenFile(c.outputFile(broker), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 	defer func() { _ = output.Close() }() // the child has its own
-	p := &process{cmd: exec.Command(program, serveVerb, c.dir, strconv.Itoa(int(broker))), done: make(chan struct{})}
+	p := &process{cmd: exec.Command(program, serveVerb, c.dir, strconv.Itoa(int(broker))), ending: make(ending)}
 	p.cmd.Stdout, p.cmd.Stderr = output, output
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
-		return err
-	}
-	if err := p.cmd.Start(); err != nil {
-		return err
-	}
+	p.stdin = must.Get(p.cmd.StdinPipe())
+	must.Do(p.cmd.Start())
 	c.mu.Lock()
 	c.processes[broker] = p
 	c.mu.Unlock()
 	go func() {
 		p.err = p.cmd.Wait()
-		close(p.done)
+		close(p.ending)
 	}()
-	return nil
 }
 
 func (c *cluster) process(broker int32) *process {
@@ -123,52 +99,34 @@ func (c *cluster) all() map[int32]*process {
 	return maps.Clone(c.processes)
 }
 
-func (p *process) over() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// killed says whether the process is over because of a kill -9.
+// killed says whether a process that is over ended by a kill -9.
 func (p *process) killed() bool {
-	if !p.over() {
-		return false
-	}
 	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
 	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
 // kill is kill -9.
-func (c *cluster) kill(broker int32) error {
+func (c *cluster) kill(broker int32) {
 	p := c.process(broker)
-	err := p.cmd.Process.Kill()
-	<-p.done
-	return err
+	must.Do(p.cmd.Process.Kill())
+	<-p.ending
 }
 
 // stop ends a broker in order.
-func (c *cluster) stop(broker int32) error {
+func (c *cluster) stop(broker int32) {
 	p := c.process(broker)
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	<-p.done
-	return p.err
+	must.Do(p.cmd.Process.Signal(syscall.SIGTERM))
+	<-p.ending
+	must.Do(p.err)
 }
 
 // close ends all brokers, without much ado.
-func (c *cluster) close() error {
+func (c *cluster) close() {
 	c.client.Close()
 	for _, p := range c.all() {
-		if !p.over() {
-			_ = p.cmd.Process.Kill() // it may be over by now
-		}
-		<-p.done
+		_ = p.cmd.Process.Kill() // it may be over by now
+		<-p.ending
 	}
-	return nil
 }
 
 // live are the brokers that run.
@@ -181,71 +139,57 @@ func (c *cluster) live() (ids []int32) {
 	return ids
 }
 
-// failed is the error of a broker that ended by itself.
-func (c *cluster) failed() error {
+// checkAlive fails if a broker has ended by itself.
+func (c *cluster) checkAlive() {
 	for id, p := range c.all() {
-		if p.over() && !p.killed() && p.err != nil {
-			return fmt.Errorf("broker %d ended: %w; see %s", id, p.err, c.outputFile(id))
+		if p.over() && !p.killed() {
+			must.Hold(p.err == nil, "broker %d ended: %w; see %s", id, p.err, c.outputFile(id))
 		}
 	}
-	return nil
 }
 
-// until waits for a condition, described by what. Its errors are what it waits for to go
-// away, unless a broker has ended by itself.
-func (c *cluster) until(ctx context.Context, what string, holds func() (bool, error)) error {
-	for {
-		ok, err := holds()
-		if ok && err == nil {
-			return nil
-		}
-		if failed := c.failed(); failed != nil {
-			return failed
-		}
+// until repeats a step until it does not fail, unless a broker has ended by itself.
+func (c *cluster) until(ctx context.Context, what string, step func()) {
+	for err := must.Try(step); err != nil; err = must.Try(step) {
+		c.checkAlive()
 		if sleep.For(ctx, retryPause) != nil {
 			cause := context.Cause(ctx)
 			if errors.Is(err, cause) {
 				err = nil // it says nothing more
 			}
-			return fmt.Errorf("waiting until %s: %w", what, errors.Join(cause, err))
+			must.Fail("waiting until %s: %w", what, errors.Join(cause, err))
 		}
 	}
 }
 
+// addr is where a broker is asked.
+func (c *cluster) addr(broker int32) string { return must.Get(c.layout.address(broker)).HTTP }
+
 // status asks a broker about a partition.
-func (c *cluster) status(ctx context.Context, broker int32, ref ops.LogRef) (statusAnswer, error) {
-	a, err := c.layout.address(broker)
-	if err != nil {
-		return statusAnswer{}, err
-	}
-	return call[statusAnswer](ctx, a.HTTP, verbStatus, statusRequest{ref})
+func (c *cluster) status(ctx context.Context, broker int32, ref ops.LogRef) statusAnswer {
+	return must.Get(call[statusAnswer](ctx, c.addr(broker), verbStatus, statusRequest{ref}))
 }
 
 // describe asks the control plane about a partition.
-func (c *cluster) describe(ctx context.Context, ref ops.LogRef) (ops.DescribedPartition, error) {
-	answer, err := c.client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{ref}})
-	if err != nil {
-		return ops.DescribedPartition{}, err
-	}
-	return answer.Responses[0], nil
+func (c *cluster) describe(ctx context.Context, ref ops.LogRef) ops.DescribedPartition {
+	answer := must.Get(c.client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{ref}}))
+	return answer.Responses[0]
 }
 
 // hold has a broker stop at a point until releaseAll.
-func (c *cluster) hold(point string, broker int32) error {
-	return os.WriteFile(points{dir: pointsDir(c.dir)}.holdFile(point, broker), nil, 0o600)
+func (c *cluster) hold(point string, broker int32) {
+	must.Do(os.WriteFile(points{dir: pointsDir(c.dir)}.holdFile(point, broker), nil, 0o600))
 }
 
-func (c *cluster) holdAll(point string) (err error) {
+func (c *cluster) holdAll(point string) {
 	for _, a := range c.layout.Brokers {
-		err = errors.Join(err, c.hold(point, a.ID))
+		c.hold(point, a.ID)
 	}
-	return err
 }
 
 // releaseAll lets all brokers that are held at a point go on.
-func (c *cluster) releaseAll(point string) (err error) {
+func (c *cluster) releaseAll(point string) {
 	for _, a := range c.layout.Brokers {
-		err = errors.Join(err, os.RemoveAll(points{dir: pointsDir(c.dir)}.holdFile(point, a.ID)))
+		must.Do(os.RemoveAll(points{dir: pointsDir(c.dir)}.holdFile(point, a.ID)))
 	}
-	return err
 }

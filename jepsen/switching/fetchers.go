@@ -51,12 +51,15 @@ type tasks struct {
 type task struct {
 	what   any // comparable
 	cancel context.CancelFunc
-	done   chan struct{}
+	ending
 }
 
-func (t *task) over() bool {
+// ending is closed when a task or a process is over.
+type ending chan struct{}
+
+func (e ending) over() bool {
 	select {
-	case <-t.done:
+	case <-e:
 		return true
 	default:
 		return false
@@ -77,7 +80,7 @@ func (t *tasks) start(ref ops.LogRef, what any, run func(context.Context) (after
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	started := &task{what, cancel, make(chan struct{})}
+	started := &task{what, cancel, make(ending)}
 	if t.running == nil {
 		t.running = map[ops.LogRef]*task{}
 	}
@@ -85,7 +88,7 @@ func (t *tasks) start(ref ops.LogRef, what any, run func(context.Context) (after
 	t.all.Go(func() {
 		afterwards := run(ctx)
 		cancel()
-		close(started.done)
+		close(started.ending)
 		if afterwards != nil {
 			afterwards()
 		}
@@ -106,7 +109,7 @@ func (t *tasks) stop(ref ops.LogRef) {
 	t.mu.Unlock()
 	if old != nil {
 		old.cancel()
-		<-old.done
+		<-old.ending
 	}
 }
 

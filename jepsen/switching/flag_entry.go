@@ -3,9 +3,11 @@ package switching
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"slices"
 
+	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -14,34 +16,24 @@ import (
 // checkFlagEntry stops a broker, and looks into what it has logged, as cpnode dump does: the
 // entry of the phase flag must itself have brought every live replica into the ISR, and
 // moved both epochs on by one.
-func (c *cluster) checkFlagEntry(ctx context.Context, broker int32, ref ops.LogRef) error {
-	if err := c.stop(broker); err != nil {
-		return err
-	}
+func (c *cluster) checkFlagEntry(ctx context.Context, broker int32, ref ops.LogRef) {
+	c.stop(broker)
 	dir := metaDir(c.dir, broker)
-	index, err := flagIndex(ctx, dir, ref)
-	if err != nil {
-		return err
-	}
-	before, after, live, err := registrationsAt(ctx, dir, ref, index)
-	if err != nil {
-		return err
-	}
+	index := flagIndex(ctx, dir, ref)
+	before, after, live := registrationsAt(ctx, dir, ref, index)
 	dead := func(id int32) bool { return !live[id] }
-	if want := slices.DeleteFunc(slices.Clone(after.Replicas), dead); !slices.Equal(after.ISR, want) {
-		return fmt.Errorf("entry %d: the ISR is %v, the live replicas are %v", index, after.ISR, want)
-	}
-	if before.Flag || !after.Flag || after.LeaderEpoch != before.LeaderEpoch+1 || after.PartitionEpoch != before.PartitionEpoch+1 {
-		return fmt.Errorf("entry %d makes of %+v %+v", index, before, after)
-	}
+	want := slices.DeleteFunc(slices.Clone(after.Replicas), dead)
+	must.Hold(slices.Equal(after.ISR, want), "entry %d: the ISR is %v, the live replicas are %v", index, after.ISR, want)
+	must.Hold(!before.Flag && after.Flag && after.LeaderEpoch == before.LeaderEpoch+1 && after.PartitionEpoch == before.PartitionEpoch+1,
+		"entry %d makes of %+v %+v", index, before, after)
 	c.say("log of broker %d, entry %d, the flag: ISR %v -> %v, leader epoch %d -> %d, partition epoch %d -> %d", broker, index,
 		before.ISR, after.ISR, before.LeaderEpoch, after.LeaderEpoch, before.PartitionEpoch, after.PartitionEpoch)
-	return c.start(broker)
+	c.start(broker)
 }
 
 // flagIndex is that of the entry that asks for the flag of a partition and is the last to do so.
-func flagIndex(ctx context.Context, dir string, ref ops.LogRef) (index uint64, err error) {
-	err = raftnode.DumpLog(ctx, store.Child{}, dir, func(raftnode.LogDump) error { return nil }, func(e raftnode.LogEntry) error {
+func flagIndex(ctx context.Context, dir string, ref ops.LogRef) (index uint64) {
+	must.Do(raftnode.DumpLog(ctx, store.Child{}, dir, func(raftnode.LogDump) error { return nil }, func(e raftnode.LogEntry) error {
 		if e.Op != "commit-prefix-in-remote-storage" {
 			return nil
 		}
@@ -57,11 +49,9 @@ func flagIndex(ctx context.Context, dir string, ref ops.LogRef) (index uint64, e
 			}
 		}
 		return nil
-	})
-	if err == nil && index == 0 {
-		err = fmt.Errorf("no entry of the log asks for the flag")
-	}
-	return index, err
+	}))
+	must.Hold(index > 0, "no entry of the log asks for the flag")
+	return index
 }
 
 // loggedRegistration is a registration as an entry of the log has left it.
@@ -89,18 +79,15 @@ type loggedEvent struct {
 
 // registrationsAt is a partition's registration before and after an entry, and the brokers
 // that were not fenced then.
-func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint64) (before, after loggedRegistration, live map[int32]bool, err error) {
+func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint64) (before, after loggedRegistration, live map[int32]bool) {
 	live = map[int32]bool{}
 	found := false
-	err = raftnode.DumpState(ctx, store.Child{}, dir, func(raftnode.StateDump) error { return nil }, func(r store.Row) error {
+	must.Do(raftnode.DumpState(ctx, store.Child{}, dir, func(raftnode.StateDump) error { return nil }, func(r store.Row) error {
 		if r.Bucket != "events" {
 			return nil
 		}
 		var e loggedEvent
-		if err := convert(r.Key, &e); err != nil {
-			return err
-		}
-		if err := convert(r.Value, &e); err != nil || e.Index > index {
+		if err := errors.Join(convert(r.Key, &e), convert(r.Value, &e)); err != nil || e.Index > index {
 			return err
 		}
 		target := &before
@@ -108,11 +95,9 @@ func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint
 			target, found = &after, true
 		}
 		return e.follow(ref, target, live)
-	})
-	if err == nil && !found {
-		err = fmt.Errorf("entry %d has changed nothing", index)
-	}
-	return before, after, live, err
+	}))
+	must.Hold(found, "entry %d has changed nothing", index)
+	return before, after, live
 }
 
 // follow takes in what an event says of brokers and of one partition.
@@ -139,9 +124,5 @@ func (e *loggedEvent) follow(ref ops.LogRef, registration *loggedRegistration, l
 
 // convert reads decoded JSON, as dumps have it, into a struct.
 func convert(from map[string]any, to any) error {
-	text, err := json.Marshal(from)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, to)
+	return json.Unmarshal(history.Encode(from), to)
 }

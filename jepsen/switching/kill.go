@@ -2,14 +2,12 @@ package switching
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 // attempts bounds how often a run tries to have a leader killed at a certain moment: one that
@@ -18,46 +16,30 @@ const attempts = 5
 
 // killAt is a switch whose leader is killed at a point of the protocol, and comes back
 // after a while. Every copy of the prefix that must not be trusted any more is overwritten.
-func (c *cluster) killAt(ctx context.Context, point string, random *rand.Rand, restartAfter time.Duration) error {
+func (c *cluster) killAt(ctx context.Context, point string, random *rand.Rand, restartAfter time.Duration) {
 	for range attempts {
-		killed, err := c.tryKillAt(ctx, point, random, restartAfter)
-		if err != nil {
-			return fmt.Errorf("leader killed %s: %w", point, err)
-		}
+		var killed bool
+		must.In("leader killed "+point, func() { killed = c.tryKillAt(ctx, point, random, restartAfter) })
 		if killed {
-			return nil
+			return
 		}
 		c.say("the switch was over before a leader was killed: again")
 	}
-	return fmt.Errorf("in %d attempts no leader was killed %s", attempts, point)
+	must.Fail("in %d attempts no leader was killed %s", attempts, point)
 }
 
-func (c *cluster) tryKillAt(ctx context.Context, point string, random *rand.Rand, restartAfter time.Duration) (killed bool, err error) {
-	p, err := c.newTopic(ctx, fmt.Sprintf("kill-%s-%d", point, random.Uint32()), random.IntN(len(c.layout.Brokers)))
-	if err != nil {
-		return false, err
-	}
-	if err := p.send(ctx, 500+random.IntN(1000), 1+random.IntN(100)); err != nil {
-		return false, err
-	}
-	if err := os.WriteFile(c.killFile(point), nil, 0o600); err != nil {
-		return false, err
-	}
-	busy, finish := p.background(ctx)
-	err = c.beginSwitch(busy, p.ref)
-	if err == nil {
-		killed, err = c.surviveKill(busy, p, point, restartAfter)
-	}
-	if err == nil {
-		err = c.prefixDeleted(busy, p.ref)
-	}
-	if err := finish(err); err != nil {
-		return false, err
-	}
-	if err := p.send(ctx, 10, 1); err != nil {
-		return false, err
-	}
-	return killed, c.readWholeEverywhere(ctx, p.ref, p.next.Load())
+func (c *cluster) tryKillAt(ctx context.Context, point string, random *rand.Rand, restartAfter time.Duration) (killed bool) {
+	p := c.newTopic(ctx, fmt.Sprintf("kill-%s-%d", point, random.Uint32()), random.IntN(len(c.layout.Brokers)))
+	p.send(ctx, 500+random.IntN(1000), 1+random.IntN(100))
+	must.Do(os.WriteFile(c.killFile(point), nil, 0o600))
+	p.meanwhile(ctx, func(ctx context.Context) {
+		c.beginSwitch(ctx, p.ref)
+		killed = c.surviveKill(ctx, p, point, restartAfter)
+		c.prefixDeleted(ctx, p.ref)
+	})
+	p.send(ctx, 10, 1)
+	c.readWholeEverywhere(ctx, p.ref, p.next.Load())
+	return killed
 }
 
 func (c *cluster) killFile(point string) string {
@@ -66,61 +48,45 @@ func (c *cluster) killFile(point string) string {
 
 // surviveKill waits for the kill, and starts the killed broker again after a while. It is
 // false if the switch is over and nobody was killed.
-func (c *cluster) surviveKill(ctx context.Context, p *producer, point string, restartAfter time.Duration) (killed bool, err error) {
+func (c *cluster) surviveKill(ctx context.Context, p *producer, point string, restartAfter time.Duration) (killed bool) {
 	var dead int32
-	err = c.until(ctx, "the leader is killed", func() (bool, error) {
+	c.until(ctx, "the leader is killed", func() {
 		for id, process := range c.all() {
 			if process.over() {
 				dead = id
-				return true, nil
+				return
 			}
 		}
-		if over, _ := c.allDeleted(ctx, p.ref); !over {
-			return false, nil
-		}
-		err := os.Remove(c.killFile(point))
-		if errors.Is(err, fs.ErrNotExist) {
-			return false, nil // somebody has taken it, and is about to be killed
-		}
-		return err == nil, err
+		c.onAll(ctx, p.ref, withoutPrefix)
+		must.Do(os.Remove(c.killFile(point))) // else somebody has taken it, and is about to be killed
 	})
-	if err != nil || dead == 0 {
-		return false, err
+	if dead == 0 {
+		return false
 	}
 	c.say("broker %d was killed %s", dead, point)
-	if err := sleep.For(ctx, restartAfter); err != nil {
-		return false, err
-	}
-	n, err := c.tamperUntrusted(ctx, p)
-	if err != nil {
-		return false, err
-	}
+	must.Sleep(ctx, restartAfter)
+	n := c.tamperUntrusted(ctx, p)
 	c.say("payloads of %d local prefix segments overwritten", n)
-	if err := c.start(dead); err != nil {
-		return false, err
-	}
-	return true, c.until(ctx, "the killed broker is back", c.allServing(ctx))
+	c.start(dead)
+	c.allServing(ctx, "the killed broker is back")
+	return true
 }
 
 // tamperUntrusted overwrites the prefix where the flag is known, and on brokers that are
 // down if it is committed: those know it before they serve again.
-func (c *cluster) tamperUntrusted(ctx context.Context, p *producer) (segments int, err error) {
-	d, err := c.describe(ctx, p.ref)
-	if err != nil || !d.ClassicPrefixInRemoteStorage {
-		return 0, err
+func (c *cluster) tamperUntrusted(ctx context.Context, p *producer) (segments int) {
+	d := c.describe(ctx, p.ref)
+	if !d.ClassicPrefixInRemoteStorage {
+		return 0
 	}
 	for id, process := range c.all() {
 		if !process.over() {
-			s, err := c.status(ctx, id, p.ref)
+			s, err := call[statusAnswer](ctx, c.addr(id), verbStatus, statusRequest{p.ref})
 			if err != nil || !s.State.Diskless() {
 				continue // it does not know of the flag yet
 			}
 		}
-		n, err := c.tamper(id, p.ref, d.ClassicToDisklessStartOffset)
-		if err != nil {
-			return segments, err
-		}
-		segments += n
+		segments += c.tamper(id, p.ref, d.ClassicToDisklessStartOffset)
 	}
-	return segments, nil
+	return segments
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -28,30 +29,19 @@ type address struct {
 	HTTP string `json:"http"`
 }
 
-func newLayout(brokers int32, session time.Duration) (layout, error) {
+func newLayout(brokers int32, session time.Duration) layout {
 	l := layout{Session: session}
 	for id := int32(1); id <= brokers; id++ {
-		a := address{ID: id}
-		var err error
-		if a.Raft, err = loopback.FreeAddr(); err == nil {
-			a.HTTP, err = loopback.FreeAddr()
-		}
-		if err != nil {
-			return layout{}, err
-		}
-		l.Brokers = append(l.Brokers, a)
+		l.Brokers = append(l.Brokers, address{id, must.Get(loopback.FreeAddr()), must.Get(loopback.FreeAddr())})
 	}
-	return l, nil
+	return l
 }
 
 func layoutFile(dir string) string { return filepath.Join(dir, "cluster.json") }
 
-func (l *layout) write(dir string) error {
-	text, err := json.MarshalIndent(l, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(layoutFile(dir), text, 0o600)
+func (l *layout) write(dir string) {
+	text := must.Get(json.MarshalIndent(l, "", "  "))
+	must.Do(os.WriteFile(layoutFile(dir), text, 0o600))
 }
 
 func readLayout(dir string) (l layout, err error) {

@@ -4,7 +4,6 @@ package switching
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -32,12 +32,13 @@ func Main() {
 // brokerMain runs a broker and exits, if this process was started as one.
 func brokerMain() {
 	if len(os.Args) == 4 && os.Args[1] == serveVerb {
-		os.Exit(serveUntilTold(os.Args[2], os.Args[3]))
+		command.End("broker", serveUntilTold(os.Args[2], os.Args[3]))
+		os.Exit(0)
 	}
 }
 
 // serveUntilTold is a broker, until it is told to end, or its parent is gone.
-func serveUntilTold(dir, broker string) (exit int) {
+func serveUntilTold(dir, broker string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() {
@@ -45,14 +46,10 @@ func serveUntilTold(dir, broker string) (exit int) {
 		os.Exit(1)
 	}()
 	id, err := strconv.ParseInt(broker, 10, 32)
-	if err == nil {
-		err = serve(ctx, dir, int32(id), os.Stderr)
-	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "broker:", err)
-		return 1
+		return err
 	}
-	return 0
+	return serve(ctx, dir, int32(id), os.Stderr)
 }
 
 // options are what a run is to show.
@@ -68,8 +65,8 @@ type options struct {
 	timeout        time.Duration
 }
 
-func parse(args []string, output io.Writer) (options, error) {
-	var o options
+func parse(args []string, output io.Writer) (o options, err error) {
+	defer must.Catch(&err)
 	flags := flag.NewFlagSet("broker", flag.ContinueOnError)
 	flags.SetOutput(output)
 	flags.BoolVar(&o.once, "once", false, "switch one topic, and overwrite every local copy of its prefix")
@@ -83,9 +80,7 @@ func parse(args []string, output io.Writer) (options, error) {
 	remote := flags.String("remote", "directory", "\"none\": remote storage keeps no bytes, and the run must fail")
 	flags.StringVar(&o.dir, "dir", "", "keep the clusters in this new directory (default: a temporary one)")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "of one seed")
-	if err := flags.Parse(args); err != nil {
-		return o, err
-	}
+	must.Do(flags.Parse(args))
 	o.noRemoteBytes = *remote == "none"
 	switch *kill {
 	case "":
@@ -95,90 +90,60 @@ func parse(args []string, output io.Writer) (options, error) {
 		o.kill = strings.Split(*kill, ",")
 	}
 	for _, point := range o.kill {
-		if !slices.Contains(killPoints, point) {
-			return o, fmt.Errorf("--kill: there is no point %q", point)
-		}
+		must.Hold(slices.Contains(killPoints, point), "--kill: there is no point %q", point)
 	}
-	switch {
-	case flags.NArg() > 0:
-		return o, fmt.Errorf("there are no arguments, only flags")
-	case !o.once && !o.wiped && !o.rebuilt && len(o.kill) == 0:
-		return o, fmt.Errorf("give --once, --kill, --wiped or --rebuilt")
-	case *remote != "none" && *remote != "directory":
-		return o, fmt.Errorf("--remote: %q must be directory or none", *remote)
-	}
+	must.Hold(flags.NArg() == 0, "there are no arguments, only flags")
+	must.Hold(o.once || o.wiped || o.rebuilt || len(o.kill) > 0, "give --once, --kill, --wiped or --rebuilt")
+	must.Hold(*remote == "none" || *remote == "directory", "--remote: %q must be directory or none", *remote)
 	return o, nil
 }
 
-func run(ctx context.Context, args []string, output io.Writer) error {
-	o, err := parse(args, output)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, args []string, output io.Writer) (err error) {
+	defer must.Catch(&err)
+	o := must.Get(parse(args, output))
 	dir := o.dir
 	if dir == "" {
-		if dir, err = os.MkdirTemp("", "cpnode-broker-"); err != nil {
-			return err
-		}
+		dir = must.Get(os.MkdirTemp("", "cpnode-broker-"))
 		defer os.RemoveAll(dir)
 	}
 	for seed := o.seed; seed < o.seed+o.seeds; seed++ {
-		if err := runSeed(ctx, fmt.Sprintf("%s/seed-%d", dir, seed), seed, o, output); err != nil {
-			return fmt.Errorf("seed %d: %w", seed, err)
-		}
+		must.In(fmt.Sprint("seed ", seed), func() { runSeed(ctx, fmt.Sprintf("%s/seed-%d", dir, seed), seed, o, output) })
 	}
 	return nil
 }
 
 // runSeed shows what is asked for on a new cluster.
-func runSeed(ctx context.Context, dir string, seed uint64, o options, output io.Writer) (err error) {
+func runSeed(ctx context.Context, dir string, seed uint64, o options, output io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	l, err := newLayout(3, o.session)
-	if err != nil {
-		return err
-	}
+	l := newLayout(3, o.session)
 	l.NoRemoteBytes = o.noRemoteBytes
-	c, err := newCluster(dir, l, output)
-	if err != nil {
-		return err
+	c := newCluster(dir, l, output)
+	defer c.close()
+	for _, a := range l.Brokers {
+		c.start(a.ID)
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
 	c.say("seed %d: three brokers started", seed)
 	if o.noRemoteBytes {
 		c.say("remote storage keeps no bytes: the run must fail where it reads them")
 	}
-	if err := c.stories(ctx, o, rand.New(rand.NewPCG(seed, 0))); err != nil {
-		return err
-	}
+	c.stories(ctx, o, rand.New(rand.NewPCG(seed, 0)))
 	c.say("all is well")
-	return nil
 }
 
-func (c *cluster) stories(ctx context.Context, o options, random *rand.Rand) error {
+func (c *cluster) stories(ctx context.Context, o options, random *rand.Rand) {
 	if o.once {
-		if err := c.once(ctx); err != nil {
-			return err
-		}
-		if err := c.writtenForEver(ctx); err != nil {
-			return err
-		}
+		c.once(ctx)
+		c.writtenForEver(ctx)
 	}
 	for _, point := range o.kill {
-		if err := c.killAt(ctx, point, random, o.restartAfter); err != nil {
-			return err
-		}
+		c.killAt(ctx, point, random, o.restartAfter)
 	}
 	if o.wiped {
-		if _, _, err := c.oneWiped(ctx); err != nil {
-			return err
-		}
-		if err := c.allWiped(ctx); err != nil {
-			return err
-		}
+		c.oneWiped(ctx)
+		c.allWiped(ctx)
 	}
 	if o.rebuilt {
-		return c.rebuilt(ctx)
+		c.rebuilt(ctx)
 	}
-	return nil
 }

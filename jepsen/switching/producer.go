@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -25,34 +26,13 @@ type producer struct {
 }
 
 // send writes records in batches of a size.
-func (p *producer) send(ctx context.Context, records, batch int) error {
+func (p *producer) send(ctx context.Context, records, batch int) {
 	for end := p.next.Load() + int64(records); p.next.Load() < end; {
-		if err := p.sendBatch(ctx, min(batch, int(end-p.next.Load()))); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// run writes small batches until ctx ends, or stop is closed. The batch that is under way
-// then is sent to its end.
-func (p *producer) run(ctx context.Context, stop <-chan struct{}) error {
-	for {
-		select {
-		case <-stop:
-			return nil
-		default:
-		}
-		if err := p.sendBatch(ctx, 5); err != nil {
-			return err
-		}
-		if err := sleep.For(ctx, 5*time.Millisecond); err != nil {
-			return nil // somebody else has an error
-		}
+		p.sendBatch(ctx, min(batch, int(end-p.next.Load())))
 	}
 }
 
-func (p *producer) sendBatch(ctx context.Context, records int) error {
+func (p *producer) sendBatch(ctx context.Context, records int) {
 	base := p.next.Load()
 	set := recordSet{ProducerID: 1, BaseSequence: int32(base), TimestampMs: time.Now().UnixMilli()}
 	for o := base; o < base+int64(records); o++ {
@@ -61,21 +41,16 @@ func (p *producer) sendBatch(ctx context.Context, records int) error {
 	brokers := p.cluster.layout.Brokers
 	for {
 		answer, err := call[produceAnswer](ctx, brokers[p.at%len(brokers)].HTTP, verbProduce, produceRequest{p.ref, set})
-		switch {
-		case err == nil && answer.Offset != base:
-			return fmt.Errorf("records %d to %d got the offset %d", base, base+int64(records)-1, answer.Offset)
-		case err == nil:
+		if !errors.Is(err, errAgain) {
+			must.Do(err)
+			must.Hold(answer.Offset == base, "records %d to %d got the offset %d", base, base+int64(records)-1, answer.Offset)
 			if answer.Diskless {
 				p.at++ // any broker takes the next
 			}
 			p.next.Add(int64(records))
-			return nil
-		case !errors.Is(err, errAgain):
-			return err
+			return
 		}
 		p.at++
-		if sleep.For(ctx, retryPause/5) != nil {
-			return fmt.Errorf("producing at offset %d: %w", base, errors.Join(context.Cause(ctx), err))
-		}
+		must.Hold(sleep.For(ctx, retryPause/5) == nil, "producing at offset %d: %w", base, errors.Join(context.Cause(ctx), err))
 	}
 }

@@ -81,10 +81,8 @@ var _ switchover.ControlPlane = steppedPlane{}
 func (s steppedPlane) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, opts ...api.Option) (answer *ops.CommitSealResponse, err error) {
 	ref := ops.LogRef{TopicID: r.Requests[0].TopicID, Partition: r.Requests[0].Partition}
 	err = s.step(ctx, ref, pointBeforeSeal, pointAfterSeal, func() (bool, error) {
-		if answer, err = s.broker.plane.CommitSeal(ctx, r, opts...); err != nil {
-			return false, err
-		}
-		return answer.Responses[0].Error == ops.None, nil
+		answer, err = s.broker.plane.CommitSeal(ctx, r, opts...)
+		return err == nil && answer.Responses[0].Error == ops.None, err
 	})
 	return answer, err
 }
@@ -93,10 +91,8 @@ func (s steppedPlane) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, 
 func (s steppedPlane) CommitPrefixInRemoteStorage(ctx context.Context, r *ops.CommitPrefixInRemoteStorageRequest, opts ...api.Option) (answer *ops.CommitPrefixInRemoteStorageResponse, err error) {
 	ref := ops.LogRef{TopicID: r.Requests[0].TopicID, Partition: r.Requests[0].Partition}
 	err = s.step(ctx, ref, pointBeforeFlag, pointAfterFlag, func() (bool, error) {
-		if answer, err = s.broker.plane.CommitPrefixInRemoteStorage(ctx, r, opts...); err != nil {
-			return false, err
-		}
-		return answer.Responses[0].Error == ops.None, nil
+		answer, err = s.broker.plane.CommitPrefixInRemoteStorage(ctx, r, opts...)
+		return err == nil && answer.Responses[0].Error == ops.None, err
 	})
 	return answer, err
 }

@@ -1,6 +1,8 @@
 package switching
 
 import (
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/cpnode/cpnode/ops"
@@ -40,7 +42,9 @@ func (r *registry) note(e *ops.WatchEvent) (changed, gone []ops.LogRef) {
 	for _, t := range e.Topics {
 		r.topics[t.TopicID] = t
 		for ref := range r.partitions {
-			touched[ref] = touched[ref] || ref.TopicID == t.TopicID
+			if ref.TopicID == t.TopicID {
+				touched[ref] = true
+			}
 		}
 	}
 	for _, p := range e.Partitions {
@@ -50,24 +54,14 @@ func (r *registry) note(e *ops.WatchEvent) (changed, gone []ops.LogRef) {
 			r.present[ref] = true
 		}
 	}
-	for ref, yes := range touched {
-		if yes {
-			changed = append(changed, ref)
-		}
-	}
-	return changed, r.drop(e)
+	return slices.Collect(maps.Keys(touched)), r.drop(e)
 }
 
 // drop forgets partitions of deleted topics, and those that a reset did not name.
 func (r *registry) drop(e *ops.WatchEvent) (gone []ops.LogRef) {
 	for ref := range r.partitions {
-		if e.Kind == ops.WatchResetEnd && !r.present[ref] {
+		if e.Kind == ops.WatchResetEnd && !r.present[ref] || slices.Contains(e.DeletedTopics, ref.TopicID) {
 			gone = append(gone, ref)
-		}
-		for _, id := range e.DeletedTopics {
-			if ref.TopicID == id {
-				gone = append(gone, ref)
-			}
 		}
 	}
 	for _, ref := range gone {
@@ -98,11 +92,7 @@ func (r *registry) registration(ref ops.LogRef) (switchover.Registration, bool) 
 func (r *registry) all() []ops.LogRef {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var refs []ops.LogRef
-	for ref := range r.partitions {
-		refs = append(refs, ref)
-	}
-	return refs
+	return slices.Collect(maps.Keys(r.partitions))
 }
 
 // leads says whether a broker is registered as the leader.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/switch/segmentlog"
 )
@@ -15,18 +16,13 @@ import (
 // tamper overwrites, on the disk of a broker, the payload of every batch below the seal,
 // with checksums that fit: whoever reads one of them gets a record that nobody has sent. It
 // returns the number of segments. The broker may be deleting them meanwhile.
-func (c *cluster) tamper(broker int32, ref ops.LogRef, seal int64) (segments int, err error) {
-	names, err := filepath.Glob(filepath.Join(logDir(logsDir(c.dir, broker), ref), "*.log"))
-	for _, name := range names {
-		var changed bool
-		if changed, err = tamperSegment(name, seal); err != nil {
-			break
-		}
-		if changed {
+func (c *cluster) tamper(broker int32, ref ops.LogRef, seal int64) (segments int) {
+	for _, name := range must.Get(filepath.Glob(filepath.Join(logDir(logsDir(c.dir, broker), ref), "*.log"))) {
+		if must.Get(tamperSegment(name, seal)) {
 			segments++
 		}
 	}
-	return segments, err
+	return segments
 }
 
 func tamperSegment(name string, seal int64) (changed bool, err error) {

@@ -8,23 +8,21 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 func (t *tour) binaryPath() string { return filepath.Join(t.dir, checker.BinaryFile) }
 
 // cpnode runs a verb, and returns what it printed. Its error holds what it said.
-func (t *tour) cpnode(ctx context.Context, nodes []*cluster.Node, args ...string) (string, error) {
-	var urls []string
-	for _, n := range nodes {
-		urls = append(urls, n.URL())
-	}
+func (t *tour) cpnode(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, t.binaryPath(), args...)
-	cmd.Env = append(os.Environ(), "CPNODE_ENDPOINTS="+strings.Join(urls, ","))
+	cmd.Env = append(os.Environ(), "CPNODE_ENDPOINTS="+strings.Join(t.cluster.URLs(), ","))
 	var out, said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Run(); err != nil {
@@ -34,40 +32,30 @@ func (t *tour) cpnode(ctx context.Context, nodes []*cluster.Node, args ...string
 }
 
 // verb runs a verb against the members, and shows both in the timeline.
-func (t *tour) verb(ctx context.Context, args ...string) error {
+func (t *tour) verb(ctx context.Context, args ...string) {
 	t.say("   $ cpnode %s", strings.Join(args, " "))
-	out, err := t.cpnode(ctx, t.cluster.Nodes, args...)
+	out, err := t.cpnode(ctx, args...)
 	for line := range strings.Lines(out) {
 		t.say("     %s", strings.TrimRight(line, "\n"))
 	}
-	return err
+	must.Do(err)
 }
 
 // status is `cluster status` of the members: what their leader says.
-func (t *tour) status(ctx context.Context) (s api.ClusterStatusResponse, err error) {
-	out, err := t.cpnode(ctx, t.cluster.Nodes, "cluster", "status", "-o", "json")
-	if err != nil {
-		return s, err
-	}
-	return s, json.Unmarshal([]byte(out), &s)
+func (t *tour) status(ctx context.Context) (s api.ClusterStatusResponse) {
+	out := must.Get(t.cpnode(ctx, "cluster", "status", "-o", "json"))
+	must.Do(json.Unmarshal([]byte(out), &s))
+	return s
 }
 
 // ownStatus is what a node says of itself and the cluster, with or without a leader.
-func ownStatus(ctx context.Context, n *cluster.Node) (s *api.ClusterStatusResponse, own api.MemberStatus, err error) {
-	client, err := api.NewClient(api.DefaultClientConfig(n.URL()))
-	if err != nil {
-		return nil, own, err
-	}
+func ownStatus(ctx context.Context, n *cluster.Node) (s *api.ClusterStatusResponse, own api.MemberStatus) {
+	client := must.Get(api.NewClient(api.DefaultClientConfig(n.URL())))
 	defer client.Close()
-	if s, err = client.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale()); err != nil {
-		return nil, own, err
-	}
-	for _, m := range s.Members {
-		if m.NodeID == n.ID && m.Reachable {
-			return s, m, nil
-		}
-	}
-	return nil, own, fmt.Errorf("node %s does not say how it is: %+v", n.ID, s)
+	s = must.Get(client.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale()))
+	i := slices.IndexFunc(s.Members, func(m api.MemberStatus) bool { return m.NodeID == n.ID && m.Reachable })
+	must.Hold(i >= 0, "node %s does not say how it is: %+v", n.ID, s)
+	return s, s.Members[i]
 }
 
 // member is the line of a node, the one added last when there are two.

@@ -5,12 +5,12 @@ import "context"
 // step is one leg of the tour. It ends with a cluster whose nodes are all ready.
 type step struct {
 	name string
-	take func(*tour, context.Context) error
+	take func(*tour, context.Context)
 }
 
 // itinerary is the steps in their order: each begins with what the one before left.
 var itinerary = []step{
-	{"one node", (*tour).one},
+	{"one node", (*tour).awaitVoters},
 	{"1 -> 3 nodes", (*tour).three},
 	{"3 -> 5 nodes", (*tour).five},
 	{"5 -> 3 nodes: the leader and a follower are removed", (*tour).remove},

@@ -12,13 +12,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"io"
 	"math/rand/v2"
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 func main() { command.Main("tour", start) }
@@ -34,6 +34,7 @@ type options struct {
 }
 
 func start(ctx context.Context, args []string, out io.Writer) (err error) {
+	defer must.Catch(&err)
 	o := options{}
 	flags := flag.NewFlagSet("tour", flag.ContinueOnError)
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run; built from this module when not given")
@@ -41,14 +42,8 @@ func start(ctx context.Context, args []string, out io.Writer) (err error) {
 	flags.IntVar(&o.rate, "rate", 100, "operations of clients a second")
 	flags.DurationVar(&o.hold, "hold", 2*time.Second, "how long clients go on after each step before it is judged")
 	flags.DurationVar(&o.watch, "watch", 4*time.Second, "how long it is watched that a node disturbs nobody")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if o.rate < 1 || o.hold < 0 || o.watch < 0 {
-		return errors.New("rate must be at least 1, hold and watch not negative")
-	}
-	if o.dir, err = command.NewDir(flags); err != nil {
-		return err
-	}
+	must.Do(flags.Parse(args))
+	must.Hold(o.rate >= 1 && o.hold >= 0 && o.watch >= 0, "rate must be at least 1, hold and watch not negative")
+	o.dir = must.Get(command.NewDir(flags))
 	return run(ctx, o, out)
 }

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -55,18 +59,14 @@ func newLoad(client *api.Client, objects *objects) *load {
 	return l
 }
 
-func (l *load) createTopics(ctx context.Context) error {
+func (l *load) createTopics(ctx context.Context) {
 	r := &ops.CreateTopicsRequest{}
 	for name, id := range map[string]store.TopicID{"gone": gone, "kept": kept} {
 		r.Topics = append(r.Topics, ops.CreateTopic{TopicID: id, TopicName: name, NumPartitions: partitions, Config: map[string]string{}})
 	}
-	answer, err := l.client.CreateTopics(ctx, r)
-	for i := range r.Topics {
-		if err == nil && answer.Topics[i].Error != ops.None {
-			err = fmt.Errorf("create topic %s: %s", r.Topics[i].TopicName, answer.Topics[i].Error)
-		}
+	for i, t := range must.Get(l.client.CreateTopics(ctx, r)).Topics {
+		must.Hold(t.Error == ops.None, "create topic %s: %s", r.Topics[i].TopicName, t.Error)
 	}
-	return err
 }
 
 // A topicsOf says whose batches lie in a file.
@@ -83,55 +83,48 @@ func mixed(file, batch int) store.TopicID {
 func onlyKept(int, int) store.TopicID { return kept }
 
 // fill puts and commits so many files, several at a time.
-func (l *load) fill(ctx context.Context, files int, of topicsOf) error {
-	var left atomic.Int64
-	left.Store(int64(files))
-	group, ctx := errgroup.WithContext(ctx)
-	for range clients {
-		group.Go(func() (err error) {
-			for err == nil && left.Add(-1) >= 0 {
-				_, err = l.file(ctx, of)
-			}
-			return err
-		})
+func (l *load) fill(ctx context.Context, files int, of topicsOf) {
+	inParallel(ctx, files, func(ctx context.Context, _ int) { l.file(ctx, of) })
+}
+
+// inParallel has the clients take so many steps, until one fails.
+func inParallel(ctx context.Context, steps int, step func(ctx context.Context, i int)) {
+	group, going := errgroup.WithContext(ctx)
+	group.SetLimit(clients)
+	for i := 0; i < steps && going.Err() == nil; i++ {
+		group.Go(func() error { return must.Try(func() { step(going, i) }) })
 	}
-	return group.Wait()
+	must.Do(cmp.Or(group.Wait(), ctx.Err()))
 }
 
 // file puts an object and commits it, which took so long.
-func (l *load) file(ctx context.Context, of topicsOf) (took time.Duration, err error) {
+func (l *load) file(ctx context.Context, of topicsOf) (took time.Duration) {
 	file := int(l.files.Add(1)) - 1
 	data := object(file)
-	if err := l.objects.Put(ctx, key(file), bytes.NewReader(data), int64(len(data))); err != nil {
-		return 0, err
-	}
+	must.Do(l.objects.Put(ctx, key(file), bytes.NewReader(data), int64(len(data))))
 	r := &ops.CommitFileRequest{ObjectKey: key(file), Format: 1, FileSize: int64(len(data))}
 	for b := range perFile {
 		r.Batches = append(r.Batches, ops.PlainBatch(of(file, b), int32(b%partitions), records).
 			At(int64(b)*batchBytes, batchBytes).Stamped(time.Now().UnixMilli()))
 	}
 	began := time.Now()
-	answer, err := l.client.CommitFile(ctx, r)
-	if err != nil {
-		return 0, err
-	}
-	return time.Since(began), l.committed(file, answer)
+	answer := must.Get(l.client.CommitFile(ctx, r))
+	took = time.Since(began)
+	l.committed(file, answer)
+	return took
 }
 
 // committed notes where the batches of the kept topic are to be found.
-func (l *load) committed(file int, answer *ops.CommitFileResponse) error {
+func (l *load) committed(file int, answer *ops.CommitFileResponse) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, b := range answer.Batches {
-		if b.Error != ops.None {
-			return fmt.Errorf("commit: %s", b.Error)
-		}
+		must.Hold(b.Error == ops.None, "commit: %s", b.Error)
 		if b.TopicID == kept {
 			l.expected[b.Partition][b.AssignedBaseOffset] = place{file, i}
 			l.keep[file] = true
 		}
 	}
-	return nil
 }
 
 func key(file int) string { return fmt.Sprintf("wal/%02d/%06d", file%100, file) }
@@ -148,59 +141,42 @@ func object(file int) []byte {
 
 // verify finds every batch of the kept topic where it was committed, and no other, and
 // compares the bytes of all objects that hold one.
-func (l *load) verify(ctx context.Context) (batches int, err error) {
+func (l *load) verify(ctx context.Context) (batches int) {
 	for p := range l.expected {
-		if err := l.verifyPartition(ctx, int32(p)); err != nil {
-			return 0, fmt.Errorf("partition %d: %w", p, err)
-		}
+		must.In(fmt.Sprint("partition ", p), func() { l.verifyPartition(ctx, int32(p)) })
 		batches += len(l.expected[p])
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(clients)
-	for file := range l.keep {
-		group.Go(func() error { return l.verifyObject(ctx, file) })
-	}
-	return batches, group.Wait()
+	files := slices.Collect(maps.Keys(l.keep))
+	inParallel(ctx, len(files), func(ctx context.Context, i int) { l.verifyObject(ctx, files[i]) })
+	return batches
 }
 
-func (l *load) verifyPartition(ctx context.Context, partition int32) error {
+func (l *load) verifyPartition(ctx context.Context, partition int32) {
 	const most, page = 1 << 30, 5000
 	next, found := int64(0), 0
 	for {
-		answer, err := l.client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: most, MaxBatchesPerPartition: page,
-			Requests: []ops.FindBatches{{TopicID: kept, Partition: partition, StartingOffset: next, MaxPartitionFetchBytes: most}}})
-		if err != nil {
-			return err
-		}
+		answer := must.Get(l.client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: most, MaxBatchesPerPartition: page,
+			Requests: []ops.FindBatches{{TopicID: kept, Partition: partition, StartingOffset: next, MaxPartitionFetchBytes: most}}}))
 		a := answer.Responses[0]
 		for _, b := range a.Batches {
 			at, ok := l.expected[partition][b.BaseOffset]
-			if !ok || b.BaseOffset != next || b.ObjectKey != key(at.file) || b.ByteOffset != int64(at.batch)*batchBytes || b.ByteSize != batchBytes {
-				return fmt.Errorf("at offset %d there is %+v", next, b)
-			}
+			must.Hold(ok && b.BaseOffset == next && b.ObjectKey == key(at.file) && b.ByteOffset == int64(at.batch)*batchBytes && b.ByteSize == batchBytes,
+				"at offset %d there is %+v", next, b)
 			next = b.LastOffset + 1
 			found++
 		}
 		if a.Error != ops.None || next == a.HighWatermark || len(a.Batches) == 0 {
-			if a.Error != ops.None || next != a.HighWatermark || found != len(l.expected[partition]) {
-				return fmt.Errorf("%d of %d batches found up to offset %d of %d: %s", found, len(l.expected[partition]), next, a.HighWatermark, a.Error)
-			}
-			return nil
+			must.Hold(a.Error == ops.None && next == a.HighWatermark && found == len(l.expected[partition]),
+				"%d of %d batches found up to offset %d of %d: %s", found, len(l.expected[partition]), next, a.HighWatermark, a.Error)
+			return
 		}
 	}
 }
 
-func (l *load) verifyObject(ctx context.Context, file int) error {
-	r, err := l.objects.Get(ctx, key(file))
-	if err != nil {
-		return err
-	}
+func (l *load) verifyObject(ctx context.Context, file int) {
+	r := must.Get(l.objects.Get(ctx, key(file)))
 	defer r.Close()
-	data, err := io.ReadAll(r)
-	if err == nil && !bytes.Equal(data, object(file)) {
-		err = fmt.Errorf("object %s: its bytes are not those that were put", key(file))
-	}
-	return err
+	must.Hold(bytes.Equal(must.Get(io.ReadAll(r)), object(file)), "object %s: its bytes are not those that were put", key(file))
 }
 
 // doomed is how many of the objects are there that no batch refers to any more.
@@ -216,18 +192,11 @@ func (l *load) doomed(there map[string]bool) int {
 
 // verifyStore demands that the store holds the objects that are referred to and no
 // others.
-func (l *load) verifyStore(ctx context.Context) error {
-	there, err := l.objects.keys(ctx)
-	if err != nil {
-		return err
-	}
+func (l *load) verifyStore(ctx context.Context) {
+	there := must.Get(l.objects.keys(ctx))
 	for file := range l.keep {
-		if !there[key(file)] {
-			return fmt.Errorf("object %s is gone, and batches refer to it", key(file))
-		}
+		must.Hold(there[key(file)], "object %s is gone, and batches refer to it", key(file))
 	}
-	if n := l.doomed(there); n > 0 {
-		return fmt.Errorf("%d objects are left that nobody refers to", n)
-	}
-	return nil
+	n := l.doomed(there)
+	must.Hold(n == 0, "%d objects are left that nobody refers to", n)
 }

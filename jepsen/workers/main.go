@@ -15,13 +15,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 )
 
 func main() { command.Main("workers", start) }
@@ -38,6 +37,7 @@ type options struct {
 }
 
 func start(ctx context.Context, args []string, out io.Writer) (err error) {
+	defer must.Catch(&err)
 	o := options{}
 	flags := flag.NewFlagSet("workers", flag.ContinueOnError)
 	flags.StringVar(&o.store, "store", storeDirectory, "where the objects lie: directory, or s3 for an S3 server process")
@@ -46,23 +46,12 @@ func start(ctx context.Context, args []string, out io.Writer) (err error) {
 	flags.DurationVar(&o.grace, "grace", 5*time.Second, "how long a file has held no batch before its object may go")
 	flags.BoolVar(&o.report, "report", false, "exit with 0 also when a target is missed")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run; built from this module when not given")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	switch {
-	case o.store != storeDirectory && o.store != storeS3:
-		return fmt.Errorf("store must be %s or %s", storeDirectory, storeS3)
-	case o.batches < minBatches:
-		return fmt.Errorf("batches must be at least %d", minBatches)
-	case o.interval < time.Millisecond || o.grace < time.Millisecond:
-		return errors.New("interval and grace must be at least 1ms")
-	}
-	if o.dir, err = command.NewDir(flags); err != nil {
-		return err
-	}
-	missed, err := run(ctx, o, out)
-	if err == nil && missed > 0 && !o.report {
-		err = fmt.Errorf("%d targets missed", missed)
-	}
-	return err
+	must.Do(flags.Parse(args))
+	must.Hold(o.store == storeDirectory || o.store == storeS3, "store must be %s or %s", storeDirectory, storeS3)
+	must.Hold(o.batches >= minBatches, "batches must be at least %d", minBatches)
+	must.Hold(o.interval >= time.Millisecond && o.grace >= time.Millisecond, "interval and grace must be at least 1ms")
+	o.dir = must.Get(command.NewDir(flags))
+	missed := must.Get(run(ctx, o, out))
+	must.Hold(missed == 0 || o.report, "%d targets missed", missed)
+	return nil
 }

@@ -5,14 +5,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -58,7 +58,7 @@ type observer struct {
 	client *api.Client // for stale reads, which do not wait for a leader
 	began  time.Time
 	stop   context.CancelFunc
-	done   chan struct{}
+	done   sync.WaitGroup
 
 	mu       sync.Mutex
 	samples  []sample
@@ -72,32 +72,24 @@ type observer struct {
 // observeEvery is the pause between two looks, which costs the nodes little.
 const observeEvery = 100 * time.Millisecond
 
-func (h *harness) observe(ctx context.Context) (*observer, error) {
+func (h *harness) observe(ctx context.Context) *observer {
 	config := api.DefaultClientConfig(h.cluster.URLs()...)
 	config.AttemptTimeout, config.RetryFor = time.Second, time.Second // the first node that is asked may be down
-	client, err := api.NewClient(config)
-	if err != nil {
-		return nil, err
-	}
-	o := &observer{h: h, client: client, began: time.Now(), done: make(chan struct{}), marks: map[string]int64{}}
+	client := must.Get(api.NewClient(config))
+	o := &observer{h: h, client: client, began: time.Now(), marks: map[string]int64{}}
 	ctx, o.stop = context.WithCancel(ctx)
-	go func() {
-		defer close(o.done)
-		for ctx.Err() == nil {
+	o.done.Go(func() {
+		for ; ctx.Err() == nil; sleep.For(ctx, observeEvery) {
 			o.look(ctx)
-			select {
-			case <-time.After(observeEvery):
-			case <-ctx.Done():
-			}
 		}
-	}()
-	return o, nil
+	})
+	return o
 }
 
 // close ends it after the look under way.
 func (o *observer) close() {
 	o.stop()
-	<-o.done
+	o.done.Wait()
 	o.client.Close()
 }
 
@@ -116,9 +108,8 @@ func (o *observer) look(ctx context.Context) {
 	}
 	o.judge(there, listedAt)
 	marked := o.readMarks(ctx)
-	s := sample{at: listedAt.Sub(o.began), objects: len(there), marked: marked}
+	s := sample{at: listedAt.Sub(o.began), objects: len(there), marked: marked, stateBytes: o.h.stateBytes()}
 	for _, n := range o.h.cluster.Nodes {
-		s.stateBytes = max(s.stateBytes, stateBytes(n))
 		if m := scrape(ctx, n); m["cpnode_raft_leader"] == 1 {
 			s.leader, s.metrics = n.ID, m
 		}
@@ -160,11 +151,9 @@ func (o *observer) readMarks(ctx context.Context) (marked int) {
 
 // goneIsListed says whether a log is left of the deleted topic, as a node has it that is
 // up: at once, also while nobody leads.
-func (o *observer) goneIsListed(ctx context.Context) (listed bool, err error) {
-	return listed, await(ctx, "a node that answers", func() (bool, error) {
-		listed, err = goneIsListed(ctx, o.client, api.Stale())
-		return err == nil, nil //nolint:nilerr // it is asked again
-	})
+func (o *observer) goneIsListed(ctx context.Context) (listed bool) {
+	must.Retry(ctx, "a node that answers", func() { listed = goneIsListed(ctx, o.client, api.Stale()) })
+	return listed
 }
 
 // largest is the largest state file that was seen.
@@ -175,12 +164,4 @@ func (o *observer) largest() (bytes int64) {
 		bytes = max(bytes, s.stateBytes)
 	}
 	return bytes
-}
-
-func stateBytes(n *cluster.Node) int64 {
-	info, err := os.Stat(filepath.Join(n.Dir, "state.db"))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
 }

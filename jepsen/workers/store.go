@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/purger/objectstore/s3server"
 )
@@ -23,40 +24,33 @@ type objects struct {
 }
 
 // openObjects makes an empty store under dir.
-func openObjects(ctx context.Context, kind, dir string) (*objects, error) {
+func openObjects(ctx context.Context, kind, dir string) *objects {
 	dir = filepath.Join(dir, "objects")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, err
-	}
+	must.Do(os.Mkdir(dir, 0o700))
 	if kind == storeS3 {
 		return openBucket(ctx, dir)
 	}
-	s, err := objectstore.OpenDirectory(dir)
+	s := must.Get(objectstore.OpenDirectory(dir))
 	flags := []string{"--object.store.type", storeDirectory, "--object.store.directory", dir}
-	return &objects{s, flags, func() error { return nil }}, err
+	return &objects{s, flags, func() error { return nil }}
 }
 
 // openBucket starts a server for a bucket.
-func openBucket(ctx context.Context, dir string) (*objects, error) {
-	server, err := s3server.New(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := server.Start(); err != nil {
-		return nil, err
-	}
+func openBucket(ctx context.Context, dir string) *objects {
+	server := must.Get(s3server.New(dir))
+	must.Do(server.Start())
 	config, err := server.MakeBucket(ctx, "objects")
 	if err != nil {
-		return nil, errors.Join(err, server.Kill())
+		must.Do(errors.Join(err, server.Kill()))
 	}
 	secret := filepath.Join(dir, "secret")
 	s, err := objectstore.OpenS3(ctx, config)
 	if err = errors.Join(err, os.WriteFile(secret, []byte(config.SecretKey), 0o600)); err != nil {
-		return nil, errors.Join(err, server.Kill())
+		must.Do(errors.Join(err, server.Kill()))
 	}
 	flags := []string{"--object.store.type", storeS3, "--object.store.endpoint", config.Endpoint, "--object.store.bucket", config.Bucket,
 		"--object.store.region", config.Region, "--object.store.access.key", config.AccessKey, "--object.store.secret.key.file", secret}
-	return &objects{s, flags, server.Kill}, nil
+	return &objects{s, flags, server.Kill}
 }
 
 // close ends the server, if there is one.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -32,18 +33,11 @@ func (s sample) cells() []string {
 		return fmt.Sprintf("%.0f", s.metrics["cpnode_"+name])
 	}
 	return []string{
-		report.Short(s.at), orDash(s.leader),
+		report.Short(s.at), cmp.Or(s.leader, "-"),
 		value("topic_purger_batches_total"), value("topic_purger_files_marked_total"), value("topic_purger_oldest_waiting_age_seconds") + " s",
 		value("file_cleaner_objects_deleted_total"), value("file_cleaner_files_total"), value("file_cleaner_oldest_waiting_age_seconds") + " s",
 		strconv.Itoa(s.marked), strconv.Itoa(s.objects), megabytes(s.stateBytes),
 	}
-}
-
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
 }
 
 func megabytes(bytes int64) string { return fmt.Sprintf("%.2f MB", float64(bytes)/1e6) }

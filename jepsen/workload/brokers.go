@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -114,14 +115,11 @@ func (e *ensemble) latest() (topic store.TopicID, ok bool) {
 }
 
 // readAll records what a node holds at the end of all topics.
-func (e *ensemble) readAll(ctx context.Context, node target, index uint64) error {
+func (e *ensemble) readAll(ctx context.Context, node target, index uint64) {
 	for _, topic := range e.topics {
-		r := &history.Record{Stale: true, MinIndex: index, Final: true}
-		if ask(ctx, &e.operator, node, r, api.ControlPlane.DescribePartitions, describing(topic)) == nil {
-			return fmt.Errorf("node %s does not describe topic %s", node.ID, topic)
-		}
+		must.Hold(ask(ctx, &e.operator, node, final(index), api.ControlPlane.DescribePartitions, describing(topic)) != nil,
+			"node %s does not describe topic %s", node.ID, topic)
 	}
-	return nil
 }
 
 // run works until the run ends.

@@ -175,9 +175,7 @@ func outcomeOf(name string, err error) history.Outcome {
 	switch code := codeOf(err); {
 	case err == nil:
 		return history.OK
-	case !op.IsWrite():
-		return history.Refused
-	case code == "" || code == ops.OutcomeUnknown || code == ops.Internal:
+	case op.IsWrite() && (code == "" || code == ops.OutcomeUnknown || code == ops.Internal):
 		return history.Unknown
 	default:
 		return history.Refused
@@ -185,8 +183,7 @@ func outcomeOf(name string, err error) history.Outcome {
 }
 
 func codeOf(err error) ops.Code {
-	var e *ops.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*ops.Error](err); ok {
 		return e.Code
 	}
 	return ""

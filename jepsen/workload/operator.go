@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -59,12 +60,7 @@ func (e *ensemble) look(ctx context.Context, c *client) (seen []ops.DescribedPar
 	if answer == nil {
 		return nil, false
 	}
-	for _, p := range answer.Responses {
-		if p.State != ops.StatePrefixInRemoteStorage {
-			return answer.Responses, false
-		}
-	}
-	return answer.Responses, true
+	return answer.Responses, !slices.ContainsFunc(answer.Responses, func(p ops.DescribedPartition) bool { return p.State != ops.StatePrefixInRemoteStorage })
 }
 
 func (e *ensemble) elect(ctx context.Context, topic store.TopicID, partition int32, election string) *ops.ElectLeaderResponse {

@@ -140,7 +140,7 @@ func (o *owner) commit(ctx context.Context) {
 		q.Batches = append(q.Batches, b)
 		q.FileSize += b.ByteSize
 	}
-	if err := o.put(ctx, q.ObjectKey, q.FileSize); err != nil {
+	if err := o.load.config.Objects.Put(ctx, q.ObjectKey, bytes.NewReader(history.ObjectBytes(q.ObjectKey, q.FileSize)), q.FileSize); err != nil {
 		return // the run ends
 	}
 	answer := send(ctx, &o.client, api.ControlPlane.CommitFile, q)
@@ -152,15 +152,10 @@ func (o *owner) commit(ctx context.Context) {
 	}
 }
 
-func (o *owner) put(ctx context.Context, key string, size int64) error {
-	return o.load.config.Objects.Put(ctx, key, bytes.NewReader(history.ObjectBytes(key, size)), size)
-}
-
 // read reads a partition from its start, and the objects of some of the batches that it
 // finds: they must be there as long as batches refer to them.
 func (o *owner) read(ctx context.Context) {
-	p := o.random.Int32N(ownedLogs)
-	l := &o.logs[p]
+	p, l := o.anyLog()
 	answer := send(ctx, &o.client, api.ControlPlane.FindBatches, findAll(ops.LogRef{TopicID: o.topic, Partition: p}, l.start))
 	if answer == nil {
 		return

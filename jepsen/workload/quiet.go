@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -24,69 +27,47 @@ const listed = 1000
 func (w *Workload) AwaitQuiet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, quietPatience, fmt.Errorf("the workers still had work after %s", quietPatience))
 	defer cancel()
-	for {
-		if quiet, err := w.quiet(ctx); err == nil && quiet {
-			return nil
-		}
-		select {
-		case <-time.After(quietLook):
-		case <-ctx.Done():
+	for w.targets()[0].call(func(p api.ControlPlane) error { return w.quiet(ctx, p) }) != nil {
+		if sleep.For(ctx, quietLook) != nil {
 			return context.Cause(ctx)
 		}
 	}
+	return nil
 }
 
-func (w *Workload) quiet(ctx context.Context) (quiet bool, err error) {
-	err = w.targets()[0].call(func(p api.ControlPlane) error {
-		topics, err := p.ListTopics(ctx, &ops.ListTopicsRequest{Limit: listed})
-		if err != nil {
-			return err
+// quiet is nil when no work is left.
+func (w *Workload) quiet(ctx context.Context, p api.ControlPlane) (err error) {
+	defer must.Catch(&err)
+	topics := must.Get(p.ListTopics(ctx, &ops.ListTopicsRequest{Limit: listed}))
+	must.Hold(topics.Next == "" && !slices.ContainsFunc(topics.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 }), "topics are left")
+	files := must.Get(p.ListFiles(ctx, &ops.ListFilesRequest{Limit: listed, State: "deleting"}))
+	must.Hold(len(files.Files) == 0 && files.Next == "", "files are left")
+	for _, o := range w.owners {
+		if !o.keeps || o.topic.IsZero() {
+			continue
 		}
-		files, err := p.ListFiles(ctx, &ops.ListFilesRequest{Limit: listed, State: "deleting"})
-		if err != nil {
-			return err
+		for _, l := range must.Get(p.GetLogInfo(ctx, o.logInfo())).Responses {
+			must.Hold(l.LogStartOffset == l.HighWatermark, "records are left")
 		}
-		quiet = len(files.Files) == 0 && files.Next == "" && topics.Next == ""
-		for _, t := range topics.Topics {
-			quiet = quiet && t.DeletedAt < 0
-		}
-		for _, o := range w.owners {
-			if !quiet || !o.keeps || o.topic.IsZero() {
-				continue
-			}
-			left, err := p.GetLogInfo(ctx, o.logInfo())
-			if err != nil {
-				return err
-			}
-			for _, l := range left.Responses {
-				quiet = quiet && l.LogStartOffset == l.HighWatermark
-			}
-		}
-		return nil
-	})
-	return quiet, err
+	}
+	return nil
 }
 
 // readOwned records what a node holds of the owners' topics.
-func (w *Workload) readOwned(ctx context.Context, node target, index uint64) error {
-	final := func() *history.Record { return &history.Record{Stale: true, MinIndex: index, Final: true} }
+func (w *Workload) readOwned(ctx context.Context, node target, index uint64) {
 	for _, o := range w.owners {
 		if o.topic.IsZero() {
 			continue
 		}
 		q := &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32}
-		info := ask(ctx, &o.client, node, final(), api.ControlPlane.GetLogInfo, o.logInfo())
-		if info == nil {
-			return fmt.Errorf("node %s does not answer a read of topic %s", node.ID, o.topic)
-		}
+		info := ask(ctx, &o.client, node, final(index), api.ControlPlane.GetLogInfo, o.logInfo())
+		must.Hold(info != nil, "node %s does not answer a read of topic %s", node.ID, o.topic)
 		for _, l := range info.Responses {
 			q.Requests = append(q.Requests, findFrom(ops.LogRef{TopicID: o.topic, Partition: l.Partition}, max(0, l.LogStartOffset)))
 		}
-		if ask(ctx, &o.client, node, final(), api.ControlPlane.FindBatches, q) == nil {
-			return fmt.Errorf("node %s does not answer a read of topic %s", node.ID, o.topic)
-		}
+		must.Hold(ask(ctx, &o.client, node, final(index), api.ControlPlane.FindBatches, q) != nil,
+			"node %s does not answer a read of topic %s", node.ID, o.topic)
 	}
-	return nil
 }
 
 // ListAll records, after AwaitQuiet, which topics and files each node knows: nothing that
@@ -94,10 +75,8 @@ func (w *Workload) readOwned(ctx context.Context, node target, index uint64) err
 func (w *Workload) ListAll(ctx context.Context, index uint64) error {
 	c := w.client(writers+w.config.Readers, history.GroupObjects)
 	for _, node := range w.targets() {
-		final := history.Record{Stale: true, MinIndex: index, Final: true}
-		topics, files := final, final
-		if ask(ctx, &c, node, &topics, api.ControlPlane.ListTopics, &ops.ListTopicsRequest{Limit: listed}) == nil ||
-			ask(ctx, &c, node, &files, api.ControlPlane.ListFiles, &ops.ListFilesRequest{Limit: listed, State: "deleting"}) == nil {
+		if ask(ctx, &c, node, final(index), api.ControlPlane.ListTopics, &ops.ListTopicsRequest{Limit: listed}) == nil ||
+			ask(ctx, &c, node, final(index), api.ControlPlane.ListFiles, &ops.ListFilesRequest{Limit: listed, State: "deleting"}) == nil {
 			return fmt.Errorf("node %s does not list what it holds", node.ID)
 		}
 	}

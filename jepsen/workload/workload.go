@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -48,6 +49,14 @@ type Endpoint struct {
 	// Call, when it is set, reaches the node in place of URL: it carries out one call,
 	// or does not, and makes of its error what a client would be told.
 	Call func(call func(api.ControlPlane) error) error
+}
+
+// Endpoints are the nodes of a cluster of processes, where they are now.
+func Endpoints(c *cluster.Cluster) (all []Endpoint) {
+	for _, n := range c.Nodes {
+		all = append(all, Endpoint{ID: n.ID, URL: n.URL()})
+	}
+	return all
 }
 
 // ReadersPerNode is how many readers keep reads under way at a node all the time.
@@ -207,10 +216,10 @@ func (w *Workload) Stop() {
 }
 
 // Rest lets every client end what it is at, and begin nothing while f runs.
-func (w *Workload) Rest(f func() error) error {
+func (w *Workload) Rest(f func()) {
 	w.working.Lock()
 	defer w.working.Unlock()
-	return f()
+	f()
 }
 
 // Close lets go of connections.

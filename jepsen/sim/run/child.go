@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/sim"
 )
 
@@ -149,20 +150,13 @@ func (c children) excerpt(t try, said []byte) string {
 
 // child runs one scenario in the working directory, and ends the process. Simulated time
 // is to be had in tests only, so this is one.
-func child(args []string) error {
-	seed, err := strconv.ParseUint(args[0], 10, 64)
-	if err != nil {
-		return err
-	}
-	keep, err := numbers(args[1])
-	if err != nil {
-		return err
-	}
+func child(args []string) (err error) {
+	defer must.Catch(&err)
+	seed := must.Get(strconv.ParseUint(args[0], 10, 64))
+	keep := must.Get(numbers(args[1]))
 	t := try{seed: seed, keep: keep, verbose: args[2] == "true"}
 	testing.Init()
-	if err := flag.CommandLine.Parse(nil); err != nil {
-		return err
-	}
+	must.Do(flag.CommandLine.Parse(nil))
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "scenario", F: func(tt *testing.T) {
 		data, err := json.Marshal(sim.Run(tt, t.scenario(), nodesDir, t.verbose))
 		if err := errors.Join(err, os.WriteFile(resultFile, data, 0o600)); err != nil {

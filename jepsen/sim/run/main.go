@@ -9,9 +9,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -21,6 +19,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/sim/exact"
 	"github.com/cpnode/cpnode/store"
 )
@@ -51,35 +50,23 @@ type options struct {
 	overlay  string // for go build -overlay, of an exact child
 }
 
-func start(ctx context.Context, args []string, out io.Writer) error {
-	o, err := parse(args)
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp(o.dir, "cpnode-sim-")
-	if err != nil {
-		return err
-	}
+func start(ctx context.Context, args []string, out io.Writer) (err error) {
+	defer must.Catch(&err)
+	o := parse(args)
+	dir := must.Get(os.MkdirTemp(o.dir, "cpnode-sim-"))
 	defer os.RemoveAll(dir)
 	r := runner{options: o, children: children{exact: o.exact, base: dir, limit: o.limit}, out: out}
 	if !o.exact {
-		if r.children.binary, err = os.Executable(); err != nil {
-			return err
-		}
+		r.children.binary = must.Get(os.Executable())
 		return r.run(ctx)
 	}
-	built, err := os.MkdirTemp("", "cpnode-exact-") // nothing may be executed in memory, often
-	if err != nil {
-		return err
-	}
+	built := must.Get(os.MkdirTemp("", "cpnode-exact-")) // nothing may be executed in memory, often
 	defer os.RemoveAll(built)
-	if r.children.binary, err = exact.Build(ctx, built, o.overlay); err != nil {
-		return err
-	}
+	r.children.binary = must.Get(exact.Build(ctx, built, o.overlay))
 	return r.run(ctx)
 }
 
-func parse(args []string) (o options, err error) {
+func parse(args []string) (o options) {
 	flags := flag.NewFlagSet("sim", flag.ContinueOnError)
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "first seed; the ones after it follow")
 	flags.IntVar(&o.seeds, "seeds", 0, "how many seeds; 0: 1, or with --for as many as there is time for")
@@ -94,22 +81,15 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.exact, "exact", false, "repeat each seed exactly, with a runtime of Go changed for it; needs "+exact.Release)
 	flags.StringVar(&o.overlay, "overlay", "", "with --exact: build the simulator with this map of files, as go build -overlay")
 	flags.BoolVar(&o.verbose, "v", false, "print the nodes' logs")
-	if err := flags.Parse(args); err != nil {
-		return o, err
-	}
-	if o.keep, err = numbers(*keep); err != nil {
-		return o, fmt.Errorf("--keep: %w", err)
-	}
+	must.Do(flags.Parse(args))
+	must.In("--keep", func() { o.keep = must.Get(numbers(*keep)) })
 	if o.seeds == 0 && o.length == 0 || *keep != "" {
 		o.seeds = 1
 	}
-	if o.overlay != "" && !o.exact {
-		return o, errors.New("--overlay is for --exact")
-	}
-	if flags.NArg() > 0 || o.seeds < 0 || o.parallel < 1 || o.times < 1 || o.stop < 1 {
-		return o, errors.New("there are no arguments but flags; --parallel, --times and --failures are at least 1")
-	}
-	return o, nil
+	must.Hold(o.overlay == "" || o.exact, "--overlay is for --exact")
+	must.Hold(flags.NArg() == 0 && o.seeds >= 0 && o.parallel >= 1 && o.times >= 1 && o.stop >= 1,
+		"there are no arguments but flags; --parallel, --times and --failures are at least 1")
+	return o
 }
 
 // memory is a file system in memory where there is one, else empty.

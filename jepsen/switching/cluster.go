@@ -27,6 +27,7 @@ type cluster struct {
 	client   *api.Client
 	timeline io.Writer
 	began    time.Time
+	wipes    int // so far; each needs a topic of another name
 
 	mu        sync.Mutex
 	processes map[int32]*process // the last one of each broker

@@ -42,10 +42,11 @@ func TestFollowersWiped(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: waits for several sessions to end")
 	}
-	timeline, err := runs(t, "--wiped", "--session", "2s")
+	timeline, err := runs(t, "--wiped", "--rebuilt", "--session", "2s")
 	require.NoError(t, err)
 	require.Contains(t, timeline, "another follower leads, and the switch completes")
 	require.Contains(t, timeline, "nobody serves the partition")
+	require.Contains(t, timeline, "its log is rebuilt")
 }
 
 func TestSwitch(t *testing.T) {

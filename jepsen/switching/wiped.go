@@ -42,7 +42,8 @@ func (c *cluster) allWiped(ctx context.Context) {
 // wipeAndKill fills a topic, begins the switch, keeps its leader from committing the seal,
 // starts some followers on empty disks, held before their first fetch, and kills the leader.
 func (c *cluster) wipeAndKill(ctx context.Context, name string, n int) (p *producer, leader int32, wiped []int32) {
-	p = c.newTopic(ctx, name, 0)
+	c.wipes++
+	p = c.newTopic(ctx, fmt.Sprintf("%s-%d", name, c.wipes), 0)
 	p.send(ctx, 1000, 50)
 	c.holdAll(pointBeforeSeal)
 	c.beginSwitch(ctx, p.ref)

@@ -101,6 +101,7 @@ func walkPages(f *os.File, metas metaPages, row func(bucket, key, value []byte) 
 	if meta.pages > uint64(info.Size()/meta.pageSize) {
 		return fmt.Sprintf("the file ends after %d bytes, before its page %d", info.Size(), meta.pages-1), nil
 	}
+	readAhead(f, int64(meta.pages)*meta.pageSize)
 	w := pageWalk{file: f, meta: meta, seen: make([]bool, meta.pages), row: row}
 	return w.tree(pageRef{id: meta.root, root: true, buckets: true}), w.err
 }

@@ -26,11 +26,13 @@ func DefaultConfig() Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
+	if c.MaxObjectBytes < batchBytes {
+		return field.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", batchBytes)
+	}
 	return cmp.Or(
 		field.AtLeast("Interval", c.Interval, 1),
 		field.AtLeast("MinAge", c.MinAge, 0),
 		field.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
-		field.AtLeast("MaxObjectBytes", c.MaxObjectBytes, batchBytes),
 	)
 }
 

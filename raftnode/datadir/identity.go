@@ -10,12 +10,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/saved"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/raftnode/wal"
@@ -126,6 +128,9 @@ func Load(dir, nodeID string) (Identity, error) {
 	return id, nil
 }
 
+// lastComma is left by an operator who removes the line "corrupt", as the manual says for a divided cluster.
+var lastComma = regexp.MustCompile(`,\s*}\s*$`)
+
 // Read wraps fs.ErrNotExist when the directory has none.
 func Read(dir string) (id Identity, err error) {
 	path := filepath.Join(dir, IdentityFile)
@@ -133,11 +138,15 @@ func Read(dir string) (id Identity, err error) {
 	if err != nil {
 		return id, err
 	}
-	err = json.Unmarshal(data, &id)
+	if data, err = saved.Text(data); err == nil {
+		err = json.Unmarshal(lastComma.ReplaceAll(data, []byte("}")), &id)
+	}
 	switch {
-	case err == nil && id.Format > identityFormat:
+	case err != nil:
+		return id, fmt.Errorf("%w: %s: %w; correct it or begin with an empty directory", ErrNotDataDir, path, err)
+	case id.Format > identityFormat:
 		return id, fmt.Errorf("%w: %s has format %d, this release reads %d", ErrNewerRelease, path, id.Format, identityFormat)
-	case err != nil || id.Format != identityFormat:
+	case id.Format != identityFormat:
 		return id, fmt.Errorf("%w: %s does not hold format %d; restore it or begin with an empty directory", ErrNotDataDir, path, identityFormat)
 	}
 	return id, nil

@@ -112,7 +112,7 @@ func (t *tour) watchQuiet(ctx context.Context, disturb func() error) {
 	t.say("     undisturbed for %s: %s leads in term %d", t.watch, first.LeaderID, first.Term)
 }
 
-// watching looks again and again, and returns the first error.
+// watching looks again and again, until the time is over or a look fails.
 func (t *tour) watching(ctx context.Context, look func()) {
 	const interval = 10 * time.Millisecond
 	for began := time.Now(); time.Since(began) < t.watch; {

@@ -21,7 +21,7 @@ type NewFile struct {
 // Create begins a file that is to be at path.
 func Create(path string) (*NewFile, error) {
 	dir := filepath.Dir(path)
-	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
+	fd, err := openNameless(dir)
 	if err == nil {
 		return &NewFile{File: os.NewFile(uintptr(fd), path), path: path}, nil
 	}

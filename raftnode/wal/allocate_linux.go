@@ -21,5 +21,3 @@ func allocate(f *os.File, size int64) error {
 	}
 	return nil
 }
-
-func syncData(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }

@@ -98,7 +98,7 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 // Sync makes what was written durable. Its error never looks like that of a write
 // that found no space: after it, nothing is known of what was written.
 func (f *file) Sync() error {
-	if err := syncData(f.File); err != nil {
+	if err := durable.SyncData(f.File); err != nil {
 		f.unsure = true
 		return fmt.Errorf("sync %s: %v", f.Name(), err) //nolint:errorlint // on purpose
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/durable"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -150,7 +151,7 @@ func copyTime(from, to string) (c copied, err error) {
 	}
 	began := time.Now()
 	c.bytes, err = io.Copy(target, source)
-	err = errors.Join(err, dataSync(target), target.Close())
+	err = errors.Join(err, durable.SyncData(target), target.Close())
 	c.took = time.Since(began)
 	return c, errors.Join(err, os.Remove(to))
 }

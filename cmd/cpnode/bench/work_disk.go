@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"github.com/cpnode/cpnode/internal/durable"
 )
 
 const diskPageBytes = 4096
@@ -33,12 +33,8 @@ func (r *runner) diskSync() {
 		if _, err := f.Write(page); err != nil {
 			return err
 		}
-		return dataSync(f)
+		return durable.SyncData(f)
 	})
 	r.add("disk", "append 4 KiB, fdatasync", "calls/s", s.figures())
 	r.check(f.Close(), os.Remove(f.Name()))
 }
-
-// dataSync makes what was written to f durable, its size where that changed, and
-// not its times.
-func dataSync(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }

@@ -42,11 +42,13 @@ func DefaultConfig(brokerID int32) Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
+	if c.RetryMax < c.RetryInitial {
+		return field.Errorf("RetryMax", "must be at least RetryInitial")
+	}
 	return cmp.Or(
 		field.AtLeast("BrokerID", c.BrokerID, 0),
 		field.AtLeast("Interval", c.Interval, 1),
 		field.AtLeast("RetryInitial", c.RetryInitial, 1),
-		field.AtLeast("RetryMax", c.RetryMax, c.RetryInitial),
 		field.AtLeast("CommitTimeout", c.CommitTimeout, 1),
 		field.AtLeast("ReplicaLagMax", c.ReplicaLagMax, 1),
 	)

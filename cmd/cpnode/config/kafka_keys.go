@@ -58,6 +58,8 @@ func (c *Config) validateKafka() error {
 		return errors.New("kafka.tls.listen.addr: records are kept in an object store: give object.store.type")
 	case c.ObjectStore.Type == NoObjectStore:
 		return errors.New("kafka.listen.addr: records are kept in an object store: give object.store.type")
+	case c.Kafka.MaxSessionTimeout < c.Kafka.MinSessionTimeout:
+		return errors.New("group.max.session.timeout.ms: must be at least group.min.session.timeout.ms")
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
 		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)
 	}

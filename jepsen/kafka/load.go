@@ -70,7 +70,7 @@ func (c *Clients) Start(ctx context.Context) (*Load, error) {
 	}
 	for _, w := range []Writing{
 		{Name: "in-order", Topic: lasting, Every: 150 * time.Millisecond, Mixed: true},
-		{Name: "too", Topic: lasting, Every: 300 * time.Millisecond},
+		{Name: "too", Topic: lasting, Every: 300 * time.Millisecond, Lossy: true},
 		{Name: "plain", Topic: lasting, Every: 500 * time.Millisecond, Plain: true, Mixed: true},
 		{Name: "brief", Topic: brief, Every: 300 * time.Millisecond, Mixed: true},
 	} {
@@ -136,7 +136,7 @@ func (l *Load) change() {
 			partitions++
 			_ = l.admin.AlterTopic(ctx, history.Topic{Name: lasting, Partitions: partitions})
 		} else if starts, ends, err := l.admin.Ends(ctx, lasting); err == nil {
-			p := rand.Int32N(int32(len(starts)))
+			p := 1 + rand.Int32N(int32(len(starts))-1) // the first keeps its records, so that they are merged and read again
 			_ = l.admin.DeleteRecords(ctx, lasting, p, starts[p]+rand.Int64N(ends[p]-starts[p]+1))
 		}
 		cancel()

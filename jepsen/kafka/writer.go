@@ -27,6 +27,8 @@ type Writing struct {
 	Plain bool
 	// Mixed writers make some records too large to go inline at brokers with the flags BothWays.
 	Mixed bool
+	// Lossy writers miss some answers.
+	Lossy bool
 }
 
 const (
@@ -58,6 +60,9 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 	options := []kgo.Opt{kgo.WithHooks(&w.requests), kgo.ProducerOnDataLossDetected(w.broken)}
 	if what.Plain {
 		options = append(options, kgo.DisableIdempotentWrite())
+	}
+	if what.Lossy {
+		options = append(options, kgo.Dialer(dialLossy))
 	}
 	var err error
 	if w.client, w.id, err = c.client(options...); err != nil {

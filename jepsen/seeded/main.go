@@ -60,8 +60,8 @@ func kafka(count int, says string, kinds ...string) tool {
 }
 
 // faults has but clients who share partitions.
-func faults(count int, says string) tool {
-	t := kafka(count, says)
+func faults(count int, says string, kinds ...string) tool {
+	t := kafka(count, says, kinds...)
 	t.args = append(t.args, "--kafka=false")
 	return t
 }

@@ -13,7 +13,7 @@ import (
 // What writers do besides committing, as chances.
 const (
 	deleteChance   = 0.05 // delete records instead of a commit
-	readBackChance = 0.30 // read an acknowledged commit back, stale, from any node
+	readBackChance = 0.60 // read an acknowledged commit back from any node, half of them stale
 	resendChance   = 0.05 // send an acknowledged commit again
 	freshKeyChance = 0.30 // retry an idempotent commit in another object
 	giveUpChance   = 0.30 // leave a commit that is not idempotent without an answer
@@ -81,13 +81,19 @@ func (w *writer) commit(ctx context.Context, request *ops.CommitFileRequest) {
 			return
 		case !w.idempotent() && w.chance(giveUpChance):
 			return
-		case w.idempotent() && w.chance(freshKeyChance):
-			// The object of the earlier attempt may be committed or not.
-			again := *request
-			again.ObjectKey = w.key()
-			request = &again
 		}
+		request = w.again(request)
 	}
+}
+
+// again is a commit for its next attempt. That of an idempotent producer may be of another object,
+// whether the earlier one was committed or not.
+func (w *writer) again(request *ops.CommitFileRequest) *ops.CommitFileRequest {
+	again := *request
+	if w.idempotent() && w.chance(freshKeyChance) {
+		again.ObjectKey = w.key()
+	}
+	return &again
 }
 
 // send is one attempt; index is that of its log entry.
@@ -115,18 +121,22 @@ func (w *writer) send(ctx context.Context, request *ops.CommitFileRequest) (inde
 // after is what follows an acknowledged commit now and then.
 func (w *writer) after(ctx context.Context, request *ops.CommitFileRequest, index uint64) {
 	if w.chance(resendChance) {
-		w.send(ctx, request)
+		w.send(ctx, w.again(request))
 	}
 	if w.chance(readBackChance) {
 		w.readBack(ctx, request.Batches[0].Partition, index)
 	}
 }
 
-// readBack reads what was just written, at a node that may not have it yet.
+// readBack reads what was just written, at a node that may not have it yet. That can be a paused
+// leader, whose readers all asked before its successor wrote anything.
 func (w *writer) readBack(ctx context.Context, p int32, index uint64) {
 	ctx, end := w.begin(ctx, readTimeout)
 	defer end()
-	r := &history.Record{Logs: logsOf(p), Stale: true, MinIndex: index}
+	r := &history.Record{Logs: logsOf(p)}
+	if w.chance(0.5) {
+		r.Stale, r.MinIndex = true, index
+	}
 	ask(ctx, &w.client, w.anyNode(), r, api.ControlPlane.GetLogInfo, &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: topic, Partition: p}}})
 }
 

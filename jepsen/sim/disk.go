@@ -37,6 +37,7 @@ type disk struct {
 	log    *logDisk
 	faults [diskFaults]atomic.Bool
 	slow   atomic.Int64 // nanoseconds of an append
+	forgot atomic.Bool  // a sync of the state did nothing, at some time
 
 	io    sync.Mutex // held by writes to the state file, and while it is looked at
 	model *crashdisk.Disk
@@ -89,7 +90,9 @@ func (d *disk) saw(c store.Change) error {
 		return err
 	}
 	d.model.Holds(c.Path, data)
-	if !d.has(stateLies) {
+	if d.has(stateLies) {
+		d.forgot.Store(true)
+	} else {
 		d.model.Do(c)
 	}
 	return nil

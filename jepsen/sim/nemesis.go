@@ -44,8 +44,11 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 	}
 	n.say("%s %s for %s", f.Kind, at.peer.ID, f.For)
 	switch f.Kind {
-	case Kill, Power:
-		return n.crash(at, f, f.Kind == Power)
+	case Kill:
+		return n.crash(at, f, false)
+	case Power:
+		backUp(ctx, at)
+		return n.crash(at, f, true)
 	case KillAtLog, PowerAtLog, KillAtState, PowerAtState:
 		return n.crashAt(ctx, at, f)
 	case Blackout:
@@ -99,6 +102,18 @@ func (n *nemesis) crash(at *node, f Fault, power bool) bool {
 	at.downFor(f.For)
 	p.crash(power)
 	return true
+}
+
+// backUp begins some backups. Each writes to the state file without a sync, and only from the second such write on
+// could bbolt use the pages of the last sync point again.
+func backUp(ctx context.Context, at *node) {
+	for i := 0; i < 5 && sleep.For(ctx, 100*time.Millisecond) == nil; i++ {
+		if p := at.running(); p != nil {
+			if backup, err := p.node.Backup(); err == nil {
+				backup.Release()
+			}
+		}
+	}
 }
 
 // crashWithin is how long a crash at a write waits for the write.

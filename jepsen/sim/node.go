@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,6 +115,10 @@ func (n *node) start() (p *process, err error) {
 	if err != nil {
 		p.node = nil
 		return p, err
+	}
+	// The node would fetch another state, and no client would notice.
+	if _, err := os.Stat(filepath.Join(n.disk.dir, "state.db.damaged")); err == nil && !n.disk.forgot.Load() {
+		n.cluster.fail("node %s found its state damaged on a disk that kept all that was synced", n.peer.ID)
 	}
 	p.plane = api.NewEmbedded(p.node, api.EmbeddedConfig{Logger: n.logger()})
 	n.cluster.startWorkers(p)

@@ -55,6 +55,8 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		for _, other := range n.nodes {
 			n.crash(other, f, true)
 		}
+		// Disks are busy after a boot. So readers meet a new leader whose state is still behind.
+		slowDown(ctx, 200*time.Millisecond, f.For+5*time.Second, n.nodes...)
 	case WrongBoot:
 		n.bootWrong(ctx, f)
 	case Stop:
@@ -70,9 +72,7 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		sleep.For(ctx, f.For)
 		at.skew.Add(-int64(ms(f.Arg)))
 	case SlowLog:
-		at.disk.slow.Add(int64(ms(f.Arg)))
-		sleep.For(ctx, f.For)
-		at.disk.slow.Add(-int64(ms(f.Arg)))
+		slowDown(ctx, ms(f.Arg), f.For, at)
 	case LyingSync:
 		return n.alone(func() bool { return n.lie(ctx, at, f) })
 	default:
@@ -102,6 +102,15 @@ func (n *nemesis) crash(at *node, f Fault, power bool) bool {
 	at.downFor(f.For)
 	p.crash(power)
 	return true
+}
+
+// slowDown delays each write to the logs of nodes, for a while.
+func slowDown(ctx context.Context, by, length time.Duration, nodes ...*node) {
+	for _, at := range nodes {
+		at.disk.slow.Add(int64(by))
+		defer at.disk.slow.Add(-int64(by))
+	}
+	sleep.For(ctx, length)
 }
 
 // backUp begins some backups. Each writes to the state file without a sync, and only from the second such write on

@@ -19,9 +19,6 @@ func (n *Node) takeOver(ctx context.Context) {
 	defer n.members.polls.reset()
 	for ctx.Err() == nil && n.raft.State() == raft.Leader {
 		term := n.raft.CurrentTerm()
-		if n.missing.Load() != nil {
-			n.members.poll(ctx) // one of them is to lead instead
-		}
 		err := await(ctx, func() error { return n.raft.Barrier(barrierTimeout).Error() })
 		if err == nil {
 			err = n.clocks.awaitMajority(ctx)

@@ -112,7 +112,7 @@ func write[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](nam
 
 // writeWhole registers a write that is logged as it was asked: see logWhole.
 func writeWhole[Req, Resp any, R requestPointer[Req], P decider[Req, *Resp]](name, summary string) *Operation {
-	return write[Req, Resp, wholeRequest[Req, *Resp, P], R](name, summary)
+	return write[Req, Resp, wholeCommand[Req, *Resp, P], R](name, summary)
 }
 
 // frees registers a write that takes less space than it frees.

@@ -14,29 +14,29 @@ type decider[R, A any] interface {
 	decide(tx *store.ReadTx, nowMs int64) (change[A], error)
 }
 
-// wholeRequest is the command of a request that is one change.
-type wholeRequest[R, A any, P decider[R, A]] struct{ request R }
+// wholeCommand is the command of a request that is one change.
+type wholeCommand[R, A any, P decider[R, A]] struct{ request R }
 
 // logWhole is the Steps of such a request.
 func logWhole[R, A any, P decider[R, A]](request P) *once[A] {
-	return &once[A]{command: &wholeRequest[R, A, P]{*request}}
+	return &once[A]{command: &wholeCommand[R, A, P]{*request}}
 }
 
-func (c *wholeRequest[R, A, P]) Op() string { return commandNames[reflect.TypeOf(c)] }
+func (c *wholeCommand[R, A, P]) Op() string { return commandNames[reflect.TypeOf(c)] }
 
-func (c *wholeRequest[R, A, P]) fields() []any { return membersOf(&c.request) }
+func (c *wholeCommand[R, A, P]) fields() []any { return membersOf(&c.request) }
 
-func (c *wholeRequest[R, A, P]) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+func (c *wholeCommand[R, A, P]) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return applyDecided(c, tx, nowMs)
 }
 
-func (c *wholeRequest[R, A, P]) decide(tx *store.ReadTx, nowMs int64) (change[A], error) {
+func (c *wholeCommand[R, A, P]) decide(tx *store.ReadTx, nowMs int64) (change[A], error) {
 	return P(&c.request).decide(tx, nowMs)
 }
 
-func (c *wholeRequest[R, A, P]) withoutSecrets() any {
+func (c *wholeCommand[R, A, P]) withoutSecrets() any {
 	if request, hidden := WithoutSecrets(&c.request); hidden {
-		return &wholeRequest[R, A, P]{*request}
+		return &wholeCommand[R, A, P]{*request}
 	}
 	return nil
 }

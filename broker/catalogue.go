@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -21,12 +22,12 @@ type catalogue struct {
 	mu     sync.RWMutex
 	byName map[string]*ops.TopicInfo
 	byID   map[store.TopicID]*ops.TopicInfo
-	index  int64         // of the log entry that was heard of last
-	moved  chan struct{} // closed when that changes
+	index  int64    // of the log entry that was heard of last
+	moved  wake.All // when that changes
 }
 
 func newCatalogue(plane ControlPlane) *catalogue {
-	return &catalogue{plane: plane, byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}, moved: make(chan struct{})}
+	return &catalogue{plane: plane, byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}}
 }
 
 func (c *catalogue) note(e *ops.WatchEvent) {
@@ -44,8 +45,7 @@ func (c *catalogue) note(e *ops.WatchEvent) {
 	}
 	if e.Kind == ops.WatchChange || e.Kind == ops.WatchResetEnd {
 		c.index = e.Index
-		close(c.moved)
-		c.moved = make(chan struct{})
+		c.moved.Wake()
 	}
 }
 
@@ -55,20 +55,13 @@ const awaitTimeout = 5 * time.Second
 // await returns when the catalogue has the change of a topic that a log entry made, so that who
 // asked for it finds it.
 func (c *catalogue) await(ctx context.Context, change api.Info) {
-	over := time.NewTimer(awaitTimeout)
-	defer over.Stop()
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	defer cancel()
 	for {
 		c.mu.RLock()
-		there, moved := c.index >= int64(change.Index), c.moved
+		there, moved := c.index >= int64(change.Index), c.moved.Next()
 		c.mu.RUnlock()
-		if there {
-			return
-		}
-		select {
-		case <-moved:
-		case <-over.C:
-			return
-		case <-ctx.Done():
+		if there || wake.Wait(ctx, moved) != nil {
 			return
 		}
 	}

@@ -79,7 +79,7 @@ func (g *Gate) write(ref ops.LogRef, fn func(*partition) error) error {
 	if err != nil {
 		return err
 	}
-	defer p.changed.announce()
+	defer p.changed.Wake()
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if err := p.usable(); err != nil {
@@ -101,7 +101,7 @@ func (g *Gate) advance(p *partition) error {
 	if p.log.HighWatermark() == before {
 		return nil
 	}
-	p.changed.announce()
+	p.changed.Wake()
 	if p.reg.Pending() {
 		g.hurry()
 	}
@@ -141,7 +141,7 @@ func (g *Gate) alone(ref ops.LogRef, fn func(*partition) error) error {
 	if err != nil {
 		return err
 	}
-	defer p.changed.announce()
+	defer p.changed.Wake()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.usable(); err != nil {

@@ -27,7 +27,7 @@
 //     take a role, to truncate, to delete the prefix and to promote a future log. LocalLog
 //     is called under it, and neither the network nor a fetcher waits for anything under it.
 //  3. progress.mu, under which the high watermark is raised.
-//  4. queue.mu, signal.mu and Gate.mu, under which nothing is called.
+//  4. queue.mu, Gate.mu and the lock in partition.changed, under which nothing is called.
 //
 // Reads, appends, fetches, deletions and moves never take the first. So a fetcher that is
 // being stopped can finish what it is at, a disk that hangs in the deletion of one prefix

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -169,7 +170,7 @@ func (g *Gate) Remove(ref ops.LogRef) (log, future LocalLog, err error) {
 	delete(g.partitions, ref)
 	g.mu.Unlock()
 	log, future = p.remove()
-	p.changed.announce()
+	p.changed.Wake()
 	return log, future, nil
 }
 
@@ -224,9 +225,4 @@ func (g *Gate) all() []*partition {
 }
 
 // hurry has what is due committed soon, without waiting for the interval.
-func (g *Gate) hurry() {
-	select {
-	case g.kick <- struct{}{}:
-	default:
-	}
-}
+func (g *Gate) hurry() { wake.One(g.kick) }

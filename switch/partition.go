@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -26,7 +27,7 @@ type partition struct {
 	spans    bool // the warning that a segment spans the seal was logged
 
 	progress progress
-	changed  signal // parked reads look again
+	changed  wake.All // parked reads look again
 	commits  [commitKinds]attempt
 
 	// For metrics, which wait for no disk.

@@ -3,6 +3,7 @@ package switchover
 import (
 	"sync"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -29,10 +30,7 @@ func (q *queue) add(ref ops.LogRef) (added bool) {
 	}
 	_, ready := q.ready[ref]
 	q.ready[ref] = struct{}{}
-	select {
-	case q.kick <- struct{}{}:
-	default:
-	}
+	wake.One(q.kick)
 	return !ready
 }
 
@@ -84,29 +82,4 @@ func (q *queue) len() int {
 		}
 	}
 	return n
-}
-
-// signal tells any number of waiters that they are to look again.
-type signal struct {
-	mu sync.Mutex
-	ch chan struct{}
-}
-
-// next is closed by the next announcement.
-func (s *signal) next() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ch == nil {
-		s.ch = make(chan struct{})
-	}
-	return s.ch
-}
-
-func (s *signal) announce() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ch != nil {
-		close(s.ch)
-		s.ch = nil
-	}
 }

@@ -93,7 +93,7 @@ func (g *Gate) readParked(ctx context.Context, p *partition, r *ReadRequest) (Re
 	timer := g.clock.NewTimer(r.MaxWait)
 	defer timer.Stop()
 	for {
-		changed := p.changed.next()
+		changed := p.changed.Next()
 		result, err := g.readOnce(ctx, p, r)
 		if err != nil || !result.exhausted || result.Bytes() >= r.MinBytes {
 			return result, err

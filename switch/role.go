@@ -69,7 +69,7 @@ func (g *Gate) changeRole(p *partition, reg *Registration) {
 	if err := g.changeRoleLocked(p, reg); err != nil {
 		g.deps.Failures.LogDirFailed(p.ref, err)
 	}
-	p.changed.announce()
+	p.changed.Wake()
 	if s := p.state.Load(); s != nil && *s == ops.StatePrefixInRemoteStorage {
 		g.deletions.add(p.ref)
 	}

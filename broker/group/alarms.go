@@ -3,6 +3,8 @@ package group
 import (
 	"container/heap"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 // alarm is the latest time at which a group must be looked at next. A heartbeat moves only its
@@ -58,10 +60,7 @@ func (g *group) by(at time.Time) {
 		return
 	}
 	if g.alarm.index == 0 {
-		select {
-		case t.sooner <- struct{}{}:
-		default:
-		}
+		wake.One(t.sooner)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -204,12 +205,7 @@ func (c *commits) refuse(code int16) {
 }
 
 // hasten has what waits sent at once.
-func (c *commits) hasten() {
-	select {
-	case c.hurry <- struct{}{}:
-	default:
-	}
-}
+func (c *commits) hasten() { wake.One(c.hurry) }
 
 // gather waits until the next request may be sent.
 func (t *term) gather() {

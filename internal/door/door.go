@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 const (
@@ -173,8 +175,5 @@ func (c *Conn) leave() {
 	c.gone = true
 	c.rise()
 	c.door.open--
-	select {
-	case c.door.left <- struct{}{}:
-	default:
-	}
+	wake.One(c.door.left)
 }

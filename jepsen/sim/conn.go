@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 // conn is one end of a connection.
@@ -25,8 +27,8 @@ type conn struct {
 var _ net.Conn = (*conn)(nil)
 
 func newPair(nw *network, from, to string, number uint64) (here, there *conn) {
-	here = &conn{network: nw, local: from, remote: to, in: newStream(), random: rand.New(rand.NewPCG(nw.seed, 2*number))}
-	there = &conn{network: nw, local: to, remote: from, in: newStream(), random: rand.New(rand.NewPCG(nw.seed, 2*number+1))}
+	here = &conn{network: nw, local: from, remote: to, in: &stream{}, random: rand.New(rand.NewPCG(nw.seed, 2*number))}
+	there = &conn{network: nw, local: to, remote: from, in: &stream{}, random: rand.New(rand.NewPCG(nw.seed, 2*number+1))}
 	here.peer, there.peer = there, here
 	return here, there
 }
@@ -116,7 +118,7 @@ type stream struct {
 	held     bool      // by a cut: nothing arrives until resume
 	err      error
 	deadline time.Time
-	wake     chan struct{} // closed when any of this changes
+	changed  wake.All // when any of this does
 }
 
 // segment is what one write sent; without data it is the end.
@@ -127,14 +129,6 @@ type segment struct {
 
 // window is how many bytes may be on their way.
 const window = 16 << 20
-
-func newStream() *stream { return &stream{wake: make(chan struct{})} }
-
-// changed needs mu.
-func (s *stream) changed() {
-	close(s.wake)
-	s.wake = make(chan struct{})
-}
 
 // send takes a segment, unless too many bytes wait already.
 func (s *stream) send(data []byte, at time.Time, held bool) bool {
@@ -147,7 +141,7 @@ func (s *stream) send(data []byte, at time.Time, held bool) bool {
 		at = s.last
 	}
 	s.segments, s.bytes, s.last = append(s.segments, segment{data, at}), s.bytes+len(data), at
-	s.changed()
+	s.changed.Wake()
 	return true
 }
 
@@ -164,7 +158,7 @@ func (s *stream) resume(from time.Time) {
 		s.last = from
 	}
 	s.held = false
-	s.changed()
+	s.changed.Wake()
 }
 
 func (s *stream) fail(err error) {
@@ -172,7 +166,7 @@ func (s *stream) fail(err error) {
 	defer s.mu.Unlock()
 	if s.err == nil {
 		s.err = err
-		s.changed()
+		s.changed.Wake()
 	}
 }
 
@@ -186,25 +180,25 @@ func (s *stream) until(t time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deadline = t
-	s.changed()
+	s.changed.Wake()
 }
 
 func (s *stream) read(p []byte) (int, error) {
 	for {
 		s.mu.Lock()
 		n, wait, err := s.take(p, time.Now())
-		wake := s.wake
+		changed := s.changed.Next()
 		s.mu.Unlock()
 		if n > 0 || err != nil || len(p) == 0 {
 			return n, err
 		}
 		if wait < 0 {
-			<-wake
+			<-changed
 			continue
 		}
 		timer := time.NewTimer(wait)
 		select {
-		case <-wake:
+		case <-changed:
 		case <-timer.C:
 		}
 		timer.Stop()

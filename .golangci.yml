@@ -92,6 +92,8 @@ linters:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         independent:
           files: ["${base-path}/api/wire/*.go", "${base-path}/internal/model/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/internal/spelling]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the codec and the model stand alone}
     errcheck:

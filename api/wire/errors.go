@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 // ErrTooLarge is wrapped by the error for an array or map with more elements than the limit.
@@ -69,5 +71,5 @@ func unknownField(p *plan, name string) error {
 	for i := range p.fields {
 		names[i] = p.fields[i].name
 	}
-	return in(name, problem("unknown field%s", Suggest(name, names)))
+	return in(name, problem("unknown field%s", spelling.Suggest(name, names)))
 }

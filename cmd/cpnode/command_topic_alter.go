@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/spelling"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -74,7 +74,7 @@ func alteredConfig(set map[string]string, unset []string) (map[string]string, er
 	for _, name := range unset {
 		key, ok := known[name]
 		if !ok {
-			return nil, usagef("--unset: %s is no config key%s", name, wire.Suggest(name, slices.Collect(maps.Keys(known))))
+			return nil, usagef("--unset: %s is no config key%s", name, spelling.Suggest(name, slices.Collect(maps.Keys(known))))
 		}
 		if _, both := set[name]; both {
 			return nil, usagef("--config, --unset: %s is in both", name)

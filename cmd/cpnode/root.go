@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 func rootCommand() *cobra.Command {
@@ -66,7 +66,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if known := elsewhere(cmd.Root(), args[0]); known != nil {
 		return usagef("unknown command %q (did you mean %s?)", args[0], asTyped(known.CommandPath()))
 	}
-	return usagef("unknown command %q%s", args[0], wire.Suggest(args[0], nameEach(cmd.Commands(), (*cobra.Command).Name)))
+	return usagef("unknown command %q%s", args[0], spelling.Suggest(args[0], nameEach(cmd.Commands(), (*cobra.Command).Name)))
 }
 
 // elsewhere is the command where people find what they look for under a name, nil for none.
@@ -113,7 +113,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	name, _, _ := strings.Cut(unknown.GetSpecifiedName(), "=")
-	if near := wire.Nearest(name, names); near != "" {
+	if near := spelling.Nearest(name, names); near != "" {
 		return usagef("%w (did you mean --%s?)", err, near)
 	}
 	return usageError{err}

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 // setting is one key of a file.
@@ -98,7 +98,7 @@ func (r *fileReader) mapping(prefix string, node *yaml.Node) error {
 			continue
 		}
 		if !known {
-			return fmt.Errorf("line %d: %s: unknown key%s", line, name, wire.Suggest(name, r.names))
+			return fmt.Errorf("line %d: %s: unknown key%s", line, name, spelling.Suggest(name, r.names))
 		}
 		text, ok := plainValue(k, value)
 		switch {

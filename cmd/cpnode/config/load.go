@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 const (
@@ -142,7 +142,7 @@ func parseEnviron(environ []string) (map[string]string, error) {
 		case slices.Contains(names, name) || name == FileEnv:
 			env[name] = text
 		case strings.HasPrefix(name, envPrefix) && !belongsToOthers(name, text):
-			return nil, fmt.Errorf("%s: unknown key in the environment%s", name, wire.Suggest(name, names))
+			return nil, fmt.Errorf("%s: unknown key in the environment%s", name, spelling.Suggest(name, names))
 		}
 	}
 	return env, nil

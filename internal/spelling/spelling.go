@@ -1,4 +1,6 @@
-package wire
+// Package spelling finds the name that was meant by one that is misspelt: of a field, a key, a
+// command or a flag.
+package spelling
 
 import "fmt"
 

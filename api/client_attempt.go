@@ -120,24 +120,27 @@ func unreached(err error) bool {
 // was made.
 func unansweredError(cl *call, err error) error {
 	if cl.verb.write && !unreached(err) {
-		return &noAnswer{ops.OutcomeUnknown, err}
+		return &NoAnswerError{ops.OutcomeUnknown, err}
 	}
-	return &noAnswer{ops.NoLeader, err}
+	return &NoAnswerError{ops.NoLeader, err}
 }
 
 // ErrNoAnswer: no node has answered. Such an error is also an *ops.Error, whose code says
 // whether something may have been done, and wraps the error of the connection.
 var ErrNoAnswer = errors.New("no answer")
 
-type noAnswer struct {
-	code  ops.Code
-	cause error
+// NoAnswerError is an [ErrNoAnswer] with its parts.
+type NoAnswerError struct {
+	Code  ops.Code // OUTCOME_UNKNOWN where something may have been done, else NO_LEADER
+	Cause error    // of the connection, or of the call's context
 }
 
 // Error is the code, and why there was no answer.
-func (e *noAnswer) Error() string { return fmt.Sprintf("%s: %v: %v", e.code, ErrNoAnswer, e.cause) }
+func (e *NoAnswerError) Error() string {
+	return fmt.Sprintf("%s: %v: %v", e.Code, ErrNoAnswer, e.Cause)
+}
 
 // Unwrap is all that the error is.
-func (e *noAnswer) Unwrap() []error {
-	return []error{&ops.Error{Code: e.code, Message: ErrNoAnswer.Error()}, ErrNoAnswer, e.cause}
+func (e *NoAnswerError) Unwrap() []error {
+	return []error{&ops.Error{Code: e.Code, Message: ErrNoAnswer.Error()}, ErrNoAnswer, e.Cause}
 }

@@ -65,7 +65,7 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 	resp, err := c.roundTrip(req)
 	if err != nil {
 		watched.stop()
-		return nil, &noAnswer{ops.NoLeader, err}
+		return nil, &NoAnswerError{ops.NoLeader, err}
 	}
 	watched.body, resp.Body = resp.Body, watched
 	if resp.StatusCode == http.StatusOK {

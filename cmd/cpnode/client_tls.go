@@ -2,15 +2,10 @@ package main
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
-	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 )
@@ -37,25 +32,4 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 		return nil, usagef("--cert-file, --key-file: %w", err)
 	}
 	return &tls.Config{RootCAs: trusted.Pool, Certificates: own.Certificates}, nil
-}
-
-// explainTLS says what to do where a node and this client did not agree on TLS; nil for other errors.
-func explainTLS(err error) error {
-	var cure string
-	switch {
-	case errors.Is(err, api.ErrScheme):
-		cure = "change --endpoints"
-	case errors.Is(err, api.ErrClientCertificate):
-		cure = "give --cert-file and --key-file from an authority in the node's tls.client.ca.file"
-	case !errors.Is(err, api.ErrNodeCertificate):
-		return nil
-	case errors.As(err, new(x509.UnknownAuthorityError)):
-		cure = "give its authority with --ca-file or " + config.CAFileEnv
-	case errors.As(err, new(x509.HostnameError)):
-		cure = "use a name in --endpoints that the certificate bears, or give the node one with this name"
-	default:
-		cure = "replace the node's tls.cert.file, or set this machine's clock"
-	}
-	_, why, _ := strings.Cut(err.Error(), api.ErrNoAnswer.Error()+": ") // the code is for programs
-	return fmt.Errorf("nothing was sent: %s; %s", why, cure)
 }

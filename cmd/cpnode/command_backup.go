@@ -71,10 +71,10 @@ func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
 	var seen api.Info
 	if _, err := client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&seen)); err != nil {
 		refused := errors.Is(err, &ops.Error{Code: ops.Unauthenticated}) || errors.Is(err, &ops.Error{Code: ops.Unauthorized})
-		if refused || explainTLS(err) != nil { // --stale is no cure for that
+		if refused || explainUnreached(err) != nil { // --stale is no cure for that
 			return 0, err
 		}
-		return 0, fmt.Errorf("%w; --stale copies what a node has", err)
+		return 0, fmt.Errorf("%w; --stale copies what a node has", explainNoAnswer(err))
 	}
 	return seen.AppliedIndex, nil
 }

@@ -8,14 +8,12 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/outlet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -83,30 +81,6 @@ type usageError struct{ error }
 func (u usageError) Unwrap() error { return u.error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
-
-// explainNoAnswer says what a person wants to know when no node has answered; other
-// errors, and those of a write that may have been carried out, are left as they are.
-func explainNoAnswer(err error) error {
-	if !errors.Is(err, api.ErrNoAnswer) || !errors.Is(err, &ops.Error{Code: ops.NoLeader}) {
-		return err
-	}
-	if refusal := explainTLS(err); refusal != nil {
-		return refusal
-	}
-	var dial *net.OpError
-	if !errors.As(err, &dial) || dial.Op != "dial" {
-		_, why, _ := strings.Cut(err.Error(), ": ") // the code is for programs
-		return fmt.Errorf("%s (--endpoints names others)", why)
-	}
-	where := "no node was reached"
-	if dial.Addr != nil {
-		where = dial.Addr.String() + " was not reached"
-	}
-	if errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("nothing listens at %s: is the node running? (--endpoints names others)", dial.Addr)
-	}
-	return fmt.Errorf("%s: %w (--endpoints names others)", where, dial.Err)
-}
 
 // program is how this program was called, for lines that can be pasted.
 var program = programOf(os.Args[0])

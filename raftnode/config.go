@@ -184,6 +184,10 @@ type Surroundings struct {
 	BootID func() string
 }
 
+// defaultRaftAddr is that of an embedded node. The daemon has another port (config.DefaultRaftAddr):
+// both were released, and clusters have them in their lists of members.
+const defaultRaftAddr = "127.0.0.1:7400"
+
 // DefaultConfig is everything but NodeID, DataDir and the addresses. Its timers
 // let the others notice a dead leader within a second and have a new one within
 // two, also on machines where a disk write now and then takes 200 ms. 50 transactions
@@ -191,7 +195,7 @@ type Surroundings struct {
 // and cost no more than 200 do (BenchmarkSyncPoints of package store).
 func DefaultConfig() Config {
 	return Config{
-		RaftAddr: "127.0.0.1:7400", RaftTLSMode: peer.TLSRequire,
+		RaftAddr: defaultRaftAddr, RaftTLSMode: peer.TLSRequire,
 		Settings: ops.DefaultSettings(), MaxProposals: 4096, MaxProposalBytes: 64 << 20,
 		OutcomeTimeout: 10 * time.Second, ReadTimeout: 5 * time.Second,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond,

@@ -24,12 +24,12 @@ func clusterJoinCommand() *cobra.Command {
 		Long: `Adds a node that runs with an empty directory and with --peers that name the
 cluster's nodes and itself. ADDR is its raft address. It learns until it has caught
 up, and is then made a voter. Adding a member again changes nothing.`,
-		Example: "  cpnode cluster join n4=10.0.0.4:7400",
+		Example: "  cpnode cluster join n4=10.0.0.4:7490",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		name, addr, ok := strings.Cut(args[0], "=")
 		if !ok || name == "" || addr == "" {
-			return usagef("%q is not NAME=ADDR, such as n4=10.0.0.4:7400", args[0])
+			return usagef("%q is not NAME=ADDR, such as n4=10.0.0.4:7490", args[0])
 		}
 		answer, err := s.ClusterJoin(ctx, &api.ClusterJoinRequest{NodeID: name, RaftAddr: addr})
 		return s.report(answer, err, func(p *printer) {

@@ -35,7 +35,7 @@ committed and this directory does not have is lost; nothing here can tell how mu
 With --dry-run it changes nothing and may be given the directories of all nodes that
 are left: it says how far each has come and which to recover from.`,
 		Example: `  cpnode recover --dry-run data-n1 data-n2
-  cpnode recover data-n2 --peers n2=10.0.0.2:7400,n4=10.0.0.4:7400`,
+  cpnode recover data-n2 --peers n2=10.0.0.2:7490,n4=10.0.0.4:7490`,
 	}
 	f.output = addOutputFlag(c)
 	c.Flags().StringVar(&f.peers, "peers", "", "members from now on, id=host:port,...: this node votes, the others are taken in when they start with empty directories; empty: this node alone")

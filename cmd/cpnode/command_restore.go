@@ -31,7 +31,7 @@ empty directories: cpnode cluster join.
 Objects are not part of a backup. Name their store as for serve, and it looks
 whether they are still there. If a store that flags or --config name lacks one,
 the directory is made all the same, and the exit code is 1.`,
-		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7400",
+		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490",
 	}
 	c.Flags().StringVar(&dir, "data-dir", "", "directory to make, or an empty one")
 	c.Flags().StringVar(&self.ID, "node-id", "", "name of the node")

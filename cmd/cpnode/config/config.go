@@ -70,13 +70,16 @@ const (
 	LogJSON = "json"
 )
 
-// DefaultHTTPAddr is where a node serves that was told nothing else.
-const DefaultHTTPAddr = "127.0.0.1:7480"
+// Where a node listens that was told nothing else.
+const (
+	DefaultHTTPAddr = "127.0.0.1:7480"
+	DefaultRaftAddr = "127.0.0.1:7490"
+)
 
 // Default is the configuration of a node that was told nothing but its name.
 func Default() Config {
 	node := raftnode.DefaultConfig()
-	node.DataDir, node.RaftAddr = "cpnode-data", "127.0.0.1:7490"
+	node.DataDir, node.RaftAddr = "cpnode-data", DefaultRaftAddr
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory, LogLevel: slog.LevelInfo, LogFormat: LogText,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merge.DefaultConfig(),

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func TestPacerLeavesAsMuchTimeAsADrainTakes(t *testing.T) {
+func TestDrainLeavesAsMuchTimeAsItTakes(t *testing.T) {
 	t.Parallel()
 	var p drains
 	began := time.Now()

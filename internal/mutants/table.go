@@ -62,7 +62,7 @@ var nodeMutations = []mutation.Row{
 	{"a look at the state before each part of a drain", "ops/run.go",
 		"ok && parts > 0", "ok && parts < 0", test("./ops", "TestDrainLooksAtTheStateOnce")},
 	{"drains give no way", "raftnode/drains.go",
-		"if p.number == latest {", "if p.number == latest || true {", test("./raftnode", "TestPacer")},
+		"if p.number == latest {", "if p.number == latest || true {", test("./raftnode", "TestDrainLeaves")},
 	{"clock without a floor", "ops/entry.go",
 		"max(e.NowMs, tx.Meta().LastClockMs), tx.Changes()", "e.NowMs, tx.Changes()",
 		test("./ops", "TestClockNeverGoesBack")},

@@ -36,7 +36,7 @@ type sequenceOf struct {
 }
 
 func producer(b *waiting) producerOf {
-	return producerOf{b.log, b.records.producerID(), b.records.producerEpoch()}
+	return producerOf{b.log, b.records.ProducerID(), b.records.ProducerEpoch()}
 }
 
 func newCommits(w *writer) *commits {
@@ -103,7 +103,7 @@ func (c *commits) request(f file, placed []placedBatch) *ops.CommitFileRequest {
 		Batches: make([]ops.CommitBatch, len(placed))}
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b)
-		_, again := c.early[sequenceOf{producer(b.waiting), b.records.sequence()}]
+		_, again := c.early[sequenceOf{producer(b.waiting), b.records.Sequence()}]
 		request.Batches[i].BeginsProducer = registered && again
 	}
 	return request
@@ -149,12 +149,12 @@ const maxRepeated = 5 * time.Minute
 
 func commitBatch(b *placedBatch) ops.CommitBatch {
 	r := b.records
-	batch := ops.PlainBatch(b.log.TopicID, b.log.Partition, int64(r.records())).At(b.at, int64(len(r))).Stamped(r.maxTimestamp())
+	batch := ops.PlainBatch(b.log.TopicID, b.log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
 	if b.appendTime {
 		batch.TimestampType = 1
 	}
-	if r.producerID() >= 0 {
-		batch = batch.From(r.producerID(), r.producerEpoch(), r.sequence())
+	if r.ProducerID() >= 0 {
+		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())
 	}
 	return batch
 }
@@ -164,7 +164,7 @@ func (c *commits) answer(placed []placedBatch, answer *ops.CommitFileResponse) {
 		a := &answer.Batches[i]
 		switch {
 		case a.Error == ops.None:
-			delete(c.early, sequenceOf{producer(b.waiting), b.records.sequence()})
+			delete(c.early, sequenceOf{producer(b.waiting), b.records.Sequence()})
 			c.writer.metrics.produced.Add(float64(len(b.records)))
 			appended := int64(-1)
 			if b.appendTime {
@@ -184,7 +184,7 @@ func (c *commits) answer(placed []placedBatch, answer *ops.CommitFileResponse) {
 // the other one: it repeats this one when they are settled, and then it is what it seems. A gap
 // stays one, and a producer that the state does not know begins there.
 func (c *commits) isEarly(b *waiting) bool {
-	at, now := sequenceOf{producer(b), b.records.sequence()}, time.Now()
+	at, now := sequenceOf{producer(b), b.records.Sequence()}, time.Now()
 	if refusedAt, again := c.early[at]; again && now.Sub(refusedAt) < earlyFor {
 		return false
 	}
@@ -203,7 +203,7 @@ const (
 // fail answers a batch that was not committed, and keeps those that its producer sent after it
 // from being committed without it.
 func (c *commits) fail(b *waiting, e *kerr.Error) {
-	if b.records.producerID() >= 0 {
+	if b.records.ProducerID() >= 0 {
 		c.writer.breakAt(b)
 	}
 	c.writer.metrics.notCommitted.Inc()

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
 
 // Config is how a broker behaves. Start from DefaultConfig. The keys of cpnode's
@@ -99,7 +100,7 @@ func (c *Config) Validate() error {
 		name         string
 		value, least int64
 	}{
-		{"BrokerID", int64(c.BrokerID), 0}, {"CommitInterval", int64(c.CommitInterval), 0}, {"MaxMessageBytes", int64(c.MaxMessageBytes), batchHeaderBytes},
+		{"BrokerID", int64(c.BrokerID), 0}, {"CommitInterval", int64(c.CommitInterval), 0}, {"MaxMessageBytes", int64(c.MaxMessageBytes), recordbatch.HeaderBytes},
 		{"MaxTimestampAhead", int64(c.MaxTimestampAhead), 0}, {"MaxRequestBytes", int64(c.MaxRequestBytes), 1 << 10},
 		{"MemoryBytes", c.MemoryBytes, int64(c.MaxRequestBytes)}, {"CacheBytes", c.CacheBytes, 0}, {"MaxFetchBytes", int64(c.MaxFetchBytes), 1 << 10},
 		{"Partitions", int64(c.Partitions), 1}, {"MinSessionTimeout", int64(c.MinSessionTimeout), 1},

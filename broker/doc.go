@@ -4,7 +4,7 @@
 // A request comes in by connection.go, and goes by the table in apis.go to its handler:
 //
 //	login.go     who a client is; rights.go what it may do; users.go and acls.go change both
-//	produce.go   checks batches (batch.go) and gives them to the writer
+//	produce.go   checks batches (batch.go, internal/recordbatch) and gives them to the writer
 //	writer.go    gathers them in one object at a time, puts it (put.go), and commits it (commit.go)
 //	inline.go    sends small ones in their commits instead; ways.go keeps a partition in order over both
 //	fetch.go     asks the control plane where records lie, and reads them there (reader.go)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -263,13 +264,13 @@ func (f *fetching) take(p *fetchedPart, row *ops.FoundBatch, got readRow, budget
 	}
 	offset := row.BaseOffset
 	for rest := got.content; len(rest) > 0; {
-		batch, after, ok := cutBatch(rest)
+		batch, after, ok := recordbatch.Cut(rest)
 		if !ok {
-			f.lost(p, row, errRecords)
+			f.lost(p, row, recordbatch.ErrUnreadable)
 			return
 		}
 		rest = after
-		next := offset + int64(batch.lastDelta()) + 1
+		next := offset + int64(batch.LastDelta()) + 1
 		if next <= p.find.StartingOffset {
 			offset = next
 			continue
@@ -298,7 +299,7 @@ func (f *fetching) lost(p *fetchedPart, row *ops.FoundBatch, err error) {
 		return
 	}
 	level := f.broker.logger.Warn
-	if errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, errRecords) {
+	if errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, recordbatch.ErrUnreadable) {
 		level = f.broker.logger.Error
 	}
 	f.broker.reader.failed.Say(row.ObjectKey, func() {

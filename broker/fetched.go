@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -35,7 +36,7 @@ const apartBytes = 8 << 10
 // chosenBatch is a batch that an answer holds, as it is stored.
 type chosenBatch struct {
 	part    *fetchedPart
-	records recordBatch // not to be changed
+	records recordbatch.Batch // not to be changed
 	offset  int64
 	row     *ops.FoundBatch
 }
@@ -76,7 +77,7 @@ func (f *fetched) AppendTo(out []byte) []byte {
 func (f *fetched) copied() (bytes int) {
 	for i := range f.chosen {
 		if c := &f.chosen[i]; c.isApart() {
-			bytes += batchHeaderBytes
+			bytes += recordbatch.HeaderBytes
 		} else {
 			bytes += len(c.records)
 		}
@@ -89,9 +90,9 @@ func (f *fetched) add(out []byte, c *chosenBatch) []byte {
 		return c.appendTo(out)
 	}
 	at := len(out)
-	out = append(out, c.records[:batchHeaderBytes]...)
-	recordBatch(out[at:]).place(c.offset)
-	f.apart = append(f.apart, apart{len(out), c.records[batchHeaderBytes:]})
+	out = append(out, c.records[:recordbatch.HeaderBytes]...)
+	recordbatch.Batch(out[at:]).Place(c.offset)
+	f.apart = append(f.apart, apart{len(out), c.records[recordbatch.HeaderBytes:]})
 	return out
 }
 
@@ -112,9 +113,9 @@ func (c *chosenBatch) isApart() bool { return len(c.records) >= apartBytes && c.
 func (c *chosenBatch) appendTo(out []byte) []byte {
 	at := len(out)
 	out = append(out, c.records...)
-	placed := recordBatch(out[at:])
-	if placed.place(c.offset); c.row.TimestampType == 1 {
-		placed.stamp(c.row.LogAppendTimestamp)
+	placed := recordbatch.Batch(out[at:])
+	if placed.Place(c.offset); c.row.TimestampType == 1 {
+		placed.Stamp(c.row.LogAppendTimestamp)
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -60,7 +61,7 @@ func TestRecordsAreEncodedInTheirPlace(t *testing.T) {
 			}
 			require.Equal(t, f.response.AppendTo(binary.BigEndian.AppendUint32(nil, uint32(len(got)-frameSizeBytes))), got)
 			require.Len(t, f.chosen, 6)
-			require.Equal(t, int64(203), recordBatch(f.parts[2].answer.RecordBatches[len(batchOf(3, large)):]).baseOffset())
+			require.Equal(t, int64(203), recordbatch.Batch(f.parts[2].answer.RecordBatches[len(batchOf(3, large)):]).BaseOffset())
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -84,14 +85,14 @@ func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp i
 	}
 	offset, at = -1, -1
 	for base := row.BaseOffset; len(content) > 0 && offset < 0; {
-		batch, rest, ok := cutBatch(content)
+		batch, rest, ok := recordbatch.Cut(content)
 		if !ok {
-			return -1, -1, errRecords
+			return -1, -1, recordbatch.ErrUnreadable
 		}
 		content = rest
-		if batch.maxTimestamp() >= timestamp {
-			stored := batch.baseOffset()
-			err := batch.eachRecord(func(o, t int64) bool {
+		if batch.MaxTimestamp() >= timestamp {
+			stored := batch.BaseOffset()
+			err := batch.EachRecord(func(o, t int64) bool {
 				if o = base + o - stored; t >= timestamp && o >= from {
 					offset, at = o, t
 				}
@@ -101,7 +102,7 @@ func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp i
 				return -1, -1, err
 			}
 		}
-		base += int64(batch.lastDelta()) + 1
+		base += int64(batch.LastDelta()) + 1
 	}
 	return offset, at, nil
 }

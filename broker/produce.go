@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,7 +16,7 @@ import (
 // waiting is a batch on its way into the log: taken from a producer, not committed yet.
 type waiting struct {
 	log     ops.LogRef
-	records recordBatch
+	records recordbatch.Batch
 	// appendTime: the records get the time of their commit.
 	appendTime bool
 	// bucketOnly: the records must not enter the log.

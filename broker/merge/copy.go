@@ -3,15 +3,14 @@ package merge
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -90,34 +89,15 @@ func (e *extent) copy(ctx context.Context, objects objectstore.Store, body []byt
 	return nil
 }
 
-// The header of a record batch, as package broker draws it.
-const (
-	atLength, atChecksum, atAttributes = 8, 17, 21
-	atFirstTimestamp, atMaxTimestamp   = 27, 35
-	headerBytes                        = 61
-
-	lengthEnd        = 12 // the length counts what follows it
-	logAppendTimeBit = 1 << 3
-)
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // stamp has all record batches say when they were appended, and says whether b is made of them.
-// The first record has that time also for who only adds up differences, as a search by time does.
 func stamp(b []byte, appended int64) bool {
 	for len(b) > 0 {
-		if len(b) < headerBytes {
+		batch, rest, ok := recordbatch.Cut(b)
+		if !ok {
 			return false
 		}
-		size := lengthEnd + int64(int32(binary.BigEndian.Uint32(b[atLength:])))
-		if size < headerBytes || size > int64(len(b)) {
-			return false
-		}
-		b[atAttributes+1] |= logAppendTimeBit
-		binary.BigEndian.PutUint64(b[atFirstTimestamp:], uint64(appended))
-		binary.BigEndian.PutUint64(b[atMaxTimestamp:], uint64(appended))
-		binary.BigEndian.PutUint32(b[atChecksum:], crc32.Checksum(b[atAttributes:size], castagnoli))
-		b = b[size:]
+		batch.StampStored(appended)
+		b = rest
 	}
 	return true
 }

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -124,5 +124,5 @@ func TestGatheredRecordsKeepTheTimeOfTheirCommit(t *testing.T) {
 	w.gather(time.Minute)
 	content, err := objectstore.GetRange(t.Context(), w.objects, w.found(0)[0].ObjectKey, 0, 100)
 	require.NoError(t, err)
-	require.EqualValues(t, at, binary.BigEndian.Uint64(content[atMaxTimestamp:]))
+	require.EqualValues(t, at, recordbatch.Batch(content).MaxTimestamp())
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -141,8 +142,9 @@ func (w *world) IsSafeToDeleteFile(_ context.Context, r *ops.IsSafeToDeleteFileR
 
 // recordBatch is a batch of one record as far as anybody here reads it: its number is the last thing in it.
 func recordBatch(number int64, size int) []byte {
-	b := make([]byte, max(size, headerBytes+8))
-	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-lengthEnd))
+	const atLength, afterLength = 8, 12
+	b := make([]byte, max(size, recordbatch.HeaderBytes+8))
+	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-afterLength))
 	binary.BigEndian.PutUint64(b[len(b)-8:], uint64(number))
 	return b
 }
@@ -198,12 +200,13 @@ func (w *world) verify(partition int, from int64) {
 			content, err := objectstore.GetRange(w.t.Context(), w.objects, key, b.ByteOffset, b.ByteSize)
 			require.NoError(w.t, err)
 			for offset := b.BaseOffset; len(content) > 0; offset++ {
-				size := lengthEnd + binary.BigEndian.Uint32(content[atLength:])
+				batch, rest, ok := recordbatch.Cut(content)
+				require.True(w.t, ok, "at offset %d", offset)
 				if offset >= from {
-					require.Equal(w.t, next, int64(binary.BigEndian.Uint64(content[size-8:])), "at offset %d", offset)
+					require.Equal(w.t, next, int64(binary.BigEndian.Uint64(batch[len(batch)-8:])), "at offset %d", offset)
 					next++
 				}
-				content = content[size:]
+				content = rest
 			}
 		}
 		return c.Err()

@@ -1,15 +1,15 @@
 package merge
 
 import (
-	"encoding/binary"
 	"flag"
 	"fmt"
-	"hash/crc32"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -111,10 +111,12 @@ func TestAppendTimesAreKept(t *testing.T) {
 	require.NoError(t, err)
 	for i := range 40 {
 		b := content[100*i:][:100]
-		require.Equal(t, uint64(began+1000*int64(i)), binary.BigEndian.Uint64(b[atFirstTimestamp:]))
-		require.Equal(t, uint64(began+1000*int64(i)), binary.BigEndian.Uint64(b[atMaxTimestamp:]))
-		require.Equal(t, crc32.Checksum(b[atAttributes:], castagnoli), binary.BigEndian.Uint32(b[atChecksum:]))
-		require.EqualValues(t, logAppendTimeBit, b[atAttributes+1])
+		var read kmsg.RecordBatch
+		require.NoError(t, read.ReadFrom(b))
+		require.Equal(t, began+1000*int64(i), read.FirstTimestamp)
+		require.Equal(t, began+1000*int64(i), read.MaxTimestamp)
+		require.True(t, recordbatch.Batch(b).Intact())
+		require.EqualValues(t, 1<<3, read.Attributes, "the time of the append")
 	}
 	w.verify(0, 0)
 }

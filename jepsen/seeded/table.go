@@ -64,7 +64,7 @@ var bugs = []mutation.Row{
 	{"refused records written all the same", "broker/produce.go",
 		"	if problem != nil {\n",
 		`	if problem != nil {
-		b.writer.add([]*waiting{{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: recordBatch(p.Records),
+		b.writer.add([]*waiting{{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: p.Records,
 			until: time.Now().Add(leastTimeout), done: func(committed) {}}})
 `,
 		kafka(10, checker.CheckSent)},

@@ -1,4 +1,4 @@
-package broker
+package recordbatch
 
 import (
 	"bytes"
@@ -26,25 +26,25 @@ const (
 // maxRecordsBytes bounds what the records of one batch may grow to.
 const maxRecordsBytes = 256 << 20
 
-var errRecords = errors.New("records cannot be read")
+// ErrUnreadable: bytes are no batches, or a batch does not hold the records that it announces.
+var ErrUnreadable = errors.New("records cannot be read")
 
-// eachRecord calls fn with the offset and the time of each record, until it returns false.
-// Only what looks for one record needs it: batches are stored and served as they came.
-func (b recordBatch) eachRecord(fn func(offset, timestamp int64) bool) error {
-	records, err := decompress(b.attributes()&codecBits, b[batchHeaderBytes:])
+// EachRecord calls fn with the offset and the time of each record, until it returns false.
+func (b Batch) EachRecord(fn func(offset, timestamp int64) bool) error {
+	records, err := decompress(b.attributes()&codecBits, b[HeaderBytes:])
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRecords, err)
+		return fmt.Errorf("%w: %w", ErrUnreadable, err)
 	}
-	first := int64(binary.BigEndian.Uint64(b[atLastDelta+4:]))
+	first := b.int64At(atFirstTimestamp)
 	in := kbin.Reader{Src: records}
-	for range b.records() {
+	for range b.Count() {
 		record := kbin.Reader{Src: in.Span(int(in.Varint()))}
 		record.Int8() // attributes
 		timestamp, delta := first+record.Varlong(), int64(record.Varint())
 		if !in.Ok() || !record.Ok() {
-			return fmt.Errorf("%w: a record is cut short", errRecords)
+			return fmt.Errorf("%w: a record is cut short", ErrUnreadable)
 		}
-		if !fn(b.baseOffset()+delta, timestamp) {
+		if !fn(b.BaseOffset()+delta, timestamp) {
 			return nil
 		}
 	}

@@ -1,0 +1,110 @@
+// Package recordbatch reads and changes Kafka's record batches in place. They are stored and served as
+// they came, so most work needs only the header (batch.go), and not the records (records.go).
+package recordbatch
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
+
+// The header of a record batch, magic 2. The checksum covers all that follows it, so base
+// offset and leader epoch can be given by whoever serves the batch.
+//
+//	| base offset 8 | length 4 | leader epoch 4 | magic 1 | CRC-32C 4 |
+//	| attributes 2 | last offset delta 4 | first timestamp 8 | max timestamp 8 |
+//	| producer id 8 | producer epoch 2 | base sequence 4 | records 4 | records ...
+const (
+	atLength, atLeaderEpoch, atMagic, atChecksum = 8, 12, 16, 17
+	atAttributes, atLastDelta                    = 21, 23
+	atFirstTimestamp, atMaxTimestamp             = 27, 35
+	atProducerID, atProducerEpoch, atSequence    = 43, 51, 53
+	atRecords                                    = 57
+
+	lengthEnd = atLeaderEpoch // the length counts what follows it
+)
+
+// HeaderBytes is the size of a batch without records.
+const HeaderBytes = 61
+
+const (
+	codecBits        = 0b111
+	logAppendTimeBit = 1 << 3
+	transactionalBit = 1 << 4
+	controlBit       = 1 << 5
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Batch is one batch as a producer sent it, and as it is stored. It has at least a header.
+type Batch []byte
+
+// Cut is the first batch of b and what follows it; ok is false where none is whole.
+func Cut(b []byte) (first Batch, rest []byte, ok bool) {
+	if len(b) < HeaderBytes {
+		return nil, b, false
+	}
+	size := lengthEnd + int64(Batch(b).int32At(atLength))
+	if size < HeaderBytes || size > int64(len(b)) {
+		return nil, b, false
+	}
+	return Batch(b[:size:size]), b[size:], true
+}
+
+// OtherFormat says whether b begins with a magic other than 2. All formats have it at one place.
+func OtherFormat(b []byte) bool { return len(b) > atMagic && b[atMagic] != 2 }
+
+func (b Batch) int16At(at int) int16 { return int16(binary.BigEndian.Uint16(b[at:])) }
+func (b Batch) int32At(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
+func (b Batch) int64At(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
+func (b Batch) attributes() int16    { return b.int16At(atAttributes) }
+func (b Batch) checksum() uint32     { return crc32.Checksum(b[atAttributes:], castagnoli) }
+
+// BaseOffset is the producer's until the batch is placed.
+func (b Batch) BaseOffset() int64 { return b.int64At(0) }
+
+// LastDelta is the offset of the last record less that of the first.
+func (b Batch) LastDelta() int32 { return b.int32At(atLastDelta) }
+
+// MaxTimestamp is the latest time of a record, in Unix milliseconds.
+func (b Batch) MaxTimestamp() int64 { return b.int64At(atMaxTimestamp) }
+
+// ProducerID is negative for a producer that is not idempotent.
+func (b Batch) ProducerID() int64 { return b.int64At(atProducerID) }
+
+// ProducerEpoch is that of an idempotent producer.
+func (b Batch) ProducerEpoch() int16 { return b.int16At(atProducerEpoch) }
+
+// Sequence is an idempotent producer's number of the first record.
+func (b Batch) Sequence() int32 { return b.int32At(atSequence) }
+
+// Count is how many records the header announces.
+func (b Batch) Count() int32 { return b.int32At(atRecords) }
+
+// Intact says whether the checksum is right.
+func (b Batch) Intact() bool { return b.checksum() == uint32(b.int32At(atChecksum)) }
+
+// KnownCodec says whether EachRecord can undo the batch's compression.
+func (b Batch) KnownCodec() bool { return b.attributes()&codecBits <= codecZstd }
+
+// OfTransaction says whether the batch holds records or a marker of a transaction.
+func (b Batch) OfTransaction() bool { return b.attributes()&(transactionalBit|controlBit) != 0 }
+
+// Place gives a batch its offsets. A reader compares leader epochs, which are all 0 here.
+func (b Batch) Place(baseOffset int64) {
+	binary.BigEndian.PutUint64(b, uint64(baseOffset))
+	binary.BigEndian.PutUint32(b[atLeaderEpoch:], 0)
+}
+
+// Stamp gives all records of a batch the time at which they were appended, as clients read it.
+func (b Batch) Stamp(appended int64) {
+	binary.BigEndian.PutUint16(b[atAttributes:], uint16(b.attributes()|logAppendTimeBit))
+	binary.BigEndian.PutUint64(b[atMaxTimestamp:], uint64(appended))
+	binary.BigEndian.PutUint32(b[atChecksum:], b.checksum())
+}
+
+// StampStored is Stamp for a batch that is stored with the time. Its first record then has that time
+// also for EachRecord, which only adds up differences.
+func (b Batch) StampStored(appended int64) {
+	binary.BigEndian.PutUint64(b[atFirstTimestamp:], uint64(appended))
+	b.Stamp(appended)
+}

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -210,17 +208,13 @@ type placedBatch struct {
 // layOut is the content of the object: the batches of a partition lie together, in the order
 // in which they came, so that the control plane keeps one row for them, and a reader reads one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
-	slices.SortStableFunc(o.batches, func(x, y *waiting) int { return compareLogs(x.log, y.log) })
+	slices.SortStableFunc(o.batches, func(x, y *waiting) int { return x.log.Compare(y.log) })
 	body, placed = make([]byte, 0, o.bytes), make([]placedBatch, len(o.batches))
 	for i, b := range o.batches {
 		placed[i] = placedBatch{b, int64(len(body))}
 		body = append(body, b.records...)
 	}
 	return body, placed
-}
-
-func compareLogs(x, y ops.LogRef) int {
-	return cmp.Or(bytes.Compare(x.TopicID[:], y.TopicID[:]), cmp.Compare(x.Partition, y.Partition))
 }
 
 // finish sends what is open, and waits until all is answered or ctx ends.

@@ -10,6 +10,9 @@ type LogRef struct {
 
 func (r LogRef) key() store.LogKey { return store.LogKey{Topic: r.TopicID, Partition: r.Partition} }
 
+// Compare orders logs by topic id, then by partition.
+func (r LogRef) Compare(other LogRef) int { return r.key().Compare(other.key()) }
+
 // GetLogInfoRequest asks for the offsets and size of logs.
 type GetLogInfoRequest struct {
 	Requests []LogRef `json:"requests"`

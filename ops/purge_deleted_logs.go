@@ -160,7 +160,7 @@ func (c *purgeLogs) findWork(tx *store.ReadTx) (found bool, err error) {
 }
 
 func (c *purgeLogs) inWindow(d store.DeletedLog) bool {
-	return cmp.Or(cmp.Compare(d.DeletedAt, c.end.DeletedAt), d.Key.Topic.Compare(c.end.Key.Topic), cmp.Compare(d.Key.Partition, c.end.Key.Partition)) <= 0
+	return cmp.Or(cmp.Compare(d.DeletedAt, c.end.DeletedAt), d.Key.Compare(c.end.Key)) <= 0
 }
 
 // Apply visits at most rows logs and takes at most rows rows from them.

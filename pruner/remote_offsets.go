@@ -1,7 +1,6 @@
 package pruner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -67,7 +66,7 @@ func (r *RemoteOffsets) HighestRemoteOffsets(context.Context) ([]ops.PruneLog, e
 	}
 	r.mu.Unlock()
 	slices.SortFunc(all, func(a, b ops.PruneLog) int {
-		return compareLogs(ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}, ops.LogRef{TopicID: b.TopicID, Partition: b.Partition})
+		return ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}.Compare(ops.LogRef{TopicID: b.TopicID, Partition: b.Partition})
 	})
 	return all, nil
 }
@@ -81,7 +80,3 @@ func (r *RemoteOffsets) Gone(ref ops.LogRef) {
 
 // Refused forgets a report that was beyond the end of the log.
 func (r *RemoteOffsets) Refused(ref ops.LogRef) { r.Gone(ref) }
-
-func compareLogs(a, b ops.LogRef) int {
-	return cmp.Or(slices.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
-}

@@ -121,7 +121,7 @@ func (r *CrossTierReporter) snapshot() []ops.AdvanceLogStart {
 	}
 	r.mu.Unlock()
 	slices.SortFunc(reports, func(a, b ops.AdvanceLogStart) int {
-		return compareLogs(ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}, ops.LogRef{TopicID: b.TopicID, Partition: b.Partition})
+		return ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}.Compare(ops.LogRef{TopicID: b.TopicID, Partition: b.Partition})
 	})
 	return reports
 }

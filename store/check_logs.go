@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 )
@@ -107,13 +106,9 @@ func (c *checker) checkBatches() {
 	for _, id := range sortedKeys(c.lists) {
 		c.checkEnd(c.lists[id])
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(c.logByKey), compareLogKeys) {
+	for _, k := range slices.SortedFunc(maps.Keys(c.logByKey), LogKey.Compare) {
 		c.checkLists(c.logByKey[k])
 	}
-}
-
-func compareLogKeys(a, b LogKey) int {
-	return cmp.Or(a.Topic.Compare(b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 func (c *checker) checkBatch(l *logCheck, b *Batch) {

@@ -1,5 +1,7 @@
 package store
 
+import "cmp"
+
 // Field names follow the JSON names of docs/operations.md. Times are Unix
 // milliseconds (UTC), sizes are bytes, offsets are Kafka record offsets.
 
@@ -41,6 +43,11 @@ type Topic struct {
 type LogKey struct {
 	Topic     TopicID
 	Partition int32
+}
+
+// Compare orders logs as the state does: by topic id, then by partition.
+func (k LogKey) Compare(other LogKey) int {
+	return cmp.Or(k.Topic.Compare(other.Topic), cmp.Compare(k.Partition, other.Partition))
 }
 
 // Log is one partition of a diskless topic.

@@ -70,7 +70,7 @@ type rowRef struct {
 }
 
 func compareRefs(a, b rowRef) int {
-	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.broker, b.broker), compareLogKeys(a.log, b.log))
+	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.broker, b.broker), a.log.Compare(b.log))
 }
 
 func topicRef(id TopicID) rowRef { return rowRef{kind: KindTopic, log: LogKey{Topic: id}} }

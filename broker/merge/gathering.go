@@ -2,7 +2,6 @@ package merge
 
 import (
 	"bytes"
-	"cmp"
 	"maps"
 	"slices"
 
@@ -39,16 +38,12 @@ func (g *gathering) fill(tx *store.ReadTx) error {
 		return err
 	}
 	g.body = make([]byte, 0, size)
-	for _, k := range slices.SortedFunc(maps.Keys(upTo), compareLogs) {
+	for _, k := range slices.SortedFunc(maps.Keys(upTo), store.LogKey.Compare) {
 		if err := g.addLog(tx, k, upTo[k]); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func compareLogs(a, b store.LogKey) int {
-	return cmp.Or(a.Topic.Compare(b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 // addLog adds the batches of a log that were never merged, up to those of a file. Only the oldest of them can

@@ -72,7 +72,7 @@ func (c *commits) commit(f file, placed []placedBatch) (left []placedBatch, refu
 		}
 		c.writer.logger.Warn("kafka: records were not committed for now", "object", f.key, "error", err)
 		// Where nothing was committed, the next try may leave out who waits no more.
-		if !worthAnotherTry(err) || sleep.For(c.ctx, pause) != nil {
+		if !ops.RefusedForNow(err) || sleep.For(c.ctx, pause) != nil {
 			c.giveUp(placed)
 			return nil, nil
 		}
@@ -215,9 +215,4 @@ func (c *commits) giveUp(placed []placedBatch) {
 	for _, b := range placed {
 		c.fail(b.waiting, kerr.RequestTimedOut)
 	}
-}
-
-// worthAnotherTry says whether a refusal may pass.
-func worthAnotherTry(err error) bool {
-	return ops.HasCode(err, ops.NoLeader, ops.Overloaded, ops.StorageFull, ops.ShuttingDown, ops.NotCaughtUp)
 }

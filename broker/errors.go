@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"errors"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/ops"
@@ -34,7 +32,7 @@ func codeOf(code ops.Code) int16 {
 // failure is what clients are told when the control plane gives no answer: that another try
 // may help, unless it says that it never will.
 func failure(err error) int16 {
-	if errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) || errors.Is(err, &ops.Error{Code: ops.RequestTooLarge}) {
+	if ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge) {
 		return kerr.InvalidRequest.Code
 	}
 	return kerr.RequestTimedOut.Code

@@ -1,6 +1,10 @@
 package ops
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
 
 // Code names an error, of an item or of a whole request. Item errors are
 // Kafka's names.
@@ -78,6 +82,18 @@ func (e *Error) Error() string { return fmt.Sprintf("%s: %s", e.Code, e.Message)
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code
+}
+
+// HasCode says whether err is, or wraps, an *Error with one of the codes.
+func HasCode(err error, codes ...Code) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && slices.Contains(codes, e.Code)
+}
+
+// RefusedForNow says whether err is a refusal that may pass: nothing was done, and the same request
+// can be sent again after a pause.
+func RefusedForNow(err error) bool {
+	return HasCode(err, NoLeader, Overloaded, StorageFull, ShuttingDown, NotCaughtUp)
 }
 
 // Errorf makes an error object.

@@ -128,14 +128,10 @@ const (
 )
 
 func kindOf(err error) kind {
-	var e *ops.Error
-	if !errors.As(err, &e) {
+	switch e, ok := errors.AsType[*ops.Error](err); {
+	case !ok || e.Code == ops.OutcomeUnknown:
 		return unknown
-	}
-	switch e.Code {
-	case ops.OutcomeUnknown:
-		return unknown
-	case ops.NoLeader, ops.Overloaded, ops.ShuttingDown, ops.StorageFull, ops.NotCaughtUp:
+	case ops.RefusedForNow(e):
 		return later
 	}
 	return never

@@ -70,7 +70,7 @@ type backedUp struct {
 func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
 	var seen api.Info
 	if _, err := client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&seen)); err != nil {
-		refused := errors.Is(err, &ops.Error{Code: ops.Unauthenticated}) || errors.Is(err, &ops.Error{Code: ops.Unauthorized})
+		refused := ops.HasCode(err, ops.Unauthenticated, ops.Unauthorized)
 		if refused || explainUnreached(err) != nil { // --stale is no cure for that
 			return 0, err
 		}

@@ -58,7 +58,7 @@ func topicToDelete(ctx context.Context, client *api.Client, nameOrID string, now
 
 // lacksTrash says that an error is that of a cluster or a node from before ops.UndeleteLevel.
 func lacksTrash(err error) bool {
-	return errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) || errors.Is(err, &ops.Error{Code: ops.UnknownOperation})
+	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.UnknownOperation)
 }
 
 // deletionOutlook says whether a deletion could be undone. The leader is asked, since its setting counts.

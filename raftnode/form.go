@@ -173,10 +173,5 @@ func samePeers(a, b []Peer) bool { return peerList(a) == peerList(b) }
 
 // peerList is the peers as the command line takes them, by id.
 func peerList(peers []Peer) string {
-	list := make([]string, len(peers))
-	for i, p := range peers {
-		list[i] = p.ID + "=" + p.Addr
-	}
-	slices.Sort(list)
-	return strings.Join(list, ",")
+	return peer.FormatList(slices.SortedFunc(slices.Values(peers), func(a, b Peer) int { return strings.Compare(a.ID, b.ID) }))
 }

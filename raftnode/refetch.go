@@ -19,11 +19,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
+	"github.com/cpnode/cpnode/internal/durable"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/raftnode/wal"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -86,7 +86,7 @@ func (r *repair) putAside(dir string, id *datadir.Identity) error {
 			return err
 		}
 	}
-	return wal.SyncDir(dir)
+	return durable.Sync(durable.Machine, dir)
 }
 
 // missingState is a state that is not there yet.

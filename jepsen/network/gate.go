@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 // gate is one direction of a link.
@@ -81,12 +82,8 @@ func (g *gate) pass(ctx context.Context, n int) bool {
 	g.mu.Lock()
 	opened, delay := g.opened, g.delay+g.takes(n)
 	g.mu.Unlock()
-	if opened != nil {
-		select {
-		case <-opened:
-		case <-ctx.Done():
-			return false
-		}
+	if opened != nil && wake.Wait(ctx, opened) != nil {
+		return false
 	}
 	return delay == 0 || sleep.For(ctx, delay) == nil
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/switch/segmentlog"
 )
 
@@ -38,19 +38,10 @@ func openDisk(dir string, deleting func(ops.LogRef)) (*disk, error) {
 		return nil, err
 	}
 	d := &disk{dir: dir, deleting: deleting, logs: map[ops.LogRef]*segmentlog.Log{}}
-	boot := bootID()
+	boot := store.BootID()
 	mark, err := os.ReadFile(d.markFile())
 	d.intact = err == nil && (string(mark) == markClosed || boot != "" && string(mark) == boot)
 	return d, d.mark(boot)
-}
-
-// bootID names this run of the machine; "" where it is not known.
-func bootID() string {
-	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(id))
 }
 
 func (d *disk) mark(text string) error {

@@ -17,10 +17,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/durable"
 	"github.com/cpnode/cpnode/internal/saved"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
-	"github.com/cpnode/cpnode/raftnode/wal"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -188,7 +188,7 @@ func (id *Identity) Save(dir string) error {
 	if err := os.Rename(path+".tmp", path); err != nil {
 		return err
 	}
-	return wal.SyncDir(dir)
+	return durable.Sync(durable.Machine, dir)
 }
 
 // Lock is a directory that this process has taken.

@@ -19,7 +19,7 @@ func WriteFrame(w io.Writer, payload []byte) error {
 	return err
 }
 
-// ReadFrame reads what writeFrame writes, at most limit bytes. Memory grows as
+// ReadFrame reads what WriteFrame writes, at most limit bytes. Memory grows as
 // they arrive: the length alone buys nothing.
 func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	var head [4]byte

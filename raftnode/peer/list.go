@@ -2,6 +2,7 @@ package peer
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 )
@@ -41,4 +42,13 @@ func AddrOf(s raft.Server) string {
 		return ""
 	}
 	return string(s.Address)
+}
+
+// FormatList is peers as the command line takes them: id=host:port, with commas.
+func FormatList(peers []Peer) string {
+	items := make([]string, len(peers))
+	for i, p := range peers {
+		items[i] = p.ID + "=" + p.Addr
+	}
+	return strings.Join(items, ",")
 }

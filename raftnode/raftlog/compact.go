@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/cpnode/cpnode/raftnode/wal"
+	"github.com/cpnode/cpnode/internal/durable"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -44,7 +44,7 @@ func Compact(ctx context.Context, child store.Child, path string) (before, after
 	if info, err = os.Stat(beside); err != nil {
 		return before, before, err
 	}
-	if err := errors.Join(os.Rename(beside, path), wal.SyncDir(filepath.Dir(path))); err != nil {
+	if err := errors.Join(os.Rename(beside, path), durable.Sync(durable.Machine, filepath.Dir(path))); err != nil {
 		return before, before, err
 	}
 	return before, info.Size(), nil

@@ -151,11 +151,3 @@ func ParsePeers(text string) ([]raftnode.Peer, error) {
 	}
 	return peers, nil
 }
-
-func formatPeers(peers []raftnode.Peer) string {
-	items := make([]string, len(peers))
-	for i, p := range peers {
-		items[i] = p.ID + "=" + p.Addr
-	}
-	return strings.Join(items, ",")
-}

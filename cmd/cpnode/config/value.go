@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
 // value is one field of a Config as text, and a pflag.Value.
@@ -142,7 +143,7 @@ func address(to *string, optional bool) value {
 }
 
 func peers(to *[]raftnode.Peer) value {
-	return bind(to, "list", "id=host:port,...", formatPeers, func(text string) ([]raftnode.Peer, error) {
+	return bind(to, "list", "id=host:port,...", peer.FormatList, func(text string) ([]raftnode.Peer, error) {
 		list, err := ParsePeers(text)
 		if err != nil {
 			return nil, fmt.Errorf("%w, several separated by commas", err)

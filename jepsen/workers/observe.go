@@ -1,11 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,29 +12,16 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// metrics are those of one node that have no labels, by name.
+// metrics are those of one node, by series.
 type metrics map[string]float64
 
 // scrape is nil while the node does not answer.
 func scrape(ctx context.Context, n *cluster.Node) metrics {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL()+"/metrics", nil)
+	m, err := n.Metrics(ctx)
 	if err != nil {
 		return nil
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return nil
-	}
-	defer answer.Body.Close()
-	m := metrics{}
-	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
-		name, text, _ := strings.Cut(lines.Text(), " ")
-		var value float64
-		if _, err := fmt.Sscan(text, &value); err == nil {
-			m[name] = value
-		}
 	}
 	return m
 }

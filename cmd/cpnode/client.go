@@ -121,19 +121,3 @@ func awaitInput(ctx context.Context, read func() (string, error)) (string, error
 		return "", ctx.Err()
 	}
 }
-
-// at shows a time of the wire, Unix milliseconds; - for none.
-func at(ms int64) string { return knownAs(ms, time.UnixMilli(ms).UTC().Format(time.RFC3339)) }
-
-// size shows bytes for people.
-func size(bytes int64) string {
-	const unit = 1024
-	if bytes < unit {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	value, prefix := float64(bytes)/unit, 0
-	for value >= unit {
-		value, prefix = value/unit, prefix+1
-	}
-	return fmt.Sprintf("%.1f %ciB", value, "KMGTPE"[prefix])
-}

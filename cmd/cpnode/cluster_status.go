@@ -102,16 +102,6 @@ func besides(addr, other string) string {
 
 func orDash(text string) string { return cmp.Or(text, "-") }
 
-// known shows a number, - for one that is not known.
-func known(n int64) string { return knownAs(n, n) }
-
-func knownAs(n int64, shown any) string {
-	if n < 0 {
-		return "-"
-	}
-	return fmt.Sprint(shown)
-}
-
 // nodeStatus is what one endpoint said for itself.
 type nodeStatus struct {
 	Endpoint string                     `json:"endpoint"`

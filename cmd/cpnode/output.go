@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/mattn/go-isatty"
@@ -111,4 +112,30 @@ func isTerminal(w io.Writer) bool {
 // counted is a number with its noun: 1 batch, 2 batches.
 func counted[N int | int64](n N, noun string) string {
 	return fmt.Sprint(n, " ", english.PluralWord(int(n), noun, ""))
+}
+
+// at shows a time of the wire, Unix milliseconds; - for none.
+func at(ms int64) string { return knownAs(ms, time.UnixMilli(ms).UTC().Format(time.RFC3339)) }
+
+// size shows bytes for people.
+func size(bytes int64) string {
+	const unit = 1024
+	if bytes < unit {
+		return fmt.Sprintf("%d B", bytes)
+	}
+	value, prefix := float64(bytes)/unit, 0
+	for value >= unit {
+		value, prefix = value/unit, prefix+1
+	}
+	return fmt.Sprintf("%.1f %ciB", value, "KMGTPE"[prefix])
+}
+
+// known shows a number, - for one that is not known.
+func known(n int64) string { return knownAs(n, n) }
+
+func knownAs(n int64, shown any) string {
+	if n < 0 {
+		return "-"
+	}
+	return fmt.Sprint(shown)
 }

@@ -47,12 +47,14 @@ func (r *runner) catchUpUnder(s *stored, clients int) {
 	line.target("no vote without a state", fmt.Sprint(!refill.early), !refill.early)
 	line.Note = fmt.Sprintf("%d commits during; the first byte after %.2f s, installed after %.2f s, a voter after %.2f s",
 		len(refill.during.latencies), refill.begun.Seconds(), refill.installed.Seconds(), refill.votes.Seconds())
-	line = r.add("catch-up", "  its transfer, checks included", "MB/s", Figures{Rate: megabytes(plain.bytes, refill.installed-refill.begun)})
-	line.against("plain copy, synced", Figures{Rate: megabytes(plain.bytes, plain.took)})
+	line = r.add("catch-up", "  its transfer, checks included", "MB/s", Figures{Rate: megabytesPerSecond(plain.bytes, refill.installed-refill.begun)})
+	line.against("plain copy, synced", Figures{Rate: megabytesPerSecond(plain.bytes, plain.took)})
 	line.Note = fmt.Sprintf("%.1f MB", float64(plain.bytes)/1e6)
 }
 
-func megabytes(bytes int64, took time.Duration) float64 { return float64(bytes) / 1e6 / took.Seconds() }
+func megabytesPerSecond(bytes int64, took time.Duration) float64 {
+	return float64(bytes) / 1e6 / took.Seconds()
+}
 
 // refill is how a wiped follower came back, in times since it was started.
 type refill struct {

@@ -40,18 +40,11 @@ func run(out io.Writer, dir string, top int, named []string) error {
 		return err
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	total := room{name: fmt.Sprintf("all %d packages", len(packages))}
+	slices.SortStableFunc(packages, func(a, b room) int { return b.lines - a.lines })
+	listPackages(w, packages, top)
 	var types []typeSize
 	for _, p := range packages {
-		total.files += p.files
-		total.lines += p.lines
 		types = append(types, p.types...)
-	}
-	slices.SortStableFunc(packages, func(a, b room) int { return b.lines - a.lines })
-	fmt.Fprintln(w, "package\tfiles\tlines\tcalls between files\tof these back")
-	for _, p := range append([]room{total}, packages[:min(top, len(packages))]...) {
-		back, all := p.calls.back(p.calls.order())
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\n", p.name, p.files, p.lines, all, back)
 	}
 	slices.SortStableFunc(types, func(a, b typeSize) int { return b.fields + b.methods - a.fields - a.methods })
 	fmt.Fprintln(w, "\ntype\tfields\tmethods\tin files")
@@ -65,6 +58,21 @@ func run(out io.Writer, dir string, top int, named []string) error {
 		}
 	}
 	return w.Flush()
+}
+
+// listPackages shows the first so many packages, and the sums of all.
+func listPackages(w io.Writer, packages []room, top int) {
+	const row = "%s\t%d\t%d\t%d\t%d\n"
+	fmt.Fprintln(w, "package\tfiles\tlines\tcalls between files\tof these back")
+	var files, lines, calls, backs int
+	for i, p := range packages {
+		back, all := p.calls.back(p.calls.order())
+		if i < top {
+			fmt.Fprintf(w, row, p.name, p.files, p.lines, all, back)
+		}
+		files, lines, calls, backs = files+p.files, lines+p.lines, calls+all, backs+back
+	}
+	fmt.Fprintf(w, row, fmt.Sprintf("all %d packages", len(packages)), files, lines, calls, backs)
 }
 
 // describe shows the order of a package's files, and most of the calls that go back.

@@ -118,8 +118,9 @@ func (c *cluster) busy(without int) (free func()) {
 
 // damagedFollower is a follower that starts without its state, in a cluster whose leader
 // then writes; whose entries in its log wait for the state if there are any.
-func damagedFollower(t *testing.T, entries int) (c *cluster, from, n *Node, free func()) {
+func damagedFollower(t *testing.T, entries int, more func(*Config)) (c *cluster, from, n *Node, free func()) {
 	c = startCluster(t, func(c *Config) {
+		more(c)
 		steady(c)
 		compacting(c)
 		c.pollInterval = time.Second // what the members said is still good when a hand-over is tried again
@@ -148,11 +149,28 @@ func damagedFollower(t *testing.T, entries int) (c *cluster, from, n *Node, free
 // state in its place, and wrote what only a new cluster begins with.
 func TestLeaderWithoutItsStateFoundsNothing(t *testing.T) {
 	t.Parallel()
-	c, from, n, free := damagedFollower(t, 0)
+	space := map[string]*atomic.Int64{}
+	c, from, n, free := damagedFollower(t, 0, func(c *Config) {
+		space[c.NodeID] = new(atomic.Int64)
+		space[c.NodeID].Store(1000)
+		c.DiskMinFree, c.Surroundings.FreeBytes = 100, space[c.NodeID].Load
+	})
+	// No voter is fit to take the lead from it too early. The leader is the last to become unfit, or it would hand over.
+	for _, i := range append(c.followers(), c.leader()) {
+		space[c.configs[i].NodeID].Store(10)
+		eventually(t, func() bool { return c.nodes[i].health.space.low() != "" }, "it is short of space")
+	}
 	last := from.raft.LastIndex()
 	require.NoError(t, from.raft.LeadershipTransferToServer(n.id(), raft.ServerAddress(n.config.RaftAddr)).Error())
+	barrier := last + 2 // behind the new leader's own entry
+	eventually(t, func() bool { return n.raft.CommitIndex() >= barrier && n.clocks.refuses() == nil }, "its take-over lacks only the state")
+	require.Never(t, func() bool { return n.leadership.leading() != nil }, 500*time.Millisecond, 10*time.Millisecond)
+	space[from.config.NodeID].Store(1000)
 	eventually(t, func() bool { return n.raft.State() != raft.Leader || n.transport.IsMute() }, "it makes way")
 	require.Nil(t, n.leadership.leading())
+	for _, bytes := range space {
+		bytes.Store(1000)
+	}
 	free()
 	ready(t, n)
 	c.settled()
@@ -172,7 +190,7 @@ func TestLeaderWithoutItsStateFoundsNothing(t *testing.T) {
 // voter to make way for.
 func TestLeaderWithoutItsStateMakesWay(t *testing.T) {
 	t.Parallel()
-	_, from, n, _ := damagedFollower(t, 5)
+	_, from, n, _ := damagedFollower(t, 5, func(*Config) {})
 	term := from.raft.CurrentTerm()
 	require.NoError(t, from.raft.LeadershipTransferToServer(n.id(), raft.ServerAddress(n.config.RaftAddr)).Error())
 	mute := n.transport.IsMute

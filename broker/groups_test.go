@@ -2,10 +2,14 @@ package broker_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -23,6 +27,21 @@ type consumer struct {
 	values   chan string
 	assigned atomic.Int32 // partitions
 	moves    atomic.Int32 // times that partitions came or went
+	gaveUp   atomic.Pointer[error]
+}
+
+// OnGroupManageError implements kgo.HookGroupManageError: the client has given its partitions up.
+func (c *consumer) OnGroupManageError(err error) { c.gaveUp.Store(&err) }
+
+// dialPatiently reports a refused connection as one that timed out, which the client tries again. After two
+// refusals in a row it would give its partitions up, and it can ask a stopped broker for the coordinator
+// twice: as one of its seeds, and as one that it was told of.
+func dialPatiently(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		err = &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
+	}
+	return conn, err
 }
 
 func join(t *testing.T, bootstrap, topic string, options ...kgo.Opt) *consumer {
@@ -38,7 +57,7 @@ func join(t *testing.T, bootstrap, topic string, options ...kgo.Opt) *consumer {
 	}
 	c.client = client(t, bootstrap, append([]kgo.Opt{
 		kgo.ConsumeTopics(topic), kgo.ConsumerGroup("readers"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.HeartbeatInterval(100 * time.Millisecond),
-		kgo.AutoCommitInterval(100 * time.Millisecond),
+		kgo.AutoCommitInterval(100 * time.Millisecond), kgo.WithHooks(c), kgo.Dialer(dialPatiently),
 		kgo.OnPartitionsAssigned(change(1)), kgo.OnPartitionsRevoked(change(-1)), kgo.OnPartitionsLost(change(-1)),
 	}, options...)...)
 	go func() {
@@ -158,5 +177,10 @@ func TestStoppedCoordinatorCausesNoRebalance(t *testing.T) {
 		return err == nil && lag["readers"].Lag.Total() == 0
 	}, time.Minute, 10*time.Millisecond, "the next coordinator takes commits")
 	require.NotEqual(t, before, coordinator())
+	for _, m := range []*consumer{first, second} {
+		if err := m.gaveUp.Load(); err != nil {
+			require.NoError(t, *err, "a member gave its partitions up")
+		}
+	}
 	require.Equal(t, moves, first.moves.Load()+second.moves.Load())
 }

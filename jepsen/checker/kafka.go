@@ -84,7 +84,8 @@ type position struct {
 }
 
 // CheckKafka judges what clients of the Kafka port did and saw, by a history that ends with reads of
-// all that every broker holds. Its error is a history that cannot be read.
+// all that every broker holds. Its error is a history that cannot be read. It is for tests of those
+// clients alone: the verdict of a run includes it.
 func CheckKafka(records []*history.Record) (*Verdict, error) {
 	v := &Verdict{}
 	return v, checkKafka(v, records)

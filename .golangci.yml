@@ -91,11 +91,15 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         independent:
-          files: ["${base-path}/api/wire/*.go", "${base-path}/internal/model/*.go", "!$test"]
+          files: ["${base-path}/internal/model/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: the model stands alone}
+        wire:
+          files: ["${base-path}/api/wire/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal/spelling]
           deny:
-            - {pkg: github.com/cpnode/cpnode, desc: the codec and the model stand alone}
+            - {pkg: github.com/cpnode/cpnode, desc: the codec stands alone}
     errcheck:
       exclude-functions:
         - github.com/cpnode/cpnode/internal/sleep.For # a loop that looks at its context

@@ -86,7 +86,7 @@ func backup(ctx context.Context, s *session, index uint64, path string) (made ba
 		return made, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	info, err := s.BackupSince(ctx, index, file, showBytes(s.cmd.ErrOrStderr()))
+	info, err := download(ctx, s, index, file)
 	if err != nil {
 		return made, err
 	}
@@ -102,11 +102,17 @@ func backupThrough(ctx context.Context, s *session, index uint64) error {
 	if isTerminal(s.cmd.OutOrStdout()) {
 		return usagef("-: a backup is nothing to read; name a file, or a program: | gzip > state.cpnode.gz")
 	}
-	info, err := s.BackupSince(ctx, index, s.cmd.OutOrStdout(), showBytes(s.cmd.ErrOrStderr()))
+	info, err := download(ctx, s, index, s.cmd.OutOrStdout())
 	if err == nil {
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "everything up to index %d (term %d)\n", info.Index, info.Term)
 	}
 	return err
+}
+
+// download copies the state of the first endpoint that gives it, or says of each why it did not.
+func download(ctx context.Context, s *session, index uint64, to io.Writer) (store.StreamInfo, error) {
+	info, err := s.BackupSince(ctx, index, to, showBytes(s.cmd.ErrOrStderr()))
+	return info, explainEach(err)
 }
 
 // showBytes shows how much of how much has come, about ten times a second.

@@ -127,7 +127,7 @@ it was allowed goes too, so that a later user of the name inherits nothing.`,
 			_, err = deleteACLs(ctx, s.Client, rights.ACLs)
 		}
 		if err != nil {
-			return fmt.Errorf("its ACLs are left, which %s acl delete %s removes: %w", program, args[0], err)
+			return fmt.Errorf("its ACLs are left, which %s acl delete %s removes: %w", program, args[0], explainNoAnswer(err))
 		}
 		return nil
 	})

@@ -67,6 +67,24 @@ func TestNoNodeAnswers(t *testing.T) {
 	require.Contains(t, r.stderr, "OUTCOME_UNKNOWN: ", "what may have been done stays said")
 }
 
+// A backup asks one endpoint after the other, and tells of each why it gave none.
+func TestBackupTellsOfEachEndpoint(t *testing.T) {
+	t.Parallel()
+	dropping := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer dropping.Close()
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	file := filepath.Join(t.TempDir(), "state.cpnode")
+	r := cpnode(t, "backup", file, "--stale", "--endpoints", dropping.URL+","+other.URL)
+	require.Equal(t, exitFailed, r.code)
+	require.Contains(t, r.stderr, `cpnode: no answer: Get "`+dropping.URL)
+	require.Contains(t, r.stderr, "status 404")
+	r = cpnode(t, "backup", file, "--endpoints", other.URL)
+	require.Contains(t, r.stderr, "cpnode: no answer: status 404")
+	require.Contains(t, r.stderr, "--stale copies what a node has")
+	require.NoFileExists(t, file)
+}
+
 // A node that waits for others says so, in lines that a program can read.
 func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,8 @@ import (
 )
 
 // explainNoAnswer says what a person wants to know when no node has answered; other
-// errors, and those of a write that may have been carried out, are left as they are.
+// errors, and those of a write that may have been carried out, are left as they are. What is
+// wrapped around a missing answer is dropped, so call it before adding words of your own.
 func explainNoAnswer(err error) error {
 	silent, ok := errors.AsType[*api.NoAnswerError](err)
 	if !ok || silent.Code != ops.NoLeader {
@@ -23,6 +24,19 @@ func explainNoAnswer(err error) error {
 		return why
 	}
 	return fmt.Errorf("no answer: %w (--endpoints names others)", silent.Cause)
+}
+
+// explainEach is explainNoAnswer for each part of an error that errors.Join made.
+func explainEach(err error) error {
+	var joined interface{ Unwrap() []error }
+	if !errors.As(err, &joined) {
+		return err
+	}
+	var all []error
+	for _, one := range joined.Unwrap() {
+		all = append(all, explainNoAnswer(one))
+	}
+	return errors.Join(all...)
 }
 
 // explainUnreached says why no connection was made, and what to do; nil for other errors.

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
 	"github.com/cpnode/cpnode/purger/objectstore/s3test"
 )
 
@@ -24,6 +25,25 @@ var stores = map[string]func(*testing.T) objectstore.Store{
 	"prefix":    openPart,
 	"lazy":      func(t *testing.T) objectstore.Store { return openLazily(t.TempDir()) },
 	"s3":        openS3,
+	"s3sim": func(t *testing.T) objectstore.Store {
+		_, s := openSimulated(t, s3sim.Config{})
+		return s
+	},
+	"s3sim in files": func(t *testing.T) objectstore.Store {
+		_, s := openSimulated(t, s3sim.Config{Directory: t.TempDir()})
+		return s
+	},
+}
+
+func openSimulated(t testing.TB, config s3sim.Config) (*s3sim.Server, *objectstore.S3) {
+	t.Helper()
+	server, err := s3sim.Start(config)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+	s, err := objectstore.OpenS3(t.Context(), server.S3Config())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
+	return server, s
 }
 
 // openPart is a part of a store that holds other objects too.
@@ -274,8 +294,16 @@ func getRanges(t *testing.T, s objectstore.Store) {
 		require.NoError(t, err)
 		require.Equal(t, r.want, string(got))
 	}
-	_, err := objectstore.GetRange(t.Context(), s, "ranges/a", 8, 3)
-	require.Error(t, err, "all of it must be there")
+	for _, from := range []int64{8, 10, 50} {
+		_, err := objectstore.GetRange(t.Context(), s, "ranges/a", from, 3)
+		require.ErrorIs(t, err, objectstore.ErrShort, "from %d", from)
+	}
+	into := make([]byte, 3)
+	require.NoError(t, objectstore.ReadRange(t.Context(), s, "ranges/a", 7, into))
+	require.Equal(t, "789", string(into))
+	require.ErrorContains(t, objectstore.ReadRange(t.Context(), s, "ranges/a", -1, into), "invalid range")
+	_, err := objectstore.GetRange(t.Context(), s, "ranges/a", 0, -1)
+	require.ErrorContains(t, err, "invalid range")
 	_, err = objectstore.GetRange(t.Context(), s, "ranges/none", 0, 1)
 	require.ErrorIs(t, err, objectstore.ErrNotFound)
 }

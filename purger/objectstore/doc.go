@@ -21,6 +21,10 @@ import (
 // ErrNotFound is the answer of Stat and Get for a key without an object.
 var ErrNotFound = errors.New("no such object")
 
+// ErrShort: the object provably ends before the range that was asked for does. A transfer that
+// broke off is another error.
+var ErrShort = errors.New("the object ends before the range does")
+
 // Object is what a store knows of one object besides its content.
 type Object struct {
 	Key  string

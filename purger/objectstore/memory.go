@@ -71,8 +71,13 @@ func (m *Memory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return io.NopCloser(bytes.NewReader(o.content)), nil
+	return memoryBody{bytes.NewReader(o.content)}, nil
 }
+
+// memoryBody can seek, so that a range costs by its own size.
+type memoryBody struct{ *bytes.Reader }
+
+func (memoryBody) Close() error { return nil }
 
 func (m *Memory) object(ctx context.Context, key string) (memoryObject, error) {
 	if err := ctx.Err(); err != nil {

@@ -2,59 +2,90 @@ package objectstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"math"
 )
 
-// GetRange is the bytes [from, from+size) of an object, all of which must be there, or
-// ErrNotFound.
+// GetRange is the bytes [from, from+size) of an object. It fails as ReadRange does.
 func GetRange(ctx context.Context, s Store, key string, from, size int64) ([]byte, error) {
-	body, err := openRange(ctx, s, key, from, size)
-	if err != nil {
+	if err := checkRange(key, from, size); err != nil {
 		return nil, err
 	}
-	defer body.Close()
 	content := make([]byte, size)
-	if n, err := io.ReadFull(body, content); err != nil {
-		return nil, fmt.Errorf("%q: %d bytes from %d on, %d wanted: %w", key, n, from, size, err)
+	if err := ReadRange(ctx, s, key, from, content); err != nil {
+		return nil, err
 	}
 	return content, nil
 }
 
-// ranger is a store that can ask for a part of an object.
-type ranger interface {
-	getRange(ctx context.Context, key string, from, size int64) (io.ReadCloser, error)
-}
-
-// openRange opens an object at from. What it returns may go on behind size.
-func openRange(ctx context.Context, s Store, key string, from, size int64) (io.ReadCloser, error) {
-	if r, ok := s.(ranger); ok {
-		return r.getRange(ctx, key, from, size)
+// ReadRange fills into with the bytes of an object that begin at from. The error wraps
+// ErrNotFound if there is no such object, and ErrShort if it ends too early; after any error the
+// content of into is undefined. Nothing writes to into once ReadRange has returned.
+func ReadRange(ctx context.Context, s Store, key string, from int64, into []byte) error {
+	if err := checkRange(key, from, int64(len(into))); err != nil {
+		return err
+	}
+	if r, ok := s.(rangeReader); ok {
+		return r.readRange(ctx, key, from, into)
 	}
 	body, err := s.Get(ctx, key)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if seeker, ok := body.(io.Seeker); ok {
-		_, err = seeker.Seek(from, io.SeekStart)
-	} else if _, err = io.CopyN(io.Discard, body, from); errors.Is(err, io.EOF) {
-		err = nil // the read says how much there is
-	}
-	if err != nil {
-		return nil, errors.Join(err, body.Close())
-	}
-	return body, nil
+	defer body.Close()
+	return rangeError(key, from, into, readAt(body, from, into))
 }
 
-func (l *Lazy) getRange(ctx context.Context, key string, from, size int64) (io.ReadCloser, error) {
+// rangeReader is a store that can ask for a part of an object.
+type rangeReader interface {
+	readRange(ctx context.Context, key string, from int64, into []byte) error
+}
+
+func checkRange(key string, from, size int64) error {
+	if from < 0 || size < 0 || size > math.MaxInt64-from {
+		return fmt.Errorf("%q: invalid range of %d bytes at offset %d", key, size, from)
+	}
+	return nil
+}
+
+func rangeError(key string, from int64, into []byte, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%q: reading %d bytes at offset %d: %w", key, len(into), from, err)
+}
+
+// readAt skips so many bytes of body and fills into. Only a clean end of body is ErrShort:
+// io.ReadFull would report that and a broken connection alike.
+func readAt(body io.Reader, skip int64, into []byte) (err error) {
+	if seeker, ok := body.(io.Seeker); ok {
+		_, err = seeker.Seek(skip, io.SeekStart)
+	} else if skip > 0 {
+		_, err = io.CopyN(io.Discard, body, skip)
+	}
+	for err == nil && len(into) > 0 {
+		var n int
+		n, err = body.Read(into)
+		into = into[n:]
+	}
+	switch {
+	case len(into) == 0:
+		return nil
+	case err == io.EOF: //nolint:errorlint // a wrapped EOF is a connection's, not the object's
+		return ErrShort
+	}
+	return err
+}
+
+func (l *Lazy) readRange(ctx context.Context, key string, from int64, into []byte) error {
 	s, err := l.get(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return openRange(ctx, s, key, from, size)
+	return ReadRange(ctx, s, key, from, into)
 }
 
-func (p *prefixed) getRange(ctx context.Context, key string, from, size int64) (io.ReadCloser, error) {
-	return openRange(ctx, p.whole, p.prefix+key, from, size)
+func (p *prefixed) readRange(ctx context.Context, key string, from int64, into []byte) error {
+	return ReadRange(ctx, p.whole, p.prefix+key, from, into)
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
@@ -121,19 +120,6 @@ func (s *S3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 		return nil, errors.Join(s3Error(key, err), o.Close())
 	}
 	return o, nil
-}
-
-// getRange is one request, unlike Get.
-func (s *S3) getRange(ctx context.Context, key string, from, size int64) (io.ReadCloser, error) {
-	if size <= 0 {
-		return io.NopCloser(strings.NewReader("")), nil
-	}
-	o := minio.GetObjectOptions{}
-	if err := o.SetRange(from, from+size-1); err != nil {
-		return nil, err
-	}
-	body, _, _, err := (&minio.Core{Client: s.client}).GetObject(ctx, s.bucket, key, o)
-	return body, s3Error(key, err)
 }
 
 // Put implements Store.

@@ -1,0 +1,151 @@
+package s3sim
+
+import (
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/purger/objectstore"
+)
+
+// object is the content of a key or of a part of an upload. It never changes.
+type object struct {
+	content  []byte // unless it is in a file
+	path     string
+	size     int64
+	modified time.Time
+}
+
+// writeRange sends the bytes [from, from+size).
+func (o *object) writeRange(w io.Writer, from, size int64) error {
+	if o.path == "" {
+		_, err := w.Write(o.content[from : from+size])
+		return err
+	}
+	file, err := os.Open(o.path)
+	if err != nil {
+		return err
+	}
+	if _, err = file.Seek(from, io.SeekStart); err == nil {
+		_, err = io.CopyN(w, file, size) // sendfile, where w is a connection
+	}
+	return errors.Join(err, file.Close())
+}
+
+func (o *object) discard() error {
+	if o == nil || o.path == "" {
+		return nil
+	}
+	return os.Remove(o.path)
+}
+
+// bucket holds the objects, and the parts of unfinished uploads.
+type bucket struct {
+	directory string // empty: memory
+
+	mu      sync.Mutex
+	objects map[string]*object
+	keys    []string // sorted, so that a listing costs by its page
+	bytes   int64
+	uploads map[string]map[int]*object // by upload id and part number
+}
+
+func newBucket(directory string) *bucket {
+	return &bucket{directory: directory, objects: map[string]*object{}, uploads: map[string]map[int]*object{}}
+}
+
+var copyBuffers = sync.Pool{New: func() any { return new([256 << 10]byte) }}
+
+// receive makes an object, as yet without a key, of the next size bytes of body.
+func (b *bucket) receive(body io.Reader, size int64) (*object, error) {
+	o := &object{size: size}
+	if b.directory == "" {
+		o.content = make([]byte, size)
+		_, err := io.ReadFull(body, o.content)
+		return o, err
+	}
+	file, err := os.CreateTemp(b.directory, "object-")
+	if err != nil {
+		return nil, err
+	}
+	o.path = file.Name()
+	buffer := copyBuffers.Get().(*[256 << 10]byte)
+	defer copyBuffers.Put(buffer)
+	// The wrapper hides File.ReadFrom, which would copy through a small buffer of its own.
+	n, err := io.CopyBuffer(struct{ io.Writer }{file}, io.LimitReader(body, size), buffer[:])
+	if err == nil && n < size {
+		err = io.ErrUnexpectedEOF
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return nil, errors.Join(err, o.discard())
+	}
+	return o, nil
+}
+
+func (b *bucket) get(key string) *object {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.objects[key]
+}
+
+// set gives the key an object, or none if o is nil.
+func (b *bucket) set(key string, o *object) error {
+	b.mu.Lock()
+	old := b.objects[key]
+	at, _ := slices.BinarySearch(b.keys, key)
+	if old != nil {
+		b.bytes -= old.size
+		b.keys = slices.Delete(b.keys, at, at+1)
+		delete(b.objects, key)
+	}
+	if o != nil {
+		o.modified = time.Now()
+		b.bytes += o.size
+		b.keys = slices.Insert(b.keys, at, key)
+		b.objects[key] = o
+	}
+	b.mu.Unlock()
+	return old.discard()
+}
+
+// list is the first limit objects whose keys begin with prefix and are greater than after.
+func (b *bucket) list(prefix, after string, limit int) (page []objectstore.Object, more bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	at, _ := slices.BinarySearch(b.keys, max(prefix, after+"\x00"))
+	for _, key := range b.keys[at:] {
+		if !strings.HasPrefix(key, prefix) {
+			break
+		}
+		if len(page) == limit {
+			return page, true
+		}
+		page = append(page, objectstore.Object{Key: key, Size: b.objects[key].size, ModifiedAt: b.objects[key].modified})
+	}
+	return page, false
+}
+
+func (b *bucket) usage() (objects, bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return int64(len(b.objects)), b.bytes
+}
+
+func (b *bucket) clear() (err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, o := range b.objects {
+		err = errors.Join(err, o.discard())
+	}
+	for _, parts := range b.uploads {
+		err = errors.Join(err, discardParts(parts))
+	}
+	clear(b.objects)
+	clear(b.uploads)
+	b.keys, b.bytes = nil, 0
+	return err
+}

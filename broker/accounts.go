@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -58,7 +59,7 @@ func (b *Broker) changed(answer interface{ Change() *ops.AccessChange }, err err
 	}
 	change := answer.Change()
 	if change.Error != ops.None {
-		return verdict{codeOf(change.Error), &change.Message}
+		return verdict{errcode.Of(change.Error), &change.Message}
 	}
 	if len(change.Behind) > 0 {
 		b.logger.Warn("kafka: some nodes go by the old users and ACLs until they have caught up", "nodes", change.Behind)

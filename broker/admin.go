@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -18,10 +19,10 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	if r.IncludeClusterAuthorizedOperations {
 		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
 	}
-	members := b.membersFor(ctx, c)
-	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(members)
-	for i := range members {
-		m := kmsg.DescribeClusterResponseBroker{NodeID: members[i].id, Host: members[i].host, Port: members[i].port, Rack: members[i].zone()}
+	brokers := b.brokersFor(ctx, c)
+	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(brokers)
+	for i := range brokers {
+		m := kmsg.DescribeClusterResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
 	return response
@@ -55,7 +56,7 @@ func (b *Broker) deleteBefore(ctx context.Context, c *call, topic string, partit
 	if err != nil {
 		return -1, failure(err)
 	}
-	return answer.Responses[0].LogStartOffset, codeOf(answer.Responses[0].Error)
+	return answer.Responses[0].LogStartOffset, errcode.Of(answer.Responses[0].Error)
 }
 
 // createPartitions adds partitions to topics.
@@ -68,7 +69,7 @@ func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePa
 			response.Topics = append(response.Topics, t)
 			continue
 		}
-		info, err := b.catalogue.current(ctx, asked.Topic, store.TopicID{})
+		info, err := b.topics.Current(ctx, asked.Topic, store.TopicID{})
 		switch {
 		case err != nil:
 			t.ErrorCode = failure(err)
@@ -93,9 +94,9 @@ func (b *Broker) change(ctx context.Context, info *ops.TopicInfo, partitions int
 	if err != nil {
 		return failure(err), new(err.Error())
 	}
-	b.catalogue.await(ctx, done)
+	b.topics.Await(ctx, done)
 	if a := &answer.Topics[0]; a.Error != ops.None {
-		return codeOf(a.Error), &a.Message
+		return errcode.Of(a.Error), &a.Message
 	}
 	return 0, nil
 }

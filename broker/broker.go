@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"iter"
 	"log/slog"
 	"net"
 	"sync"
@@ -11,37 +10,13 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/door"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
-
-// ControlPlane is what a broker needs of the control plane.
-type ControlPlane interface {
-	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
-	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
-	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
-	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
-	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
-	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
-	DeleteTopics(context.Context, *ops.DeleteTopicsRequest, ...api.Option) (*ops.DeleteTopicsResponse, error)
-	DeleteRecords(context.Context, *ops.DeleteRecordsRequest, ...api.Option) (*ops.DeleteRecordsResponse, error)
-	GetLogInfo(context.Context, *ops.GetLogInfoRequest, ...api.Option) (*ops.GetLogInfoResponse, error)
-	GetProducerState(context.Context, *ops.GetProducerStateRequest, ...api.Option) (*ops.GetProducerStateResponse, error)
-	RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...api.Option) (*ops.RegisterNodeBrokerResponse, error)
-	BrokerHeartbeat(context.Context, *ops.BrokerHeartbeatRequest, ...api.Option) (*ops.BrokerHeartbeatResponse, error)
-	FenceBroker(context.Context, *ops.FenceBrokerRequest, ...api.Option) (*ops.FenceBrokerResponse, error)
-	ClaimGroups(context.Context, *ops.ClaimGroupsRequest, ...api.Option) (*ops.ClaimGroupsResponse, error)
-	group.Plane
-	Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error]
-	// Moved is closed when this node's state has changed.
-	Moved() <-chan struct{}
-}
-
-var _ ControlPlane = (*api.Embedded)(nil)
 
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.
 type Broker struct {
@@ -50,10 +25,10 @@ type Broker struct {
 	guard  *access.Guard // nil unless the plane is Guarded
 	logger *slog.Logger
 
-	catalogue *catalogue
-	members   *members
+	topics    *cluster.Topics
+	brokers   *cluster.Registry
 	groups    *group.Coordinator
-	writer    *writer
+	writer    *write.Writer
 	reader    *reader
 	memory    memory
 	answering atomic.Int64 // bytes of records in answers
@@ -93,22 +68,30 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer)
-	b.members = newMembers(plane, &b.config, b.address, b.moved)
+	b.brokers = cluster.NewRegistry(plane, cluster.Config{
+		NodeID: config.NodeID, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
+	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
 		MaxMembers: config.MaxGroupMembers, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.reader = newReader(objects, config.CacheBytes, b.metrics)
-	b.writer = newWriter(plane, objects, b.reader, &b.config, b.metrics, b.members.uploader)
-	b.catalogue = newCatalogue(plane)
+	b.writer = write.New(plane, objects, write.Config{
+		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes,
+		KeyPrefix: ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.keep, Logger: config.Logger, Registerer: config.Registerer,
+	})
+	b.topics = cluster.NewTopics(plane)
 	b.running.Go(func() { b.follow(b.ctx) })
 	return b, nil
 }
 
+// ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
+func ObjectPrefix(clusterID string) string { return clusterID + "/" }
+
 // moved is called when this broker comes into service, and when it is out.
-func (b *Broker) moved(self member, in bool) {
-	if in && self.epoch >= 0 {
-		b.groups.Serve(self.id, self.epoch)
+func (b *Broker) moved(self cluster.Broker, in bool) {
+	if in && self.Epoch >= 0 {
+		b.groups.Serve(self.ID, self.Epoch)
 	} else {
 		b.groups.Leave()
 	}
@@ -120,10 +103,10 @@ const adoptInterval = time.Minute
 // adopt looks after groups that nobody asks for, so that their offsets expire.
 func (b *Broker) adopt(ctx context.Context) {
 	for sleep.For(ctx, adoptInterval) == nil {
-		if !b.members.inService() {
+		if !b.brokers.InService() {
 			continue
 		}
-		if err := b.groups.Adopt(ctx, b.members.alive); err != nil && ctx.Err() == nil {
+		if err := b.groups.Adopt(ctx, b.brokers.Alive); err != nil && ctx.Err() == nil {
 			b.logger.Warn("kafka: groups that nobody coordinates are not looked after for now", "error", err)
 		}
 	}
@@ -139,8 +122,8 @@ func (b *Broker) follow(ctx context.Context) {
 				}
 				break
 			}
-			b.members.note(&event)
-			b.catalogue.note(&event)
+			b.brokers.Apply(&event)
+			b.topics.Apply(&event)
 		}
 		sleep.For(ctx, time.Second)
 	}
@@ -168,7 +151,7 @@ func (b *Broker) Serve(l net.Listener) error {
 	}
 	b.adopting.Do(func() { b.running.Go(func() { b.adopt(b.ctx) }) })
 	b.mu.Unlock()
-	b.members.start(b.ctx)
+	b.brokers.Start(b.ctx)
 	for {
 		conn, err := l.Accept()
 		if err == nil {
@@ -249,7 +232,7 @@ func (b *Broker) Close() error {
 	ctx, cancel := context.WithTimeout(b.ctx, closeTimeout)
 	defer cancel()
 	leaving, left := context.WithTimeout(ctx, leaveTimeout)
-	b.members.leave(leaving)
+	b.brokers.Leave(leaving)
 	left()
 	b.mu.Lock()
 	b.finishing = true
@@ -261,7 +244,7 @@ func (b *Broker) Close() error {
 		c.finish()
 	}
 	b.mu.Unlock()
-	b.writer.finish(ctx)
+	b.writer.Close(ctx)
 	b.stop()
 	b.running.Wait()
 	return err

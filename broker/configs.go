@@ -19,6 +19,9 @@ import (
 // topicKeys are what the config of a topic may have.
 var topicKeys = ops.TopicConfigKeys()
 
+// forever stands for a time without limit.
+const forever = 100 * 365 * 24 * time.Hour
+
 // accepted is what a topic's own config says of records that are sent to it, and the broker's
 // where it says nothing.
 type accepted struct {
@@ -96,7 +99,7 @@ func (b *Broker) configured(ctx context.Context, kind kmsg.ConfigResourceType, n
 	if kind != kmsg.ConfigResourceTypeTopic {
 		return nil, kerr.InvalidRequest.Code, new("only topics have configs that clients can change; those of a node are in its own configuration")
 	}
-	info, err := b.catalogue.current(ctx, name, store.TopicID{})
+	info, err := b.topics.Current(ctx, name, store.TopicID{})
 	switch {
 	case err != nil:
 		return nil, failure(err), new(err.Error())

@@ -11,6 +11,8 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -89,7 +91,7 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 		}
 	}
 	for i := range r.Topics {
-		if info, err := b.catalogue.find(ctx, r.Topics[i].Topic, store.TopicID{}, 0); err == nil && info != nil {
+		if info, err := b.topics.Find(ctx, r.Topics[i].Topic, store.TopicID{}, 0); err == nil && info != nil {
 			measure(info, r.Topics[i].Partitions)
 		}
 	}
@@ -139,7 +141,7 @@ func (b *Broker) producers(ctx context.Context, log ops.LogRef) (all []kmsg.Desc
 		p.CoordinatorEpoch, p.CurrentTxnStartOffset = -1, -1
 		all = append(all, p)
 	}
-	return all, codeOf(state.Responses[0].Error)
+	return all, errcode.Of(state.Responses[0].Error)
 }
 
 // maxDescribedPartitions bounds one answer, as Kafka's max.request.partition.size.limit.
@@ -148,7 +150,7 @@ const maxDescribedPartitions = 2000
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
 func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	page := describedPage{call: c, response: response, leaders: leadersFor(b.membersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
+	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
 	if r.ResponsePartitionLimit > 0 {
 		page.left = min(page.left, int(r.ResponsePartitionLimit))
 	}
@@ -190,13 +192,13 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 type describedPage struct {
 	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
-	leaders  leaders
+	leaders  cluster.Leaders
 	left     int // partitions
 }
 
 // add adds a topic's partitions, and says whether there may be room for more.
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
-	known := d.leaders.known(info)
+	known := topicMetadata(d.leaders, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	t.Topic, t.TopicID = known.Topic, known.TopicID
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)

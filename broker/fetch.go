@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -79,7 +80,7 @@ func (f *fetching) withhold() {
 // refuseEnds sends clients that have read all of a partition to another broker when this one is out
 // of service: it may not hear of what follows. What it has can still be read.
 func (f *fetching) refuseEnds() {
-	if f.broker.members.inService() {
+	if f.broker.brokers.InService() {
 		return
 	}
 	for _, p := range f.parts {
@@ -182,14 +183,14 @@ func (f *fetching) askAll(parts []*fetchedPart) {
 	}
 	for _, p := range parts {
 		if p.found.Error != ops.None {
-			f.fail(p.answer, codeOf(p.found.Error))
-			f.broker.catalogue.refused(p.find.TopicID, p.answer.ErrorCode)
+			f.fail(p.answer, errcode.Of(p.found.Error))
+			f.broker.topics.Invalidate(p.find.TopicID, p.answer.ErrorCode)
 		}
 	}
 }
 
 func (f *fetching) ask(parts []*fetchedPart, options ...api.Option) bool {
-	request := &ops.FindBatchesRequest{FetchMaxBytes: min(max(f.request.MaxBytes, 0), f.broker.config.MaxFetchBytes), Inline: f.broker.writer.inline.isKnown()}
+	request := &ops.FindBatchesRequest{FetchMaxBytes: min(max(f.request.MaxBytes, 0), f.broker.config.MaxFetchBytes), Inline: f.broker.readsInline()}
 	for _, p := range parts {
 		request.Requests = append(request.Requests, p.find)
 	}

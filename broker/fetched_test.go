@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -37,7 +38,7 @@ func looked(b *Broker, partitions int) *fetching {
 		if i%4 < 2 {
 			change = nil
 		}
-		f.take(p, row, readRow{content: bytes.Join([][]byte{batchOf(3, change), batchOf(2, nil)}, nil)}, math.MaxInt)
+		f.take(p, row, readRow{content: bytes.Join([][]byte{batchtest.Of(3, change), batchtest.Of(2, nil)}, nil)}, math.MaxInt)
 	}
 	return f
 }
@@ -61,14 +62,14 @@ func TestRecordsAreEncodedInTheirPlace(t *testing.T) {
 			}
 			require.Equal(t, f.response.AppendTo(binary.BigEndian.AppendUint32(nil, uint32(len(got)-frameSizeBytes))), got)
 			require.Len(t, f.chosen, 6)
-			require.Equal(t, int64(203), recordbatch.Batch(f.parts[2].answer.RecordBatches[len(batchOf(3, large)):]).BaseOffset())
+			require.Equal(t, int64(203), recordbatch.Batch(f.parts[2].answer.RecordBatches[len(batchtest.Of(3, large)):]).BaseOffset())
 		})
 	}
 }
 
 // Where the answers of a broker fill its room, each still holds a batch, so that every client goes on.
 func TestAnswersShareTheirRoom(t *testing.T) {
-	b := &Broker{config: Config{MemoryBytes: int64(len(batchOf(3, nil)))}}
+	b := &Broker{config: Config{MemoryBytes: int64(len(batchtest.Of(3, nil)))}}
 	first := looked(b, 4)
 	require.Len(t, first.chosen, 2)
 	second := looked(b, 4)

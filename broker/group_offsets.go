@@ -195,7 +195,7 @@ func (b *Broker) allOffsets(ctx context.Context, c *call, answer kmsg.OffsetFetc
 	for log, o := range committed {
 		i, ok := at[log.TopicID]
 		if !ok {
-			info, err := b.catalogue.find(ctx, "", log.TopicID, log.Partition)
+			info, err := b.topics.Find(ctx, "", log.TopicID, log.Partition)
 			if err != nil {
 				return b.offsetsLater(answer, err)
 			}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"hash/fnv"
 	"net"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -87,7 +87,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 
 func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	c.lists(c.needs.group.Group)
-	response := b.groups.List(ctx, r, b.members.alive)
+	response := b.groups.List(ctx, r, b.brokers.Alive)
 	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
 	return response
 }
@@ -142,42 +142,26 @@ func (b *Broker) coordinators(ctx context.Context, c *call, kind int8, ids []str
 		b.logger.Warn("kafka: transactions and share groups are not served", "ids", ids)
 		return refuse(kerr.TransactionalIDAuthorizationFailed, "neither transactions nor share groups are served")
 	}
-	members := b.membersFor(ctx, c)
+	brokers := b.brokersFor(ctx, c)
 	claims := &ops.ClaimGroupsRequest{}
 	for _, id := range ids {
-		candidate := leaders(members).named(id)
-		if candidate == nil || candidate.epoch < 0 {
+		candidate := cluster.Leaders(brokers).Coordinator(id)
+		if candidate == nil || candidate.Epoch < 0 {
 			return refuse(kerr.CoordinatorNotAvailable, "no broker is registered with the control plane")
 		}
-		claims.Groups = append(claims.Groups, ops.ClaimGroup{GroupID: id, BrokerID: candidate.id, BrokerEpoch: candidate.epoch})
+		claims.Groups = append(claims.Groups, ops.ClaimGroup{GroupID: id, BrokerID: candidate.ID, BrokerEpoch: candidate.Epoch})
 	}
 	claimed, err := b.plane.ClaimGroups(ctx, claims)
 	if err != nil {
 		return refuse(kerr.CoordinatorNotAvailable, err.Error())
 	}
 	for i := range all {
-		at := leaders(members).byID(claimed.Groups[i].BrokerID)
+		at := cluster.Leaders(brokers).ByID(claimed.Groups[i].BrokerID)
 		if claimed.Groups[i].Error != ops.None || at == nil { // one that is in service by now, or was: clients ask again
 			all[i].ErrorCode = kerr.CoordinatorNotAvailable.Code
 			continue
 		}
-		all[i].NodeID, all[i].Host, all[i].Port = at.id, at.host, at.port
+		all[i].NodeID, all[i].Host, all[i].Port = at.ID, at.Host, at.Port
 	}
 	return all
-}
-
-// named is the broker that takes a group which nobody has.
-func (l leaders) named(group string) *member {
-	hash := fnv.New64a()
-	_, _ = hash.Write([]byte(group)) // it never fails
-	return l.byID(l.highest(hash.Sum64()))
-}
-
-func (l leaders) byID(id int32) *member {
-	for i := range l {
-		if l[i].id == id {
-			return &l[i]
-		}
-	}
-	return nil
 }

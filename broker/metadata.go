@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -14,16 +16,16 @@ import (
 // metadata says which brokers there are, and which topics.
 func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
-	members := b.membersFor(ctx, c)
-	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(members)
-	for i := range members {
-		m := kmsg.MetadataResponseBroker{NodeID: members[i].id, Host: members[i].host, Port: members[i].port, Rack: members[i].zone()}
+	brokers := b.brokersFor(ctx, c)
+	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(brokers)
+	for i := range brokers {
+		m := kmsg.MetadataResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
-	leaders := leadersFor(members, c.clientID)
+	leaders := cluster.LeadersFor(brokers, c.clientID)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, info := range b.seenTopics(ctx, c) {
-			response.Topics = append(response.Topics, leaders.known(&info))
+			response.Topics = append(response.Topics, topicMetadata(leaders, &info))
 		}
 	}
 	// Clients before version 4 cannot say that they only look, and make no topics by that.
@@ -47,14 +49,14 @@ func (c *call) addOperations(r *kmsg.MetadataRequest, response *kmsg.MetadataRes
 }
 
 // controller is who administration is sent to: any broker carries it out.
-func controller(members []member) int32 {
-	if len(members) == 0 {
+func controller(brokers []cluster.Broker) int32 {
+	if len(brokers) == 0 {
 		return -1
 	}
-	return members[0].id
+	return brokers[0].ID
 }
 
-func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l leaders) kmsg.MetadataResponseTopic {
+func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l cluster.Leaders) kmsg.MetadataResponseTopic {
 	name := text(r.Topic)
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && name != "" && create && b.config.AutoCreateTopics {
@@ -63,8 +65,8 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 		}
 		var code ops.Code
 		if code, err = b.makeTopic(ctx, name, b.config.Partitions, nil); err == nil && (code == ops.None || code == ops.TopicAlreadyExists) {
-			c.audit(codeOf(code), "create topic %q", name)
-			t, err = b.catalogue.find(ctx, name, store.TopicID{}, 0)
+			c.audit(errcode.Of(code), "create topic %q", name)
+			t, err = b.topics.Find(ctx, name, store.TopicID{}, 0)
 		} else if err == nil {
 			return missing(r, kerr.InvalidTopicException.Code)
 		}
@@ -79,7 +81,7 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 	case t == nil:
 		return missing(r, kerr.UnknownTopicOrPartition.Code)
 	}
-	return l.known(t)
+	return topicMetadata(l, t)
 }
 
 func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
@@ -88,14 +90,14 @@ func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopi
 	return t
 }
 
-// known is a topic with its partitions. Of each one, clients see the broker that leads it.
-func (l leaders) known(info *ops.TopicInfo) kmsg.MetadataResponseTopic {
+// topicMetadata is a topic with its partitions. Of each one, clients see the broker that leads it.
+func topicMetadata(l cluster.Leaders, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.of(info.TopicID, int32(i)), 0
+		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.Of(info.TopicID, int32(i)), 0
 		if p.Leader < 0 {
 			p.ErrorCode = kerr.LeaderNotAvailable.Code
 		} else {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -46,7 +47,7 @@ func (b *Broker) offsetAt(ctx context.Context, log ops.LogRef, timestamp int64) 
 	}
 	found := &listed.Responses[0]
 	if found.Error != ops.None || timestamp < 0 && timestamp != maxTimestamp || found.Offset < 0 {
-		return found.Offset, found.Timestamp, codeOf(found.Error)
+		return found.Offset, found.Timestamp, errcode.Of(found.Error)
 	}
 	largest := timestamp == maxTimestamp
 	if largest {
@@ -64,7 +65,7 @@ func (b *Broker) offsetAt(ctx context.Context, log ops.LogRef, timestamp int64) 
 // whole batch of that offset. The control plane knows the batches' largest times; which record it
 // is, the batch itself says.
 func (b *Broker) recordAt(ctx context.Context, log ops.LogRef, from, timestamp int64, whole bool) (offset, at int64, err error) {
-	found, err := b.plane.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: 1, Inline: b.writer.inline.isKnown(),
+	found, err := b.plane.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: 1, Inline: b.readsInline(),
 		Requests: []ops.FindBatches{{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: from, MaxPartitionFetchBytes: math.MaxInt32}}})
 	if err != nil {
 		return -1, -1, err

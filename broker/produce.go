@@ -8,34 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
-
-// waiting is a batch on its way into the log: taken from a producer, not committed yet.
-type waiting struct {
-	log     ops.LogRef
-	records recordbatch.Batch
-	// appendTime: the records get the time of their commit.
-	appendTime bool
-	// bucketOnly: the records must not enter the log.
-	bucketOnly bool
-	// until is when the producer has given up, and sends the batch again.
-	until time.Time
-	// ticket numbers the batches in the order in which they were taken.
-	ticket uint64
-	done   func(committed)
-}
-
-// committed is what became of a batch.
-type committed struct {
-	code                 int16
-	baseOffset, logStart int64
-	appended             int64 // where records have the time of their commit, else -1
-}
-
-func refused(e *kerr.Error) committed { return committed{e.Code, -1, -1, -1} }
 
 // leastTimeout is for producers that do not wait, and mean their records to be kept.
 const leastTimeout = 5 * time.Second
@@ -44,7 +20,7 @@ const leastTimeout = 5 * time.Second
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	response := kmsg.NewPtrProduceResponse()
 	until := time.Now().Add(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout))
-	var all []*waiting
+	var all []*write.Batch
 	var pending sync.WaitGroup
 	denied := false
 	response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
@@ -63,16 +39,16 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 				continue
 			}
 			pending.Add(1)
-			w.until = until
-			w.done = func(c committed) {
-				b.catalogue.refused(w.log.TopicID, c.code)
-				p.ErrorCode, p.BaseOffset, p.LogStartOffset, p.LogAppendTime = c.code, c.baseOffset, c.logStart, c.appended
+			w.Deadline = until
+			w.Done = func(c write.Result) {
+				b.topics.Invalidate(w.Log.TopicID, c.Code)
+				p.ErrorCode, p.BaseOffset, p.LogStartOffset, p.LogAppendTime = c.Code, c.BaseOffset, c.LogStartOffset, c.LogAppendTime
 				pending.Done()
 			}
 			all = append(all, w)
 		}
 	}
-	b.writer.add(all)
+	b.writer.Add(all)
 	return func() kmsg.Response {
 		pending.Wait()
 		if r.Acks == 0 {
@@ -86,12 +62,12 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 }
 
 // take checks the batch of one partition.
-func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topic *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition) (*waiting, int16) {
+func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topic *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition) (*write.Batch, int16) {
 	if r.TransactionID != nil {
 		b.logger.Warn("kafka: transactions are not served", "transactional_id", *r.TransactionID)
 		return nil, kerr.TransactionalIDAuthorizationFailed.Code
 	}
-	if !b.members.inService() {
+	if !b.brokers.InService() {
 		return nil, kerr.NotLeaderForPartition.Code
 	}
 	info, code := b.partition(ctx, c, topic.Topic, store.TopicID(topic.TopicID), p.Partition)
@@ -103,6 +79,6 @@ func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topi
 	if problem != nil {
 		return nil, problem.Code
 	}
-	return &waiting{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: records, appendTime: accepted.appendTime,
-		bucketOnly: !ops.TakesInline(info.Config)}, 0
+	return &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Records: records, AppendTime: accepted.appendTime,
+		BucketOnly: !ops.TakesInline(info.Config)}, 0
 }

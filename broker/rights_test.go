@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
@@ -56,7 +57,7 @@ func (a target) request(key kmsg.Key, version int16) kmsg.Request {
 		"Group": {a.group}, "Groups": {[]string{a.group}}, "CoordinatorKey": {a.group}, "CoordinatorKeys": {[]string{a.group}},
 		"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"}, "Name": {"x"},
 		"Operation": {kmsg.ACLOperationRead}, "PermissionType": {kmsg.ACLPermissionTypeAllow}, "Partitions": {[]int32{0}},
-		"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Acks": {int16(-1)}, "Records": {[]byte(batchOf(1, nil))},
+		"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(1, nil))},
 		"ReplicaID": {int32(-1)}, "PartitionMaxBytes": {int32(1 << 20)}, "ProtocolType": {kmsg.StringPtr("consumer")}, "Protocol": {kmsg.StringPtr("range")},
 		"IncludeAuthorizedOperations": {true}, "IncludeTopicAuthorizedOperations": {true}, "IncludeClusterAuthorizedOperations": {true},
 		"Configs": nil, "ReplicaAssignment": nil, "Assignment": nil, "ForgottenTopics": nil, "Components": nil,

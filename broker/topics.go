@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -61,7 +62,7 @@ func (b *Broker) createTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsR
 	if wrong := wrongConfig(&ops.TopicInfo{}, config); wrong != "" {
 		return fail(kerr.InvalidConfig.Code, wrong)
 	}
-	known, err := b.catalogue.current(ctx, r.Topic, store.TopicID{})
+	known, err := b.topics.Current(ctx, r.Topic, store.TopicID{})
 	switch {
 	case err != nil:
 		return fail(failure(err), err.Error())
@@ -84,12 +85,12 @@ func (b *Broker) createTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsR
 	case code == ops.InvalidRequest:
 		return fail(kerr.InvalidTopicException.Code, "not a name that Kafka allows, or too many partitions")
 	case code != ops.None:
-		return fail(codeOf(code), string(code))
+		return fail(errcode.Of(code), string(code))
 	}
 	if strings.Contains(config["cleanup.policy"], "compact") {
 		b.logger.Warn("kafka: topics are not compacted; this one keeps every record", "topic", r.Topic)
 	}
-	if made, _ := b.catalogue.current(ctx, r.Topic, store.TopicID{}); made != nil {
+	if made, _ := b.topics.Current(ctx, r.Topic, store.TopicID{}); made != nil {
 		t.TopicID = made.TopicID
 	}
 	return t
@@ -106,7 +107,7 @@ func (b *Broker) makeTopic(ctx context.Context, name string, partitions int32, c
 	if err != nil {
 		return "", err
 	}
-	b.catalogue.await(ctx, done)
+	b.topics.Await(ctx, done)
 	return answer.Topics[0].Error, nil
 }
 
@@ -131,7 +132,7 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 		t.ErrorCode = topicRefused
 		return t
 	}
-	known, err := b.catalogue.current(ctx, name, store.TopicID(r.TopicID))
+	known, err := b.topics.Current(ctx, name, store.TopicID(r.TopicID))
 	switch {
 	case err != nil:
 		t.ErrorCode = failure(err)
@@ -149,7 +150,7 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 		if err := b.discard(ctx, known.TopicID, &done); err != nil {
 			t.ErrorCode = failure(err)
 		} else {
-			b.catalogue.await(ctx, done)
+			b.topics.Await(ctx, done)
 		}
 		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	}

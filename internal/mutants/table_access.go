@@ -10,7 +10,7 @@ var accessMutations = []mutation.Row{
 		"return l.guard.Check(user) == nil", "return true", test("./broker", "TestConnectionsEndWithTheirUser")},
 	{"forwarded request made in the node's name", "api/forward_frame.go",
 		"dst = appendCaller(dst, c.by)", "dst = appendCaller(dst, &access.Identity{Kind: access.Node})", test("./api", "TestAccessInACluster")},
-	{"topic fetched by its id without a right", "broker/catalogue.go",
+	{"topic fetched by its id without a right", "broker/resolve.go",
 		"t != nil && !c.mayTopic(t.TopicName) {", "t != nil && !c.mayTopic(t.TopicName) && partition < 0 {",
 		test("./broker", "TestEveryRequestNeedsTheRightsThatKafkaAsksFor")},
 	{"records delivered after their right was taken", "broker/fetch.go",

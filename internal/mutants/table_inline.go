@@ -4,12 +4,12 @@ import "github.com/cpnode/cpnode/internal/mutation"
 
 // inlineMutations are those of small writes.
 var inlineMutations = []mutation.Row{
-	{"inline: an object overtakes a buffer", "broker/writer.go",
-		"if p.inline > 0 {", "if p.inline < 0 {", test("./broker", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
-	{"inline: a key is looked up and not fenced", "broker/inline.go",
-		"Fence: true", "Fence: false", test("./broker", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
-	{"inline: a partition stays in the bucket", "broker/ways.go",
-		"p.object != w.open {", "p.object == nil {", test("./broker", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
+	{"inline: an object overtakes a buffer", "broker/internal/write/writer.go",
+		"if p.inline > 0 {", "if p.inline < 0 {", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+	{"inline: a key is looked up and not fenced", "broker/internal/write/inline.go",
+		"Fence: true", "Fence: false", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+	{"inline: a partition stays in the bucket", "broker/internal/write/route.go",
+		"p.object != w.open {", "p.object == nil {", test("./broker/internal/write", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
 	{"inline: a gathered key is forgotten at once", "ops/expire_gathered.go",
 		"nowMs)-c.retentionMs", "nowMs)", test("./ops", "TestGatheredCommitIsAnsweredAgainUntilItIsForgotten")},
 	{"inline: batches go into an object that may be deleted", "ops/merge_apply.go",

@@ -64,8 +64,8 @@ var bugs = []mutation.Row{
 	{"refused records written all the same", "broker/produce.go",
 		"	if problem != nil {\n",
 		`	if problem != nil {
-		b.writer.add([]*waiting{{log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, records: p.Records,
-			until: time.Now().Add(leastTimeout), done: func(committed) {}}})
+		b.writer.Add([]*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Records: p.Records,
+			Deadline: time.Now().Add(leastTimeout), Done: func(write.Result) {}}})
 `,
 		kafka(10, checker.CheckSent)},
 	{"Kafka producer's batch accepted twice", "ops/commit_plan.go",
@@ -79,9 +79,9 @@ var bugs = []mutation.Row{
 		"at.parts = append(at.parts, part{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)})",
 		"at.parts = append([]part{{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)}}, at.parts...)",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
-	{"inline: a small buffer overtakes a large one of its partition", "broker/ways.go",
+	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/route.go",
 		"if p.inObjects == 0 && w.addInline(b) {", "if w.addInline(b) {", small("a record of slow-puts is out of its place")},
-	{"inline: a repeat goes by the bucket without a fence", "broker/commit.go",
+	{"inline: a repeat goes by the bucket without a fence", "broker/internal/write/commit.go",
 		"if c.fence(request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/reader.go",
 		"s.content[from-s.from:][:size:size]", "s.content[:size:size]", kafka(20, checker.CheckPolled)},

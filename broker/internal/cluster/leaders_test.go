@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"testing"
@@ -8,9 +8,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-func brokersOf(racks ...string) (all []member) {
+func brokersOf(racks ...string) (all []Broker) {
 	for i, rack := range racks {
-		all = append(all, member{id: int32(1_000_001 + i), rack: rack})
+		all = append(all, Broker{ID: int32(1_000_001 + i), Rack: rack})
 	}
 	return all
 }
@@ -18,12 +18,12 @@ func brokersOf(racks ...string) (all []member) {
 // Each broker leads its share, and one that goes takes only that along.
 func TestLeadersMoveOnlyWithTheirBroker(t *testing.T) {
 	const partitions = 3000
-	all := leaders(brokersOf("", "", ""))
+	all := Leaders(brokersOf("", "", ""))
 	topic, count := store.TopicID{7, 3}, map[int32]int{}
 	for p := range int32(partitions) {
-		before := all.of(topic, p)
+		before := all.Of(topic, p)
 		count[before]++
-		if after := all[1:].of(topic, p); before != all[0].id {
+		if after := all[1:].Of(topic, p); before != all[0].ID {
 			require.Equal(t, before, after)
 		}
 	}
@@ -31,7 +31,7 @@ func TestLeadersMoveOnlyWithTheirBroker(t *testing.T) {
 		require.InDelta(t, partitions/3, n, partitions/20)
 	}
 	require.Len(t, count, 3)
-	require.Equal(t, int32(-1), leaders(nil).of(topic, 0))
+	require.Equal(t, int32(-1), Leaders(nil).Of(topic, 0))
 }
 
 func TestLeadersOfAZone(t *testing.T) {
@@ -40,6 +40,6 @@ func TestLeadersOfAZone(t *testing.T) {
 		"": 3, "app": 3, "diskless_az=": 3, "diskless_az=az7": 3,
 		"diskless_az=az1": 2, "diskless_az=az1-producer-3": 2, "app,diskless_az=az10,more": 1,
 	} {
-		require.Len(t, leadersFor(all, client), want, client)
+		require.Len(t, LeadersFor(all, client), want, client)
 	}
 }

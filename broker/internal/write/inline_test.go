@@ -1,4 +1,4 @@
-package broker
+package write
 
 import (
 	"context"
@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // keepingPlane keeps the numbers of batches in the order of their commits, once for each key.
 type keepingPlane struct {
-	ControlPlane
 	level  uint64
 	meddle func(*ops.CommitFileRequest) error // before an inline commit
 
@@ -72,7 +72,7 @@ func (p *keepingPlane) apply(r *ops.CommitFileRequest) (*ops.CommitFileResponse,
 
 // lanes is a writer with both ways, and puts of 300 ms.
 type lanes struct {
-	*writer
+	*Writer
 	plane *keepingPlane
 	sent  map[int32][]int64
 }
@@ -81,7 +81,7 @@ func newLanes() *lanes {
 	w := newWritten()
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
 	p := &keepingPlane{level: ops.InlineLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
-	return &lanes{newWriter(p, w.store, w.reader, w.config, w.metrics, w.self), p, map[int32][]int64{}}
+	return &lanes{New(p, w.store, w.config), p, map[int32][]int64{}}
 }
 
 // send gives the writer the next batch of a partition, of no idempotent producer: the state would not
@@ -89,9 +89,9 @@ func newLanes() *lanes {
 func (l *lanes) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
-	records := append(batchOf(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
-	l.add([]*waiting{{log: ops.LogRef{Partition: partition}, records: records, until: began.Add(time.Hour), bucketOnly: partition == bucketPartition,
-		done: func(committed) { took <- time.Since(began) }}})
+	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
+	l.Add([]*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: began.Add(time.Hour), BucketOnly: partition == bucketPartition,
+		Done: func(Result) { took <- time.Since(began) }}})
 	return took
 }
 
@@ -107,11 +107,11 @@ func (l *lanes) steadily(size int, length time.Duration) bool {
 }
 
 func (l *lanes) verify(t *testing.T) {
-	l.finish(t.Context())
+	l.Close(t.Context())
 	time.Sleep(time.Minute) // for commits that come late
 	synctest.Wait()
 	require.Equal(t, l.sent, l.plane.logs)
-	require.Empty(t, l.ways)
+	require.Empty(t, l.routes)
 }
 
 func TestSmallBatchesPassThoseOfOtherPartitionsOnly(t *testing.T) {
@@ -153,7 +153,7 @@ func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
 		l := newLanes()
 		l.plane.meddle = func(*ops.CommitFileRequest) error { return ops.Errorf(ops.OutcomeUnknown, "no answer") }
 		require.Less(t, <-l.send(0, 10), 31*time.Second)
-		l.finish(t.Context())
+		l.Close(t.Context())
 	})
 }
 

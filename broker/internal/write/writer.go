@@ -1,4 +1,4 @@
-package broker
+package write
 
 import (
 	"context"
@@ -20,26 +20,24 @@ const (
 	objectBatches = 5000
 )
 
-// maxUnderWay objects are put and committed at a time before the next one, however old, takes
+// maxInFlight objects are put and committed at a time before the next one, however old, takes
 // more records instead.
-const maxUnderWay = 8
+const maxInFlight = 8
 
-// writer gathers the batches of all connections and partitions in one object at a time. While
+// Writer gathers the batches of all connections and partitions in one object at a time. While
 // it is put, the next one fills; they are committed one after the other, in the order in which
 // they were filled, so that the batches of a producer stay in theirs. Small batches pass them
-// in the inline lane where that changes the order of no partition: see way.
-type writer struct {
-	plane   ControlPlane
-	puts    *puts
-	reader  *reader
-	config  *Config
-	logger  *slog.Logger
-	metrics *metrics
-	self    func() (id int32, registered bool) // of members
-	keys    string                             // what the keys of this process's objects begin with
+// in the inline lane where that changes the order of no partition: see route.
+type Writer struct {
+	plane    Plane
+	uploader *uploader
+	config   Config
+	logger   *slog.Logger
+	metrics  *metrics
+	keys     string // what the keys of this process's objects begin with
 
-	commits *commits
-	inline  *inlineLane
+	committer *committer
+	inline    *inlineLane
 
 	mu       sync.Mutex
 	open     *object       // nil: no batch waits
@@ -47,9 +45,9 @@ type writer struct {
 	last     chan struct{} // over of the object that was closed last
 	objectNo uint64
 	ticket   uint64
-	underWay int
+	inFlight int
 	idle     *sync.Cond // something has arrived
-	ways     map[ops.LogRef]*way
+	routes   map[ops.LogRef]*route
 	// broken are producers of which a batch was not committed, with the last ticket that had
 	// been given by then: what was taken up to there would leave a gap.
 	broken map[producerOf]uint64
@@ -58,38 +56,37 @@ type writer struct {
 // object is one object on its way.
 type object struct {
 	key     string
-	batches []*waiting
+	batches []*Batch
 	bytes   int
 	inline  bool            // it is a buffer of the inline lane
-	overdue bool            // its time has come, and others were under way
+	overdue bool            // its time has come, and others were in flight
 	before  <-chan struct{} // over of the one before
 	behind  <-chan struct{} // over of an inline buffer that must be committed first
 	over    chan struct{}   // closed when its commit has an answer, or will never be asked for
 }
 
-func (o *object) hasRoom(b *waiting, maxBytes int) bool {
-	return o.bytes+len(b.records) <= maxBytes && len(o.batches) < objectBatches
+func (o *object) hasRoom(b *Batch, maxBytes int) bool {
+	return o.bytes+len(b.Records) <= maxBytes && len(o.batches) < objectBatches
 }
 
-func (o *object) add(b *waiting) { o.batches, o.bytes = append(o.batches, b), o.bytes+len(b.records) }
+func (o *object) add(b *Batch) { o.batches, o.bytes = append(o.batches, b), o.bytes+len(b.Records) }
 
-// ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
-func ObjectPrefix(clusterID string) string { return clusterID + "/" }
-
-func newWriter(plane ControlPlane, objects objectstore.Store, reader *reader, config *Config, m *metrics, self func() (id int32, registered bool)) *writer {
+// New returns a writer that is ready for batches.
+func New(plane Plane, objects objectstore.Store, config Config) *Writer {
+	m := newMetrics(config.Registerer)
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
-	w := &writer{plane: plane, puts: newPuts(objects, config.Logger, m), reader: reader, config: config, logger: config.Logger, metrics: m, self: self,
-		inline: newInlineLane(plane, config), ways: map[ops.LogRef]*way{}, broken: map[producerOf]uint64{},
+	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m,
+		inline: newInlineLane(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
 		// Keys rise with time, and no other process has them.
-		keys: fmt.Sprintf("%s%013d-%s/", ObjectPrefix(config.ClusterID), time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
+		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	w.idle = sync.NewCond(&w.mu)
-	w.commits = newCommits(w)
+	w.committer = newCommitter(w)
 	return w
 }
 
-// add takes batches in their order. Each one's done is called, once.
-func (w *writer) add(batches []*waiting) {
+// Add takes batches in their order. Each one's Done is called, once.
+func (w *Writer) Add(batches []*Batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -97,14 +94,14 @@ func (w *writer) add(batches []*waiting) {
 		w.ticket++
 		b.ticket = w.ticket
 		if w.inline.suits(b) {
-			w.inline.rate.add(len(b.records), now)
+			w.inline.rate.add(len(b.Records), now)
 		}
-		w.route(b, now)
+		w.dispatch(b, now)
 	}
 }
 
 // addToObject needs mu, as nextKey does.
-func (w *writer) addToObject(b *waiting, p *way) {
+func (w *Writer) addToObject(b *Batch, p *route) {
 	if w.open != nil && !w.open.hasRoom(b, objectBytes) {
 		w.send()
 	}
@@ -118,32 +115,32 @@ func (w *writer) addToObject(b *waiting, p *way) {
 	}
 }
 
-func (w *writer) nextKey() string {
+func (w *Writer) nextKey() string {
 	w.objectNo++
 	return fmt.Sprintf("%s%010d", w.keys, w.objectNo)
 }
 
 // begin needs mu, as send does.
-func (w *writer) begin() {
+func (w *Writer) begin() {
 	o := &object{key: w.nextKey(), over: make(chan struct{})}
 	w.open = o
-	time.AfterFunc(w.gathering(), func() {
+	time.AfterFunc(w.linger(), func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.open != o {
 			return
 		}
-		if o.overdue = w.underWay >= maxUnderWay; !o.overdue {
+		if o.overdue = w.inFlight >= maxInFlight; !o.overdue {
 			w.send()
 		}
 	})
 }
 
-// gathering is how long an object that begins now takes more batches: an interval, since
+// linger is how long an object that begins now takes more batches: an interval, since
 // objects cost money and commits take turns. After a pause a record waits only for those that
 // are sent at the same moment.
-func (w *writer) gathering() time.Duration {
-	if w.underWay > 0 {
+func (w *Writer) linger() time.Duration {
+	if w.inFlight > 0 {
 		return w.config.CommitInterval
 	}
 	return max(w.config.CommitInterval-time.Since(w.sent), w.config.CommitInterval/momentShare)
@@ -153,18 +150,18 @@ func (w *writer) gathering() time.Duration {
 const momentShare = 50
 
 // send closes the open object, and has it written.
-func (w *writer) send() {
+func (w *Writer) send() {
 	o := w.open
 	w.sent = time.Now()
 	w.open, o.before, w.last = nil, w.last, o.over
-	w.underWay++
+	w.inFlight++
 	go func() {
 		body, placed := o.layOut()
 		w.write(o, body, placed)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.underWay--
-		w.arrived(o)
+		w.inFlight--
+		w.complete(o)
 		if w.open != nil && w.open.overdue {
 			w.send()
 		}
@@ -172,10 +169,10 @@ func (w *writer) send() {
 }
 
 // write puts an object and commits it. Every batch is answered, whatever happens.
-func (w *writer) write(o *object, body []byte, placed []placedBatch) {
-	ctx, cancel := context.WithDeadline(w.commits.ctx, o.until())
+func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
+	ctx, cancel := context.WithDeadline(w.committer.ctx, o.until())
 	began := time.Now()
-	err := w.puts.put(ctx, o.key, body)
+	err := w.uploader.put(ctx, o.key, body)
 	cancel()
 	w.metrics.putTime.Observe(time.Since(began).Seconds())
 	w.metrics.written.Observe(float64(len(body)))
@@ -187,43 +184,43 @@ func (w *writer) write(o *object, body []byte, placed []placedBatch) {
 	}
 	if err != nil {
 		w.logger.Warn("kafka: records could not be put into the object store in time; their producers send them again", "object", o.key, "bytes", len(body), "error", err)
-		w.commits.giveUp(placed)
+		w.committer.giveUp(placed)
 		return
 	}
-	w.reader.keep(o.key, body)
-	_, _ = w.commits.commit(file{key: o.key, size: int64(len(body))}, placed) // only bytes are handed back
+	w.config.Uploaded(o.key, body)
+	_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only bytes are handed back
 }
 
 // until is when the last of the producers has given up.
 func (o *object) until() time.Time {
-	return slices.MaxFunc(o.batches, func(x, y *waiting) int { return x.until.Compare(y.until) }).until
+	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return x.Deadline.Compare(y.Deadline) }).Deadline
 }
 
 // placedBatch is a batch with its place in an object.
 type placedBatch struct {
-	*waiting
+	*Batch
 	at int64
 }
 
 // layOut is the content of the object: the batches of a partition lie together, in the order
 // in which they came, so that the control plane keeps one row for them, and a reader reads one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
-	slices.SortStableFunc(o.batches, func(x, y *waiting) int { return x.log.Compare(y.log) })
+	slices.SortStableFunc(o.batches, func(x, y *Batch) int { return x.Log.Compare(y.Log) })
 	body, placed = make([]byte, 0, o.bytes), make([]placedBatch, len(o.batches))
 	for i, b := range o.batches {
 		placed[i] = placedBatch{b, int64(len(body))}
-		body = append(body, b.records...)
+		body = append(body, b.Records...)
 	}
 	return body, placed
 }
 
-// finish sends what is open, and waits until all is answered or ctx ends.
-func (w *writer) finish(ctx context.Context) {
-	stop := context.AfterFunc(ctx, w.commits.stop)
+// Close sends what is open, and waits until every batch has its result or ctx ends.
+func (w *Writer) Close(ctx context.Context) {
+	stop := context.AfterFunc(ctx, w.committer.stop)
 	defer stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.ways) > 0 || w.inline.running {
+	for len(w.routes) > 0 || w.inline.running {
 		if w.open != nil {
 			w.send()
 		}

@@ -1,4 +1,4 @@
-package broker
+package write
 
 import (
 	"context"
@@ -7,18 +7,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// commits asks the control plane for the offsets of objects, one after the other. It keeps the
+// committer asks the control plane for the offsets of objects, one after the other. It keeps the
 // batches of idempotent producers in their order, though one of them may fail.
-type commits struct {
-	writer *writer
+type committer struct {
+	writer *Writer
 	ctx    context.Context
 	stop   context.CancelFunc
 
-	// turn is full while a commit is under way, which alone uses early.
+	// turn is full while a commit is in flight, which alone uses early.
 	turn chan struct{}
 	// early are batches that did not follow what the state holds, refused once.
 	early map[sequenceOf]time.Time
@@ -35,12 +36,12 @@ type sequenceOf struct {
 	sequence int32
 }
 
-func producer(b *waiting) producerOf {
-	return producerOf{b.log, b.records.ProducerID(), b.records.ProducerEpoch()}
+func producer(b *Batch) producerOf {
+	return producerOf{b.Log, b.Records.ProducerID(), b.Records.ProducerEpoch()}
 }
 
-func newCommits(w *writer) *commits {
-	c := &commits{writer: w, turn: make(chan struct{}, 1), early: map[sequenceOf]time.Time{}}
+func newCommitter(w *Writer) *committer {
+	c := &committer{writer: w, turn: make(chan struct{}, 1), early: map[sequenceOf]time.Time{}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
@@ -54,17 +55,17 @@ type file struct {
 
 // commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
 // batches without an answer. None of them is committed, or ever will be under this key.
-func (c *commits) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
+func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
 	c.turn <- struct{}{}
 	defer func() { <-c.turn }()
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		if placed = c.wanted(placed); len(placed) == 0 {
 			return nil, nil
 		}
-		answer, err := c.ask(c.request(f, placed))
+		response, err := c.send(c.request(f, placed))
 		if err == nil {
 			c.writer.metrics.inline.Add(float64(len(f.bytes)))
-			c.answer(placed, answer)
+			c.respond(placed, response)
 			return nil, nil
 		}
 		if f.bytes != nil && refusesBytes(err) {
@@ -81,15 +82,15 @@ func (c *commits) commit(f file, placed []placedBatch) (left []placedBatch, refu
 
 // wanted leaves out batches that must not be committed: nobody waits for them any more, or one
 // before them was not committed.
-func (c *commits) wanted(placed []placedBatch) []placedBatch {
+func (c *committer) wanted(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
 		switch {
-		case c.writer.isBehindGap(b.waiting):
+		case c.writer.isBehindGap(b.Batch):
 			c.writer.metrics.notCommitted.Inc()
-			b.done(refused(kerr.NotEnoughReplicas))
-		case now.After(b.until):
-			c.fail(b.waiting, kerr.RequestTimedOut)
+			b.Done(refused(kerr.NotEnoughReplicas))
+		case now.After(b.Deadline):
+			c.fail(b.Batch, kerr.RequestTimedOut)
 		default:
 			kept = append(kept, b)
 		}
@@ -97,31 +98,31 @@ func (c *commits) wanted(placed []placedBatch) []placedBatch {
 	return kept
 }
 
-func (c *commits) request(f file, placed []placedBatch) *ops.CommitFileRequest {
-	uploader, registered := c.writer.self()
+func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest {
+	uploader, registered := c.writer.config.Self()
 	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: f.size, Bytes: f.bytes,
 		Batches: make([]ops.CommitBatch, len(placed))}
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b)
-		_, again := c.early[sequenceOf{producer(b.waiting), b.records.Sequence()}]
+		_, again := c.early[sequenceOf{producer(b.Batch), b.Records.Sequence()}]
 		request.Batches[i].BeginsProducer = registered && again
 	}
 	return request
 }
 
-// ask asks until there is a sure answer: a commit whose outcome is not known is repeated as it
+// send repeats a commit until its outcome is known: a commit whose outcome is not known is repeated as it
 // was, and answered as the first time. An error says that nothing was committed, or that the
 // outcome is still not known.
-func (c *commits) ask(request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+func (c *committer) send(request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
 	unknown, inline, repeated := false, request.Bytes != nil, maxRepeated
 	if inline {
 		repeated = c.writer.inline.repeated
 	}
 	for began := time.Now(); ; {
-		answer, err := c.writer.plane.CommitFile(c.ctx, request)
+		response, err := c.writer.plane.CommitFile(c.ctx, request)
 		switch {
 		case err == nil:
-			return answer, nil
+			return response, nil
 		case errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) || c.ctx.Err() != nil:
 			unknown = true
 		case !unknown:
@@ -148,9 +149,9 @@ func elapsed(since time.Time) time.Duration {
 const maxRepeated = 5 * time.Minute
 
 func commitBatch(b *placedBatch) ops.CommitBatch {
-	r := b.records
-	batch := ops.PlainBatch(b.log.TopicID, b.log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
-	if b.appendTime {
+	r := b.Records
+	batch := ops.PlainBatch(b.Log.TopicID, b.Log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
+	if b.AppendTime {
 		batch.TimestampType = 1
 	}
 	if r.ProducerID() >= 0 {
@@ -159,32 +160,32 @@ func commitBatch(b *placedBatch) ops.CommitBatch {
 	return batch
 }
 
-func (c *commits) answer(placed []placedBatch, answer *ops.CommitFileResponse) {
+func (c *committer) respond(placed []placedBatch, response *ops.CommitFileResponse) {
 	for i, b := range placed {
-		a := &answer.Batches[i]
+		a := &response.Batches[i]
 		switch {
 		case a.Error == ops.None:
-			delete(c.early, sequenceOf{producer(b.waiting), b.records.Sequence()})
-			c.writer.metrics.produced.Add(float64(len(b.records)))
+			delete(c.early, sequenceOf{producer(b.Batch), b.Records.Sequence()})
+			c.writer.metrics.produced.Add(float64(len(b.Records)))
 			appended := int64(-1)
-			if b.appendTime {
+			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
-			b.done(committed{0, a.AssignedBaseOffset, a.LogStartOffset, appended})
-		case a.Error == ops.OutOfOrderSequence && c.isEarly(b.waiting):
-			c.fail(b.waiting, kerr.NotEnoughReplicas)
+			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended})
+		case a.Error == ops.OutOfOrderSequence && c.isEarly(b.Batch):
+			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:
-			c.fail(b.waiting, kerr.TypedErrorForCode(codeOf(a.Error)))
+			c.fail(b.Batch, kerr.TypedErrorForCode(errcode.Of(a.Error)))
 		}
 	}
 }
 
 // isEarly says whether a batch that does not follow what the state holds is refused for the
-// first time. A client that has changed brokers may have those before it still under way at
+// first time. A client that has changed brokers may have those before it still in flight at
 // the other one: it repeats this one when they are settled, and then it is what it seems. A gap
 // stays one, and a producer that the state does not know begins there.
-func (c *commits) isEarly(b *waiting) bool {
-	at, now := sequenceOf{producer(b), b.records.Sequence()}, time.Now()
+func (c *committer) isEarly(b *Batch) bool {
+	at, now := sequenceOf{producer(b), b.Records.Sequence()}, time.Now()
 	if refusedAt, again := c.early[at]; again && now.Sub(refusedAt) < earlyFor {
 		return false
 	}
@@ -202,17 +203,17 @@ const (
 
 // fail answers a batch that was not committed, and keeps those that its producer sent after it
 // from being committed without it.
-func (c *commits) fail(b *waiting, e *kerr.Error) {
-	if b.records.ProducerID() >= 0 {
+func (c *committer) fail(b *Batch, e *kerr.Error) {
+	if b.Records.ProducerID() >= 0 {
 		c.writer.breakAt(b)
 	}
 	c.writer.metrics.notCommitted.Inc()
-	b.done(refused(e))
+	b.Done(refused(e))
 }
 
 // giveUp answers batches that nobody will commit.
-func (c *commits) giveUp(placed []placedBatch) {
+func (c *committer) giveUp(placed []placedBatch) {
 	for _, b := range placed {
-		c.fail(b.waiting, kerr.RequestTimedOut)
+		c.fail(b.Batch, kerr.RequestTimedOut)
 	}
 }

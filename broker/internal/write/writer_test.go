@@ -1,4 +1,4 @@
-package broker
+package write
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -24,7 +25,6 @@ import (
 
 // scriptedPlane answers commits as it is told to, and notes the sequences that it was asked for.
 type scriptedPlane struct {
-	ControlPlane
 	mu      sync.Mutex
 	answers []func(*ops.CommitFileRequest) (*ops.CommitFileResponse, error) // then all are accepted
 	asked   [][]int32
@@ -85,7 +85,7 @@ func (s *slowStore) Put(ctx context.Context, key string, body io.Reader, size in
 
 // written is a writer in a bubble of its own time, and what became of the batches.
 type written struct {
-	*writer
+	*Writer
 	plane *scriptedPlane
 	store *slowStore
 	mu    sync.Mutex
@@ -93,22 +93,22 @@ type written struct {
 }
 
 func newWritten() *written {
-	c, m := DefaultConfig(), newMetrics(nil)
-	c.Logger = slog.New(slog.DiscardHandler)
+	c := Config{CommitInterval: 250 * time.Millisecond, InlineMaxBytes: 64 << 10, InlineRateBytes: 384 << 10, Logger: slog.New(slog.DiscardHandler),
+		Self: func() (int32, bool) { return 1_000_001, true }, Uploaded: func(string, []byte) {}}
 	w := &written{plane: &scriptedPlane{}, store: &slowStore{Memory: objectstore.NewMemory(nil)}, codes: map[int32][]int16{}}
-	w.writer = newWriter(w.plane, w.store, newReader(w.store, 0, m), &c, m, func() (int32, bool) { return 1_000_001, true })
+	w.Writer = New(w.plane, w.store, c)
 	return w
 }
 
 // send gives the writer a batch of one record of an idempotent producer.
 func (w *written) send(sequence int32, timeout time.Duration) {
-	w.add([]*waiting{{
-		log: ops.LogRef{TopicID: store.TopicID{1}}, until: time.Now().Add(timeout),
-		records: batchOf(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }),
-		done: func(c committed) {
+	w.Add([]*Batch{{
+		Log: ops.LogRef{TopicID: store.TopicID{1}}, Deadline: time.Now().Add(timeout),
+		Records: batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }),
+		Done: func(c Result) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			w.codes[sequence] = append(w.codes[sequence], c.code)
+			w.codes[sequence] = append(w.codes[sequence], c.Code)
 		},
 	}})
 }
@@ -120,7 +120,7 @@ func (w *written) answered(sequence int32) bool {
 }
 
 // settle waits until all is answered.
-func (w *written) settle() { w.finish(context.Background()) }
+func (w *written) settle() { w.Close(context.Background()) }
 
 func TestCommitsKeepTheOrderOfSlowPuts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -181,7 +181,7 @@ func TestBatchesBehindAFailedOneWaitForIt(t *testing.T) {
 }
 
 // A producer that was idle until the state forgot it goes on where it stopped: the second time
-// it is clear that nothing before it is under way.
+// it is clear that nothing before it is in flight.
 func TestForgottenProducerGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()

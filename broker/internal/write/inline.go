@@ -1,4 +1,4 @@
-package broker
+package write
 
 import (
 	"context"
@@ -10,15 +10,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// InlinePlane is a ControlPlane through which a broker can write and read records that lie in the state.
-// With any other it writes objects only, and reads inline records once they are gathered.
+// InlinePlane is a Plane that also takes records in commits.
 type InlinePlane interface {
 	FeatureLevel() uint64
 	Settings() ops.Settings
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
 }
-
-var _ InlinePlane = (*api.Embedded)(nil)
 
 const (
 	// inlineInterval lies between two inline commits: the smallest one writes 14 KB on every node.
@@ -44,7 +41,7 @@ type inlineLane struct {
 	running bool          // a goroutine sends them
 }
 
-func newInlineLane(plane ControlPlane, config *Config) *inlineLane {
+func newInlineLane(plane Plane, config *Config) *inlineLane {
 	l := &inlineLane{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: quiet.Lines{For: time.Minute}}
 	if l.plane, _ = plane.(InlinePlane); l.plane == nil {
 		return l
@@ -55,19 +52,19 @@ func newInlineLane(plane ControlPlane, config *Config) *inlineLane {
 	return l
 }
 
-// isKnown says whether every node understands requests about inline batches.
-func (l *inlineLane) isKnown() bool {
+// supported reports whether every node understands requests about inline batches.
+func (l *inlineLane) supported() bool {
 	return l.plane != nil && l.plane.FeatureLevel() >= ops.InlineLevel
 }
 
-func (l *inlineLane) suits(b *waiting) bool { return !b.bucketOnly && len(b.records) <= l.maxBytes }
+func (l *inlineLane) suits(b *Batch) bool { return !b.BucketOnly && len(b.Records) <= l.maxBytes }
 
 func (l *inlineLane) isOpen(now time.Time) bool {
-	return !l.rate.high && now.Sub(l.refused) >= refusedFor && l.isKnown()
+	return !l.rate.high && now.Sub(l.refused) >= refusedFor && l.supported()
 }
 
 // addInline says whether there was room for the batch. It needs mu.
-func (w *writer) addInline(b *waiting) bool {
+func (w *Writer) addInline(b *Batch) bool {
 	l := w.inline
 	if n := len(l.buffers); n == 0 || !l.buffers[n-1].hasRoom(b, l.maxBytes) {
 		if n == maxBuffers {
@@ -85,18 +82,18 @@ func (w *writer) addInline(b *waiting) bool {
 }
 
 // sendInline commits buffers until none waits.
-func (w *writer) sendInline() {
+func (w *Writer) sendInline() {
 	for o := w.nextBuffer(); o != nil; o = w.nextBuffer() {
 		sent := time.Now()
 		w.writeInline(o)
 		w.mu.Lock()
-		w.arrived(o)
+		w.complete(o)
 		w.mu.Unlock()
 		time.Sleep(min(inlineInterval, w.config.CommitInterval) - time.Since(sent))
 	}
 }
 
-func (w *writer) nextBuffer() *object {
+func (w *Writer) nextBuffer() *object {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := w.inline
@@ -111,9 +108,9 @@ func (w *writer) nextBuffer() *object {
 
 // writeInline answers every batch of a buffer. One that is refused becomes an object without leaving the
 // lane, so nothing overtakes it.
-func (w *writer) writeInline(o *object) {
+func (w *Writer) writeInline(o *object) {
 	body, placed := o.layOut()
-	left, refusal := w.commits.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
+	left, refusal := w.committer.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
 	if refusal == nil {
 		return
 	}
@@ -131,7 +128,7 @@ func refusesBytes(err error) bool {
 }
 
 // fence says whether no commit of the key was applied, and none ever will be.
-func (c *commits) fence(key string) bool {
-	answer, err := c.writer.inline.plane.IsSafeToDeleteFile(c.ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
-	return err == nil && answer.Safe
+func (c *committer) fence(key string) bool {
+	response, err := c.writer.inline.plane.IsSafeToDeleteFile(c.ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+	return err == nil && response.Safe
 }

@@ -1,0 +1,47 @@
+// Package cluster is what a broker knows of its cluster, kept current from the control plane's watch:
+// [Registry] has the live brokers and this broker's own session, [Topics] caches topics, and [Leaders]
+// assigns partitions and groups to brokers.
+package cluster
+
+import (
+	"net"
+	"strconv"
+)
+
+// Broker is a broker that clients are told of.
+type Broker struct {
+	ID    int32
+	Epoch int64 // of its registration; -1 if it is not registered
+	Rack  string
+	// Endpoint is the plaintext listener, and TLS the other one.
+	Endpoint
+	TLS Endpoint
+}
+
+func newBroker(id int32, epoch int64, rack string, endpoints []string, secure string) Broker {
+	one := Broker{ID: id, Epoch: epoch, Rack: rack, TLS: endpointOf(secure)}
+	if len(endpoints) > 0 {
+		one.Endpoint = endpointOf(endpoints[0])
+	}
+	return one
+}
+
+// Zone is the rack as a nullable string of the protocol.
+func (b *Broker) Zone() *string {
+	if b.Rack == "" {
+		return nil
+	}
+	return &b.Rack
+}
+
+// Endpoint is the advertised address of a listener; zero if the broker has no such listener.
+type Endpoint struct {
+	Host string
+	Port int32
+}
+
+func endpointOf(addr string) Endpoint {
+	host, port, _ := net.SplitHostPort(addr) // it was checked, or is a listener's, or empty
+	n, _ := strconv.ParseInt(port, 10, 32)
+	return Endpoint{host, int32(n)}
+}

@@ -1,0 +1,209 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// RegistryPlane is what a Registry needs of the control plane.
+type RegistryPlane interface {
+	RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...api.Option) (*ops.RegisterNodeBrokerResponse, error)
+	BrokerHeartbeat(context.Context, *ops.BrokerHeartbeatRequest, ...api.Option) (*ops.BrokerHeartbeatResponse, error)
+	FenceBroker(context.Context, *ops.FenceBrokerRequest, ...api.Option) (*ops.FenceBrokerResponse, error)
+}
+
+// Config identifies this broker. The fields are those of broker.Config.
+type Config struct {
+	NodeID            string
+	BrokerID          int32
+	Rack              string
+	TLSAdvertisedAddr string
+	Logger            *slog.Logger
+}
+
+// Registry has the live brokers. This one is in service as long as the control plane answers its
+// heartbeats: after that it may have been fenced.
+type Registry struct {
+	plane   RegistryPlane
+	config  Config
+	logger  *slog.Logger
+	addr    func() string              // where clients find this broker
+	changed func(self Broker, in bool) // called when it comes into service, and when it is out
+
+	mu     sync.Mutex
+	others map[int32]Broker // in service, as this node's state has them; this one may be among them
+	anew   map[int32]Broker // becomes others when a reset of the watch has ended; nil outside one
+	self   Broker
+	until  time.Time     // when this broker's session ends
+	known  chan struct{} // closed when self and others are known
+	over   *time.Timer   // at until
+
+	stop    context.CancelFunc // of keeping it so
+	running sync.WaitGroup
+
+	notifying sync.Mutex // held while changed is called
+	in        bool       // what it was called with last
+	epoch     int64      // likewise: a broker that stood alone is registered without having been out
+}
+
+// NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised
+// plaintext address; changed is called when it comes into service or drops out.
+func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
+	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, known: make(chan struct{})}
+	r.over = time.AfterFunc(forever, r.notify)
+	return r
+}
+
+// forever is the session of a broker that is alone.
+const forever = 100 * 365 * 24 * time.Hour
+
+// extend has this broker in service until then.
+func (r *Registry) extend(self Broker, until time.Time) {
+	r.mu.Lock()
+	r.self, r.until = self, until
+	r.settle(false)
+	r.over.Reset(time.Until(until))
+	r.mu.Unlock()
+	r.notify()
+}
+
+// notify calls changed if this broker has come into service or dropped out.
+func (r *Registry) notify() {
+	r.notifying.Lock()
+	defer r.notifying.Unlock()
+	r.mu.Lock()
+	self, in := r.self, r.serving()
+	r.mu.Unlock()
+	if in == r.in && (!in || self.Epoch == r.epoch) {
+		return
+	}
+	r.epoch = self.Epoch
+	if r.in = in; in {
+		r.logger.Info("kafka: this broker is in service", "broker", self.ID)
+	} else {
+		r.logger.Info("kafka: this broker is out of service: it takes no records and coordinates no groups", "broker", self.ID)
+	}
+	r.changed(self, in)
+}
+
+// serving needs mu. The wall clock counts too: a machine may have slept.
+func (r *Registry) serving() bool {
+	now := time.Now()
+	return now.Before(r.until) && now.Round(0).Before(r.until.Round(0))
+}
+
+// Apply updates the live brokers from an event of the watch.
+func (r *Registry) Apply(e *ops.WatchEvent) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e.Kind == ops.WatchReset {
+		r.anew = map[int32]Broker{}
+	}
+	to := r.others
+	if r.anew != nil {
+		to = r.anew
+	}
+	for i := range e.Brokers {
+		b := &e.Brokers[i]
+		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
+			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints, b.TLSEndpoint)
+		}
+	}
+	if e.Kind == ops.WatchResetEnd {
+		r.others, r.anew = to, nil
+	}
+	r.settle(false)
+}
+
+// settle needs mu. It releases the callers of List once the brokers are known, or after a time-out.
+// They are known when this node's state has the registration of this one, which came after theirs.
+func (r *Registry) settle(longEnough bool) {
+	select {
+	case <-r.known:
+	default:
+		if longEnough || r.self != (Broker{}) && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
+			close(r.known)
+		}
+	}
+}
+
+// InService reports whether this broker may take records and coordinate groups.
+func (r *Registry) InService() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.serving()
+}
+
+// Self returns this broker's id, and whether the control plane assigned it, which needs feature level 4.
+func (r *Registry) Self() (id int32, registered bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.self.ID, r.self.Epoch >= 0
+}
+
+// Alive reports whether a broker is in service under the given epoch.
+func (r *Registry) Alive(id int32, epoch int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if id == r.self.ID {
+		return epoch == r.self.Epoch && r.serving()
+	}
+	other, known := r.others[id]
+	return known && other.Epoch == epoch
+}
+
+// List returns the brokers in service, ordered by id. It waits, once and within bounds, until they are known.
+func (r *Registry) List(ctx context.Context) []Broker {
+	late := false
+	select {
+	case <-r.known:
+	case <-ctx.Done():
+	case <-time.After(awaitTimeout):
+		late = true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.settle(late)
+	var all []Broker
+	for id, other := range r.others {
+		if id != r.self.ID {
+			all = append(all, other)
+		}
+	}
+	if r.serving() {
+		all = append(all, r.self)
+	}
+	slices.SortFunc(all, func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) })
+	return all
+}
+
+// Leave takes this broker out of service, so that clients are sent to others while it still
+// answers.
+func (r *Registry) Leave(ctx context.Context) {
+	r.mu.Lock()
+	if r.stop == nil {
+		r.stop = func() {}
+	}
+	r.stop()
+	r.mu.Unlock()
+	r.running.Wait()
+	r.mu.Lock()
+	self, registered := r.self, r.self.Epoch >= 0 && r.serving()
+	r.until = time.Time{}
+	r.over.Stop()
+	r.mu.Unlock()
+	r.notify()
+	if !registered {
+		return
+	}
+	if _, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID}); err != nil {
+		r.logger.Info("kafka: others will notice only later that this broker has left", "error", err)
+	}
+}

@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// TopicPlane is what Topics needs of the control plane.
+type TopicPlane interface {
+	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+}
+
+// Topics caches the topics by name and id, as this node's state has them. That may lag: a miss is looked up
+// linearizably, and the control plane refuses operations on a topic that is deleted but still cached.
+type Topics struct {
+	plane TopicPlane
+
+	mu     sync.RWMutex
+	byName map[string]*ops.TopicInfo
+	byID   map[store.TopicID]*ops.TopicInfo
+	index  int64    // of the last event applied
+	moved  wake.All // when that changes
+}
+
+// NewTopics returns an empty cache, which Apply fills.
+func NewTopics(plane TopicPlane) *Topics {
+	return &Topics{plane: plane, byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}}
+}
+
+// Apply updates the cache from an event of the watch.
+func (c *Topics) Apply(e *ops.WatchEvent) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.Kind == ops.WatchReset {
+		clear(c.byName)
+		clear(c.byID)
+	}
+	for _, id := range e.DeletedTopics {
+		c.drop(id)
+	}
+	for _, t := range e.Topics {
+		c.put(t)
+	}
+	if e.Kind == ops.WatchChange || e.Kind == ops.WatchResetEnd {
+		c.index = e.Index
+		c.moved.Wake()
+	}
+}
+
+// awaitTimeout bounds the wait for a committed change to reach this node's state.
+const awaitTimeout = 5 * time.Second
+
+// Await returns when the cache has a change, so that the client that made it reads its own write.
+func (c *Topics) Await(ctx context.Context, change api.Info) {
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	defer cancel()
+	for {
+		c.mu.RLock()
+		there, moved := c.index >= int64(change.Index), c.moved.Next()
+		c.mu.RUnlock()
+		if there || wake.Wait(ctx, moved) != nil {
+			return
+		}
+	}
+}
+
+// put and drop need mu.
+func (c *Topics) put(t ops.TopicInfo) {
+	if t.DeletedAt >= 0 {
+		c.drop(t.TopicID)
+		return
+	}
+	c.byName[t.TopicName], c.byID[t.TopicID] = &t, &t
+}
+
+func (c *Topics) drop(id store.TopicID) {
+	if t := c.byID[id]; t != nil {
+		delete(c.byID, id)
+		if c.byName[t.TopicName] == t {
+			delete(c.byName, t.TopicName)
+		}
+	}
+}
+
+// Find returns a topic by name or, if that is empty, by id; nil if there is none. A cached topic without
+// the partition is looked up again, since partitions may have been added.
+func (c *Topics) Find(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
+	c.mu.RLock()
+	t := c.byID[id]
+	if name != "" {
+		t = c.byName[name]
+	}
+	c.mu.RUnlock()
+	if t != nil && int64(partition) < int64(t.Partitions) {
+		return t, nil
+	}
+	return c.Current(ctx, name, id)
+}
+
+// Current is a linearizable Find, for requests that change a topic: its name may belong to a new topic by now.
+func (c *Topics) Current(ctx context.Context, name string, id store.TopicID) (*ops.TopicInfo, error) {
+	r := &ops.DescribeTopicRequest{TopicID: id}
+	if name != "" {
+		r = &ops.DescribeTopicRequest{TopicName: name}
+	} else if id.IsZero() {
+		return nil, nil
+	}
+	found, err := c.plane.DescribeTopic(ctx, r)
+	if err != nil || found.Error != ops.None || found.DeletedAt >= 0 {
+		return nil, err
+	}
+	return &found.TopicInfo, nil // the watch will bring it, in the order of the log
+}
+
+// Invalidate drops a topic if code says that it no longer exists: its name may belong to a new topic that
+// this node has not seen yet.
+func (c *Topics) Invalidate(id store.TopicID, code int16) {
+	if code == kerr.UnknownTopicOrPartition.Code {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.drop(id)
+	}
+}

@@ -1,0 +1,31 @@
+// Package errcode translates the control plane's error codes into Kafka's.
+package errcode
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// itemErrors are what clients are told of one partition or topic.
+var itemErrors = map[ops.Code]*kerr.Error{
+	ops.UnknownTopicOrPartition: kerr.UnknownTopicOrPartition,
+	ops.OffsetOutOfRange:        kerr.OffsetOutOfRange,
+	ops.InvalidProducerEpoch:    kerr.InvalidProducerEpoch,
+	ops.OutOfOrderSequence:      kerr.OutOfOrderSequenceNumber,
+	ops.TopicAlreadyExists:      kerr.TopicAlreadyExists,
+	ops.InvalidRequest:          kerr.InvalidRequest,
+	ops.ResourceNotFound:        kerr.ResourceNotFound,
+	ops.PolicyViolation:         kerr.PolicyViolation,
+}
+
+// Of is Kafka's code for the error of one partition or topic.
+func Of(code ops.Code) int16 {
+	if code == ops.None {
+		return 0
+	}
+	if e, ok := itemErrors[code]; ok {
+		return e.Code
+	}
+	return kerr.UnknownServerError.Code
+}

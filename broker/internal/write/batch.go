@@ -1,0 +1,62 @@
+// Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them
+// as one object (writer.go, upload.go) and commits it (commit.go). Small batches travel in their commits
+// instead (inline.go); route.go keeps a partition in order over both.
+package write
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Plane is what a Writer needs of the control plane. See also InlinePlane.
+type Plane interface {
+	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
+}
+
+// Config configures a Writer. The first three fields are those of broker.Config.
+type Config struct {
+	CommitInterval  time.Duration
+	InlineMaxBytes  int
+	InlineRateBytes int64
+	// KeyPrefix begins the key of every object.
+	KeyPrefix string
+	// Self returns this broker's id, and whether the control plane assigned it.
+	Self func() (id int32, registered bool)
+	// Uploaded is called with each object before its commit. It must not change the content.
+	Uploaded   func(key string, content []byte)
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // may be nil
+}
+
+// Batch is a validated record batch that is not committed yet.
+type Batch struct {
+	Log     ops.LogRef
+	Records recordbatch.Batch
+	// AppendTime gives the records the time of their commit.
+	AppendTime bool
+	// BucketOnly keeps the records out of the control plane's log.
+	BucketOnly bool
+	// Deadline is when the producer gives up, and sends the batch again.
+	Deadline time.Time
+	// Done is called once, with the result.
+	Done func(Result)
+
+	ticket uint64 // numbers the batches in the order in which they were added
+}
+
+// Result is the outcome of a batch.
+type Result struct {
+	Code                       int16 // Kafka's error code
+	BaseOffset, LogStartOffset int64
+	LogAppendTime              int64 // -1 unless the batch has AppendTime
+}
+
+func refused(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1} }

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// topic resolves a topic for a client. The error is kerr.TopicAuthorizationFailed if the client lacks the permission.
+// A name is judged before it is looked up, so a refusal does not tell whether the topic exists.
+func (b *Broker) topic(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
+	if name != "" && !c.mayTopic(name) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
+	t, err := b.topics.Find(ctx, name, id, partition)
+	if name == "" && t != nil && !c.mayTopic(t.TopicName) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
+	return t, err
+}
+
+// partition is the topic of a partition that a client names, or what to tell the client.
+func (b *Broker) partition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
+	t, err := b.topic(ctx, c, name, id, partition)
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return nil, topicRefused
+	case err != nil:
+		return nil, kerr.NotLeaderForPartition.Code // which has the client look, and try again
+	case t == nil && name == "":
+		return nil, kerr.UnknownTopicID.Code
+	case t == nil || partition < 0 || int64(partition) >= t.Partitions:
+		return nil, kerr.UnknownTopicOrPartition.Code
+	}
+	return t, 0
+}

@@ -1,5 +1,6 @@
 // Package recordbatch reads and changes Kafka's record batches in place. They are stored and served as
-// they came, so most work needs only the header (batch.go), and not the records (records.go).
+// they came, so most work needs only the header (batch.go). Records are read in a stream (records.go, reader.go),
+// through decoders that the whole process shares and whose memory is bounded (decoders.go, codecs.go).
 package recordbatch
 
 import (
@@ -89,6 +90,20 @@ func (b Batch) KnownCodec() bool { return b.attributes()&codecBits <= codecZstd 
 // OfTransaction says whether the batch holds records or a marker of a transaction.
 func (b Batch) OfTransaction() bool { return b.attributes()&(transactionalBit|controlBit) != 0 }
 
+// HasAppendTime says whether the timestamp type is LogAppendTime: every record then has the time MaxTimestamp.
+func (b Batch) HasAppendTime() bool { return b.attributes()&logAppendTimeBit != 0 }
+
+// SetCreateTime makes the header say that the records have their own times, and which is the largest.
+// The batch must be Intact: a header that changes gets a new checksum.
+func (b Batch) SetCreateTime(largest int64) {
+	if b.MaxTimestamp() == largest && !b.HasAppendTime() {
+		return
+	}
+	binary.BigEndian.PutUint16(b[atAttributes:], uint16(b.attributes()&^logAppendTimeBit))
+	binary.BigEndian.PutUint64(b[atMaxTimestamp:], uint64(largest))
+	binary.BigEndian.PutUint32(b[atChecksum:], b.checksum())
+}
+
 // Place gives a batch its offsets. A reader compares leader epochs, which are all 0 here.
 func (b Batch) Place(baseOffset int64) {
 	binary.BigEndian.PutUint64(b, uint64(baseOffset))
@@ -103,7 +118,7 @@ func (b Batch) Stamp(appended int64) {
 }
 
 // StampStored is Stamp for a batch that is stored with the time. Its first record then has that time
-// also for EachRecord, which only adds up differences.
+// also for the nodes of earlier releases, whose look-up by time only adds up differences.
 func (b Batch) StampStored(appended int64) {
 	binary.BigEndian.PutUint64(b[atFirstTimestamp:], uint64(appended))
 	b.Stamp(appended)

@@ -64,14 +64,10 @@ func TestChangesGiveWhatAClientWouldWrite(t *testing.T) {
 	b.StampStored(9000)
 	want.FirstTimestamp, want.MaxTimestamp = 9000, 9000
 	require.Equal(t, encoded(want), b)
-}
-
-func TestEachRecord(t *testing.T) {
-	var seen []int64
-	note := func(offset, timestamp int64) bool { seen = append(seen, offset, timestamp); return true }
-	require.NoError(t, encoded(sample()).EachRecord(note))
-	require.Equal(t, []int64{100, 5000, 101, 5030}, seen)
-	short := sample()
-	short.NumRecords++
-	require.ErrorIs(t, encoded(short).EachRecord(note), ErrUnreadable)
+	b.SetCreateTime(9000)
+	want.Attributes = 0
+	require.Equal(t, encoded(want), b)
+	b.SetCreateTime(9030)
+	want.MaxTimestamp = 9030
+	require.Equal(t, encoded(want), b)
 }

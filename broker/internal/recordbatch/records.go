@@ -1,120 +1,126 @@
 package recordbatch
 
-import (
-	"bytes"
-	"encoding/binary"
-	"errors"
-	"fmt"
-	"io"
+// NoTimestamp is the time of a record that has none.
+const NoTimestamp = -1
 
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/s2"
-	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
-	"github.com/twmb/franz-go/pkg/kbin"
-)
+// A record, with every number a varint. A length of -1 stands for null.
+//
+//	| length | attributes 1 | timestamp delta | offset delta | key length | key | value length | value |
+//	| headers | key length | key | value length | value | ...
+type recordStart struct {
+	end                         int64 // the position after the record
+	timestampDelta, offsetDelta int64
+}
 
-// The codecs of a batch's attributes.
-const (
-	codecNone   = 0
-	codecGzip   = 1
-	codecSnappy = 2
-	codecLz4    = 3
-	codecZstd   = 4
-)
+// startRecord reads a record up to its key.
+func (r *reader) startRecord() (s recordStart) {
+	length := r.number(varint)
+	s.end = r.position() + length
+	r.skip(1)
+	s.timestampDelta = r.number(varlong)
+	s.offsetDelta = r.number(varint)
+	if r.position() > s.end {
+		r.malformed(wrongLength)
+	}
+	return s
+}
 
-// maxRecordsBytes bounds what the records of one batch may grow to.
-const maxRecordsBytes = 256 << 20
+const wrongLength = "a record's length differs from that of its fields"
 
-// ErrUnreadable: bytes are no batches, or a batch does not hold the records that it announces.
-var ErrUnreadable = errors.New("records cannot be read")
+// checkFields reads the rest of a record, which must end where its length says.
+func (r *reader) checkFields(end int64) {
+	r.skipField(end, -1) // key
+	r.skipField(end, -1) // value
+	headers := r.number(varint)
+	if headers < 0 {
+		r.malformed("a record has a negative number of headers")
+	}
+	for ; headers > 0 && r.err == nil; headers-- {
+		r.skipField(end, 0) // a header's key is never null
+		r.skipField(end, -1)
+	}
+	if r.position() != end {
+		r.malformed(wrongLength)
+	}
+}
 
-// EachRecord calls fn with the offset and the time of each record, until it returns false.
+func (r *reader) skipField(end, leastLength int64) {
+	switch length := r.number(varint); {
+	case length < leastLength:
+		r.malformed("a key or value has a negative length")
+	case max(length, 0) > end-r.position():
+		r.malformed(wrongLength)
+	case length > 0:
+		r.skip(length)
+	}
+}
+
+// EachRecord calls fn with the offset and the time of each record, as consumers see them, until it returns false.
+// It decompresses no further than that, and checks only what it needs. fn holds up a shared decoder: it must
+// neither wait nor read another batch.
 func (b Batch) EachRecord(fn func(offset, timestamp int64) bool) error {
-	records, err := decompress(b.attributes()&codecBits, b[HeaderBytes:])
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnreadable, err)
-	}
-	first := b.int64At(atFirstTimestamp)
-	in := kbin.Reader{Src: records}
-	for range b.Count() {
-		record := kbin.Reader{Src: in.Span(int(in.Varint()))}
-		record.Int8() // attributes
-		timestamp, delta := first+record.Varlong(), int64(record.Varint())
-		if !in.Ok() || !record.Ok() {
-			return fmt.Errorf("%w: a record is cut short", ErrUnreadable)
+	return b.read(func(r *reader) error {
+		base, first, appendTime := b.BaseOffset(), b.int64At(atFirstTimestamp), b.HasAppendTime()
+		for range b.Count() {
+			record := r.startRecord()
+			if r.err == nil {
+				r.skip(record.end - r.position())
+			}
+			timestamp := first + record.timestampDelta
+			if appendTime {
+				timestamp = b.MaxTimestamp()
+			}
+			if r.err != nil || !fn(base+record.offsetDelta, timestamp) {
+				break
+			}
 		}
-		if !fn(b.BaseOffset()+delta, timestamp) {
-			return nil
-		}
-	}
-	return nil
+		return r.err
+	})
 }
 
-func decompress(codec int16, in []byte) ([]byte, error) {
-	var r io.Reader
-	switch codec {
-	case codecNone:
-		return in, nil
-	case codecSnappy:
-		return unsnap(in)
-	case codecGzip:
-		z, err := gzip.NewReader(bytes.NewReader(in))
-		if err != nil {
-			return nil, err
-		}
-		r = z
-	case codecLz4:
-		r = lz4.NewReader(bytes.NewReader(in))
-	case codecZstd:
-		z, err := zstd.NewReader(bytes.NewReader(in), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxRecordsBytes))
-		if err != nil {
-			return nil, err
-		}
-		defer z.Close()
-		r = z
-	default:
-		return nil, fmt.Errorf("codec %d is unknown", codec)
-	}
-	out, err := io.ReadAll(io.LimitReader(r, maxRecordsBytes+1))
-	if len(out) > maxRecordsBytes {
-		return nil, fmt.Errorf("more than %d bytes", maxRecordsBytes)
-	}
-	return out, err
+// Times is what Validate finds out about the timestamps of a batch's records.
+type Times struct {
+	// Max is the largest, and at least NoTimestamp.
+	Max int64
+	// Outside are the first MaxOutside records whose time is out of bounds.
+	Outside []RecordTime
 }
 
-// xerial is what the Java client frames snappy blocks with: this, two versions, and blocks
-// with their length before.
-var xerial = []byte{130, 83, 78, 65, 80, 80, 89, 0}
-
-func unsnap(in []byte) (out []byte, err error) {
-	if !bytes.HasPrefix(in, xerial) {
-		return unsnapBlock(nil, in)
-	}
-	for in = in[min(len(in), len(xerial)+8):]; len(in) > 0; {
-		if len(in) < 4 {
-			return nil, io.ErrUnexpectedEOF
-		}
-		size := int(int32(binary.BigEndian.Uint32(in)))
-		if in = in[4:]; size < 0 || size > len(in) {
-			return nil, io.ErrUnexpectedEOF
-		}
-		if out, err = unsnapBlock(out, in[:size]); err != nil {
-			return nil, err
-		}
-		in = in[size:]
-	}
-	return out, nil
+// RecordTime is the timestamp of the record with an index in its batch.
+type RecordTime struct {
+	Index     int32
+	Timestamp int64
 }
 
-func unsnapBlock(out, in []byte) ([]byte, error) {
-	size, err := s2.DecodedLen(in)
-	if err != nil {
-		return nil, err
-	}
-	if len(out)+size > maxRecordsBytes {
-		return nil, fmt.Errorf("more than %d bytes", maxRecordsBytes)
-	}
-	block, err := s2.Decode(nil, in)
-	return append(out, block...), err
+// MaxOutside keeps the report on a batch small, however many records it has.
+const MaxOutside = 16
+
+// Validate reads a producer's batch to its last byte. It fails unless there are exactly as many records as the
+// header counts, each well-formed and with the next offset. The times are the records' own, whatever the header's
+// timestamp type; a record without one is never out of the bounds earliest and latest, which are inclusive.
+func (b Batch) Validate(earliest, latest int64) (Times, error) {
+	times := Times{Max: NoTimestamp}
+	err := b.read(func(r *reader) error {
+		first := b.int64At(atFirstTimestamp)
+		for i := range b.Count() {
+			record := r.startRecord()
+			r.checkFields(record.end)
+			if record.offsetDelta != int64(i) {
+				r.malformed("the offset deltas of the records do not count up from 0")
+			}
+			if r.err != nil {
+				return r.err
+			}
+			t := first + record.timestampDelta
+			times.Max = max(times.Max, t)
+			if (t < earliest || t > latest) && t != NoTimestamp && len(times.Outside) < MaxOutside {
+				times.Outside = append(times.Outside, RecordTime{i, t})
+			}
+		}
+		if r.more() { // which also has the codec verify its checksum
+			r.malformed("bytes follow the last record that the header counts")
+		}
+		return r.err
+	})
+	return times, err
 }

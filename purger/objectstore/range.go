@@ -22,6 +22,8 @@ func GetRange(ctx context.Context, s Store, key string, from, size int64) ([]byt
 // ReadRange fills into with the bytes of an object that begin at from. The error wraps
 // ErrNotFound if there is no such object, and ErrShort if it ends too early; after any error the
 // content of into is undefined. Nothing writes to into once ReadRange has returned.
+//
+// On S3 it is one request: the caller retries a transient failure.
 func ReadRange(ctx context.Context, s Store, key string, from int64, into []byte) error {
 	if err := checkRange(key, from, int64(len(into))); err != nil {
 		return err

@@ -29,9 +29,10 @@ type S3Config struct {
 // S3 is a store in a bucket, of any service that speaks S3's protocol. Deleting in a
 // bucket that keeps versions leaves those.
 type S3 struct {
-	client *minio.Client
-	bucket string
-	single atomic.Bool // the service deletes one object a request
+	client    *minio.Client
+	transport *http.Transport
+	bucket    string
+	single    atomic.Bool // the service deletes one object a request
 }
 
 var _ Store = (*S3)(nil)
@@ -41,6 +42,9 @@ const (
 	s3Attempts = 3
 	// s3DeleteKeys is how many keys the protocol lets one request delete.
 	s3DeleteKeys = 1000
+	// s3SinglePutBytes is the largest object that is one PUT. In parts it would be billed for
+	// each, and take two more round trips.
+	s3SinglePutBytes = 256 << 20
 )
 
 // errUnanswered is for keys that the answer to a deletion does not mention.
@@ -53,8 +57,13 @@ func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
+	secure := endpoint.Scheme == "https"
+	transport, err := newS3Transport(secure)
+	if err != nil {
+		return nil, fmt.Errorf("object store: %w", err)
+	}
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds: s3Credentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, MaxRetries: s3Attempts,
+		Creds: s3Credentials(config), Secure: secure, Region: config.Region, MaxRetries: s3Attempts, Transport: failFast{transport},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
@@ -64,9 +73,10 @@ func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 		err = errors.New("there is no such bucket")
 	}
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden {
+		transport.CloseIdleConnections()
 		return nil, fmt.Errorf("object store: bucket %q: %w", config.Bucket, err)
 	}
-	s := &S3{client: client, bucket: config.Bucket}
+	s := &S3{client: client, transport: transport, bucket: config.Bucket}
 	s.single.Store(s3utils.IsGoogleEndpoint(*endpoint))
 	return s, nil
 }
@@ -122,9 +132,12 @@ func (s *S3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return o, nil
 }
 
-// Put implements Store.
+// Put implements Store. The payload is not signed, which would take a pass of SHA-256 without
+// TLS, and has no x-amz-checksum header, which several services refuse. TLS protects it in transit.
 func (s *S3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	_, err := s.client.PutObject(ctx, s.bucket, key, body, size, minio.PutObjectOptions{})
+	_, err := s.client.PutObject(ctx, s.bucket, key, body, size, minio.PutObjectOptions{
+		DisableContentSha256: true, DisableMultipart: size >= 0 && size <= s3SinglePutBytes,
+	})
 	return s3Error(key, err)
 }
 
@@ -214,4 +227,7 @@ func (s *S3) deleteSome(ctx context.Context, keys []string) []error {
 }
 
 // Close implements Store.
-func (s *S3) Close() error { return nil }
+func (s *S3) Close() error {
+	s.transport.CloseIdleConnections()
+	return nil
+}

@@ -22,11 +22,16 @@ func (s *S3) readRange(ctx context.Context, key string, from int64, into []byte)
 	if err := options.SetRange(from, end-1); err != nil {
 		return err
 	}
+	ctx, cancel := withoutRetries(ctx)
+	defer cancel(nil)
 	body, _, header, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, key, options)
 	if response := minio.ToErrorResponse(err); response.StatusCode == http.StatusRequestedRangeNotSatisfiable || response.Code == minio.InvalidRange {
 		return rangeError(key, from, into, ErrShort)
 	}
 	if err != nil {
+		if transient, ok := errors.AsType[transientError](context.Cause(ctx)); ok {
+			err = transient
+		}
 		return s3Error(key, err)
 	}
 	defer body.Close()

@@ -305,14 +305,14 @@ func TestMetricsCountByOperationAndOutcome(t *testing.T) {
 // raisedNode is a real node whose cluster is at another level than its release.
 type raisedNode struct{ *raftnode.Node }
 
-func (raisedNode) FeatureLevel() uint64 { return 7 }
+func (raisedNode) FeatureLevel() uint64 { return 70 }
 
 func TestFeatureLevelIsTheClusters(t *testing.T) {
 	t.Parallel()
 	s := single(t, nil)
 	s.registry = prometheus.NewRegistry()
 	s.listen(t, raisedNode{s.node})
-	require.Equal(t, "7", s.post(t, "list-topics", `{}`).header.Get(protocol.HeaderFeatureLevel))
+	require.Equal(t, "70", s.post(t, "list-topics", `{}`).header.Get(protocol.HeaderFeatureLevel))
 }
 
 // faultyNode is a real node that is made to fail.

@@ -6,6 +6,7 @@ import "github.com/cpnode/cpnode/store"
 type EnforceRetentionRequest struct {
 	Requests             []EnforceRetention `json:"requests"`
 	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Cap for each partition; 0 = all."`
+	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"retention_bytes is the least that stays, as Kafka's retention.bytes is, and not the most. From feature level 7 on."`
 }
 
 // EnforceRetention asks for one partition.
@@ -43,7 +44,7 @@ func (r *EnforceRetentionRequest) Begin(s Settings) Steps {
 		items: r.Requests,
 		begin: func(e *EnforceRetention) Steps {
 			return &retentionSteps{
-				command: retainLog{log: store.LogKey{Topic: e.TopicID, Partition: e.Partition}, bytes: e.RetentionBytes, ms: e.RetentionMs},
+				command: retainLog{log: store.LogKey{Topic: e.TopicID, Partition: e.Partition}, bytes: e.RetentionBytes, ms: e.RetentionMs, keepAtLeast: r.KeepAtLeast},
 				began:   began, trimming: trimming{rows: s.RetentionRows, left: budget(r.MaxBatchesPerRequest)},
 			}
 		},
@@ -68,15 +69,18 @@ type retentionSteps struct {
 // the clock of the request: one of the state's that once was days ahead would make new
 // records look old.
 func (s *retentionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if err := needsLevel(tx, RetentionLevel, "keep_at_least", s.command.keepAtLeast); err != nil {
+		return nil, err
+	}
 	if knowsTiers(tx) && s.began.requested {
 		nowMs = s.began.request
 	}
 	s.command.asOfMs = s.began.asOf(nowMs)
-	l, ok, err := tieredLog(tx, s.command.log)
+	l, ok, leaves, err := s.command.find(tx)
 	if err != nil {
 		return nil, err
 	}
-	if ok && !s.command.leaves(tx, &l) {
+	if ok && !leaves {
 		due, err := s.command.expired(tx, &l)
 		if err != nil {
 			return nil, err
@@ -106,31 +110,32 @@ func (s *retentionSteps) Answer() any {
 
 // retainLog is the logged command.
 type retainLog struct {
-	log        store.LogKey
-	bytes      int64
-	ms         int64
-	asOfMs     int64 // the "now" that ms is counted back from
-	maxBatches int64
+	log         store.LogKey
+	bytes       int64
+	ms          int64
+	asOfMs      int64 // the "now" that ms is counted back from
+	maxBatches  int64
+	keepAtLeast bool
 }
 
 func (*retainLog) Op() string { return "enforce-retention" }
 
 func (c *retainLog) fields() []any {
-	return []any{&c.log.Topic, &c.log.Partition, &c.bytes, &c.ms, &c.asOfMs, &c.maxBatches}
+	return []any{&c.log.Topic, &c.log.Partition, &c.bytes, &c.ms, &c.asOfMs, &c.maxBatches, later{&c.keepAtLeast}}
 }
 
 // Apply removes at most maxBatches batches; the log then starts at the first
 // that is left.
 func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	l, ok, err := tieredLog(&tx.ReadTx, c.log)
-	if err != nil || !ok || c.leaves(&tx.ReadTx, &l) {
+	l, ok, leaves, err := c.find(&tx.ReadTx)
+	if err != nil || !ok || leaves {
 		return trimmed{exists: ok, logStart: l.LogStartOffset}, err
 	}
-	retained, merged := l.ByteSize, mergedBatches(&tx.ReadTx, &l)
+	retained, whole := l.ByteSize, c.keptWhole(&tx.ReadTx, &l)
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, func(b *store.Batch) bool {
-		gone := c.drops(retained, b.Timestamp()) && (merged <= 0 || c.dropsAll(retained, b))
+		gone := c.drops(retained, b.Timestamp()) && (whole <= 0 || c.dropsAll(retained, b))
 		retained -= b.ByteSize
-		merged--
+		whole--
 		return gone
 	})
 	if err != nil || t.Batches == 0 {
@@ -149,24 +154,31 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: more}, tx.PutLog(c.log, l)
 }
 
-// leaves says whether the log is its leader's to expire.
-func (*retainLog) leaves(tx *store.ReadTx, l *store.Log) bool {
-	return knowsTiers(tx) && olderElsewhere(l)
+// find reads the log. leaves says that it is its leader's to expire.
+func (c *retainLog) find(tx *store.ReadTx) (l store.Log, ok, leaves bool, err error) {
+	if l, ok, err = tieredLog(tx, c.log); err != nil || !ok {
+		return l, ok, false, err
+	}
+	prefix, err := hasClassicPrefix(tx, c.log, &l)
+	return l, true, prefix || knowsTiers(tx) && olderElsewhere(&l), err
 }
 
 // expired says whether the oldest batch of the log goes.
 func (c *retainLog) expired(tx *store.ReadTx, l *store.Log) (bool, error) {
 	due := l.Batches() > 0 && c.drops(l.ByteSize, l.EarliestBatchTimestamp)
-	if !due || mergedBatches(tx, l) == 0 {
+	if !due || c.keptWhole(tx, l) == 0 {
 		return due, nil
 	}
 	b, ok, err := firstBatch(tx, l)
 	return ok && c.dropsAll(l.ByteSize, &b), err
 }
 
-// mergedBatches is how many of the oldest batches stay until all of their records are due. A gathered one
-// may be larger than what is to be retained, and end with records that nobody has read yet.
-func mergedBatches(tx *store.ReadTx, l *store.Log) int64 {
+// keptWhole is how many of the oldest batches stay until all of their records are due. Merged ones always do: a
+// gathered one may be larger than what is to be retained, and end with records that nobody has read yet.
+func (c *retainLog) keptWhole(tx *store.ReadTx, l *store.Log) int64 {
+	if c.keepAtLeast {
+		return l.Batches()
+	}
 	if tx.Meta().FeatureLevel < InlineLevel {
 		return 0
 	}

@@ -47,3 +47,18 @@ func TestRetentionKeepsItsCutOff(t *testing.T) {
 		{TopicID: topicID(t, "@a"), Error: ops.None, BatchesDeleted: 2, BytesDeleted: 200, LogStartOffset: 20},
 		{TopicID: topicID(t, "@a"), Partition: 1, Error: ops.None, BatchesDeleted: 1, BytesDeleted: 100, LogStartOffset: 10}}}, out.Answer)
 }
+
+// The trace of level 7 shows the new rules. Below it the field is refused, and retention moves over a classic prefix.
+func TestRetentionBelowItsLevel(t *testing.T) {
+	n := newNode(t, ops.DefaultSettings())
+	n.level(ops.RetentionLevel - 1)
+	for _, line := range readTrace(t, "../testdata/golden/level-7/retention-1.jsonl") {
+		answer, code := n.do(line.Op, line.NowMs, line.Request)
+		require.Empty(t, code)
+		if line.Op == "enforce-retention" {
+			require.Contains(t, string(answer), `"log_start_offset":110`)
+			break
+		}
+	}
+	n.refusesUnlogged(&ops.EnforceRetentionRequest{KeepAtLeast: true, Requests: []ops.EnforceRetention{{}}}, "keep_at_least: needs feature level 7")
+}

@@ -112,6 +112,20 @@ func TestEntryOfABeginningProducer(t *testing.T) {
 	require.Equal(t, cmd.request, e.Command.(*commitFile).request)
 }
 
+// So it is with retention that keeps at least a size, below RetentionLevel.
+func TestEntryOfRetentionThatKeepsAtLeast(t *testing.T) {
+	cmd := &retainLog{bytes: 1000, ms: -1, maxBatches: 20}
+	plain, err := Encode(cmd, 1)
+	require.NoError(t, err)
+	cmd.keepAtLeast = true
+	data, err := Encode(cmd, 1)
+	require.NoError(t, err)
+	require.Len(t, data, len(plain)+1)
+	e, err := Decode(data)
+	require.NoError(t, err)
+	require.Equal(t, cmd, e.Command)
+}
+
 func TestEntriesDecodeToWhatWasEncoded(t *testing.T) {
 	for _, cmd := range sampleCommands() {
 		data, err := Encode(cmd, 12345)

@@ -13,12 +13,13 @@ import (
 // level 3 what may be believed of tiered storage, and a state's clock that can be set back;
 // level 4 consumer groups, the brokers that nodes are, and batches that are merged;
 // level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
-// level 6 commits that bring their bytes along.
-const FeatureLevel = 6
+// level 6 commits that bring their bytes along;
+// level 7 retention that keeps at least a size, and spares a switched log's classic prefix.
+const FeatureLevel = 7
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.
-const NewestFeatureLevel = 6
+const NewestFeatureLevel = 7
 
 // TiersLevel is the level from which on the state knows what it may believe of tiered
 // storage. Below it an entry does what it did in the releases that had no such rules.
@@ -39,6 +40,10 @@ const AccessLevel = 5
 
 // InlineLevel is the level from which on a commit may bring its bytes along.
 const InlineLevel = 6
+
+// RetentionLevel is the level from which on enforce-retention can keep at least a size, as Kafka does, and
+// leaves a switched log alone while its classic prefix is there.
+const RetentionLevel = 7
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

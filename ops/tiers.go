@@ -43,6 +43,16 @@ func olderThan(remote, logStart, disklessStart int64) bool {
 	return remote != store.Absent && remote < max(logStart, disklessStart)
 }
 
+// hasClassicPrefix says whether a switched log begins below its seal though no remote log start says so yet.
+// Expiring a diskless batch would move the log start over that prefix.
+func hasClassicPrefix(tx *store.ReadTx, key store.LogKey, l *store.Log) (bool, error) {
+	if tx.Meta().FeatureLevel < RetentionLevel || l.RemoteLogStartOffset != store.Absent || l.LogStartOffset >= l.DisklessStartOffset {
+		return false, nil
+	}
+	r, registered, err := tx.Registration(key)
+	return registered && l.LogStartOffset < r.ClassicToDisklessStartOffset, err
+}
+
 // keeper says why a log must not be pruned now, whatever tiered storage is said to hold.
 type keeper struct {
 	// early: the prefix is still being uploaded. What tiered storage has of it says nothing

@@ -25,8 +25,8 @@ var (
 )
 
 // RetentionEnforcer removes batches of topics whose cleanup.policy has delete, by
-// retention.ms and retention.bytes. Each partition has its own random schedule, so
-// that the work of many is spread out.
+// retention.ms and retention.bytes, which is the least that a partition keeps. Each partition
+// has its own random schedule, so that the work of many is spread out.
 type RetentionEnforcer struct {
 	worker *worker.Worker
 	plane  RetentionControlPlane
@@ -150,7 +150,7 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []turn
 		request.Requests = append(request.Requests, ops.EnforceRetention{TopicID: t.topic.id, Partition: t.partition,
 			RetentionBytes: t.topic.policy.bytes, RetentionMs: t.topic.policy.ms})
 	}
-	answer, err := e.plane.EnforceRetention(ctx, &request)
+	answer, err := e.keepAtLeast(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -172,6 +172,20 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []turn
 		s.put(t)
 	}
 	return nil
+}
+
+// keepAtLeast asks for Kafka's meaning of retention.bytes where the cluster's feature level has it. A plane
+// that cannot tell its level is asked; earlier releases refuse the field as unknown.
+func (e *RetentionEnforcer) keepAtLeast(ctx context.Context, request ops.EnforceRetentionRequest) (*ops.EnforceRetentionResponse, error) {
+	if plane, ok := e.plane.(interface{ FeatureLevel() uint64 }); !ok || plane.FeatureLevel() >= ops.RetentionLevel {
+		atLeast := request
+		atLeast.KeepAtLeast = true
+		answer, err := e.plane.EnforceRetention(ctx, &atLeast)
+		if !ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
+			return answer, err
+		}
+	}
+	return e.plane.EnforceRetention(ctx, &request)
 }
 
 // logReader is implemented by planes that say where a log begins in each tier.

@@ -96,6 +96,7 @@ func recordLevel(t *testing.T) {
 	propose(t, nodes, &ops.SetAccessRequest{On: true})
 	proposeTrash(t, nodes, clock)
 	proposeInline(t, nodes, clock)
+	proposeRetention(t, nodes)
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them
@@ -146,6 +147,16 @@ func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 		{TopicID: id, FirstBatchID: first, Replaced: 1, ByteSize: 1200}, {TopicID: id, FirstBatchID: first + 1, Replaced: 1, ByteOffset: 1200, ByteSize: 1200}}})
 	clock.Add(ops.DefaultSettings().ForgottenKeyRetentionMs + 1)
 	propose(t, nodes, &ops.ExpireGatheredRequest{})
+}
+
+// proposeRetention has one of three batches go, where keeping at most that size would take two.
+func proposeRetention(t *testing.T, nodes []embeddedNode) {
+	id := store.TopicID{0xbb, 15: 1}
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", NumPartitions: 1}}})
+	for i := range 3 {
+		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("sized/", i), FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
+	}
+	propose(t, nodes, &ops.EnforceRetentionRequest{KeepAtLeast: true, Requests: []ops.EnforceRetention{{TopicID: id, RetentionBytes: 150, RetentionMs: -1}}})
 }
 
 // embeddedNode is a node of this process with its directory.

@@ -14,30 +14,34 @@ import (
 // upgradeEffects is what people must know before the feature level is raised to that of
 // this release; empty when nothing that they have changes.
 func upgradeEffects(ctx context.Context, client *api.Client, level int64) (string, error) {
-	if level >= ops.InlineLevel {
+	if level >= ops.RetentionLevel {
 		return "", nil
 	}
-	if level >= ops.TiersLevel {
-		return recordsOnDisks, nil
+	effects, err := leftToLeaders(ctx, client, level)
+	if level < ops.InlineLevel {
+		effects += recordsOnDisks
 	}
-	left, err := leftToLeaders(ctx, client)
-	return left + recordsOnDisks, err
+	return effects + retentionKeepsAtLeast, err
 }
+
+const retentionKeepsAtLeast = `A partition will keep at least retention.bytes, as in Kafka: up to one batch more than now.
+`
 
 const recordsOnDisks = `Small writes of Kafka's clients will lie on the nodes' disks and in backups, and cross the raft port,
 unless inline.max.bytes is 0 or their topic has diskless.latency=bucket.
 `
 
-// leftToLeaders names the topics with logs that cpnode expires now, and from
-// ops.TiersLevel on leaves to the partitions' leaders.
-func leftToLeaders(ctx context.Context, client *api.Client) (string, error) {
+// leftToLeaders names the topics with logs that cpnode expires at this level, and at that of
+// this release leaves to the partitions' leaders.
+func leftToLeaders(ctx context.Context, client *api.Client, level int64) (string, error) {
 	var names []string
 	expires := func(t ops.TopicInfo) bool { return pruner.Expires(t.Config) }
 	err := eachLog(ctx, client, expires, func(topic string, l *ops.LogInfo) error {
-		if l.OlderElsewhere() {
+		prefix, err := hasClassicPrefix(ctx, client, l)
+		if prefix || level < ops.TiersLevel && l.OlderElsewhere() {
 			names = append(names, topic)
 		}
-		return nil
+		return err
 	})
 	if names = slices.Compact(names); err != nil || len(names) == 0 {
 		return "", err
@@ -50,4 +54,13 @@ func leftToLeaders(ctx context.Context, client *api.Client) (string, error) {
 	return fmt.Sprintf(`These topics have logs whose older records lie in another tier: %s%s.
 Their retention is enforced by cpnode now, and by the leaders of their partitions alone afterwards.
 `, strings.Join(names[:min(shown, len(names))], ", "), more), nil
+}
+
+// hasClassicPrefix says whether a switched log begins below its seal, and has no remote log start yet.
+func hasClassicPrefix(ctx context.Context, client *api.Client, l *ops.LogInfo) (bool, error) {
+	if l.RemoteLogStartOffset >= 0 || l.LogStartOffset >= l.DisklessStartOffset {
+		return false, nil
+	}
+	answer, err := client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{{TopicID: l.TopicID, Partition: l.Partition}}})
+	return err == nil && l.LogStartOffset < answer.Responses[0].ClassicToDisklessStartOffset, err
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -13,7 +14,7 @@ import (
 // policy and older records in another tier.
 func TestUpgradeNamesTopicsLeftToLeaders(t *testing.T) {
 	n := startDev(t, t.TempDir())
-	said, err := leftToLeaders(t.Context(), n.client)
+	said, err := leftToLeaders(t.Context(), n.client, ops.TiersLevel-1)
 	require.NoError(t, err)
 	require.Empty(t, said)
 	for i, topic := range []struct{ name, retention string }{{"kept", ""}, {"short", "1000"}, {"whole", "1000"}} {
@@ -33,7 +34,31 @@ func TestUpgradeNamesTopicsLeftToLeaders(t *testing.T) {
 		_, err = n.client.PruneDisklessLogs(t.Context(), &ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: id, HighestRemoteOffset: 9}}})
 		require.NoError(t, err)
 	}
-	said, err = leftToLeaders(t.Context(), n.client)
+	said, err = leftToLeaders(t.Context(), n.client, ops.TiersLevel-1)
 	require.NoError(t, err)
 	require.Contains(t, said, "in another tier: short.\n")
+
+	id := store.TopicID{15: 9}
+	sealedAt100(t, n.client, id)
+	said, err = upgradeEffects(t.Context(), n.client, ops.RetentionLevel-1)
+	require.NoError(t, err)
+	require.Contains(t, said, "in another tier: switched.\n")
+	require.Contains(t, said, retentionKeepsAtLeast)
+	require.NotContains(t, said, recordsOnDisks)
+}
+
+func sealedAt100(t *testing.T, client *api.Client, id store.TopicID) {
+	ctx := t.Context()
+	broker, err := client.RegisterBroker(ctx, &ops.RegisterBrokerRequest{BrokerID: 1, IncarnationID: "i", Endpoints: []string{"x:1"}})
+	require.NoError(t, err)
+	_, err = client.BrokerHeartbeat(ctx, &ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: broker.BrokerEpoch})
+	require.NoError(t, err)
+	_, err = client.RegisterPartitions(ctx, &ops.RegisterPartitionsRequest{TopicID: id, TopicName: "switched",
+		Partitions: []ops.RegisterPartition{{Replicas: []int32{1}}}, Config: map[string]string{"remote.storage.enable": "true", "retention.ms": "1000"}})
+	require.NoError(t, err)
+	_, err = client.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: id})
+	require.NoError(t, err)
+	sealed, err := client.CommitSeal(ctx, &ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: id, BrokerID: 1, LeaderEpoch: 1, DisklessStartOffset: 100}}})
+	require.NoError(t, err)
+	require.Equal(t, ops.None, sealed.Responses[0].Error)
 }

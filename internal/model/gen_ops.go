@@ -125,7 +125,7 @@ func (g *Gen) retention(m *Model) any {
 			r.Ms = max(-1, g.clockMs-g.timestamp(m, r.target))
 		}
 		return r
-	}), g.cap()}
+	}), g.cap(), m.cfg.FeatureLevel >= retentionLevel && g.one(2)}
 }
 
 // keptBytes is the size of what follows some batch, exactly: the edge of size retention.

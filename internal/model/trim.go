@@ -173,9 +173,13 @@ type retention struct {
 }
 
 type retentionRequest struct {
-	Requests   []retention `json:"requests"`
-	MaxBatches natural     `json:"max_batches_per_request"`
+	Requests    []retention `json:"requests"`
+	MaxBatches  natural     `json:"max_batches_per_request"`
+	KeepAtLeast bool        `json:"keep_at_least,omitempty"`
 }
+
+// retentionLevel is the feature level that brought keep_at_least, and spares a classic prefix.
+const retentionLevel = 7
 
 type retentionAnswer struct {
 	target
@@ -186,15 +190,18 @@ type retentionAnswer struct {
 }
 
 func (m *Model) enforceRetention(r retentionRequest) (any, string) {
+	if r.KeepAtLeast && len(r.Requests) > 0 && m.cfg.FeatureLevel < retentionLevel {
+		return nil, unsupportedLevel
+	}
 	return each(r.Requests, func(q retention) retentionAnswer {
 		l := m.log(q.target)
 		if l == nil {
 			return retentionAnswer{q.target, unknownPartition, none, none, none}
 		}
-		if m.knowsTiers() && l.remoteStart != none && (l.remoteStart < l.start || l.remoteStart < l.disklessStart) {
+		if m.leftToLeader(q.target) {
 			return retentionAnswer{q.target, noError, 0, 0, l.start}
 		}
-		n := withinCap(m.expired(l, q), r.MaxBatches)
+		n := withinCap(m.expired(l, q, r.KeepAtLeast), r.MaxBatches)
 		bytes := m.cut(l, n)
 		if n > 0 {
 			m.moveStart(l, l.firstBase())
@@ -204,8 +211,17 @@ func (m *Model) enforceRetention(r retentionRequest) (any, string) {
 	}), ""
 }
 
+// leftToLeader says whether a log has older records outside diskless storage.
+func (m *Model) leftToLeader(at target) bool {
+	l, p := m.log(at), m.topics[at.TopicID].parts[at.Partition]
+	if l.remoteStart != none {
+		return m.knowsTiers() && (l.remoteStart < l.start || l.remoteStart < l.disklessStart)
+	}
+	return m.cfg.FeatureLevel >= retentionLevel && p != nil && l.start < min(p.seal, l.disklessStart)
+}
+
 // expired counts the batches before the first that both policies keep.
-func (m *Model) expired(l *log, q retention) int {
+func (m *Model) expired(l *log, q retention, keepAtLeast bool) int {
 	retained, now := l.byteSize(), m.now
 	if m.knowsTiers() {
 		now = m.asked
@@ -214,7 +230,7 @@ func (m *Model) expired(l *log, q retention) int {
 		tooLarge := q.Bytes >= 0 && retained > q.Bytes
 		tooOld := q.Ms >= 0 && b.timestamp() < now-q.Ms
 		retained -= b.byteSize
-		if b.merges > 0 && m.cfg.FeatureLevel >= inlineLevel && retained < q.Bytes {
+		if (keepAtLeast || b.merges > 0 && m.cfg.FeatureLevel >= inlineLevel) && retained < q.Bytes {
 			tooLarge = false
 		}
 		return tooLarge || tooOld

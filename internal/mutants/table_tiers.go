@@ -17,7 +17,7 @@ var tierMutations = []mutation.Row{
 		"l.RemoteLogStartOffset = max(l.RemoteLogStartOffset, offset)", "_ = offset",
 		test("./ops", "TestEarliestFollowsDeletedRecords")},
 	{"retention of a log with older records elsewhere", "ops/enforce_retention.go",
-		"return knowsTiers(tx) && olderElsewhere(l)", "return knowsTiers(tx) && olderElsewhere(l) && l.Deleted",
+		"knowsTiers(tx) && olderElsewhere(&l)", "knowsTiers(tx) && olderElsewhere(&l) && false",
 		test("./ops", "TestRetentionLeavesALogWithOlderRecordsElsewhere")},
 	{"age counted by a clock that was ahead", "ops/enforce_retention.go",
 		"nowMs = s.began.request", "_ = s.began.request", test("./ops", "TestRetentionGoesByTheClockOfTheRequest")},

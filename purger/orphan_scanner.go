@@ -33,7 +33,7 @@ type ScanTotals struct {
 }
 
 // OrphanScanner counts the objects that no file knows, a part of the store in each cycle. It deletes nothing: only
-// an operator can tell that they are not somebody else's.
+// an operator can tell that they are not somebody else's. Those whose keys name another cluster are not counted.
 type OrphanScanner struct {
 	worker  *worker.Worker
 	config  OrphanScannerConfig

@@ -2,6 +2,7 @@ package purger
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -46,4 +48,22 @@ func TestOrphansAreCountedPartByPart(t *testing.T) {
 	stop()
 	running.Wait()
 	require.Zero(t, testutil.ToFloat64(s.orphans))
+}
+
+func TestObjectsOfOtherClustersAreNotCounted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	status, err := w.ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(t, err)
+	objects := objectstore.NewMemory(w.clock.Now)
+	putObject(t, objects, status.ClusterID+"/1", "12")
+	putObject(t, objects, strings.Repeat("a", 32)+"/1", "345")
+	w.clock.Advance(OrphanAge + time.Second)
+	scan := func(index FileIndex) ScanTotals {
+		totals, err := NewOrphanScanner(OrphanScannerConfig{}, index, objects, worker.Deps{Clock: w.clock}).RunOnce(t.Context())
+		require.NoError(t, err)
+		return totals
+	}
+	require.Equal(t, ScanTotals{Objects: 2, Orphans: 1, OrphanBytes: 2}, scan(w))
+	require.Equal(t, ScanTotals{Objects: 2}, scan(struct{ FileIndex }{w}), "an index that cannot name its cluster")
 }

@@ -35,6 +35,11 @@ type OrphanOptions struct {
 	// Delete deletes orphans, each after a fence that refuses a commit of its key from
 	// then on.
 	Delete bool
+	// FormerClusters are the ids of clusters that are gone, such as the one that this was
+	// restored from. Their objects are orphans too unless a file knows them.
+	FormerClusters []string
+	// Spared is told the cluster id of each object that is left to another cluster; nil for nobody.
+	Spared func(clusterID string)
 	// Found is told of each finding, one at a time; nil for nobody.
 	Found func(Finding)
 	// Progress is told how far it is, after each page; nil for nobody.
@@ -68,14 +73,15 @@ type Finding struct {
 
 // OrphanTotals count what was looked at and found.
 type OrphanTotals struct {
-	Objects      int64 `json:"objects" doc:"Objects looked at."`
-	Files        int64 `json:"files" doc:"Files looked at, of those that batches refer to."`
-	Orphans      int64 `json:"orphans"`
-	OrphanBytes  int64 `json:"orphan_bytes"`
-	Deleted      int64 `json:"deleted" doc:"Orphans that were deleted."`
-	Missing      int64 `json:"missing" doc:"Files whose object is not there."`
-	SizesDiffer  int64 `json:"sizes_differ"`
-	YoungObjects int64 `json:"young_objects" doc:"Objects not looked up, for their age."`
+	Objects             int64 `json:"objects" doc:"Objects looked at."`
+	Files               int64 `json:"files" doc:"Files looked at, of those that batches refer to."`
+	Orphans             int64 `json:"orphans"`
+	OrphanBytes         int64 `json:"orphan_bytes"`
+	Deleted             int64 `json:"deleted" doc:"Orphans that were deleted."`
+	Missing             int64 `json:"missing" doc:"Files whose object is not there."`
+	SizesDiffer         int64 `json:"sizes_differ"`
+	YoungObjects        int64 `json:"young_objects" doc:"Objects not looked up, for their age."`
+	OtherClusterObjects int64 `json:"other_cluster_objects,omitzero" doc:"Objects not looked up, since their keys name another cluster."`
 }
 
 const (
@@ -89,8 +95,9 @@ const (
 // cleaned meanwhile is no finding. It ends at the first question that is not answered,
 // with the totals so far; an object that could not be deleted is a Finding with Err.
 //
-// The store must hold nothing but this cluster's objects, or what else it holds counts as
-// orphans: see objectstore.WithPrefix.
+// An object whose key names another cluster is no orphan. This cluster's id is asked of an
+// index that has ClusterStatus; to any other, every id is another's. All else that the store
+// holds counts as orphans: see objectstore.WithPrefix.
 func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex, options OrphanOptions) (OrphanTotals, error) {
 	f := newFinder(objects, index, options)
 	err := f.lookUpObjects(ctx)
@@ -106,12 +113,17 @@ type finder struct {
 	objects objectstore.Store
 	index   FileIndex
 	totals  OrphanTotals
+
+	clusterID string // once a key has named a cluster
 }
 
 func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions) *finder {
 	f := &finder{objects: objects, index: index, OrphanOptions: options}
 	if f.Found == nil {
 		f.Found = func(Finding) {}
+	}
+	if f.Spared == nil {
+		f.Spared = func(string) {}
 	}
 	if f.Progress == nil {
 		f.Progress = func(OrphanTotals) {}
@@ -144,11 +156,18 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 	}
 	err := f.objects.List(ctx, "", "", func(o objectstore.Object) bool {
 		f.totals.Objects++
-		if !o.ModifiedAt.Before(f.ModifiedBefore) {
+		var owner string
+		switch owner, failed = f.otherOwner(ctx, o.Key); {
+		case failed != nil:
+			return false
+		case owner != "":
+			f.totals.OtherClusterObjects++
+			f.Spared(owner)
+		case !o.ModifiedAt.Before(f.ModifiedBefore):
 			f.totals.YoungObjects++
-			return true
+		default:
+			page = append(page, o)
 		}
-		page = append(page, o)
 		return len(page) < orphanPage || flush()
 	})
 	if err != nil {

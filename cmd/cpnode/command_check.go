@@ -28,8 +28,8 @@ begins with raft, or for a state.
 With --objects it compares the object store with the files of a running cluster, whose
 nodes --endpoints names: objects that no file knows (orphans), objects of files that are
 missing, and sizes that differ. The store is named as for serve, by flags, environment or
---config, and must hold nothing else below its prefix. Exits 1 when anything is found that
---delete did not mend.`,
+--config. Objects whose keys name another cluster are spared, unless --former-cluster names
+it; all else below the prefix counts. Exits 1 when anything is found that --delete did not mend.`,
 		Example: `  cpnode check cpnode-data
   cpnode check state.cpnode -o json
   cpnode check --objects --config cpnode.yaml --endpoints http://10.0.0.1:7480

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +24,7 @@ type objectsFlags struct {
 	wanted, remove, yes bool
 	olderThan           time.Duration
 	limit               int
+	formerClusters      []string
 }
 
 func addObjectsFlags(c *cobra.Command) *objectsFlags {
@@ -28,6 +32,7 @@ func addObjectsFlags(c *cobra.Command) *objectsFlags {
 	c.Flags().BoolVar(&f.wanted, "objects", false, "compare the object store with the files of a running cluster")
 	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge, "with --objects: spare younger objects, whose commit may be on its way")
 	c.Flags().BoolVar(&f.remove, "delete", false, "with --objects: delete orphans, each behind a fence that refuses a late commit of it")
+	c.Flags().StringSliceVar(&f.formerClusters, "former-cluster", nil, "with --objects: id of a cluster that is gone, whose objects can be orphans too")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "with --delete: do not ask")
 	c.Flags().IntVar(&f.limit, "limit", pageRows, "with --objects: list at most so many findings, and count them all; 0 = all")
 	config.AddObjectStoreFlags(c.Flags())
@@ -46,15 +51,23 @@ func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	case f.limit < 0:
 		return usagef("--limit: must be >= 0")
 	}
+	for _, id := range f.formerClusters {
+		if !clusterIDText.MatchString(id) {
+			return usagef("--former-cluster: %q is no cluster id, which has 32 lower-case hexadecimal digits", id)
+		}
+	}
 	return nil
 }
 
+var clusterIDText = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
 // objectsFound is the output of `cpnode check --objects -o json`.
 type objectsFound struct {
-	Clean    bool            `json:"clean"`
-	Findings []objectFinding `json:"findings"`
-	More     int64           `json:"more_findings"`
-	Lost     []lostRecords   `json:"lost,omitempty"` // records of objects that are missing
+	Clean         bool            `json:"clean"`
+	Findings      []objectFinding `json:"findings"`
+	More          int64           `json:"more_findings"`
+	Lost          []lostRecords   `json:"lost,omitempty"`           // records of objects that are missing
+	OtherClusters []string        `json:"other_clusters,omitempty"` // the first few whose objects were spared
 
 	missing map[string]bool     // keys
 	Totals  purger.OrphanTotals `json:"totals"`
@@ -167,7 +180,7 @@ func (c *objectsCheck) compare(remove bool) (*objectsFound, error) {
 	show, began := progressOn(c.cmd.ErrOrStderr()), time.Now()
 	defer show("")
 	found.Totals, err = purger.FindOrphans(c.cmd.Context(), c.objects, c.Client, purger.OrphanOptions{
-		ModifiedBefore: c.before, Delete: remove,
+		ModifiedBefore: c.before, Delete: remove, FormerClusters: c.formerClusters, Spared: found.spared,
 		Found: func(f purger.Finding) { found.add(f, c.limit) },
 		Progress: func(t purger.OrphanTotals) {
 			if spent := time.Since(began); spent > progressAfter {
@@ -230,6 +243,12 @@ func (o *objectsFound) add(f purger.Finding, limit int) {
 	o.Findings = append(o.Findings, finding)
 }
 
+func (o *objectsFound) spared(clusterID string) {
+	if len(o.OtherClusters) < keysShown && !slices.Contains(o.OtherClusters, clusterID) {
+		o.OtherClusters = append(o.OtherClusters, clusterID)
+	}
+}
+
 func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
 	if len(found.Findings) > 0 {
 		for _, o := range found.Findings { // with exact sizes: they may differ by one
@@ -243,6 +262,10 @@ func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
 	t := found.Totals
 	p.linef("objects: %d looked at, %d of them younger than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
 		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted)
+	if t.OtherClusterObjects > 0 {
+		p.linef("spared: %s of other clusters (%s); --former-cluster ID includes those of one that is gone",
+			counted(t.OtherClusterObjects, "object"), strings.Join(found.OtherClusters, ", "))
+	}
 	p.linef("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
 	if t.Missing > 0 && t.Missing == t.Files {
 		p.line(errOtherStore.Error())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -32,6 +33,7 @@ func newObjectsWorld(t *testing.T) *objectsWorld {
 // put makes an object that is so old.
 func (w *objectsWorld) put(key string, bytes int, age time.Duration) {
 	path := filepath.Join(w.dir, key)
+	require.NoError(w.t, os.MkdirAll(filepath.Dir(path), 0o700))
 	require.NoError(w.t, os.WriteFile(path, make([]byte, bytes), 0o600))
 	require.NoError(w.t, os.Chtimes(path, time.Time{}, time.Now().Add(-age)))
 }
@@ -147,5 +149,31 @@ func TestCheckObjectsSaysWhatItNeeds(t *testing.T) {
 		r := cpnode(t, append([]string{"check", "--objects"}, c.args...)...)
 		require.Equal(t, c.code, r.code, "%v: %s", c.args, r.stderr)
 		require.Contains(t, r.stderr, c.says)
+	}
+}
+
+func TestObjectsOfOtherClustersAreNoOrphans(t *testing.T) {
+	t.Parallel()
+	w := newObjectsWorld(t)
+	status, err := w.client.ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(t, err)
+	own, other, former := status.ClusterID, strings.Repeat("a", 32), strings.Repeat("b", 32)
+	w.commit(former + "/restored")
+	spared := []string{former + "/restored", other + "/1", "staging/" + other + "/1", "copy/" + own + "/1"}
+	for _, key := range append(spared, own+"/1", former+"/1") {
+		w.put(key, 512, 48*time.Hour)
+	}
+
+	r := w.check("", "--delete", "--yes")
+	require.Equal(t, exitOK, r.code, r.stderr)
+	require.Contains(t, r.stdout, "spared: 5 objects of other clusters ("+other+", "+former+", "+own+")")
+	require.NoFileExists(t, filepath.Join(w.dir, own, "1"))
+	require.FileExists(t, filepath.Join(w.dir, former, "1"))
+
+	require.Equal(t, exitUsage, w.check("", "--former-cluster", "b").code)
+	require.Equal(t, exitOK, w.check("", "--delete", "--yes", "--former-cluster", former).code)
+	require.NoFileExists(t, filepath.Join(w.dir, former, "1"))
+	for _, key := range spared {
+		require.FileExists(t, filepath.Join(w.dir, key))
 	}
 }

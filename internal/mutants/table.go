@@ -59,6 +59,8 @@ var nodeMutations = []mutation.Row{
 		"timestamp < c.asOfMs-c.ms", "timestamp <= c.asOfMs-c.ms", test("./ops", "TestEnforceRetention")},
 	{"retention.bytes taken for the most that stays", "pruner/retention.go",
 		"atLeast.KeepAtLeast = true", "atLeast.KeepAtLeast = false", test("./pruner", "TestRetentionBytesIsTheLeastThatStays")},
+	{"another cluster's objects taken for orphans", "purger/orphans.go",
+		`case owner != "":`, `case owner == "none":`, test("./cmd/cpnode", "TestObjectsOfOtherClustersAreNoOrphans")},
 	{"retention moves over a classic prefix", "ops/enforce_retention.go",
 		"return l, true, prefix || knowsTiers(tx)", "return l, true, prefix && false || knowsTiers(tx)", test("./ops", "TestGoldenTraces")},
 	{"retention without a cut-off of its own", "ops/trim.go",

@@ -85,6 +85,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	if yes {
 		return nil
 	}
+	question = printable(question)
 	if f, ok := cmd.InOrStdin().(*os.File); ok && !isTerminal(f) {
 		return usagef("%s Nobody can be asked here: give --yes", question)
 	}

@@ -57,14 +57,18 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 		if f.NodeID != "" {
 			p.line(f.NodeID + ": " + f.Cause)
 		} else {
-			p.line(f.Title + ":\n  " + f.Cause)
+			p.linef("%s:\n  %s", f.Title, f.Cause)
 		}
 		printCure(p, f.Cure)
 	}
 }
 
 // printCure gives each sentence a line, so that no command is broken.
-func printCure(p *printer, cure string) { p.line("  " + strings.ReplaceAll(cure, ". ", ".\n  ")) }
+func printCure(p *printer, cure string) {
+	for sentence := range strings.SplitAfterSeq(cure, ". ") {
+		p.line("  " + strings.TrimSuffix(sentence, " "))
+	}
+}
 
 func tolerates(failures int64) string {
 	if failures == 0 {

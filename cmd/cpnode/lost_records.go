@@ -40,7 +40,7 @@ func printLost(p *printer, lost []lostRecords) {
 	if len(lost) == 0 {
 		return
 	}
-	p.line("\nThe missing objects held these records, at which readers stop:")
+	p.linef("\nThe missing objects held these records, at which readers stop:")
 	past := map[string]map[int32]int64{}
 	for _, l := range lost {
 		p.row(l.TopicName, l.Partition, fmt.Sprintf("%d to %d", l.FirstOffset, l.LastOffset))

@@ -53,13 +53,13 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		return exitInterrupted
 	case errors.As(err, new(usageError)):
-		fmt.Fprintf(stderr, "cpnode: %v\nSee: %s --help\n", err, asTyped(cmd.CommandPath()))
+		fmt.Fprintf(stderr, "cpnode: %s\nSee: %s --help\n", printableLines(err.Error()), asTyped(cmd.CommandPath()))
 		return exitUsage
 	case errors.Is(err, &ops.Error{Code: ops.Unauthenticated}):
-		fmt.Fprintf(stderr, "cpnode: %v (--user, --token-file, --cert-file; on a node's machine --data-dir)\n", err)
+		fmt.Fprintf(stderr, "cpnode: %v (--user, --token-file, --cert-file; on a node's machine --data-dir)\n", printableLines(err.Error()))
 		return exitFailed
 	default:
-		fmt.Fprintf(stderr, "cpnode: %v\n", explainNoAnswer(err))
+		fmt.Fprintf(stderr, "cpnode: %s\n", printableLines(explainNoAnswer(err).Error()))
 		return exitFailed
 	}
 }

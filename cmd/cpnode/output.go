@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/mattn/go-isatty"
@@ -59,20 +62,53 @@ func indented(w io.Writer) *json.Encoder {
 	return e
 }
 
-// printer writes for people, and keeps the first error.
+// printer writes for people, and keeps the first error. Clients choose names, keys and config values, so it
+// escapes whatever a terminal would act on. Only the format of linef can break a line.
 type printer struct {
 	w    io.Writer
 	err  error
 	rows [][]string // of the next table
 }
 
-func (p *printer) line(text string) {
+func (p *printer) line(text string) { p.linef("%s", text) }
+
+func (p *printer) linef(format string, args ...any) {
+	safe := make([]any, len(args))
+	for i, arg := range args {
+		safe[i] = escaped{arg}
+	}
 	if p.err == nil {
-		_, p.err = fmt.Fprintln(p.w, text)
+		_, p.err = fmt.Fprintf(p.w, format+"\n", safe...)
 	}
 }
 
-func (p *printer) linef(format string, args ...any) { p.line(fmt.Sprintf(format, args...)) }
+// escaped formats an argument as fmt would, and makes the result printable.
+type escaped struct{ value any }
+
+// Format implements fmt.Formatter.
+func (e escaped) Format(f fmt.State, verb rune) {
+	fmt.Fprint(f, printable(fmt.Sprintf(fmt.FormatString(f, verb), e.value)))
+}
+
+// printable has Go's escapes in place of control characters, invisible ones, and bytes that are not UTF-8.
+func printable(text string) string {
+	var out strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if unicode.IsGraphic(r) && (r != utf8.RuneError || size > 1) {
+			out.WriteString(text[:size])
+		} else {
+			out.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
+		}
+		text = text[size:]
+	}
+	return out.String()
+}
+
+// printableLines is printable for a message that has several lines.
+func printableLines(text string) string {
+	return strings.Join(nameEach(strings.Split(text, "\n"), printable), "\n")
+}
 
 // row adds a row to the next table.
 func (p *printer) row(cells ...any) { p.rows = append(p.rows, texts(cells)) }
@@ -88,7 +124,7 @@ func (p *printer) table(header ...string) {
 	}
 	t := tabwriter.NewWriter(p.w, 0, 0, 2, ' ', 0)
 	for _, row := range append([][]string{header}, p.rows...) {
-		fmt.Fprintln(t, strings.TrimRight(strings.Join(row, "\t"), "\t"))
+		fmt.Fprintln(t, strings.TrimRight(strings.Join(nameEach(row, printable), "\t"), "\t"))
 	}
 	p.rows, p.err = nil, t.Flush()
 }

@@ -88,7 +88,10 @@ func (o *restoredObjects) print(p *printer) {
 	case !o.Checked:
 		p.linef("objects: %d needed, NOT CHECKED: %s", o.Needed, o.Problem)
 	default:
-		p.linef("objects: %d needed, %d MISSING or of another size, such as:\n  %s", o.Needed, o.Missing, strings.Join(o.MissingKeys, "\n  "))
+		p.linef("objects: %d needed, %d MISSING or of another size, such as:", o.Needed, o.Missing)
+		for _, key := range o.MissingKeys {
+			p.line("  " + key)
+		}
 	}
 	if o.Missing == o.Needed {
 		p.line("None is there: is it the right store?")

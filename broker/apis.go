@@ -41,6 +41,12 @@ func init() {
 	answered(0, 1, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).incrementalAlterConfigs)
 	answered(0, 2, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).alterConfigs)
 	answered(0, 2, needs{noRight: true}, (*Broker).describeCluster)
+	answered(1, 4, needs{cluster: access.Describe}, (*Broker).describeLogDirs)
+	answered(0, 0, needs{topic: access.Read}, (*Broker).describeProducers)
+	answered(0, 0, needs{topic: access.Describe}, (*Broker).describeTopicPartitions)
+	serve(2, 10, needs{group: access.Read, topic: access.Read}, (*Broker).offsetCommit)
+	answered(1, 10, needs{group: access.Describe, topic: access.Describe}, (*Broker).offsetFetch)
+	answered(0, 0, needs{group: access.Delete, topic: access.Read}, (*Broker).offsetDelete)
 }
 
 // serve enters a handler whose answer may come later than its return.

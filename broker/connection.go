@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/internal/door"
 )
 
@@ -236,6 +237,7 @@ type call struct {
 	kmsg.Request
 	clientID string
 	conn     *connection
+	lookup   cluster.Lookup
 
 	guard     *access.Guard // nil: it may do everything
 	user      *access.Identity

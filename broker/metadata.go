@@ -28,12 +28,24 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 			response.Topics = append(response.Topics, topicMetadata(leaders, &info))
 		}
 	}
+	r.Topics = distinct(r.Topics, topicNamed)
 	// Clients before version 4 cannot say that they only look, and make no topics by that.
 	for i := range r.Topics {
 		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], r.AllowAutoTopicCreation, leaders))
 	}
 	c.addOperations(r, response)
 	return response
+}
+
+// topicNamed is what identifies a topic in a request: its name or else its id.
+func topicNamed(t *kmsg.MetadataRequestTopic) (key struct {
+	name string
+	id   store.TopicID
+}) {
+	if key.name = text(t.Topic); key.name == "" {
+		key.id = t.TopicID
+	}
+	return key
 }
 
 // addOperations says what the client may do, if it asks.

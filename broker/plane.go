@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
@@ -47,4 +48,12 @@ var _ InlinePlane = (*api.Embedded)(nil)
 func (b *Broker) readsInline() bool {
 	plane, ok := b.plane.(InlinePlane)
 	return ok && plane.FeatureLevel() >= ops.InlineLevel
+}
+
+// planeLimits are what the control plane accepts in one request.
+func (b *Broker) planeLimits() ops.Limits {
+	if plane, ok := b.plane.(interface{ Settings() ops.Settings }); ok {
+		return cmp.Or(plane.Settings().Limits, ops.DefaultLimits())
+	}
+	return ops.DefaultLimits()
 }

@@ -16,7 +16,7 @@ func (b *Broker) topic(ctx context.Context, c *call, name string, id store.Topic
 	if name != "" && !c.mayTopic(name) {
 		return nil, kerr.TopicAuthorizationFailed
 	}
-	t, err := b.topics.Find(ctx, name, id, partition)
+	t, err := c.lookup.Find(ctx, b.topics, name, id, partition)
 	if name == "" && t != nil && !c.mayTopic(t.TopicName) {
 		return nil, kerr.TopicAuthorizationFailed
 	}
@@ -37,4 +37,9 @@ func (b *Broker) partition(ctx context.Context, c *call, name string, id store.T
 		return nil, kerr.UnknownTopicOrPartition.Code
 	}
 	return t, 0
+}
+
+// currentTopic is a linearizable look-up, for requests that change a topic or show its config. It checks no permission.
+func (b *Broker) currentTopic(ctx context.Context, c *call, name string, id store.TopicID) (*ops.TopicInfo, error) {
+	return c.lookup.Current(ctx, b.topics, name, id)
 }

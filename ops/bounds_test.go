@@ -20,7 +20,7 @@ func TestConfigValuesHaveOneForm(t *testing.T) {
 	}
 	for _, c := range [][2]string{
 		{"retention.ms", "+5"}, {"retention.ms", "05"}, {"retention.bytes", strings.Repeat("0", 1000) + "1"}, {"retention.ms", "-0"},
-		{"cleanup.policy", "delete,delete"}, {"cleanup.policy", strings.Repeat("delete,", 1000) + "delete"}, {"cleanup.policy", ""},
+		{"cleanup.policy", "delete,delete"}, {"cleanup.policy", strings.Repeat("delete,", 1000) + "delete"}, {"cleanup.policy", ","},
 	} {
 		require.Equal(t, ops.InvalidRequest, create(c[0], c[1]), "%s=%.40s", c[0], c[1])
 	}

@@ -24,7 +24,7 @@ type OffsetCommit struct {
 type CommittedOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
-	Offset      int64         `json:"offset" min:"0" doc:"Of the next record to read."`
+	Offset      int64         `json:"offset" doc:"Of the next record to read. From feature level 7 on it may be negative, as in Kafka."`
 	LeaderEpoch int32         `json:"leader_epoch" default:"-1" min:"-1"`
 	Metadata    string        `json:"metadata" default:"" maxlen:"4096"`
 }
@@ -60,7 +60,7 @@ func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 // Begin logs entries of s.ItemRows offsets, of one group or of many: one, unless many came.
 func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 	items, of := offsetParts(r.Commits, s.ItemRows)
-	return &together[OffsetCommit, *CommittedOffsets]{
+	return gate(&together[OffsetCommit, *CommittedOffsets]{
 		items: items, budget: s.ItemRows, weigh: (*OffsetCommit).weight,
 		decide:  writesOffsets,
 		command: func(items []OffsetCommit) Command { return &commitOffsets{items} },
@@ -75,7 +75,19 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 			}
 			return answer
 		},
+	}, KafkaLevel, r.negativeOffset())
+}
+
+// negativeOffset is the path of the first one; empty if there is none.
+func (r *CommitOffsetsRequest) negativeOffset() string {
+	for i := range r.Commits {
+		for j := range r.Commits[i].Offsets {
+			if r.Commits[i].Offsets[j].Offset < 0 {
+				return fmt.Sprintf("commits[%d].offsets[%d].offset below 0", i, j)
+			}
+		}
 	}
+	return ""
 }
 
 // offsetParts parts commits that are too large for an entry. The result also says which commit

@@ -21,6 +21,7 @@ type CreateTopic struct {
 	FirstPartition int32             `json:"first_partition" default:"0" min:"0"`
 	NumPartitions  int32             `json:"num_partitions" min:"0" doc:"Partitions that the topic is to have; existing ones stay as they are."`
 	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others stay as they are."`
+	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys that go back to their defaults. Feature level 7."`
 }
 
 // CreateTopicsResponse answers each topic in the order of the request.
@@ -52,19 +53,39 @@ func (r *CreateTopicsRequest) Validate(lim Limits) error {
 		if err := checkConfig(fmt.Sprintf("topics[%d].config", i), r.Topics[i].Config); err != nil {
 			return err
 		}
+		if err := checkUnset(fmt.Sprintf("topics[%d].unset", i), r.Topics[i].Unset, r.Topics[i].Config); err != nil {
+			return err
+		}
 	}
 	return atMost("topics", len(r.Topics), lim.Items)
 }
 
 // Begin logs one entry a topic, all or nothing.
 func (r *CreateTopicsRequest) Begin(s Settings) Steps {
-	return &inTurn[CreateTopic, CreatedTopic]{
+	return gate(&inTurn[CreateTopic, CreatedTopic]{
 		items: r.Topics,
 		begin: func(t *CreateTopic) Steps {
-			return &once[CreatedTopic]{command: &createTopic{topic: *t, maxPartitions: int64(s.Limits.Partitions)}}
+			command := &createTopic{topic: *t, maxPartitions: int64(s.Limits.Partitions)}
+			if len(t.Unset) == 0 {
+				command.topic.Unset = nil // so that it is not logged: earlier releases do not know the field
+			}
+			return &once[CreatedTopic]{command: command}
 		},
 		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
+	}, KafkaLevel, r.laterField())
+}
+
+// laterField is the path of the first field that needs KafkaLevel; empty if there is none.
+func (r *CreateTopicsRequest) laterField() string {
+	for i := range r.Topics {
+		if len(r.Topics[i].Unset) > 0 {
+			return fmt.Sprintf("topics[%d].unset", i)
+		}
+		if key := laterConfig(r.Topics[i].Config); key != "" {
+			return fmt.Sprintf("topics[%d].%s", i, key)
+		}
 	}
+	return ""
 }
 
 // createTopic is the logged command.
@@ -75,7 +96,10 @@ type createTopic struct {
 
 func (*createTopic) Op() string { return "create-topics" }
 
-func (c *createTopic) fields() []any { return append(membersOf(&c.topic), &c.maxPartitions) }
+func (c *createTopic) fields() []any {
+	t := &c.topic
+	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset}}
+}
 
 // Apply creates the partitions that are missing, at most maxPartitions.
 func (c *createTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
@@ -98,7 +122,7 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 		return change[CreatedTopic]{}, err
 	}
 	answer := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
-	config, configured := mergedConfig(t.Config, c.topic.Config)
+	config, configured := mergedConfig(t.Config, c.topic.Config, c.topic.Unset...)
 	if len(missing) == 0 && (!known || !configured) {
 		return change[CreatedTopic]{answer: answer}, nil
 	}
@@ -140,15 +164,18 @@ func (c *createTopic) missing(tx *store.ReadTx) ([]int32, error) {
 	return missing, err
 }
 
-// mergedConfig is a topic's config with the given keys set, and whether that
+// mergedConfig is a topic's config with the given keys set and others unset, and whether that
 // changes it. The config of a row is never changed in place.
-func mergedConfig(old, given map[string]string) (merged map[string]string, changed bool) {
-	if len(given) == 0 {
+func mergedConfig(old, given map[string]string, unset ...string) (merged map[string]string, changed bool) {
+	if len(given)+len(unset) == 0 {
 		return old, false
 	}
 	merged = make(map[string]string, len(old)+len(given))
 	maps.Copy(merged, old)
 	maps.Copy(merged, given)
+	for _, key := range unset {
+		delete(merged, key)
+	}
 	return merged, !maps.Equal(merged, old)
 }
 

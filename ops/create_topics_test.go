@@ -43,3 +43,29 @@ func TestCreateTopicsInTurn(t *testing.T) {
 		`{"topics": [{"topic_id": "@a", "topic_name": "a", "num_partitions": 1}, {"topic_id": "@b", "topic_name": "a", "num_partitions": 1}, {"topic_id": "@c", "topic_name": "c", "num_partitions": 1}]}`,
 		`{"topics": [{"topic_id": "@a", "error": "NONE", "partitions_created": 1}, {"topic_id": "@b", "error": "TOPIC_ALREADY_EXISTS", "partitions_created": -1, "message": "the name is that of topic @a"}, {"topic_id": "@c", "error": "NONE", "partitions_created": 1}]}`, 2})
 }
+
+func TestConfigKeysAreUnset(t *testing.T) {
+	change := func(fields, want string, entries int) step {
+		return step{"create-topics", `{"topics": [{"topic_id": "@a", "topic_name": "a", "num_partitions": 1, ` + fields + `}]}`, want, entries}
+	}
+	n := newNode(t, ops.DefaultSettings())
+	n.level(ops.KafkaLevel - 1)
+	now := n.play(startMs,
+		change(`"config": {"retention.ms": "5", "segment.ms": "7"}, "unset": []`, "", 1),
+		change(`"unset": ["retention.ms"]`, "UNSUPPORTED_FEATURE_LEVEL", 0),
+		change(`"config": {"cleanup.policy": ""}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
+		change(`"config": {"remote.copy.lag.ms": "1"}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
+		step{"commit-offsets", `{"commits": [{"group_id": "g", "group_epoch": 1, "sequence": 1, "offsets": [{"topic_id": "@a", "partition": 0, "offset": -2}]}]}`,
+			"UNSUPPORTED_FEATURE_LEVEL", 0},
+	)
+	n.level(ops.KafkaLevel)
+	n.play(now,
+		change(`"config": {"cleanup.policy": ""}, "unset": ["retention.ms"]`, "", 1),
+		change(`"unset": ["retention.ms"]`, "", 0),
+		change(`"unset": ["retention.hours"]`, "INVALID_REQUEST", 0),
+		change(`"unset": ["diskless.enable"]`, "INVALID_REQUEST", 0),
+		change(`"config": {"segment.ms": "1"}, "unset": ["segment.ms"]`, "INVALID_REQUEST", 0),
+		step{"list-topics", `{}`, `{"next": "", "topics": [{"topic_id": "@a", "topic_name": "a", "origin": "diskless", "partitions": 1, "deleted_at": -1,
+			"config": {"cleanup.policy": "", "segment.ms": "7"}}]}`, 0},
+	)
+}

@@ -112,6 +112,16 @@ func TestEntryOfABeginningProducer(t *testing.T) {
 	require.Equal(t, cmd.request, e.Command.(*commitFile).request)
 }
 
+// So it is with config keys that are unset, below KafkaLevel.
+func TestEntryOfUnsetConfig(t *testing.T) {
+	cmd := &createTopic{topic: CreateTopic{TopicID: idA, TopicName: "a", Config: map[string]string{"retention.bytes": "1"}, Unset: []string{"retention.ms"}}, maxPartitions: 9}
+	data, err := Encode(cmd, 1)
+	require.NoError(t, err)
+	e, err := Decode(data)
+	require.NoError(t, err)
+	require.Equal(t, cmd, e.Command)
+}
+
 // So it is with retention that keeps at least a size, below RetentionLevel.
 func TestEntryOfRetentionThatKeepsAtLeast(t *testing.T) {
 	cmd := &retainLog{bytes: 1000, ms: -1, maxBatches: 20}

@@ -14,7 +14,8 @@ import (
 // level 4 consumer groups, the brokers that nodes are, and batches that are merged;
 // level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
 // level 6 commits that bring their bytes along;
-// level 7 retention that keeps at least a size, and spares a switched log's classic prefix.
+// level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
+// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4.
 const FeatureLevel = 7
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -45,6 +46,10 @@ const InlineLevel = 6
 // leaves a switched log alone while its classic prefix is there.
 const RetentionLevel = 7
 
+// KafkaLevel is the level from which on a committed offset may be negative, a group's state may be compressed, and a
+// topic's config keys can be unset and include those of Kafka 4.4.
+const KafkaLevel = 7
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {
@@ -60,4 +65,26 @@ func needsLevel(tx *store.ReadTx, needed uint64, field string, used bool) error 
 		return nil
 	}
 	return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, needed, tx.Meta().FeatureLevel)
+}
+
+// gated is the Steps of a request that uses a field, or a value of one, which needs a feature level.
+type gated struct {
+	Steps
+	level uint64
+	field string
+}
+
+// gate returns steps as they are if field is empty.
+func gate(steps Steps, level uint64, field string) Steps {
+	if field == "" {
+		return steps
+	}
+	return &gated{steps, level, field}
+}
+
+func (s *gated) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if err := needsLevel(tx, s.level, s.field, true); err != nil {
+		return nil, err
+	}
+	return s.Steps.Next(tx, nowMs)
 }

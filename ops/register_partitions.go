@@ -47,7 +47,7 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 
 // Begin logs one entry, all or nothing.
 func (r *RegisterPartitionsRequest) Begin(s Settings) Steps {
-	return &once[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
+	return gate(&once[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}, KafkaLevel, laterConfig(r.Config))
 }
 
 // registerPartitions is the logged command.

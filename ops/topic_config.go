@@ -79,7 +79,7 @@ func CleanTopicConfig(written map[string]string) map[string]string {
 const longest = "9223372036854775807"
 
 var configKeys = map[string]TopicConfigKey{
-	"cleanup.policy":       {ListConfig, "delete", isCleanupPolicy, "must be delete, compact or both, separated by a comma", false},
+	"cleanup.policy":       {ListConfig, "delete", isCleanupPolicy, "must be delete, compact or both, separated by a comma, or empty", false},
 	"retention.ms":         {LongConfig, "-1", isRetention, "must be an integer >= -1", false},
 	"retention.bytes":      {LongConfig, "-1", isRetention, "must be an integer >= -1", false},
 	keyDisklessEnable:      truth("false"),
@@ -92,6 +92,7 @@ var configKeys = map[string]TopicConfigKey{
 	"compression.type":                        oneOf("producer", "producer", "uncompressed", "none", "gzip", "snappy", "lz4", "zstd"),
 	"compression.zstd.level":                  whole(IntConfig, "3", -131072, 22),
 	"delete.retention.ms":                     whole(LongConfig, "86400000", 0, 0),
+	"errors.deadletterqueue.group.enable":     truth("false"),
 	"file.delete.delay.ms":                    whole(LongConfig, "60000", 0, 0),
 	"flush.messages":                          whole(LongConfig, longest, 1, 0),
 	"flush.ms":                                whole(LongConfig, longest, 0, 0),
@@ -101,6 +102,7 @@ var configKeys = map[string]TopicConfigKey{
 	"local.retention.bytes":                   whole(LongConfig, "-2", -2, 0),
 	"local.retention.ms":                      whole(LongConfig, "-2", -2, 0),
 	"max.compaction.lag.ms":                   whole(LongConfig, longest, 1, 0),
+	"max.decompressed.message.bytes":          whole(IntConfig, "2147483639", 1, 2147483639),
 	"max.message.bytes":                       whole(IntConfig, "1048588", 0, 0),
 	"message.timestamp.after.max.ms":          whole(LongConfig, "3600000", 0, 0),
 	"message.timestamp.before.max.ms":         whole(LongConfig, longest, 0, 0),
@@ -109,6 +111,8 @@ var configKeys = map[string]TopicConfigKey{
 	"min.compaction.lag.ms":                   whole(LongConfig, "0", 0, 0),
 	"min.insync.replicas":                     whole(IntConfig, "1", 1, 0),
 	"preallocate":                             truth("false"),
+	"remote.copy.lag.bytes":                   whole(LongConfig, "-1", -1, 0),
+	"remote.copy.lag.ms":                      whole(LongConfig, "0", -1, 0),
 	"remote.log.copy.disable":                 truth("false"),
 	"remote.log.delete.on.disable":            truth("false"),
 	"segment.bytes":                           whole(IntConfig, "1073741824", 14, 0),
@@ -153,7 +157,7 @@ func isRetention(v string) bool {
 }
 
 func isCleanupPolicy(v string) bool {
-	return slices.Contains([]string{"delete", "compact", "delete,compact", "compact,delete"}, v)
+	return slices.Contains([]string{"", "delete", "compact", "delete,compact", "compact,delete"}, v)
 }
 
 // fixedConfig are the keys that do not change once a topic exists.
@@ -178,4 +182,37 @@ func checkConfig(field string, config map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// checkUnset is the 400 for the first key that cannot be unset.
+func checkUnset(field string, unset []string, set map[string]string) error {
+	for i, k := range unset {
+		path := field + "[" + strconv.Itoa(i) + "]"
+		_, known := configKeys[k]
+		switch _, both := set[k]; {
+		case !known:
+			return invalid(path, "unknown config key")
+		case slices.Contains(fixedConfig, k):
+			return invalid(path, "%s of an existing topic does not change", k)
+		case both:
+			return invalid(path, "%s is set too", k)
+		}
+	}
+	return atMost(field, len(unset), len(configKeys))
+}
+
+// laterKeys came with KafkaLevel.
+var laterKeys = []string{"errors.deadletterqueue.group.enable", "max.decompressed.message.bytes", "remote.copy.lag.bytes", "remote.copy.lag.ms"}
+
+// laterConfig is the path of the first setting that needs KafkaLevel; empty if there is none.
+func laterConfig(config map[string]string) string {
+	if policy, set := config["cleanup.policy"]; set && policy == "" {
+		return `config["cleanup.policy"] without a value`
+	}
+	for _, k := range laterKeys {
+		if _, set := config[k]; set {
+			return "config[" + strconv.Quote(k) + "]"
+		}
+	}
+	return ""
 }

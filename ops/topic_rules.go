@@ -14,6 +14,14 @@ func legalName(name string) bool {
 	return name != "" && name != "." && name != ".." && len(name) <= maxTopicName && strings.Trim(name, letters) == ""
 }
 
+// CheckTopicName says why no topic can have a name; nil if one can.
+func CheckTopicName(name string) *Error {
+	if legalName(name) {
+		return nil
+	}
+	return Errorf(InvalidRequest, "the name must be 1 to %d letters, digits, '.', '_' and '-', and not . or ..", maxTopicName)
+}
+
 // checkNewTopic says why a topic id that has no row cannot appear under a name, nil
 // when it can.
 func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (refused *Error, err error) {
@@ -21,7 +29,7 @@ func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (refused *Er
 	case id.IsZero():
 		return Errorf(InvalidRequest, "the zero UUID is not a topic"), nil
 	case !legalName(name):
-		return Errorf(InvalidRequest, "the name must be 1 to %d letters, digits, '.', '_' and '-', and not . or ..", maxTopicName), nil
+		return CheckTopicName(name), nil
 	}
 	other, taken, err := tx.TopicByName(name)
 	if err != nil || !taken {

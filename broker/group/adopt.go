@@ -56,7 +56,7 @@ const listedAtOnce = 1000
 
 // eachPage calls do with all groups that there are, many at a time. do may change the page.
 func (c *Coordinator) eachPage(ctx context.Context, do func([]ops.GroupInfo) error) error {
-	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: listedAtOnce}
+	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: int64(min(listedAtOnce, c.limits.Items))}
 	for {
 		page, err := c.plane.ListGroups(ctx, request)
 		if err != nil {

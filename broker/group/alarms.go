@@ -112,7 +112,7 @@ func (g *group) next() time.Time {
 	for _, until := range g.pending {
 		next = earliest(next, until)
 	}
-	for _, at := range []time.Time{g.joinBy, g.syncBy} {
+	for _, at := range []time.Time{g.joinBy, g.syncBy, g.silenceDue} {
 		if !at.IsZero() {
 			next = earliest(next, at)
 		}
@@ -149,6 +149,9 @@ func (g *group) expire(now time.Time) {
 	}
 	if due(g.syncBy, now) {
 		g.syncTimedOut()
+	}
+	if due(g.silenceDue, now) {
+		g.storeSilence(now)
 	}
 	if g.phase == empty && len(g.pending) == 0 && !g.used.Add(idle).After(now) {
 		g.rest(now)

@@ -131,11 +131,12 @@ func (g *group) commit(w *commit) {
 		return
 	}
 	var p *part
+	negative := levelOf(t.plane) >= ops.KafkaLevel
 	for i, o := range w.Offsets {
-		if w.each[i] = checkOffset(&o); w.each[i] != 0 {
+		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
 			continue
 		}
-		if p == nil || p.bytes > maxPartBytes {
+		if p == nil || p.bytes > maxPartBytes || len(p.at) >= min(t.limits.Items, t.limits.AnswerRows) {
 			p = g.newPart(w)
 		}
 		p.at, p.request.Offsets = append(p.at, i), append(p.request.Offsets, o)
@@ -156,11 +157,14 @@ func (g *group) commit(w *commit) {
 	*last = now
 }
 
-func checkOffset(o *ops.CommittedOffset) int16 {
+// checkOffset makes an offset one that the control plane accepts, or refuses it: it will share a request with
+// the commits of other groups.
+func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
+	o.Metadata, o.LeaderEpoch = validText(o.Metadata), max(o.LeaderEpoch, -1)
 	switch {
 	case len(o.Metadata) > maxMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
-	case o.Offset < 0 || o.Partition < 0 || o.LeaderEpoch < -1:
+	case o.Offset < 0 && !negative || o.Partition < 0:
 		return kerr.InvalidRequest.Code
 	}
 	return 0
@@ -240,7 +244,7 @@ func (t *term) commitAll() {
 func (t *term) nextCommits() []*part {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c, size := &t.commits, 0
+	c, size, offsets := &t.commits, 0, 0
 	c.under, c.sent = nil, t.now()
 	select {
 	case <-c.hurry: // whoever asked for it is served now
@@ -248,7 +252,8 @@ func (t *term) nextCommits() []*part {
 	}
 	for len(c.queue) > 0 {
 		p := c.queue[0]
-		if len(c.under) > 0 && (p.after != nil || size+p.bytes > maxSentBytes) {
+		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) || offsets+len(p.at) > t.limits.AnswerRows || len(c.under) >= t.limits.Items
+		if len(c.under) > 0 && (p.after != nil || full) {
 			break
 		}
 		c.queue = c.queue[1:]
@@ -260,7 +265,7 @@ func (t *term) nextCommits() []*part {
 			p.of.finish(kerr.NotCoordinator.Code)
 		default:
 			c.under = append(c.under, p)
-			size += p.bytes
+			size, offsets = size+p.bytes, offsets+len(p.at)
 		}
 	}
 	if len(c.queue) > 0 {

@@ -125,7 +125,7 @@ func TestCommitOffsets(t *testing.T) {
 	}
 	code, each := h.Commit(Commit{Group: "g", Generation: -1, Offsets: offsets})()
 	require.Zero(t, code)
-	require.Equal(t, []int16{0, kerr.InvalidRequest.Code, kerr.UnknownTopicOrPartition.Code, kerr.OffsetMetadataTooLarge.Code, 0}, each)
+	require.Equal(t, []int16{0, 0, kerr.UnknownTopicOrPartition.Code, kerr.OffsetMetadataTooLarge.Code, 0}, each)
 	require.EqualValues(t, 1, h.plane.offset("g", 4))
 
 	code, each = h.Commit(Commit{Group: "g", Generation: -1})()

@@ -34,7 +34,7 @@ type Config struct {
 	MinSessionTimeout, MaxSessionTimeout time.Duration
 	// InitialRebalanceDelay is how long the first member of a group waits for others.
 	InitialRebalanceDelay time.Duration
-	// MaxMembers bounds a group. Its stored state has a bound too (maxStateBytes).
+	// MaxMembers bounds a group. Its members' metadata has a bound too (maxGroupBytes).
 	MaxMembers int
 
 	// Clock is what time-outs are measured by; nil is the real one.
@@ -63,6 +63,7 @@ func (c *Config) Validate() error {
 type Coordinator struct {
 	plane   Plane
 	config  Config
+	limits  ops.Limits
 	metrics *metrics
 	// gatherFor is how long commits of offsets wait for each other.
 	gatherFor time.Duration
@@ -90,6 +91,7 @@ type term struct {
 	groups   map[string]*group
 	alarms   alarms
 	members  uint64   // that ever joined, to tell the older of two
+	bytes    int      // of the members of all groups
 	unloaded []*group // and nobody asks for them yet
 	loading  bool
 	commits  commits
@@ -103,7 +105,7 @@ func New(plane Plane, config Config) *Coordinator {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	c := &Coordinator{plane: plane, config: config, gatherFor: gatherFor}
+	c := &Coordinator{plane: plane, config: config, limits: limitsOf(plane), gatherFor: gatherFor}
 	c.metrics = newMetrics(c, config.Registerer)
 	return c
 }
@@ -165,15 +167,12 @@ func (c *Coordinator) current() *term {
 	return c.term
 }
 
-// maxGroupID is how long a group's id may be, in bytes.
-const maxGroupID = 1024
-
 // enter calls do with a group, under the lock, once it is loaded. If this broker can do nothing
 // for the group, do gets an error code instead.
 func (c *Coordinator) enter(id string, do func(g *group, code int16)) {
 	t := c.current()
 	switch {
-	case len(id) > maxGroupID:
+	case !ValidID(id):
 		do(nil, kerr.InvalidGroupID.Code)
 	case t == nil:
 		do(nil, kerr.NotCoordinator.Code)
@@ -214,6 +213,15 @@ func (t *term) now() time.Time { return t.config.Clock.Now() }
 // client look for the one that does.
 func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
 	return ask(ctx, c, id, func(code int16) int16 { return code }, func(_ *group, answer chan int16) { answer <- 0 })
+}
+
+// CoordinatesEach is Coordinates for many groups, which are loaded together.
+func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16 {
+	codes := make([]int16, len(ids))
+	for i, s := range c.visit(ctx, ids, func(_ *group, tell func(seen)) { tell(seen{}) }) {
+		codes[i] = s.code
+	}
+	return codes
 }
 
 // ask enters a group, and waits for the one answer that do gives, at once or later.

@@ -53,7 +53,8 @@ type group struct {
 	pending      map[string]time.Time // ids that were given to those who must join with one, until when
 	supported    map[string]int       // members by protocol
 	joined       int                  // members whose JoinGroup is parked
-	bytes        int                  // of the members in the stored state
+	bytes        int                  // of the members with their metadata
+	outlineBytes int                  // of the members without it
 
 	initial      bool // the rebalance under way is the first of an empty group
 	newcomer     bool // somebody joined since its delay was last extended
@@ -62,6 +63,9 @@ type group struct {
 	syncBy       time.Time // when those who have not synced are dropped
 	assigned     bool      // the leader has shared out
 	reserving    bool      // more generations are asked for
+
+	silenceDue    time.Time // when storeSilence is called next; zero: all members were heard
+	silenceStored bool      // the stored state has a silent member
 
 	storing storing
 	alarm   alarm
@@ -77,13 +81,15 @@ type member struct {
 	rebalance time.Duration
 	protocols []protocol // the one that it likes best first
 
-	assignment []byte
-	deadline   time.Time // of its session
-	committed  time.Time // when it last did
-	isNew      bool      // it does not know its id before its first JoinGroup is answered
-	synced     bool
-	join       chan *kmsg.JoinGroupResponse // parked
-	sync       chan *kmsg.SyncGroupResponse // parked
+	assignment  []byte
+	deadline    time.Time // of its session
+	committed   time.Time // when it last did
+	isNew       bool      // it does not know its id before its first JoinGroup is answered
+	synced      bool
+	outlined    bool                         // it was restored without its metadata, and has not joined since
+	silentSince time.Time                    // zero once this coordinator has heard from it
+	join        chan *kmsg.JoinGroupResponse // parked
+	sync        chan *kmsg.SyncGroupResponse // parked
 }
 
 // protocol is an assignment strategy that a member supports, with the member's metadata for it.
@@ -101,6 +107,9 @@ func (g *group) log() *slog.Logger { return g.term.config.Logger.With("group", g
 
 // drop forgets the group, and answers all that is parked.
 func (g *group) drop(code int16) {
+	if !g.gone {
+		g.term.bytes -= g.bytes
+	}
 	g.gone = true
 	delete(g.term.groups, g.id)
 	g.term.alarms.remove(g)
@@ -140,7 +149,8 @@ func (g *group) put(m *member) {
 
 // count adds a member to the sums, or takes it away before it changes.
 func (g *group) count(m *member, by int) {
-	g.bytes += by * m.size()
+	size, outline := m.size()
+	g.bytes, g.outlineBytes, g.term.bytes = g.bytes+by*size, g.outlineBytes+by*outline, g.term.bytes+by*size
 	for _, p := range m.protocols {
 		if g.supported[p.Name] += by; g.supported[p.Name] == 0 {
 			delete(g.supported, p.Name)
@@ -162,16 +172,17 @@ func (g *group) remove(m *member) {
 	}
 }
 
-// size is about how many bytes a member takes in the stored state, without its assignment.
-func (m *member) size() int {
-	n := 48 + len(m.id) + len(m.client.ID) + len(m.client.Host)
+// size is about how many bytes a member takes in the stored state without its assignment, and in its outline.
+func (m *member) size() (whole, outline int) {
+	outline = 48 + len(m.id) + len(m.client.ID) + len(m.client.Host)
 	if m.instance != nil {
-		n += len(*m.instance)
+		outline += len(*m.instance)
 	}
 	for _, p := range m.protocols {
-		n += 8 + len(p.Name) + len(p.Metadata)
+		outline += 8 + len(p.Name)
+		whole += len(p.Metadata)
 	}
-	return n
+	return whole + outline, outline
 }
 
 // sorted are the members, the one that has been there longest first.
@@ -235,6 +246,6 @@ func (g *group) rebalanceTimeout() (longest time.Duration) {
 
 // alive gives a member a whole session time-out from now on.
 func (g *group) alive(m *member) {
-	m.deadline = g.term.now().Add(m.session)
+	m.deadline, m.silentSince = g.term.now().Add(m.session), time.Time{}
 	g.by(m.deadline)
 }

@@ -255,14 +255,14 @@ func TestFullGroup(t *testing.T) {
 
 	h = newCluster(t)
 	a, b = h.consumer(), h.consumer()
-	a.metadata = strings.Repeat("m", maxMembersBytes/2)
+	a.metadata = strings.Repeat("m", maxGroupBytes/2)
 	h.gather(a)
 	b.metadata = a.metadata
 	require.Equal(t, kerr.GroupMaxSizeReached.Code, receive(t, b.join()).ErrorCode)
 	require.NoError(t, a.beat())
 	a.joined(a.join())
 	s := a.syncRequest()
-	s.GroupAssignment[0].MemberAssignment = make([]byte, maxStateBytes*3/4)
+	s.GroupAssignment[0].MemberAssignment = make([]byte, maxGroupBytes+1)
 	require.Equal(t, kerr.UnknownServerError.Code, h.Sync(t.Context(), s).ErrorCode)
 	require.Equal(t, kerr.RebalanceInProgress, a.beat())
 }

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,8 +32,11 @@ func (c *Coordinator) Join(ctx context.Context, client Client, r *kmsg.JoinGroup
 		return refused(code)
 	}
 	var protocols []protocol
-	for _, p := range r.Protocols { // copied: the request's bytes are not kept
-		protocols = append(protocols, protocol{p.Name, bytes.Clone(p.Metadata)})
+	for _, p := range r.Protocols {
+		// A name that counted twice would look like the support of another member.
+		if !slices.ContainsFunc(protocols, func(known protocol) bool { return known.Name == p.Name }) {
+			protocols = append(protocols, protocol{p.Name, bytes.Clone(p.Metadata)}) // the request's bytes are not kept
+		}
 	}
 	return ask(ctx, c, r.Group, refused, func(g *group, answer chan *kmsg.JoinGroupResponse) { g.join(&joining{r, client, protocols, answer}) })
 }
@@ -43,7 +49,7 @@ func (c *Coordinator) checkJoin(r *kmsg.JoinGroupRequest) int16 {
 		return kerr.InvalidGroupID.Code
 	case session < c.config.MinSessionTimeout || session > c.config.MaxSessionTimeout:
 		return kerr.InvalidSessionTimeout.Code
-	case len(r.ProtocolType) > maxProtocolType:
+	case len(r.ProtocolType) > maxProtocolType || !utf8.ValidString(r.ProtocolType) || len(r.Protocols) > maxProtocols:
 		return kerr.InconsistentGroupProtocol.Code
 	}
 	return 0
@@ -51,6 +57,9 @@ func (c *Coordinator) checkJoin(r *kmsg.JoinGroupRequest) int16 {
 
 // maxProtocolType is how long the control plane lets the type of a group be.
 const maxProtocolType = 256
+
+// maxProtocols is how many assignors a member may offer. Clients offer two or three.
+const maxProtocols = 100
 
 func millis(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
 
@@ -68,6 +77,15 @@ func (j *joining) reason() string {
 	return *j.Reason
 }
 
+// size is that of the member that it would be.
+func (j *joining) size() (whole, outline int) {
+	m := member{id: j.MemberID, instance: j.InstanceID, client: j.client, protocols: j.protocols}
+	if m.id == "" {
+		m.id = newID(j)
+	}
+	return m.size()
+}
+
 func (j *joining) refuse(code int16) { j.answer <- refusedJoin(j.MemberID, code) }
 
 func refusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
@@ -78,7 +96,10 @@ func refusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
 
 func (g *group) join(j *joining) {
 	_, isPending := g.pending[j.MemberID]
-	switch {
+	switch size, _ := j.size(); {
+	case size > smallMemberBytes && g.term.bytes+size > maxTermBytes && g.members[j.MemberID] == nil:
+		g.log().Warn("kafka: a member must wait: the consumer groups of this broker take too much memory", "client", j.client.ID, "limit", maxTermBytes)
+		j.refuse(kerr.CoordinatorLoadInProgress.Code)
 	case !g.fits(j):
 		j.answer <- refusedJoin("", kerr.GroupMaxSizeReached.Code)
 		delete(g.pending, j.MemberID)
@@ -108,7 +129,8 @@ func newID(j *joining) string {
 	if j.InstanceID != nil {
 		of = *j.InstanceID
 	}
-	return of[:min(len(of), maxIDPrefix)] + "-" + rand.Text()
+	// A client that decodes strings could not send back an id that is not UTF-8.
+	return strings.ToValidUTF8(of[:min(len(of), maxIDPrefix)], "") + "-" + rand.Text()
 }
 
 const maxIDPrefix = 255
@@ -119,14 +141,14 @@ func (g *group) fits(j *joining) bool {
 	if j.MemberID == "" && j.InstanceID != nil {
 		m = g.members[g.static[*j.InstanceID]]
 	}
-	joins := member{id: j.MemberID, instance: j.InstanceID, client: j.client, protocols: j.protocols}
-	size := g.bytes + joins.size()
+	size, outline := j.size()
 	if m != nil {
-		size -= m.size()
+		was, wasOutline := m.size()
+		size, outline = size-was, outline-wasOutline
 	}
-	if size > maxMembersBytes {
-		g.log().Warn("kafka: a member is refused: what a consumer group's members say would not fit into one log entry", "member", j.MemberID, "client", j.client.ID,
-			"members", len(g.members), "bytes", size, "limit", maxMembersBytes)
+	if g.bytes+size > maxGroupBytes || g.outlineBytes+outline > g.term.maxStateBytes() {
+		g.log().Warn("kafka: a member is refused: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,
+			"members", len(g.members), "bytes", g.bytes+size, "limit", maxGroupBytes, "name_bytes", g.outlineBytes+outline, "name_limit", g.term.maxStateBytes())
 		return false
 	}
 	if !g.hasPlace(m) {
@@ -196,6 +218,7 @@ func (g *group) rejoin(j *joining) {
 // update takes over what a member says now.
 func (g *group) update(m *member, j *joining) {
 	g.count(m, -1)
+	m.outlined = false
 	m.client, m.session, m.rebalance, m.protocols = j.client, millis(j.SessionTimeoutMillis), j.rebalanceTimeout(), j.protocols
 	g.count(m, 1)
 	if !m.isNew {

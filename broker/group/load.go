@@ -1,13 +1,16 @@
 package group
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/split"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // loadedAtOnce is how many groups one request loads, for a broker that takes over many.
-const loadedAtOnce = 32
+const loadedAtOnce = 500
 
 // load reads a group from the control plane, in the background.
 func (t *term) load(g *group) {
@@ -26,13 +29,25 @@ func (t *term) loadAll() {
 		if len(batch) == 0 {
 			return
 		}
-		request := &ops.DescribeGroupsRequest{GroupIDs: make([]string, len(batch))}
+		ids := make([]string, len(batch))
 		for i, g := range batch {
-			request.GroupIDs[i] = g.id
+			ids[i] = g.id
 		}
-		answer, err := t.plane.DescribeGroups(t.ctx, request)
-		t.loaded(batch, answer, err)
+		if done, err := t.describeRows(t.ctx, ids, func(i int, row *ops.DescribedGroup) { t.loaded(batch[i], row) }); err != nil {
+			t.notLoaded(batch[done:], err)
+		}
 	}
+}
+
+// describeRows calls do with the row of each group, and returns how many it has read.
+func (c *Coordinator) describeRows(ctx context.Context, ids []string, do func(i int, row *ops.DescribedGroup)) (int, error) {
+	return split.Each(ids, min(loadedAtOnce, c.limits.Items), func(first int, batch []string) error {
+		answer, err := c.plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: batch})
+		for i := 0; err == nil && i < len(batch); i++ {
+			do(first+i, &answer.Groups[i])
+		}
+		return err
+	})
 }
 
 func (t *term) nextUnloaded() []*group {
@@ -45,19 +60,21 @@ func (t *term) nextUnloaded() []*group {
 	return batch
 }
 
-func (t *term) loaded(batch []*group, answer *ops.DescribeGroupsResponse, err error) {
+func (t *term) loaded(g *group, row *ops.DescribedGroup) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err != nil {
-		t.config.Logger.Warn("kafka: consumer groups cannot be loaded for now", "groups", len(batch), "error", err)
+	if !g.gone {
+		g.begin(row)
 	}
-	for i, g := range batch {
-		switch {
-		case g.gone:
-		case err != nil:
+}
+
+func (t *term) notLoaded(groups []*group, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.config.Logger.Warn("kafka: consumer groups cannot be loaded for now", "groups", len(groups), "error", err)
+	for _, g := range groups {
+		if !g.gone {
 			g.drop(kerr.CoordinatorNotAvailable.Code)
-		default:
-			g.begin(&answer.Groups[i])
 		}
 	}
 }

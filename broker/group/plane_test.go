@@ -22,6 +22,7 @@ type plane struct {
 	before func(request any) (err error, done bool)
 	puts   []*ops.PutGroupRequest
 	sent   []*ops.CommitOffsetsRequest
+	level  uint64
 }
 
 type row struct {
@@ -36,7 +37,12 @@ type committed struct {
 	epoch, sequence int64
 }
 
-func newPlane(t testing.TB) *plane { return &plane{t: t, rows: map[string]*row{}} }
+func newPlane(t testing.TB) *plane {
+	return &plane{t: t, rows: map[string]*row{}, level: ops.FeatureLevel}
+}
+
+func (p *plane) FeatureLevel() uint64   { return p.level }
+func (p *plane) Settings() ops.Settings { return ops.DefaultSettings() }
 
 // claim makes a broker the coordinator of groups.
 func (p *plane) claim(broker int32, epoch int64, groups ...string) {

@@ -78,7 +78,7 @@ func (g *group) joinTimedOut(now time.Time) {
 func (g *group) endJoin() {
 	g.joinBy = time.Time{}
 	for _, m := range g.members {
-		if m.join == nil && m.instance == nil {
+		if m.join == nil && (m.instance == nil || m.outlined) { // the leader could not assign to one without metadata
 			g.log().Info("kafka: a member of a consumer group did not join a rebalance in time and is dropped", "member", m.id)
 			g.remove(m)
 		}

@@ -3,6 +3,8 @@ package group
 import (
 	"bytes"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -10,13 +12,6 @@ import (
 // stateVersion is the first field of a stored state. Fields are only ever added, at the end of
 // an array; it rises when a coordinator that does not know them would go wrong.
 const stateVersion = 1
-
-// maxStateBytes bounds a stored state: it must fit into a log entry of 1 MiB, with its names.
-// maxMembersBytes of it are for what members say; the rest is for what they are given.
-const (
-	maxStateBytes   = 1<<20 - 16<<10
-	maxMembersBytes = maxStateBytes * 3 / 4
-)
 
 // storedGroup is all that the next coordinator needs to go on.
 type storedGroup struct {
@@ -27,6 +22,11 @@ type storedGroup struct {
 	Protocol    string
 	Leader      string
 	Members     []storedMember // the one that has been there longest first
+
+	// Outline says that the members' metadata and assignments did not fit, and were left out.
+	Outline bool
+	// SilentMs has, by member, for how long coordinators have served without hearing from it; empty: all were heard.
+	SilentMs []int64
 }
 
 type storedMember struct {
@@ -43,7 +43,7 @@ type storedMember struct {
 // A stored value is an array of its fields, in the order in which they are declared.
 
 func (s *storedGroup) fields() []any {
-	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members}
+	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs}
 }
 
 func (m *storedMember) fields() []any {
@@ -57,6 +57,15 @@ func (p *protocol) fields() []any { return []any{&p.Name, &p.Metadata} }
 func (s *storedGroup) DecodeMsgpack(d *msgpack.Decoder) error  { return decodeFields(d, s.fields()) }
 func (m *storedMember) DecodeMsgpack(d *msgpack.Decoder) error { return decodeFields(d, m.fields()) }
 func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFields(d, p.fields()) }
+
+// EncodeMsgpack leaves out the fields after Members while they are not used.
+func (s *storedGroup) EncodeMsgpack(e *msgpack.Encoder) error {
+	fields := s.fields()
+	if !s.Outline && len(s.SilentMs) == 0 {
+		fields = fields[:len(fields)-2]
+	}
+	return e.Encode(fields)
+}
 
 // decodeFields keeps the value of missing fields, and skips unknown ones at the end.
 func decodeFields(dec *msgpack.Decoder, fields []any) error {
@@ -81,19 +90,29 @@ func (g *group) state() *storedGroup {
 		}
 		s.Members = append(s.Members, storedMember{ID: m.id, Instance: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host,
 			SessionMs: m.session.Milliseconds(), RebalanceMs: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: m.assignment})
+		s.SilentMs, s.Outline = append(s.SilentMs, m.silence(g.term.now()).Milliseconds()), s.Outline || m.outlined
+	}
+	if !slices.ContainsFunc(s.SilentMs, func(ms int64) bool { return ms > 0 }) {
+		s.SilentMs = nil
 	}
 	return s
 }
 
-// restore goes on from a stored state. Members have their whole session time-outs.
+// restore goes on from a stored state. Members have their whole session time-outs, less the time for which
+// earlier coordinators waited for them in vain.
 func (g *group) restore(s *storedGroup) {
 	g.generation, g.given, g.protocol, g.leader = s.Generation, max(s.Generation, s.Reserved), s.Protocol, s.Leader
-	for _, each := range s.Members {
+	for i, each := range s.Members {
 		g.term.members++
 		m := &member{id: each.ID, number: g.term.members, instance: each.Instance, client: Client{each.ClientID, each.ClientHost},
-			session: millis(int32(each.SessionMs)), rebalance: millis(int32(each.RebalanceMs)), protocols: each.Protocols, assignment: each.Assignment, synced: true}
+			session: millis(int32(each.SessionMs)), rebalance: millis(int32(each.RebalanceMs)), protocols: each.Protocols, assignment: each.Assignment, synced: true,
+			outlined: s.Outline}
 		g.put(m)
-		g.alive(m)
+		silent := time.Duration(0)
+		if i < len(s.SilentMs) {
+			silent = time.Duration(s.SilentMs[i]) * time.Millisecond
+		}
+		g.await(m, silent)
 	}
 	switch {
 	case len(g.members) == 0:
@@ -117,6 +136,10 @@ func (s *storedGroup) encode() []byte {
 }
 
 func decodeState(data []byte) (*storedGroup, error) {
+	data, err := decompress(data)
+	if err != nil {
+		return nil, err
+	}
 	// Skip everything first. That fails if a declared length exceeds the data, before msgpack
 	// allocates memory for it.
 	if err := msgpack.NewDecoder(bytes.NewReader(data)).Skip(); err != nil {

@@ -32,12 +32,14 @@ func TestStoredBytes(t *testing.T) {
 
 // A later release may add fields at the end, of which this one knows nothing.
 func TestStoredLater(t *testing.T) {
-	data := goldenState().encode()
-	require.EqualValues(t, 0x97, data[0], "an array of 7")
+	want := goldenState()
+	want.Outline, want.SilentMs = true, []int64{0, 7000}
+	data := want.encode()
+	require.EqualValues(t, 0x99, data[0], "an array of 9")
 	data[0]++
 	s, err := decodeState(append(data, 0xc0))
 	require.NoError(t, err)
-	require.Equal(t, goldenState(), s)
+	require.Equal(t, want, s)
 }
 
 // What cannot be read is an error, and the group begins anew above what was given.

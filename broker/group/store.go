@@ -46,9 +46,9 @@ func (s *storing) settle(code int16) {
 
 // stored is one state on its way.
 type stored struct {
-	request  *ops.PutGroupRequest
-	reserved int32
-	then     []func(code int16)
+	request *ops.PutGroupRequest
+	state   *storedGroup // it shares only bytes that never change with the group
+	then    []func(code int16)
 }
 
 // storeAll stores the group until nobody asks for it any more: one state at a time, always the
@@ -59,6 +59,11 @@ func (t *term) storeAll(g *group) {
 		s := t.nextStored(g)
 		if s == nil {
 			return
+		}
+		var whole bool
+		if s.request.State, whole = t.pack(s.state); !whole { // not under the lock: it may be megabytes
+			g.log().Warn("kafka: a consumer group is too large to be stored whole, and will rebalance when its coordinator changes",
+				"members", s.request.Members, "limit", t.maxStateBytes())
 		}
 		answer, err := t.plane.PutGroup(t.ctx, s.request)
 		if t.settleStored(g, s, answer, err, t.now().Sub(began) < patience) {
@@ -79,9 +84,8 @@ func (t *term) nextStored(g *group) *stored {
 		g.storing.running = false
 		return nil
 	}
-	state := g.state()
-	s := &stored{reserved: state.Reserved, then: g.storing.then, request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
-		ProtocolType: g.protocolType, Members: int32(len(g.members)), State: state.encode()}}
+	s := &stored{state: g.state(), then: g.storing.then, request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
+		ProtocolType: g.protocolType, Members: int32(len(g.members))}}
 	g.storing.then = nil
 	return s
 }
@@ -109,7 +113,7 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 		code = kerr.NotCoordinator.Code
 		g.drop(code)
 	default:
-		g.kept, g.reserved = true, max(g.reserved, s.reserved)
+		g.kept, g.reserved = true, max(g.reserved, s.state.Reserved)
 	}
 	g.storing.failed = code != 0
 	for _, then := range s.then {

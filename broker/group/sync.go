@@ -56,20 +56,22 @@ func (g *group) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGroupRespon
 // assign stores the leader's assignment, and then gives it to the members. Earlier commits are
 // carried out first, so that the new owner of a partition finds how far it was read.
 func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
-	size := g.bytes
+	size := 0
+	for _, a := range assignments {
+		size += len(a.MemberAssignment)
+	}
+	if size > maxGroupBytes {
+		g.log().Error("kafka: the assignment of a consumer group is too large", "members", len(g.members), "bytes", size, "limit", maxGroupBytes)
+		g.assignmentFailed(kerr.UnknownServerError.Code)
+		return
+	}
 	for _, m := range g.members {
 		m.assignment = nil // one that the leader leaves out gets nothing
 	}
 	for _, a := range assignments {
 		if m := g.members[a.MemberID]; m != nil {
 			m.assignment = bytes.Clone(a.MemberAssignment)
-			size += len(m.assignment)
 		}
-	}
-	if size > maxStateBytes {
-		g.log().Error("kafka: the assignment of a consumer group does not fit into one log entry", "members", len(g.members), "bytes", size, "limit", maxStateBytes)
-		g.assignmentFailed(kerr.UnknownServerError.Code)
-		return
 	}
 	g.assigned = true
 	generation := g.generation

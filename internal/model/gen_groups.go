@@ -106,7 +106,11 @@ func (g *Gen) commitOffsets(m *Model) any {
 			}
 		}
 		return offsetCommit{id, epoch, natural(max(0, newest+g.upTo(4)-2)), some(g, func() committedOffset {
-			return committedOffset{g.committable(m), natural(g.upTo(3)), int32(g.upTo(1)) - 1, pick(g, "", "m")}
+			o := committedOffset{g.committable(m), g.upTo(3), int32(g.upTo(1)) - 1, pick(g, "", "m")}
+			if m.cfg.FeatureLevel >= kafkaLevel {
+				o.Offset -= 2
+			}
+			return o
 		})}
 	})}
 }

@@ -49,6 +49,9 @@ func (g *Gen) createTopics(m *Model) any {
 		if g.one(6) {
 			r.Config["cleanup.policy"] = pick(g, "delete", "compact", "compact,delete")
 		}
+		if _, set := r.Config["retention.ms"]; m.cfg.FeatureLevel >= kafkaLevel && !set && g.one(4) {
+			r.Unset = []string{"retention.ms"}
+		}
 		switch g.r.Intn(60) {
 		case 0:
 			r.TopicID = zeroTopicID

@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// kafkaLevel is the feature level that brought negative offsets, and config keys that are unset.
+const kafkaLevel = 7
+
 type commitsOf[T any] struct {
 	Commits []T `json:"commits"`
 }
@@ -19,9 +22,9 @@ type offsetCommit struct {
 
 type committedOffset struct {
 	target
-	Offset      natural `json:"offset"`
-	LeaderEpoch int32   `json:"leader_epoch"`
-	Metadata    string  `json:"metadata"`
+	Offset      int64  `json:"offset"`
+	LeaderEpoch int32  `json:"leader_epoch"`
+	Metadata    string `json:"metadata"`
 }
 
 // UnmarshalJSON fills in the default.
@@ -38,6 +41,11 @@ type committedOffsets struct {
 }
 
 func (m *Model) commitOffsets(r commitsOf[offsetCommit]) (any, string) {
+	for _, c := range r.Commits {
+		if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(c.Offsets, func(o committedOffset) bool { return o.Offset < 0 }) {
+			return nil, unsupportedLevel
+		}
+	}
 	answer := commitsOf[committedOffsets]{[]committedOffsets{}}
 	for _, c := range r.Commits {
 		a := committedOffsets{c.ID, noError, []string{}}
@@ -58,7 +66,7 @@ func (m *Model) commitOffset(g *group, c *offsetCommit, o committedOffset) strin
 	if t == nil || t.deletedAt != live || t.logs[o.Partition] == nil && t.parts[o.Partition] == nil {
 		return unknownTopicID
 	}
-	becomes := groupOffset{int64(o.Offset), o.LeaderEpoch, o.Metadata, m.now, c.Epoch, int64(c.Sequence)}
+	becomes := groupOffset{o.Offset, o.LeaderEpoch, o.Metadata, m.now, c.Epoch, int64(c.Sequence)}
 	old, known := g.offsets[o.target]
 	if known && old.epoch == c.Epoch && old.sequence > int64(c.Sequence) {
 		return noError // it was overtaken

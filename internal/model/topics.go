@@ -24,6 +24,7 @@ type createTopic struct {
 	FirstPartition partition         `json:"first_partition"`
 	NumPartitions  partition         `json:"num_partitions"`
 	Config         map[string]string `json:"config"`
+	Unset          []string          `json:"unset,omitempty"`
 }
 
 type createTopicAnswer struct {
@@ -39,6 +40,9 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 				return nil, invalidRequest
 			}
 		}
+	}
+	if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(r.Topics, func(t createTopic) bool { return len(t.Unset) > 0 }) {
+		return nil, unsupportedLevel
 	}
 	answer := topicsOf[createTopicAnswer]{Topics: []createTopicAnswer{}}
 	for _, t := range r.Topics {
@@ -115,6 +119,12 @@ func (m *Model) createTopic(r createTopic) (created int) {
 		t = m.addTopic(r.TopicID, r.Name)
 	}
 	m.mergeConfig(t, r.Config)
+	for _, key := range r.Unset {
+		if _, set := t.config[key]; set {
+			delete(t.config, key)
+			m.changed = true
+		}
+	}
 	for p := r.FirstPartition; p < r.NumPartitions; p++ {
 		if t.logs[p] == nil {
 			t.logs[p] = &log{remoteStart: none, producers: map[int64]*producer{}}

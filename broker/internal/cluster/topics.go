@@ -93,31 +93,43 @@ func (c *Topics) drop(id store.TopicID) {
 // Find returns a topic by name or, if that is empty, by id; nil if there is none. A cached topic without
 // the partition is looked up again, since partitions may have been added.
 func (c *Topics) Find(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
-	c.mu.RLock()
-	t := c.byID[id]
-	if name != "" {
-		t = c.byName[name]
-	}
-	c.mu.RUnlock()
-	if t != nil && int64(partition) < int64(t.Partitions) {
+	if t := c.cached(name, id, partition); t != nil {
 		return t, nil
 	}
 	return c.Current(ctx, name, id)
 }
 
+func (c *Topics) cached(name string, id store.TopicID, partition int32) *ops.TopicInfo {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	t := c.byID[id]
+	if name != "" {
+		t = c.byName[name]
+	}
+	if t == nil || int64(partition) >= t.Partitions {
+		return nil
+	}
+	return t
+}
+
 // Current is a linearizable Find, for requests that change a topic: its name may belong to a new topic by now.
 func (c *Topics) Current(ctx context.Context, name string, id store.TopicID) (*ops.TopicInfo, error) {
+	if !possible(name, id) {
+		return nil, nil
+	}
+	return c.describe(ctx, name, id)
+}
+
+func (c *Topics) describe(ctx context.Context, name string, id store.TopicID, options ...api.Option) (*ops.TopicInfo, error) {
 	r := &ops.DescribeTopicRequest{TopicID: id}
 	if name != "" {
 		r = &ops.DescribeTopicRequest{TopicName: name}
-	} else if id.IsZero() {
-		return nil, nil
 	}
-	found, err := c.plane.DescribeTopic(ctx, r)
+	found, err := c.plane.DescribeTopic(ctx, r, options...)
 	if err != nil || found.Error != ops.None || found.DeletedAt >= 0 {
 		return nil, err
 	}
-	return &found.TopicInfo, nil // the watch will bring it, in the order of the log
+	return new(found.TopicInfo), nil // the watch will bring it, in the order of the log
 }
 
 // Invalidate drops a topic if code says that it no longer exists: its name may belong to a new topic that

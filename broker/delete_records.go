@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+type deletedRecords = kmsg.DeleteRecordsResponseTopicPartition
+
+// deleteRecords moves log starts forward.
+func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
+	response := kmsg.NewPtrDeleteRecordsResponse()
+	response.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(r.Topics))
+	var batch partitionBatch[ops.DeleteRecords, deletedRecords]
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic, topic.Partitions = asked.Topic, make([]deletedRecords, len(asked.Partitions))
+		for j, from := range asked.Partitions {
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, from.Partition)
+			p := &topic.Partitions[j]
+			p.Partition, p.LowWatermark, p.ErrorCode = from.Partition, -1, code
+			switch {
+			case info == nil:
+			case info.Config["cleanup.policy"] == "compact": // as in Kafka: such a topic keeps the last record of each key
+				p.ErrorCode = kerr.PolicyViolation.Code
+			default:
+				batch.add(ops.DeleteRecords{TopicID: info.TopicID, Partition: from.Partition, Offset: from.Offset}, p)
+			}
+		}
+	}
+	batch.ask(b.planeLimits().Items, func(logs []ops.DeleteRecords, results []*deletedRecords) error {
+		deleted, err := b.plane.DeleteRecords(ctx, &ops.DeleteRecordsRequest{Requests: logs})
+		if err != nil {
+			return err
+		}
+		for i, d := range deleted.Responses {
+			results[i].LowWatermark, results[i].ErrorCode = d.LogStartOffset, errcode.Of(d.Error)
+		}
+		return nil
+	}, func(p *deletedRecords, err error) { p.ErrorCode = failure(err) })
+	for i, topic := range response.Topics {
+		for j, p := range topic.Partitions {
+			c.audit(p.ErrorCode, "topic %q, partition %d, before offset %d", topic.Topic, p.Partition, r.Topics[i].Partitions[j].Offset)
+		}
+	}
+	return response
+}

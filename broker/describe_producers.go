@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+type partitionProducers = kmsg.DescribeProducersResponseTopicPartition
+
+// describeProducers says which idempotent producers partitions remember.
+func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
+	response := kmsg.NewPtrDescribeProducersResponse()
+	response.Topics = make([]kmsg.DescribeProducersResponseTopic, len(r.Topics))
+	var batch partitionBatch[ops.LogRef, partitionProducers]
+	seen := seenLogs{}
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic, topic.Partitions = asked.Topic, make([]partitionProducers, 0, len(asked.Partitions))
+		for _, p := range asked.Partitions {
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p)
+			if info == nil {
+				topic.Partitions = append(topic.Partitions, partitionProducers{Partition: p, ErrorCode: code})
+			} else if log := (ops.LogRef{TopicID: info.TopicID, Partition: p}); seen.first(log) {
+				topic.Partitions = append(topic.Partitions, partitionProducers{Partition: p})
+				batch.add(log, &topic.Partitions[len(topic.Partitions)-1])
+			}
+		}
+	}
+	batch.ask(b.planeLimits().Items, func(logs []ops.LogRef, results []*partitionProducers) error {
+		return b.readProducers(ctx, logs, results)
+	}, func(p *partitionProducers, err error) { p.ErrorCode = failure(err) })
+	return response
+}
+
+func (b *Broker) readProducers(ctx context.Context, logs []ops.LogRef, results []*partitionProducers) error {
+	state, err := b.plane.GetProducerState(ctx, &ops.GetProducerStateRequest{Requests: logs})
+	if err != nil {
+		return err
+	}
+	rows := 0
+	for i := range state.Responses {
+		rows += len(state.Responses[i].Entries)
+	}
+	if rows >= b.planeLimits().AnswerRows && len(logs) > 1 { // the control plane cuts its answer without an error
+		return ops.Errorf(ops.RequestTooLarge, "these partitions have more producers than one answer holds")
+	}
+	for i := range state.Responses {
+		results[i].ActiveProducers, results[i].ErrorCode = activeProducers(state.Responses[i].Entries), errcode.Of(state.Responses[i].Error)
+	}
+	return nil
+}
+
+// activeProducers is the last batch of each producer.
+func activeProducers(entries []ops.ProducerState) (all []kmsg.DescribeProducersResponseTopicPartitionActiveProducer) {
+	for i, e := range entries {
+		if i+1 < len(entries) && entries[i+1].ProducerID == e.ProducerID {
+			continue
+		}
+		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
+		p.ProducerID, p.ProducerEpoch, p.LastSequence, p.LastTimestamp = e.ProducerID, int32(e.ProducerEpoch), e.LastSequence, e.BatchMaxTimestamp
+		p.CoordinatorEpoch, p.CurrentTxnStartOffset = -1, -1
+		all = append(all, p)
+	}
+	return all
+}

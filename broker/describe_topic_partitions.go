@@ -1,0 +1,95 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// maxDescribedPartitions bounds one answer, as Kafka's max.request.partition.size.limit.
+const maxDescribedPartitions = 2000
+
+// describeTopicPartitions is Metadata in pages. No topics ask for all.
+func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
+	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
+	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
+	if r.ResponsePartitionLimit > 0 {
+		page.left = min(page.left, int(r.ResponsePartitionLimit))
+	}
+	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()
+	if r.Cursor != nil {
+		begin = *r.Cursor
+	}
+	if len(r.Topics) == 0 {
+		for _, info := range b.seenTopics(ctx, c) {
+			if info.TopicName >= begin.Topic && !page.add(&info, begin) {
+				break
+			}
+		}
+		return response
+	}
+	slices.SortFunc(r.Topics, func(x, y kmsg.DescribeTopicPartitionsRequestTopic) int { return cmp.Compare(x.Topic, y.Topic) })
+	for i := range r.Topics {
+		name := r.Topics[i].Topic
+		if name < begin.Topic || i > 0 && name == r.Topics[i-1].Topic {
+			continue
+		}
+		info, err := b.topic(ctx, c, name, store.TopicID{}, 0)
+		if err != nil || info == nil {
+			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+			if t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code; errors.Is(err, kerr.TopicAuthorizationFailed) {
+				t.ErrorCode = topicRefused
+			} else if err != nil {
+				t.ErrorCode = kerr.LeaderNotAvailable.Code
+			}
+			response.Topics = append(response.Topics, t)
+		} else if !page.add(info, begin) {
+			break
+		}
+	}
+	return response
+}
+
+// describedPage is an answer that fills up.
+type describedPage struct {
+	call     *call
+	response *kmsg.DescribeTopicPartitionsResponse
+	leaders  cluster.Leaders
+	left     int // partitions
+}
+
+// add adds a topic's partitions, and says whether there may be room for more.
+func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
+	known := topicMetadata(d.leaders, info)
+	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+	t.Topic, t.TopicID = known.Topic, known.TopicID
+	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)
+	for i := range known.Partitions {
+		from := &known.Partitions[i]
+		if info.TopicName == begin.Topic && from.Partition < begin.Partition {
+			continue
+		}
+		if d.left == 0 {
+			next := kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: info.TopicName, Partition: from.Partition}
+			d.response.NextCursor = &next
+			break
+		}
+		d.left--
+		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
+		p.Partition, p.ErrorCode, p.LeaderID, p.LeaderEpoch, p.Replicas, p.ISR = from.Partition, from.ErrorCode, from.Leader, from.LeaderEpoch, from.Replicas, from.ISR
+		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // Java takes no null
+		t.Partitions = append(t.Partitions, p)
+	}
+	if len(t.Partitions) > 0 {
+		d.response.Topics = append(d.response.Topics, t)
+	}
+	return d.response.NextCursor == nil
+}

@@ -1,0 +1,143 @@
+package group
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/split"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Delete answers a DeleteGroups: groups without members are forgotten with their offsets.
+func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
+	all := c.see(ctx, r.Groups, func(g *group, tell func(seen)) {
+		switch {
+		case g.phase != empty:
+			tell(seen{code: kerr.NonEmptyGroup.Code})
+		case g.storing.running || g.storing.failed: // the control plane must know that it is empty
+			g.store(func(code int16) { tell(seen{code: code}) })
+		default:
+			tell(seen{})
+		}
+	})
+	var groups []ops.DeleteGroup
+	var results []*seen
+	for i := range all {
+		if all[i].code == 0 {
+			groups, results = append(groups, ops.DeleteGroup{GroupID: r.Groups[i], GroupEpoch: all[i].epoch}), append(results, &all[i])
+		}
+	}
+	done, err := split.Each(groups, c.limits.Items, func(first int, batch []ops.DeleteGroup) error {
+		answer, err := c.plane.DeleteGroups(ctx, &ops.DeleteGroupsRequest{Groups: batch})
+		for i := 0; err == nil && i < len(batch); i++ {
+			results[first+i].code = groupErrors[answer.Errors[i]]
+			c.forget(batch[i].GroupID, *results[first+i])
+		}
+		return err
+	})
+	if err != nil {
+		code := c.notDone("delete consumer groups", err)
+		for _, s := range results[done:] {
+			s.code = code
+		}
+	}
+	a := kmsg.NewPtrDeleteGroupsResponse()
+	for i, s := range all {
+		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: r.Groups[i], ErrorCode: s.code})
+	}
+	return a
+}
+
+// groupErrors are what clients are told of a group.
+var groupErrors = map[ops.Code]int16{
+	ops.None: 0, ops.NotCoordinator: kerr.NotCoordinator.Code, ops.GroupIDNotFound: kerr.GroupIDNotFound.Code, ops.NonEmptyGroup: kerr.NonEmptyGroup.Code,
+}
+
+// notDone is what clients are told when an administrator's write got no answer.
+func (c *Coordinator) notDone(what string, err error) int16 {
+	c.config.Logger.Warn("kafka: an administrator's request was not carried out, or nobody knows", "request", what, "error", err)
+	if k := kindOf(err); k != unknown {
+		return told(k)
+	}
+	return kerr.RequestTimedOut.Code
+}
+
+// forget drops a group that is deleted, or that another broker coordinates. Members that have
+// joined it meanwhile look for its coordinator again.
+func (c *Coordinator) forget(id string, s seen) {
+	t := c.current()
+	if t == nil || s.code == kerr.NonEmptyGroup.Code {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if g := t.groups[id]; g != nil && g.loaded && g.epoch == s.epoch {
+		g.drop(kerr.NotCoordinator.Code)
+	}
+}
+
+// Offset names what a group has committed for one partition.
+type Offset struct {
+	Topic string // by the name that members subscribe to
+	ops.LogRef
+}
+
+// DeleteOffsets forgets offsets of a group, but not those of topics that its members read. It
+// returns one code for the whole request, or else one for each offset.
+func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Offset) (code int16, each []int16) {
+	each = make([]int16, len(offsets))
+	var logs []ops.LogRef
+	s := c.see(ctx, []string{id}, func(g *group, tell func(seen)) {
+		if g.phase != empty && g.protocolType != consumerProtocol {
+			tell(seen{code: kerr.NonEmptyGroup.Code})
+			return
+		}
+		topics, known := g.topics()
+		for i, o := range offsets {
+			if !known || topics[o.Topic] {
+				each[i] = kerr.GroupSubscribedToTopic.Code
+			} else {
+				logs = append(logs, o.LogRef)
+			}
+		}
+		tell(seen{})
+	})[0]
+	if s.code != 0 {
+		return s.code, make([]int16, len(offsets)) // when ctx has ended, the other may be written to
+	}
+	_, err := split.Each(logs, c.limits.Items, func(_ int, batch []ops.LogRef) error {
+		answer, err := c.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.epoch, Partitions: batch})
+		if err == nil {
+			s.code = cmp.Or(s.code, groupErrors[answer.Error])
+		}
+		return err
+	})
+	if err != nil {
+		return c.notDone("delete offsets of a consumer group", err), each
+	}
+	if s.code != 0 {
+		c.forget(id, s)
+	}
+	return s.code, each
+}
+
+// consumerProtocol is the type of groups whose members say which topics they read.
+const consumerProtocol = "consumer"
+
+// topics are those that members read; known is false when one of them cannot be understood.
+func (g *group) topics() (topics map[string]bool, known bool) {
+	topics = map[string]bool{}
+	for _, m := range g.members {
+		var says kmsg.ConsumerMemberMetadata
+		if err := says.ReadFrom(m.metadata(g.protocol)); err != nil {
+			return nil, false
+		}
+		for _, topic := range says.Topics {
+			topics[topic] = true
+		}
+	}
+	return topics, true
+}

@@ -1,0 +1,75 @@
+package group
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// List answers a ListGroups: the groups that this broker coordinates, and those whose
+// coordinator is not alive. Clients ask all brokers and count each group once. A group that
+// nobody uses gets no new coordinator, so without this none would list it.
+func (c *Coordinator) List(ctx context.Context, r *kmsg.ListGroupsRequest, alive func(brokerID int32, brokerEpoch int64) bool) *kmsg.ListGroupsResponse {
+	a, t := kmsg.NewPtrListGroupsResponse(), c.current()
+	if t == nil {
+		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
+		return a
+	}
+	if !allows(r.TypesFilter, "classic") {
+		return a
+	}
+	states := slices.DeleteFunc([]phase{empty, preparing, completing, stable}, func(p phase) bool { return !allows(r.StatesFilter, string(p)) })
+	err := c.eachPage(ctx, func(page []ops.GroupInfo) (err error) {
+		ours := slices.DeleteFunc(page, func(g ops.GroupInfo) bool { return g.BrokerID != t.brokerID && alive(g.BrokerID, g.BrokerEpoch) })
+		a.Groups, err = t.list(ctx, a.Groups, ours, states)
+		return err
+	})
+	if err != nil {
+		c.config.Logger.Warn("kafka: consumer groups cannot be listed for now", "error", err)
+		a.ErrorCode, a.Groups = kerr.CoordinatorNotAvailable.Code, nil
+	}
+	return a
+}
+
+// allows says whether a filter lets a value pass. An empty one lets all pass.
+func allows(filter []string, value string) bool {
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), value) })
+}
+
+// list appends the groups of a page that exist and are in one of the states.
+func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase) ([]kmsg.ListGroupsResponseGroup, error) {
+	phases, unsure := make([]phase, len(page)), []string(nil)
+	t.mu.Lock()
+	for i := range page {
+		row := &page[i]
+		g := t.groups[row.GroupID]
+		switch {
+		case g != nil && g.loaded:
+			phases[i] = g.phase
+		case row.Members > 0:
+			phases[i] = stable
+		default:
+			phases[i] = empty
+		}
+		if phases[i] == empty && row.ProtocolType == "" && (g == nil || !g.kept) {
+			unsure = append(unsure, row.GroupID)
+		}
+	}
+	t.mu.Unlock()
+	have, err := t.withOffsets(ctx, unsure)
+	if err != nil {
+		return nil, err
+	}
+	for i, row := range page {
+		if exists, asked := have[row.GroupID]; asked && !exists || !slices.Contains(states, phases[i]) {
+			continue
+		}
+		to = append(to, kmsg.ListGroupsResponseGroup{Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: "classic"})
+	}
+	return to, nil
+}

@@ -1,0 +1,49 @@
+package group
+
+import "time"
+
+// A new coordinator cannot know when a member was last heard, so it gives each a whole session. If coordinators
+// changed more often than that, a member that is gone would never be dropped. So the time for which a coordinator
+// has waited for a member in vain is stored, and the next one waits only for the rest of the session.
+
+const (
+	// firstSilence is longer than clients take for their first heartbeat, so a healthy group is not stored for this.
+	firstSilence = 5 * time.Second
+	// silenceInterval is how often the silence is stored after that.
+	silenceInterval = 2 * time.Second
+)
+
+// await starts the session of a member from a stored state.
+func (g *group) await(m *member, silent time.Duration) {
+	now := g.term.now()
+	m.silentSince, m.deadline = now.Add(-silent), now.Add(m.session-silent)
+	g.silenceStored = g.silenceStored || silent > 0
+	g.silenceDue = now.Add(firstSilence)
+	if g.silenceStored {
+		g.silenceDue = now.Add(silenceInterval)
+	}
+	g.by(earliest(m.deadline, g.silenceDue))
+}
+
+// silence is zero once this coordinator has heard from the member.
+func (m *member) silence(now time.Time) time.Duration {
+	if m.silentSince.IsZero() {
+		return 0
+	}
+	return now.Sub(m.silentSince)
+}
+
+// storeSilence stores the group while a member is not heard from, and once more when all are.
+func (g *group) storeSilence(now time.Time) {
+	silent := false
+	for _, m := range g.members {
+		silent = silent || !m.silentSince.IsZero()
+	}
+	// A generation that is being completed is stored with its assignment, after the commits before it.
+	if (silent || g.silenceStored) && (g.phase == stable || g.phase == preparing) {
+		g.store(nil)
+	}
+	if g.silenceStored, g.silenceDue = silent, (time.Time{}); silent {
+		g.silenceDue = now.Add(silenceInterval)
+	}
+}

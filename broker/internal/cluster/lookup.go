@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// leaderLookups is how many topics of one request are read from the leader. The others are read from this node's
+// state, once it has caught up with those reads: that is as linearizable, and costs no round trip.
+const leaderLookups = 8
+
+// Lookup resolves the topics of one request, each at most once. Its zero value is ready, for one goroutine at a time.
+type Lookup struct {
+	known map[topicRef]*ops.TopicInfo // nil: there is no such topic
+	index uint64                      // of the state that the leader last answered from
+	err   error                       // after a failure the rest of the request fails without waiting again
+}
+
+// topicRef has a name or else an id.
+type topicRef struct {
+	name string
+	id   store.TopicID
+}
+
+// Find is [Topics.Find].
+func (l *Lookup) Find(ctx context.Context, c *Topics, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
+	if t := c.cached(name, id, partition); t != nil {
+		return t, nil
+	}
+	return l.Current(ctx, c, name, id)
+}
+
+// Current is [Topics.Current]: it sees all that was committed before the request came.
+func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.TopicID) (*ops.TopicInfo, error) {
+	ref := topicRef{id: id}
+	if name != "" {
+		ref = topicRef{name: name}
+	}
+	if t, ok := l.known[ref]; ok || !possible(name, id) {
+		return t, nil
+	}
+	if l.err != nil {
+		return nil, l.err
+	}
+	var read api.Info
+	options := []api.Option{api.Observe(&read)}
+	if len(l.known) >= leaderLookups && l.index > 0 {
+		options = append(options, api.Stale(), api.MinIndex(l.index))
+	}
+	t, err := c.describe(ctx, name, id, options...)
+	if l.err = err; err != nil {
+		return nil, err
+	}
+	if l.known == nil {
+		l.known = map[topicRef]*ops.TopicInfo{}
+	}
+	l.known[ref], l.index = t, max(l.index, read.AppliedIndex)
+	return t, nil
+}
+
+// possible reports whether a topic can have that name or, without one, that id.
+func possible(name string, id store.TopicID) bool {
+	if name == "" {
+		return !id.IsZero()
+	}
+	return ops.CheckTopicName(name) == nil
+}

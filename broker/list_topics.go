@@ -1,0 +1,49 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// listTopics is the live topics by name. Without an answer of the cluster they are those that this node has: most
+// lists have no place for an error, and a consumer that subscribes by a pattern would give up its partitions.
+func (b *Broker) listTopics(ctx context.Context) (all []ops.TopicInfo, err error) {
+	var options []api.Option
+	for request := (ops.ListTopicsRequest{}); ; {
+		page, err := b.plane.ListTopics(ctx, &request, options...)
+		if err != nil && options == nil {
+			options = []api.Option{api.Stale()}
+			continue
+		}
+		if err != nil {
+			b.logger.Warn("kafka: topics cannot be listed", "error", err)
+			return nil, err
+		}
+		all = append(all, slices.DeleteFunc(page.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })...)
+		if request.After = page.Next; page.Next == "" {
+			slices.SortFunc(all, func(x, y ops.TopicInfo) int { return cmp.Compare(x.TopicName, y.TopicName) })
+			return all, nil
+		}
+	}
+}
+
+// seenTopics is those of listTopics that a client may know of.
+func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
+	c.lists(c.needs.topic.Topic)
+	all, _ := b.listTopics(ctx) // it is in the log
+	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })
+}
+
+// logsOf are all partitions of the topics.
+func logsOf(topics []ops.TopicInfo) (logs []ops.LogRef) {
+	for i := range topics {
+		for p := range int32(topics[i].Partitions) {
+			logs = append(logs, ops.LogRef{TopicID: topics[i].TopicID, Partition: p})
+		}
+	}
+	return logs
+}

@@ -1,0 +1,60 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// offsetCommit keeps how far a group has read. It takes its place among the group's commits at
+// once, whatever the client sends next.
+func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
+	response := kmsg.NewPtrOffsetCommitResponse()
+	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation}
+	allowed := c.mayGroup(r.Group)
+	var answers []*int16 // of the offsets in commit
+	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
+		topic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
+		for j := range asked.Partitions {
+			from, p := &asked.Partitions[j], &topic.Partitions[j]
+			p.Partition = from.Partition
+			if !allowed {
+				p.ErrorCode = groupRefused
+				continue
+			}
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
+			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
+			if p.ErrorCode = code; info != nil {
+				offset.TopicID = info.TopicID
+				commit.Offsets, answers = append(commit.Offsets, offset), append(answers, &p.ErrorCode)
+			}
+		}
+	}
+	if len(commit.Offsets) == 0 {
+		return now(response)
+	}
+	wait := b.groups.Commit(commit)
+	return func() kmsg.Response {
+		code, each := wait()
+		for i, to := range answers {
+			if *to = code; code == 0 {
+				*to = each[i]
+			}
+			if r.Version >= namesTopicsByID && *to == kerr.UnknownTopicOrPartition.Code {
+				*to = kerr.UnknownTopicID.Code
+			}
+		}
+		return response
+	}
+}
+
+// namesTopicsByID is the version from which on OffsetCommit and OffsetFetch do.
+const namesTopicsByID = 10

@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// offsetDelete forgets how far a group has read some partitions.
+func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
+	response := kmsg.NewPtrOffsetDeleteResponse()
+	if !c.mayGroup(r.Group) {
+		response.ErrorCode = groupRefused
+		return response
+	}
+	var offsets []group.Offset
+	var answers []*int16
+	response.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(asked.Partitions))
+		for j := range asked.Partitions {
+			p := &topic.Partitions[j]
+			p.Partition = asked.Partitions[j].Partition
+			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p.Partition)
+			if p.ErrorCode = code; info != nil {
+				offsets = append(offsets, group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
+				answers = append(answers, &p.ErrorCode)
+			}
+		}
+	}
+	code, each := b.groups.DeleteOffsets(ctx, r.Group, offsets)
+	response.ErrorCode = code
+	for i, to := range answers {
+		*to = each[i]
+		c.audit(cmp.Or(code, each[i]), "group %q, topic %q, partition %d", r.Group, offsets[i].Topic, offsets[i].Partition)
+	}
+	return response
+}

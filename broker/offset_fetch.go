@@ -1,0 +1,214 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// offsetFetch says how far groups have read. Only their coordinator answers, from what the
+// whole cluster agrees on.
+func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+	response := kmsg.NewPtrOffsetFetchResponse()
+	if r.Version >= 8 {
+		response.Groups = b.fetchOffsets(ctx, c, distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }))
+		return response
+	}
+	one := kmsg.NewOffsetFetchRequestGroup()
+	one.Group = r.Group
+	if r.Topics != nil {
+		one.Topics = []kmsg.OffsetFetchRequestGroupTopic{}
+	}
+	for _, t := range r.Topics {
+		one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	answer := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one})[0]
+	response.ErrorCode = answer.ErrorCode
+	if r.Version < 2 && answer.ErrorCode != 0 { // it has no code for the whole
+		for i := range one.Topics {
+			answer.Topics = append(answer.Topics, withoutOffsets(&one.Topics[i], answer.ErrorCode))
+		}
+	}
+	for _, t := range answer.Topics {
+		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
+		}
+		response.Topics = append(response.Topics, topic)
+	}
+	return response
+}
+
+// groupOffsets is one group of an OffsetFetch.
+type groupOffsets struct {
+	request  *kmsg.OffsetFetchRequestGroup
+	response *kmsg.OffsetFetchResponseGroup
+	// named has the partitions that the request names and that exist, with their places in the response.
+	named map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition
+	// committed is what the control plane has of those, or of all where the request names no topics.
+	committed []ops.GroupOffset
+	failed    error
+}
+
+func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup) []kmsg.OffsetFetchResponseGroup {
+	responses := make([]kmsg.OffsetFetchResponseGroup, len(groups))
+	var allowed []*groupOffsets
+	var ids []string
+	for i := range groups {
+		if responses[i].Group = groups[i].Group; !c.mayGroup(groups[i].Group) {
+			responses[i].ErrorCode = groupRefused
+			continue
+		}
+		allowed, ids = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(ids, groups[i].Group)
+	}
+	for i, code := range b.groups.CoordinatesEach(ctx, ids) {
+		allowed[i].response.ErrorCode = code
+	}
+	ours := slices.DeleteFunc(allowed, func(g *groupOffsets) bool { return g.response.ErrorCode != 0 })
+	for _, g := range ours {
+		g.failed = b.resolveOffsets(ctx, c, g)
+	}
+	b.readOffsets(ctx, ours)
+	for _, g := range ours {
+		if g.failed == nil {
+			g.failed = b.fillOffsets(ctx, c, g)
+		}
+		if g.failed != nil { // without an offset a consumer would begin anew, so it must ask again
+			b.logger.Warn("kafka: the offsets of a group cannot be read for now", "group", g.request.Group, "error", g.failed)
+			g.response.ErrorCode, g.response.Topics = kerr.CoordinatorLoadInProgress.Code, nil
+		}
+	}
+	return responses
+}
+
+// resolveOffsets answers the partitions that a group names as if none were committed, and fills g.named.
+func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) error {
+	g.named = map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition{}
+	for i := range g.request.Topics {
+		asked, last := &g.request.Topics[i], int32(0)
+		for _, p := range asked.Partitions {
+			last = max(last, p)
+		}
+		info, err := b.topic(ctx, c, asked.Topic, store.TopicID(asked.TopicID), last)
+		switch {
+		case errors.Is(err, kerr.TopicAuthorizationFailed):
+			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, topicRefused))
+		case err != nil:
+			return err
+		case info == nil && c.GetVersion() >= namesTopicsByID:
+			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, kerr.UnknownTopicID.Code))
+		case info == nil: // by name, a topic that is not there has no offsets
+			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, 0))
+		default:
+			g.name(asked, info)
+		}
+	}
+	return nil
+}
+
+func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.TopicInfo) {
+	partitions := make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(asked.Partitions))
+	for _, p := range asked.Partitions {
+		log := ops.LogRef{TopicID: info.TopicID, Partition: p}
+		if g.named[log] != nil {
+			continue
+		}
+		partitions = append(partitions, fetchedOffset(p, nil))
+		if p >= 0 && int64(p) < info.Partitions {
+			g.named[log] = &partitions[len(partitions)-1]
+		}
+	}
+	g.response.Topics = append(g.response.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: asked.Topic, TopicID: asked.TopicID, Partitions: partitions})
+}
+
+// readOffsets reads the offsets of many groups in few calls.
+func (b *Broker) readOffsets(ctx context.Context, groups []*groupOffsets) {
+	limits := b.planeLimits()
+	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
+	var wide []*groupOffsets // they have committed more than one answer holds
+	name := func(g *groupOffsets, logs []ops.LogRef) {
+		for some := range slices.Chunk(logs, min(limits.Items, limits.AnswerRows)) {
+			batch.add(ops.GroupPartitions{GroupID: g.request.Group, Partitions: some}, g)
+		}
+	}
+	read := func(asked []ops.GroupPartitions, of []*groupOffsets) error {
+		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked})
+		if len(asked) == 1 && asked[0].Partitions == nil && ops.HasCode(err, ops.RequestTooLarge) {
+			wide = append(wide, of[0])
+			return nil
+		}
+		for i := 0; err == nil && i < len(got.Groups); i++ {
+			of[i].committed = append(of[i].committed, got.Groups[i].Offsets...)
+		}
+		return err
+	}
+	fail := func(g *groupOffsets, err error) { g.failed = err }
+	for _, g := range groups {
+		if g.request.Topics == nil {
+			batch.add(ops.GroupPartitions{GroupID: g.request.Group}, g)
+		} else if g.failed == nil {
+			name(g, slices.SortedFunc(maps.Keys(g.named), ops.LogRef.Compare))
+		}
+	}
+	batch.ask(limits.Items, read, fail)
+	for _, g := range wide {
+		var topics []ops.TopicInfo
+		topics, g.failed = b.listTopics(ctx)
+		batch = partitionBatch[ops.GroupPartitions, groupOffsets]{}
+		name(g, logsOf(topics))
+		batch.ask(1, read, fail)
+	}
+}
+
+// fillOffsets puts what a group has committed into its response. The partitions of a topic are adjacent.
+func (b *Broker) fillOffsets(ctx context.Context, c *call, g *groupOffsets) error {
+	for i := range g.committed {
+		o := &g.committed[i]
+		if g.request.Topics != nil {
+			*g.named[ops.LogRef{TopicID: o.TopicID, Partition: o.Partition}] = fetchedOffset(o.Partition, o)
+			continue
+		}
+		topics := &g.response.Topics
+		if len(*topics) == 0 || (*topics)[len(*topics)-1].TopicID != o.TopicID {
+			info, err := c.lookup.Find(ctx, b.topics, "", o.TopicID, 0)
+			if err != nil {
+				return err
+			}
+			if info == nil || !c.seesTopic(info.TopicName) { // nil: it was just deleted
+				continue
+			}
+			*topics = append(*topics, kmsg.OffsetFetchResponseGroupTopic{Topic: info.TopicName, TopicID: o.TopicID})
+		}
+		last := &(*topics)[len(*topics)-1]
+		last.Partitions = append(last.Partitions, fetchedOffset(o.Partition, o))
+	}
+	return nil
+}
+
+// withoutOffsets is a topic with an error for each partition that was asked for.
+func withoutOffsets(r *kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.OffsetFetchResponseGroupTopic {
+	topic := kmsg.OffsetFetchResponseGroupTopic{Topic: r.Topic, TopicID: r.TopicID}
+	for _, partition := range r.Partitions {
+		p := fetchedOffset(partition, nil)
+		p.ErrorCode = code
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	return topic
+}
+
+// fetchedOffset is an answer for one partition; nil: the group has not committed it.
+func fetchedOffset(partition int32, o *ops.GroupOffset) kmsg.OffsetFetchResponseGroupTopicPartition {
+	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, new("")
+	if o != nil {
+		p.Offset, p.LeaderEpoch, p.Metadata = o.Offset, o.LeaderEpoch, &o.Metadata
+	}
+	return p
+}

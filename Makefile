@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -59,6 +59,10 @@ mutants:
 
 bench:
 	go test -run '^$$' -bench . -benchmem $(PACKAGES)
+
+# Three brokers on a bucket as slow as S3, against their targets. It takes BENCH="--kafka SCRIPT --only tail".
+bench-kafka:
+	go run ./bench $(BENCH)
 
 # Runs every fuzz target so many times: bounded by time, one would end red now and then though
 # nothing was found.

@@ -79,7 +79,8 @@ type FSM struct {
 	shown   atomic.Uint64 // number of the last event that readers see
 	access  atomic.Uint64 // version of the users and rights that readers see
 
-	moved wake.All // when an index moves or the FSM stops
+	moved   wake.All // when an index moves or the FSM stops
+	changes changes
 }
 
 var _ raft.BatchingFSM = (*FSM)(nil)
@@ -116,6 +117,7 @@ func (f *FSM) load() error {
 		f.shown.Store(tx.Meta().LastEventSeq)
 		f.reached.Store(tx.Meta().AppliedIndex)
 		f.advance(tx.Meta().AppliedIndex)
+		f.changes.reset(tx.Meta().AppliedIndex)
 		return nil
 	})
 }
@@ -306,6 +308,7 @@ func (f *FSM) commit() error {
 	}
 	f.shown.Store(events)
 	f.advance(h.entries[len(h.entries)-1].Index)
+	f.changes.add(tx.Meta().AppliedIndex, tx.ChangedLogs())
 	for _, c := range h.checkpoints {
 		if f.onCheckpoint != nil {
 			f.onCheckpoint(c.index, c.digest)

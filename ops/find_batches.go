@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/cpnode/cpnode/store"
 )
@@ -12,6 +13,7 @@ type FindBatchesRequest struct {
 	FetchMaxBytes          int32         `json:"fetch_max_bytes" min:"0" doc:"Budget in bytes for the whole request, spent in its order."`
 	MaxBatchesPerPartition int64         `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit."`
 	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Give inline batches too, with their bytes. Without it a partition's answer ends before the first of them."`
+	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Give object_size and merged of each batch too. Nodes of a5dc3e1 and older refuse it."`
 }
 
 // FindBatches asks for one partition.
@@ -53,6 +55,8 @@ type FoundBatch struct {
 	BatchMaxTimestamp  int64         `json:"batch_max_timestamp"`
 	TimestampType      int8          `json:"timestamp_type"`
 	Bytes              Content       `json:"bytes,omitzero" doc:"Only of an inline batch, which has no object: its byte_size bytes."`
+	ObjectSize         int64         `json:"object_size,omitzero" doc:"Only with objects: the size of the whole object."`
+	Merged             bool          `json:"merged,omitzero" doc:"Only with objects: merge-batches committed the object, not commit-file."`
 }
 
 // Validate bounds the request.
@@ -63,7 +67,7 @@ func (r *FindBatchesRequest) Validate(lim Limits) error {
 // Query reads only what it returns, however far behind the reader is.
 func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	answer := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
-	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true}
+	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true, objects: r.Objects}
 	if r.Inline {
 		f.inlineLeft = inlineAnswerBytes
 	}
@@ -90,7 +94,11 @@ type finder struct {
 	perPartition int
 	empty        bool // no batch was admitted yet: the first one always is
 
-	topicID   store.TopicID // of topicName
+	objects bool
+
+	files     map[uint64]*store.File // partitions share their objects
+	found     []FoundBatch           // the answers of partitions are cut from it
+	topicID   store.TopicID          // of topicName
 	topicName string
 	content   []byte // of the inline batch that was read last
 }
@@ -105,6 +113,9 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 	a.LogStartOffset, a.HighWatermark = l.LogStartOffset, l.HighWatermark
 	if r.StartingOffset < l.LogStartOffset || r.StartingOffset > l.HighWatermark {
 		a.Error = OffsetOutOfRange
+		return nil
+	}
+	if r.StartingOffset == l.HighWatermark {
 		return nil
 	}
 	return f.collect(&l, r, a)
@@ -132,16 +143,33 @@ func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches) error {
 		if err != nil {
 			return err
 		}
-		if len(a.Batches) == 0 {
-			a.Batches = make([]FoundBatch, 0, min(f.perPartition, usualBatches))
-		}
-		a.Batches = append(a.Batches, found)
+		f.add(a, &found)
 	}
 	return c.Err()
 }
 
-// usualBatches is what most fetches take of a partition.
-const usualBatches = 16
+// add appends a batch to the answer of the partition that is being collected. Most partitions of a fetch have a batch or
+// two, so they share their allocations.
+func (f *finder) add(a *FoundBatches, b *FoundBatch) {
+	const fewest, most = 4, 1024
+	if len(f.found) == cap(f.found) {
+		f.found = append(make([]FoundBatch, 0, max(min(2*cap(f.found), most), 2*len(a.Batches), fewest)), a.Batches...)
+	}
+	f.found = append(f.found, *b)
+	a.Batches = slices.Clip(f.found[len(f.found)-len(a.Batches)-1:])
+}
+
+func (f *finder) file(b *store.Batch) (*store.File, error) {
+	if known := f.files[b.FileID]; known != nil {
+		return known, nil
+	}
+	if f.files == nil {
+		f.files = map[uint64]*store.File{}
+	}
+	file, err := f.tx.FileOf(b)
+	f.files[b.FileID] = &file
+	return &file, err
+}
 
 func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 	if f.topicName == "" || f.topicID != r.TopicID {
@@ -151,10 +179,14 @@ func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 		}
 		f.topicID, f.topicName = r.TopicID, t.Name
 	}
-	key, err := f.tx.ObjectKey(b.FileID)
-	return FoundBatch{
-		BatchID: int64(b.ID), ObjectKey: key, Magic: b.Magic, TopicID: r.TopicID, TopicName: f.topicName, Partition: r.Partition,
+	file, err := f.file(b)
+	found := FoundBatch{
+		BatchID: int64(b.ID), ObjectKey: file.ObjectKey, Magic: b.Magic, TopicID: r.TopicID, TopicName: f.topicName, Partition: r.Partition,
 		ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, BaseOffset: b.BaseOffset, LastOffset: b.LastOffset,
 		LogAppendTimestamp: b.LogAppendTimestamp, BatchMaxTimestamp: b.BatchMaxTimestamp, TimestampType: b.TimestampType,
-	}, err
+	}
+	if f.objects {
+		found.ObjectSize, found.Merged = file.Size, file.Reason == store.FileReasonMerge
+	}
+	return found, err
 }

@@ -39,6 +39,12 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 	return objectKey, nil
 }
 
+// FileOf is the file that a batch refers to.
+func (tx *ReadTx) FileOf(b *Batch) (File, error) {
+	var room [fileKeySize]byte
+	return tx.files.referred(tx, b.FileID, bucketFiles, appendID(room[:0], b.FileID), "file of a batch is missing")
+}
+
 // Files calls fn for each file with an id above after, in order of id, until it
 // returns false.
 func (tx *ReadTx) Files(after uint64, fn func(*File) bool) error {

@@ -45,13 +45,17 @@ func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
 	tx.meta.LastLogID++
 	l.ID = tx.meta.LastLogID
 	tx.meta.Totals.LiveLogs++
-	return tx.logs.write(tx, k, l)
+	return tx.PutLog(k, l)
 }
 
 // PutLog writes the row of an existing live log.
 func (tx *WriteTx) PutLog(k LogKey, l Log) error {
+	tx.changedLogs = append(tx.changedLogs, k)
 	return tx.logs.write(tx, k, l)
 }
+
+// ChangedLogs are the logs that the transaction has written, some more than once. It may be called after Commit.
+func (tx *WriteTx) ChangedLogs() []LogKey { return tx.changedLogs }
 
 // queueForPurge soft-deletes a log, whose row the caller puts, and has it wait from nowMs on.
 func (tx *WriteTx) queueForPurge(k LogKey, l *Log, nowMs int64) {

@@ -39,6 +39,7 @@ type WriteTx struct {
 	cache       *cache
 	changes     uint64
 	changedRows []rowRef // by the present entry
+	changedLogs []LogKey
 }
 
 type producerKey struct {

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"context"
+	"iter"
+
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// LogChanges names partitions for which find-batches may answer differently than before.
+type LogChanges struct {
+	// Index is that of a state which has the changes. A reader of another node passes it to MinIndex.
+	Index uint64
+	// Logs may name a partition more than once. The slice is reused for the next event.
+	Logs []ops.LogRef
+	// Reset says that any partition may have changed.
+	Reset bool
+}
+
+// changingNode is a Node that knows which logs have changed.
+type changingNode interface {
+	LogChanges(position uint64, buf []store.LogKey) raftnode.LogChanges
+}
+
+var _ changingNode = (*raftnode.Node)(nil)
+
+// WatchLogs follows the partitions of this node's state until ctx ends: commits, merges, moved log starts, created
+// and deleted topics. Each event comes after stale reads see its changes. The first event is a reset; so is one after
+// the state was replaced, or when the consumer has fallen far behind. A slow consumer delays nobody.
+func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
+	return func(yield func(LogChanges) bool) {
+		var changes raftnode.LogChanges
+		var logs []ops.LogRef
+		for {
+			if node, ok := e.node.(changingNode); ok {
+				changes = node.LogChanges(changes.Position, changes.Logs[:0])
+			} else {
+				changes = raftnode.LogChanges{Reset: true, More: e.node.Moved()}
+			}
+			logs = logs[:0]
+			for _, k := range changes.Logs {
+				logs = append(logs, ops.LogRef{TopicID: k.Topic, Partition: k.Partition})
+			}
+			if !yield(LogChanges{Index: changes.Index, Logs: logs, Reset: changes.Reset}) || wake.Wait(ctx, changes.More) != nil {
+				return
+			}
+		}
+	}
+}

@@ -80,6 +80,9 @@ func (g *Guard) rules() *rules {
 	return r
 }
 
+// Version changes whenever users or ACLs do, so that a caller can cache what Allows said.
+func (g *Guard) Version() uint64 { return g.state.AccessVersion() }
+
 // Summary is whether access is on, and how many users and ACLs there are.
 func (g *Guard) Summary() (on bool, users, acls int64) {
 	r := g.rules()

@@ -28,7 +28,7 @@ var apis = map[int16]served{}
 func init() {
 	serve(3, 13, needs{topic: access.Write}, (*Broker).produce)
 	serve(4, 18, needs{topic: access.Read}, (*Broker).fetch)
-	answered(1, 10, needs{topic: access.Describe}, (*Broker).listOffsets)
+	answered(1, 11, needs{topic: access.Describe}, (*Broker).listOffsets)
 	answered(0, 13, needs{topic: access.Describe}, (*Broker).metadata)
 	answered(0, 4, needs{nothing: true}, (*Broker).apiVersions)
 	answered(2, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics)

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/door"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -25,14 +25,13 @@ type Broker struct {
 	guard  *access.Guard // nil unless the plane is Guarded
 	logger *slog.Logger
 
-	topics    *cluster.Topics
-	brokers   *cluster.Registry
-	groups    *group.Coordinator
-	writer    *write.Writer
-	reader    *reader
-	memory    memory
-	answering atomic.Int64 // bytes of records in answers
-	metrics   *metrics
+	topics  *cluster.Topics
+	brokers *cluster.Registry
+	groups  *group.Coordinator
+	writer  *write.Writer
+	reader  *read.Reader
+	memory  memory
+	metrics *metrics
 
 	ctx     context.Context // of all that is done for clients
 	stop    context.CancelFunc
@@ -75,10 +74,13 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
 		MaxMembers: config.MaxGroupMembers, Logger: config.Logger, Registerer: config.Registerer,
 	})
-	b.reader = newReader(objects, config.CacheBytes, b.metrics)
+	b.reader = read.New(plane, objects, read.Config{
+		CacheBytes: config.CacheBytes, ResponseBytes: config.MemoryBytes, MaxFetchBytes: config.MaxFetchBytes, Limits: b.planeLimits(),
+		Inline: b.readsInline, InService: b.brokers.InService, Logger: config.Logger, Registerer: config.Registerer,
+	})
 	b.writer = write.New(plane, objects, write.Config{
 		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes,
-		KeyPrefix: ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.keep, Logger: config.Logger, Registerer: config.Registerer,
+		KeyPrefix: ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.topics = cluster.NewTopics(plane)
 	b.running.Go(func() { b.follow(b.ctx) })
@@ -247,5 +249,6 @@ func (b *Broker) Close() error {
 	b.writer.Close(ctx)
 	b.stop()
 	b.running.Wait()
+	b.reader.Close()
 	return err
 }

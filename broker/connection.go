@@ -19,6 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/internal/door"
 )
 
@@ -38,6 +39,8 @@ type connection struct {
 	greeted bool          // a request was taken; for the reader alone
 	ended   chan struct{} // closed when no more requests are read
 	end     sync.Once
+	// consumer is made by the first Fetch; for the writer alone.
+	consumer *read.Consumer
 
 	mu         sync.Mutex
 	unanswered int // requests
@@ -90,6 +93,9 @@ func (c *connection) serve(ctx context.Context) {
 	close(c.ended)
 	close(c.answers)
 	writing.Wait()
+	if c.consumer != nil {
+		c.consumer.Close()
+	}
 	if errors.Is(err, os.ErrDeadlineExceeded) && !c.greeted {
 		Refuse(c.conn)
 	}
@@ -243,7 +249,6 @@ type call struct {
 	user      *access.Identity
 	needs     needs
 	lastAsked access.Right
-	repeated  bool // the guard has heard of the rights that it uses
 }
 
 // write sends the answers in the order of the requests. After an error it goes on without
@@ -268,25 +273,23 @@ func (c *connection) write() {
 
 // send writes an answer, and returns the buffer for the next one.
 func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte {
-	out := kept
-	records, _ := response.(*fetched)
-	if records != nil && records.copied() > maxKeptBytes {
-		out = *largeFrames.Get().(*[]byte)
-	}
-	out = appendAnswer(out[:0], a, response)
-	parts := net.Buffers{out}
-	if records != nil {
-		parts = records.parts(out)
+	var parts net.Buffers
+	out := kept[:0]
+	if fetched, ok := response.(*read.Response); ok {
+		defer fetched.Release()
+		var size int
+		out = appendHeader(out, a)
+		parts, size = fetched.Buffers(out)
+		binary.BigEndian.PutUint32(out, uint32(len(out)+size-frameSizeBytes))
+	} else {
+		out = appendAnswer(out, a, response)
+		parts = net.Buffers{out}
 	}
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if _, err := parts.WriteTo(c.conn); err != nil {
 		c.close() // the reader ends too
 	}
-	if records != nil {
-		records.sent()
-	}
 	if cap(out) > maxKeptBytes {
-		largeFrames.Put(&out)
 		return kept
 	}
 	return out
@@ -294,9 +297,6 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 
 // maxKeptBytes is how large a buffer an idle connection may keep.
 const maxKeptBytes = 64 << 10
-
-// largeFrames are the buffers of larger answers, which all connections share.
-var largeFrames = sync.Pool{New: func() any { return new([]byte) }}
 
 // frameSizeBytes begin a frame, and say how many follow.
 const frameSizeBytes = 4
@@ -307,12 +307,17 @@ func appendAnswer(out []byte, a *answer, response kmsg.Response) []byte {
 		return kbin.AppendBytes(out, bare.content)
 	}
 	response.SetVersion(a.request.GetVersion())
+	out = response.AppendTo(appendHeader(out, a))
+	binary.BigEndian.PutUint32(out, uint32(len(out)-frameSizeBytes))
+	return out
+}
+
+// appendHeader leaves room for the size.
+func appendHeader(out []byte, a *answer) []byte {
 	out = append(out, make([]byte, frameSizeBytes)...)
 	out = kbin.AppendInt32(out, a.id)
 	if a.request.IsFlexible() && a.request.Key() != apiVersionsKey {
 		out = append(out, 0) // no tags
 	}
-	out = response.AppendTo(out)
-	binary.BigEndian.PutUint32(out, uint32(len(out)-frameSizeBytes))
 	return out
 }

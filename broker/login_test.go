@@ -193,7 +193,7 @@ func TestFetchDeliversNothingAfterItsRightWasTaken(t *testing.T) {
 			orders, shop := admin.addTopic("orders"), dialAs(t, b.addr, "shop")
 			require.Empty(t, codesIn(admin.ask(orders.request(kmsg.Produce, 9))))
 			r := orders.request(kmsg.Fetch, 13).(*kmsg.FetchRequest)
-			r.MinBytes, r.MaxWaitMillis = minBytes, 20_000
+			r.MinBytes, r.MaxWaitMillis = minBytes, 100
 			shop.send(r)
 			require.Eventually(t, func() bool { return len(objects.reading) > 0 }, patience, time.Millisecond)
 			admin.ask(deleting("shop", func(*filter) {}))
@@ -201,7 +201,7 @@ func TestFetchDeliversNothingAfterItsRightWasTaken(t *testing.T) {
 			p := shop.receive(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			require.Equal(t, topicRefused, p.ErrorCode)
 			require.Empty(t, p.RecordBatches)
-			require.Zero(t, b.answering.Load())
+			require.Zero(t, b.reader.ResponseBytes())
 		})
 	}
 }

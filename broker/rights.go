@@ -39,7 +39,7 @@ func (c *call) may(right access.Right) bool {
 		return c.allows(right)
 	}
 	c.lastAsked = right
-	return c.repeated && c.allows(right) || c.guard.Authorize(c.user, right) == nil
+	return c.guard.Authorize(c.user, right) == nil
 }
 
 func (c *call) anonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }

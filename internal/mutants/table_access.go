@@ -13,7 +13,7 @@ var accessMutations = []mutation.Row{
 	{"topic fetched by its id without a right", "broker/resolve.go",
 		"t != nil && !c.mayTopic(t.TopicName) {", "t != nil && !c.mayTopic(t.TopicName) && partition < 0 {",
 		test("./broker", "TestEveryRequestNeedsTheRightsThatKafkaAsksFor")},
-	{"records delivered after their right was taken", "broker/fetch.go",
-		"p.bytes > 0 && !f.call.seesTopic(p.topic)", "p.bytes < 0 && !f.call.seesTopic(p.topic)",
+	{"records delivered after their right was taken", "broker/internal/read/fetch.go",
+		"if !f.mayRead(p.topic) {", "if !f.mayRead(p.topic) && sent < 0 {",
 		test("./broker", "TestFetchDeliversNothingAfterItsRightWasTaken")},
 }

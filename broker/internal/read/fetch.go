@@ -1,0 +1,373 @@
+package read
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxPark bounds how long a fetch waits for records to be committed.
+	maxPark = 30 * time.Second
+	// A fetch that has records waits for its other reads until its max.wait is over, at most maxReadWait. If it has
+	// min.bytes it waits only for linger. leastLinger is for reads that end at about the same time.
+	maxReadWait, linger, leastLinger = 500 * time.Millisecond, 50 * time.Millisecond, 5 * time.Millisecond
+	// storeWait is how long a fetch without any record waits for the store. It is below the time-outs of clients.
+	storeWait = 5 * time.Second
+	// starveAfter is how long a partition waits for older records of others before it takes its turn.
+	starveAfter = time.Second
+)
+
+// Client is who sent a fetch.
+type Client interface {
+	// Resolve returns the topic of a partition, or the error code for the client.
+	Resolve(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16)
+	// Gone is told of a topic that the control plane no longer has.
+	Gone(id store.TopicID)
+	// MayRead reports whether the client still has the permission.
+	MayRead(topic string) bool
+	// AccessVersion changes when permissions do.
+	AccessVersion() uint64
+}
+
+// Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
+type Consumer struct {
+	reader        *Reader
+	gone          <-chan struct{}
+	session       session
+	ahead         readAhead
+	timer         *time.Timer
+	looks         uint64
+	accessVersion uint64
+}
+
+// NewConsumer returns the consumer of a connection. gone is closed when the client has left; the caller then closes it.
+func (r *Reader) NewConsumer(gone <-chan struct{}) *Consumer {
+	c := &Consumer{reader: r, gone: gone, timer: time.NewTimer(maxPark)}
+	c.timer.Stop()
+	c.session.reader, c.session.inbox.wake = r, make(chan struct{}, 1)
+	c.ahead.reader, c.ahead.ready = r, make(chan struct{}, 1)
+	return c
+}
+
+// Close ends the session, and the reads that have not begun.
+func (c *Consumer) Close() {
+	c.ahead.mu.Lock()
+	defer c.ahead.mu.Unlock()
+	c.ahead.release()
+	c.session.clear()
+}
+
+// fetch is one request.
+type fetch struct {
+	*Consumer
+	ctx      context.Context
+	client   Client
+	request  *kmsg.FetchRequest
+	began    time.Time
+	maxBytes int64
+
+	available int64 // bytes of the active partitions
+	satisfied bool  // waiting would not help: a partition has an error, or more than the response takes of it
+}
+
+// Fetch responds when there are min.bytes of records, or max.wait is over. The caller releases the response.
+func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchRequest) *Response {
+	c.ahead.mu.Lock()
+	defer c.ahead.mu.Unlock()
+	full, problem := c.session.update(r)
+	if problem != nil {
+		return c.reader.encode(r, problem.Code, 0, nil)
+	}
+	f := fetch{Consumer: c, ctx: ctx, client: client, request: r, began: time.Now(), maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes))}
+	f.await()
+	f.read()
+	sent, behind := f.fill()
+	if !c.reader.config.InService() {
+		f.redirect()
+	}
+	if full == nil {
+		full = pick(c.session.active, (*partition).hasNews)
+	}
+	response := c.reader.encode(r, 0, c.session.id, full)
+	c.ahead.settle(sent, behind)
+	c.session.rotate()
+	return response
+}
+
+// await returns when the control plane has enough records, or the time is over. It reads no object.
+func (f *fetch) await() {
+	if version := f.client.AccessVersion(); version != f.accessVersion {
+		f.accessVersion = version
+		f.session.each(f.session.activate)
+	}
+	f.session.changed()
+	f.look(f.session.active)
+	if f.enough() || f.request.MaxWaitMillis <= 0 || len(f.session.topics) == 0 {
+		return
+	}
+	f.ahead.release()
+	f.timer.Reset(min(f.maxWait(), maxPark))
+	defer f.timer.Stop()
+	for !f.enough() && f.sleep(f.session.inbox.wake) {
+		f.look(f.session.changed())
+	}
+}
+
+func (f *fetch) maxWait() time.Duration {
+	return time.Duration(f.request.MaxWaitMillis) * time.Millisecond
+}
+
+func (f *fetch) enough() bool {
+	return f.satisfied || f.available >= int64(f.request.MinBytes) || f.available > f.maxBytes
+}
+
+// sleep waits for a signal, and reports whether it came before the timer's, and while the client is there.
+func (f *fetch) sleep(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	case <-f.timer.C:
+	case <-f.gone:
+	}
+	return false
+}
+
+// look finds the rows of partitions.
+func (f *fetch) look(partitions []*partition) {
+	f.looks++
+	cursors := make([]*cursor, 0, len(partitions))
+	for _, p := range partitions {
+		f.available -= p.available()
+		if info, code := f.resolve(p); info == nil {
+			p.fail(code)
+		} else {
+			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
+			cursors = append(cursors, &p.cursor)
+		}
+	}
+	f.reader.find(f.ctx, cursors, f.ahead.ahead)
+	for _, p := range partitions {
+		if p.code == kerr.UnknownTopicOrPartition.Code && p.topic.info != nil && int64(p.index) < p.topic.info.Partitions && p.index >= 0 {
+			f.client.Gone(p.topic.info.TopicID)
+		}
+		available := p.available()
+		f.available += available
+		f.satisfied = f.satisfied || p.code != 0 || p.hasMore() || available > int64(p.maxBytes)
+	}
+}
+
+// resolve asks the client at most twice a look for a topic, however many of its partitions do not exist.
+func (f *fetch) resolve(p *partition) (*ops.TopicInfo, int16) {
+	t := p.topic
+	if t.look != f.looks {
+		t.look, t.refreshed = f.looks, false
+		t.info, t.code = f.client.Resolve(f.ctx, t.name, t.id, 0)
+	}
+	if t.info != nil && int64(p.index) >= t.info.Partitions && !t.refreshed { // it may have been added just now
+		t.refreshed = true
+		if info, _ := f.client.Resolve(f.ctx, t.name, t.id, p.index); info != nil {
+			t.info = info
+		}
+	}
+	if t.info != nil && (p.index < 0 || int64(p.index) >= t.info.Partitions) {
+		return nil, kerr.UnknownTopicOrPartition.Code
+	}
+	return t.info, t.code
+}
+
+// read brings rows into memory.
+func (f *fetch) read() {
+	var cursors, starved []*cursor
+	var wanted int64
+	for _, p := range f.session.active {
+		if len(p.rows) == 0 {
+			continue
+		}
+		cursors, wanted = append(cursors, &p.cursor), wanted+min(p.available(), int64(p.maxBytes))
+		if !p.waiting.IsZero() && f.began.Sub(p.waiting) >= starveAfter {
+			starved = append(starved, &p.cursor)
+		}
+	}
+	for try := 0; len(cursors) > 0 && !f.hasLeft(); try++ {
+		f.ahead.plan(cursors, starved, min(wanted, f.maxBytes))
+		f.awaitReads(min(wanted, f.maxBytes), cursors)
+		if try > 0 || !f.reader.relocate(f.ctx, cursors) {
+			return
+		}
+	}
+}
+
+func (f *fetch) hasLeft() bool {
+	select {
+	case <-f.gone:
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitReads waits for the spans that the response needs, but not for long once some records can be sent.
+func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
+	var inline int64
+	for _, c := range cursors {
+		if len(c.rows) > 0 {
+			inline += int64(len(c.rows[0].Bytes))
+		}
+	}
+	over, lingering := f.began.Add(min(f.maxWait(), maxReadWait)), false
+	until := time.Now().Add(storeWait)
+	defer f.timer.Stop()
+	defer f.reader.cache.poll(f.ahead.pinned)
+	for {
+		f.reader.cache.poll(f.ahead.pinned)
+		ready, sendable, pending := progress(f.ahead.pinned, responseBytes)
+		if !pending {
+			return
+		}
+		if now := time.Now(); (sendable || inline > 0) && !lingering {
+			lingering = ready+inline >= int64(f.request.MinBytes)
+			wait := over.Sub(now)
+			if lingering {
+				wait = min(wait, linger)
+			}
+			if soon := now.Add(max(wait, leastLinger)); soon.Before(until) {
+				until = soon
+			}
+		}
+		if f.timer.Reset(time.Until(until)); !f.sleep(f.ahead.ready) {
+			return
+		}
+	}
+}
+
+// progress sums up a plan: the bytes that are read, whether any partition can be answered, and whether a span is still being
+// read that the response needs. Spans beyond responseBytes are read ahead.
+func progress(spans []*span, responseBytes int64) (ready int64, sendable, pending bool) {
+	var planned int64
+	for _, s := range spans {
+		if s.done {
+			ready, sendable = ready+s.wanted, sendable || s.head
+		}
+		pending = pending || !s.done && planned < responseBytes
+		planned += s.wanted
+	}
+	return ready, sendable, pending || !sendable && ready < planned
+}
+
+// relocate finds the rows again whose first read has failed in a way that a second plan can cure, and reports whether there
+// were any. An object that is gone was merged, which this node may not have applied yet; a truncated one may still have
+// this row.
+func (r *Reader) relocate(ctx context.Context, cursors []*cursor) bool {
+	lost := pick(cursors, func(c *cursor) bool {
+		if len(c.rows) == 0 {
+			return false
+		}
+		_, err := c.rows[0].content()
+		return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort)
+	})
+	if len(lost) > 0 {
+		r.query(ctx, lost, depthOf(len(lost), 0))
+	}
+	return len(lost) > 0
+}
+
+// fill chooses the record batches of the response, partition by partition in the order of their turns. The first batch always
+// goes out. behind says that records are left.
+func (f *fetch) fill() (sent int64, behind bool) {
+	// Each response takes half of what is free, so that many consumers shrink each other's responses and stop none.
+	limit := min(f.maxBytes, (f.reader.config.ResponseBytes-f.reader.responseBytes.Load())/2)
+	f.looks++
+	for _, p := range f.session.active {
+		if len(p.rows) == 0 {
+			continue
+		}
+		if !f.mayRead(p.topic) {
+			p.fail(kerr.TopicAuthorizationFailed.Code)
+			continue
+		}
+		next := f.fillPartition(p, min(limit-sent, int64(p.maxBytes)), sent == 0)
+		sent, behind = sent+int64(p.size), behind || p.code == 0 && next < p.highWatermark
+	}
+	return sent, behind
+}
+
+// mayRead asks again: a permission may have been revoked while the fetch waited.
+func (f *fetch) mayRead(t *topic) bool {
+	if t.look != f.looks {
+		if t.look = f.looks; t.info != nil && !f.client.MayRead(t.info.TopicName) {
+			t.info = nil
+		}
+	}
+	return t.info != nil
+}
+
+// fillPartition stops at the first row that is not in memory, so that no record is skipped. It returns the next offset.
+func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64) {
+	next = p.offset
+	for _, r := range p.rows {
+		if int64(p.size) >= limit && !(first && p.size == 0) {
+			break
+		}
+		content, err := r.content()
+		if len(content) > 0 {
+			err = r.eachBatch(content, next, func(b placedBatch) bool {
+				if int64(p.size+len(b.Batch)) > limit && !(first && p.size == 0) {
+					return false
+				}
+				p.batches, p.size, next = append(p.batches, b), p.size+len(b.Batch), b.next()
+				return true
+			})
+		}
+		// With records before the fault the client comes again, and learns of it then.
+		if err != nil && p.size == 0 {
+			p.code = f.reader.failed(r, err)
+		}
+		if next <= r.LastOffset {
+			break
+		}
+		if r.span != nil {
+			r.span.unsent--
+		}
+	}
+	return next
+}
+
+// failed logs a row that cannot be read, and returns the error code for the client, which retries.
+func (r *Reader) failed(row row, err error) int16 {
+	log := r.config.Logger.Warn
+	if errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) {
+		log = r.config.Logger.Error
+		r.metrics.damaged.Inc()
+	}
+	if errors.Is(err, errDamaged) && row.span != nil {
+		r.cache.distrust(row.span.extent)
+	}
+	r.unreadable.Say(row.ObjectKey, func() {
+		log("kafka: records cannot be read from the object store", "topic", row.TopicName, "partition", row.Partition, "offset", row.BaseOffset,
+			"object", row.ObjectKey, "error", err)
+	})
+	return kerr.KafkaStorageError.Code
+}
+
+// redirect sends a client to another broker for the partitions without records: this one may not learn of new ones. What
+// it has can still be read.
+func (f *fetch) redirect() {
+	f.session.each(func(p *partition) {
+		if f.session.activate(p); p.code == 0 && p.size == 0 {
+			p.code = kerr.NotLeaderForPartition.Code
+		}
+	})
+}
+
+// hasNews reports whether an incremental response must name the partition.
+func (p *partition) hasNews() bool {
+	return p.size > 0 || p.code != 0 || p.highWatermark != p.sentHighWatermark || p.logStart != p.sentLogStart
+}

@@ -1,0 +1,133 @@
+package read
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+)
+
+const (
+	// rowsPerLook are shared among the partitions of a look, within the next two bounds: all partitions advance through
+	// the same few objects, rather than one through all of them.
+	rowsPerLook          = 16_384
+	fewestRows, mostRows = 4, 512
+	// maxRowsPerLook bounds a look at very many partitions. The later ones get their offsets only, and wait for their turn.
+	maxRowsPerLook = 4 * rowsPerLook
+)
+
+// cursor is a position in a log, and what was found there.
+type cursor struct {
+	log      ops.LogRef
+	offset   int64
+	maxBytes int // that a response takes of it
+
+	code                    int16
+	highWatermark, logStart int64
+	rows                    []row
+}
+
+// row is consecutive record batches of a partition, in an object or inline.
+type row struct {
+	*ops.FoundBatch
+	span *span // that holds it; nil for an inline row, and before a plan
+}
+
+func (c *cursor) fail(code int16) { c.code, c.highWatermark, c.logStart, c.rows = code, -1, -1, nil }
+
+// hasMore reports whether the log goes on behind the rows.
+func (c *cursor) hasMore() bool {
+	return len(c.rows) > 0 && c.rows[len(c.rows)-1].LastOffset+1 < c.highWatermark
+}
+
+// available estimates the bytes from the offset on in the rows. Only the content says where in its row an offset lies.
+func (c *cursor) available() (bytes int64) {
+	for _, r := range c.rows {
+		bytes += r.bytesFrom(c.offset)
+	}
+	return bytes
+}
+
+func (r row) bytesFrom(offset int64) int64 {
+	if offset <= r.BaseOffset {
+		return r.ByteSize
+	}
+	return 1 + int64(float64(r.ByteSize-1)*float64(r.LastOffset-offset+1)/float64(r.LastOffset-r.BaseOffset+1))
+}
+
+// depth bounds the rows of each partition.
+type depth struct {
+	rows  int
+	bytes int64 // beyond what a response takes
+}
+
+func depthOf(partitions int, aheadBytes int64) depth {
+	return depth{min(max(rowsPerLook/partitions, fewestRows), mostRows), aheadBytes / int64(partitions)}
+}
+
+// find looks up the rows of cursors, and aheadBytes more than a response takes of them together.
+func (r *Reader) find(ctx context.Context, cursors []*cursor, aheadBytes int64) {
+	if len(cursors) == 0 {
+		return
+	}
+	r.findStale(ctx, cursors, depthOf(len(cursors), aheadBytes))
+	// A few partitions that are behind would crawl at their share of the whole.
+	if behind := pick(cursors, (*cursor).hasMore); len(behind) > 0 && len(behind) <= len(cursors)/4 {
+		r.findStale(ctx, behind, depthOf(len(behind), aheadBytes))
+	}
+}
+
+// findStale asks this node's state. That may lag, so a client is told that a topic or an offset does not exist only after a
+// linearizable read.
+func (r *Reader) findStale(ctx context.Context, cursors []*cursor, d depth) {
+	r.query(ctx, cursors, d, api.Stale())
+	r.query(ctx, pick(cursors, func(c *cursor) bool { return c.code != 0 && c.code != kerr.NotLeaderForPartition.Code }), d)
+}
+
+// query is linearizable without options.
+func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options ...api.Option) {
+	found := 0
+	for some := range slices.Chunk(cursors, r.config.Limits.Items) {
+		// A linearizable read goes to the leader, which may be of a release that refuses the field.
+		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
+			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
+		if found < maxRowsPerLook {
+			request.FetchMaxBytes = math.MaxInt32
+		}
+		for i, c := range some {
+			request.Requests[i] = ops.FindBatches{TopicID: c.log.TopicID, Partition: c.log.Partition, StartingOffset: c.offset,
+				MaxPartitionFetchBytes: int32(min(max(int64(c.maxBytes), 1)+d.bytes, math.MaxInt32))}
+		}
+		response, err := r.plane.FindBatches(ctx, request, options...)
+		for i, c := range some {
+			if err != nil {
+				c.fail(kerr.NotLeaderForPartition.Code) // the client refreshes its metadata, and retries
+				continue
+			}
+			c.set(&response.Responses[i])
+			found += len(c.rows)
+		}
+	}
+}
+
+func (c *cursor) set(found *ops.FoundBatches) {
+	c.code, c.highWatermark, c.logStart = errcode.Of(found.Error), found.HighWatermark, found.LogStartOffset
+	c.rows = make([]row, len(found.Batches))
+	for i := range c.rows {
+		c.rows[i].FoundBatch = &found.Batches[i]
+	}
+}
+
+func pick[T any](all []T, keep func(T) bool) (some []T) {
+	for _, one := range all {
+		if keep(one) {
+			some = append(some, one)
+		}
+	}
+	return some
+}

@@ -1,0 +1,187 @@
+package read
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// MaxTimestamp asks for the record with the largest timestamp.
+const MaxTimestamp = -3
+
+const (
+	// lookupTimeout is below the time-outs of clients. Partitions that are not answered by then get a retriable error.
+	lookupTimeout = 25 * time.Second
+	// lookupsAtOnce bounds the rows that one request holds.
+	lookupsAtOnce = 2048
+)
+
+// Lookup asks for the first record of a log with a timestamp or a later one, or for one of Kafka's special offsets.
+type Lookup struct {
+	Log  ops.LogRef
+	Time int64
+
+	// The result. Offset and Timestamp are -1 if there is no such record.
+	Offset, Timestamp int64
+	Code              int16
+}
+
+// search is a look-up that needs records: the control plane knows only the largest timestamp of each row.
+type search struct {
+	cursor
+	*Lookup
+	over bool
+}
+
+// Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
+// is told takes that for truncation.
+func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	var searches []*search
+	for some := range slices.Chunk(lookups, r.config.Limits.Items) {
+		searches = append(searches, r.listOffsets(ctx, some)...)
+	}
+	ahead := readAhead{reader: r, ready: make(chan struct{}, 1)}
+	defer ahead.release()
+	for some := range slices.Chunk(searches, lookupsAtOnce) {
+		for len(some) > 0 && ctx.Err() == nil {
+			r.advance(ctx, some, &ahead)
+			some = pick(some, func(s *search) bool { return !s.over })
+		}
+		for _, s := range some {
+			s.end(kerr.RequestTimedOut.Code)
+		}
+	}
+}
+
+// listOffsets answers what the control plane can, and returns the rest.
+func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches []*search) {
+	request := &ops.ListOffsetsRequest{Requests: make([]ops.ListOffset, len(lookups))}
+	for i, l := range lookups {
+		request.Requests[i] = ops.ListOffset{TopicID: l.Log.TopicID, Partition: l.Log.Partition, Timestamp: l.Time}
+	}
+	response, err := r.plane.ListOffsets(ctx, request)
+	for i, l := range lookups {
+		if l.Offset, l.Timestamp = -1, -1; err != nil {
+			l.Code = kerr.NotLeaderForPartition.Code
+			continue
+		}
+		listed := &response.Responses[i]
+		if l.Code = errcode.Of(listed.Error); l.Code != 0 || listed.Offset < 0 || l.Time < 0 && l.Time != MaxTimestamp {
+			l.Offset, l.Timestamp = listed.Offset, listed.Timestamp
+			continue
+		}
+		searches = append(searches, &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l})
+	}
+	return searches
+}
+
+func (s *search) end(code int16) {
+	if s.over, s.Code = true, code; code != 0 {
+		s.Offset, s.Timestamp = -1, -1
+	}
+}
+
+// advance reads the next row of as many searches as the memory allows.
+func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhead) {
+	var all, unknown []*cursor
+	for _, s := range searches {
+		if len(s.rows) == 0 {
+			unknown = append(unknown, &s.cursor)
+		}
+	}
+	r.findStale(ctx, unknown, depth{rows: 1})
+	// The offsets came from the leader, and this node's state may not have them yet.
+	r.query(ctx, pick(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), depth{rows: 1})
+	for _, s := range searches {
+		if len(s.rows) > 0 && s.needsRecords(s.rows[0]) {
+			all = append(all, &s.cursor)
+		}
+	}
+	for try := 0; try == 0 || try == 1 && r.relocate(ctx, all); try++ {
+		ahead.plan(all, nil, math.MaxInt32)
+		for r.cache.poll(ahead.pinned); slices.ContainsFunc(ahead.pinned, func(s *span) bool { return !s.done && s.head }); r.cache.poll(ahead.pinned) {
+			if wake.Wait(ctx, ahead.ready) != nil {
+				return
+			}
+		}
+	}
+	for _, s := range searches {
+		r.step(s)
+	}
+}
+
+// step looks through a search's first row, if that was read.
+func (r *Reader) step(s *search) {
+	switch {
+	case s.code == kerr.OffsetOutOfRange.Code && s.offset < s.logStart: // the row was deleted meanwhile
+		s.offset = s.logStart
+		return
+	case s.code != 0 || s.offset >= s.highWatermark:
+		s.end(s.code)
+		return
+	case len(s.rows) == 0: // the response had no room for its inline records
+		return
+	}
+	row := s.rows[0]
+	var err error
+	switch {
+	case row.TimestampType == 1: // all of its records have that time
+		s.offer(max(row.BaseOffset, s.logStart), row.LogAppendTimestamp)
+	case s.needsRecords(row):
+		var content []byte
+		if content, err = row.content(); err == nil && len(content) == 0 {
+			return
+		}
+		if err == nil {
+			err = s.scan(row, content)
+		}
+	}
+	if err != nil {
+		s.end(r.failed(row, err))
+		return
+	}
+	// The row's only match may lie below the log start. The search goes on behind it then.
+	s.over, s.offset, s.rows = s.Offset >= 0 || s.Time == MaxTimestamp, row.LastOffset+1, nil
+}
+
+// needsRecords is false for a row whose timestamps settle the matter.
+func (s *search) needsRecords(row row) bool {
+	return row.TimestampType != 1 && (row.BatchMaxTimestamp <= 0 || row.BatchMaxTimestamp >= s.Time)
+}
+
+func (s *search) scan(row row, content []byte) (err error) {
+	from := max(row.BaseOffset, s.logStart)
+	damage := row.eachBatch(content, from, func(b placedBatch) bool {
+		// Some clients leave the largest timestamp out of the header, and earlier releases stored that.
+		if largest := b.MaxTimestamp(); largest > 0 && largest < max(s.Time, s.Timestamp+1) {
+			return true
+		}
+		stored := b.BaseOffset()
+		err = b.EachRecord(func(offset, timestamp int64) bool {
+			offset += b.offset - stored
+			return offset < from || s.offer(offset, timestamp)
+		})
+		return err == nil && (s.Offset < 0 || s.Time == MaxTimestamp)
+	})
+	if err != nil {
+		return err
+	}
+	return damage
+}
+
+// offer takes a record if it answers the look-up better, and reports whether a later one may.
+func (s *search) offer(offset, timestamp int64) (more bool) {
+	if s.Time == MaxTimestamp && (s.Offset < 0 || timestamp > s.Timestamp) || s.Time >= 0 && timestamp >= s.Time {
+		s.Offset, s.Timestamp = offset, timestamp
+	}
+	return s.Offset < 0 || s.Time == MaxTimestamp
+}

@@ -1,0 +1,117 @@
+package read
+
+import (
+	"context"
+	"iter"
+	"sync"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// LogWatcher is a Plane that says which partitions have changed.
+type LogWatcher interface {
+	WatchLogs(context.Context) iter.Seq[api.LogChanges]
+}
+
+// coarseWatcher takes any change of the state for a change of every partition.
+type coarseWatcher struct{ plane Plane }
+
+func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
+	return func(yield func(api.LogChanges) bool) {
+		for {
+			moved := w.plane.Moved()
+			if !yield(api.LogChanges{Reset: true}) || wake.Wait(ctx, moved) != nil {
+				return
+			}
+		}
+	}
+}
+
+// notifier tells sessions which of their partitions have changed. A change costs by its subscribers alone.
+type notifier struct {
+	mu          sync.Mutex
+	subscribers map[ops.LogRef][]*partition
+}
+
+// subscription is the part of a partition that needs the notifier's mu.
+type subscription struct {
+	subscribed bool // also read without mu, by the session that alone writes it
+	slot       int  // among the subscribers of its log
+	woken      bool // it is in its inbox
+	inbox      *inbox
+}
+
+// inbox collects the changed partitions of one session.
+type inbox struct {
+	woken []*partition // needs the notifier's mu
+	wake  chan struct{}
+}
+
+func newNotifier() *notifier { return &notifier{subscribers: map[ops.LogRef][]*partition{}} }
+
+func (n *notifier) notify(changes api.LogChanges) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if changes.Reset {
+		for _, subscribers := range n.subscribers {
+			deliver(subscribers)
+		}
+	}
+	for _, log := range changes.Logs {
+		deliver(n.subscribers[log])
+	}
+}
+
+func deliver(subscribers []*partition) {
+	for _, p := range subscribers {
+		if !p.woken {
+			p.woken, p.inbox.woken = true, append(p.inbox.woken, p)
+			wake.One(p.inbox.wake)
+		}
+	}
+}
+
+// subscribe points p at a log. It must come before the look at that log, or a commit between the two is missed.
+func (n *notifier) subscribe(p *partition, log ops.LogRef) {
+	if p.subscribed && p.log == log {
+		return
+	}
+	n.unsubscribe(p)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	p.log, p.subscribed, p.slot = log, true, len(n.subscribers[log])
+	n.subscribers[log] = append(n.subscribers[log], p)
+}
+
+func (n *notifier) unsubscribe(p *partition) {
+	if !p.subscribed {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := n.subscribers[p.log]
+	last := len(all) - 1
+	all[p.slot], all[last].slot = all[last], p.slot
+	all[last], p.subscribed = nil, false
+	if n.subscribers[p.log] = all[:last]; last == 0 {
+		delete(n.subscribers, p.log)
+	}
+}
+
+// take empties an inbox. A change from now on is delivered again.
+func (n *notifier) take(in *inbox) []*partition {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	select {
+	case <-in.wake:
+	default:
+	}
+	woken := in.woken
+	for _, p := range woken {
+		p.woken = false
+	}
+	in.woken = nil
+	return woken
+}

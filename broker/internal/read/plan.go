@@ -1,0 +1,147 @@
+package read
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// liveAge is how long after its commit an object belongs to the tail.
+	liveAge = 5 * time.Second
+	// A produced object of up to smallObject bytes is always read whole, since a part would take as long. One of more than
+	// largeObject bytes, which no broker of this package writes, never is.
+	smallObject, largeObject = 1 << 20, 16 << 20
+	// Rows of a merged object are read together, up to blockBytes, if the gap between them is small.
+	blockBytes = 4 << 20
+	smallGap   = 32 << 10
+)
+
+// span is a range of an object that a request wants to have in memory, for one or more of its rows.
+type span struct {
+	key      string
+	from, to int64
+	live     bool  // it belongs to the tail
+	wanted   int64 // bytes of its rows
+	rank     int64 // commit time of its oldest row
+	head     bool  // it has the first row of a partition, so records can be sent as soon as it is read
+	cached   *extent
+
+	extent *extent // that contains it; nil unless it is pinned
+	done   bool    // the extent has its content, or an error
+	unsent int     // rows that the response does not take whole
+}
+
+// placedRow is a row with its place in its partition.
+type placedRow struct {
+	*row
+	rank   int64
+	wanted int64
+	head   bool
+}
+
+// spansOf gives each row of the cursors a span, and returns the spans oldest first. A produced object has a little of
+// every partition, so in this order a consumer is finished with one object before it needs many more.
+func (c *cache) spansOf(cursors []*cursor) []*span {
+	var keys []string
+	byKey := map[string][]placedRow{}
+	for _, cursor := range cursors {
+		rank := int64(0)
+		for i := range cursor.rows {
+			r := &cursor.rows[i]
+			// Clocks may step back; a row is never read before its predecessor for that.
+			if rank = max(rank, r.LogAppendTimestamp); len(r.Bytes) > 0 {
+				continue
+			}
+			others := byKey[r.ObjectKey]
+			if others == nil {
+				keys = append(keys, r.ObjectKey)
+			}
+			byKey[r.ObjectKey] = append(others, placedRow{r, rank, r.bytesFrom(cursor.offset), i == 0})
+		}
+	}
+	var spans []*span
+	for _, key := range keys {
+		spans = c.appendSpans(spans, key, byKey[key])
+	}
+	slices.SortStableFunc(spans, func(a, b *span) int { return cmp.Compare(a.order(), b.order()) })
+	return spans
+}
+
+// order puts a head before the other spans of its time, so that the first span of a plan can always be sent.
+func (s *span) order() int64 {
+	if s.head {
+		return 2 * s.rank
+	}
+	return 2*s.rank + 1
+}
+
+// appendSpans covers the rows of one object: with the extents that the cache has, and with as few new ones as are worth it.
+func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span {
+	slices.SortFunc(rows, func(a, b placedRow) int { return cmp.Compare(a.ByteOffset, b.ByteOffset) })
+	extents, suspect := c.extentsOf(key)
+	first := rows[0]
+	produced := !first.Merged && first.ObjectSize > 0 && first.ObjectSize <= largeObject
+	live := produced && time.Since(time.UnixMilli(first.LogAppendTimestamp)) < liveAge
+	var hit, miss *span
+	var missed []*span
+	for _, r := range rows {
+		from, to := r.ByteOffset, r.ByteOffset+r.ByteSize
+		if e := covering(extents, from, to); e != nil {
+			if hit == nil || hit.cached != e {
+				hit = &span{key: key, from: e.from, to: e.to, live: live, cached: e}
+				spans = append(spans, hit)
+			}
+			hit.add(r)
+			continue
+		}
+		if miss == nil || suspect || !produced && !miss.reaches(from, to) {
+			miss = &span{key: key, from: from, to: to, live: live}
+			missed = append(missed, miss)
+		}
+		miss.to = max(miss.to, to)
+		miss.add(r)
+	}
+	for _, s := range missed {
+		if !suspect {
+			s.widen(first.ObjectSize, produced, len(extents) > 0)
+		}
+	}
+	return append(spans, missed...)
+}
+
+func (s *span) add(r placedRow) {
+	if s.unsent == 0 || r.rank < s.rank {
+		s.rank = r.rank
+	}
+	r.span, s.wanted, s.head, s.unsent = s, s.wanted+r.wanted, s.head || r.head, s.unsent+1
+}
+
+// reaches reports whether a row further on is cheaper to read along than by a GET of its own.
+func (s *span) reaches(from, to int64) bool {
+	return from-s.to <= max(smallGap, (to-from)/8) && to-s.from <= blockBytes
+}
+
+// widen makes a span large enough for the consumers of other partitions, where there are likely to be some: at the tail,
+// and in an object of which another part was read already. A lone replay of one small partition reads just its rows.
+func (s *span) widen(objectSize int64, produced, shared bool) {
+	switch size := s.to - s.from; {
+	case produced && (s.live || shared || objectSize <= smallObject || size >= objectSize/2):
+		s.from, s.to = 0, max(s.to, objectSize)
+	case !produced && shared && size < smallGap:
+		s.from, s.to = s.from/smallObject*smallObject, max(s.to, min((s.to/smallObject+1)*smallObject, objectSize))
+	}
+}
+
+// content returns the bytes of a row, which must not be changed. Both results are nil if it has not been read yet.
+func (r row) content() ([]byte, error) {
+	switch {
+	case r.span == nil:
+		return []byte(r.Bytes), nil
+	case !r.span.done:
+		return nil, nil
+	case r.span.extent.err != nil:
+		return nil, r.span.extent.err
+	}
+	return r.span.extent.content[r.ByteOffset-r.span.extent.from:][:r.ByteSize:r.ByteSize], nil
+}

@@ -1,0 +1,105 @@
+// Package read is a broker's read path. A [Reader] belongs to the broker and a [Consumer] to a connection.
+//
+//	session.go   the partitions of a connection's fetches (KIP-227), and which of them need a look
+//	notifier.go  wakes the sessions of the partitions that changed
+//	fetch.go     one Fetch: wait for records, read them, respond
+//	find.go      asks the control plane for the rows of partitions
+//	plan.go      turns rows into ranges of objects; readahead.go decides how much to read
+//	cache.go     those ranges in memory, within its bounds; load.go gets them from the store
+//	row.go       checks a row's record batches, and gives them their offsets
+//	response.go  encodes the response
+//	lookup.go    offsets by time
+//
+// DESIGN.md gives the reasons.
+package read
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger/objectstore"
+)
+
+// Plane is what a Reader needs of the control plane.
+type Plane interface {
+	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
+	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
+	Moved() <-chan struct{}
+}
+
+// Config configures a Reader.
+type Config struct {
+	// CacheBytes bounds the objects in memory, those that are being read included.
+	CacheBytes int64
+	// ResponseBytes bounds the records in responses that are not sent yet, but for one record batch in each.
+	ResponseBytes int64
+	// MaxFetchBytes bounds the records in one response, but for its first record batch.
+	MaxFetchBytes int32
+	// Limits are those of the control plane: wider requests are split.
+	Limits ops.Limits
+	// Inline reports whether the control plane can be asked for inline records.
+	Inline func() bool
+	// InService reports whether this broker still learns of commits.
+	InService func() bool
+
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // may be nil
+}
+
+// Reader serves the records of all partitions. It is safe for concurrent use.
+type Reader struct {
+	plane    Plane
+	config   Config
+	metrics  *metrics
+	cache    *cache
+	notifier *notifier
+	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
+	watched    bool
+	unreadable quiet.Lines // by object key: a consumer that is stuck at one asks again and again
+
+	sessionBytes  atomic.Int64
+	responseBytes atomic.Int64
+	replays       atomic.Int64 // consumers that are behind
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+}
+
+// New starts a Reader. The caller closes it.
+func New(plane Plane, objects objectstore.Store, config Config) *Reader {
+	ctx, stop := context.WithCancel(context.Background())
+	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: quiet.Lines{For: time.Minute}, stop: stop}
+	r.metrics = newMetrics(config.Registerer, r)
+	r.cache = newCache(ctx, config.CacheBytes, newLoader(objects, r.metrics).load, r.metrics)
+	watcher, watched := plane.(LogWatcher)
+	if r.watched = watched; !watched {
+		watcher = coarseWatcher{plane}
+	}
+	r.running.Go(func() {
+		for changes := range watcher.WatchLogs(ctx) {
+			r.notifier.notify(changes)
+		}
+	})
+	return r
+}
+
+// Keep caches an object that this broker has just written. The caller must not change it afterwards.
+func (r *Reader) Keep(key string, content []byte) { r.cache.keep(key, content) }
+
+// ResponseBytes is the size of the records in responses that were not released yet.
+func (r *Reader) ResponseBytes() int64 { return r.responseBytes.Load() }
+
+// Close ends the reads in flight, and waits for them. No request may be under way.
+func (r *Reader) Close() {
+	r.stop()
+	r.running.Wait()
+	r.cache.loads.Wait()
+}

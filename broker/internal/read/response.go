@@ -1,0 +1,195 @@
+package read
+
+import (
+	"net"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+)
+
+// Response is an encoded response to a Fetch, without its header. It has its own copy of the records, so that a client that
+// reads slowly pins nothing in the cache. kmsg would copy them a second time.
+type Response struct {
+	kmsg.FetchResponse // has the version only
+	reader             *Reader
+	chunks             []*chunk
+	size               int
+	records            int64
+}
+
+const chunkBytes = 32 << 10
+
+type chunk [chunkBytes]byte
+
+var chunks = sync.Pool{New: func() any { return new(chunk) }}
+
+// Buffers returns the response behind a header, and its size without that. They are valid until Release.
+func (r *Response) Buffers(header []byte) (buffers net.Buffers, size int) {
+	buffers = append(make(net.Buffers, 0, len(r.chunks)+1), header)
+	for i, c := range r.chunks {
+		buffers = append(buffers, c[:min(r.size-i*chunkBytes, chunkBytes)])
+	}
+	return buffers, r.size
+}
+
+// AppendTo implements kmsg.Response.
+func (r *Response) AppendTo(out []byte) []byte {
+	buffers, _ := r.Buffers(nil)
+	for _, b := range buffers {
+		out = append(out, b...)
+	}
+	return out
+}
+
+// Release gives back the response's memory.
+func (r *Response) Release() {
+	for _, c := range r.chunks {
+		chunks.Put(c)
+	}
+	r.reader.responseBytes.Add(-r.records)
+	r.chunks, r.size, r.records = nil, 0, 0
+}
+
+func (r *Response) write(b []byte) {
+	for len(b) > 0 {
+		if r.size == len(r.chunks)*chunkBytes {
+			r.chunks = append(r.chunks, chunks.Get().(*chunk))
+		}
+		n := copy(r.chunks[len(r.chunks)-1][r.size%chunkBytes:], b)
+		r.size, b = r.size+n, b[n:]
+	}
+}
+
+// The versions of Fetch that add something to the response.
+const (
+	firstLogStart         = 5
+	firstSessions         = 7
+	firstPreferredReplica = 11
+)
+
+const readCommitted = 1
+
+// encoder writes the fields of a response into buf, and moves them to the chunks before records and after each partition.
+type encoder struct {
+	*Response
+	buf       []byte
+	flexible  bool
+	committed bool
+}
+
+// encode makes the response for partitions, and notes what they were told.
+func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition) *Response {
+	response := &Response{reader: r}
+	response.Version = request.Version
+	var room [128]byte
+	e := encoder{response, room[:0], request.IsFlexible(), request.IsolationLevel == readCommitted}
+	e.buf = kbin.AppendInt32(e.buf, 0) // throttle time
+	if e.Version >= firstSessions {
+		e.buf = kbin.AppendInt32(kbin.AppendInt16(e.buf, code), sessionID)
+	}
+	topics := byTopic(partitions)
+	e.length(len(topics))
+	for _, some := range topics {
+		e.topic(some)
+	}
+	e.endStruct()
+	if response.records > 0 {
+		r.responseBytes.Add(response.records)
+		r.metrics.fetched.Add(float64(response.records))
+	}
+	return response
+}
+
+// byTopic keeps the order of each topic's partitions, and of the topics' first ones.
+func byTopic(partitions []*partition) (topics [][]*partition) {
+	places := map[*topic]int{}
+	for _, p := range partitions {
+		at, ok := places[p.topic]
+		if !ok {
+			at, topics = len(topics), append(topics, nil)
+			places[p.topic] = at
+		}
+		topics[at] = append(topics[at], p)
+	}
+	return topics
+}
+
+func (e *encoder) topic(partitions []*partition) {
+	switch t := partitions[0].topic; {
+	case e.Version >= firstTopicIDs:
+		e.buf = append(e.buf, t.id[:]...)
+	case e.flexible:
+		e.buf = kbin.AppendCompactString(e.buf, t.name)
+	default:
+		e.buf = kbin.AppendString(e.buf, t.name)
+	}
+	e.length(len(partitions))
+	for _, p := range partitions {
+		e.partition(p)
+	}
+	e.endStruct()
+}
+
+func (e *encoder) partition(p *partition) {
+	if p.sentHighWatermark, p.sentLogStart = p.highWatermark, p.logStart; p.code != 0 {
+		p.sentHighWatermark = -1 // so that the client is told when the error is over
+	}
+	e.buf = kbin.AppendInt16(kbin.AppendInt32(e.buf, p.index), p.code)
+	e.buf = kbin.AppendInt64(kbin.AppendInt64(e.buf, p.highWatermark), p.highWatermark) // and the last stable offset
+	if e.Version >= firstLogStart {
+		e.buf = kbin.AppendInt64(e.buf, p.logStart)
+	}
+	if e.committed { // aborted transactions
+		e.length(0)
+	} else {
+		e.length(-1)
+	}
+	if e.Version >= firstPreferredReplica {
+		e.buf = kbin.AppendInt32(e.buf, -1)
+	}
+	e.length(p.size)
+	e.records += int64(p.size)
+	for _, b := range p.batches {
+		e.batch(b)
+	}
+	e.endStruct()
+}
+
+func (e *encoder) batch(b placedBatch) {
+	copied := recordbatch.HeaderBytes
+	if b.appendTime >= 0 { // the checksum changes with the time
+		copied = len(b.Batch)
+	}
+	at := len(e.buf)
+	e.buf = append(e.buf, b.Batch[:copied]...)
+	placed := recordbatch.Batch(e.buf[at:])
+	if placed.Place(b.offset); b.appendTime >= 0 {
+		placed.Stamp(b.appendTime)
+	}
+	e.flush()
+	e.write(b.Batch[copied:])
+}
+
+// length is that of an array or of bytes; -1 is null.
+func (e *encoder) length(n int) {
+	if e.flexible {
+		e.buf = kbin.AppendUvarint(e.buf, uint32(n+1))
+	} else {
+		e.buf = kbin.AppendInt32(e.buf, int32(n))
+	}
+}
+
+func (e *encoder) endStruct() {
+	if e.flexible {
+		e.buf = append(e.buf, 0) // no tagged fields
+	}
+	e.flush()
+}
+
+func (e *encoder) flush() {
+	e.write(e.buf)
+	e.buf = e.buf[:0]
+}

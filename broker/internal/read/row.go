@@ -1,0 +1,94 @@
+package read
+
+import (
+	"errors"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+)
+
+// errDamaged is about bytes that are not what was committed.
+var errDamaged = errors.New("a record batch is damaged: wrong checksum, length or offsets")
+
+// placedBatch is a stored record batch with what the control plane knows of it.
+type placedBatch struct {
+	recordbatch.Batch // not to be changed
+	offset            int64
+	appendTime        int64 // -1 unless its records have the time of their commit
+}
+
+func (b placedBatch) next() int64 { return b.offset + int64(b.LastDelta()) + 1 }
+
+// eachBatch calls fn with the record batches of a row, from the one that has an offset on, until fn returns false. It gives
+// only batches whose checksum and offsets are right, and returns errDamaged in place of any other.
+func (r row) eachBatch(content []byte, from int64, fn func(placedBatch) bool) error {
+	b := placedBatch{offset: r.BaseOffset, appendTime: -1}
+	if r.TimestampType == 1 {
+		b.appendTime = r.LogAppendTimestamp
+	}
+	if records, whole := countRecords(content); !whole || records != r.LastOffset-r.BaseOffset+1 {
+		if content, b.offset = r.salvage(content, from); content == nil {
+			return errDamaged
+		}
+	}
+	for ; len(content) > 0; b.offset = b.next() {
+		b.Batch, content, _ = recordbatch.Cut(content)
+		switch {
+		case b.next() <= from:
+		case !sound(b.Batch):
+			return errDamaged
+		case !fn(b):
+			return nil
+		}
+	}
+	if b.offset <= r.LastOffset {
+		return errDamaged
+	}
+	return nil
+}
+
+func sound(b recordbatch.Batch) bool { return !recordbatch.OtherFormat(b) && b.Intact() }
+
+// countRecords goes by the headers alone. If they add up to the row's offsets, a batch can be placed without the checksums
+// of those before it.
+func countRecords(content []byte) (records int64, whole bool) {
+	for len(content) > 0 {
+		b, rest, ok := recordbatch.Cut(content)
+		if !ok || b.LastDelta() < 0 {
+			return records, false
+		}
+		records, content = records+int64(b.LastDelta())+1, rest
+	}
+	return records, true
+}
+
+// salvage returns the sound part of a damaged row that has an offset, and the first offset of that part; nil if there is none.
+// Batches before the damage are counted from the row's first offset, and those behind it back from its last.
+func (r row) salvage(content []byte, from int64) (part []byte, offset int64) {
+	front, records := soundRun(content)
+	frontEnd := r.BaseOffset + records
+	switch {
+	case front == len(content) || frontEnd > r.LastOffset: // sound batches, but not those of this row
+		return nil, 0
+	case from < frontEnd && front > 0:
+		return content[:front], r.BaseOffset
+	}
+	for at := front + 1; at < len(content); {
+		size, records := soundRun(content[at:])
+		if offset = r.LastOffset + 1 - records; at+size == len(content) && offset > frontEnd && offset <= from {
+			return content[at:], offset
+		}
+		at += size + 1
+	}
+	return nil, 0
+}
+
+// soundRun measures the sound batches at the beginning of content.
+func soundRun(content []byte) (size int, records int64) {
+	for {
+		b, _, ok := recordbatch.Cut(content[size:])
+		if !ok || b.LastDelta() < 0 || !sound(b) {
+			return size, records
+		}
+		size, records = size+len(b), records+int64(b.LastDelta())+1
+	}
+}

@@ -1,0 +1,269 @@
+package read
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxSessionBytes bounds the sessions of a broker: about 300,000 partitions. A consumer that finds no room sends
+	// full fetches.
+	maxSessionBytes = 96 << 20
+	// entryBytes is about what a partition or a topic takes, with its subscription.
+	entryBytes = 320
+)
+
+// The epochs of a full fetch.
+const (
+	noSession  = -1
+	newSession = 0
+)
+
+// firstTopicIDs is the version of Fetch that names topics by id.
+const firstTopicIDs = 13
+
+// session is what a connection fetches. A client without KIP-227 gets one too, with id 0: its full fetches are compared
+// with it, so the control plane is still asked only for partitions that changed.
+type session struct {
+	reader    *Reader
+	id, epoch int32 // epoch is that of the next request
+	topicIDs  bool
+	topics    map[topicKey]*topic
+	// active are the partitions that need a look, in the order of their turns. The others are at their high watermark,
+	// and the client knows it.
+	active []*partition
+	inbox  inbox
+
+	requests       uint64 // full fetches so far
+	bytes, charged int64  // its size, and how much of that counts against maxSessionBytes
+}
+
+// topicKey is a topic as the client names it.
+type topicKey struct {
+	name string
+	id   store.TopicID
+}
+
+type topic struct {
+	topicKey
+	partitions map[int32]*partition
+
+	// What the name stood for in the latest look.
+	look      uint64
+	info      *ops.TopicInfo
+	code      int16
+	refreshed bool
+}
+
+type partition struct {
+	cursor
+	subscription
+	topic   *topic
+	index   int32
+	request uint64 // the latest full fetch that named it
+
+	active, removed bool
+	// waiting is since when it has had records and got none of them; zero otherwise.
+	waiting time.Time
+	// What the client was told last; a change puts the partition into an incremental response.
+	sentHighWatermark, sentLogStart int64
+
+	// The part of the present response.
+	batches []placedBatch
+	size    int
+}
+
+// update applies a request. For a full fetch it returns the partitions in the request's order. An error is that of the
+// whole response.
+func (s *session) update(r *kmsg.FetchRequest) (full []*partition, problem *kerr.Error) {
+	if r.SessionEpoch == noSession || r.SessionEpoch == newSession {
+		full = s.replace(r)
+		if s.charge() && r.SessionEpoch == newSession && len(full) > 0 {
+			s.setID(1 + rand.Int32N(math.MaxInt32))
+			s.epoch, s.topicIDs = 1, r.Version >= firstTopicIDs
+		}
+		return full, nil
+	}
+	switch {
+	case s.id == 0 || r.SessionID != s.id:
+		return nil, kerr.FetchSessionIDNotFound
+	case r.SessionEpoch != s.epoch:
+		return nil, kerr.InvalidFetchSessionEpoch
+	case s.topicIDs != (r.Version >= firstTopicIDs):
+		return nil, kerr.FetchSessionTopicIDError
+	}
+	s.epoch = s.epoch%math.MaxInt32 + 1
+	s.put(r.Topics, func(*partition) {})
+	s.forget(r.ForgottenTopics)
+	if !s.charge() {
+		s.clear()
+		return nil, kerr.FetchSessionIDNotFound
+	}
+	if len(s.topics) == 0 {
+		s.setID(0)
+	}
+	return nil, nil
+}
+
+// replace ends the connection's earlier session, and keeps what it knows of the partitions that are named again.
+func (s *session) replace(r *kmsg.FetchRequest) (full []*partition) {
+	s.setID(0)
+	s.requests++
+	s.put(r.Topics, func(p *partition) {
+		if p.request != s.requests {
+			p.request, full = s.requests, append(full, p)
+		}
+		if r.MaxWaitMillis <= 0 || r.MinBytes <= 0 { // it does not wait for a wake-up that is on its way
+			s.activate(p)
+		}
+	})
+	s.each(func(p *partition) {
+		if p.request != s.requests {
+			s.remove(p)
+		}
+	})
+	s.active = slices.DeleteFunc(s.active, func(p *partition) bool { return p.removed })
+	return full
+}
+
+func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
+	for i := range topics {
+		if len(topics[i].Partitions) == 0 {
+			continue
+		}
+		t := s.topic(topicKey{topics[i].Topic, topics[i].TopicID})
+		for j := range topics[i].Partitions {
+			asked := &topics[i].Partitions[j]
+			p := t.partitions[asked.Partition]
+			if p == nil {
+				p = &partition{topic: t, index: asked.Partition, sentHighWatermark: -1}
+				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
+				s.activate(p)
+			}
+			if p.offset != asked.FetchOffset {
+				s.activate(p)
+			}
+			p.offset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
+			named(p)
+		}
+	}
+}
+
+func (s *session) topic(key topicKey) *topic {
+	t := s.topics[key]
+	if t == nil {
+		if s.topics == nil {
+			s.topics = map[topicKey]*topic{}
+		}
+		t = &topic{topicKey: key, partitions: map[int32]*partition{}}
+		s.topics[key], s.bytes = t, s.bytes+entryBytes+int64(len(key.name))
+	}
+	return t
+}
+
+func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) {
+	for i := range topics {
+		t := s.topics[topicKey{topics[i].Topic, topics[i].TopicID}]
+		for _, index := range topics[i].Partitions {
+			if t != nil && t.partitions[index] != nil {
+				s.remove(t.partitions[index])
+			}
+		}
+	}
+	s.active = slices.DeleteFunc(s.active, func(p *partition) bool { return p.removed })
+}
+
+// remove leaves it to the caller to take p out of active.
+func (s *session) remove(p *partition) {
+	s.reader.notifier.unsubscribe(p)
+	p.removed, s.bytes = true, s.bytes-entryBytes
+	if delete(p.topic.partitions, p.index); len(p.topic.partitions) == 0 {
+		delete(s.topics, p.topic.topicKey)
+		s.bytes -= entryBytes + int64(len(p.topic.name))
+	}
+}
+
+func (s *session) each(fn func(*partition)) {
+	for _, t := range s.topics {
+		for _, p := range t.partitions {
+			fn(p)
+		}
+	}
+}
+
+func (s *session) activate(p *partition) {
+	if !p.active {
+		p.active, s.active = true, append(s.active, p)
+	}
+}
+
+// changed activates the partitions that changed since the last call, and returns them.
+func (s *session) changed() []*partition {
+	woken := slices.DeleteFunc(s.reader.notifier.take(&s.inbox), func(p *partition) bool { return p.removed })
+	for _, p := range woken {
+		s.activate(p)
+	}
+	return woken
+}
+
+// rotate ends a fetch. Partitions at their end leave the active ones, and those that got records take the last turns.
+// These stay active even if they got all there is: a client that does not move their offset gets the records again.
+func (s *session) rotate() {
+	var served []*partition
+	now, kept := time.Now(), s.active[:0]
+	for _, p := range s.active {
+		switch {
+		case p.size > 0:
+			p.waiting, served = time.Time{}, append(served, p)
+		case p.code == 0 && p.offset >= p.highWatermark:
+			p.waiting, p.active = time.Time{}, false
+		default:
+			if p.waiting.IsZero() {
+				p.waiting = now
+			}
+			kept = append(kept, p)
+		}
+		p.rows, p.batches, p.size = nil, nil, 0
+	}
+	clear(s.active[len(kept):])
+	s.active = append(kept, served...)
+	if s.charged != s.bytes { // there was no room for it
+		s.clear()
+	}
+}
+
+// charge counts the session's present size against the broker's bound, and reports whether it fits.
+func (s *session) charge() bool {
+	more := s.bytes - s.charged
+	if more != 0 && s.reader.sessionBytes.Add(more) > maxSessionBytes && more > 0 {
+		s.reader.sessionBytes.Add(-more)
+		return false
+	}
+	s.charged = s.bytes
+	return true
+}
+
+func (s *session) setID(id int32) {
+	if s.id != 0 {
+		s.reader.metrics.sessions.Dec()
+	}
+	if s.id = id; id != 0 {
+		s.reader.metrics.sessions.Inc()
+	}
+}
+
+func (s *session) clear() {
+	s.each(s.remove)
+	s.reader.notifier.take(&s.inbox)
+	s.topics, s.active = nil, nil
+	s.setID(0)
+	s.charge()
+}

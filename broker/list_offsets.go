@@ -1,0 +1,86 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// earliestPendingUpload asks for the first offset that tiered storage lacks. There is no tiering, so there is none.
+const earliestPendingUpload = -6
+
+// specialTimestamps has the version of ListOffsets from which each may be asked for.
+var specialTimestamps = map[int64]int16{-1: 0, -2: 0, read.MaxTimestamp: 7, -4: 8, -5: 9, earliestPendingUpload: 11}
+
+// listOffsets finds offsets by time, or the ends of logs.
+func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
+	response := kmsg.NewPtrListOffsetsResponse()
+	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
+	var lookups []*read.Lookup
+	var answers []*kmsg.ListOffsetsResponseTopicPartition
+	repeated := repeatedPartitions(r)
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic, topic.Partitions = asked.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
+		info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, 0)
+		if info != nil && len(asked.Partitions) > 0 { // partitions may have been added just now
+			last := slices.MaxFunc(asked.Partitions, func(x, y kmsg.ListOffsetsRequestTopicPartition) int { return cmp.Compare(x.Partition, y.Partition) })
+			if newer, _ := b.partition(ctx, c, asked.Topic, store.TopicID{}, last.Partition); newer != nil {
+				info = newer
+			}
+		}
+		for j, p := range asked.Partitions {
+			answer := &topic.Partitions[j]
+			*answer = kmsg.NewListOffsetsResponseTopicPartition()
+			answer.Partition, answer.Offset, answer.Timestamp, answer.LeaderEpoch = p.Partition, -1, -1, -1
+			switch since, known := specialTimestamps[p.Timestamp]; {
+			case code == topicRefused:
+				answer.ErrorCode = code
+			case repeated[namedPartition{asked.Topic, p.Partition}]:
+				answer.ErrorCode = kerr.InvalidRequest.Code
+			case p.Timestamp < 0 && (!known || r.Version < since):
+				answer.ErrorCode = kerr.UnsupportedVersion.Code
+			case info == nil:
+				answer.ErrorCode = code
+			case p.Partition < 0 || int64(p.Partition) >= info.Partitions:
+				answer.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case p.Timestamp != earliestPendingUpload:
+				lookups = append(lookups, &read.Lookup{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Time: p.Timestamp})
+				answers = append(answers, answer)
+			}
+		}
+	}
+	b.reader.Offsets(ctx, lookups)
+	for i, l := range lookups {
+		b.topics.Invalidate(l.Log.TopicID, l.Code)
+		if answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code; l.Offset >= 0 {
+			answers[i].LeaderEpoch = 0
+		}
+	}
+	return response
+}
+
+type namedPartition struct {
+	topic string
+	index int32
+}
+
+// repeatedPartitions is true for those that a request names more than once.
+func repeatedPartitions(r *kmsg.ListOffsetsRequest) map[namedPartition]bool {
+	repeated := map[namedPartition]bool{}
+	for i := range r.Topics {
+		for _, p := range r.Topics[i].Partitions {
+			key := namedPartition{r.Topics[i].Topic, p.Partition}
+			_, seen := repeated[key]
+			repeated[key] = seen
+		}
+	}
+	return repeated
+}

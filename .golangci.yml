@@ -79,7 +79,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a worker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
         broker:
-          files: ["${base-path}/broker/*.go", "!$test"]
+          files: ["${base-path}/broker/*.go", "${base-path}/broker/internal/**.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api; brokertest opens a node for tests}

@@ -29,7 +29,7 @@ var kafkaKeys = []Key{
 	{"kafka.request.memory.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MemoryBytes, 1024, 1024*gib) },
 		"Kafka requests that are held in memory at a time; beyond it connections are not read. An eighth is left for those of up to 64 KiB. Answers with records have as much, and are shorter beyond it."},
 	{"fetch.cache.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.CacheBytes, 0, 1024*gib) },
-		"Records that are kept in memory: what was written or read last."},
+		"Memory for objects that consumers read, with the reads in flight, which may take 16 MiB in any case. Replays cannot take the 3/8 of it that belong to the newest records."},
 	{"fetch.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxFetchBytes, 1024, gib) },
 		"Records in one answer to a Kafka client, but for its first batch."},
 	{"auto.create.topics.enable", false, func(c *Config) value { return boolean(&c.Kafka.AutoCreateTopics) },

@@ -73,7 +73,8 @@ func benchmark(ctx context.Context, args []string, out io.Writer) error {
 		}
 		r := &run{options: o, work: w, dir: filepath.Join(dir, w.name), table: results}
 		if failed := r.execute(ctx); failed != nil { // the other works are measured all the same
-			r.report("error", "see the log", target{missed: true})
+			reason, _, _ := strings.Cut(failed.Error(), "\n")
+			r.report("failed", strings.ReplaceAll(reason, "|", "/"), target{missed: true})
 			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))
 		}
 	}

@@ -19,9 +19,9 @@ import (
 // phase is what the brokers and the bucket did during one measurement.
 type phase struct {
 	s3sim.Stats
-	took    time.Duration
-	cpu     time.Duration // of all brokers
-	written int64         // bytes, to the brokers' disks
+	took      time.Duration
+	cpu       time.Duration // of all brokers
+	diskBytes int64         // written by all brokers
 }
 
 // cpuPercent is of one core.
@@ -44,7 +44,7 @@ func (p *peer) measure(ctx context.Context, name string, do func() error) (measu
 	err = do()
 	measured.took = time.Since(began)
 	after, afterErr := procstat.Of(p.pids...)
-	measured.cpu, measured.written = after.CPU-before.CPU, after.Written-before.Written
+	measured.cpu, measured.diskBytes = after.CPU-before.CPU, after.Written-before.Written
 	if p.bucket != nil {
 		measured.Stats = p.bucket.Stats()
 	}

@@ -30,4 +30,13 @@ var works = []work{
 	{name: "java", measure: javaProducer, limit: 8 * time.Minute},
 	{name: "cost", measure: cost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 3 * time.Minute},
+
+	{name: "small", measure: smallWrites, limit: 6 * time.Minute, extra: true},
+	{name: "small-beside-large", measure: smallBesideLarge, limit: 6 * time.Minute, extra: true},
+	{name: "traffic", measure: traffic, limit: 15 * time.Minute, extra: true},
+	{name: "ramp", measure: ramp, limit: 8 * time.Minute, extra: true},
+	{name: "outage", measure: outage, limit: 15 * time.Minute, extra: true},
+	{name: "group-commits", measure: groupCommits, limit: 5 * time.Minute, extra: true},
+	{name: "idle-connections", measure: idleConnections, limit: 4 * time.Minute, extra: true},
+	{name: "metadata", measure: metadata, limit: 3 * time.Minute, extra: true},
 }

@@ -98,7 +98,7 @@ func (c *cursor) payload() ([]byte, error) {
 
 // seekFloor moves to the last row at or before key that begins with prefix. Without one it is seek.
 func (c *cursor) seekFloor(key, prefix []byte) {
-	floor := c.lastTouched(key)
+	floor := c.lastTouched(key, prefix)
 	if !bytes.HasPrefix(floor, prefix) {
 		c.seek(key)
 		return
@@ -114,8 +114,8 @@ func (c *cursor) seekFloor(key, prefix []byte) {
 	c.seek(floor)
 }
 
-// lastTouched is the last key up to key in any layer, also of a deleted row.
-func (c *cursor) lastTouched(key []byte) (last []byte) {
+// lastTouched is the last key up to key in any layer, also of a deleted row. If it lacks the prefix, it may be any lower key.
+func (c *cursor) lastTouched(key, prefix []byte) (last []byte) {
 	var room [64]byte
 	after := append(append(room[:0], key...), 0)
 	if c.file != nil {
@@ -126,7 +126,7 @@ func (c *cursor) lastTouched(key []byte) (last []byte) {
 		}
 	}
 	for _, t := range c.tx.recent.tables {
-		if k := t.Before(int(c.bucket), after, c.tx.recent.seq); bytes.Compare(k, last) > 0 {
+		if k := t.Before(int(c.bucket), after, prefix, c.tx.recent.seq); bytes.Compare(k, last) > 0 {
 			last = k
 		}
 	}

@@ -1,6 +1,7 @@
 package write
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -205,7 +206,7 @@ type placedBatch struct {
 // layOut is the content of the object: the batches of a partition lie together, in the order
 // in which they came, so that the control plane keeps one row for them, and a reader reads one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
-	slices.SortStableFunc(o.batches, func(x, y *Batch) int { return x.Log.Compare(y.Log) })
+	slices.SortFunc(o.batches, func(x, y *Batch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.ticket, y.ticket)) })
 	body, placed = make([]byte, 0, o.bytes), make([]placedBatch, len(o.batches))
 	for i, b := range o.batches {
 		placed[i] = placedBatch{b, int64(len(body))}

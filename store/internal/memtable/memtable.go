@@ -184,16 +184,19 @@ func (t *Table) Seek(bucket int, key []byte) *Row {
 	return t.lists[bucket].search(key, &before)
 }
 
-// Before is the last key below key that was written or deleted up to a transaction, nil for none.
-func (t *Table) Before(bucket int, key []byte, seq uint64) []byte {
+// Before is the last key below key that has a prefix and was written or deleted up to a transaction, nil for none. Without
+// the prefix, a reader would step back over every row that a later transaction has added, for each of its look-ups.
+func (t *Table) Before(bucket int, key, prefix []byte, seq uint64) []byte {
 	if t == nil {
 		return nil
 	}
 	var before [maxHeight]*Row
 	for {
 		t.lists[bucket].search(key, &before)
-		key = before[0].Key
-		if _, changed := before[0].At(seq); changed || key == nil {
+		if key = before[0].Key; key == nil || !bytes.HasPrefix(key, prefix) {
+			return nil
+		}
+		if _, changed := before[0].At(seq); changed {
 			return key
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -128,21 +127,13 @@ func printACLs(p *printer, acls []ops.ACL) {
 	for _, a := range acls {
 		resource := strings.ToLower(a.ResourceType)
 		if a.ResourceType != ops.ResourceCluster {
-			resource += " " + harmless(a.ResourceName)
+			resource += " " + a.ResourceName
 		}
 		if a.PatternType == ops.PatternPrefixed {
 			resource += "*"
 		}
-		p.row(harmless(strings.TrimPrefix(a.Principal, "User:")), resource, strings.ToLower(a.Permission+" "+a.Operation), harmless(a.Host))
+		p.row(strings.TrimPrefix(a.Principal, "User:"), resource, strings.ToLower(a.Permission+" "+a.Operation), a.Host)
 	}
 	slices.SortFunc(p.rows, slices.Compare)
 	p.tableOr("no ACLs; add one with "+program+" acl add", "USER", "RESOURCE", "RIGHT", "FROM")
-}
-
-// harmless quotes a name that would not show as text in a terminal.
-func harmless(name string) string {
-	if strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(name)
-	}
-	return name
 }

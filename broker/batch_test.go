@@ -1,44 +1,103 @@
 package broker
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 )
 
+// batchAt has a record for each timestamp, and says that the largest is 0.
+func batchAt(timestamps []int64, change func(*kmsg.RecordBatch)) recordbatch.Batch {
+	return batchtest.Of(len(timestamps), func(b *kmsg.RecordBatch) {
+		b.Records = nil
+		for i, at := range timestamps {
+			r := kmsg.Record{OffsetDelta: int32(i), TimestampDelta64: at}
+			r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes a byte
+			b.Records = r.AppendTo(b.Records)
+		}
+		if change != nil {
+			change(b)
+		}
+	})
+}
+
+func codeOfBatch(topic map[string]string, sent []byte, version int16, now time.Time) error {
+	config := DefaultConfig()
+	a := config.accepted(topic)
+	if _, problem := a.checkBatch(sent, version, now); problem != nil {
+		return kerr.ErrorForCode(problem.code)
+	}
+	return nil
+}
+
+// The codes are those of Apache Kafka 4.4, but for the few that docs/kafka.md names.
 func TestStrangeBatchesAreRefused(t *testing.T) {
-	config, now := DefaultConfig(), time.UnixMilli(1_700_000_000_000)
-	c := config.accepted(nil)
-	flipped := batchtest.Of(3, nil)
+	type header = kmsg.RecordBatch
+	of, whole, flipped := batchtest.Of, batchtest.Of(3, nil), batchtest.Of(3, nil)
 	flipped[len(flipped)-1]++
+	hugeWindow := []byte{0x28, 0xb5, 0x2f, 0xfd, 0, 20 << 3, 1, 0, 0}
 	for name, test := range map[string]struct {
 		sent []byte
-		want *kerr.Error
+		want error
 	}{
-		"whole":            {batchtest.Of(3, nil), nil},
-		"nothing":          {nil, kerr.CorruptMessage},
-		"cut short":        {batchtest.Of(3, nil)[:70], kerr.CorruptMessage},
-		"a flipped bit":    {flipped, kerr.CorruptMessage},
-		"old format":       {batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Magic = 1 }), kerr.UnsupportedForMessageFormat},
-		"two batches":      {slices.Concat(batchtest.Of(1, nil), batchtest.Of(1, nil)), kerr.InvalidRecord},
-		"no record":        {batchtest.Of(0, nil), kerr.InvalidRecord},
-		"a gap":            {batchtest.Of(3, func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 5 }), kerr.InvalidRecord},
-		"unknown codec":    {batchtest.Of(3, func(b *kmsg.RecordBatch) { b.Attributes = 5 }), kerr.InvalidRecord},
-		"of a transaction": {batchtest.Of(3, func(b *kmsg.RecordBatch) { b.Attributes = 1 << 4 }), kerr.InvalidRecord},
-		"microseconds":     {batchtest.Of(3, func(b *kmsg.RecordBatch) { b.MaxTimestamp = now.UnixMicro() }), kerr.InvalidTimestamp},
-		"half an hour off": {batchtest.Of(3, func(b *kmsg.RecordBatch) { b.MaxTimestamp = now.Add(30 * time.Minute).UnixMilli() }), nil},
-		"too large":        {batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Records = make([]byte, c.maxBytes) }), kerr.MessageTooLarge},
+		"whole":              {whole, nil},
+		"nothing":            {nil, kerr.InvalidRecord},
+		"cut in the header":  {whole[:14], kerr.InvalidRecord},
+		"cut short":          {whole[:70], kerr.InvalidRecord},
+		"a flipped bit":      {flipped, kerr.CorruptMessage},
+		"a length of 0":      {make([]byte, 100), kerr.CorruptMessage},
+		"an old format":      {of(1, func(b *header) { b.Magic = 1 }), kerr.InvalidRecord},
+		"no format":          {of(1, func(b *header) { b.Magic = 3 }), kerr.CorruptMessage},
+		"two batches":        {slices.Concat(whole, whole), kerr.InvalidRecord},
+		"no record":          {of(0, nil), kerr.InvalidRecord},
+		"a base offset":      {of(1, func(b *header) { b.FirstOffset = 5 }), kerr.InvalidRecord},
+		"a gap":              {of(3, func(b *header) { b.LastOffsetDelta = 5 }), kerr.InvalidRecord},
+		"fewer than counted": {of(1, func(b *header) { b.NumRecords, b.LastOffsetDelta = 3, 2 }), kerr.InvalidRecord},
+		"more than counted":  {of(3, func(b *header) { b.NumRecords, b.LastOffsetDelta = 1, 0 }), kerr.InvalidRecord},
+		"gzip that is none":  {of(3, func(b *header) { b.Attributes = 1 }), kerr.InvalidRecord},
+		"an unknown codec":   {of(3, func(b *header) { b.Attributes = 5 }), kerr.InvalidRecord},
+		"of a transaction":   {of(3, func(b *header) { b.Attributes = 1 << 4 }), kerr.TransactionalIDAuthorizationFailed},
+		"a marker":           {of(3, func(b *header) { b.Attributes = 1 << 5 }), kerr.InvalidRecord},
+		"a sequence of -1":   {of(1, ofProducer(7, -1)), kerr.InvalidRecord},
+		"an epoch of -1":     {of(1, func(b *header) { b.ProducerID, b.FirstSequence = 7, 0 }), nil},
+		"an epoch of -5":     {of(1, func(b *header) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, -5, 0 }), kerr.InvalidProducerEpoch},
+		"too large":          {of(1, func(b *header) { b.Records = make([]byte, DefaultConfig().MaxMessageBytes) }), kerr.MessageTooLarge},
+		"a window of 1 GiB":  {of(1, func(b *header) { b.Attributes, b.Records = 4, hugeWindow }), kerr.MessageTooLarge},
 	} {
-		t.Run(name, func(t *testing.T) {
-			_, problem := c.checkBatch(test.sent, now)
-			require.Equal(t, test.want, problem)
-		})
+		assert.Equal(t, test.want, codeOfBatch(nil, test.sent, zstdVersion, time.Now()), name)
+	}
+	require.Equal(t, kerr.UnsupportedCompressionType, codeOfBatch(nil, of(1, func(b *header) { b.Attributes = 4 }), zstdVersion-1, time.Now()))
+}
+
+func TestEveryRecordsTimeIsBounded(t *testing.T) {
+	const now, hour = 1_700_000_000_000, 3_600_000
+	recent, stamped := map[string]string{"message.timestamp.before.max.ms": "1000"}, map[string]string{"message.timestamp.type": "LogAppendTime"}
+	claimsAppendTime := func(b *kmsg.RecordBatch) { b.Attributes, b.MaxTimestamp = 1<<3, now }
+	for name, test := range map[string]struct {
+		topic map[string]string
+		sent  []byte
+		want  error
+	}{
+		"an hour ahead":           {nil, batchAt([]int64{now + hour}, nil), nil},
+		"more, among others":      {nil, batchAt([]int64{now, now + hour + 1, now}, nil), kerr.InvalidTimestamp},
+		"behind an append time":   {nil, batchAt([]int64{now + hour + 1}, claimsAppendTime), kerr.InvalidTimestamp},
+		"in the header alone":     {nil, batchAt([]int64{now}, func(b *kmsg.RecordBatch) { b.MaxTimestamp = math.MaxInt64 }), nil},
+		"long ago":                {nil, batchAt([]int64{-1 << 50}, nil), nil},
+		"just recent, or without": {recent, batchAt([]int64{now - 1000, -1}, nil), nil},
+		"too old, among others":   {recent, batchAt([]int64{now, now - 1001}, nil), kerr.InvalidTimestamp},
+		"replaced on append":      {stamped, batchAt([]int64{math.MaxInt64}, nil), nil},
+		"stamped by the producer": {stamped, batchAt([]int64{now}, claimsAppendTime), kerr.InvalidTimestamp},
+	} {
+		assert.Equal(t, test.want, codeOfBatch(test.topic, test.sent, zstdVersion, time.UnixMilli(now)), name)
 	}
 }
 
@@ -46,9 +105,10 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte(batchtest.Of(3, nil)))
 	config := DefaultConfig()
 	c := config.accepted(nil)
-	f.Fuzz(func(_ *testing.T, sent []byte) {
-		if batch, problem := c.checkBatch(sent, time.UnixMilli(0)); problem == nil {
-			_ = batch.EachRecord(func(int64, int64) bool { return true })
+	f.Fuzz(func(t *testing.T, sent []byte) {
+		if batch, problem := c.checkBatch(sent, zstdVersion, time.UnixMilli(0)); problem == nil {
+			require.True(t, batch.Intact())
+			require.NoError(t, batch.EachRecord(func(int64, int64) bool { return true }))
 		}
 	})
 }

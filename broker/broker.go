@@ -14,16 +14,18 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.
 type Broker struct {
-	config Config
-	plane  ControlPlane
-	guard  *access.Guard // nil unless the plane is Guarded
-	logger *slog.Logger
+	config        Config
+	plane         ControlPlane
+	guard         *access.Guard // nil unless the plane is Guarded
+	logger        *slog.Logger
+	produceErrors quiet.Lines
 
 	topics  *cluster.Topics
 	brokers *cluster.Registry
@@ -96,6 +98,15 @@ func (b *Broker) moved(self cluster.Broker, in bool) {
 		b.groups.Serve(self.ID, self.Epoch)
 	} else {
 		b.groups.Leave()
+	}
+	b.mu.Lock()
+	closing := b.closing
+	b.mu.Unlock()
+	switch {
+	case in:
+		b.writer.Resume()
+	case !closing: // a broker that leaves commits what it has
+		b.writer.Suspend()
 	}
 }
 

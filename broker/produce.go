@@ -13,72 +13,130 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// leastTimeout is for producers that do not wait, and mean their records to be kept.
-const leastTimeout = 5 * time.Second
+const (
+	// leastTimeout is for producers that do not wait, and mean their records to be kept.
+	leastTimeout = 5 * time.Second
+	// mostTimeout bounds how long one producer can have an upload repeated: later objects wait for it.
+	mostTimeout = 2 * time.Minute
+	// maxExplained refusals of a response have a message, which may be much larger than the batch was.
+	maxExplained = 100
+)
 
-// produce takes the batches of a request, and answers when each of them is committed, or not.
+// produceCall is one Produce request on its way to its response.
+type produceCall struct {
+	broker   *Broker
+	call     *call
+	request  *kmsg.ProduceRequest
+	response *kmsg.ProduceResponse
+	deadline time.Time
+
+	batches   []*write.Batch
+	pending   sync.WaitGroup // batches without a result
+	explained int
+}
+
+// produce validates the batches of a request, and answers when each of them is committed, or not.
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
-	response := kmsg.NewPtrProduceResponse()
-	until := time.Now().Add(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout))
-	var all []*write.Batch
-	var pending sync.WaitGroup
-	denied := false
-	response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout), mostTimeout)
+	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
+	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
+		asked, topic := &r.Topics[i], &p.response.Topics[i]
 		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
 		topic.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
-			p := &topic.Partitions[j]
-			*p = kmsg.NewProduceResponseTopicPartition()
-			p.Partition = asked.Partitions[j].Partition
-			w, problem := b.take(ctx, c, r, asked, &asked.Partitions[j])
-			if problem != 0 {
-				p.ErrorCode, p.BaseOffset = problem, -1
-				denied = denied || problem == topicRefused
-				continue
+			result := &topic.Partitions[j]
+			*result = kmsg.NewProduceResponseTopicPartition()
+			result.Partition = asked.Partitions[j].Partition
+			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j]); problem != nil {
+				p.refuse(asked, result, problem)
+			} else {
+				p.accept(batch, result)
 			}
-			pending.Add(1)
-			w.Deadline = until
-			w.Done = func(c write.Result) {
-				b.topics.Invalidate(w.Log.TopicID, c.Code)
-				p.ErrorCode, p.BaseOffset, p.LogStartOffset, p.LogAppendTime = c.Code, c.BaseOffset, c.LogStartOffset, c.LogAppendTime
-				pending.Done()
-			}
-			all = append(all, w)
 		}
 	}
-	b.writer.Add(all)
-	return func() kmsg.Response {
-		pending.Wait()
-		if r.Acks == 0 {
-			if denied { // the producer then asks for metadata, which is all that it can be told
-				c.conn.close()
-			}
-			return nil
-		}
-		return response
-	}
+	b.writer.Add(p.batches)
+	return p.respond
 }
 
-// take checks the batch of one partition.
-func (b *Broker) take(ctx context.Context, c *call, r *kmsg.ProduceRequest, topic *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition) (*write.Batch, int16) {
-	if r.TransactionID != nil {
-		b.logger.Warn("kafka: transactions are not served", "transactional_id", *r.TransactionID)
-		return nil, kerr.TransactionalIDAuthorizationFailed.Code
+// validate checks the batch of one partition.
+func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition) (*write.Batch, *batchError) {
+	b, now := p.broker, time.Now()
+	switch {
+	case p.request.TransactionID != nil:
+		return nil, refuseTransaction()
+	case !b.brokers.InService():
+		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
+	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
+		return nil, &batchError{code: kerr.RequestTimedOut.Code}
 	}
-	if !b.brokers.InService() {
-		return nil, kerr.NotLeaderForPartition.Code
-	}
-	info, code := b.partition(ctx, c, topic.Topic, store.TopicID(topic.TopicID), p.Partition)
+	info, code := b.partition(ctx, p.call, topic.Topic, store.TopicID(topic.TopicID), sent.Partition)
 	if info == nil {
-		return nil, code
+		return nil, &batchError{code: code}
+	}
+	if acks := p.request.Acks; acks < -1 || acks > 1 {
+		return nil, refuseBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}
 	accepted := b.config.accepted(info.Config)
-	records, problem := accepted.checkBatch(p.Records, time.Now())
+	records, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
 	if problem != nil {
-		return nil, problem.Code
+		return nil, problem
 	}
-	return &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Records: records, AppendTime: accepted.appendTime,
-		BucketOnly: !ops.TakesInline(info.Config)}, 0
+	return &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, AppendTime: accepted.appendTime,
+		BucketOnly: !ops.TakesInline(info.Config), Deadline: p.deadline}, nil
+}
+
+func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTopicPartition) {
+	p.pending.Add(1)
+	batch.Done = func(r write.Result) {
+		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
+		result.ErrorCode, result.BaseOffset, result.LogStartOffset, result.LogAppendTime = r.Code, r.BaseOffset, r.LogStartOffset, r.LogAppendTime
+		p.pending.Done()
+	}
+	p.batches = append(p.batches, batch)
+}
+
+func (p *produceCall) refuse(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
+	result.ErrorCode, result.BaseOffset = problem.code, -1
+	if problem.reason == "" || p.explained == maxExplained {
+		return
+	}
+	p.explained++
+	result.ErrorMessage, result.ErrorRecords = &problem.reason, problem.records
+	p.warn("kafka: a batch was refused", topic.Topic, topic.TopicID, result)
+}
+
+// respond waits for all results. A producer with acks=0 hears of an error only by the end of its connection,
+// after which it asks for metadata.
+func (p *produceCall) respond() kmsg.Response {
+	p.pending.Wait()
+	if p.request.Acks != 0 {
+		return p.response
+	}
+	for i := range p.response.Topics {
+		topic := &p.response.Topics[i]
+		for j := range topic.Partitions {
+			if topic.Partitions[j].ErrorCode != 0 {
+				p.warn("kafka: records with acks=0 were not stored, and their connection is closed", topic.Topic, topic.TopicID, &topic.Partitions[j])
+				p.call.conn.close()
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// maxLoggedName is the length of the longest legal topic name; a client may send any.
+const maxLoggedName = 249
+
+// warn logs each kind of error once in a while, whichever clients cause it.
+func (p *produceCall) warn(line, topic string, id store.TopicID, result *kmsg.ProduceResponseTopicPartition) {
+	name := kerr.TypedErrorForCode(result.ErrorCode).Message
+	p.broker.produceErrors.Say(line+name, func() {
+		if topic == "" {
+			topic = id.String()
+		}
+		p.broker.logger.Warn(line, "client", p.call.conn.conn.RemoteAddr().String(), "topic", topic[:min(len(topic), maxLoggedName)],
+			"partition", result.Partition, "error", name, "reason", text(result.ErrorMessage))
+	})
 }

@@ -187,3 +187,13 @@ func TestTimestampType(t *testing.T) {
 		require.EqualError(t, err, fmt.Sprintf("INVALID_REQUEST: batches[0].timestamp_type: must be 0 (set by the producer), 1 (set on append) or -1 (none), not %d", kind))
 	}
 }
+
+func TestDuplicateIsToldTheAppendTime(t *testing.T) {
+	for level, want := range map[uint64]int64{ops.AppendTimeLevel - 1: -1, ops.AppendTimeLevel: startMs + 10} {
+		n, b := inlineNode(t, level, nil), ops.PlainBatch(smallTopic, 0, 1).At(0, 100).From(7, 0, 0)
+		b.TimestampType = 1
+		n.takes(&ops.CommitFileRequest{ObjectKey: "first", Batches: []ops.CommitBatch{b}}, startMs+10)
+		again := n.takes(&ops.CommitFileRequest{ObjectKey: "again", Batches: []ops.CommitBatch{b}}, startMs+20).(*ops.CommitFileResponse)
+		require.Equal(t, want, again.Batches[0].LogAppendTime, "level %d", level)
+	}
+}

@@ -171,10 +171,18 @@ func (p *commitPlan) judge(tx *store.WriteTx, part *commitPart, b *CommitBatch) 
 	if fresh {
 		*s = store.Producer{Epoch: b.ProducerEpoch}
 	}
-	s.Remember(store.ProducerEntry{BaseSequence: b.BaseSequence, LastSequence: b.LastSequence, AssignedOffset: part.next, BatchMaxTimestamp: b.BatchMaxTimestamp})
+	s.Remember(store.ProducerEntry{BaseSequence: b.BaseSequence, LastSequence: b.LastSequence, AssignedOffset: part.next, BatchMaxTimestamp: p.rememberedTime(tx, b)})
 	s.UpdatedAt = p.nowMs
 	pr.known, pr.dirty = true, true
 	return outcomeAccepted, nil, nil
+}
+
+// rememberedTime is what a duplicate of an accepted batch will be told.
+func (p *commitPlan) rememberedTime(tx *store.WriteTx, b *CommitBatch) int64 {
+	if b.TimestampType == store.TimestampTypeLogAppend && b.BatchMaxTimestamp == -1 && tx.Meta().FeatureLevel >= AppendTimeLevel {
+		return p.nowMs
+	}
+	return b.BatchMaxTimestamp
 }
 
 // room accepts a batch unless the partition's offsets or bytes would pass int64.

@@ -50,6 +50,9 @@ const RetentionLevel = 7
 // topic's config keys can be unset and include those of Kafka 4.4.
 const KafkaLevel = 7
 
+// AppendTimeLevel is the level from which on a duplicate of a batch that has no time but that of its append is told that time.
+const AppendTimeLevel = 7
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -158,10 +158,20 @@ func (m *Model) commitBatch(b *commitBatch) commitBatchAnswer {
 		return refused
 	}
 	if b.idempotent() {
-		l.remember(b, m.now)
+		l.remember(b, m.duplicatesTime(b), m.now)
 	}
 	l.highWatermark += b.LastOffset - b.BaseOffset + 1
 	return accepted
+}
+
+// appendTimeLevel is the feature level from which on a duplicate can be told the time of the append.
+const appendTimeLevel = 7
+
+func (m *Model) duplicatesTime(b *commitBatch) int64 {
+	if m.cfg.FeatureLevel >= appendTimeLevel && b.TimestampType == 1 && b.MaxTime == none {
+		return m.now
+	}
+	return b.MaxTime
 }
 
 func (b *commitBatch) idempotent() bool { return b.ProducerID >= 0 && b.ProducerEpoch >= 0 }
@@ -200,8 +210,8 @@ func orderError(inOrder bool) string {
 func sequenceAfter(last int32) int32 { return int32((int64(last) + 1) % (1 << 31)) }
 
 // remember adds an accepted batch, whose offset is the high watermark still, to its producer's history.
-func (l *log) remember(b *commitBatch, now int64) {
-	l.addSequence(b.ProducerID, b.ProducerEpoch, sequence{b.BaseSequence, b.LastSequence, l.highWatermark, b.MaxTime}, now)
+func (l *log) remember(b *commitBatch, maxTime, now int64) {
+	l.addSequence(b.ProducerID, b.ProducerEpoch, sequence{b.BaseSequence, b.LastSequence, l.highWatermark, maxTime}, now)
 }
 
 // addSequence leaves out an entry of an epoch that is over, which only init-diskless-log can bring.

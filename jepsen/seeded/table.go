@@ -64,7 +64,7 @@ var bugs = []mutation.Row{
 	{"refused records written all the same", "broker/produce.go",
 		"	if problem != nil {\n",
 		`	if problem != nil {
-		b.writer.Add([]*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Records: p.Records,
+		b.writer.Add([]*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: sent.Records,
 			Deadline: time.Now().Add(leastTimeout), Done: func(write.Result) {}}})
 `,
 		kafka(10, checker.CheckSent)},
@@ -82,7 +82,7 @@ var bugs = []mutation.Row{
 	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/route.go",
 		"if p.inObjects == 0 && w.addInline(b) {", "if w.addInline(b) {", small("a record of slow-puts is out of its place")},
 	{"inline: a repeat goes by the bucket without a fence", "broker/internal/write/commit.go",
-		"if c.fence(request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
+		"if c.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/internal/read/plan.go",
 		"content[r.ByteOffset-r.span.extent.from:][:", "content[:", kafka(20, checker.CheckPolled)},
 	{"fetch passes over a batch of one record", "broker/internal/read/row.go",

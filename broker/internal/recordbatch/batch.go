@@ -54,6 +54,14 @@ func Cut(b []byte) (first Batch, rest []byte, ok bool) {
 // OtherFormat says whether b begins with a magic other than 2. All formats have it at one place.
 func OtherFormat(b []byte) bool { return len(b) > atMagic && b[atMagic] != 2 }
 
+// leastLength is that of an empty message of magic 0.
+const leastLength = 14
+
+// OfNoFormat says whether b begins with a length or a magic that none of Kafka's formats has.
+func OfNoFormat(b []byte) bool {
+	return len(b) >= lengthEnd && Batch(b).int32At(atLength) < leastLength || len(b) > atMagic && b[atMagic] > 2
+}
+
 func (b Batch) int16At(at int) int16 { return int16(binary.BigEndian.Uint16(b[at:])) }
 func (b Batch) int32At(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
 func (b Batch) int64At(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
@@ -84,8 +92,11 @@ func (b Batch) Count() int32 { return b.int32At(atRecords) }
 // Intact says whether the checksum is right.
 func (b Batch) Intact() bool { return b.checksum() == uint32(b.int32At(atChecksum)) }
 
-// KnownCodec says whether EachRecord can undo the batch's compression.
-func (b Batch) KnownCodec() bool { return b.attributes()&codecBits <= codecZstd }
+// IsZstd says whether the records are compressed with zstd, which older clients cannot read.
+func (b Batch) IsZstd() bool { return b.attributes()&codecBits == codecZstd }
+
+// IsControl says whether the batch holds a marker, which only brokers write.
+func (b Batch) IsControl() bool { return b.attributes()&controlBit != 0 }
 
 // OfTransaction says whether the batch holds records or a marker of a transaction.
 func (b Batch) OfTransaction() bool { return b.attributes()&(transactionalBit|controlBit) != 0 }

@@ -1,6 +1,7 @@
 // Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them
 // as one object (writer.go, upload.go) and commits it (commit.go). Small batches travel in their commits
-// instead (inline.go); route.go keeps a partition in order over both.
+// instead (inline.go); route.go keeps a partition in order over both. limits.go keeps one producer from having
+// a shared commit refused.
 package write
 
 import (
@@ -50,6 +51,8 @@ type Batch struct {
 	Done func(Result)
 
 	ticket uint64 // numbers the batches in the order in which they were added
+	// session ends when the writer is suspended or closed. Nothing is sent for the batch after that.
+	session context.Context
 }
 
 // Result is the outcome of a batch.

@@ -8,8 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // committer asks the control plane for the offsets of objects, one after the other. It keeps the
@@ -62,7 +64,8 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		if placed = c.wanted(placed); len(placed) == 0 {
 			return nil, nil
 		}
-		response, err := c.send(c.request(f, placed))
+		ctx := placed[0].session // all that are wanted have the same
+		response, err := c.send(ctx, c.request(f, placed))
 		if err == nil {
 			c.writer.metrics.inline.Add(float64(len(f.bytes)))
 			c.respond(placed, response)
@@ -71,12 +74,13 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		if f.bytes != nil && refusesBytes(err) {
 			return placed, err
 		}
-		c.writer.logger.Warn("kafka: records were not committed for now", "object", f.key, "error", err)
+		c.writer.warn("kafka: records were not committed for now", "object", f.key, "error", err)
 		// Where nothing was committed, the next try may leave out who waits no more.
-		if !ops.RefusedForNow(err) || sleep.For(c.ctx, pause) != nil {
+		if !ops.RefusedForNow(err) {
 			c.giveUp(placed)
 			return nil, nil
 		}
+		_ = sleep.For(ctx, pause)
 	}
 }
 
@@ -86,6 +90,8 @@ func (c *committer) wanted(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
 		switch {
+		case b.session.Err() != nil:
+			c.fail(b.Batch, kerr.NotLeaderForPartition)
 		case c.writer.isBehindGap(b.Batch):
 			c.writer.metrics.notCommitted.Inc()
 			b.Done(refused(kerr.NotEnoughReplicas))
@@ -102,8 +108,9 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 	uploader, registered := c.writer.config.Self()
 	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: f.size, Bytes: f.bytes,
 		Batches: make([]ops.CommitBatch, len(placed))}
+	appendTime := c.appendTime()
 	for i, b := range placed {
-		request.Batches[i] = commitBatch(&b)
+		request.Batches[i] = commitBatch(&b, appendTime)
 		_, again := c.early[sequenceOf{producer(b.Batch), b.Records.Sequence()}]
 		request.Batches[i].BeginsProducer = registered && again
 	}
@@ -113,28 +120,28 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 // send repeats a commit until its outcome is known: a commit whose outcome is not known is repeated as it
 // was, and answered as the first time. An error says that nothing was committed, or that the
 // outcome is still not known.
-func (c *committer) send(request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+func (c *committer) send(ctx context.Context, request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
 	unknown, inline, repeated := false, request.Bytes != nil, maxRepeated
 	if inline {
 		repeated = c.writer.inline.repeated
 	}
 	for began := time.Now(); ; {
-		response, err := c.writer.plane.CommitFile(c.ctx, request)
+		response, err := c.writer.plane.CommitFile(ctx, request)
 		switch {
 		case err == nil:
 			return response, nil
-		case errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) || c.ctx.Err() != nil:
+		case errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) || ctx.Err() != nil:
 			unknown = true
 		case !unknown:
 			return nil, err
 		case inline && refusesBytes(err): // which says nothing of the first try: that may still be on its way
-			if c.fence(request.ObjectKey) && elapsed(began) <= repeated {
+			if c.fence(ctx, request.ObjectKey) && elapsed(began) <= repeated {
 				return nil, err
 			}
 		}
 		// A deleted object's key is forgotten after a while, and a repeated commit would then count
-		// twice: long before that, and when the broker ends, the producers are left to ask again.
-		if sleep.For(c.ctx, 100*time.Millisecond) != nil || elapsed(began) > repeated {
+		// twice: long before that, and when the session ends, the producers are left to ask again.
+		if sleep.For(ctx, 100*time.Millisecond) != nil || elapsed(began) > repeated {
 			return nil, ops.Errorf(ops.OutcomeUnknown, "%v", err)
 		}
 	}
@@ -148,11 +155,20 @@ func elapsed(since time.Time) time.Duration {
 // maxRepeated is half of forgotten.key.retention.ms.
 const maxRepeated = 5 * time.Minute
 
-func commitBatch(b *placedBatch) ops.CommitBatch {
+// appendTime is the timestamp with which LogAppendTime batches are committed, and so what a duplicate of one is told.
+// Without one the state remembers its own clock; at lower levels this broker's comes closest.
+func (c *committer) appendTime() int64 {
+	if plane := c.writer.inline.plane; plane != nil && plane.FeatureLevel() >= ops.AppendTimeLevel {
+		return recordbatch.NoTimestamp
+	}
+	return time.Now().UnixMilli()
+}
+
+func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 	r := b.Records
 	batch := ops.PlainBatch(b.Log.TopicID, b.Log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
 	if b.AppendTime {
-		batch.TimestampType = 1
+		batch.TimestampType, batch.BatchMaxTimestamp = store.TimestampTypeLogAppend, appendTime
 	}
 	if r.ProducerID() >= 0 {
 		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())

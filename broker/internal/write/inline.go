@@ -66,7 +66,7 @@ func (l *inlineLane) isOpen(now time.Time) bool {
 // addInline says whether there was room for the batch. It needs mu.
 func (w *Writer) addInline(b *Batch) bool {
 	l := w.inline
-	if n := len(l.buffers); n == 0 || !l.buffers[n-1].hasRoom(b, l.maxBytes) {
+	if n := len(l.buffers); n == 0 || !w.hasRoom(l.buffers[n-1], b, l.maxBytes) {
 		if n == maxBuffers {
 			return false
 		}
@@ -128,7 +128,7 @@ func refusesBytes(err error) bool {
 }
 
 // fence says whether no commit of the key was applied, and none ever will be.
-func (c *committer) fence(key string) bool {
-	response, err := c.writer.inline.plane.IsSafeToDeleteFile(c.ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+func (c *committer) fence(ctx context.Context, key string) bool {
+	response, err := c.writer.inline.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
 	return err == nil && response.Safe
 }

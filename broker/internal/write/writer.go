@@ -11,14 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
-)
-
-// What one object takes: more would be more than one commit-file entry takes, or a long put.
-const (
-	objectBytes   = 8 << 20
-	objectBatches = 5000
 )
 
 // maxInFlight objects are put and committed at a time before the next one, however old, takes
@@ -30,25 +27,29 @@ const maxInFlight = 8
 // they were filled, so that the batches of a producer stay in theirs. Small batches pass them
 // in the inline lane where that changes the order of no partition: see route.
 type Writer struct {
-	plane    Plane
-	uploader *uploader
-	config   Config
-	logger   *slog.Logger
-	metrics  *metrics
-	keys     string // what the keys of this process's objects begin with
+	plane      Plane
+	uploader   *uploader
+	config     Config
+	logger     *slog.Logger
+	metrics    *metrics
+	keys       string // what the keys of this process's objects begin with
+	maxBatches int    // of a commit
+	failures   quiet.Lines
 
 	committer *committer
 	inline    *inlineLane
 
-	mu       sync.Mutex
-	open     *object       // nil: no batch waits
-	sent     time.Time     // when an object was closed last
-	last     chan struct{} // over of the object that was closed last
-	objectNo uint64
-	ticket   uint64
-	inFlight int
-	idle     *sync.Cond // something has arrived
-	routes   map[ops.LogRef]*route
+	mu         sync.Mutex
+	session    context.Context // of the batches that are added now
+	endSession context.CancelFunc
+	open       *object       // nil: no batch waits
+	sent       time.Time     // when an object was closed last
+	last       chan struct{} // over of the object that was closed last
+	objectNo   uint64
+	ticket     uint64
+	inFlight   int
+	idle       *sync.Cond // something has arrived
+	routes     map[ops.LogRef]*route
 	// broken are producers of which a batch was not committed, with the last ticket that had
 	// been given by then: what was taken up to there would leave a gap.
 	broken map[producerOf]uint64
@@ -66,8 +67,8 @@ type object struct {
 	over    chan struct{}   // closed when its commit has an answer, or will never be asked for
 }
 
-func (o *object) hasRoom(b *Batch, maxBytes int) bool {
-	return o.bytes+len(b.Records) <= maxBytes && len(o.batches) < objectBatches
+func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
+	return o.bytes+len(b.Records) <= maxBytes && len(o.batches) < w.maxBatches
 }
 
 func (o *object) add(b *Batch) { o.batches, o.bytes = append(o.batches, b), o.bytes+len(b.Records) }
@@ -77,13 +78,32 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	m := newMetrics(config.Registerer)
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
-	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m,
+	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
 		inline: newInlineLane(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	w.idle = sync.NewCond(&w.mu)
 	w.committer = newCommitter(w)
+	w.session, w.endSession = context.WithCancel(w.committer.ctx)
 	return w
+}
+
+// Suspend gives every batch a retriable error without waiting for the control plane, and so all that are added
+// until Resume. It is for a broker that is cut off: its producers had better go to another one. A commit that was
+// sent already may still be applied.
+func (w *Writer) Suspend() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.endSession()
+}
+
+// Resume has the batches committed that are added from now on.
+func (w *Writer) Resume() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.session.Err() != nil {
+		w.session, w.endSession = context.WithCancel(w.committer.ctx)
+	}
 }
 
 // Add takes batches in their order. Each one's Done is called, once.
@@ -92,8 +112,12 @@ func (w *Writer) Add(batches []*Batch) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	for _, b := range batches {
+		if committable(b) != nil {
+			b.Done(refused(kerr.InvalidRecord))
+			continue
+		}
 		w.ticket++
-		b.ticket = w.ticket
+		b.ticket, b.session = w.ticket, w.session
 		if w.inline.suits(b) {
 			w.inline.rate.add(len(b.Records), now)
 		}
@@ -103,7 +127,7 @@ func (w *Writer) Add(batches []*Batch) {
 
 // addToObject needs mu, as nextKey does.
 func (w *Writer) addToObject(b *Batch, p *route) {
-	if w.open != nil && !w.open.hasRoom(b, objectBytes) {
+	if w.open != nil && !w.hasRoom(w.open, b, objectBytes) {
 		w.send()
 	}
 	if w.open == nil {
@@ -171,7 +195,8 @@ func (w *Writer) send() {
 
 // write puts an object and commits it. Every batch is answered, whatever happens.
 func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
-	ctx, cancel := context.WithDeadline(w.committer.ctx, o.until())
+	session := o.session()
+	ctx, cancel := context.WithDeadline(session, o.until())
 	began := time.Now()
 	err := w.uploader.put(ctx, o.key, body)
 	cancel()
@@ -184,12 +209,23 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 		<-o.behind
 	}
 	if err != nil {
-		w.logger.Warn("kafka: records could not be put into the object store in time; their producers send them again", "object", o.key, "bytes", len(body), "error", err)
+		if session.Err() == nil {
+			w.warn("kafka: records could not be put into the object store in time; their producers send them again", "object", o.key, "bytes", len(body), "error", err)
+		}
 		w.committer.giveUp(placed)
 		return
 	}
 	w.config.Uploaded(o.key, body)
 	_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only bytes are handed back
+}
+
+func (w *Writer) warn(line string, args ...any) {
+	w.failures.Say(line, func() { w.logger.Warn(line, args...) })
+}
+
+// session is that of the newest batch, which ends last.
+func (o *object) session() context.Context {
+	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return cmp.Compare(x.ticket, y.ticket) }).session
 }
 
 // until is when the last of the producers has given up.

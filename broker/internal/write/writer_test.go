@@ -239,6 +239,35 @@ func TestCommitOfUnknownOutcomeIsRepeatedAsItWas(t *testing.T) {
 	})
 }
 
+// A suspended writer waits neither for a commit of unknown outcome nor for an upload, and sends nothing of theirs later.
+func TestSuspendAnswersEveryBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWritten()
+		unknown := func(*ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
+			return nil, ops.Errorf(ops.OutcomeUnknown, "no answer")
+		}
+		w.plane.answers = slices.Repeat([]func(*ops.CommitFileRequest) (*ops.CommitFileResponse, error){unknown}, 1000)
+		w.store.takes = func(put int) time.Duration { return time.Duration(put/3) * time.Hour }
+		for sequence := range int32(3) { // committing, uploaded, uploading
+			w.send(sequence, time.Minute)
+			time.Sleep(time.Second)
+		}
+		w.Suspend()
+		synctest.Wait()
+		timedOut := []int16{kerr.RequestTimedOut.Code}
+		require.Equal(t, map[int32][]int16{0: timedOut, 1: {kerr.NotLeaderForPartition.Code}, 2: timedOut}, w.codes)
+
+		w.plane.answers, w.plane.asked, w.store.takes = nil, nil, nil
+		w.send(3, time.Minute)
+		w.Resume()
+		time.Sleep(time.Second)
+		w.send(0, time.Minute)
+		w.settle()
+		require.Equal(t, [][]int32{{0}}, w.plane.asked)
+		require.NotEqual(t, []int16{0}, w.codes[3])
+	})
+}
+
 func TestProducerThatGaveUpIsLeftOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()

@@ -1,0 +1,33 @@
+package write
+
+import "github.com/cpnode/cpnode/ops"
+
+// What one object takes: more would be a long put, or a long log entry.
+const (
+	objectBytes   = 8 << 20
+	objectBatches = 5000
+)
+
+// The most that a commit takes in the log and as a request, with every number at its longest.
+const (
+	commitBytes       = 512 // without its batches
+	entryBatchBytes   = 96
+	requestBatchBytes = 512
+)
+
+// maxBatches is how many batches fit into one commit within the control plane's limits. A commit beyond them is
+// refused as a whole, so one producer with many small batches would fail all others.
+func maxBatches(plane Plane) int {
+	limited, ok := plane.(interface{ Settings() ops.Settings })
+	if !ok || limited.Settings().Limits == (ops.Limits{}) {
+		return objectBatches
+	}
+	l := limited.Settings().Limits
+	return max(1, min(objectBatches, l.Batches, (l.EntryBytes-commitBytes)/entryBatchBytes, (l.RequestBytes-commitBytes)/requestBatchBytes))
+}
+
+// committable checks a batch as the control plane will, but alone. It would refuse the whole commit for it.
+func committable(b *Batch) error {
+	alone := ops.CommitFileRequest{ObjectKey: "-", Batches: []ops.CommitBatch{commitBatch(&placedBatch{Batch: b}, 0)}}
+	return alone.Validate(ops.DefaultLimits())
+}

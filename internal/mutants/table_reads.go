@@ -22,8 +22,8 @@ var readMutations = []mutation.Row{
 		"if next <= r.LastOffset {", "if next <= r.LastOffset && len(content) > 0 {", test(readPath, "TestFetchSendsWhatItHasWhileAReadStalls")},
 	{"reads: a damaged batch is served", "broker/internal/read/row.go",
 		"case !sound(b.Batch):", "case recordbatch.OtherFormat(b.Batch):", test(readPath, "TestDamageCostsOnlyTheDamagedRecords")},
-	{"reads: every slow GET is hedged", "broker/internal/read/load.go",
-		"if l.credit < amount {", "if l.credit < amount && amount < 0 {", test(readPath, "TestHedgingIsBounded")},
+	{"reads: every slow GET is hedged", "broker/internal/hedge/hedge.go",
+		"h.credit -= Every", "h.credit--", test(readPath, "TestHedgingIsBounded")},
 	{"reads: every commit wakes every fetch", "broker/internal/read/notifier.go",
 		"if changes.Reset {", "if changes.Reset || len(changes.Logs) > 0 {", test(readPath, "TestCommitWakesOnlyItsPartitions")},
 }

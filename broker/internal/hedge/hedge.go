@@ -1,16 +1,44 @@
-// Package hedge sends a slow request a second time beside the first. Object stores take many times their usual
-// latency for a few requests, and the second one is seldom slow too.
+// Package hedge sends a slow request to an object store a second time beside the first. Stores take many times their
+// usual latency for a few requests, and the second one is seldom slow too.
 package hedge
 
 import (
 	"context"
-	"sync/atomic"
+	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Do calls try, and calls it again if it has not returned after a delay and allow agrees. The first success wins and
-// cancels the other call. The error is that of the last call to fail.
-func Do[T any](ctx context.Context, delay time.Duration, allow func() bool, try func(context.Context) (T, error)) (T, error) {
+const (
+	// One request in Every may be hedged, Burst in a row, and one a second in any case: a store that is slow for all must not
+	// get twice the load.
+	Every, Burst = 10, 8
+	// bytesPerSecond is about what one request to a cloud's store carries.
+	bytesPerSecond = 90e6
+	leastDelay     = 50 * time.Millisecond
+)
+
+// Hedger learns the latency of one kind of request. It is safe for concurrent use.
+type Hedger struct {
+	roundTripBytes float64 // take as long to transfer as a request takes to begin
+	hedged         prometheus.Counter
+
+	mu sync.Mutex
+	// Moving averages as for TCP's time-out (RFC 6298), scaled to a request without bytes.
+	mean, deviation time.Duration
+	credit          int // a hedge costs Every, and each request earns one
+	last            time.Time
+}
+
+// New returns a Hedger for requests that take about so long on S3 without any bytes. It counts the second requests.
+func New(roundTrip time.Duration, hedged prometheus.Counter) *Hedger {
+	return &Hedger{roundTripBytes: roundTrip.Seconds() * bytesPerSecond, hedged: hedged, mean: roundTrip, deviation: roundTrip / 2, credit: Every * Burst}
+}
+
+// Do calls try, and calls it again if that is slow for so many bytes. The first success wins and cancels the other call.
+// The error is that of the last call to fail.
+func Do[T any](ctx context.Context, h *Hedger, size int64, try func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -19,11 +47,16 @@ func Do[T any](ctx context.Context, delay time.Duration, allow func() bool, try 
 	}
 	results := make(chan result, 2)
 	call := func() {
+		began := time.Now()
 		value, err := try(ctx)
+		if err == nil {
+			h.observe(time.Since(began), size)
+		}
 		results <- result{value, err}
 	}
 	go call()
-	slow := time.NewTimer(delay)
+	h.earn()
+	slow := time.NewTicker(h.Delay(size))
 	defer slow.Stop()
 	for inFlight := 1; ; {
 		select {
@@ -32,7 +65,8 @@ func Do[T any](ctx context.Context, delay time.Duration, allow func() bool, try 
 				return r.value, r.err
 			}
 		case <-slow.C:
-			if allow() {
+			if h.spend() {
+				slow.Stop()
 				inFlight++
 				go call()
 			}
@@ -40,21 +74,39 @@ func Do[T any](ctx context.Context, delay time.Duration, allow func() bool, try 
 	}
 }
 
-// Latency is a moving average of the time that requests take. It is safe for concurrent use.
-type Latency struct{ usual atomic.Int64 }
-
-// NewLatency starts the average at a guess.
-func NewLatency(guess time.Duration) *Latency {
-	l := &Latency{}
-	l.usual.Store(int64(guess))
-	return l
+// Delay is after how long a request of so many bytes is slow.
+func (h *Hedger) Delay(size int64) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return max(time.Duration(float64(h.mean+max(4*h.deviation, h.mean/2))*h.scale(size)), leastDelay)
 }
 
-// Usual is the average.
-func (l *Latency) Usual() time.Duration { return time.Duration(l.usual.Load()) }
+func (h *Hedger) scale(size int64) float64 { return 1 + float64(size)/h.roundTripBytes }
 
-// Observe moves the average by a tenth of the difference. A concurrent observation may be lost, which does not matter.
-func (l *Latency) Observe(d time.Duration) {
-	usual := l.usual.Load()
-	l.usual.Store(usual + (int64(d)-usual)/10)
+func (h *Hedger) observe(took time.Duration, size int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	difference := time.Duration(float64(took)/h.scale(size)) - h.mean
+	h.mean += difference / 8
+	h.deviation += (difference.Abs() - h.deviation) / 8
+}
+
+func (h *Hedger) earn() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.credit = min(h.credit+1, Every*Burst)
+}
+
+func (h *Hedger) spend() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.credit >= Every:
+		h.credit -= Every
+	case time.Since(h.last) < time.Second:
+		return false
+	}
+	h.last = time.Now()
+	h.hedged.Inc()
+	return true
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/hedge"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
@@ -172,7 +173,7 @@ func TestHedgingIsBounded(t *testing.T) {
 		}
 		all.Wait()
 		require.Greater(t, store.gets.Load(), int64(reads))
-		require.LessOrEqual(t, store.gets.Load(), int64(reads+reads/hedgeEvery+hedgeBurst))
+		require.LessOrEqual(t, store.gets.Load(), int64(reads+reads/hedge.Every+hedge.Burst+2))
 	})
 }
 

@@ -16,26 +16,22 @@ import (
 type uploader struct {
 	objects objectstore.Store
 	logger  *slog.Logger
-	metrics *metrics
-	latency *hedge.Latency
+	hedger  *hedge.Hedger
 }
 
-const (
-	// slowFactor times what is usual is slow: few puts are sent twice.
-	slowFactor = 4
-	leastSlow  = 50 * time.Millisecond
-	// firstUsual is what is taken for usual before the first put.
-	firstUsual = 250 * time.Millisecond
-)
+// putLatency is what S3 takes for a small object.
+const putLatency = 100 * time.Millisecond
 
 func newUploader(objects objectstore.Store, logger *slog.Logger, m *metrics) *uploader {
-	return &uploader{objects: objects, logger: logger, metrics: m, latency: hedge.NewLatency(firstUsual)}
+	return &uploader{objects: objects, logger: logger, hedger: hedge.New(putLatency, m.hedged)}
 }
 
 // put tries until ctx ends: a store that is slow, busy or unavailable for a while costs time only.
 func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
-		err := p.hedged(ctx, key, body)
+		_, err := hedge.Do(ctx, p.hedger, int64(len(body)), func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, p.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
+		})
 		if err == nil {
 			return nil
 		}
@@ -44,21 +40,4 @@ func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 			return err
 		}
 	}
-}
-
-// hedged is one put, and a second one if that is slow.
-func (p *uploader) hedged(ctx context.Context, key string, body []byte) error {
-	count := func() bool {
-		p.metrics.hedged.Inc()
-		return true
-	}
-	_, err := hedge.Do(ctx, max(slowFactor*p.latency.Usual(), leastSlow), count, func(ctx context.Context) (struct{}, error) {
-		began := time.Now()
-		err := p.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
-		if err == nil {
-			p.latency.Observe(time.Since(began))
-		}
-		return struct{}{}, err
-	})
-	return err
 }

@@ -112,8 +112,11 @@ func replayMerged(ctx context.Context, r *run) error {
 			return err
 		}
 		err = p.withoutLatency(func() error {
-			if err := s.fillAt(ctx, recordsIn(total), size(r, 6*time.Second, 3*time.Second)); err != nil {
-				return err
+			const rounds = 64 // each is a row of every partition; the merger leaves few rows alone
+			for range rounds {
+				if err := s.fill(ctx, recordsIn(total)/rounds); err != nil {
+					return err
+				}
 			}
 			s.closeProducers()
 			return p.mergeAll(ctx)
@@ -128,10 +131,10 @@ func replayMerged(ctx context.Context, r *run) error {
 			}
 			s.reportReplayRate(measured, read, "consumer "+by.text, 200)
 			r.atMost("bytes read for a byte served", ratio(measured.GetBytes, read*recordBytes), 1.3, "")
-			r.note("of them from merged objects", 100*ratio(measured.Matching(isMerged).GetBytes, measured.GetBytes), " %")
+			r.atLeast("of them from merged objects", 100*ratio(measured.Matching(isMerged).GetBytes, measured.GetBytes), 90, " %")
 		}
 		return nil
-	}, append([]string{"--produce.commit.interval.ms", "50"}, noMerging...)...) // enough rows to be merged, in a short set-up
+	}, append([]string{"--produce.commit.interval.ms", "50"}, noMerging...)...) // shortens the set-up
 }
 
 // mergeAll runs the merger until it finds nothing more to do.

@@ -80,7 +80,7 @@ func (b *bucket) completeUpload(id, key string) error {
 		size += part.size
 	}
 	joined, w := io.Pipe()
-	defer joined.Close()
+	defer joined.Close() //nolint:errcheck // closing a pipe never fails
 	go func() {
 		var err error
 		for _, number := range slices.Sorted(maps.Keys(parts)) {

@@ -69,13 +69,13 @@ func (r *running) openStore() {
 
 // equip gives the cluster, which has not run yet, what its faults and clients need. What
 // that leaves behind is taken away by end, when no process is left.
-func (r *running) equip() (end func() error) {
+func (r *running) equip(ctx context.Context) (end func() error) {
 	end = func() error { return nil }
-	if r.objects || r.kafka {
-		r.openStore()
-	}
 	if r.kafka {
+		r.openBucket(ctx)
 		r.openPorts()
+	} else if r.objects {
+		r.openStore()
 	}
 	if r.has(nemesis.KindSlow) {
 		cluster.ReadLogs(r.cluster)

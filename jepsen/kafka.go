@@ -24,10 +24,23 @@ import (
 var briefly = []string{"--merge.interval.ms", "1000", "--merge.min.age.ms", "5000", "--group.initial.rebalance.delay.ms", "500",
 	"--topic.undelete.window.ms", "2000"}
 
+// cacheBytes hold a few seconds of the load.
+const cacheBytes = 128 << 10
+
+func zoneOf(node int) string { return kafka.Zones[node%len(kafka.Zones)] }
+
+func (r *running) kafkaBrokers() (all []kafka.Broker) {
+	for i, n := range r.cluster.Nodes {
+		all = append(all, kafka.Broker{Node: n.ID, Addr: n.KafkaAddr, Zone: zoneOf(i)})
+	}
+	return all
+}
+
 // openPorts lets the nodes serve Kafka's clients.
 func (r *running) openPorts() {
-	for _, n := range r.cluster.Nodes {
+	for i, n := range r.cluster.Nodes {
 		n.KafkaAddr = must.Get(loopback.FreeAddr())
+		n.Flags = append(n.Flags, "--broker.rack", zoneOf(i), "--fetch.cache.max.bytes", fmt.Sprint(cacheBytes))
 	}
 	// The leader's settings count, and nodes that join later lead too.
 	r.cluster.Flags = slices.Concat(r.cluster.Flags, briefly, kafka.BothWays)

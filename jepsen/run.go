@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
 )
 
 // nemesisStream sets its random choices apart from those of clients.
@@ -47,6 +48,7 @@ type running struct {
 	recorder *history.Recorder
 	nemesis  nemesis.Nemesis
 	store    objectstore.Store // nil without objects
+	bucket   *s3sim.Server     // that serves it; nil: it is a directory
 	clients  *kafka.Load       // nil without any
 	prefix   string            // of the keys of brokers' objects
 	done     int               // faults
@@ -62,7 +64,8 @@ func (r *running) record(ctx context.Context) (err error) {
 	}
 	r.cluster = must.Get(cluster.New(r.binaryPath(), r.dir, ids...))
 	r.cluster.Flags = cluster.Judged
-	end := r.equip()
+	defer func() { err = errors.Join(err, r.closeBucket(ctx)) }()
+	end := r.equip(ctx)
 	defer func() {
 		r.cluster.Close()
 		err = errors.Join(err, end())
@@ -102,9 +105,12 @@ func (r *running) work(ctx context.Context) {
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	load.Start(working)
+	if r.kafka {
+		defer r.recordFigures(startMeter(ctx, r.cluster.Nodes))
+	}
 	err := must.Try(func() {
 		if r.kafka {
-			r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(working))
+			r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(working, r.kafkaBrokers()))
 		}
 		r.disturb(ctx)
 	})

@@ -97,6 +97,7 @@ func (r *running) equip() {
 	objects := r.path("records")
 	must.Do(os.Mkdir(objects, 0o700))
 	for _, n := range r.cluster.Nodes {
+		cluster.AllowDelays(n)
 		n.KafkaAddr = must.Get(loopback.FreeAddr())
 		n.Flags = slices.Concat(n.Flags, []string{"--broker.rack", n.ID,
 			"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects}, tests[r.test].flags)

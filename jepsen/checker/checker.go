@@ -82,6 +82,9 @@ func Check(ctx context.Context, dir string, config Config) (*Report, error) {
 		return nil, err
 	}
 	r.Summary = summarize(records, faults, len(p.logs))
+	if r.Summary.Metrics, err = checkCoverage(&r.Verdict, records); err != nil {
+		return nil, err
+	}
 	return r, r.checkFiles(ctx, dir, p.nodes)
 }
 

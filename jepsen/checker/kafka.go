@@ -109,6 +109,9 @@ func checkKafka(v *Verdict, records []*history.Record) error {
 	return nil
 }
 
+// violations are the operations that clients record only when a check has failed.
+var violations = map[string]string{history.KafkaStalled: CheckDelivered, history.KafkaGarbled: CheckPolled}
+
 func (k *kafka) add(line int, r *history.Record) error {
 	switch r.Op {
 	case history.KafkaCreateTopic, history.KafkaAlterTopic, history.KafkaDeleteTopic:
@@ -127,6 +130,9 @@ func (k *kafka) add(line int, r *history.Record) error {
 		return decoded(r, func(q *history.Producer, _ *struct{}) {
 			k.v.fail(CheckAnswers, []int{line}, "%s: a broker misses records that %s sent before others", r.Logs[0], q.Writer)
 		})
+	case history.KafkaStalled, history.KafkaGarbled:
+		k.v.fail(violations[r.Op], []int{line}, "%s, broker %s: %s", l.name, r.Node, r.Message)
+		return nil
 	case history.KafkaPoll:
 		return decoded(r, func(q *history.Poll, a *history.Polled) { l.addPoll(k.v, line, r, q, a) })
 	case history.KafkaReadAll:

@@ -19,6 +19,7 @@ type Summary struct {
 	Faults     map[string]FaultFigures             // by kind
 	Waits      map[string]map[string]time.Duration // of callers, by kind of fault and operation
 	HeldUp     time.Duration                       // how long the machine was too busy to run anybody, as callers felt it
+	Metrics    []history.Figure                    // of the brokers
 	Partitions int
 	Length     time.Duration
 	// WriteGap is the longest time in which no commit was acknowledged, and
@@ -151,6 +152,7 @@ func (r *Report) Print(out io.Writer) error {
 		f := r.Summary.Faults[kind]
 		fmt.Fprintf(w, "%s\t%d\t%s\n", kind, f.Times, round(f.WriteGap))
 	}
+	printFigures(w, r.Summary.Metrics)
 	if err := errors.Join(w.Flush(), r.Summary.printWaits(out)); err != nil {
 		return err
 	}

@@ -55,15 +55,16 @@ const (
 	CheckSessions = "no live broker is fenced"   // while a majority is whole
 
 	// Of clients of the Kafka port.
-	CheckKept    = "acknowledged records are kept"          // at their offsets, until a delete or their time
-	CheckSent    = "the log holds what was sent"            // nothing that was refused, or that nobody sent
-	CheckOnce    = "records are there once"                 // but for repeats of writers that are not idempotent
-	CheckOrder   = "records keep their order"               // of an idempotent writer
-	CheckPolled  = "consumers are given what the log holds" // by any broker
-	CheckGaps    = "consumers skip and repeat nothing"      // from one poll to the next
-	CheckOwners  = "a partition has one owner in its group" // once the session of the one before is over
-	CheckResumed = "groups go on from their last commit"    // or one that was under way
-	CheckStarts  = "log starts never go back"               // and are not below what was deleted
+	CheckKept      = "acknowledged records are kept"          // at their offsets, until a delete or their time
+	CheckSent      = "the log holds what was sent"            // nothing that was refused, or that nobody sent
+	CheckOnce      = "records are there once"                 // but for repeats of writers that are not idempotent
+	CheckOrder     = "records keep their order"               // of an idempotent writer
+	CheckPolled    = "consumers are given what the log holds" // by any broker
+	CheckGaps      = "consumers skip and repeat nothing"      // from one poll to the next
+	CheckDelivered = "fetch sessions deliver"                 // every partition's records, long before their max.wait
+	CheckOwners    = "a partition has one owner in its group" // once the session of the one before is over
+	CheckResumed   = "groups go on from their last commit"    // or one that was under way
+	CheckStarts    = "log starts never go back"               // and are not below what was deleted
 )
 
 // OK says that everything was decided, and nothing is wrong.

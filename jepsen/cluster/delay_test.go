@@ -22,7 +22,9 @@ func TestDelay(t *testing.T) {
 	c, err := New(binary, dir, "a", "b", "c")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	require.NoError(t, Interpose(c))
+	for _, n := range c.Nodes {
+		AllowDelays(n)
+	}
 	kafka, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	broker := c.Nodes[0]

@@ -42,14 +42,15 @@ type Delays struct {
 	Commit time.Duration
 }
 
-// Delay slows the node, at once and until it is told otherwise. It is for the nodes of a cluster
-// that Interpose was called for.
+// Delay slows the node, at once and until it is told otherwise. It is for nodes that AllowDelays
+// was called for.
 func Delay(n *Node, by Delays) error {
 	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\nstored %d\ncommit %d\n",
 		by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds(), by.Stored.Milliseconds(), by.Commit.Milliseconds()))
 }
 
-// AllowDelays lets Delay slow a node that has not run yet, without the proxies of Interpose, which cost time.
+// AllowDelays lets Delay slow a node that has not run yet, of a binary that HasFaults. Its store should be a
+// directory: in a bucket, such a node reads a range by a GET of the whole object.
 func AllowDelays(n *Node) { n.Env[delayVar] = n.Dir + ".delays" }
 
 // replaceFile lets nobody read half of the content.
@@ -60,8 +61,8 @@ func replaceFile(path, content string) error {
 	return os.Rename(path+".new", path)
 }
 
-// Interpose puts a proxy between any two nodes, also those that are added later, and lets Delay
-// slow them. It is for nodes that have not run yet, of a binary that HasFaults.
+// Interpose puts a proxy between any two nodes, also those that are added later.
+// It is for nodes that have not run yet, of a binary that HasFaults.
 func Interpose(c *Cluster) error {
 	c.Links, c.rewire = network.New(), wire
 	return wire(c)
@@ -95,7 +96,7 @@ func wire(c *Cluster) error {
 		if err := replaceFile(path, lines.String()); err != nil {
 			return err
 		}
-		n.Env[dialFileVar], n.Env[delayVar] = path, filepath.Join(c.dir, n.ID+".delays")
+		n.Env[dialFileVar] = path
 	}
 	return nil
 }

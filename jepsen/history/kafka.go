@@ -23,6 +23,10 @@ const (
 	KafkaStart     = "log-start"        // none, LogStart
 	KafkaReadAll   = "read-all"         // none, Polled: from the log start to the end, when all is quiet
 
+	// What a broker must not do. They have neither request nor answer; the message says what happened.
+	KafkaStalled = "session-stalled" // a fetch session is not given records that other fetches are
+	KafkaGarbled = "garbled-records" // a response holds a batch that is malformed, or has a wrong checksum
+
 	// Of a whole topic, which is in the request; there is no partition.
 	KafkaCreateTopic = "create-topic" // Topic
 	KafkaAlterTopic  = "alter-topic"  // Topic: what changes

@@ -32,9 +32,10 @@ const (
 // Groups of operations that checks of their own judge. What has no group is of clients
 // that share partitions.
 const (
-	GroupObjects = "objects" // topics with objects in a store, each with one client alone
-	GroupSwitch  = "switch"  // brokers, and topics that become diskless
-	GroupCallers = "callers" // calls of the whole cluster, in as many attempts as the Go client makes
+	GroupObjects  = "objects"  // topics with objects in a store, each with one client alone
+	GroupSwitch   = "switch"   // brokers, and topics that become diskless
+	GroupCallers  = "callers"  // calls of the whole cluster, in as many attempts as the Go client makes
+	GroupCoverage = "coverage" // which code the run has reached
 )
 
 // Record is one operation: a request sent to one node once, and its end.
@@ -84,6 +85,17 @@ const ReadObject = "read-object"
 // BrokerObjects is which objects of the Kafka port's brokers a node's state refers to at the end. It
 // asks nothing; its answer is Objects.
 const BrokerObjects = "broker-objects"
+
+// BrokerMetrics is the one operation of GroupCoverage. It asks nothing; its answer is a list of Figure.
+const BrokerMetrics = "broker-metrics"
+
+// Figure is a metric of the brokers: the sum of a counter over all of them, or the peak of a gauge.
+type Figure struct {
+	Metric string `json:"metric"`
+	Gauge  bool   `json:"gauge,omitempty"`
+	Value  int    `json:"value"`
+	Least  int    `json:"least"` // below it the run is vacuous
+}
 
 // Objects are keys.
 type Objects struct {

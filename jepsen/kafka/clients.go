@@ -28,8 +28,10 @@ func New(recorder *history.Recorder, bootstrap []string, options ...kgo.Opt) *Cl
 }
 
 // At is more clients of the same history, which begin at other addresses.
-func (c *Clients) At(bootstrap ...string) *Clients {
-	return &Clients{recorder: c.recorder, options: append(slices.Clone(c.options), kgo.SeedBrokers(bootstrap...)), last: c.last}
+func (c *Clients) At(bootstrap ...string) *Clients { return c.with(kgo.SeedBrokers(bootstrap...)) }
+
+func (c *Clients) with(options ...kgo.Opt) *Clients {
+	return &Clients{recorder: c.recorder, options: slices.Concat(c.options, options), last: c.last}
 }
 
 // Number is the number in the history of a client that somebody else runs.

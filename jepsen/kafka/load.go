@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/history"
@@ -33,10 +34,10 @@ const (
 
 // seats are places in groups that members take, leave, and take again.
 var seats = []Membership{
-	static: {Group: "readers", Name: "static", Topic: lasting, Session: session, Static: true},
-	{Group: "readers", Name: "first", Topic: lasting, Session: session},
-	{Group: "readers", Name: "second", Topic: lasting, Session: session},
-	{Group: "brief-readers", Name: "only", Topic: brief, Session: session},
+	static: {Group: "readers", Name: "static", Topic: lasting, Zone: Zones[2], Session: session, Static: true},
+	{Group: "readers", Name: "first", Topic: lasting, Zone: Zones[1], Session: session},
+	{Group: "readers", Name: "second", Topic: lasting, Zone: Zones[2], Session: session},
+	{Group: "brief-readers", Name: "only", Topic: brief, Zone: Zones[0], Session: session},
 }
 
 const static = 0 // the seat that is taken again at the end
@@ -45,7 +46,9 @@ const static = 0 // the seat that is taken again at the end
 type Load struct {
 	clients *Clients
 	admin   *Admin
+	brokers []Broker
 	writers []*Writer
+	tailers []*tailer
 
 	working context.Context
 	end     context.CancelFunc
@@ -56,40 +59,54 @@ type Load struct {
 }
 
 // Start makes the topics, and has the clients work.
-func (c *Clients) Start(ctx context.Context) (*Load, error) {
+func (c *Clients) Start(ctx context.Context, brokers []Broker) (*Load, error) {
 	admin, err := c.Admin()
 	if err != nil {
 		return nil, err
 	}
-	l := &Load{clients: c, admin: admin}
+	l := &Load{clients: c, admin: admin, brokers: brokers}
 	l.working, l.end = context.WithCancel(ctx)
+	if err := l.start(ctx); err != nil {
+		l.failed(err)
+		return nil, l.Stop(ctx)
+	}
+	return l, nil
+}
+
+func (l *Load) start(ctx context.Context) error {
 	for _, topic := range []history.Topic{{Name: lasting, Partitions: firstParts}, {Name: brief, Partitions: 1}} {
 		if err := l.admin.EnsureTopic(ctx, topic); err != nil {
-			return nil, errors.Join(err, l.Stop(ctx))
+			return err
 		}
 	}
 	for _, w := range []Writing{
-		{Name: "in-order", Topic: lasting, Every: 150 * time.Millisecond, Mixed: true},
-		{Name: "too", Topic: lasting, Every: 300 * time.Millisecond, Lossy: true},
-		{Name: "plain", Topic: lasting, Every: 500 * time.Millisecond, Plain: true, Mixed: true},
-		{Name: "brief", Topic: brief, Every: 300 * time.Millisecond, Mixed: true},
+		{Name: "in-order", Topic: lasting, Zone: Zones[0], Every: 150 * time.Millisecond, Mixed: true},
+		{Name: "too", Topic: lasting, Zone: Zones[0], Every: 300 * time.Millisecond, Lossy: true},
+		{Name: "plain", Topic: lasting, Zone: Zones[1], Every: 500 * time.Millisecond, Plain: true, Mixed: true},
+		{Name: "brief", Topic: brief, Zone: Zones[2], Every: 300 * time.Millisecond, Mixed: true},
 	} {
-		writer, err := c.Write(w)
-		if err != nil {
-			return nil, errors.Join(err, l.Stop(ctx))
+		if err := l.write(l.clients, w); err != nil {
+			return err
 		}
-		l.writers = append(l.writers, writer)
 	}
 	for _, seat := range seats {
 		l.over.Go(func() { l.sit(seat) })
 	}
 	if err := l.retain(ctx); err != nil {
-		return nil, errors.Join(err, l.Stop(ctx))
+		return err
 	}
 	l.over.Go(l.change)
 	l.over.Go(l.pass)
 	l.over.Go(l.mark)
-	return l, nil
+	return l.startBulk(ctx)
+}
+
+func (l *Load) write(clients *Clients, what Writing) error {
+	w, err := clients.Write(what)
+	if err == nil {
+		l.writers = append(l.writers, w)
+	}
+	return err
 }
 
 // wait waits about so long; false when the load ends.
@@ -176,19 +193,25 @@ func (l *Load) pass() {
 }
 
 // Stop ends the clients, when no fault is left. Its error is what could not be done in time: each
-// record is acknowledged, each group reads to the end, and what is kept for a time goes.
+// record is acknowledged, each session and each group reads to the end, and what is kept for a time goes.
 func (l *Load) Stop(ctx context.Context) error {
 	l.end()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	defer l.admin.Close()
+	for _, t := range l.tailers {
+		defer t.stop()
+	}
 	for _, w := range l.writers {
 		if err := w.Stop(ctx); err != nil {
 			l.failed(fmt.Errorf("records of writer %s were not acknowledged in %s: %w", w.Name, patience, err))
 		}
 	}
+	if len(l.tailers) > 0 {
+		l.failed(l.probeSessions(ctx))
+	}
 	l.over.Wait()
-	if len(l.errs) > 0 || len(l.writers) == 0 {
+	if len(l.errs) > 0 {
 		return errors.Join(l.errs...)
 	}
 	return errors.Join(l.readToEnd(ctx), l.awaitGone(ctx))
@@ -254,5 +277,9 @@ func until(ctx context.Context, what string, ok func() (bool, error)) error {
 func (l *Load) ReadAll(ctx context.Context, node, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return errors.Join(l.clients.ReadAll(ctx, node, addr, lasting), l.clients.ReadAll(ctx, node, addr, brief))
+	var reads errgroup.Group
+	for _, topic := range []string{lasting, brief, bulk} {
+		reads.Go(func() error { return l.clients.ReadAll(ctx, node, addr, topic) })
+	}
+	return reads.Wait()
 }

@@ -18,6 +18,7 @@ import (
 // Membership is what a member of a consumer group does.
 type Membership struct {
 	Group, Name, Topic string
+	Zone               string // whose brokers it uses; empty: all
 	// Static members keep their partitions while they are away for less than Session.
 	Static  bool
 	Session time.Duration // session.timeout.ms; 0: the library's
@@ -65,7 +66,7 @@ func (c *Clients) Join(what Membership) (*Member, error) {
 		options = append(options, kgo.InstanceID(what.Name))
 	}
 	var err error
-	if m.client, m.id, err = c.client(options...); err != nil {
+	if m.client, m.id, err = c.In(what.Zone).client(options...); err != nil {
 		return nil, err
 	}
 	m.over.Go(m.run)

@@ -2,11 +2,13 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/jepsen/history"
@@ -26,7 +28,7 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 	only := kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, addr)
 	})
-	client, id, err := c.client(only)
+	client, id, err := c.client(only, kgo.KeepRetryableFetchErrors())
 	must.Do(err)
 	defer client.Close()
 	begin, admin := c.recorder.Now(), kadm.NewClient(client)
@@ -46,6 +48,9 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 	}
 }
 
+// maxStorageErrors are excused in one topic: an object may be merged and deleted between a look-up and its GET.
+const maxStorageErrors = 10
+
 // readTo reads each partition from its start to its end, or to where retention has removed all.
 func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends map[int32]int64) map[int32][]history.KafkaRecord {
 	from, read := map[int32]kgo.Offset{}, map[int32][]history.KafkaRecord{}
@@ -54,7 +59,7 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 		from[p] = kgo.NewOffset().At(starts[p])
 	}
 	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: from})
-	for {
+	for storageErrors := 0; ; {
 		left := 0
 		for p, end := range ends {
 			if next[p] < end {
@@ -67,6 +72,12 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 		polling, cancel := context.WithTimeout(ctx, pollFor)
 		fetches := client.PollFetches(polling)
 		cancel()
+		fetches.EachError(func(_ string, p int32, err error) {
+			if errors.Is(err, kerr.KafkaStorageError) {
+				storageErrors++
+				must.Hold(storageErrors <= maxStorageErrors, "partition %d cannot be read from offset %d on: %w", p, next[p], err)
+			}
+		})
 		fetches.EachRecord(func(r *kgo.Record) {
 			read[r.Partition] = append(read[r.Partition], recordOf(r))
 			next[r.Partition] = r.Offset + 1

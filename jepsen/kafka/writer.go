@@ -21,12 +21,15 @@ import (
 type Writing struct {
 	Name  string // of no other writer, and without a space
 	Topic string
+	Zone  string        // whose brokers it uses; empty: all
 	Every time.Duration // between records, on average
 	// Plain writers are not idempotent. They send one record at a time, and now and then one that
 	// brokers must refuse.
 	Plain bool
 	// Mixed writers make some records too large to go inline at brokers with the flags BothWays.
 	Mixed bool
+	// Large writers do so with all of them.
+	Large bool
 	// Lossy writers miss some answers.
 	Lossy bool
 }
@@ -65,7 +68,7 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 		options = append(options, kgo.Dialer(dialLossy))
 	}
 	var err error
-	if w.client, w.id, err = c.client(options...); err != nil {
+	if w.client, w.id, err = c.In(what.Zone).client(options...); err != nil {
 		return nil, err
 	}
 	w.over.Go(w.run)
@@ -98,7 +101,7 @@ func (w *Writer) send(topic string) {
 	record := &kgo.Record{Topic: topic, Key: fmt.Append(nil, w.next), Value: Value(w.Name, w.next)} // the key spreads them over partitions
 	request := &history.Produce{Writer: w.Name, Number: w.next, Idempotent: !w.Plain}
 	w.next++
-	if w.Mixed && rand.Float64() < largeChance {
+	if w.Large || w.Mixed && rand.Float64() < largeChance {
 		record.Headers = []kgo.RecordHeader{{Key: "ballast", Value: Ballast(LargeBytes)}}
 	}
 	if w.Plain && rand.Float64() < refusedChance {

@@ -79,6 +79,7 @@ type document struct {
 	Recovery        int64                   `json:"recovery_median_ms"`
 	LongestRecovery int64                   `json:"recovery_longest_ms"`
 	Expired         int                     `json:"expired_batches"`
+	Metrics         []history.Figure        `json:"broker_metrics,omitempty"`
 	Violations      []checker.Violation     `json:"violations"`
 	Unknown         []string                `json:"unknown"`
 }
@@ -99,7 +100,7 @@ func newDocument(seed uint64, r *checker.Report) *document {
 	d := &document{
 		OK: r.OK(), Verdict: r.Word(), Seed: seed, Length: s.Length.Milliseconds(), Partitions: s.Partitions, Total: len(r.Records),
 		Operations: map[string]outcomes{}, FaultsTotal: len(r.Faults), Faults: map[string]faultFigures{}, WriteGap: s.WriteGap.Milliseconds(), GapAt: s.GapAt.Milliseconds(),
-		Available: s.Available, Recovery: s.Recovery.Milliseconds(), LongestRecovery: s.LongestRecovery.Milliseconds(), Expired: r.Expired,
+		Available: s.Available, Recovery: s.Recovery.Milliseconds(), LongestRecovery: s.LongestRecovery.Milliseconds(), Expired: r.Expired, Metrics: s.Metrics,
 		Violations: append([]checker.Violation{}, r.Violations...), Unknown: append([]string{}, r.Unknown...),
 	}
 	for name, o := range s.Operations {
@@ -146,6 +147,8 @@ All nodes ready after a fault: {{gap .Document.Recovery}} in the middle, {{gap .
 {{.Plot}}
 <h2>Faults by kind</h2><table><tr><th>Kind</th><th class="n">Times</th><th class="n">Longest write gap</th></tr>
 {{range $kind, $f := .Document.Faults}}<tr><td>{{$kind}}</td><td class="n">{{$f.Times}}</td><td class="n">{{gap $f.WriteGap}}</td></tr>{{end}}</table>
+{{if .Document.Metrics}}<h2>Metrics of the brokers</h2><table><tr><th>Metric</th><th class="n">Value</th><th class="n">Required</th></tr>
+{{range .Document.Metrics}}<tr><td>{{.Metric}}</td><td class="n">{{.Value}}</td><td class="n">{{.Least}}</td></tr>{{end}}</table>{{end}}
 <h2>Operations</h2><table><tr><th>Operation</th><th class="n">ok</th><th class="n">refused</th><th class="n">unknown</th></tr>
 {{range $op, $o := .Document.Operations}}<tr><td>{{$op}}</td><td class="n">{{$o.OK}}</td><td class="n">{{$o.Refused}}</td><td class="n">{{$o.Unknown}}</td></tr>{{end}}</table>
 <h2>Faults</h2><table><tr><th class="n">From</th><th class="n">Until ready</th><th>Kind</th><th>Nodes</th><th>Note</th></tr>

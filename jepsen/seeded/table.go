@@ -87,6 +87,30 @@ var bugs = []mutation.Row{
 		"content[r.ByteOffset-r.span.extent.from:][:", "content[:", kafka(20, checker.CheckPolled)},
 	{"fetch passes over a batch of one record", "broker/internal/read/row.go",
 		"case b.next() <= from:", "case b.next() <= from+1:", kafka(10, checker.CheckGaps)},
+	{"a commit wakes the fetches of only one of its partitions", "broker/internal/read/notifier.go",
+		"range changes.Logs {", "range changes.Logs[:min(1, len(changes.Logs))] {", kafka(3, checker.CheckDelivered, "transfer")},
+	{"a fetch session drops an idle partition", "broker/internal/read/session.go",
+		"			p.waiting, p.active = time.Time{}, false\n",
+		"			if p.waiting, p.active = time.Time{}, false; s.epoch == 10 && p.index == 4 || s.epoch == 20 && p.index == 5 {\n				s.remove(p)\n			}\n",
+		kafka(3, checker.CheckDelivered, "transfer")},
+	{"rows are cached beyond their merge", "broker/internal/read/plan.go",
+		"func (c *cache) spansOf(cursors []*cursor) []*span {\n",
+		`var cachedRows = map[[2]any]row{}
+
+func (c *cache) spansOf(cursors []*cursor) []*span {
+	c.mu.Lock()
+	for _, cursor := range cursors {
+		for i, r := range cursor.rows {
+			if old, ok := cachedRows[[2]any{cursor.log, r.BaseOffset}]; ok {
+				cursor.rows[i] = old
+			} else if len(r.Bytes) == 0 {
+				cachedRows[[2]any{cursor.log, r.BaseOffset}] = row{FoundBatch: r.FoundBatch}
+			}
+		}
+	}
+	c.mu.Unlock()
+`,
+		kafka(20, checker.CheckGaps, "transfer")},
 	{"all members of a group are given the same partitions", "broker/group/sync.go",
 		"if m := g.members[a.MemberID]; m != nil {", "for _, m := range g.members {",
 		kafka(60, checker.CheckOwners, "transfer")},

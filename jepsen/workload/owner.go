@@ -119,10 +119,13 @@ func (o *owner) create(ctx context.Context) {
 	}}})
 }
 
+// OwnedPrefix is what the keys of the owners' objects begin with.
+const OwnedPrefix = "owned/"
+
 // key is an object key that was never used before.
 func (o *owner) key() string {
 	o.files++
-	return fmt.Sprintf("owned/%d/%06d", o.id, o.files)
+	return fmt.Sprintf("%s%d/%06d", OwnedPrefix, o.id, o.files)
 }
 
 // commit puts an object with a batch of each partition into the store, and commits it.

@@ -32,6 +32,7 @@ type extent struct {
 	key      string
 	from, to int64
 	lane     *lane
+	written  bool // by this broker, whose hedged PUT may still read the content
 
 	// The rest needs the cache's mu, but content and err do not change once the state is done.
 	state    state
@@ -54,7 +55,10 @@ const (
 	dropped
 )
 
-func (e *extent) size() int64 { return e.to - e.from + extentOverhead }
+func (e *extent) size() int64 {
+	capacity, _ := sizeClass(e.to - e.from)
+	return capacity + extentOverhead
+}
 
 // lane is a share of the memory and the connections. Consumers at the tail have one and replays the other, so that no
 // replay can evict or delay the tail. Either may fill the other's unused memory with extents that nobody pins.
@@ -243,7 +247,7 @@ func (c *cache) read(e *extent) {
 func (c *cache) keep(key string, content []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := &extent{key: key, to: int64(len(content)), lane: &c.tail}
+	e := &extent{key: key, to: int64(len(content)), lane: &c.tail, written: true}
 	c.tail.bytes += e.size()
 	c.index(e)
 	c.finish(e, content)
@@ -288,6 +292,9 @@ func (c *cache) drop(e *extent) {
 	}
 	c.move(e, dropped)
 	c.unindex(e)
+	if !e.written {
+		recycle(e.content)
+	}
 	e.content = nil
 }
 

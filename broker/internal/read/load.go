@@ -49,13 +49,15 @@ func (l *loader) hedged(ctx context.Context, key string, from, size int64, timeo
 	defer cancel()
 	return hedge.Do(ctx, l.hedger, size, func(ctx context.Context) ([]byte, error) {
 		l.metrics.gets.Inc()
-		content, err := objectstore.GetRange(ctx, l.objects, key, from, size)
-		switch {
-		case err == nil:
+		content := newBuffer(size)
+		err := objectstore.ReadRange(ctx, l.objects, key, from, content)
+		if err == nil {
 			l.metrics.getBytes.Add(float64(size))
-		case !errors.Is(ctx.Err(), context.Canceled): // else the other request has won
+			return content, nil
+		}
+		if !errors.Is(ctx.Err(), context.Canceled) { // else the other request has won
 			l.metrics.getFails.Inc()
 		}
-		return content, err
+		return nil, err
 	})
 }

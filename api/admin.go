@@ -22,6 +22,7 @@ type ClusterStatusResponse struct {
 	DeletionWaitsMs    int64          `json:"deletion_waits_ms" doc:"How long what deletes by time is still expected to wait; 0: it does not."`
 	DeletionWaitsFor   string         `json:"deletion_waits_for" doc:"Why it waits; empty when it does not."`
 	Members            []MemberStatus `json:"members"`
+	MergeLagMs         int64          `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
 }
 
 // MemberStatus is one member. Numbers that are not known are -1.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
@@ -69,6 +70,9 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
+	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
+		answer.MergeLagMs = w.MergeLag().Milliseconds()
+	}
 	for i, m := range s.Members {
 		answer.Members[i] = MemberStatus{
 			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr, HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
@@ -120,6 +124,8 @@ type Workers struct {
 	ReportRemoteOffsets func([]ops.PruneLog) (complete bool)
 	// ReportLogStarts takes the first offsets that tiered storage holds; the same.
 	ReportLogStarts func([]ops.AdvanceLogStart) (complete bool)
+	// MergeLag is how far merging is behind, for the cluster's status; nil where nothing merges.
+	MergeLag func() time.Duration
 }
 
 // SetWorkers makes the node's workers known, whose calls this is for. Before, and

@@ -26,6 +26,9 @@ type Finding struct {
 	Cure     string   `json:"cure" doc:"Commands and keys stand between backticks."`
 }
 
+// mergeBehindAfter is many times what a takeover from a stuck broker takes.
+const mergeBehindAfter = 5 * time.Minute
+
 // Findings is what the status means for an operator, the worst first. `cpnode cluster status`
 // and the page both show these. A status that is not complete counts as one that no leader gave.
 func (s *ClusterStatusResponse) Findings() []Finding {
@@ -37,6 +40,11 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 		if !m.Reachable || m.Problem != "" {
 			found = append(found, m.finding())
 		}
+	}
+	if lag := time.Duration(s.MergeLagMs) * time.Millisecond; lag >= mergeBehindAfter {
+		found = append(found, Finding{Degraded, "", "merging is behind",
+			fmt.Sprintf("small batches have waited %s to be merged, so the state grows and replays are slow", lag.Round(time.Second)),
+			"Look for errors of the merger in the logs of the nodes. Without any, raise or remove `merge.max.bytes.per.second`, or add brokers."})
 	}
 	if s.DeletionWaitsFor != "" {
 		wait := max(time.Second, (time.Duration(s.DeletionWaitsMs) * time.Millisecond).Round(time.Second))

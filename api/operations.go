@@ -10,7 +10,8 @@ import (
 
 // ControlPlane is every operation of the control plane, a method each; the package
 // ops documents their requests and answers. [Stale], [MinIndex] and [MaxStaleness]
-// are for the reads, [Observe] is for all.
+// are for the reads, [Observe] is for all. The interface no longer grows: newer
+// operations are methods of [Operations], and so of [Client] and [Embedded].
 //
 // A field that a client may leave out has its default over HTTP only: in Go it is
 // what it is set to. Start from wire.Defaults where that matters: the producer
@@ -273,6 +274,12 @@ func (o Operations) FenceBroker(ctx context.Context, r *ops.FenceBrokerRequest, 
 // FindBatches asks which batches to fetch from given offsets on.
 func (o Operations) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, opts ...Option) (*ops.FindBatchesResponse, error) {
 	return do[ops.FindBatchesResponse](ctx, o.by, "find-batches", r, opts)
+}
+
+// FindBatchesToMerge lists, by partition, the oldest batches that were merged a given number
+// of times. A partition's list ends before a batch that is inline, or in another program's object.
+func (o Operations) FindBatchesToMerge(ctx context.Context, r *ops.FindBatchesToMergeRequest, opts ...Option) (*ops.FindBatchesToMergeResponse, error) {
+	return do[ops.FindBatchesToMergeResponse](ctx, o.by, "find-batches-to-merge", r, opts)
 }
 
 // GetCrossTierLogStart asks for the lowest offsets readable in tiered storage.

@@ -81,6 +81,16 @@ func TestHealthKnowsTheCure(t *testing.T) {
 	serve(t, config).awaitHealth(t, Down, "node n1 is not part of a cluster yet")
 }
 
+func TestHealthSaysWhenMergingIsBehind(t *testing.T) {
+	status := ClusterStatusResponse{Complete: true, MergeLagMs: 60_000}
+	require.Empty(t, status.Findings())
+	status.MergeLagMs = 400_000
+	found := status.Findings()
+	require.Len(t, found, 1)
+	require.Equal(t, Degraded, found[0].Severity)
+	require.Contains(t, found[0].Cause, "6m40s")
+}
+
 func TestGroupLagInPages(t *testing.T) {
 	t.Parallel()
 	s := single(t, nil)

@@ -29,6 +29,7 @@ func init() {
 	frees[ExpireFencesRequest, ExpireFencesResponse, dropFences]("expire-fences", "Remove fences that no longer hold.").Background = true
 	frees[ExpireReplaysRequest, ExpireReplaysResponse, dropReplays]("expire-replays", "Remove the kept answers of old commits.").Background = true
 	frees[ExpireGatheredRequest, ExpireGatheredResponse, dropGathered]("expire-gathered", "Forget inline files that were gathered long ago.").since(InlineLevel).Background = true
+	read[FindBatchesToMergeRequest, FindBatchesToMergeResponse]("find-batches-to-merge", "List the oldest batches of partitions that were merged equally often.").since(MergesLevel)
 	frees[MergeBatchesRequest, MergeBatchesResponse, mergeBatches]("merge-batches", "Replace runs of batches by one each.").since(MergesLevel).Background = true
 
 	// Brokers, their partitions, and the switch.

@@ -13,21 +13,21 @@ type Config struct {
 	// MinAge is how old batches are that are merged for the first time: until then their
 	// readers have them in memory, and there are more of them to merge.
 	MinAge time.Duration
-	// MaxBytesPerSecond bounds what is read and written again; 0: nothing does.
+	// MaxBytesPerSecond bounds what all mergers together copy; 0: nothing does.
 	MaxBytesPerSecond int64
-	// MaxObjectBytes bounds an object, which is put together in memory.
+	// MaxObjectBytes bounds a merged object.
 	MaxObjectBytes int64
 }
 
 // DefaultConfig is what docs/configuration.md says.
 func DefaultConfig() Config {
-	return Config{Interval: 10 * time.Second, MinAge: time.Minute, MaxBytesPerSecond: 32 << 20, MaxObjectBytes: 32 << 20}
+	return Config{Interval: 10 * time.Second, MinAge: time.Minute, MaxObjectBytes: 32 << 20}
 }
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	if c.MaxObjectBytes < batchBytes {
-		return field.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", batchBytes)
+	if c.MaxObjectBytes < rowBytes {
+		return field.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", rowBytes)
 	}
 	return cmp.Or(
 		field.AtLeast("Interval", c.Interval, 1),
@@ -43,4 +43,4 @@ type GatherConfig struct {
 }
 
 // DefaultGatherConfig is what docs/configuration.md says.
-func DefaultGatherConfig() GatherConfig { return GatherConfig{Bytes: batchBytes, MaxAge: time.Minute} }
+func DefaultGatherConfig() GatherConfig { return GatherConfig{Bytes: rowBytes, MaxAge: time.Minute} }

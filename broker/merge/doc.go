@@ -1,13 +1,20 @@
-// Package merge keeps partitions from costing a row and an object for each commit for ever: it
-// writes the records of many small batches together into one object, and has the control plane
-// replace them by one batch (merge-batches).
+// Package merge keeps partitions from costing a row of the state and a GET for each commit for
+// ever. The [Merger] copies the records of many small rows into new objects, sorted by partition,
+// and has the control plane swap each run of rows for one (merge-batches). DESIGN.md has the reasons.
 //
-//	merger.go  cycles over all partitions, and what becomes of each object
-//	plan.go    which batches are merged, as the state of this node has it
-//	copy.go    from the old objects into the new one
+//	merger.go    cycles
+//	planner.go   the operations that find work
+//	sharing.go   which broker does what
+//	sweep.go     level 0: rows as committed, by windows of source objects
+//	levels.go    levels 1 and 2: merged rows, by ranges of partitions
+//	job.go       runs of rows, and jobs that fit the buffer
+//	pipeline.go  overlaps the reads, puts and swaps of successive jobs
+//	read.go      ranged GETs into the buffer (buffer.go), with retries and checks
+//	object.go    the layout of new objects
+//	swapper.go   object keys, swaps, and removal of unused objects
 //
-// The Gatherer does the same for batches that lie inline, in the state (gatherer.go, gathering.go).
+// The [Gatherer] moves rows that lie inline, in the state, into objects (gatherer.go, gathering.go).
 //
 // Records are copied as they are. Where a commit gave them their time, which the control plane
-// keeps for each batch, the copy says it itself.
+// keeps for each row, the copy carries it itself.
 package merge

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
@@ -45,7 +46,9 @@ type Gatherer struct {
 	oldest uint64
 	seen   time.Time
 
-	written, bytes, replaced, refused prometheus.Counter
+	lines quiet.Lines
+
+	written, bytes, replaced, refused, damaged prometheus.Counter
 }
 
 // GatherTotals is what one cycle did.
@@ -66,6 +69,7 @@ func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, obje
 		bytes:    m.Counter("bytes_total", "Size of these objects."),
 		replaced: m.Counter("batches_replaced_total", "Inline batches that were replaced."),
 		refused:  m.Counter("batches_refused_total", "Runs of batches that had changed meanwhile, and wait for the next round."),
+		damaged:  m.Counter("batches_damaged_total", "Inline batches of Kafka's clients that failed their check, and were stored unchanged."),
 	}
 }
 
@@ -94,7 +98,7 @@ func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, er
 func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error {
 	for last := uint64(0); ; {
 		// Twice what is due: the object takes along what has come since.
-		next := gathering{maxBytes: 2 * max(g.config.Bytes, batchBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		next := gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
 		err := g.state(ctx, func(tx *store.ReadTx) error {
 			if last == 0 {
 				last = tx.Meta().LastFileID
@@ -131,6 +135,12 @@ func (g *Gatherer) swap(ctx context.Context, next *gathering, t *GatherTotals) (
 			g.discard(ctx, key)
 		}
 	}()
+	if next.damage != nil {
+		g.damaged.Add(float64(next.damaged))
+		g.lines.Say("damage", func() {
+			g.worker.Logger.Warn("damaged inline batches are stored unchanged, each alone", "batches", next.damaged, "first", next.damage)
+		})
+	}
 	if err := g.put(ctx, key, next.body); err != nil {
 		return false, fmt.Errorf("writing inline records: %w", err)
 	}

@@ -126,3 +126,32 @@ func TestGatheredRecordsKeepTheTimeOfTheirCommit(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, at, recordbatch.Batch(content).MaxTimestamp())
 }
+
+func TestDamagedInlineBatchIsGatheredAloneAndUnchanged(t *testing.T) {
+	w := newWorld(t, 1, nil)
+	var damaged []byte
+	for i := range 5 {
+		r := w.file(fmt.Sprint(prefix, "inline/", i), 100, store.TimestampTypeLogAppend, 0)
+		if i == 2 {
+			r.Bytes[70] ^= 1
+			damaged = r.Bytes
+		}
+		w.do(r)
+	}
+	require.EqualValues(t, 5, w.gather(time.Minute).Replaced)
+	found := w.found(0)
+	require.Len(t, found, 3)
+	require.Equal(t, damaged, w.content(found[1].ObjectKey)[found[1].ByteOffset:][:found[1].ByteSize])
+	w.verify(0, 3)
+}
+
+func TestForeignInlineBytesStillBecomeOneRow(t *testing.T) {
+	w := newWorld(t, 1, nil)
+	for i := range 5 {
+		r := w.file(fmt.Sprint("others/", i), 100, 0, 0)
+		clear(r.Bytes)
+		w.do(r)
+	}
+	require.EqualValues(t, 500, w.gather(time.Minute).Bytes)
+	require.EqualValues(t, 1, w.rows(0))
+}

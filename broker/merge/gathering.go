@@ -1,10 +1,11 @@
 package merge
 
 import (
-	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,12 +16,17 @@ const gatheredFiles = 50_000
 // gathering is one object of inline batches. It takes whole files, oldest first: the state keeps the
 // bytes of a file until the last of its batches is gone.
 type gathering struct {
+	prefix     string
 	maxBytes   int64 // but for the file that crosses it
 	maxBatches int
 
 	body    []byte
 	batches []ops.MergeBatch
-	magic   int8 // of the last of them
+	magic   int8        // of the last of them
+	kind    contentKind // of the last bytes in body
+
+	damaged int
+	damage  error // the first
 }
 
 // fill reads rows and bytes, sorted by partition.
@@ -68,24 +74,57 @@ func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, upTo uint64) error 
 	return c.Err()
 }
 
-// copy returns where the bytes of a batch lie in the object.
+// copy returns where the bytes of a batch lie in the object. Bytes that fail the check stay as they
+// came: they are damaged, or another program sent something other than record batches.
 func (g *gathering) copy(tx *store.ReadTx, b *store.Batch) (at int64, err error) {
-	at = int64(len(g.body))
-	if g.body, err = tx.AppendInline(g.body, b); err != nil || appended(b) == none || b.Magic != 2 {
-		return at, err
+	start := len(g.body)
+	if g.body, err = tx.AppendInline(g.body, b); err != nil {
+		return 0, err
 	}
-	// What another broker sent may be no record batches: that stays as it came.
-	if stamped := bytes.Clone(g.body[at:]); stamp(stamped, appended(b)) {
-		copy(g.body[at:], stamped)
+	failure := recordbatch.CheckRow(g.body[start:], b.LastOffset-b.BaseOffset+1)
+	if failure == nil && b.TimestampType == store.TimestampTypeLogAppend {
+		stamp(g.body[start:], b.LogAppendTimestamp)
 	}
-	return at, nil
+	kind, err := g.kindOf(tx, b, failure)
+	if start > 0 && (kind != g.kind || kind == damagedRecords) {
+		// Batches that touch become one row, in which damage would hide what follows it.
+		g.body = slices.Insert(g.body, start, 0)
+		start++
+	}
+	g.kind = kind
+	return int64(start), err
+}
+
+// contentKind is what the bytes of an inline batch are.
+type contentKind int
+
+const (
+	soundRecords contentKind = iota
+	damagedRecords
+	foreignBytes
+)
+
+// kindOf classifies a batch by the result of its check, and notes damage.
+func (g *gathering) kindOf(tx *store.ReadTx, b *store.Batch, failure error) (contentKind, error) {
+	if failure == nil {
+		return soundRecords, nil
+	}
+	key, err := tx.ObjectKey(b.FileID)
+	if err != nil || !holdsRecords(key, g.prefix) {
+		return foreignBytes, err
+	}
+	g.damaged++
+	if g.damage == nil {
+		g.damage = fmt.Errorf("%q at byte %d: %w", key, b.ByteOffset, failure)
+	}
+	return damagedRecords, nil
 }
 
 // name adds a batch to the request.
 func (g *gathering) name(k store.LogKey, b *store.Batch, at int64) {
 	if n := len(g.batches); n > 0 && at != none && b.Magic == g.magic {
 		last := &g.batches[n-1]
-		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != none && last.Replaced < ops.MaxReplaced {
+		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != none && last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
 			last.Replaced, last.ByteSize = last.Replaced+1, last.ByteSize+b.ByteSize
 			return
 		}

@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,11 +35,13 @@ type world struct {
 	t        testing.TB
 	state    *store.Store
 	objects  objectstore.Store
+	bucket   *bucket // what mergers see of objects
 	clock    *clockwork.FakeClock
 	merger   *Merger
 	index    uint64
 	commits  int
-	written  []int64 // for each partition, numbers of the records so far
+	written  []int64    // for each partition, numbers of the records so far
+	writing  sync.Mutex // as the log orders writes
 	mu       sync.Mutex
 	problems map[string][]error // by operation: what it answers instead of the next answers
 }
@@ -60,12 +64,12 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 	}))
 	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: int32(partitions)}}})
 	config := DefaultConfig()
-	config.MaxBytesPerSecond = 0
+	w.bucket = &bucket{Store: w.objects, gets: map[string]int{}}
 	if change != nil {
 		change(&config)
 	}
 	require.NoError(t, config.Validate())
-	w.merger = New(config, w, w.read, w.objects, func() string { return prefix }, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
+	w.merger = New(config, w, w.read, w.bucket, func() string { return prefix }, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
 	return w
 }
 
@@ -78,6 +82,8 @@ func (w *world) do(r ops.Write) any {
 }
 
 func (w *world) run(r ops.Write) (any, error) {
+	w.writing.Lock()
+	defer w.writing.Unlock()
 	settings := w.Settings()
 	if err := r.Validate(settings.Limits); err != nil {
 		return nil, err
@@ -142,16 +148,18 @@ func (w *world) IsSafeToDeleteFile(_ context.Context, r *ops.IsSafeToDeleteFileR
 
 // recordBatch is a batch of one record as far as anybody here reads it: its number is the last thing in it.
 func recordBatch(number int64, size int) []byte {
-	const atLength, afterLength = 8, 12
+	const atLength, afterLength, atMagic, atChecksum, afterChecksum = 8, 12, 16, 17, 21
 	b := make([]byte, max(size, recordbatch.HeaderBytes+8))
 	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-afterLength))
 	binary.BigEndian.PutUint64(b[len(b)-8:], uint64(number))
+	b[atMagic] = 2
+	binary.BigEndian.PutUint32(b[atChecksum:], crc32.Checksum(b[afterChecksum:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }
 
 // commit puts an object with one batch for each of the partitions, and commits it.
 func (w *world) commit(size int, partitions ...int) {
-	w.commitTo(fmt.Sprintf("%s%09d", prefix, w.commits), size, 0, partitions...)
+	w.commitTo(sourceKey(w.commits), size, 0, partitions...)
 }
 
 func (w *world) commitTo(key string, size int, timestampType int8, partitions ...int) {
@@ -199,6 +207,7 @@ func (w *world) verify(partition int, from int64) {
 			require.NoError(w.t, err)
 			content, err := objectstore.GetRange(w.t.Context(), w.objects, key, b.ByteOffset, b.ByteSize)
 			require.NoError(w.t, err)
+			require.NoError(w.t, recordbatch.CheckRow(content, b.LastOffset-b.BaseOffset+1))
 			for offset := b.BaseOffset; len(content) > 0; offset++ {
 				batch, rest, ok := recordbatch.Cut(content)
 				require.True(w.t, ok, "at offset %d", offset)
@@ -271,4 +280,58 @@ func (m *meddler) Put(ctx context.Context, key string, body io.Reader, size int6
 		m.before = nil
 	}
 	return m.Store.Put(ctx, key, body, size)
+}
+
+// bucket counts GETs, and lets a test interfere with them.
+type bucket struct {
+	objectstore.Store
+	mu   sync.Mutex
+	gets map[string]int
+	// fault may answer the nth GET of a key, counted from 1; nil, nil lets it pass.
+	fault func(ctx context.Context, key string, n int) (io.ReadCloser, error)
+}
+
+func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	b.mu.Lock()
+	b.gets[key]++
+	n := b.gets[key]
+	b.mu.Unlock()
+	if b.fault != nil {
+		if body, err := b.fault(ctx, key, n); body != nil || err != nil {
+			return body, err
+		}
+	}
+	return b.Store.Get(ctx, key)
+}
+
+// counts is the GETs of source objects, and of all.
+func (b *bucket) counts() (sources, all int) {
+	for key, n := range b.gets {
+		if all += n; !strings.Contains(key, "merged/") {
+			sources += n
+		}
+	}
+	return sources, all
+}
+
+// sourceKey is the object of the nth commit.
+func sourceKey(n int) string { return fmt.Sprintf("%s%09d", prefix, n) }
+
+func (w *world) content(key string) []byte {
+	object, err := w.objects.Stat(w.t.Context(), key)
+	require.NoError(w.t, err)
+	content, err := objectstore.GetRange(w.t.Context(), w.objects, key, 0, object.Size)
+	require.NoError(w.t, err)
+	return content
+}
+
+// rowsOfLevel is how many rows of all partitions were merged so often.
+func (w *world) rowsOfLevel(level int) (n int64) {
+	require.NoError(w.t, w.state.View(func(tx *store.ReadTx) error {
+		return tx.LogsOfTopic(topic, -1, func(_ store.LogKey, l *store.Log) (bool, error) {
+			n += l.BatchesOfLevel(level)
+			return true, nil
+		})
+	}))
+	return n
 }

@@ -1,44 +1,60 @@
 package merge
 
 import (
-	"bytes"
 	"context"
-	"fmt"
+	"math"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
 
-// ControlPlane is what the Merger needs of the control plane.
+// ControlPlane is what the Merger needs of the control plane to swap rows.
 type ControlPlane interface {
 	MergeBatches(context.Context, *ops.MergeBatchesRequest, ...api.Option) (*ops.MergeBatchesResponse, error)
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
 }
 
+// SharedPlane is all that a Merger needs of the control plane when it has no state of its own.
+type SharedPlane interface {
+	ControlPlane
+	Planner
+}
+
 var (
-	_ ControlPlane = (*api.Embedded)(nil)
-	_ ControlPlane = (*api.Client)(nil)
+	_ SharedPlane = (*api.Embedded)(nil)
+	_ SharedPlane = (*api.Client)(nil)
 )
 
 // StateReader calls fn with the state as this node has it: a stale read of its node.
 type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 
-// Merger merges the batches of all partitions, cycle by cycle. One in a cluster is enough;
-// several do no harm but work for nothing.
+// Merger merges the rows of partitions, cycle by cycle. Mergers that take the same rows do no
+// harm: the control plane refuses the later swap.
 type Merger struct {
 	swapper
-	config Config
-	state  StateReader
-	lost   map[string]bool // of cycles, of which one runs at a time
+	config  Config
+	planner Planner
+	nodeID  string // empty: it does not share
+	sizes   sizes
+	reader  reader
+	metrics *metrics
+	lines   quiet.Lines
 
-	written, bytes, replaced, merged, refused prometheus.Counter
+	lag       lag
+	swapIndex atomic.Uint64 // of the log, at the last swap
+
+	mu        sync.Mutex // held by a cycle
+	buffer    buffer
+	takeover  takeover
+	prepared  *prepared
+	upperDone int64 // the last turn in which the upper levels had nothing left
 }
 
 // Totals is what one cycle did.
@@ -49,148 +65,166 @@ type Totals struct {
 	Merged   int64 // batches that replaced them
 	Refused  int64 // runs that had changed meanwhile
 	More     bool  // there was more to merge than a cycle takes
+	Damaged  int64 // batches that were left where they are, because they could not be read
 }
 
-// New makes a Merger that does nothing until it runs. config must be valid. prefix is what the
-// keys of objects begin with whose content is record batches, known once it runs: the new ones
-// have it too, and batches in others are left alone.
+func (t *Totals) add(more Totals) {
+	t.Objects, t.Bytes = t.Objects+more.Objects, t.Bytes+more.Bytes
+	t.Replaced, t.Merged = t.Replaced+more.Replaced, t.Merged+more.Merged
+	t.Refused, t.Damaged = t.Refused+more.Refused, t.Damaged+more.Damaged
+}
+
+// New makes a Merger for all partitions, of which one in a cluster is enough. It does nothing
+// until it runs. config must be valid. prefix, known once it runs, is what the keys of new objects
+// begin with. Objects with that prefix and those of cpnode's brokers (ops.IsBrokerKey) hold record
+// batches; rows in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	m := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
-	return &Merger{
-		swapper: newSwapper(worker.New("merger", m, deps), plane, objects, prefix, "merged"), config: config, state: state, lost: map[string]bool{},
-		written:  m.Counter("objects_total", "Objects written with the records of older ones."),
-		bytes:    m.Counter("bytes_total", "Size of these objects."),
-		replaced: m.Counter("batches_replaced_total", "Batches that were replaced."),
-		merged:   m.Counter("batches_total", "Batches that replaced them."),
-		refused:  m.Counter("batches_refused_total", "Merged batches that were refused, because those to be replaced had changed meanwhile."),
-	}
+	return NewShared(config, struct {
+		ControlPlane
+		Planner
+	}{plane, newStatePlanner(plane, state)}, "", objects, prefix, deps)
 }
 
-// Run merges until ctx ends, at once and then every interval: sooner after a cycle that left
-// more to do. It waits for a cycle under way, which ends with ctx.
+// NewShared makes the Merger of the broker that is registered for nodeID. Its Run shares the work
+// with the other brokers in service, each of which should run one. The rest is as for New.
+func NewShared(config Config, plane SharedPlane, nodeID string, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
+	names := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
+	m := &Merger{
+		swapper: newSwapper(worker.New("merger", names, deps), plane, objects, prefix, "merged"),
+		config:  config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
+		lines: quiet.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
+	}
+	m.metrics = newMetrics(names, m.Lag)
+	m.reader = reader{objects: objects, metrics: m.metrics, stallAfter: stallAfter, failing: map[string]failures{}}
+	return m
+}
+
+// cycle is one look at the state, and the work that follows from it.
+type cycle struct {
+	merger   *Merger
+	upTo     int64 // Unix ms: later commits are too young
+	ring     ring
+	maxItems int
+
+	totals  Totals
+	swapped int // runs that the state took
+}
+
+// never is the wait of a cycle that needs no further look before the next interval.
+const never = time.Duration(math.MaxInt64)
+
+// Run does this merger's share until ctx ends, at once and then every interval: sooner while there
+// is more to do. It waits for a cycle under way, which ends with ctx.
 func (m *Merger) Run(ctx context.Context) {
-	m.worker.Repeat(ctx, func() (time.Duration, error) {
-		t, err := m.RunOnce(ctx)
-		if t.More && t.Replaced > 0 {
-			return 0, err
-		}
-		return m.config.Interval, err
-	})
+	m.worker.Repeat(ctx, func() (time.Duration, error) { return m.step(ctx) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dropPrepared(ctx)
+	m.buffer.release()
+	m.lag.first.Store(0)
+	m.lag.upper.Store(0)
 }
 
-// RunOnce carries out one cycle now, after one that is under way: every partition once. The
-// totals are true also with an error.
+// step is one cycle of Run, and returns the wait for the next. All brokers look at the same
+// moments: when another interval's commits have come of age.
+func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
+	var next time.Time
+	_, err = m.inCycle(ctx, func(c *cycle) (err error) {
+		next = time.UnixMilli((c.turn() + 1) * m.intervalMs()).Add(m.config.MinAge)
+		wait, err = c.share(ctx)
+		if m.worker.Clock.Since(m.buffer.used) >= keepBufferFor {
+			m.buffer.release()
+		}
+		return err
+	})
+	return min(wait, max(m.worker.Clock.Until(next), 0)), err
+}
+
+func (m *Merger) intervalMs() int64 { return max(m.config.Interval.Milliseconds(), 1) }
+
+// turn numbers the intervals since the epoch.
+func (c *cycle) turn() int64 { return c.upTo / c.merger.intervalMs() }
+
+// share does this broker's part. Level 0 comes first: it removes the most rows, and others wait for it.
+func (c *cycle) share(ctx context.Context) (time.Duration, error) {
+	m := c.merger
+	b, err := c.look(ctx, m.nodeID)
+	if err != nil || c.ring.self < 0 {
+		return never, err
+	}
+	wait, err := c.sweep(ctx, &b)
+	if err != nil || m.prepared != nil || m.upperDone == c.turn() {
+		return wait, err
+	}
+	again, err := c.mergeUpper(ctx)
+	if again {
+		return 0, err
+	}
+	m.upperDone = c.turn()
+	return wait, err
+}
+
+// look finds the backlog of level 0, and the brokers to share with.
+func (c *cycle) look(ctx context.Context, self string) (backlog, error) {
+	m := c.merger
+	b, err := m.findBacklog(ctx, c.upTo)
+	if err == nil {
+		c.ring, c.maxItems = newRing(b.nodes, self), b.maxItems
+		m.lag.first.Store(max(m.dueSince(b.files).UnixMilli(), 0))
+	}
+	return b, err
+}
+
+// RunOnce merges all that is due now, in all partitions and whoever's turn it is, after a cycle
+// that is under way. The totals are true also with an error.
 func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
-	err = m.worker.Once(ctx, func(ctx context.Context) error {
-		p := planner{prefix: m.prefix(), before: m.worker.Clock.Now().Add(-m.config.MinAge).UnixMilli(), maxBytes: m.config.MaxObjectBytes, lost: m.lost}
-		p.next.Partition = -1
-		for ended := false; !ended; {
-			err := m.state(ctx, func(tx *store.ReadTx) (err error) {
-				ended, err = p.find(tx)
-				return err
-			})
-			if err != nil {
-				return fmt.Errorf("looking for batches to merge: %w", err)
+	return m.inCycle(ctx, func(c *cycle) error {
+		defer m.buffer.release()
+		m.dropPrepared(ctx)
+		for before := -1; c.swapped > before; {
+			before = c.swapped
+			b, err := c.look(ctx, "")
+			if err == nil {
+				_, err = c.sweep(ctx, &b)
 			}
-			if err := m.paced(ctx, &p.plan, &totals); err != nil {
+			if err == nil {
+				c.totals.More, err = c.mergeUpper(ctx)
+			}
+			if err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if totals.Replaced > 0 {
-		m.worker.Logger.Info("merged batches", "replaced", totals.Replaced, "by", totals.Merged, "objects", totals.Objects, "bytes", totals.Bytes)
-	}
-	return totals, err
 }
 
-// paced carries out a plan, and takes as long as its bytes may.
-func (m *Merger) paced(ctx context.Context, p *plan, t *Totals) error {
-	t.More = t.More || p.more
-	if len(p.runs) == 0 {
-		return nil
+func (m *Merger) inCycle(ctx context.Context, work func(*cycle) error) (Totals, error) {
+	c := &cycle{merger: m}
+	err := m.worker.Once(ctx, func(context.Context) error {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		c.upTo = max(m.worker.Clock.Now().Add(-m.config.MinAge).UnixMilli(), 1)
+		return work(c)
+	})
+	if t := c.totals; t.Replaced > 0 {
+		m.worker.Logger.Info("merged batches", "replaced", t.Replaced, "by", t.Merged, "objects", t.Objects, "bytes", t.Bytes)
 	}
-	began := m.worker.Clock.Now()
-	err := m.merge(ctx, p, t)
-	if m.config.MaxBytesPerSecond == 0 || err != nil {
-		return err
-	}
-	share := time.Duration(float64(p.bytes) / float64(m.config.MaxBytesPerSecond) * float64(time.Second))
-	return sleep.By(ctx, m.worker.Clock, share-m.worker.Clock.Since(began))
+	return c.totals, err
 }
 
-// merge writes the object of a plan, and has it committed.
-func (m *Merger) merge(ctx context.Context, p *plan, t *Totals) error {
-	key := m.nextKey()
-	if p.bytes > 0 {
-		if err := m.write(ctx, key, p); err != nil {
-			return err
-		}
+func (m *Merger) dropPrepared(ctx context.Context) {
+	if m.prepared != nil {
+		m.discardAll(ctx, m.prepared.objects)
+		m.prepared = nil
 	}
-	answer, err := m.commit(ctx, p.request(key))
-	if err == nil && m.count(p, answer, t) || p.bytes == 0 {
-		return err
-	}
-	m.discard(ctx, key)
-	return err
 }
 
-// storeTimeout bounds how long an object may take.
-const storeTimeout = 5 * time.Minute
-
-func (m *Merger) write(ctx context.Context, key string, p *plan) error {
-	bounded, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	body, lost, err := p.copy(bounded, m.objects)
-	if err != nil {
-		return err
+// pace is how long this broker must take for so many bytes, to stay within its part of the cluster's rate.
+func (c *cycle) pace(bytes int64) time.Duration {
+	rate := c.merger.config.MaxBytesPerSecond
+	if rate == 0 {
+		return 0
 	}
-	if len(lost) > 0 {
-		return m.leaveOut(lost)
-	}
-	if err := m.objects.Put(bounded, key, bytes.NewReader(body), p.bytes); err != nil {
-		m.discard(ctx, key) // it may be there all the same
-		return fmt.Errorf("writing merged records: %w", err)
-	}
-	return nil
-}
-
-const maxLost = 10_000
-
-// leaveOut has the next cycle merge around objects that cannot be read. Who reads their
-// records hears of it; that nothing is merged behind them would help nobody.
-func (m *Merger) leaveOut(lost []string) error {
-	if len(m.lost) > maxLost {
-		clear(m.lost)
-	}
-	for _, key := range lost {
-		m.lost[key] = true
-	}
-	return fmt.Errorf("%d objects cannot be merged, the first: %q is gone or holds no records", len(lost), lost[0])
-}
-
-// count says whether the object holds any batch now.
-func (m *Merger) count(p *plan, answer *ops.MergeBatchesResponse, t *Totals) (used bool) {
-	for i := range p.runs {
-		if answer.Batches[i].Error != ops.None {
-			t.Refused++
-			m.refused.Inc()
-			continue
-		}
-		if p.runs[i].stays() {
-			continue
-		}
-		used = true
-		t.Merged++
-		t.Replaced += int64(len(p.runs[i].parts))
-		m.merged.Inc()
-		m.replaced.Add(float64(len(p.runs[i].parts)))
-	}
-	if used {
-		t.Objects++
-		t.Bytes += p.bytes
-		m.written.Inc()
-		m.bytes.Add(float64(p.bytes))
-	}
-	return used
+	const longest = 365 * 24 * time.Hour // so that sums of paces do not overflow
+	return time.Duration(min(float64(bytes)*float64(len(c.ring.nodes))/float64(rate)*float64(time.Second), float64(longest)))
 }

@@ -57,20 +57,22 @@ func TestMergesOldBatchesOfAllPartitions(t *testing.T) {
 }
 
 func TestLeavesWhatIsNotWorthIt(t *testing.T) {
-	w := newWorld(t, 4, nil)
-	for range 31 {
+	w := newWorld(t, 2, nil)
+	for range sweepFiles - 1 {
 		w.commit(500, 0)
 	}
-	for range 40 {
-		w.commit(1<<20, 1)
-		w.commitTo(fmt.Sprint("others/", w.commits), 500, 0, 2)
+	w.clock.Advance(time.Hour)
+	require.Zero(t, w.once(), "too few objects")
+	require.Zero(t, w.merger.Lag())
+	for range 8 {
+		w.commit(largeRow, 1)
 	}
 	w.clock.Advance(time.Hour)
-	require.Zero(t, w.once())
+	require.Equal(t, Totals{Objects: 1, Bytes: 31 * 500, Replaced: 31, Merged: 1}, w.once(), "large rows are not copied")
+	w.verify(1, 0)
 }
 
-// A large batch, or one whose object is gone, stays in its object, and others are merged around it.
-func TestMergesAroundBatchesThatStay(t *testing.T) {
+func TestMergesAroundALargeRow(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	for i := range 200 {
 		size := 500
@@ -80,17 +82,80 @@ func TestMergesAroundBatchesThatStay(t *testing.T) {
 		w.commit(size, 0)
 	}
 	w.clock.Advance(time.Hour)
-	gone := prefix + fmt.Sprintf("%09d", 130)
-	content, err := objectstore.GetRange(t.Context(), w.objects, gone, 0, 500)
-	require.NoError(t, err)
-	require.NoError(t, w.objects.Delete(t.Context(), []string{gone})[0])
-	_, err = w.merger.RunOnce(t.Context())
-	require.ErrorContains(t, err, gone)
-	require.EqualValues(t, 200, w.rows(0))
-	require.Equal(t, int64(198), w.once().Replaced)
-	require.EqualValues(t, 5, w.rows(0))
-	w.putBack(gone, content)
+	require.EqualValues(t, 199, w.once().Replaced)
+	require.EqualValues(t, 3, w.rows(0))
+	require.Zero(t, w.bucket.gets[sourceKey(70)])
 	w.verify(0, 0)
+}
+
+func TestObjectsOfAFormerClusterAreMergedAndForeignOnesAreNot(t *testing.T) {
+	w := newWorld(t, 2, nil)
+	for i := range 40 {
+		w.commitTo(fmt.Sprintf("%032x/1700000000000-0123456789abcdef/%010d", 7, i), 500, 0, 0)
+		w.commitTo(fmt.Sprint("others/", i), 500, 0, 1)
+		w.commit(500, 0, 1)
+	}
+	w.clock.Advance(time.Hour)
+	foreign := w.found(1)
+	require.Equal(t, Totals{Objects: 1, Bytes: 80 * 500, Replaced: 80, Merged: 1}, w.once())
+	require.Equal(t, foreign, w.found(1))
+	require.Zero(t, w.merger.Lag(), "rows behind foreign ones are not due")
+	w.verify(0, 0)
+
+	w.merger.prefix = func() string { return fmt.Sprintf("%032x/", 8) }
+	require.True(t, ops.IsBrokerKey(w.merger.nextKey()))
+}
+
+// One commit in ten seconds passes through all levels, and the last takes only full runs.
+func TestTrickleReachesTheLastLevel(t *testing.T) {
+	w := newWorld(t, 1, nil)
+	for range drainRows + 10 {
+		w.commit(100, 0)
+	}
+	for range 2 { // as if each were what a sweep had left
+		for _, b := range w.found(0) {
+			w.do(&ops.MergeBatchesRequest{ObjectKey: "none", Batches: []ops.MergeBatch{
+				{TopicID: topic, FirstBatchID: b.BatchID, Replaced: 1, ByteOffset: none, ByteSize: b.ByteSize}}})
+		}
+	}
+	w.clock.Advance(time.Hour)
+	require.EqualValues(t, drainRows, w.once().Replaced)
+	require.Equal(t, []int64{10, 1}, []int64{w.rowsOfLevel(2), w.rowsOfLevel(3)})
+	w.verify(0, 0)
+}
+
+func TestCrowdedPartitionIsMergedAtAnyPrice(t *testing.T) {
+	large := &ops.PartitionToMerge{LogBatches: crowdedRows, LogBytes: crowdedRows * largeRow}
+	require.False(t, worthDraining(2, large))
+	large.LogBatches++
+	require.True(t, worthDraining(2, large))
+	two := run{rows: []row{{BatchToMerge: &ops.BatchToMerge{Magic: 2}}, {}}, bytes: rowBytes}
+	require.True(t, two.worthCopying(2))
+	require.False(t, two.worthCopying(1))
+}
+
+// limited is a control plane with small limits.
+type limited struct{ *world }
+
+func (l limited) Settings() ops.Settings {
+	s := l.world.Settings()
+	s.Limits.Batches, s.Limits.ListedMaximum, s.Limits.AnswerRows = 4, 7, 15
+	return s
+}
+
+func TestSmallLimitsOnlyTakeMoreRequests(t *testing.T) {
+	w := newWorld(t, 10, nil)
+	for range 100 {
+		w.commit(100, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+	}
+	w.clock.Advance(time.Hour)
+	w.merger.planner = newStatePlanner(limited{w}, w.read)
+	totals := w.once()
+	require.GreaterOrEqual(t, 4*totals.Objects, totals.Merged)
+	require.Less(t, w.rowsOfLevel(0), int64(10*sweepFiles))
+	for p := range 10 {
+		w.verify(p, 0)
+	}
 }
 
 // Records that got the time of their commit say it themselves once they are merged.

@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -30,9 +32,15 @@ func newSwapper(w *worker.Worker, plane ControlPlane, objects objectstore.Store,
 		keys: fmt.Sprintf("%s/%013d-%s/", folder, w.Clock.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 }
 
+// nextKey has the shape that ops.IsBrokerKey recognises.
 func (s *swapper) nextKey() string {
 	s.objectNo++
 	return fmt.Sprintf("%s%s%010d", s.prefix(), s.keys, s.objectNo)
+}
+
+// holdsRecords reports whether an object is known to hold Kafka record batches.
+func holdsRecords(key, prefix string) bool {
+	return prefix != "" && strings.HasPrefix(key, prefix) || ops.IsBrokerKey(key)
 }
 
 const (
@@ -41,9 +49,9 @@ const (
 )
 
 // commit asks again while the outcome is not known: the same request goes on where it stopped.
-func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest) (*ops.MergeBatchesResponse, error) {
+func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {
 	for try := 1; ; try++ {
-		answer, err := s.plane.MergeBatches(ctx, r)
+		answer, err := s.plane.MergeBatches(ctx, r, opts...)
 		if err == nil {
 			return answer, nil
 		}
@@ -53,7 +61,7 @@ func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest) (*ops.
 	}
 }
 
-// discardTimeout bounds the end of a worker whose node leads no more.
+// discardTimeout bounds the end of a worker that is stopped.
 const discardTimeout = 5 * time.Second
 
 // discard deletes an object unless the control plane knows it. A commit of it that is still on

@@ -51,7 +51,7 @@ var sections = []section{
 	{"Topic purger", "", []string{"topic_purger"}},
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},
 	{"Orphan scanner", "Only with an object store (`object.store.type`).", []string{"orphan_scanner"}},
-	{"Merger", "Where Kafka's clients are served (`kafka.listen.addr`).", []string{"merger"}},
+	{"Merger", "On every node that serves Kafka's clients (`kafka.listen.addr`), whether it leads or not.", []string{"merger"}},
 	{"Small writes", "Records that lie inline, and the worker that gathers them where there is an object store.", []string{"inline", "gatherer"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
 	{"Consolidation pruner", "", []string{"consolidation_pruner"}},

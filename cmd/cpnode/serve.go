@@ -123,7 +123,7 @@ func (s *service) run(cmd *cobra.Command) error {
 	if s.not.objects {
 		files = ownFiles{embedded, s.node}
 	}
-	s.startWorkers(embedded, files)
+	stopMerger := s.startWorkers(embedded, files)
 	stopWatching := s.listeners.watchCertificate(s.registry)
 	defer stopWatching()
 	stopKafka := s.startKafka(embedded)
@@ -132,7 +132,8 @@ func (s *service) run(cmd *cobra.Command) error {
 	notify(s.logger, stateListening)
 	err := s.await(cmd.Context(), served, s.announce(cmd.OutOrStdout()))
 	notify(s.logger, stateStopping)
-	stopKafka() // what it has taken still goes into the log
+	stopKafka()  // what it has taken still goes into the log
+	stopMerger() // it deletes the objects that it has not committed
 	return errors.Join(err, shutDown(server, s.node))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
@@ -38,8 +39,9 @@ type workers struct {
 }
 
 // startWorkers makes the background workers of a node, which run while it leads, and
-// lets plane answer for them. files are those whose objects lie in its store.
-func (s *service) startWorkers(plane *api.Embedded, files purger.FileForgetter) {
+// lets plane answer for them. files are those whose objects lie in its store. stop ends the merger, which
+// runs on every broker.
+func (s *service) startWorkers(plane *api.Embedded, files purger.FileForgetter) (stop func()) {
 	c, node, objects, logger := s.config, s.node, s.objects, s.logger
 	deps := worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: node.KnowsAge, Logger: logger, Registerer: s.registry}
 	limits := c.Node.Settings.Limits
@@ -72,18 +74,34 @@ func (s *service) startWorkers(plane *api.Embedded, files purger.FileForgetter) 
 			}
 		}
 	}
-	if objects != nil && c.ServesKafka() {
-		start(w, "merger", merge.New(c.Merge, plane, state, objects, prefix, deps), mergeTotals)
-	} else {
-		w.once["merger"] = func(context.Context) ([]api.WorkerTotal, error) {
-			return nil, ops.Errorf(ops.InvalidRequest, "worker: merger is for the records of Kafka's clients; give kafka.listen.addr to all nodes, and restart them")
-		}
-	}
+	mergeLag, stop := s.startMerger(w, plane, prefix, deps)
 	plane.SetSchedule(scheduleOf(c, objects != nil))
 	plane.SetWorkers(api.Workers{
 		RunOnce:             w.once,
 		ReportRemoteOffsets: func(offsets []ops.PruneLog) bool { return remote.Report(offsets) == nil },
 		ReportLogStarts:     func(starts []ops.AdvanceLogStart) bool { return reportLogStarts(reporter, starts) },
+		MergeLag:            mergeLag,
+	})
+	return stop
+}
+
+// startMerger runs this broker's share of the merging, whether its node leads or not.
+func (s *service) startMerger(w workers, plane *api.Embedded, prefix func() string, deps worker.Deps) (lag func() time.Duration, stop func()) {
+	if s.objects == nil || !s.config.ServesKafka() {
+		w.once["merger"] = func(context.Context) ([]api.WorkerTotal, error) {
+			return nil, ops.Errorf(ops.InvalidRequest, "worker: merger is for the records of Kafka's clients; give kafka.listen.addr to all nodes, and restart them")
+		}
+		return nil, func() {}
+	}
+	merger := merge.NewShared(s.config.Merger(), plane, s.config.Node.NodeID, s.objects, prefix, deps)
+	onRequest(w, "merger", merger, mergeTotals)
+	return merger.Lag, inBackground(func(ctx context.Context) {
+		for s.node.Ready() != nil { // until then the cluster may have no id for the keys
+			if sleep.For(ctx, readyInterval) != nil {
+				return
+			}
+		}
+		merger.Run(ctx)
 	})
 }
 
@@ -122,6 +140,11 @@ type runner[T any] interface {
 
 func start[T any](w workers, name string, r runner[T], show func(T) []api.WorkerTotal) {
 	w.node.WhileLeading(r.Run)
+	onRequest(w, name, r, show)
+}
+
+// onRequest lets `worker run` carry out a cycle.
+func onRequest[T any](w workers, name string, r runner[T], show func(T) []api.WorkerTotal) {
 	w.once[name] = func(ctx context.Context) ([]api.WorkerTotal, error) {
 		totals, err := r.RunOnce(ctx)
 		return show(totals), err
@@ -151,7 +174,7 @@ func scanTotals(t purger.ScanTotals) []api.WorkerTotal {
 func mergeTotals(t merge.Totals) []api.WorkerTotal {
 	return []api.WorkerTotal{
 		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced}, {Name: "batches", Value: t.Merged},
-		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: number(t.More)},
+		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: number(t.More)}, {Name: "batches_damaged", Value: t.Damaged},
 	}
 }
 

@@ -243,6 +243,24 @@ groups:
           action: >-
             Look for "kafka:" in the logs of the nodes: the object store or the control plane does not take records in time.
 
+      - alert: CpnodeMergingBehind
+        expr: max by (job) (cpnode_merger_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: small batches have waited {{ $value | humanizeDuration }} to be merged"
+          action: >-
+            The state grows meanwhile. Look for errors of the merger in the logs of the nodes. Without any, raise or remove
+            merge.max.bytes.per.second, or add brokers.
+
+      - alert: CpnodeMergingFindsDamage
+        expr: sum by (job) (increase(cpnode_merger_batches_damaged_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: merging has found records that are damaged or missing in the object store"
+          action: >-
+            Consumers cannot read them. The logs of the nodes name the object: put it back from the bucket's versions or a copy.
+
       - alert: CpnodeInlineNotGathered
         expr: min by (job) (cpnode_inline_oldest_age_seconds) > 300
         for: 1m

@@ -282,6 +282,24 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeKafkaRecordsNotCommitted", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
+  - name: merging falls behind; a takeover is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_merger_lag_seconds{job="bad", instance="a"}', values: '0+60x40'}
+      - {series: 'cpnode_merger_lag_seconds{job="good", instance="a"}', values: '10x10 60x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMergingBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: merging finds damage
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_merger_batches_damaged_total{job="bad", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_merger_batches_damaged_total{job="good", instance="a"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMergingFindsDamage", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
   - name: clients are refused again and again; a burst is no matter
     interval: 1m
     input_series:

@@ -11,7 +11,7 @@ import (
 )
 
 var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, accessMutations, inlineMutations, readMutations,
-	recordMutations)
+	recordMutations, mergeMutations)
 
 func main() { mutation.Main(mutations, 2) }
 

@@ -75,9 +75,8 @@ var bugs = []mutation.Row{
 		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
 		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
 		kafka(30, checker.CheckOnce)},
-	{"merged batches change places", "broker/merge/plan.go",
-		"at.parts = append(at.parts, part{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)})",
-		"at.parts = append([]part{{key: key, from: b.ByteOffset, size: b.ByteSize, appended: appended(b)}}, at.parts...)",
+	{"merged batches change places", "broker/merge/object.go",
+		"for _, one := range r.rows {\n\t\to.body.starts", "for _, one := range slices.Backward(r.rows) {\n\t\to.body.starts",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
 	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/route.go",
 		"if p.inObjects == 0 && w.addInline(b) {", "if w.addInline(b) {", small("a record of slow-puts is out of its place")},

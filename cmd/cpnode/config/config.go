@@ -43,8 +43,10 @@ type Config struct {
 	FileCleaner   purger.FileCleanerConfig
 	OrphanScanner purger.OrphanScannerConfig
 	Pruner        pruner.Config
-	// Merge is how batches that Kafka's clients wrote are merged.
+	// Merge is how batches that Kafka's clients wrote are merged: see Merger.
 	Merge merge.Config
+	// MergeRateSet says that the operator has set Merge.MaxBytesPerSecond.
+	MergeRateSet bool
 	// InlineBytes is Node.Settings.InlineBytes where there is an object store; Gather is when they move there.
 	InlineBytes int64
 	Gather      merge.GatherConfig
@@ -80,9 +82,11 @@ const (
 func Default() Config {
 	node := raftnode.DefaultConfig()
 	node.DataDir, node.RaftAddr = "cpnode-data", DefaultRaftAddr
+	merging := merge.DefaultConfig()
+	merging.MaxBytesPerSecond = 32 << 20 // released as the key's default, and not applied
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory, LogLevel: slog.LevelInfo, LogFormat: LogText,
-		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merge.DefaultConfig(),
+		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(), Pruner: pruner.DefaultConfig(), Merge: merging,
 		InlineBytes: ops.DefaultInlineBytes, Gather: merge.DefaultGatherConfig(),
 		ObjectStore: objectstore.Config{Type: NoObjectStore}, Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
 		OrphanScanner: purger.DefaultOrphanScannerConfig(),
@@ -95,6 +99,16 @@ func (c *Config) RaftNode() raftnode.Config {
 	node.Insecure = node.Insecure || c.Insecure
 	node.ClientCAFile = c.TLS.ClientCAFile
 	return node
+}
+
+// Merger is Merge without a limit on the rate, unless the operator has set one: below the rate of
+// the producers it would let the state grow without end.
+func (c *Config) Merger() merge.Config {
+	merging := c.Merge
+	if !c.MergeRateSet {
+		merging.MaxBytesPerSecond = 0
+	}
+	return merging
 }
 
 // Validate checks what no key can check alone.

@@ -378,3 +378,14 @@ func TestFilesThatAreNamedAreLookedAt(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
+	for want, environ := range map[int64][]string{0: nil, 32 << 20: {"CPNODE_MERGE_MAX_BYTES_PER_SECOND=32MiB"}} {
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		config.AddFlags(flags, config.Default())
+		l, err := config.Load(config.Default(), flags, environ)
+		require.NoError(t, err)
+		require.Equal(t, want, l.Merger().MaxBytesPerSecond)
+		require.EqualValues(t, 32<<20, l.Merge.MaxBytesPerSecond)
+	}
+}

@@ -95,6 +95,7 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 			}
 		}
 	}
+	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
 	return l, nil
 }
 

@@ -1,0 +1,55 @@
+package merge
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/worker"
+)
+
+type metrics struct {
+	written, bytes, replaced, merged, refused, damaged, gets, read prometheus.Counter
+}
+
+func newMetrics(m worker.Metrics, lag func() time.Duration) *metrics {
+	m.GaugeFunc("lag_seconds", "How long batches that are due have been waiting to be merged, as this broker last saw them.",
+		func() float64 { return lag().Seconds() })
+	return &metrics{
+		written:  m.Counter("objects_total", "Objects written with the records of older ones."),
+		bytes:    m.Counter("bytes_total", "Size of these objects."),
+		replaced: m.Counter("batches_replaced_total", "Batches that were replaced."),
+		merged:   m.Counter("batches_total", "Batches that replaced them."),
+		refused:  m.Counter("batches_refused_total", "Merged batches that were refused, because those to be replaced had changed meanwhile."),
+		damaged:  m.Counter("batches_damaged_total", "Batches that were left in their objects as damaged, truncated, missing or unreadable; each up to three times."),
+		gets:     m.Counter("gets_total", "GET requests, including retries."),
+		read:     m.Counter("read_bytes_total", "Bytes that they asked for."),
+	}
+}
+
+func (m *metrics) add(t Totals) {
+	m.written.Add(float64(t.Objects))
+	m.bytes.Add(float64(t.Bytes))
+	m.replaced.Add(float64(t.Replaced))
+	m.merged.Add(float64(t.Merged))
+	m.refused.Add(float64(t.Refused))
+	m.damaged.Add(float64(t.Damaged))
+}
+
+// lag is since when work has been due, in Unix ms, or 0. Times rather than durations let it grow
+// while a cycle hangs.
+type lag struct {
+	first atomic.Int64 // at level 0, in the whole cluster
+	upper atomic.Int64 // above, in this broker's shard
+}
+
+// Lag is how long rows that are due have been waiting to be merged. It may be called from any goroutine.
+func (m *Merger) Lag() (longest time.Duration) {
+	for _, since := range []int64{m.lag.first.Load(), m.lag.upper.Load()} {
+		if since > 0 {
+			longest = max(longest, m.worker.Clock.Since(time.UnixMilli(since)))
+		}
+	}
+	return longest
+}

@@ -1,0 +1,223 @@
+package merge
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+const (
+	getsAtOnce = 32
+	putsAtOnce = 8
+	// swapsBehind is how many jobs may be stored and still wait for their swaps.
+	swapsBehind = 4
+)
+
+// pipeline carries out jobs in order. While one is read, the one before is put, and earlier ones
+// are swapped. Successive jobs fill the buffer from opposite ends.
+type pipeline struct {
+	cycle *cycle
+	ctx   context.Context
+	hold  bool // keep the objects for the caller to swap
+
+	fromEnd   bool
+	lastBytes int64         // of the buffer that the last job takes
+	lastPut   chan struct{} // closed when it needs them no more
+	stored    chan []*object
+	ended     chan struct{}
+
+	held []*object // the caller's once ended is closed
+	mu   sync.Mutex
+	err  error // the first
+}
+
+func (c *cycle) newPipeline(ctx context.Context, hold bool) *pipeline {
+	p := &pipeline{cycle: c, ctx: ctx, hold: hold, lastPut: make(chan struct{}), stored: make(chan []*object, swapsBehind), ended: make(chan struct{})}
+	close(p.lastPut)
+	go func() {
+		defer close(p.ended)
+		for objects := range p.stored {
+			if p.hold || p.failure(nil) != nil {
+				p.held = append(p.held, objects...)
+			} else {
+				_ = p.failure(c.swapAll(ctx, objects)) // add and finish return it
+			}
+		}
+	}()
+	return p
+}
+
+// failure notes an error, if any, and returns the first.
+func (p *pipeline) failure(err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err = cmp.Or(p.err, err)
+	return p.err
+}
+
+// add returns when the job is read and its puts have begun.
+func (p *pipeline) add(j *job) error {
+	if err := p.failure(nil); err != nil || len(j.runs) == 0 {
+		return err
+	}
+	m := p.cycle.merger
+	began := m.worker.Clock.Now()
+	bytes, err := p.read(j)
+	<-p.lastPut
+	if err := cmp.Or(p.failure(nil), err); err != nil {
+		return err
+	}
+	objects, put := m.layOut(j, p.cycle.maxItems), make(chan struct{})
+	p.fromEnd, p.lastBytes, p.lastPut = !p.fromEnd, bytes, put
+	go func() {
+		defer close(put)
+		_ = p.failure(m.putAll(p.ctx, objects)) // the next add, or finish, returns it
+		p.stored <- objects
+	}()
+	if rest := p.cycle.pace(j.bytes) - m.worker.Clock.Since(began); rest > 0 {
+		return sleep.By(p.ctx, m.worker.Clock, rest)
+	}
+	return nil
+}
+
+// read returns how much of the buffer the job takes. A few failures do not end it early: whether
+// the other GETs succeed tells an unreadable object from an unavailable store.
+func (p *pipeline) read(j *job) (bytes int64, err error) {
+	m := p.cycle.merger
+	memory, err := m.buffer.get(m.sizes.buffer, m.worker.Clock.Now())
+	if err != nil {
+		return 0, err
+	}
+	var gets errgroup.Group
+	var failed atomic.Int64
+	gets.SetLimit(getsAtOnce)
+	for _, e := range j.extents(m.sizes.buffer) {
+		at := bytes
+		if bytes += e.size(); p.fromEnd {
+			at = m.sizes.buffer - bytes
+		}
+		if bytes+p.lastBytes > m.sizes.buffer {
+			<-p.lastPut
+		}
+		if failed.Load() >= getsAtOnce {
+			break
+		}
+		gets.Go(func() error {
+			err := m.reader.read(p.ctx, &e, memory[at:at+e.size()])
+			if err != nil {
+				failed.Add(1)
+			}
+			return err
+		})
+	}
+	if err := gets.Wait(); err != nil {
+		return 0, fmt.Errorf("reading records to merge: %w", err)
+	}
+	return bytes, nil
+}
+
+// finish waits for all that is under way. err is the caller's, which stops no swap of what is
+// stored. It returns the objects that were to be held, or after an error deletes them.
+func (p *pipeline) finish(err error) ([]*object, error) {
+	<-p.lastPut
+	close(p.stored)
+	<-p.ended
+	if err = p.failure(err); err != nil {
+		p.cycle.merger.discardAll(p.ctx, p.held)
+		return nil, err
+	}
+	return p.held, nil
+}
+
+func (m *Merger) putAll(ctx context.Context, objects []*object) error {
+	var puts errgroup.Group
+	puts.SetLimit(putsAtOnce)
+	for _, o := range objects {
+		if o.request.FileSize > 0 {
+			puts.Go(func() error { return m.put(ctx, o) })
+		}
+	}
+	return puts.Wait()
+}
+
+func (m *Merger) put(ctx context.Context, o *object) (err error) {
+	defer o.body.release()
+	size := o.request.FileSize
+	for try := range requestTries {
+		bounded, cancel := context.WithTimeout(ctx, m.reader.timeout(size, try+1)) // a PUT is the slower request
+		err = m.objects.Put(bounded, o.request.ObjectKey, io.NewSectionReader(&o.body, 0, size), size)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("writing merged records: %w", err)
+	}
+	return nil
+}
+
+// swapAll commits objects in their order, and deletes those that the state does not take.
+func (c *cycle) swapAll(ctx context.Context, objects []*object) error {
+	m := c.merger
+	for i, o := range objects {
+		var info api.Info
+		answer, err := m.commit(ctx, &o.request, api.Observe(&info))
+		if err != nil {
+			m.discardAll(ctx, objects[i:])
+			return err
+		}
+		m.swapIndex.Store(max(m.swapIndex.Load(), info.Index))
+		if !c.count(o, answer) {
+			m.discardAll(ctx, objects[i:i+1])
+		}
+	}
+	return nil
+}
+
+func (m *Merger) discardAll(ctx context.Context, objects []*object) {
+	var discards errgroup.Group
+	discards.SetLimit(getsAtOnce)
+	for _, o := range objects {
+		if o.request.FileSize > 0 {
+			discards.Go(func() error {
+				m.discard(ctx, o.request.ObjectKey)
+				return nil
+			})
+		}
+	}
+	_ = discards.Wait() // each has logged its own failure
+}
+
+// count reports whether any row lies in the object now. Damage counts only once its row is known
+// to have been there still: an object is also missing when another broker has merged it.
+func (c *cycle) count(o *object, answer *ops.MergeBatchesResponse) (used bool) {
+	m, t := c.merger, Totals{}
+	for i, b := range o.request.Batches {
+		if answer.Batches[i].Error != ops.None {
+			t.Refused++
+			continue
+		}
+		c.swapped++
+		if b.ByteOffset != none {
+			t.Merged, t.Replaced, t.Objects, t.Bytes = t.Merged+1, t.Replaced+b.Replaced, 1, o.request.FileSize
+		} else if damage := o.damage[i]; damage != nil {
+			t.Damaged++
+			m.lines.Say("damage", func() {
+				m.worker.Logger.Warn("a batch is damaged or missing; it stays where it is, and others are merged around it", "error", damage)
+			})
+		}
+	}
+	m.metrics.add(t)
+	c.totals.add(t)
+	return t.Objects > 0
+}

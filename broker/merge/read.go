@@ -1,0 +1,202 @@
+package merge
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxGap between two rows is read along: that takes less time than another GET.
+	maxGap = 1 << 20
+	// extentBytes bounds a GET.
+	extentBytes = 32 << 20
+	// requestTries is how often a GET or PUT is sent before its job fails.
+	requestTries = 3
+	retryPause   = 20 * time.Millisecond
+	// A request has stalled after stallAfter, plus its bytes at stallRate a second. Each try gets twice the time.
+	stallAfter, stallRate = 3 * time.Second, 8 << 20
+)
+
+// extent is a range of an object with the rows that lie in it: one GET.
+type extent struct {
+	key      string
+	from, to int64
+	rows     []*row
+}
+
+func (e *extent) size() int64 { return e.to - e.from }
+
+// extents are the GETs of a job: as few as fit into capacity together with the gaps that they span.
+func (j *job) extents(capacity int64) []extent {
+	rows := make([]*row, 0, j.rows)
+	for i := range j.runs {
+		for k := 0; !j.runs[i].stays && k < len(j.runs[i].rows); k++ {
+			rows = append(rows, &j.runs[i].rows[k])
+		}
+	}
+	slices.SortFunc(rows, func(a, b *row) int {
+		return cmp.Or(cmp.Compare(a.FileID, b.FileID), cmp.Compare(a.ByteOffset, b.ByteOffset))
+	})
+	for gap := int64(maxGap); ; gap /= 2 {
+		if extents, bytes := j.coalesce(rows, gap); bytes <= capacity || gap == 0 {
+			return extents
+		}
+	}
+}
+
+// coalesce gives rows that overlap an extent each, since stamping changes their bytes.
+func (j *job) coalesce(rows []*row, gap int64) (extents []extent, bytes int64) {
+	for len(rows) > 0 {
+		e, n := extent{key: j.keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
+		for ; n < len(rows) && rows[n].FileID == rows[0].FileID; n++ {
+			from, to := rows[n].ByteOffset, rows[n].ByteOffset+rows[n].ByteSize
+			if from < e.to || from-e.to > gap || to-e.from > extentBytes {
+				break
+			}
+			e.to = to
+		}
+		e.rows, rows = rows[:n], rows[n:]
+		extents, bytes = append(extents, e), bytes+e.size()
+	}
+	return extents, bytes
+}
+
+// reader reads extents, and tells damage from a store that is merely unavailable.
+type reader struct {
+	objects    objectstore.Store
+	metrics    *metrics
+	stallAfter time.Duration
+
+	mu      sync.Mutex
+	reads   int64 // that succeeded
+	failing map[string]failures
+}
+
+// failures is the history of an object whose GETs end in errors that say nothing about its content.
+type failures struct {
+	jobs  int   // in which it failed, with reads of other objects succeeding in between
+	reads int64 // reader.reads at the last of them
+}
+
+const (
+	// unreadableAfter so many failed jobs, an object no longer holds up the others.
+	unreadableAfter = 3
+	maxFailing      = 10_000
+)
+
+// read gives each row of an extent its checked and stamped content, or its damage. Only what the
+// store says on the last try counts as damage. After an error the job cannot go on.
+func (r *reader) read(ctx context.Context, e *extent, into []byte) (err error) {
+	for try := range requestTries {
+		if err = r.get(ctx, e, into, try); err == nil {
+			err = e.check(into)
+		}
+		if err == nil || try == requestTries-1 || sleep.For(ctx, retryPause<<try) != nil {
+			break
+		}
+	}
+	if errors.Is(err, objectstore.ErrShort) {
+		err = r.readTruncated(ctx, e, into)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil || errors.Is(err, recordbatch.ErrDamaged):
+		r.succeeded(e.key)
+	case errors.Is(err, objectstore.ErrNotFound) || r.unreadable(e.key):
+		for _, one := range e.rows {
+			one.content, one.damage = nil, err
+		}
+	default:
+		return err
+	}
+	for _, one := range e.rows {
+		if one.damage == nil && one.TimestampType == store.TimestampTypeLogAppend {
+			stamp(one.content, one.LogAppendTimestamp)
+		}
+	}
+	return nil
+}
+
+func (r *reader) get(ctx context.Context, e *extent, into []byte, try int) error {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout(int64(len(into)), try))
+	defer cancel()
+	r.metrics.gets.Inc()
+	r.metrics.read.Add(float64(len(into)))
+	return objectstore.ReadRange(ctx, r.objects, e.key, e.from, into)
+}
+
+func (r *reader) timeout(bytes int64, try int) time.Duration {
+	return (r.stallAfter + time.Duration(bytes)*time.Second/stallRate) << try
+}
+
+// readTruncated saves the rows before the end of an object that is too short.
+func (r *reader) readTruncated(ctx context.Context, e *extent, into []byte) error {
+	bounded, cancel := context.WithTimeout(ctx, r.timeout(0, requestTries))
+	defer cancel()
+	object, err := r.objects.Stat(bounded, e.key)
+	if err != nil {
+		return err
+	}
+	if into = into[:min(max(object.Size-e.from, 0), e.size())]; len(into) > 0 {
+		if err := r.get(ctx, e, into, requestTries-1); err != nil {
+			return err
+		}
+	}
+	return e.check(into)
+}
+
+// check judges each row by what was read of the extent, and returns the first damage.
+func (e *extent) check(content []byte) (first error) {
+	for _, one := range e.rows {
+		one.content, one.damage = nil, objectstore.ErrShort
+		if from, to := one.ByteOffset-e.from, one.ByteOffset-e.from+one.ByteSize; to <= int64(len(content)) {
+			one.content = content[from:to:to]
+			one.damage = recordbatch.CheckRow(one.content, one.Offsets)
+		}
+		if one.damage != nil {
+			one.damage = fmt.Errorf("%q at byte %d: %w", e.key, one.ByteOffset, one.damage)
+			first = recordbatch.ErrDamaged
+		}
+	}
+	return first
+}
+
+func (r *reader) succeeded(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reads++
+	delete(r.failing, key)
+}
+
+// unreadable notes a failure, and reports whether it is this object's own and lasting.
+func (r *reader) unreadable(key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.failing) >= maxFailing {
+		clear(r.failing)
+	}
+	f, known := r.failing[key]
+	if !known || r.reads > f.reads {
+		f = failures{f.jobs + 1, r.reads}
+		r.failing[key] = f
+	}
+	return f.jobs >= unreadableAfter
+}
+
+// stamp writes the time of their commit into record batches that have passed their check.
+func stamp(content []byte, appended int64) {
+	for batch, rest, ok := recordbatch.Cut(content); ok; batch, rest, ok = recordbatch.Cut(rest) {
+		batch.StampStored(appended)
+	}
+}

@@ -1,0 +1,78 @@
+package merge
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// maxSlot is the length of a time slot, unless the interval is shorter.
+	maxSlot = 10 * time.Second
+	// patience is how long the oldest unmerged file may stay that, for each broker that is ahead in line.
+	patience = 20 * time.Second
+	// passOverFor is how long nobody waits again for a broker whose slot had to be taken over.
+	passOverFor = time.Minute
+	// maxShards bounds the GETs that sharing adds at the upper levels: one for each shard and window.
+	maxShards = 8
+	// shardTurns is after how many intervals a shard moves on to the next broker, so that a broker
+	// that does not merge holds up no partition for long.
+	shardTurns = 6
+)
+
+// ring is the brokers that share the work, in an order on which they all agree.
+type ring struct {
+	nodes []string
+	self  int // -1: this broker is not in service
+}
+
+// alone is the ring of a merger that does everything.
+var alone = ring{nodes: []string{""}}
+
+func newRing(nodes []string, self string) ring {
+	if self == "" || len(nodes) == 0 {
+		return alone
+	}
+	return ring{nodes, slices.Index(nodes, self)}
+}
+
+// ahead is the brokers that come before this one for a time slot, its owner first. None: the slot is this one's.
+func (r ring) ahead(slot int64) (nodes []string) {
+	for i := int(slot % int64(len(r.nodes))); i != r.self; i = (i + 1) % len(r.nodes) {
+		nodes = append(nodes, r.nodes[i])
+	}
+	return nodes
+}
+
+// shard is this broker's range of partitions in the turn-th interval of the epoch, if it has one.
+func (r ring) shard(turn int64) (shard, shards int32, ok bool) {
+	n := int64(len(r.nodes))
+	shard, shards = int32((int64(r.self)+turn/shardTurns)%n), int32(min(n, maxShards))
+	return shard, shards, shard < shards
+}
+
+// takeover decides when this broker does the work of others that make no progress.
+type takeover struct {
+	file       int64     // the oldest unmerged one
+	since      time.Time // when this broker first waited for it
+	passedOver map[string]time.Time
+}
+
+// due reports whether this broker should merge from a file on, although others are ahead in line.
+func (t *takeover) due(now time.Time, file int64, ahead []string, each time.Duration) bool {
+	if file != t.file {
+		t.file, t.since = file, now
+	}
+	for node, at := range t.passedOver {
+		if now.Sub(at) >= passOverFor {
+			delete(t.passedOver, node)
+		}
+	}
+	awaited := slices.DeleteFunc(slices.Clone(ahead), func(node string) bool { return !t.passedOver[node].IsZero() })
+	if now.Sub(t.since) < time.Duration(len(awaited))*each {
+		return false
+	}
+	for _, node := range awaited {
+		t.passedOver[node] = now
+	}
+	return true
+}

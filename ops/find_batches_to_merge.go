@@ -1,0 +1,257 @@
+package ops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// FindBatchesToMergeRequest lists, by partition, the oldest batches that were merged a given number
+// of times. A partition's list ends before a batch that is inline, or in another program's object.
+type FindBatchesToMergeRequest struct {
+	Level                  int32  `json:"level" default:"0" min:"0" doc:"How often the batches were merged: 0, 1 or 2."`
+	After                  string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
+	KeyPrefix              string `json:"key_prefix" default:"" maxlen:"1024" doc:"Objects with this prefix count like those of cpnode's brokers; empty = no others do."`
+	Shard                  int32  `json:"shard" default:"0" min:"0" doc:"Only this one of shards contiguous, equally long ranges of the live partitions."`
+	Shards                 int32  `json:"shards" default:"0" min:"0" doc:"0 = all partitions."`
+	MinCount               int64  `json:"min_count" default:"0" min:"0" doc:"Only partitions with at least this many batches of the level."`
+	AfterFileID            int64  `json:"after_file_id" default:"0" min:"0" doc:"Skip a partition's leading batches in files up to this one."`
+	MaxFileID              int64  `json:"max_file_id" default:"0" min:"0" doc:"End before a batch in a later file; 0 = no limit."`
+	MaxTimestamp           int64  `json:"max_timestamp" default:"0" min:"0" doc:"End before a batch that was appended later, in Unix ms; 0 = no limit."`
+	MaxBatchesPerPartition int64  `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit but that of an answer."`
+	MaxBytesPerPartition   int64  `json:"max_bytes_per_partition" default:"0" min:"0" doc:"End after the batch that exceeds this; 0 = no limit."`
+}
+
+// FindBatchesToMergeResponse is one page; Next is empty on the last one. A page may be empty and
+// still have a Next. No partition spans two pages.
+type FindBatchesToMergeResponse struct {
+	Partitions []PartitionToMerge `json:"partitions" doc:"By topic id and partition."`
+	Files      []FileToMerge      `json:"files" doc:"The files of these batches."`
+	Next       string             `json:"next"`
+	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are in service, by broker id. They share the merging."`
+	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
+}
+
+// PartitionToMerge is a partition with at least one listed batch.
+type PartitionToMerge struct {
+	TopicID    store.TopicID  `json:"topic_id"`
+	Partition  int32          `json:"partition"`
+	Count      int64          `json:"count" doc:"Its batches of the level, listed or not."`
+	LogBatches int64          `json:"log_batches" doc:"Its batches of all levels."`
+	LogBytes   int64          `json:"log_bytes" doc:"Their size."`
+	Batches    []BatchToMerge `json:"batches" doc:"Consecutive, oldest first."`
+}
+
+// BatchToMerge is where the records of one batch lie.
+type BatchToMerge struct {
+	BatchID            int64 `json:"batch_id"`
+	FileID             int64 `json:"file_id"`
+	ByteOffset         int64 `json:"byte_offset"`
+	ByteSize           int64 `json:"byte_size"`
+	Offsets            int64 `json:"offsets" doc:"How many offsets it covers."`
+	LogAppendTimestamp int64 `json:"log_append_timestamp"`
+	TimestampType      int8  `json:"timestamp_type"`
+	Magic              int8  `json:"magic"`
+}
+
+// FileToMerge names the object of a file.
+type FileToMerge struct {
+	FileID    int64  `json:"file_id"`
+	ObjectKey string `json:"object_key"`
+}
+
+// mergePageBatches ends a page, after the partition that reaches it.
+const mergePageBatches = 10_000
+
+// Validate checks the level, the shard and the position.
+func (r *FindBatchesToMergeRequest) Validate(Limits) error {
+	switch {
+	case r.Level >= store.MergeLevels:
+		return invalid("level", "must be below %d", store.MergeLevels)
+	case r.Shard >= max(r.Shards, 1):
+		return invalid("shard", "must be below shards")
+	}
+	_, err := parseLogPosition(r.After)
+	return err
+}
+
+// logPosition is the last log that a walk over the live logs has seen, and how many it has seen.
+type logPosition struct {
+	key  store.LogKey
+	seen int64
+}
+
+func (p logPosition) String() string {
+	return fmt.Sprintf("%s:%d:%d", p.key.Topic, p.key.Partition, p.seen)
+}
+
+func parseLogPosition(text string) (logPosition, error) {
+	if text == "" {
+		return logPosition{key: store.LogKey{Partition: -1}}, nil
+	}
+	if parts := strings.Split(text, ":"); len(parts) == 3 {
+		topic, badTopic := store.ParseTopicID(parts[0])
+		partition, badPartition := strconv.ParseInt(parts[1], 10, 32)
+		seen, badSeen := strconv.ParseUint(parts[2], 10, 62)
+		if cmp.Or(badTopic, badPartition, badSeen) == nil && partition >= -1 && partition < math.MaxInt32 {
+			return logPosition{store.LogKey{Topic: topic, Partition: int32(partition)}, int64(seen)}, nil
+		}
+	}
+	return logPosition{}, invalid("after", "is not a position that an answer gave")
+}
+
+// Query is one forward scan. It ends once it has read lim.AnswerRows rows of any kind, and reads
+// no more than that of one partition.
+func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	at, err := parseLogPosition(r.After)
+	if err != nil {
+		return nil, err
+	}
+	answer := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
+		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
+	err = tx.Brokers(func(_ int32, b *store.Broker) bool {
+		if b.NodeID != "" && !b.Fenced {
+			answer.NodeIDs = append(answer.NodeIDs, b.NodeID)
+		}
+		return true
+	})
+	if err != nil || tx.Meta().FeatureLevel < MergesLevel {
+		return answer, err
+	}
+	logs, shards := tx.Meta().Totals.LiveLogs, int64(max(r.Shards, 1))
+	s := mergeScan{request: r, tx: tx, answer: answer, maxRows: lim.AnswerRows, at: at, files: map[uint64]*scannedFile{},
+		from: logs * int64(r.Shard) / shards, to: logs * int64(r.Shard+1) / shards}
+	if r.Shard+1 >= r.Shards {
+		s.to = math.MaxInt64 // logs may have gone since the last page
+	}
+	if err := s.topics(); !errors.Is(err, errScanEnded) {
+		return answer, err
+	}
+	return answer, nil
+}
+
+var errScanEnded = errors.New("the page or the shard has ended")
+
+// mergeScan fills one page.
+type mergeScan struct {
+	request *FindBatchesToMergeRequest
+	tx      *store.ReadTx
+	answer  *FindBatchesToMergeResponse
+	maxRows int
+
+	from, to     int64 // the shard, as ordinals of live logs
+	at           logPosition
+	read, listed int
+	files        map[uint64]*scannedFile
+	batches      []BatchToMerge // shared by the partitions, to save allocations
+}
+
+type scannedFile struct {
+	key               string
+	mergeable, listed bool
+}
+
+func (s *mergeScan) topics() error {
+	if t, ok, err := s.tx.Topic(s.at.key.Topic); err != nil {
+		return err
+	} else if ok && !t.Deleted {
+		if err := s.tx.LogsOfTopic(s.at.key.Topic, s.at.key.Partition, s.log); err != nil {
+			return err
+		}
+	}
+	return s.tx.Topics(s.at.key.Topic, func(id store.TopicID, t *store.Topic) (bool, error) {
+		if err := s.advance(store.LogKey{Topic: id, Partition: -1}); err != nil || t.Deleted {
+			return true, err
+		}
+		return true, s.tx.LogsOfTopic(id, -1, s.log)
+	})
+}
+
+// advance moves on to a topic or a log, unless the page or the shard ends before it.
+func (s *mergeScan) advance(to store.LogKey) error {
+	switch {
+	case s.at.seen >= s.to:
+		return errScanEnded
+	case s.read >= s.maxRows || s.listed >= mergePageBatches:
+		s.answer.Next = s.at.String()
+		return errScanEnded
+	}
+	s.at.key = to
+	s.read++
+	return nil
+}
+
+func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
+	if err := s.advance(k); err != nil || l.Deleted {
+		return true, err
+	}
+	s.at.seen++
+	count := l.BatchesOfLevel(int(s.request.Level))
+	if s.at.seen <= s.from || count < max(s.request.MinCount, 1) {
+		return true, nil
+	}
+	first := len(s.batches)
+	err := s.listBatches(l)
+	if last := len(s.batches); last > first {
+		s.listed += last - first
+		s.answer.Partitions = append(s.answer.Partitions, PartitionToMerge{TopicID: k.Topic, Partition: k.Partition,
+			Count: count, LogBatches: l.Batches(), LogBytes: l.ByteSize, Batches: s.batches[first:last:last]})
+	}
+	return true, err
+}
+
+func (s *mergeScan) listBatches(l *store.Log) error {
+	r, c := s.request, s.tx.LevelBatches(l, int(s.request.Level))
+	var listed, bytes int64
+	for read := 0; read < s.maxRows && c.Next(); read++ {
+		s.read++
+		b := c.Batch()
+		if beyond(int64(b.FileID), r.MaxFileID) || beyond(b.LogAppendTimestamp, r.MaxTimestamp) {
+			break
+		}
+		f, err := s.file(b)
+		if err != nil || !f.mergeable {
+			return err
+		}
+		if listed == 0 && int64(b.FileID) <= r.AfterFileID {
+			continue
+		}
+		s.list(b, f)
+		if listed, bytes = listed+1, bytes+b.ByteSize; listed == r.MaxBatchesPerPartition || beyond(bytes, r.MaxBytesPerPartition) {
+			break
+		}
+	}
+	return c.Err()
+}
+
+// beyond compares with a limit of which 0 means none.
+func beyond(n, limit int64) bool { return limit > 0 && n > limit }
+
+func (s *mergeScan) file(b *store.Batch) (*scannedFile, error) {
+	if f := s.files[b.FileID]; f != nil {
+		return f, nil
+	}
+	f := &scannedFile{}
+	s.files[b.FileID] = f
+	inline, err := s.tx.IsInline(b)
+	if err != nil || inline {
+		return f, err
+	}
+	f.key, err = s.tx.ObjectKey(b.FileID)
+	f.mergeable = s.request.KeyPrefix != "" && strings.HasPrefix(f.key, s.request.KeyPrefix) || IsBrokerKey(f.key)
+	return f, err
+}
+
+func (s *mergeScan) list(b *store.Batch, f *scannedFile) {
+	if !f.listed {
+		f.listed = true
+		s.answer.Files = append(s.answer.Files, FileToMerge{int64(b.FileID), f.key})
+	}
+	s.batches = append(s.batches, BatchToMerge{BatchID: int64(b.ID), FileID: int64(b.FileID), ByteOffset: b.ByteOffset, ByteSize: b.ByteSize,
+		Offsets: b.LastOffset - b.BaseOffset + 1, LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType, Magic: b.Magic})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"fmt"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,7 +16,9 @@ import (
 func (b *Broker) initProducerID(_ context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	response := kmsg.NewPtrInitProducerIDResponse()
 	if r.TransactionalID != nil {
-		b.logger.Warn("kafka: transactions are not served", "transactional_id", *r.TransactionalID)
+		b.produceErrors.Say("transactions", func() {
+			b.logger.Warn("kafka: transactions are not served", "transactional_id", fmt.Sprintf("%.200s", *r.TransactionalID))
+		})
 		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.TransactionalIDAuthorizationFailed.Code, -1, -1
 		return response
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
@@ -38,6 +39,9 @@ type search struct {
 	cursor
 	*Lookup
 	over bool
+	// listed is where the control plane has the first match, or the end of the log. See findMisstamped.
+	listed int64
+	timed  bool // a record had a timestamp above 0
 }
 
 // Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
@@ -69,20 +73,80 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches [
 		request.Requests[i] = ops.ListOffset{TopicID: l.Log.TopicID, Partition: l.Log.Partition, Timestamp: l.Time}
 	}
 	response, err := r.plane.ListOffsets(ctx, request)
+	var probes []*probe
 	for i, l := range lookups {
 		if l.Offset, l.Timestamp = -1, -1; err != nil {
 			l.Code = kerr.NotLeaderForPartition.Code
 			continue
 		}
 		listed := &response.Responses[i]
-		if l.Code = errcode.Of(listed.Error); l.Code != 0 || listed.Offset < 0 || l.Time < 0 && l.Time != MaxTimestamp {
+		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset}
+		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
 			l.Offset, l.Timestamp = listed.Offset, listed.Timestamp
 			continue
 		}
-		searches = append(searches, &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l})
+		if searches = append(searches, s); l.Time > 0 {
+			probes = append(probes, newProbe(s))
+		}
 	}
-	return searches
+	r.findMisstamped(ctx, probes)
+	return pick(searches, func(s *search) bool { return s.offset >= 0 })
 }
+
+// probe is a binary search in the offsets [low, high) for the first row that was committed at a time or later.
+type probe struct {
+	cursor
+	search    *search
+	low, high int64
+}
+
+func newProbe(s *search) *probe {
+	if s.listed < 0 {
+		s.listed = math.MaxInt64 // until the first response says where the log ends
+	}
+	return &probe{cursor: cursor{log: s.log, offset: s.listed - 1}, search: s, high: s.listed}
+}
+
+// findMisstamped moves searches back over rows that the control plane cannot find. Earlier releases believed a header whose
+// largest timestamp was 0, and the state has that; for -1 it has the time of the commit. If the row before a match has 0,
+// the search starts with the first row that was committed late enough. Any other log costs one read of this node's state.
+func (r *Reader) findMisstamped(ctx context.Context, probes []*probe) {
+	for ctx.Err() == nil {
+		if probes = pick(probes, func(p *probe) bool { return p.low < p.high }); len(probes) == 0 {
+			return
+		}
+		cursors := make([]*cursor, len(probes))
+		for i, p := range probes {
+			cursors[i] = &p.cursor
+		}
+		r.query(ctx, cursors, depth{rows: 1}, api.Stale())
+		for _, p := range probes {
+			p.narrow()
+		}
+	}
+}
+
+func (p *probe) narrow() {
+	s := p.search
+	begun := p.high < s.listed
+	p.low = max(p.low, p.logStart)
+	switch {
+	case !begun && p.highWatermark >= 0 && p.highWatermark < p.high:
+		s.listed, p.high, p.offset = p.highWatermark, p.highWatermark, p.highWatermark-1
+		return
+	case len(p.rows) == 0 && p.offset < p.logStart: // it went below the log start, which low now is
+	case len(p.rows) == 0, !begun && !p.rows[0].hasZeroTime():
+		p.low = p.high
+	case p.rows[0].LogAppendTimestamp < s.Time:
+		p.low = p.rows[0].LastOffset + 1
+	default:
+		p.high = max(p.rows[0].BaseOffset, p.logStart)
+		s.offset = p.high
+	}
+	p.offset = p.low + (p.high-p.low)/2
+}
+
+func (r row) hasZeroTime() bool { return r.TimestampType != 1 && r.BatchMaxTimestamp == 0 }
 
 func (s *search) end(code int16) {
 	if s.over, s.Code = true, code; code != 0 {
@@ -151,6 +215,9 @@ func (r *Reader) step(s *search) {
 	}
 	// The row's only match may lie below the log start. The search goes on behind it then.
 	s.over, s.offset, s.rows = s.Offset >= 0 || s.Time == MaxTimestamp, row.LastOffset+1, nil
+	if row.hasZeroTime() && !s.timed { // the header was right, so the control plane is believed
+		s.offset = max(s.offset, s.listed)
+	}
 }
 
 // needsRecords is false for a row whose timestamps settle the matter.
@@ -180,6 +247,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 
 // offer takes a record if it answers the look-up better, and reports whether a later one may.
 func (s *search) offer(offset, timestamp int64) (more bool) {
+	s.timed = s.timed || timestamp > 0
 	if s.Time == MaxTimestamp && (s.Offset < 0 || timestamp > s.Timestamp) || s.Time >= 0 && timestamp >= s.Time {
 		s.Offset, s.Timestamp = offset, timestamp
 	}

@@ -55,6 +55,41 @@ func (r *reader) skipField(end, leastLength int64) {
 	}
 }
 
+// commonRecord is startRecord and checkFields in one pass without calls, for a well-formed record that lies within the
+// chunk and has no headers and no number of over four bytes. For any other it reads nothing.
+func (r *reader) commonRecord() (s recordStart, ok bool) {
+	const length, timestampDelta, offsetDelta, keyLength, valueLength = 0, 1, 2, 3, 4
+	var numbers [valueLength + 1]int64
+	in, at, end := r.chunk, r.at, 0
+	for i := range numbers {
+		if at+4 > len(in) {
+			return s, false
+		}
+		u := uint64(in[at])
+		if at++; u >= 0x80 {
+			u &= 0x7f
+			for shift := uint(7); in[at-1] >= 0x80; shift, at = shift+7, at+1 {
+				if shift == 4*7 {
+					return s, false
+				}
+				u |= uint64(in[at]&0x7f) << shift
+			}
+		}
+		n := unzigzag(u)
+		switch numbers[i] = n; {
+		case i == length:
+			end, at = at+int(n), at+1 // the attributes follow
+		case i >= keyLength:
+			at += int(max(n, 0))
+		}
+	}
+	if at+1 != end || end > len(in) || in[at] != 0 || min(numbers[keyLength], numbers[valueLength]) < -1 {
+		return s, false
+	}
+	r.at = end
+	return recordStart{r.position(), numbers[timestampDelta], numbers[offsetDelta]}, true
+}
+
 // EachRecord calls fn with the offset and the time of each record, as consumers see them, until it returns false.
 // It decompresses no further than that, and checks only what it needs. fn holds up a shared decoder: it must
 // neither wait nor read another batch.
@@ -103,8 +138,11 @@ func (b Batch) Validate(earliest, latest int64) (Times, error) {
 	err := b.read(func(r *reader) error {
 		first := b.int64At(atFirstTimestamp)
 		for i := range b.Count() {
-			record := r.startRecord()
-			r.checkFields(record.end)
+			record, ok := r.commonRecord()
+			if !ok {
+				record = r.startRecord()
+				r.checkFields(record.end)
+			}
 			if record.offsetDelta != int64(i) {
 				r.malformed("the offset deltas of the records do not count up from 0")
 			}

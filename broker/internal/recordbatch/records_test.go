@@ -77,6 +77,8 @@ func TestRecordsThatContradictTheirHeaderAreRefused(t *testing.T) {
 		"a length too long":       {1, varints(7, 0, 0, 0, -1, -1, 0, 0), wrongLength},
 		"a value beyond it":       {1, varints(6, 0, 0, 0, -1, 3, 0, 0, 0, 0), wrongLength},
 		"a key of -2 bytes":       {1, varints(6, 0, 0, 0, -2, -1, 0), "negative length"},
+		"a value of -2 bytes":     {2, slices.Concat(varints(6, 0, 0, 0, -1, -2, 0), one), "negative length"},
+		"a header beyond it":      {2, slices.Concat(varints(6, 0, 0, 0, -1, -1, 1), one), wrongLength},
 		"-1 headers":              {1, varints(6, 0, 0, 0, -1, -1, -1), "negative number"},
 		"a header without a key":  {1, varints(8, 0, 0, 0, -1, -1, 1, -1, -1), "negative length"},
 		"headers that are absent": {1, varints(10, 0, 0, 0, -1, -1, math.MaxInt32), cutShort},
@@ -130,6 +132,7 @@ func FuzzRecords(f *testing.F) {
 	for _, c := range compressions {
 		f.Add(uint8(c.codec), uint8(2), c.compress(plain))
 	}
+	f.Add(uint8(codecNone), uint8(3), recordsOf(events(3, 70)...))
 	f.Fuzz(func(t *testing.T, codec, count uint8, records []byte) {
 		b := batchWith(int16(codec&codecBits), int(count), records)
 		times, err := b.Validate(math.MinInt64, math.MaxInt64)

@@ -135,7 +135,7 @@ func (g *Guard) Authorize(id *Identity, right Right) error {
 	}
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
 	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
-		g.logger.Warn("a user lacks a right", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", right.String())
+		g.logger.Warn("a user lacks a right", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", cut(right.String(), 1024))
 	})
 	return ops.Errorf(ops.Unauthorized, "%s lacks %s", id.Principal(), right)
 }

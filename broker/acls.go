@@ -77,6 +77,7 @@ func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLs
 			Principal: r.Principal, Host: r.Host, Operation: r.Operation, PermissionType: r.PermissionType,
 		})
 	}
+	c.reserve(ctx, 2*len(found), 0)
 	response := &kmsg.DescribeACLsResponse{ErrorCode: v.code, ErrorMessage: v.why}
 	var last *kmsg.DescribeACLsResponseResource
 	for _, acl := range found {
@@ -146,6 +147,7 @@ func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequ
 		} else if accounts != nil {
 			found[i], v = findACLs(ctx, accounts, &r.Filters[i])
 		}
+		c.reserve(ctx, 2*len(found[i]), 0)
 		all = append(all, found[i]...)
 		response.Results = append(response.Results, kmsg.DeleteACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.why})
 	}

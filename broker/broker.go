@@ -11,6 +11,8 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/loglimit"
+	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/door"
@@ -26,13 +28,14 @@ type Broker struct {
 	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors quiet.Lines
+	audits        loglimit.Limiter
 
 	topics  *cluster.Topics
 	brokers *cluster.Registry
 	groups  *group.Coordinator
 	writer  *write.Writer
 	reader  *read.Reader
-	memory  memory
+	memory  *memory.Pool
 	metrics *metrics
 
 	ctx     context.Context // of all that is done for clients
@@ -57,8 +60,10 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
+	config.Logger = loglimit.Wrap(config.Logger)
 	b := &Broker{
-		config: config, plane: plane, logger: config.Logger, memory: newMemory(&config), advertised: config.AdvertisedAddr,
+		config: config, plane: plane, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
+		audits:    loglimit.Limiter{Burst: auditBurst, Every: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 	}
 	if guarded, ok := plane.(Guarded); ok {

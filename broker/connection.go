@@ -6,10 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/internal/door"
 )
@@ -32,13 +31,14 @@ const writeTimeout = 30 * time.Second
 // connection is one client's. Requests are taken one after the other, and answered in that
 // order; the records of one may still be on their way when the next is taken.
 type connection struct {
-	broker  *Broker
-	conn    net.Conn
-	login   login
-	answers chan *answer
-	greeted bool          // a request was taken; for the reader alone
-	ended   chan struct{} // closed when no more requests are read
-	end     sync.Once
+	broker    *Broker
+	conn      net.Conn
+	login     login
+	allowance memory.Allowance
+	answers   chan *answer
+	greeted   bool          // a request was taken; for the reader alone
+	ended     chan struct{} // closed when no more requests are read
+	end       sync.Once
 	// consumer is made by the first Fetch; for the writer alone.
 	consumer *read.Consumer
 
@@ -50,7 +50,7 @@ type connection struct {
 type answer struct {
 	request  kmsg.Request
 	id       int32 // the client's number of the request
-	held     int64 // bytes of memory
+	lease    *memory.Lease
 	came     time.Time
 	time     prometheus.Observer // of its kind, until it is answered; nil: not measured
 	response func() kmsg.Response
@@ -122,16 +122,16 @@ func (c *connection) read(ctx context.Context) error {
 	}
 	in := bufio.NewReaderSize(c.conn, 4<<10)
 	for {
-		frame, held, err := c.frame(ctx, in)
+		frame, lease, err := c.frame(ctx, in)
 		if err != nil {
 			return err
 		}
-		a, err := c.handle(ctx, frame)
+		a, err := c.handle(ctx, frame, lease)
 		if err != nil {
-			c.broker.memory.release(held)
+			lease.Release()
 			return err
 		}
-		a.held, c.greeted = held, true
+		a.lease, c.greeted = lease, true
 		c.answers <- a // the writer takes all of them, whatever becomes of the connection
 		if c.login.failed {
 			return errNotLetIn
@@ -139,66 +139,11 @@ func (c *connection) read(ctx context.Context) error {
 	}
 }
 
-// frame reads one request. Its size is checked before memory is taken for it, and memory is
-// waited for: a client is kept waiting, not dropped.
-func (c *connection) frame(ctx context.Context, in *bufio.Reader) (frame []byte, held int64, err error) {
-	var size [4]byte
-	if _, err := io.ReadFull(in, size[:]); err != nil {
-		return nil, 0, err
-	}
-	n := int64(int32(binary.BigEndian.Uint32(size[:])))
-	if n < 0 || n < requestHeaderBytes && !c.login.bare || n > int64(c.broker.config.MaxRequestBytes) {
-		return nil, 0, strangef("%s", foreign(size[:], n, c.broker.config.MaxRequestBytes))
-	}
-	if c.login.owed() {
-		frame, err = c.loginFrame(in, n)
-		return frame, 0, err
-	}
-	c.took()
-	if err := c.broker.memory.acquire(ctx, n); err != nil {
-		return nil, 0, err
-	}
-	frame = make([]byte, n)
-	if err := c.fill(frame, in); err != nil {
-		c.broker.memory.release(n)
-		return nil, 0, err
-	}
-	return frame, n, nil
-}
-
-// fill reads a request whose size is known. It gives up one that takes too long: others wait for its memory.
-func (c *connection) fill(frame []byte, in *bufio.Reader) error {
-	patience := arrivalTime(len(frame))
-	late := time.AfterFunc(patience, c.close)
-	_, err := io.ReadFull(in, frame)
-	if !late.Stop() {
-		return strangef("a request of %d bytes did not arrive within %s", len(frame), patience)
-	}
-	return err
-}
-
-// arrivalTime is how long a request of so many bytes may be on its way.
-func arrivalTime(bytes int) time.Duration {
-	const leastPerSecond = 128 << 10
-	return time.Minute + time.Duration(bytes/leastPerSecond)*time.Second
-}
-
-// foreign says what a client speaks whose first bytes are no size of a request.
-func foreign(begin []byte, size int64, limit int) string {
-	switch {
-	case slices.Contains([]string{"GET ", "POST", "HEAD", "PUT "}, string(begin)):
-		return "it speaks HTTP; this port speaks Kafka's protocol"
-	case begin[0] == 0x16 && begin[1] == 3:
-		return "it speaks TLS; this port does not (security.protocol=PLAINTEXT)"
-	}
-	return fmt.Sprintf("a request of %d bytes, at most %d are taken (socket.request.max.bytes)", size, limit)
-}
-
 // requestHeaderBytes are api key, version and the number of the request.
 const requestHeaderBytes = 8
 
 // handle has a request carried out, by the table of apis.
-func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) {
+func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lease) (*answer, error) {
 	if c.login.bare {
 		return c.login.bareStep(ctx, frame)
 	}
@@ -231,10 +176,10 @@ func (c *connection) handle(ctx context.Context, frame []byte) (*answer, error) 
 	if !header.Ok() {
 		return nil, strangef("the header of a %s is cut short", kmsg.NameForKey(key))
 	}
-	if err := request.ReadFrom(header.Src); err != nil {
-		return nil, strangef("a %s, version %d, cannot be read: %v", kmsg.NameForKey(key), version, err)
+	if err := decode(ctx, request, header.Src, lease); err != nil {
+		return nil, err
 	}
-	r := &call{Request: request, clientID: text(client), conn: c, guard: c.login.guard, user: user, needs: served.needs}
+	r := &call{Request: request, clientID: text(client), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
 	return &answer{request: request, id: id, came: came, time: c.broker.metrics.requests.WithLabelValues(served.name), response: served.handle(c.broker, ctx, r)}, nil
 }
 
@@ -243,6 +188,7 @@ type call struct {
 	kmsg.Request
 	clientID string
 	conn     *connection
+	lease    *memory.Lease
 	lookup   cluster.Lookup
 
 	guard     *access.Guard // nil: it may do everything
@@ -266,7 +212,7 @@ func (c *connection) write() {
 			}
 			kept = c.send(kept, a, response)
 		}
-		c.broker.memory.release(a.held)
+		a.lease.Release()
 		c.answered()
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/internal/door"
 )
 
@@ -34,11 +35,11 @@ func TestConnectionStaysUntilItsRequestIsAnswered(t *testing.T) {
 	}
 	first := dial()
 	b := &Broker{config: DefaultConfig()}
-	b.memory = newMemory(&b.config)
+	b.memory = memory.NewPool(b.config.MemoryBytes)
 	c := newConnection(b, <-accepted)
 	_, err = first.Write(append(binary.BigEndian.AppendUint32(nil, requestHeaderBytes), make([]byte, requestHeaderBytes)...))
 	require.NoError(t, err)
-	_, held, err := c.frame(t.Context(), bufio.NewReader(c.conn))
+	_, lease, err := c.frame(t.Context(), bufio.NewReader(c.conn))
 	require.NoError(t, err)
 
 	dial()
@@ -47,7 +48,7 @@ func TestConnectionStaysUntilItsRequestIsAnswered(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Empty(t, accepted)
 
-	c.answers <- &answer{held: held}
+	c.answers <- &answer{lease: lease}
 	close(c.answers)
 	c.write()
 	require.NoError(t, (<-accepted).Close())

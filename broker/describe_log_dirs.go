@@ -37,11 +37,11 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 func (b *Broker) describedLogs(ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest) (logs []ops.LogRef, names map[store.TopicID]string, err error) {
 	names = map[store.TopicID]string{}
 	if r.Topics == nil {
-		all, err := b.listTopics(ctx)
+		all, err := b.listTopics(ctx, c)
 		for i := range all {
 			names[all[i].TopicID] = all[i].TopicName
 		}
-		return logsOf(all), names, err
+		return c.logsOf(ctx, all), names, err
 	}
 	for _, asked := range r.Topics {
 		for _, p := range asked.Partitions {

@@ -32,12 +32,12 @@ func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.Describ
 		}
 	}
 	batch.ask(b.planeLimits().Items, func(logs []ops.LogRef, results []*partitionProducers) error {
-		return b.readProducers(ctx, logs, results)
+		return b.readProducers(ctx, c, logs, results)
 	}, func(p *partitionProducers, err error) { p.ErrorCode = failure(err) })
 	return response
 }
 
-func (b *Broker) readProducers(ctx context.Context, logs []ops.LogRef, results []*partitionProducers) error {
+func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, results []*partitionProducers) error {
 	state, err := b.plane.GetProducerState(ctx, &ops.GetProducerStateRequest{Requests: logs})
 	if err != nil {
 		return err
@@ -49,6 +49,7 @@ func (b *Broker) readProducers(ctx context.Context, logs []ops.LogRef, results [
 	if rows >= b.planeLimits().AnswerRows && len(logs) > 1 { // the control plane cuts its answer without an error
 		return ops.Errorf(ops.RequestTooLarge, "these partitions have more producers than one answer holds")
 	}
+	c.reserve(ctx, rows, 0)
 	for i := range state.Responses {
 		results[i].ActiveProducers, results[i].ErrorCode = activeProducers(state.Responses[i].Entries), errcode.Of(state.Responses[i].Error)
 	}

@@ -24,6 +24,7 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 	if r.ResponsePartitionLimit > 0 {
 		page.left = min(page.left, int(r.ResponsePartitionLimit))
 	}
+	c.reserve(ctx, page.left, 0)
 	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()
 	if r.Cursor != nil {
 		begin = *r.Cursor

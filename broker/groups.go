@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"slices"
@@ -29,7 +30,18 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if !c.mayGroup(r.Group) {
 		return &kmsg.JoinGroupResponse{ErrorCode: groupRefused, Generation: -1}
 	}
-	return b.groups.Join(ctx, c.client(), r)
+	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
+	// counts against the coordinator's own bound, and nothing else may keep the frame alive.
+	r.Protocols, r.UnknownTags = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name })), kmsg.Tags{}
+	for i, p := range r.Protocols {
+		r.Protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
+	}
+	c.lease.Release()
+	response := b.groups.Join(ctx, c.client(), r)
+	for _, m := range response.Members {
+		c.reserve(ctx, 1, len(m.ProtocolMetadata))
+	}
+	return response
 }
 
 func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
@@ -58,7 +70,12 @@ func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGr
 	r.Groups, denied = c.splitGroups(distinct(r.Groups, itself))
 	response := b.groups.Describe(ctx, r)
 	for i := range response.Groups {
-		if g := &response.Groups[i]; r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+		g := &response.Groups[i]
+		for j := range g.Members {
+			m := &g.Members[j]
+			c.reserve(ctx, 1, len(m.ClientID)+len(m.ProtocolMetadata)+len(m.MemberAssignment))
+		}
+		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
 			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.Group)
 		}
 	}
@@ -87,6 +104,7 @@ func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequ
 	c.lists(c.needs.group.Group)
 	response := b.groups.List(ctx, r, b.brokers.Alive)
 	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
+	c.reserve(ctx, len(response.Groups), 0)
 	return response
 }
 

@@ -11,7 +11,7 @@ import (
 
 // listTopics is the live topics by name. Without an answer of the cluster they are those that this node has: most
 // lists have no place for an error, and a consumer that subscribes by a pattern would give up its partitions.
-func (b *Broker) listTopics(ctx context.Context) (all []ops.TopicInfo, err error) {
+func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, err error) {
 	var options []api.Option
 	for request := (ops.ListTopicsRequest{}); ; {
 		page, err := b.plane.ListTopics(ctx, &request, options...)
@@ -23,6 +23,7 @@ func (b *Broker) listTopics(ctx context.Context) (all []ops.TopicInfo, err error
 			b.logger.Warn("kafka: topics cannot be listed", "error", err)
 			return nil, err
 		}
+		c.reserve(ctx, len(page.Topics), 0)
 		all = append(all, slices.DeleteFunc(page.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })...)
 		if request.After = page.Next; page.Next == "" {
 			slices.SortFunc(all, func(x, y ops.TopicInfo) int { return cmp.Compare(x.TopicName, y.TopicName) })
@@ -34,13 +35,14 @@ func (b *Broker) listTopics(ctx context.Context) (all []ops.TopicInfo, err error
 // seenTopics is those of listTopics that a client may know of.
 func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
 	c.lists(c.needs.topic.Topic)
-	all, _ := b.listTopics(ctx) // it is in the log
+	all, _ := b.listTopics(ctx, c) // it is in the log
 	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })
 }
 
 // logsOf are all partitions of the topics.
-func logsOf(topics []ops.TopicInfo) (logs []ops.LogRef) {
+func (c *call) logsOf(ctx context.Context, topics []ops.TopicInfo) (logs []ops.LogRef) {
 	for i := range topics {
+		c.reserve(ctx, int(topics[i].Partitions), 0)
 		for p := range int32(topics[i].Partitions) {
 			logs = append(logs, ops.LogRef{TopicID: topics[i].TopicID, Partition: p})
 		}

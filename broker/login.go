@@ -97,7 +97,7 @@ func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
 		return nil, strangef("it has not logged in, and sends more than a login takes: give it a user (SASL)")
 	}
 	frame := make([]byte, size)
-	if err := c.fill(frame, in); err != nil {
+	if err := c.fill(frame, in, nil); err != nil {
 		return nil, err
 	}
 	c.took()

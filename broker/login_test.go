@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger/objectstore"
@@ -118,7 +119,7 @@ func TestNothingIsServedBeforeALogin(t *testing.T) {
 	l.send(&kmsg.ApiVersionsRequest{})
 	l.requireEnd("many requests")
 
-	require.NoError(t, b.memory.all.Acquire(t.Context(), b.config.MemoryBytes))
+	require.NoError(t, b.memory.Lease(new(memory.Allowance), false).Grow(t.Context(), b.config.MemoryBytes))
 	dialAs(t, asking, "ada") // with none of that memory
 }
 

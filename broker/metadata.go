@@ -25,6 +25,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	leaders := cluster.LeadersFor(brokers, c.clientID)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, info := range b.seenTopics(ctx, c) {
+			c.reserve(ctx, int(info.Partitions), 0)
 			response.Topics = append(response.Topics, topicMetadata(leaders, &info))
 		}
 	}
@@ -93,6 +94,7 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 	case t == nil:
 		return missing(r, kerr.UnknownTopicOrPartition.Code)
 	}
+	c.reserve(ctx, int(t.Partitions), 0)
 	return topicMetadata(l, t)
 }
 

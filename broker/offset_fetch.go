@@ -75,7 +75,7 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.Offset
 	for _, g := range ours {
 		g.failed = b.resolveOffsets(ctx, c, g)
 	}
-	b.readOffsets(ctx, ours)
+	b.readOffsets(ctx, c, ours)
 	for _, g := range ours {
 		if g.failed == nil {
 			g.failed = b.fillOffsets(ctx, c, g)
@@ -129,7 +129,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 }
 
 // readOffsets reads the offsets of many groups in few calls.
-func (b *Broker) readOffsets(ctx context.Context, groups []*groupOffsets) {
+func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets) {
 	limits := b.planeLimits()
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
 	var wide []*groupOffsets // they have committed more than one answer holds
@@ -145,6 +145,7 @@ func (b *Broker) readOffsets(ctx context.Context, groups []*groupOffsets) {
 			return nil
 		}
 		for i := 0; err == nil && i < len(got.Groups); i++ {
+			c.reserve(ctx, 0, offsetsBytes(got.Groups[i].Offsets))
 			of[i].committed = append(of[i].committed, got.Groups[i].Offsets...)
 		}
 		return err
@@ -160,11 +161,19 @@ func (b *Broker) readOffsets(ctx context.Context, groups []*groupOffsets) {
 	batch.ask(limits.Items, read, fail)
 	for _, g := range wide {
 		var topics []ops.TopicInfo
-		topics, g.failed = b.listTopics(ctx)
+		topics, g.failed = b.listTopics(ctx, c)
 		batch = partitionBatch[ops.GroupPartitions, groupOffsets]{}
-		name(g, logsOf(topics))
+		name(g, c.logsOf(ctx, topics))
 		batch.ask(1, read, fail)
 	}
+}
+
+// offsetsBytes is the memory of offsets that were read, and are to be sent.
+func offsetsBytes(offsets []ops.GroupOffset) (bytes int) {
+	for i := range offsets {
+		bytes += elementBytes + 2*len(offsets[i].Metadata)
+	}
+	return bytes
 }
 
 // fillOffsets puts what a group has committed into its response. The partitions of a topic are adjacent.

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -133,14 +134,24 @@ func (c *call) operations(resourceType, name string) (bits int32) {
 	return bits
 }
 
+// The audit lines of one user and kind of request are limited too, but far above what an administrator needs.
+const auditBurst, auditInterval = 2000, time.Second
+
 // audit leaves a line about one item of an administrative request. A refusal has its own, of which there are fewer.
 func (c *call) audit(code int16, format string, args ...any) {
 	if c.guard == nil || code == topicRefused || code == groupRefused || code == clusterRefused {
 		return
 	}
-	outcome := "OK"
+	outcome, verb := "OK", kmsg.NameForKey(c.Key())
 	if code != 0 {
 		outcome = kerr.TypedErrorForCode(code).Message
 	}
-	c.guard.Audit(c.user, kmsg.NameForKey(c.Key()), fmt.Sprintf(format, args...), outcome)
+	ok, suppressed := c.conn.broker.audits.Allow(c.user.Principal() + " " + verb + " " + outcome)
+	if !ok {
+		return
+	}
+	if suppressed > 0 {
+		outcome += fmt.Sprintf(" (after %d more that are not in the log)", suppressed)
+	}
+	c.guard.Audit(c.user, verb, fmt.Sprintf(format, args...), outcome)
 }

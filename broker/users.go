@@ -41,6 +41,7 @@ func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credent
 	if err != nil {
 		return nil, unanswered(err)
 	}
+	c.reserve(ctx, len(listed.Users), 0)
 	all := map[string][]credentialInfo{}
 	for _, u := range listed.Users {
 		for _, has := range u.Credentials {

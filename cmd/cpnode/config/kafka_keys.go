@@ -27,7 +27,7 @@ var kafkaKeys = []Key{
 	{"socket.request.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxRequestBytes, 1024, gib) },
 		"Largest request of a Kafka client."},
 	{"kafka.request.memory.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MemoryBytes, 1024, 1024*gib) },
-		"Kafka requests that are held in memory at a time; beyond it connections are not read. An eighth is left for those of up to 64 KiB. Answers with records have as much, and are shorter beyond it."},
+		"Memory for Kafka requests, decoded and with their responses; beyond it connections are not read. Produce takes at most three quarters, and an eighth is left for small requests. Answers with records have as much, and are shorter beyond it."},
 	{"fetch.cache.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.CacheBytes, 0, 1024*gib) },
 		"Memory for objects that consumers read, with the reads in flight, which may take 16 MiB in any case. Replays cannot take the 3/8 of it that belong to the newest records."},
 	{"fetch.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxFetchBytes, 1024, gib) },

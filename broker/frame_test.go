@@ -1,0 +1,157 @@
+package broker
+
+import (
+	"bufio"
+	"encoding/binary"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/memory"
+	"github.com/cpnode/cpnode/broker/internal/shape"
+	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+const mebibyte = 1 << 20
+
+// framing reads one frame from each of some clients, and releases it.
+type framing struct {
+	t      *testing.T
+	broker *Broker
+	errors chan error
+}
+
+func newFraming(t *testing.T, memoryBytes int64) *framing {
+	return &framing{t, &Broker{config: DefaultConfig(), memory: memory.NewPool(memoryBytes)}, make(chan error, 100)}
+}
+
+// send announces a Produce of so many bytes, and returns when the broker has read the first ones of it.
+func (f *framing) send(announced, sent int) {
+	client, conn := net.Pipe()
+	f.t.Cleanup(func() { client.Close() })
+	go func() {
+		_, lease, err := newConnection(f.broker, conn).frame(f.t.Context(), bufio.NewReader(conn))
+		lease.Release()
+		f.errors <- err
+	}()
+	_, err := client.Write(append(binary.BigEndian.AppendUint32(nil, uint32(announced)), make([]byte, sent)...))
+	require.NoError(f.t, err)
+	synctest.Wait()
+}
+
+func TestMemoryIsTakenAsBytesArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, began := newFraming(t, 256*mebibyte), time.Now()
+		for range 3 {
+			f.send(100*mebibyte, 100_000)
+		}
+		require.Less(t, f.broker.memory.Held(), int64(3*2*100_000))
+		f.send(9*mebibyte, 9*mebibyte)
+		require.NoError(t, <-f.errors)
+		require.Zero(t, time.Since(began), "nobody waited")
+		for range 3 {
+			require.ErrorContains(t, <-f.errors, "did not arrive within 1m0s")
+		}
+		require.Zero(t, f.broker.memory.Held())
+	})
+}
+
+func TestStalledRequestGivesWayToOneThatWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, began := newFraming(t, 2*mebibyte), time.Now()
+		f.send(2*mebibyte, 2*mebibyte-1)
+		f.send(2*mebibyte, 2*mebibyte)
+		require.ErrorContains(t, <-f.errors, "did not arrive within")
+		require.NoError(t, <-f.errors)
+		require.Equal(t, contendedChunkTime, time.Since(began))
+	})
+}
+
+// allocatedBy is how many bytes the process allocates while do runs.
+func allocatedBy(do func()) int {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	do()
+	runtime.ReadMemStats(&after)
+	return int(after.TotalAlloc - before.TotalAlloc)
+}
+
+func TestRequestOfTooManyElementsIsNotDecoded(t *testing.T) {
+	b, names := startCounted(t), make([]string, 4*mebibyte)
+	for _, r := range []kmsg.Request{&kmsg.DescribeGroupsRequest{Version: 5, Groups: names}, &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: names}} {
+		l, frame := dialLine(t, b.addr), kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
+		require.Less(t, allocatedBy(func() {
+			l.Write(frame)
+			l.requireEnd("too many names")
+		}), 3*len(frame))
+	}
+	require.Zero(t, b.memory.Held())
+}
+
+// A response that grows with the state waits for its memory, and a heartbeat needs none of the pool.
+func TestResponsesCountAgainstMemory(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxRequestBytes, c.MemoryBytes = mebibyte, mebibyte })
+	b.addTopics(t, 1, 5000)
+	other := b.memory.Lease(new(memory.Allowance), false)
+	require.NoError(t, other.Grow(t.Context(), shape.MaxElements*elementBytes))
+	l, all := dialLine(t, b.addr), &kmsg.MetadataRequest{Version: 12}
+	l.send(all)
+	require.Eventually(t, b.memory.Contended, patience, time.Millisecond)
+	require.NotNil(t, dialLine(t, b.addr).ask(&kmsg.HeartbeatRequest{Group: "g"}))
+	other.Release()
+	require.Len(t, l.receive(all).(*kmsg.MetadataResponse).Topics[0].Partitions, 5000)
+}
+
+// The members of one rebalance together may say more than the pool holds.
+func TestParkedJoinsHoldNoRequestMemory(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) {
+		c.MaxRequestBytes, c.MemoryBytes, c.InitialRebalanceDelay = mebibyte, mebibyte, time.Hour
+	})
+	admin := dialLine(t, b.addr)
+	admin.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+	for range 10 {
+		dialLine(t, b.addr).send(&kmsg.JoinGroupRequest{Version: 2, Group: "g", SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 300_000,
+			ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, mebibyte/2)}}})
+	}
+	require.Eventually(t, func() bool {
+		return len(admin.ask(&kmsg.DescribeGroupsRequest{Groups: []string{"g"}}).(*kmsg.DescribeGroupsResponse).Groups[0].Members) == 10
+	}, patience, time.Millisecond)
+}
+
+func TestClientsCannotFloodTheLog(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() { file.Close() })
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.Logger = slog.New(slog.NewTextHandler(file, nil)) })
+	l, id := dialLine(t, b.addr), strings.Repeat("x", 30_000)
+	for range 200 {
+		l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: id})
+		l.ask(&kmsg.InitProducerIDRequest{TransactionalID: &id})
+	}
+	log, err := os.ReadFile(file.Name())
+	require.NoError(t, err)
+	require.Contains(t, string(log), "are not served")
+	require.Less(t, len(log), 50_000)
+}
+
+func TestAuditLinesAreLimited(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, objectstore.NewMemory(nil))
+	dialLine(t, g.addr).ask(wide(kmsg.DeleteRecords, 2, []string{"missing"}, 3*auditBurst))
+	log, err := os.ReadFile(g.log)
+	require.NoError(t, err)
+	require.InDelta(t, auditBurst, strings.Count(string(log), "verb=DeleteRecords"), 60)
+}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,14 +23,6 @@ type Accounts interface {
 
 var _ Accounts = (*api.Embedded)(nil)
 
-// verdict is what a client is told of one item. The zero value says that it was done.
-type verdict struct {
-	code int16
-	why  *string
-}
-
-func because(e *kerr.Error, why string) verdict { return verdict{e.Code, &why} }
-
 // accounts is nil for a client who may not use them.
 func (b *Broker) accounts(c *call) (Accounts, verdict) {
 	accounts, ok := b.plane.(Accounts)
@@ -42,14 +33,6 @@ func (b *Broker) accounts(c *call) (Accounts, verdict) {
 		return nil, because(kerr.SecurityDisabled, "the control plane of this broker keeps no users and ACLs")
 	}
 	return accounts, verdict{}
-}
-
-// unanswered is the verdict where the control plane returned an error.
-func unanswered(err error) verdict {
-	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
-		return because(kerr.UnsupportedVersion, err.Error())
-	}
-	return verdict{failure(err), new(err.Error())}
 }
 
 // changed is the verdict on a change of users or ACLs. Kafka's answers have no place for the nodes that lack it.

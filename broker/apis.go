@@ -2,9 +2,7 @@ package broker
 
 import (
 	"context"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
@@ -31,7 +29,7 @@ func init() {
 	answered(1, 11, needs{topic: access.Describe}, (*Broker).listOffsets)
 	answered(0, 13, needs{topic: access.Describe}, (*Broker).metadata)
 	answered(0, 4, needs{nothing: true}, (*Broker).apiVersions)
-	answered(2, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics)
+	answered(0, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics)
 	answered(1, 6, needs{topic: access.Delete, orCluster: access.Delete}, (*Broker).deleteTopics)
 	answered(0, 5, needs{topic: access.Write, cluster: access.IdempotentWrite}, (*Broker).initProducerID)
 	answered(0, 2, needs{topic: access.Delete}, (*Broker).deleteRecords)
@@ -42,6 +40,14 @@ func init() {
 	answered(0, 2, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).alterConfigs)
 	answered(0, 2, needs{noRight: true}, (*Broker).describeCluster)
 	answered(1, 4, needs{cluster: access.Describe}, (*Broker).describeLogDirs)
+	answered(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).listConfigResources)
+	answered(0, 2, needs{cluster: access.Describe}, (*Broker).describeQuorum)
+	answered(0, 2, needs{cluster: access.Alter}, (*Broker).electLeaders)
+	answered(0, 0, needs{cluster: access.Describe}, (*Broker).listPartitionReassignments)
+	answered(0, 1, needs{cluster: access.Alter}, (*Broker).alterPartitionReassignments)
+	answered(0, 1, needs{cluster: access.AlterConfigs}, (*Broker).alterClientQuotas)
+	answered(0, 2, needs{cluster: access.Alter}, (*Broker).updateFeatures)
+	answered(0, 0, needs{cluster: access.Alter}, (*Broker).unregisterBroker)
 	answered(0, 0, needs{topic: access.Read}, (*Broker).describeProducers)
 	answered(0, 0, needs{topic: access.Describe}, (*Broker).describeTopicPartitions)
 	serve(2, 10, needs{group: access.Read, topic: access.Read}, (*Broker).offsetCommit)
@@ -69,30 +75,6 @@ func answered[R kmsg.Request, A kmsg.Response](low, high int16, n needs, handle 
 
 // now is an answer that is there.
 func now(r kmsg.Response) func() kmsg.Response { return func() kmsg.Response { return r } }
-
-// apiVersions lists the table. librdkafka takes what codecs there are from the oldest versions
-// of Produce being listed, though their use closes the connection.
-func (b *Broker) apiVersions(context.Context, *call, *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
-	response := kmsg.NewPtrApiVersionsResponse()
-	for key, s := range apis {
-		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
-		if key == int16(kmsg.Produce) {
-			k.MinVersion = 0
-		}
-		response.ApiKeys = append(response.ApiKeys, k)
-	}
-	slices.SortFunc(response.ApiKeys, func(x, y kmsg.ApiVersionsResponseApiKey) int { return int(x.ApiKey) - int(y.ApiKey) })
-	return response
-}
-
-// unsupportedVersion is the answer, in version 0, to a version of ApiVersions that is not known.
-func unsupportedVersion() *kmsg.ApiVersionsResponse {
-	response := kmsg.NewPtrApiVersionsResponse()
-	response.ErrorCode = kerr.UnsupportedVersion.Code
-	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: apis[apiVersionsKey].min, MaxVersion: apis[apiVersionsKey].max}
-	response.ApiKeys = append(response.ApiKeys, k)
-	return response
-}
 
 // text is a string of a request that may be null.
 func text(s *string) string {

@@ -41,6 +41,16 @@ func distinct[T any, K comparable](items []T, key func(*T) K) []T {
 	return kept
 }
 
+// repeated are the keys that several items have.
+func repeated[T any, K comparable](items []T, key func(*T) K) map[K]bool {
+	again := map[K]bool{}
+	for i := range items {
+		k := key(&items[i])
+		_, again[k] = again[k]
+	}
+	return again
+}
+
 // itself is the key of a plain value.
 func itself[T any](v *T) T { return *v }
 

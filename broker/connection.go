@@ -190,6 +190,8 @@ type call struct {
 	conn     *connection
 	lease    *memory.Lease
 	lookup   cluster.Lookup
+	created  int32  // partitions
+	written  uint64 // the log index of its last change of a topic
 
 	guard     *access.Guard // nil: it may do everything
 	user      *access.Identity
@@ -227,9 +229,11 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 		out = appendHeader(out, a)
 		parts, size = fetched.Buffers(out)
 		binary.BigEndian.PutUint32(out, uint32(len(out)+size-frameSizeBytes))
-	} else {
-		out = appendAnswer(out, a, response)
+	} else if out = appendAnswer(out, a, response); out != nil {
 		parts = net.Buffers{out}
+	} else {
+		c.broker.logger.Error("kafka: a response cannot be encoded, and its connection is closed", "request", kmsg.NameForKey(response.Key()))
+		c.close()
 	}
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if _, err := parts.WriteTo(c.conn); err != nil {
@@ -247,13 +251,15 @@ const maxKeptBytes = 64 << 10
 // frameSizeBytes begin a frame, and say how many follow.
 const frameSizeBytes = 4
 
-// appendAnswer is the answer with its size before it.
+// appendAnswer is the answer with its size before it; nil if it has a string that the protocol cannot carry.
 func appendAnswer(out []byte, a *answer, response kmsg.Response) []byte {
 	if bare, ok := response.(*bareMessage); ok {
 		return kbin.AppendBytes(out, bare.content)
 	}
 	response.SetVersion(a.request.GetVersion())
-	out = response.AppendTo(appendHeader(out, a))
+	if out = response.AppendTo(appendHeader(out, a)); out == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(out, uint32(len(out)-frameSizeBytes))
 	return out
 }

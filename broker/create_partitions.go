@@ -3,54 +3,47 @@ package broker
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 // createPartitions adds partitions to topics.
 func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
-	response := kmsg.NewPtrCreatePartitionsResponse()
-	for _, asked := range r.Topics {
-		t := kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic}
-		if !c.mayTopic(asked.Topic) {
-			t.ErrorCode, t.ErrorMessage = topicRefused, c.lacks()
-			response.Topics = append(response.Topics, t)
-			continue
+	defer b.awaitWrites(ctx, c)
+	response, name := kmsg.NewPtrCreatePartitionsResponse(), func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
+	twice := repeated(r.Topics, name)
+	for _, asked := range distinct(r.Topics, name) {
+		v := because(kerr.InvalidRequest, "name each topic once")
+		if !twice[asked.Topic] {
+			v = b.addPartitions(ctx, c, &asked, r.ValidateOnly)
 		}
-		info, err := b.topics.Current(ctx, asked.Topic, store.TopicID{})
-		switch {
-		case err != nil:
-			t.ErrorCode = failure(err)
-		case info == nil:
-			t.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		case int64(asked.Count) <= info.Partitions:
-			t.ErrorCode, t.ErrorMessage = kerr.InvalidPartitions.Code, new(fmt.Sprintf("the topic has %d partitions already", info.Partitions))
-		case !r.ValidateOnly:
-			t.ErrorCode, t.ErrorMessage = b.change(ctx, info, asked.Count, nil)
-			c.audit(t.ErrorCode, "topic %q, %d partitions", asked.Topic, asked.Count)
-		}
-		response.Topics = append(response.Topics, t)
+		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: v.code, ErrorMessage: v.why})
 	}
 	return response
 }
 
-// change gives an existing topic more partitions or another config.
-func (b *Broker) change(ctx context.Context, info *ops.TopicInfo, partitions int32, config map[string]string) (code int16, why *string) {
-	var done api.Info
-	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
-		{TopicID: info.TopicID, TopicName: info.TopicName, NumPartitions: partitions, Config: config}}}, api.Observe(&done))
-	if err != nil {
-		return failure(err), new(err.Error())
+func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) verdict {
+	if !c.mayTopic(r.Topic) {
+		return verdict{topicRefused, c.lacks()}
 	}
-	b.topics.Await(ctx, done)
-	if a := &answer.Topics[0]; a.Error != ops.None {
-		return errcode.Of(a.Error), &a.Message
+	info, v := b.existingTopic(ctx, c, r.Topic)
+	switch {
+	case info == nil:
+		return v
+	case int64(r.Count) <= info.Partitions:
+		return because(kerr.InvalidPartitions, fmt.Sprintf("the topic has %d partitions already", info.Partitions))
+	case len(r.Assignment) > 0 && int64(len(r.Assignment)) != int64(r.Count)-info.Partitions,
+		slices.ContainsFunc(r.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) bool { return len(a.Replicas) == 0 }):
+		return because(kerr.InvalidReplicaAssignment, "a replica assignment must have a replica for each new partition")
 	}
-	return 0, nil
+	if v = b.allowPartitions(c, int32(info.Partitions), r.Count); v.code != 0 || validateOnly {
+		return v
+	}
+	v = b.putTopic(ctx, c, ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName, NumPartitions: r.Count})
+	c.audit(v.code, "topic %q, %d partitions", r.Topic, r.Count)
+	return v
 }

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,98 +16,142 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// createTopics creates topics; the control plane judges names and values.
+// maxCreatedPartitions bounds the partitions that one request creates, in all its topics.
+const maxCreatedPartitions = 100_000
+
+// createTopics creates topics. validate_only makes the same checks.
 func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
-	response := kmsg.NewPtrCreateTopicsResponse()
-	for i := range r.Topics {
-		t := b.createTopic(ctx, c, &r.Topics[i], r.ValidateOnly)
-		if !r.ValidateOnly {
-			c.audit(t.ErrorCode, "topic %q, %d partitions", t.Topic, max(t.NumPartitions, r.Topics[i].NumPartitions))
+	defer b.awaitWrites(ctx, c)
+	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
+	twice, replicas := repeated(r.Topics, name), int16(len(b.brokersFor(ctx, c)))
+	for _, asked := range distinct(r.Topics, name) {
+		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "name each topic once")
+		if !twice[asked.Topic] {
+			topic, v = b.checkNewTopic(ctx, c, &asked)
 		}
-		if t.ErrorCode == 0 && !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
-			t.ConfigErrorCode, t.Configs, t.NumPartitions, t.ReplicationFactor = topicRefused, nil, -1, -1
+		if v.code == 0 && !r.ValidateOnly {
+			topic.TopicID = newTopicID()
+			v = b.putTopic(ctx, c, topic)
+		}
+		if !r.ValidateOnly {
+			c.audit(v.code, "topic %q, %d partitions", asked.Topic, max(topic.NumPartitions, asked.NumPartitions))
+		}
+		t := kmsg.NewCreateTopicsResponseTopic()
+		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why; v.code == 0 {
+			b.describeCreated(ctx, c, &t, &topic, replicas)
 		}
 		response.Topics = append(response.Topics, t)
 	}
 	return response
 }
 
-func (b *Broker) createTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsRequestTopic, validateOnly bool) kmsg.CreateTopicsResponseTopic {
-	t := kmsg.NewCreateTopicsResponseTopic()
-	t.Topic = r.Topic
-	partitions := r.NumPartitions
-	if n := len(r.ReplicaAssignment); n > 0 {
-		partitions = int32(n)
-	} else if partitions == -1 {
-		partitions = b.config.Partitions
+func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsRequestTopic) (t ops.CreateTopic, v verdict) {
+	if !c.mayTopic(r.Topic) {
+		return t, verdict{topicRefused, c.lacks()}
 	}
-	fail := func(code int16, why string) kmsg.CreateTopicsResponseTopic {
-		t.ErrorCode, t.ErrorMessage = code, &why
-		return t
+	if err := ops.CheckTopicName(r.Topic); err != nil {
+		return t, because(kerr.InvalidTopicException, err.Message)
 	}
-	switch {
-	case !c.mayTopic(r.Topic):
-		return fail(topicRefused, *c.lacks())
-	case partitions < 1:
-		return fail(kerr.InvalidPartitions.Code, "a topic has at least one partition")
-	case r.ReplicationFactor == 0 || r.ReplicationFactor < -1:
-		return fail(kerr.InvalidReplicationFactor.Code, "must be -1 or more than 0; any number will do, since the object store keeps the records")
-	}
-	config := map[string]string{}
-	for _, c := range r.Configs {
-		if c.Value != nil {
-			config[c.Name] = *c.Value
-		}
-	}
-	config = ops.CleanTopicConfig(config)
-	if wrong := wrongConfig(&ops.TopicInfo{}, config); wrong != "" {
-		return fail(kerr.InvalidConfig.Code, wrong)
-	}
-	known, err := b.topics.Current(ctx, r.Topic, store.TopicID{})
-	switch {
+	switch known, err := b.currentTopic(ctx, c, r.Topic, store.TopicID{}); {
 	case err != nil:
-		return fail(failure(err), err.Error())
+		return t, unanswered(err)
 	case known != nil:
-		return fail(kerr.TopicAlreadyExists.Code, "there is a topic of that name")
+		return t, because(kerr.TopicAlreadyExists, "there is a topic of that name")
 	}
-	t.NumPartitions, t.ReplicationFactor = partitions, 1
-	for _, known := range describedConfig(config, nil) {
-		c := kmsg.NewCreateTopicsResponseTopicConfig()
-		c.Name, c.Value, c.Source = known.Name, known.Value, int8(known.Source)
-		t.Configs = append(t.Configs, c)
+	t.TopicName, t.Config = r.Topic, map[string]string{}
+	for _, config := range r.Configs {
+		if config.Value == nil {
+			return t, because(kerr.InvalidConfig, config.Name+": the value is null")
+		}
+		t.Config[config.Name] = *config.Value
 	}
-	if validateOnly {
-		return t
+	t.Config = ops.CleanTopicConfig(t.Config)
+	if v = b.checkConfig(t.Config); v.code != 0 {
+		return t, v
 	}
-	code, err := b.makeTopic(ctx, r.Topic, partitions, config)
-	switch {
-	case err != nil:
-		return fail(failure(err), err.Error())
-	case code == ops.InvalidRequest:
-		return fail(kerr.InvalidTopicException.Code, "not a name that Kafka allows, or too many partitions")
-	case code != ops.None:
-		return fail(errcode.Of(code), string(code))
+	if t.NumPartitions, v = b.askedPartitions(r); v.code != 0 {
+		return t, v
 	}
-	if strings.Contains(config["cleanup.policy"], "compact") {
-		b.logger.Warn("kafka: topics are not compacted; this one keeps every record", "topic", r.Topic)
-	}
-	if made, _ := b.topics.Current(ctx, r.Topic, store.TopicID{}); made != nil {
-		t.TopicID = made.TopicID
-	}
-	return t
+	return t, b.allowPartitions(c, 0, t.NumPartitions)
 }
 
-// makeTopic creates a topic under a new id.
-func (b *Broker) makeTopic(ctx context.Context, name string, partitions int32, config map[string]string) (ops.Code, error) {
-	var id store.TopicID
+// askedPartitions is how many partitions a new topic is to have. Its replicas are checked only for their form:
+// the object store keeps the records.
+func (b *Broker) askedPartitions(r *kmsg.CreateTopicsRequestTopic) (int32, verdict) {
+	switch {
+	case len(r.ReplicaAssignment) > 0 && (r.NumPartitions != -1 || r.ReplicationFactor != -1):
+		return 0, because(kerr.InvalidRequest, "with a replica assignment, the partitions and the replication factor must be -1")
+	case len(r.ReplicaAssignment) > 0:
+		return int32(len(r.ReplicaAssignment)), checkAssignment(r.ReplicaAssignment)
+	case r.ReplicationFactor == 0 || r.ReplicationFactor < -1:
+		return 0, because(kerr.InvalidReplicationFactor, "must be -1 or more than 0; any number will do, since the object store keeps the records")
+	case r.NumPartitions == -1:
+		return b.config.Partitions, verdict{}
+	case r.NumPartitions < 1:
+		return 0, because(kerr.InvalidPartitions, "a topic has at least one partition")
+	}
+	return r.NumPartitions, verdict{}
+}
+
+func checkAssignment(partitions []kmsg.CreateTopicsRequestTopicReplicaAssignment) verdict {
+	seen := make([]bool, len(partitions))
+	for _, p := range partitions {
+		if p.Partition < 0 || int(p.Partition) >= len(seen) || seen[p.Partition] || len(p.Replicas) == 0 {
+			return because(kerr.InvalidReplicaAssignment, "the partitions must be numbered from 0 without gaps, and each have a replica")
+		}
+		seen[p.Partition] = true
+	}
+	return verdict{}
+}
+
+// allowPartitions lets a topic grow from one number of partitions to another, and counts that against the request.
+func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
+	if most := b.planeLimits().Partitions; int(to) > most {
+		return because(kerr.InvalidPartitions, fmt.Sprintf("a topic has at most %d partitions (topic.max.partitions)", most))
+	}
+	if c.created+to-from > maxCreatedPartitions {
+		return because(kerr.PolicyViolation, fmt.Sprintf("one request creates at most %d partitions; send the others in another", maxCreatedPartitions))
+	}
+	c.created += to - from
+	return verdict{}
+}
+
+func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTopicsResponseTopic, topic *ops.CreateTopic, replicas int16) {
+	if t.TopicID = topic.TopicID; !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
+		t.ConfigErrorCode = topicRefused
+		return
+	}
+	t.NumPartitions, t.ReplicationFactor = topic.NumPartitions, max(replicas, 1)
+	c.reserve(ctx, len(topicKeys)/2, 0) // these entries are small
+	for _, e := range b.config.topicEntries(topic.Config) {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: e.Name, Value: e.Value, Source: int8(e.Source)})
+	}
+}
+
+func newTopicID() (id store.TopicID) {
 	_, _ = rand.Read(id[:])                         // it never fails
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID says so
+	return id
+}
+
+// putTopic creates a topic, or gives one more partitions or another config. The handler ends with awaitWrites.
+func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) verdict {
 	var done api.Info
-	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
-		{TopicID: id, TopicName: name, NumPartitions: partitions, Config: config}}}, api.Observe(&done))
+	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}}, api.Observe(&done))
 	if err != nil {
-		return "", err
+		return unanswered(err)
 	}
-	b.topics.Await(ctx, done)
-	return answer.Topics[0].Error, nil
+	c.written = max(c.written, done.Index)
+	if a := &answer.Topics[0]; a.Error != ops.None {
+		return verdict{errcode.Of(a.Error), &a.Message}
+	}
+	if strings.Contains(t.Config["cleanup.policy"], "compact") && t.NumPartitions > 0 {
+		b.logger.Warn("kafka: topics are not compacted; this one keeps every record", "topic", t.TopicName)
+	}
+	return verdict{}
+}
+
+// awaitWrites returns when this broker's topics show what the request has changed.
+func (b *Broker) awaitWrites(ctx context.Context, c *call) {
+	b.topics.Await(ctx, api.Info{Index: c.written})
 }

@@ -16,9 +16,17 @@ func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopics
 	for _, name := range r.TopicNames { // up to version 5
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
-	response := kmsg.NewPtrDeleteTopicsResponse()
-	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.deleteTopic(ctx, c, &r.Topics[i]))
+	defer b.awaitWrites(ctx, c)
+	response, named := kmsg.NewPtrDeleteTopicsResponse(), func(t *kmsg.DeleteTopicsRequestTopic) topicKey { return topicKey{text(t.Topic), t.TopicID} }
+	twice := repeated(r.Topics, named)
+	for _, asked := range distinct(r.Topics, named) {
+		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID, ErrorCode: kerr.InvalidRequest.Code}
+		if twice[named(&asked)] || (asked.Topic == nil) == store.TopicID(asked.TopicID).IsZero() {
+			t.ErrorMessage = new("name each topic once, by its name or by its id")
+		} else {
+			t = b.deleteTopic(ctx, c, &asked)
+		}
+		response.Topics = append(response.Topics, t)
 	}
 	return response
 }
@@ -36,7 +44,7 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 	switch {
 	case err != nil:
 		t.ErrorCode = failure(err)
-	case known == nil && name == "":
+	case known == nil && r.Topic == nil:
 		t.ErrorCode = kerr.UnknownTopicID.Code
 	case known == nil:
 		t.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -49,9 +57,8 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 		var done api.Info
 		if err := b.discard(ctx, known.TopicID, &done); err != nil {
 			t.ErrorCode = failure(err)
-		} else {
-			b.topics.Await(ctx, done)
 		}
+		c.written = max(c.written, done.Index)
 		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	}
 	return t

@@ -3,14 +3,27 @@ package broker
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/ops"
 )
 
+// The endpoint types of DescribeCluster.
+const brokerEndpoints, controllerEndpoints = 1, 2
+
 // describeCluster says which brokers there are.
 func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
 	response := kmsg.NewPtrDescribeClusterResponse()
+	switch {
+	case r.Version == 0 || r.EndpointType == brokerEndpoints:
+	case r.EndpointType == controllerEndpoints:
+		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("this is a broker; there are no controllers that speak Kafka's protocol")
+		return response
+	default:
+		response.ErrorCode, response.ErrorMessage = kerr.UnsupportedEndpointType.Code, new("unknown endpoint type")
+		return response
+	}
 	if r.IncludeClusterAuthorizedOperations {
 		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
 	}

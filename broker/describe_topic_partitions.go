@@ -50,6 +50,8 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 				t.ErrorCode = topicRefused
 			} else if err != nil {
 				t.ErrorCode = kerr.LeaderNotAvailable.Code
+			} else if ops.CheckTopicName(name) != nil {
+				t.ErrorCode = kerr.InvalidTopicException.Code
 			}
 			response.Topics = append(response.Topics, t)
 		} else if !page.add(info, begin) {

@@ -7,6 +7,7 @@
 //	internal/write    buffers record batches, uploads them as objects and commits them
 //	internal/read     fetch sessions, wake-ups, the cache of objects, look-ups by time
 //	internal/cluster  live brokers, the topic cache, leaders
+//	internal/memory   the memory of requests; internal/shape measures one before it is decoded
 //	group             the group coordinator
 //	merge             merging and gathering, in the background
 //

@@ -54,5 +54,5 @@ func TestSeveralWordsAreAppendedToAConfig(t *testing.T) {
 	require.NoError(t, changed[0].Err)
 	topic, err := plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: "orders"})
 	require.NoError(t, err)
-	require.Equal(t, "compact,delete", topic.Config["cleanup.policy"])
+	require.Equal(t, "delete,compact", topic.Config["cleanup.policy"])
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -30,23 +29,26 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		}
 	}
 	r.Topics = distinct(r.Topics, topicNamed)
-	// Clients before version 4 cannot say that they only look, and make no topics by that.
+	create := b.config.AutoCreateTopics && (r.AllowAutoTopicCreation || r.Version < 4) // before version 4 a client cannot say no
 	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], r.AllowAutoTopicCreation, leaders))
+		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], create, leaders))
 	}
 	c.addOperations(r, response)
 	return response
 }
 
-// topicNamed is what identifies a topic in a request: its name or else its id.
-func topicNamed(t *kmsg.MetadataRequestTopic) (key struct {
+// topicKey identifies a topic in a request.
+type topicKey struct {
 	name string
 	id   store.TopicID
-}) {
-	if key.name = text(t.Topic); key.name == "" {
-		key.id = t.TopicID
+}
+
+// topicNamed is the name or else the id.
+func topicNamed(t *kmsg.MetadataRequestTopic) topicKey {
+	if name := text(t.Topic); name != "" {
+		return topicKey{name: name}
 	}
-	return key
+	return topicKey{id: t.TopicID}
 }
 
 // addOperations says what the client may do, if it asks.
@@ -72,16 +74,14 @@ func controller(brokers []cluster.Broker) int32 {
 func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, l cluster.Leaders) kmsg.MetadataResponseTopic {
 	name := text(r.Topic)
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
-	if t == nil && err == nil && name != "" && create && b.config.AutoCreateTopics {
-		if !c.mayCreate(name) {
+	if t == nil && err == nil && r.Topic != nil && store.TopicID(r.TopicID).IsZero() {
+		switch {
+		case create && !c.mayCreate(name):
 			return missing(r, topicRefused)
-		}
-		var code ops.Code
-		if code, err = b.makeTopic(ctx, name, b.config.Partitions, nil); err == nil && (code == ops.None || code == ops.TopicAlreadyExists) {
-			c.audit(errcode.Of(code), "create topic %q", name)
-			t, err = b.topics.Find(ctx, name, store.TopicID{}, 0)
-		} else if err == nil {
+		case ops.CheckTopicName(name) != nil:
 			return missing(r, kerr.InvalidTopicException.Code)
+		case create:
+			t, err = b.autoCreate(ctx, c, name)
 		}
 	}
 	switch {
@@ -98,24 +98,40 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 	return topicMetadata(l, t)
 }
 
+// autoCreate creates a topic that a client asks for. After an error the client asks again.
+func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.TopicInfo, error) {
+	v := b.allowPartitions(c, 0, b.config.Partitions)
+	if v.code == 0 {
+		v = b.putTopic(ctx, c, ops.CreateTopic{TopicID: newTopicID(), TopicName: name, NumPartitions: b.config.Partitions})
+		c.audit(v.code, "create topic %q", name)
+	}
+	if v.code != 0 && v.code != kerr.TopicAlreadyExists.Code {
+		b.logger.Warn("kafka: a topic that a client asked for was not created", "topic", name, "reason", text(v.why))
+		return nil, kerr.ErrorForCode(v.code)
+	}
+	b.awaitWrites(ctx, c)
+	return b.topics.Find(ctx, name, store.TopicID{}, 0)
+}
+
 func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.ErrorCode, t.Topic, t.TopicID = code, r.Topic, r.TopicID
 	return t
 }
 
-// topicMetadata is a topic with its partitions. Of each one, clients see the broker that leads it.
+// topicMetadata is a topic with its partitions. Every broker serves every partition, so all are in-sync replicas.
 func topicMetadata(l cluster.Leaders, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
+	replicas := l.Replicas()
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
 		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.Of(info.TopicID, int32(i)), 0
 		if p.Leader < 0 {
 			p.ErrorCode = kerr.LeaderNotAvailable.Code
 		} else {
-			p.Replicas = []int32{p.Leader}
+			p.Replicas = replicas[p.Leader]
 			p.ISR = p.Replicas
 		}
 		t.Partitions[i] = p

@@ -57,3 +57,11 @@ func (b *Broker) planeLimits() ops.Limits {
 	}
 	return ops.DefaultLimits()
 }
+
+// featureLevel is the cluster's; 0 if the control plane does not tell.
+func (b *Broker) featureLevel() uint64 {
+	if plane, ok := b.plane.(interface{ FeatureLevel() uint64 }); ok {
+		return plane.FeatureLevel()
+	}
+	return 0
+}

@@ -81,12 +81,13 @@ var (
 
 // lacks says which right was just refused. It names the resource, so it is not for topics that were asked for by id.
 func (c *call) lacks() *string {
-	return new(fmt.Sprintf("%s lacks %s", c.user.Principal(), c.lastAsked))
+	return message(fmt.Sprintf("%s lacks %s", c.user.Principal(), c.lastAsked))
 }
 
-// configRefusal is 0 where the client may see or change the config of a resource.
-func (c *call) configRefusal(kind kmsg.ConfigResourceType, name string) (code int16, why *string) {
+// configRefusal is zero where the client may see or change the config of a resource.
+func (c *call) configRefusal(kind kmsg.ConfigResourceType, name string) verdict {
 	var allowed bool
+	var code int16
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		allowed, code = c.mayTopic(name), topicRefused
@@ -96,9 +97,9 @@ func (c *call) configRefusal(kind kmsg.ConfigResourceType, name string) (code in
 		allowed, code = c.mayCluster(), clusterRefused
 	}
 	if allowed {
-		return 0, nil
+		return verdict{}
 	}
-	return code, c.lacks()
+	return verdict{code, c.lacks()}
 }
 
 // splitGroups tells the groups that the client may ask for from the others.

@@ -165,6 +165,9 @@ func probes() []probe {
 		if strings.HasSuffix(s.name, "ACLs") {
 			oldest = 1 // Kafka has dropped version 0
 		}
+		if key == kmsg.CreateTopics {
+			oldest = 2 // and versions 0 and 1 of this
+		}
 		for _, version := range slices.Compact([]int16{s.max, oldest}) {
 			all = append(all, probe{fmt.Sprintf("%s v%d", s.name, version), func(a target) kmsg.Request { return a.request(key, version) }})
 		}

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -180,6 +181,17 @@ func checkConfig(field string, config map[string]string) error {
 		case !known.valid(config[k]):
 			return invalid(path, "%s", known.rule)
 		}
+	}
+	return nil
+}
+
+// CheckTopicConfig says why a cluster at a feature level refuses a topic's config; nil if it does not.
+func CheckTopicConfig(config map[string]string, level uint64) *Error {
+	if err, refused := errors.AsType[*Error](checkConfig("config", config)); refused {
+		return err
+	}
+	if field := laterConfig(config); field != "" && level < KafkaLevel {
+		return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d; run cpnode cluster upgrade first", field, KafkaLevel)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (c *Coordinator) visit(ctx context.Context, ids []string, look func(g *grou
 					return
 				}
 				look(g, func(s seen) {
-					s.epoch, s.sure = g.epoch, g.kept || g.phase != empty
+					s.epoch, s.sure = g.epoch, g.exists()
 					answers[i] <- s
 				})
 			})

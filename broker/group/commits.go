@@ -40,6 +40,7 @@ func (c *Coordinator) Commit(r Commit) (wait func() (code int16, each []int16)) 
 // checkCommit says whether a commit comes from who may commit now.
 func (g *group) checkCommit(r *Commit) int16 {
 	if r.Generation < 0 && g.phase == empty {
+		g.begun = true
 		return 0
 	}
 	var instance *string
@@ -47,7 +48,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 		instance = &r.Instance
 	}
 	if code := g.check(r.Member, instance); code != 0 {
-		if !g.kept && g.phase == empty {
+		if !g.exists() {
 			return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
 		}
 		return code

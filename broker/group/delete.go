@@ -89,6 +89,9 @@ type Offset struct {
 // returns one code for the whole request, or else one for each offset.
 func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Offset) (code int16, each []int16) {
 	each = make([]int16, len(offsets))
+	if id == "" {
+		return kerr.InvalidGroupID.Code, each
+	}
 	var logs []ops.LogRef
 	s := c.see(ctx, []string{id}, func(g *group, tell func(seen)) {
 		if g.phase != empty && g.protocolType != consumerProtocol {

@@ -36,6 +36,7 @@ type group struct {
 	loaded    bool
 	gone      bool // dropped: nothing changes it any more
 	kept      bool // it has a stored state, or offsets
+	begun     bool // a client has asked to join it or to commit to it, which creates a group in Kafka
 	parked    []func(*group, int16)
 	used      time.Time
 	committed time.Time // when somebody who is no member last did
@@ -102,6 +103,9 @@ func newGroup(t *term, id string) *group {
 	return &group{term: t, id: id, phase: empty, members: map[string]*member{}, static: map[string]string{}, pending: map[string]time.Time{},
 		supported: map[string]int{}, alarm: alarm{index: -1}, storing: storing{doubt: -1}}
 }
+
+// exists is false for a mere name, unless it has offsets that this coordinator has not seen committed.
+func (g *group) exists() bool { return g.kept || g.begun || g.phase != empty }
 
 func (g *group) log() *slog.Logger { return g.term.config.Logger.With("group", g.id) }
 

@@ -96,7 +96,10 @@ func refusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
 
 func (g *group) join(j *joining) {
 	_, isPending := g.pending[j.MemberID]
+	g.begun = g.begun || j.MemberID == ""
 	switch size, _ := j.size(); {
+	case !g.exists():
+		j.refuse(kerr.UnknownMemberID.Code)
 	case size > smallMemberBytes && g.term.bytes+size > maxTermBytes && g.members[j.MemberID] == nil:
 		g.log().Warn("kafka: a member must wait: the consumer groups of this broker take too much memory", "client", j.client.ID, "limit", maxTermBytes)
 		j.refuse(kerr.CoordinatorLoadInProgress.Code)

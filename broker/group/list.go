@@ -56,7 +56,7 @@ func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page
 		default:
 			phases[i] = empty
 		}
-		if phases[i] == empty && row.ProtocolType == "" && (g == nil || !g.kept) {
+		if phases[i] == empty && row.ProtocolType == "" && (g == nil || !g.exists()) {
 			unsure = append(unsure, row.GroupID)
 		}
 	}

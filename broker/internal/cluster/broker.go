@@ -19,9 +19,9 @@ type Broker struct {
 }
 
 func newBroker(id int32, epoch int64, rack string, endpoints []string, secure string) Broker {
-	one := Broker{ID: id, Epoch: epoch, Rack: rack, TLS: endpointOf(secure)}
+	one := Broker{ID: id, Epoch: epoch, Rack: rack, TLS: EndpointOf(secure)}
 	if len(endpoints) > 0 {
-		one.Endpoint = endpointOf(endpoints[0])
+		one.Endpoint = EndpointOf(endpoints[0])
 	}
 	return one
 }
@@ -40,7 +40,8 @@ type Endpoint struct {
 	Port int32
 }
 
-func endpointOf(addr string) Endpoint {
+// EndpointOf splits host:port; zero for an empty address.
+func EndpointOf(addr string) Endpoint {
 	host, port, _ := net.SplitHostPort(addr) // it was checked, or is a listener's, or empty
 	n, _ := strconv.ParseInt(port, 10, 32)
 	return Endpoint{host, int32(n)}

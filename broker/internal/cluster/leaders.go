@@ -38,6 +38,19 @@ func (l Leaders) Of(topic store.TopicID, partition int32) int32 {
 	return l.highest(binary.LittleEndian.Uint64(topic[:8]) ^ mix(binary.LittleEndian.Uint64(topic[8:])+uint64(partition)))
 }
 
+// Replicas has, for each leader, the ids of all brokers with that one first: it is the preferred replica.
+func (l Leaders) Replicas() map[int32][]int32 {
+	replicas := make(map[int32][]int32, len(l))
+	for i := range l {
+		ids := make([]int32, len(l))
+		for j := range ids {
+			ids[j] = l[(i+j)%len(l)].ID
+		}
+		replicas[l[i].ID] = ids
+	}
+	return replicas
+}
+
 // Coordinator is the broker that claims a group which has none; nil without brokers.
 func (l Leaders) Coordinator(group string) *Broker {
 	hash := fnv.New64a()

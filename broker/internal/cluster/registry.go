@@ -40,6 +40,7 @@ type Registry struct {
 	mu     sync.Mutex
 	others map[int32]Broker // in service, as this node's state has them; this one may be among them
 	anew   map[int32]Broker // becomes others when a reset of the watch has ended; nil outside one
+	nodes  map[string]int32 // the broker id of each node that ever had one
 	self   Broker
 	until  time.Time     // when this broker's session ends
 	known  chan struct{} // closed when self and others are known
@@ -56,7 +57,7 @@ type Registry struct {
 // NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised
 // plaintext address; changed is called when it comes into service or drops out.
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
-	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, known: make(chan struct{})}
+	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, nodes: map[string]int32{}, known: make(chan struct{})}
 	r.over = time.AfterFunc(forever, r.notify)
 	return r
 }
@@ -112,6 +113,7 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	}
 	for i := range e.Brokers {
 		b := &e.Brokers[i]
+		r.nodes[b.NodeID] = b.BrokerID
 		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
 			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints, b.TLSEndpoint)
 		}
@@ -146,6 +148,13 @@ func (r *Registry) Self() (id int32, registered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.self.ID, r.self.Epoch >= 0
+}
+
+// IDOfNode is the id of a node's broker, in service or not; 0 if it has none.
+func (r *Registry) IDOfNode(node string) int32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.nodes[node]
 }
 
 // Alive reports whether a broker is in service under the given epoch.

@@ -1,0 +1,170 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+type configOp = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// configChange is what a request asks for one resource.
+type configChange struct {
+	configResource
+	ops      []configOp
+	replaces bool // keys that ops do not name go back to their defaults
+}
+
+// incrementalAlterConfigs changes the config of topics, key by key.
+func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
+	changes := make([]configChange, len(r.Resources))
+	for i, asked := range r.Resources {
+		changes[i] = configChange{configResource: configResource{asked.ResourceType, asked.ResourceName}, ops: asked.Configs}
+	}
+	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
+	for i, v := range b.changeConfigs(ctx, c, changes, r.ValidateOnly) {
+		response.Resources = append(response.Resources, kmsg.IncrementalAlterConfigsResponseResource{
+			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.why})
+	}
+	return response
+}
+
+// alterConfigs sets the config of topics; what a request does not name goes back to its default.
+func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
+	changes := make([]configChange, len(r.Resources))
+	for i, asked := range r.Resources {
+		changes[i] = configChange{configResource: configResource{asked.ResourceType, asked.ResourceName}, replaces: true}
+		for _, set := range asked.Configs {
+			changes[i].ops = append(changes[i].ops, configOp{Name: set.Name, Op: kmsg.IncrementalAlterConfigOpSet, Value: set.Value})
+		}
+	}
+	response := kmsg.NewPtrAlterConfigsResponse()
+	for i, v := range b.changeConfigs(ctx, c, changes, r.ValidateOnly) {
+		response.Resources = append(response.Resources, kmsg.AlterConfigsResponseResource{
+			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.why})
+	}
+	return response
+}
+
+func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configChange, validateOnly bool) []verdict {
+	defer b.awaitWrites(ctx, c)
+	verdicts, twice := make([]verdict, len(changes)), repeated(changes, func(c *configChange) configResource { return c.configResource })
+	for i := range changes {
+		change := &changes[i]
+		if twice[change.configResource] {
+			verdicts[i] = because(kerr.InvalidRequest, "name each resource once")
+		} else if verdicts[i] = change.check(); verdicts[i].code == 0 {
+			verdicts[i] = b.changeConfig(ctx, c, change, validateOnly)
+		}
+	}
+	return verdicts
+}
+
+// check refuses what is wrong whatever the resource.
+func (change *configChange) check() verdict {
+	twice := repeated(change.ops, func(op *configOp) string { return op.Name })
+	for _, op := range change.ops {
+		switch {
+		case twice[op.Name]:
+			return because(kerr.InvalidRequest, op.Name+": name each key once")
+		case op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete:
+			return because(kerr.InvalidRequest, op.Name+": the value is null")
+		case op.Op < kmsg.IncrementalAlterConfigOpSet || op.Op > kmsg.IncrementalAlterConfigOpSubtract:
+			return because(kerr.InvalidRequest, op.Name+": the operation must be SET, DELETE, APPEND or SUBTRACT")
+		}
+	}
+	return verdict{}
+}
+
+func (change *configChange) checkForTopic() verdict {
+	if change.kind != kmsg.ConfigResourceTypeTopic {
+		return because(kerr.InvalidRequest, "only topics have configs that clients can change; those of a node are in its own configuration")
+	}
+	for _, op := range change.ops {
+		if op.Op >= kmsg.IncrementalAlterConfigOpAppend && topicKeys[op.Name].Kind != ops.ListConfig {
+			return because(kerr.InvalidConfig, op.Name+": only a list can be appended to or subtracted from")
+		}
+	}
+	if change.name == "" {
+		return because(kerr.InvalidRequest, "name a topic: clients cannot change the defaults of all topics")
+	}
+	if err := ops.CheckTopicName(change.name); err != nil {
+		return because(kerr.InvalidTopicException, err.Message)
+	}
+	return verdict{}
+}
+
+func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) verdict {
+	if v := c.configRefusal(change.kind, change.name); v.code != 0 {
+		return v
+	}
+	if v := change.checkForTopic(); v.code != 0 {
+		return v
+	}
+	info, missing := b.existingTopic(ctx, c, change.name)
+	if info == nil && missing.code != kerr.UnknownTopicOrPartition.Code {
+		return missing
+	}
+	info = cmp.Or(info, &ops.TopicInfo{}) // as in Kafka, an invalid config is told before a missing topic
+	t, v := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}, verdict{}
+	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
+	if v = cmp.Or(v, missing); v.code != 0 || validateOnly {
+		return v
+	}
+	v = b.putTopic(ctx, c, t)
+	c.audit(v.code, "topic %q, config %v, unset %v", change.name, t.Config, t.Unset)
+	return v
+}
+
+// changedConfig is the keys to set and to unset, given the present config.
+func (b *Broker) changedConfig(present map[string]string, change *configChange) (set map[string]string, unset []string, v verdict) {
+	set = map[string]string{}
+	deleted := map[string]bool{}
+	for _, op := range change.ops {
+		switch op.Op {
+		case kmsg.IncrementalAlterConfigOpDelete: // also of a key that is unknown: MirrorMaker deletes all that its source does not set
+			deleted[op.Name] = true
+		case kmsg.IncrementalAlterConfigOpSet:
+			set[op.Name] = *op.Value
+		default:
+			set[op.Name] = changedList(b.config.topicValue(present, op.Name), *op.Value, op.Op == kmsg.IncrementalAlterConfigOpAppend)
+		}
+	}
+	set = ops.CleanTopicConfig(set)
+	if v := b.checkConfig(set); v.code != 0 {
+		return nil, nil, v
+	}
+	for _, key := range topicKeyNames {
+		_, has := present[key]
+		value, sets := set[key]
+		switch {
+		case topicKeys[key].Fixed:
+			if delete(set, key); (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
+				return nil, nil, because(kerr.InvalidConfig, key+" of an existing topic does not change")
+			}
+		case !has || sets || !deleted[key] && !change.replaces:
+		case b.featureLevel() >= ops.KafkaLevel:
+			unset = append(unset, key)
+		default:
+			set[key] = b.config.topicDefault(key)
+		}
+	}
+	return set, unset, verdict{}
+}
+
+// changedList appends the words that a list lacks, or subtracts words from it.
+func changedList(list, given string, appends bool) string {
+	split := func(s string) []string { return strings.Fields(strings.ReplaceAll(s, ",", " ")) }
+	words, named := split(list), split(given)
+	if appends {
+		return strings.Join(distinct(append(words, named...), itself), ",")
+	}
+	slices.Sort(named)
+	return strings.Join(slices.DeleteFunc(words, func(w string) bool { _, found := slices.BinarySearch(named, w); return found }), ",")
+}

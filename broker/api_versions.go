@@ -1,0 +1,55 @@
+package broker
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// apiVersions lists the table. librdkafka takes what codecs there are from the oldest versions
+// of Produce being listed, though their use closes the connection.
+func (b *Broker) apiVersions(_ context.Context, _ *call, r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
+	response := kmsg.NewPtrApiVersionsResponse()
+	if r.Version >= 3 && (!softwareName.MatchString(r.ClientSoftwareName) || !softwareName.MatchString(r.ClientSoftwareVersion)) {
+		response.ErrorCode = kerr.InvalidRequest.Code
+		return response
+	}
+	b.addFeatures(response)
+	for key, s := range apis {
+		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
+		if key == int16(kmsg.Produce) {
+			k.MinVersion = 0
+		}
+		response.ApiKeys = append(response.ApiKeys, k)
+	}
+	slices.SortFunc(response.ApiKeys, func(x, y kmsg.ApiVersionsResponseApiKey) int { return int(x.ApiKey) - int(y.ApiKey) })
+	return response
+}
+
+// unsupportedVersion is the answer, in version 0, to a version of ApiVersions that is not known.
+func unsupportedVersion() *kmsg.ApiVersionsResponse {
+	response := kmsg.NewPtrApiVersionsResponse()
+	response.ErrorCode = kerr.UnsupportedVersion.Code
+	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: apis[apiVersionsKey].min, MaxVersion: apis[apiVersionsKey].max}
+	response.ApiKeys = append(response.ApiKeys, k)
+	return response
+}
+
+// softwareName is Kafka's rule for the name and the version of a client's software.
+var softwareName = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$`)
+
+// featureName is how Kafka's tools see the feature level. None of Kafka's own features exists here.
+const featureName = "cpnode.version"
+
+func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
+	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: featureName, MinVersion: 1, MaxVersion: ops.FeatureLevel}}
+	if level := int16(b.featureLevel()); level > 0 {
+		response.FinalizedFeaturesEpoch = int64(level) // it only ever rises
+		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: featureName, MinVersionLevel: level, MaxVersionLevel: level}}
+	}
+}

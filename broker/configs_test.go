@@ -1,0 +1,76 @@
+package broker
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+func (l line) alter(topic string, validateOnly bool, changes ...configOp) error {
+	r := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly,
+		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: changes}}}
+	return kerr.ErrorForCode(l.ask(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+}
+
+// configs has "value source" by key.
+func (l line) configs(kind kmsg.ConfigResourceType, name string) map[string]string {
+	response := l.ask(&kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}})
+	require.Empty(l.t, codesIn(response))
+	all := map[string]string{}
+	for _, e := range response.(*kmsg.DescribeConfigsResponse).Resources[0].Configs {
+		all[e.Name] = *e.Value + " " + e.Source.String()
+	}
+	return all
+}
+
+func setting(key, value string) configOp { return configOp{Name: key, Value: &value} }
+func unsetting(key string) configOp {
+	return configOp{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+}
+
+// MirrorMaker 2 sets what its source sets, and deletes every other key that its source knows.
+func TestConfigsAreSyncedAsMirrorMakerDoes(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxMessageBytes = 5000 })
+	l, topic := dialLine(t, b.addr), b.addTopics(t, 1, 1)[0]
+	require.NoError(t, l.alter(topic, false, setting("retention.ms", "-1"), setting("max.message.bytes", "9000"), setting("cleanup.policy", ""),
+		setting("remote.copy.lag.ms", "5"), setting("remote.storage.enable", "false"), unsetting("diskless.enable"), unsetting("of.a.later.kafka")))
+	described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
+	require.Equal(t, "-1 DYNAMIC_TOPIC_CONFIG", described["retention.ms"], "it was set, if to its default")
+	require.Equal(t, " DYNAMIC_TOPIC_CONFIG", described["cleanup.policy"])
+	require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.bytes"])
+
+	require.NoError(t, l.alter(topic, false, unsetting("max.message.bytes"), unsetting("retention.ms")))
+	described = l.configs(kmsg.ConfigResourceTypeTopic, topic)
+	require.Equal(t, "5000 STATIC_BROKER_CONFIG", described["max.message.bytes"])
+	require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.ms"])
+	for _, validateOnly := range []bool{true, false} {
+		require.Equal(t, kerr.InvalidConfig, l.alter(topic, validateOnly, setting("remote.storage.enable", "true")))
+	}
+
+	id, _ := b.brokers.Self()
+	own := l.configs(kmsg.ConfigResourceTypeBroker, fmt.Sprint(id))
+	require.Equal(t, "5000 STATIC_BROKER_CONFIG", own["message.max.bytes"])
+	require.Equal(t, "-1 DEFAULT_CONFIG", own["log.retention.ms"])
+}
+
+// levelSix is a control plane whose other nodes may not know what came with ops.KafkaLevel.
+type levelSix struct{ *api.Embedded }
+
+func (levelSix) FeatureLevel() uint64 { return ops.KafkaLevel - 1 }
+
+func TestDeletedConfigBelowItsFeatureLevelIsTheBrokersValue(t *testing.T) {
+	b := &Broker{plane: levelSix{}, config: Config{MaxMessageBytes: 5000}}
+	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"}, &configChange{ops: []configOp{unsetting("max.message.bytes")}})
+	require.Zero(t, v)
+	require.Empty(t, unset)
+	require.Equal(t, map[string]string{"max.message.bytes": "5000"}, set)
+	require.Equal(t, kerr.InvalidConfig.Code, b.checkConfig(map[string]string{"cleanup.policy": ""}).code)
+}

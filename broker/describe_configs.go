@@ -1,0 +1,145 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+type (
+	configEntry   = kmsg.DescribeConfigsResponseResourceConfig
+	configSynonym = kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
+)
+
+var topicKeyNames = slices.Sorted(maps.Keys(topicKeys))
+
+var configTypes = map[ops.ConfigKind]kmsg.ConfigType{
+	ops.BoolConfig: kmsg.ConfigTypeBoolean, ops.TextConfig: kmsg.ConfigTypeString, ops.IntConfig: kmsg.ConfigTypeInt,
+	ops.LongConfig: kmsg.ConfigTypeLong, ops.DoubleConfig: kmsg.ConfigTypeDouble, ops.ListConfig: kmsg.ConfigTypeList,
+}
+
+// brokerKeys are Kafka's names for a broker's defaults of the topic configs that tools look at.
+var brokerKeys = map[string]string{
+	"cleanup.policy": "log.cleanup.policy", "retention.ms": "log.retention.ms", "retention.bytes": "log.retention.bytes",
+	"max.message.bytes": "message.max.bytes", "compression.type": "compression.type", "min.insync.replicas": "min.insync.replicas",
+	"message.timestamp.type":          "log.message.timestamp.type",
+	"message.timestamp.after.max.ms":  "log.message.timestamp.after.max.ms",
+	"message.timestamp.before.max.ms": "log.message.timestamp.before.max.ms",
+}
+
+// describeConfigs shows the configs of topics, and of this broker.
+func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeConfigsRequest) *kmsg.DescribeConfigsResponse {
+	response := kmsg.NewPtrDescribeConfigsResponse()
+	for _, asked := range distinct(r.Resources, func(r *kmsg.DescribeConfigsRequestResource) configResource {
+		return configResource{r.ResourceType, r.ResourceName}
+	}) {
+		entries, v := b.configsOf(ctx, c, asked.ResourceType, asked.ResourceName)
+		if len(asked.ConfigNames) > 0 {
+			entries = slices.Clone(slices.DeleteFunc(entries, func(e configEntry) bool { return !slices.Contains(asked.ConfigNames, e.Name) }))
+		}
+		for i := 0; i < len(entries) && !r.IncludeSynonyms; i++ {
+			entries[i].ConfigSynonyms = nil
+		}
+		c.reserve(ctx, len(entries), 0)
+		response.Resources = append(response.Resources, kmsg.DescribeConfigsResponseResource{
+			ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, ErrorCode: v.code, ErrorMessage: v.why, Configs: entries})
+	}
+	return response
+}
+
+func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourceType, name string) ([]configEntry, verdict) {
+	if v := c.configRefusal(kind, name); v.code != 0 {
+		return nil, v
+	}
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		if err := ops.CheckTopicName(name); err != nil {
+			return nil, because(kerr.InvalidTopicException, err.Message)
+		}
+		info, v := b.existingTopic(ctx, c, name)
+		if info == nil {
+			return nil, v
+		}
+		return b.config.topicEntries(info.Config), v
+	case kmsg.ConfigResourceTypeBroker:
+		id, _ := b.brokers.Self()
+		if name == "" { // the defaults that were set for all brokers while they run: there are none
+			return nil, verdict{}
+		} else if name != strconv.Itoa(int(id)) {
+			return nil, because(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
+		}
+		return b.config.brokerEntries(id), verdict{}
+	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
+		return nil, verdict{}
+	default:
+		return nil, because(kerr.InvalidRequest, "unknown resource type")
+	}
+}
+
+// topicEntries are all keys of a topic's config. One that was set says so, also if it was set to its default:
+// MirrorMaker copies only those, and another cluster has other defaults.
+func (c *Config) topicEntries(config map[string]string) []configEntry {
+	entries := make([]configEntry, len(topicKeyNames))
+	for i, name := range topicKeyNames {
+		fallback, source := c.topicDefault(name), kmsg.ConfigSourceDefaultConfig
+		if fallback != topicKeys[name].Default {
+			source = kmsg.ConfigSourceStaticBrokerConfig
+		}
+		e := configEntry{Name: name, Value: &fallback, Source: source, ConfigType: configTypes[topicKeys[name].Kind]}
+		if value, set := config[name]; set {
+			e.Value, e.Source = &value, kmsg.ConfigSourceDynamicTopicConfig
+			e.ConfigSynonyms = []configSynonym{{Name: name, Value: e.Value, Source: e.Source}}
+		}
+		if synonym, ok := brokerKeys[name]; ok {
+			e.ConfigSynonyms = append(e.ConfigSynonyms, configSynonym{Name: synonym, Value: &fallback, Source: source})
+		}
+		entries[i] = e
+	}
+	return entries
+}
+
+// brokerEntries are the settings of this broker that Kafka has a name for. Clients cannot change them.
+func (c *Config) brokerEntries(id int32) []configEntry {
+	entries, defaults := c.brokerValues(id), new(DefaultConfig()).brokerValues(-1)
+	for i := range entries {
+		e := &entries[i]
+		if e.ReadOnly, e.Source = true, kmsg.ConfigSourceStaticBrokerConfig; *e.Value == *defaults[i].Value {
+			e.Source = kmsg.ConfigSourceDefaultConfig
+		}
+		e.ConfigSynonyms = []configSynonym{{Name: e.Name, Value: e.Value, Source: e.Source}}
+	}
+	return entries
+}
+
+func (c *Config) brokerValues(id int32) (entries []configEntry) {
+	add := func(name string, kind kmsg.ConfigType, value any) {
+		entries = append(entries, configEntry{Name: name, Value: new(fmt.Sprint(value)), ConfigType: kind})
+	}
+	add("auto.create.topics.enable", kmsg.ConfigTypeBoolean, c.AutoCreateTopics)
+	add("broker.id", kmsg.ConfigTypeInt, id)
+	add("broker.rack", kmsg.ConfigTypeString, c.Rack)
+	add("default.replication.factor", kmsg.ConfigTypeInt, 1)
+	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
+	add("fetch.max.bytes", kmsg.ConfigTypeInt, c.MaxFetchBytes)
+	add("group.initial.rebalance.delay.ms", kmsg.ConfigTypeInt, millis(c.InitialRebalanceDelay))
+	add("group.max.session.timeout.ms", kmsg.ConfigTypeInt, millis(c.MaxSessionTimeout))
+	add("group.max.size", kmsg.ConfigTypeInt, c.MaxGroupMembers)
+	add("group.min.session.timeout.ms", kmsg.ConfigTypeInt, millis(c.MinSessionTimeout))
+	add("node.id", kmsg.ConfigTypeInt, id)
+	add("num.partitions", kmsg.ConfigTypeInt, c.Partitions)
+	add("queued.max.request.bytes", kmsg.ConfigTypeLong, c.MemoryBytes)
+	add("socket.request.max.bytes", kmsg.ConfigTypeInt, c.MaxRequestBytes)
+	for key, name := range brokerKeys {
+		add(name, configTypes[topicKeys[key].Kind], c.topicDefault(key))
+	}
+	slices.SortFunc(entries, func(x, y configEntry) int { return cmp.Compare(x.Name, y.Name) })
+	return entries
+}

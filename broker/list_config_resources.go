@@ -1,0 +1,50 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// listConfigResources names what has configs: topics and brokers. Version 0 asks for client metrics subscriptions,
+// of which there are none.
+func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListConfigResourcesRequest) *kmsg.ListConfigResourcesResponse {
+	response := kmsg.NewPtrListConfigResourcesResponse()
+	wants := func(kind kmsg.ConfigResourceType) bool {
+		return r.Version > 0 && (len(r.ResourceTypes) == 0 || slices.Contains(r.ResourceTypes, int8(kind)))
+	}
+	add := func(kind kmsg.ConfigResourceType, name string) {
+		response.ConfigResources = append(response.ConfigResources, kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)})
+	}
+	switch {
+	case !c.mayCluster():
+		response.ErrorCode = clusterRefused
+		return response
+	case slices.ContainsFunc(r.ResourceTypes, func(kind int8) bool { return !slices.Contains(resourceTypes, kmsg.ConfigResourceType(kind)) }):
+		response.ErrorCode = kerr.UnsupportedVersion.Code
+		return response
+	}
+	if wants(kmsg.ConfigResourceTypeTopic) {
+		topics, err := b.listTopics(ctx, c)
+		if err != nil {
+			response.ErrorCode = failure(err)
+			return response
+		}
+		for i := range topics {
+			add(kmsg.ConfigResourceTypeTopic, topics[i].TopicName)
+		}
+	}
+	if wants(kmsg.ConfigResourceTypeBroker) {
+		for _, broker := range b.brokersFor(ctx, c) {
+			add(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker.ID)))
+		}
+	}
+	return response
+}
+
+// resourceTypes are those that Kafka knows.
+var resourceTypes = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger,
+	kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// These requests have no meaning here. They are served so that a tool can say why, and what to do instead.
+
+// refuse is the verdict on such a request.
+func (c *call) refuse(why string) verdict {
+	if !c.mayCluster() {
+		return verdict{clusterRefused, c.lacks()}
+	}
+	return because(kerr.InvalidRequest, why)
+}
+
+func (b *Broker) alterClientQuotas(_ context.Context, c *call, r *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
+	response, v := kmsg.NewPtrAlterClientQuotasResponse(), c.refuse("cpnode has no client quotas")
+	for _, asked := range r.Entries {
+		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.why}
+		for _, e := range asked.Entity {
+			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
+		}
+		response.Entries = append(response.Entries, entry)
+	}
+	return response
+}
+
+func (b *Broker) updateFeatures(_ context.Context, c *call, _ *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
+	v := c.refuse("the only feature is " + featureName + "; raise it with cpnode cluster upgrade")
+	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.why}
+}
+
+func (b *Broker) unregisterBroker(_ context.Context, c *call, _ *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
+	v := c.refuse("a broker leaves the metadata when it stops; remove its node with cpnode cluster remove")
+	return &kmsg.UnregisterBrokerResponse{ErrorCode: v.code, ErrorMessage: v.why}
+}

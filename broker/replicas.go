@@ -1,0 +1,83 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// Partitions have no replicas to elect or to move: leaders follow from the live brokers.
+
+// knownPartition is 0 if the partition exists. It asks for no permission on the topic, as these requests are
+// about the cluster.
+func (b *Broker) knownPartition(ctx context.Context, c *call, topic string, partition int32) int16 {
+	switch info, err := c.lookup.Find(ctx, b.topics, topic, store.TopicID{}, partition); {
+	case err != nil:
+		return failure(err)
+	case info == nil || partition < 0 || int64(partition) >= info.Partitions:
+		return kerr.UnknownTopicOrPartition.Code
+	}
+	return 0
+}
+
+// electLeaders finds every partition led by its preferred replica. A request for all partitions lists only those
+// that needed an election.
+func (b *Broker) electLeaders(ctx context.Context, c *call, r *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
+	const preferred, unclean = 0, 1
+	response := kmsg.NewPtrElectLeadersResponse()
+	if !c.mayCluster() {
+		response.ErrorCode = clusterRefused
+	} else if r.ElectionType != preferred && r.ElectionType != unclean {
+		response.ErrorCode = kerr.InvalidRequest.Code
+	}
+	for _, asked := range r.Topics {
+		topic := kmsg.ElectLeadersResponseTopic{Topic: asked.Topic}
+		for _, p := range asked.Partitions {
+			code := response.ErrorCode
+			if code == 0 {
+				code = cmp.Or(b.knownPartition(ctx, c, asked.Topic, p), kerr.ElectionNotNeeded.Code)
+			}
+			topic.Partitions = append(topic.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: p, ErrorCode: code})
+		}
+		response.Topics = append(response.Topics, topic)
+	}
+	return response
+}
+
+// listPartitionReassignments says that none is under way.
+func (b *Broker) listPartitionReassignments(_ context.Context, c *call, _ *kmsg.ListPartitionReassignmentsRequest) *kmsg.ListPartitionReassignmentsResponse {
+	if !c.mayCluster() {
+		return &kmsg.ListPartitionReassignmentsResponse{ErrorCode: clusterRefused, ErrorMessage: c.lacks()}
+	}
+	return &kmsg.ListPartitionReassignmentsResponse{}
+}
+
+// alterPartitionReassignments refuses to begin one, and finds none to cancel.
+func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
+	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
+	if response.AllowReplicationFactorChange = r.AllowReplicationFactorChange; !c.mayCluster() {
+		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
+	}
+	why := "every broker serves every partition from the object store, so there is nothing to reassign"
+	for _, asked := range r.Topics {
+		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: asked.Topic}
+		for _, from := range asked.Partitions {
+			p := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: from.Partition, ErrorCode: response.ErrorCode}
+			if p.ErrorCode == 0 {
+				p.ErrorCode = b.knownPartition(ctx, c, asked.Topic, from.Partition)
+			}
+			if p.ErrorCode == 0 && from.Replicas == nil {
+				p.ErrorCode = kerr.NoReassignmentInProgress.Code
+			} else if p.ErrorCode == 0 {
+				p.ErrorCode, p.ErrorMessage = kerr.InvalidReplicaAssignment.Code, &why
+			}
+			topic.Partitions = append(topic.Partitions, p)
+		}
+		response.Topics = append(response.Topics, topic)
+	}
+	return response
+}

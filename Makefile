@@ -94,9 +94,11 @@ jepsen:
 jepsen-long:
 	go run ./jepsen --faults all --for 30m $(RUN)
 
-# Kafka clients that others wrote take the same steps against a node, or the broker at ADDR.
+# Kafka clients that others wrote take the same steps against a node, or the broker at ADDR. Without ADDR
+# a node's responses are then compared with those of Apache Kafka.
 clients: build
 	broker/clients/run "$(ADDR)"
+	$(if $(ADDR),,test/differential/run)
 
 # Checks the types of the page, and has Chromium use it on three nodes. It needs npm and chromium,
 # and leaves its pictures in bin/page.

@@ -1,0 +1,102 @@
+package main
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+func (g *generator) apiVersions() kmsg.Request {
+	return &kmsg.ApiVersionsRequest{ClientSoftwareName: pick(g, "a-client.1", "a client", ""), ClientSoftwareVersion: mostly(g, "1.0", "1.")}
+}
+
+func (g *generator) describeCluster() kmsg.Request {
+	return &kmsg.DescribeClusterRequest{IncludeClusterAuthorizedOperations: pick(g, true, false), EndpointType: pick[int8](g, 1, 1, 2, 3)}
+}
+
+func describeQuorumOf(topic string) kmsg.Request {
+	return &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: topic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}}
+}
+
+func (g *generator) describeQuorum() kmsg.Request {
+	g.learn = func(response kmsg.Response) {
+		for _, t := range response.(*kmsg.DescribeQuorumResponse).Topics { // each log has numbers of its own
+			p := &t.Partitions[0]
+			p.LeaderEpoch, p.HighWatermark = min(p.LeaderEpoch, 1), min(p.HighWatermark, 1)
+		}
+	}
+	return describeQuorumOf(pick(g, "__cluster_metadata", "__cluster_metadata", "other"))
+}
+
+func (g *generator) electLeaders() kmsg.Request {
+	return &kmsg.ElectLeadersRequest{ElectionType: pick[int8](g, 0, 1), TimeoutMillis: 30_000, Topics: distinct(g, g.dataTopic, func(topic string) kmsg.ElectLeadersRequestTopic {
+		return kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: g.partitions()}
+	})}
+}
+
+func (g *generator) listReassignments() kmsg.Request {
+	return kmsg.NewPtrListPartitionReassignmentsRequest()
+}
+
+func (g *generator) alterReassignments() kmsg.Request {
+	r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: g.dataTopic(),
+		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: g.partition(), Replicas: pick(g, nil, []int32{77})}}}}
+	return r
+}
+
+func (g *generator) updateFeatures() kmsg.Request {
+	return &kmsg.UpdateFeaturesRequest{TimeoutMillis: 30_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "no.such.feature", MaxVersionLevel: 1, UpgradeType: 1}}}
+}
+
+func (g *generator) unregisterBroker() kmsg.Request {
+	return &kmsg.UnregisterBrokerRequest{BrokerID: 77}
+}
+
+func (g *generator) describeQuotas() kmsg.Request { return &kmsg.DescribeClientQuotasRequest{} }
+
+func (g *generator) alterQuotas() kmsg.Request {
+	return &kmsg.AlterClientQuotasRequest{ValidateOnly: true, Entries: []kmsg.AlterClientQuotasRequestEntry{{
+		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("ada")}},
+		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1000}}}}}
+}
+
+// saslHandshake comes too late: the connection has been used.
+func (g *generator) saslHandshake() kmsg.Request {
+	_, _ = g.ask(&kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{}}) // a failure shows with the next request
+	return &kmsg.SASLHandshakeRequest{Mechanism: "PLAIN"}
+}
+
+func (g *generator) saslAuthenticate() kmsg.Request {
+	return &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("x")}
+}
+
+func (g *generator) user() string { return g.prefix + pick(g, "ada", "bob") }
+
+func (g *generator) createACLs() kmsg.Request {
+	return &kmsg.CreateACLsRequest{Creations: some(g, func() kmsg.CreateACLsRequestCreation {
+		return kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: mostly(g, g.prefix+"guarded", ""),
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: mostly(g, "User:"+g.user(), "nobody"), Host: "*",
+			Operation: pick(g, kmsg.ACLOperationRead, kmsg.ACLOperationWrite), PermissionType: kmsg.ACLPermissionTypeAllow}
+	})}
+}
+
+func (g *generator) describeACLs() kmsg.Request {
+	return &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourceName: new(g.prefix + "guarded"), ResourcePatternType: kmsg.ACLResourcePatternTypeMatch,
+		Principal: pick(g, nil, new("User:"+g.user())), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}
+}
+
+func (g *generator) deleteACLs() kmsg.Request {
+	return &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: kmsg.ACLResourceTypeTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Principal: new("User:" + g.user()), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}}}
+}
+
+func (g *generator) alterUsers() kmsg.Request {
+	if g.IntN(3) == 0 {
+		return &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: g.user(), Mechanism: 1}}}
+	}
+	return &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: g.user(), Mechanism: mostly[int8](g, 1, 9),
+		Iterations: mostly[int32](g, 4096, 1), Salt: []byte("sixteen bytes..."), SaltedPassword: make([]byte, 32)}}}
+}
+
+func (g *generator) describeUsers() kmsg.Request {
+	return &kmsg.DescribeUserSCRAMCredentialsRequest{Users: some(g, func() kmsg.DescribeUserSCRAMCredentialsRequestUser {
+		return kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: g.user()}
+	})}
+}

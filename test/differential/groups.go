@@ -1,0 +1,119 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// groups are those of one sequence. The last one is never joined or committed to.
+var groups = []string{"g1", "g2", "g3", "unused"}
+
+func (g *generator) group() string { return g.prefix + pick(g, groups[:3]...) }
+
+func (g *generator) anyGroup() string { return g.prefix + pick(g, groups...) }
+
+// claim is a group with what a client says of its membership, mostly the truth.
+func (g *generator) claim() (group, id string, generation int32) {
+	group = g.group()
+	if g.members[group] == nil {
+		g.members[group] = &member{generation: -1}
+	}
+	m := g.members[group]
+	return group, mostly(g, m.id, "stranger"), mostly(g, m.generation, m.generation+1)
+}
+
+func (g *generator) findCoordinator() kmsg.Request {
+	return &kmsg.FindCoordinatorRequest{CoordinatorKey: g.anyGroup(), CoordinatorKeys: some(g, g.anyGroup)}
+}
+
+func (g *generator) joinGroup() kmsg.Request {
+	const minutes = 60_000
+	group, id, _ := g.claim()
+	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{g.prefix + mostly(g, "plain", "limited")}}
+	protocols := []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}}
+	r := &kmsg.JoinGroupRequest{Group: mostly(g, group, ""), MemberID: id, SessionTimeoutMillis: mostly[int32](g, 20*minutes, 1, 99*minutes),
+		RebalanceTimeoutMillis: 20 * minutes, ProtocolType: mostly(g, "consumer", ""), Protocols: mostly(g, protocols, nil)}
+	g.learn = func(response kmsg.Response) {
+		switch a, m := response.(*kmsg.JoinGroupResponse), g.members[group]; {
+		case a.ErrorCode == 0:
+			m.id, m.generation = a.MemberID, a.Generation
+		case a.ErrorCode == kerr.MemberIDRequired.Code:
+			m.id = a.MemberID
+		case a.ErrorCode == kerr.UnknownMemberID.Code && id == m.id:
+			*m = member{generation: -1}
+		}
+	}
+	return r
+}
+
+func (g *generator) syncGroup() kmsg.Request {
+	group, id, generation := g.claim()
+	return &kmsg.SyncGroupRequest{Group: mostly(g, group, ""), MemberID: id, Generation: generation, ProtocolType: new("consumer"), Protocol: new(mostly(g, "range", "other")),
+		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: mostly(g, id, "stranger"), MemberAssignment: new(kmsg.ConsumerMemberAssignment).AppendTo(nil)}}}
+}
+
+func (g *generator) heartbeat() kmsg.Request {
+	group, id, generation := g.claim()
+	return &kmsg.HeartbeatRequest{Group: mostly(g, group, ""), MemberID: id, Generation: generation, InstanceID: mostly(g, nil, new("instance"))}
+}
+
+func (g *generator) leaveGroup() kmsg.Request {
+	group, id, _ := g.claim()
+	g.learn = func(response kmsg.Response) {
+		if !g.factsOf(response).failed() {
+			delete(g.members, group)
+		}
+	}
+	return &kmsg.LeaveGroupRequest{Group: mostly(g, group, ""), MemberID: id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: id}}}
+}
+
+func (g *generator) offsetCommit() kmsg.Request {
+	group, id, generation := g.claim()
+	return &kmsg.OffsetCommitRequest{Group: group, MemberID: id, Generation: generation, RetentionTimeMillis: -1,
+		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.OffsetCommitRequestTopic {
+			return kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: g.id(topic), Partitions: distinct(g, g.partition, func(p int32) kmsg.OffsetCommitRequestTopicPartition {
+				return kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: mostly(g, g.Int64N(100), -1, -2), LeaderEpoch: pick[int32](g, -1, 0, 4),
+					Metadata: mostly(g, new("note"), nil, new("\xff\xfe"), new(strings.Repeat("m", 4097)))}
+			})}
+		})}
+}
+
+func (g *generator) offsetFetch() kmsg.Request {
+	r := &kmsg.OffsetFetchRequest{RequireStable: pick(g, true, false), Groups: distinct(g, g.anyGroup, func(group string) kmsg.OffsetFetchRequestGroup {
+		asked := kmsg.OffsetFetchRequestGroup{Group: group, MemberEpoch: -1}
+		if g.IntN(3) > 0 || g.version < 2 {
+			asked.Topics = distinct(g, g.dataTopic, func(topic string) kmsg.OffsetFetchRequestGroupTopic {
+				return kmsg.OffsetFetchRequestGroupTopic{Topic: topic, TopicID: g.id(topic), Partitions: g.partitions()}
+			})
+		}
+		return asked
+	})}
+	r.Group = r.Groups[0].Group
+	for _, t := range r.Groups[0].Topics {
+		r.Topics = append(r.Topics, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	return r
+}
+
+func (g *generator) offsetDelete() kmsg.Request {
+	return &kmsg.OffsetDeleteRequest{Group: mostly(g, g.anyGroup(), ""), Topics: distinct(g, g.dataTopic, func(topic string) kmsg.OffsetDeleteRequestTopic {
+		return kmsg.OffsetDeleteRequestTopic{Topic: topic, Partitions: distinct(g, g.partition, func(p int32) kmsg.OffsetDeleteRequestTopicPartition {
+			return kmsg.OffsetDeleteRequestTopicPartition{Partition: p}
+		})}
+	})}
+}
+
+func (g *generator) describeGroups() kmsg.Request {
+	return &kmsg.DescribeGroupsRequest{Groups: some(g, g.anyGroup), IncludeAuthorizedOperations: pick(g, true, false)}
+}
+
+func (g *generator) listGroups() kmsg.Request {
+	return &kmsg.ListGroupsRequest{StatesFilter: pick(g, nil, []string{"Empty"}, []string{"stable", "nonsense"}),
+		TypesFilter: pick(g, nil, []string{"Classic"}, []string{"consumer"})}
+}
+
+func (g *generator) deleteGroups() kmsg.Request {
+	return &kmsg.DeleteGroupsRequest{Groups: some(g, g.anyGroup)}
+}

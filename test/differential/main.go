@@ -1,0 +1,108 @@
+// Differential sends the same seeded requests to cpnode and to Apache Kafka, and compares the responses: error
+// codes, offsets, configs and whatever else does not name a particular cluster. It covers every request and version
+// that both serve. The script run, beside it, starts the two brokers.
+//
+// Each must be a single broker that creates no topics by itself and has no initial rebalance delay. Kafka needs its
+// StandardAuthorizer, with the anonymous user as a super user.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func main() {
+	ours, theirs := flag.String("cpnode", "", "address of cpnode's Kafka port"), flag.String("kafka", "", "address of Apache Kafka")
+	first, seeds := flag.Uint64("seed", 1, "first seed"), flag.Uint64("seeds", 5, "number of sequences")
+	flag.Parse()
+	r := &report{seen: map[string]int{}}
+	for seed := *first; seed < *first+*seeds; seed++ {
+		if err := runSequence(r, *ours, *theirs, seed); err != nil {
+			fmt.Printf("FAILED: seed %d: %v\n", seed, err)
+			os.Exit(1)
+		}
+	}
+	if len(r.seen) > 0 {
+		fmt.Printf("FAILED: %d kinds of differences in %d requests\n", len(r.seen), r.requests)
+		os.Exit(1)
+	}
+	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses\n", r.requests, r.versions)
+}
+
+type step struct {
+	key     kmsg.Key
+	version int16
+}
+
+// runSequence works on topics and groups of its own.
+func runSequence(r *report, ours, theirs string, seed uint64) error {
+	prefix := fmt.Sprintf("diff%x-", time.Now().UnixMilli())
+	cpnode, kafka := newSide(ours, prefix), newSide(theirs, prefix)
+	defer cpnode.disconnect()
+	defer kafka.disconnect()
+	kafka.lags = true
+	if err := errors.Join(cpnode.setUp(), kafka.setUp()); err != nil {
+		return err
+	}
+	steps, err := plan(r, cpnode, kafka, seed)
+	if err != nil {
+		return err
+	}
+	for i, s := range steps {
+		source := rand.NewPCG(seed, uint64(i))
+		request, got, err := cpnode.take(s, *source)
+		if err != nil {
+			return fmt.Errorf("step %d, %s at cpnode: %w", i, s.key.Name(), err)
+		}
+		_, want, err := kafka.take(s, *source)
+		if err != nil {
+			return fmt.Errorf("step %d, %s at Kafka: %w", i, s.key.Name(), err)
+		}
+		r.compare(fmt.Sprintf("seed %d, step %d", seed, i), request, got, want)
+	}
+	return errors.Join(cpnode.tearDown(), kafka.tearDown())
+}
+
+// plan has every version that both brokers serve, in a random order.
+func plan(r *report, cpnode, kafka *side, seed uint64) (steps []step, err error) {
+	r.versions = 0
+	for _, key := range slices.Sorted(maps.Keys(cpnode.versions)) {
+		kind, ok := kinds[key]
+		if !ok {
+			return nil, fmt.Errorf("%s is served, and this test has no requests of it", key.Name())
+		}
+		ours, theirs := cpnode.versions[key], kafka.versions[key]
+		for version := max(ours.MinVersion, theirs.MinVersion); version <= min(ours.MaxVersion, theirs.MaxVersion); version++ {
+			steps = append(steps, slices.Repeat([]step{{key, version}}, kind.times)...)
+			r.versions++
+		}
+	}
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	return steps, nil
+}
+
+// report prints the first difference of each kind.
+type report struct {
+	requests, versions int
+	seen               map[string]int
+}
+
+func (r *report) compare(where string, request kmsg.Request, got, want facts) {
+	r.requests++
+	for _, d := range differences(kmsg.NameForKey(request.Key()), got, want) {
+		if isMeant(d) {
+			continue
+		}
+		if r.seen[d.kind()]++; r.seen[d.kind()] == 1 {
+			fmt.Printf("%s: v%d %s\n    %s\n", where, request.GetVersion(), d, describe(request))
+		}
+	}
+}

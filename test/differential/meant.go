@@ -1,0 +1,23 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+)
+
+// meant are the differences that docs/kafka.md lists, under "Differences from Apache Kafka".
+var meant = []*regexp.Regexp{
+	// Records are kept for ever unless a topic says otherwise.
+	regexp.MustCompile(`Configs\[retention\.ms\]\.Value: cpnode "-1", Kafka "604800000"`),
+	// cpnode has two configs of its own.
+	regexp.MustCompile(`Configs\[diskless\.(enable|latency)\].*Kafka nothing`),
+	// A broker's configs are read-only, and their source is the node's configuration.
+	regexp.MustCompile(`^DescribeConfigs.Resources\[BROKER self\].*\.(ReadOnly|Source):`),
+	regexp.MustCompile(`Configs\[min\.insync\.replicas\]\.Source: cpnode "(5|DEFAULT_CONFIG)"`),
+	// What has no meaning here is refused with a reason.
+	regexp.MustCompile(`^(AlterClientQuotas|UpdateFeatures|UnregisterBroker).*ErrorCode: cpnode "INVALID_REQUEST"`),
+}
+
+func isMeant(d difference) bool {
+	return slices.ContainsFunc(meant, func(m *regexp.Regexp) bool { return m.MatchString(d.String()) })
+}

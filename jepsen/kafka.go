@@ -46,6 +46,18 @@ func (r *running) openPorts() {
 	r.cluster.Flags = slices.Concat(r.cluster.Flags, briefly, kafka.BothWays)
 }
 
+// startKafka starts the clients of the Kafka port. Those of damage use plane until they are stopped.
+func (r *running) startKafka(ctx context.Context, plane *api.Client) {
+	r.prefix = broker.ObjectPrefix(must.Get(plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})).ClusterID)
+	r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(ctx, r.kafkaBrokers()))
+	if r.damage {
+		must.Do(r.clients.AddDamage(ctx, kafka.Storage{Plane: plane, Objects: r.store, Prefix: r.prefix}))
+	}
+	if r.careless {
+		must.Do(r.clients.AddCareless(ctx))
+	}
+}
+
 // sweep deletes the objects that brokers had put and not committed when they were killed, as an
 // operator does.
 func (r *running) sweep(ctx context.Context) {
@@ -54,8 +66,6 @@ func (r *running) sweep(ctx context.Context) {
 	}
 	client := must.Get(r.cluster.Client())
 	defer client.Close()
-	status := must.Get(client.ClusterStatus(ctx, &api.ClusterStatusRequest{}))
-	r.prefix = broker.ObjectPrefix(status.ClusterID)
 	totals, err := purger.FindOrphans(ctx, listOnly{r.store, r.prefix}, client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
 	fmt.Fprintf(r.out, "%d of %d objects of brokers had not been committed\n", totals.Orphans, totals.Objects)
 	must.Do(err)
@@ -76,9 +86,11 @@ func (r *running) readKafka(ctx context.Context, index uint64) {
 	if !r.kafka {
 		return
 	}
+	err := r.clients.ReadAll(ctx)
 	for _, n := range r.cluster.Nodes {
-		must.Do(errors.Join(r.clients.ReadAll(ctx, n.ID, n.KafkaAddr), must.Try(func() { r.listObjects(ctx, n, index) })))
+		err = errors.Join(err, must.Try(func() { r.listObjects(ctx, n, index) }))
 	}
+	must.Do(err)
 }
 
 func (r *running) listObjects(ctx context.Context, n *cluster.Node, index uint64) {
@@ -88,7 +100,7 @@ func (r *running) listObjects(ctx context.Context, n *cluster.Node, index uint64
 	for after := ""; ; {
 		page := must.Get(client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"}, api.Stale(), api.MinIndex(index)))
 		for _, f := range page.Files {
-			if strings.HasPrefix(f.ObjectKey, r.prefix) {
+			if strings.HasPrefix(f.ObjectKey, r.prefix) && !r.clients.Lost(f.ObjectKey) {
 				all.Keys = append(all.Keys, f.ObjectKey)
 			}
 		}

@@ -39,6 +39,8 @@ type options struct {
 	objects    bool // clients with objects in a store, which the nodes delete
 	brokers    bool // brokers that switch topics over
 	kafka      bool // nodes serve Kafka's clients, and there are some
+	damage     bool // of their stored records, some are damaged
+	careless   bool // one of them sends what it should not
 }
 
 // operationsPerSecond are recorded when it is not said how many in all.
@@ -61,6 +63,8 @@ func parse(args []string) (o options) {
 	flags.BoolVar(&o.objects, "objects", true, "with clients that have topics and objects of their own, which the nodes delete")
 	flags.BoolVar(&o.brokers, "brokers", true, "with brokers that switch topics over")
 	flags.BoolVar(&o.kafka, "kafka", true, "with producers, consumer groups and administrators that speak Kafka's protocol")
+	flags.BoolVar(&o.damage, "damage", true, "with --kafka: flip bits in stored objects, truncate and lose them, beside merging")
+	flags.BoolVar(&o.careless, "careless", true, "with --kafka: a client that sends invalid batches and text, and leaves requests unfinished")
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "what chooses faults and operations; their times differ all the same")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run; built from this module when not given")
 	must.Do(flags.Parse(args))

@@ -102,6 +102,8 @@ func (r *running) work(ctx context.Context) {
 	defer load.Close()
 	must.Do(load.Create(ctx))
 	must.Get(r.cluster.Settle(ctx))
+	plane := must.Get(r.cluster.Client())
+	defer plane.Close()
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	load.Start(working)
@@ -110,7 +112,7 @@ func (r *running) work(ctx context.Context) {
 	}
 	err := must.Try(func() {
 		if r.kafka {
-			r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(working, r.kafkaBrokers()))
+			r.startKafka(working, plane)
 		}
 		r.disturb(ctx)
 	})

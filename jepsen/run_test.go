@@ -25,7 +25,7 @@ func TestShortRun(t *testing.T) {
 	var out strings.Builder
 	kinds, err := nemesis.Select("kill,pause,cut,mix")
 	require.NoError(t, err)
-	report, err := run(t.Context(), options{dir: dir, kinds: kinds, count: 8, operations: 2000, nodes: 3, seed: 1, brokers: true, kafka: true}, &out)
+	report, err := run(t.Context(), options{dir: dir, kinds: kinds, count: 8, operations: 2000, nodes: 3, seed: 1, brokers: true, kafka: true, damage: true, careless: true}, &out)
 	require.NoError(t, err, out.String())
 	t.Log(out.String())
 	require.True(t, report.OK())
@@ -35,6 +35,8 @@ func TestShortRun(t *testing.T) {
 	require.Greater(t, report.Summary.Operations["switch: commit-seal"][history.OK], 0)
 	require.Greater(t, report.Summary.Operations["kafka: produce"][history.OK], 100)
 	require.Greater(t, report.Summary.Operations["kafka: poll"][history.OK], 0)
+	require.Greater(t, report.Summary.Operations["kafka: damage"][history.OK], 0)
+	require.Greater(t, report.Summary.Operations["kafka: mistake"][history.Refused], 0)
 	for _, file := range []string{page.TextFile, page.JSONFile, page.PageFile} {
 		require.FileExists(t, filepath.Join(dir, file))
 	}

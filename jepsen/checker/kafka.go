@@ -31,17 +31,18 @@ type keeping struct {
 
 // kafkaLog is one partition.
 type kafkaLog struct {
-	name   string
-	topic  *kafkaTopic
-	sent   map[recordID]*sentRecord
-	acks   []acknowledged
-	polls  []polled
-	finals []polled
-	starts []logStart // that clients were told
-	asked  []deletedBefore
-	places places
-	groups map[string]*groupLog
-	from   map[int]position // of each consumer
+	name    string
+	topic   *kafkaTopic
+	sent    map[recordID]*sentRecord
+	acks    []acknowledged
+	polls   []polled
+	finals  []polled
+	starts  []logStart // that clients were told
+	asked   []deletedBefore
+	damaged []history.Damage
+	places  places
+	groups  map[string]*groupLog
+	from    map[int]position // of each consumer
 }
 
 // recordID is how clients tell records apart.
@@ -110,7 +111,9 @@ func checkKafka(v *Verdict, records []*history.Record) error {
 }
 
 // violations are the operations that clients record only when a check has failed.
-var violations = map[string]string{history.KafkaStalled: CheckDelivered, history.KafkaGarbled: CheckPolled}
+var violations = map[string]string{
+	history.KafkaStalled: CheckDelivered, history.KafkaGarbled: CheckPolled, history.KafkaUnmerged: CheckMerging, history.KafkaHurt: CheckIsolated,
+}
 
 func (k *kafka) add(line int, r *history.Record) error {
 	switch r.Op {
@@ -123,6 +126,10 @@ func (k *kafka) add(line int, r *history.Record) error {
 		return fmt.Errorf("%s names %d partitions, and concerns one", r.Op, len(r.Logs))
 	}
 	l := k.log(r.Logs[0])
+	if check, violated := violations[r.Op]; violated {
+		k.v.fail(check, []int{line}, "%s: %s", l.name, r.Message)
+		return nil
+	}
 	switch r.Op {
 	case history.KafkaProduce:
 		return decoded(r, func(q *history.Produce, a *history.Produced) { l.addProduce(line, r, q, a) })
@@ -130,9 +137,14 @@ func (k *kafka) add(line int, r *history.Record) error {
 		return decoded(r, func(q *history.Producer, _ *struct{}) {
 			k.v.fail(CheckAnswers, []int{line}, "%s: a broker misses records that %s sent before others", r.Logs[0], q.Writer)
 		})
-	case history.KafkaStalled, history.KafkaGarbled:
-		k.v.fail(violations[r.Op], []int{line}, "%s, broker %s: %s", l.name, r.Node, r.Message)
-		return nil
+	case history.KafkaDamage:
+		return decoded(r, func(q *history.Damage, _ *struct{}) { l.damaged = append(l.damaged, *q) })
+	case history.KafkaMistake:
+		return decoded(r, func(q *history.Mistake, _ *struct{}) {
+			if q.Invalid && r.Outcome == history.OK {
+				k.v.fail(CheckValidated, []int{line}, "broker %s acknowledged a batch with %s", r.Node, q.What)
+			}
+		})
 	case history.KafkaPoll:
 		return decoded(r, func(q *history.Poll, a *history.Polled) { l.addPoll(k.v, line, r, q, a) })
 	case history.KafkaReadAll:

@@ -44,10 +44,20 @@ func (l *kafkaLog) checkFinals(v *Verdict) {
 			l.places.put(r.Offset, idOf(r), f.line)
 		}
 		start := max(f.from, first.from)
-		if !slices.Equal(f.since(start), first.since(start)) {
+		if !slices.Equal(l.sound(f.since(start)), l.sound(first.since(start))) {
 			v.fail(CheckReplicas, []int{first.line, f.line}, "%s: broker %s gives other records than broker %s from offset %d on", l.name, f.node, first.node, start)
 		}
 	}
+}
+
+// isDamaged says whether a record may be unreadable. If it is served all the same, it must be the right one.
+func (l *kafkaLog) isDamaged(offset int64) bool {
+	return slices.ContainsFunc(l.damaged, func(d history.Damage) bool { return d.From <= offset && offset < d.To })
+}
+
+// sound leaves out damaged records, which one broker may have in its cache and another not.
+func (l *kafkaLog) sound(records []history.KafkaRecord) []history.KafkaRecord {
+	return slices.DeleteFunc(slices.Clone(records), func(r history.KafkaRecord) bool { return l.isDamaged(r.Offset) })
 }
 
 // since is the records from an offset on.
@@ -69,7 +79,7 @@ func (l *kafkaLog) checkAcknowledged(v *Verdict) {
 		}
 		for i := range l.finals {
 			f := &l.finals[i]
-			if rest := f.since(a.offset); a.offset >= f.from && (len(rest) == 0 || rest[0].Offset != a.offset) {
+			if rest := f.since(a.offset); a.offset >= f.from && (len(rest) == 0 || rest[0].Offset != a.offset) && !l.isDamaged(a.offset) {
 				v.fail(CheckKept, []int{a.line, f.line}, "%s: %s was acknowledged at offset %d, and is not there on broker %s", l.name, a.id, a.offset, f.node)
 				break
 			}

@@ -65,6 +65,9 @@ const (
 	CheckOwners    = "a partition has one owner in its group" // once the session of the one before is over
 	CheckResumed   = "groups go on from their last commit"    // or one that was under way
 	CheckStarts    = "log starts never go back"               // and are not below what was deleted
+	CheckMerging   = "merging goes on"                        // beside damaged objects
+	CheckValidated = "invalid batches are refused"            // whatever their headers say
+	CheckIsolated  = "a careless client hurts no other"       // that shares a commit or memory with it
 )
 
 // OK says that everything was decided, and nothing is wrong.

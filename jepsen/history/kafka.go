@@ -22,10 +22,14 @@ const (
 	KafkaDelete    = "delete-records"   // DeleteBefore, LogStart
 	KafkaStart     = "log-start"        // none, LogStart
 	KafkaReadAll   = "read-all"         // none, Polled: from the log start to the end, when all is quiet
+	KafkaDamage    = "damage"           // Damage, none: the harness has damaged stored records
+	KafkaMistake   = "mistake"          // Mistake, none: ok if the broker accepted it
 
 	// What a broker must not do. They have neither request nor answer; the message says what happened.
-	KafkaStalled = "session-stalled" // a fetch session is not given records that other fetches are
-	KafkaGarbled = "garbled-records" // a response holds a batch that is malformed, or has a wrong checksum
+	KafkaStalled  = "session-stalled" // a fetch session is not given records that other fetches are
+	KafkaGarbled  = "garbled-records" // a response holds a batch that is malformed, or has a wrong checksum
+	KafkaUnmerged = "merging-stopped" // objects behind a damaged one are not merged
+	KafkaHurt     = "bystander-hurt"  // a mistake makes valid requests fail
 
 	// Of a whole topic, which is in the request; there is no partition.
 	KafkaCreateTopic = "create-topic" // Topic
@@ -113,6 +117,20 @@ type DeleteBefore struct {
 // LogStart is where a partition begins.
 type LogStart struct {
 	Offset int64 `json:"offset"`
+}
+
+// Damage is a record batch that may be unreadable from now on: the offsets from From up to, but without, To.
+type Damage struct {
+	Object string `json:"object"`
+	How    string `json:"how"`
+	From   int64  `json:"from"`
+	To     int64  `json:"to"`
+}
+
+// Mistake is what a careless client sent.
+type Mistake struct {
+	What    string `json:"what"`
+	Invalid bool   `json:"invalid,omitempty"` // brokers must refuse it
 }
 
 // Topic is a topic, or what is to change of it.

@@ -140,5 +140,5 @@ func (d *direct) readAt(ctx context.Context, t topicRef, partition int32, offset
 // violated writes down what this broker must not have done.
 func (d *direct) violated(op, topic string, partition int32, format string, args ...any) {
 	r := &history.Record{Op: op, Node: d.Node, Logs: at(topic, partition), Invoke: d.clients.recorder.Now()}
-	d.clients.done(r, none{}, none{}, fmt.Errorf(format, args...))
+	d.clients.done(r, none{}, none{}, fmt.Errorf("broker %s: %s", d.Node, fmt.Sprintf(format, args...)))
 }

@@ -49,6 +49,8 @@ type Load struct {
 	brokers []Broker
 	writers []*Writer
 	tailers []*tailer
+	damager *damager // nil without AddDamage
+	topics  []string // that a consumer reads at the end
 
 	working context.Context
 	end     context.CancelFunc
@@ -64,7 +66,7 @@ func (c *Clients) Start(ctx context.Context, brokers []Broker) (*Load, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Load{clients: c, admin: admin, brokers: brokers}
+	l := &Load{clients: c, admin: admin, brokers: brokers, topics: []string{lasting, brief, bulk}}
 	l.working, l.end = context.WithCancel(ctx)
 	if err := l.start(ctx); err != nil {
 		l.failed(err)
@@ -214,7 +216,11 @@ func (l *Load) Stop(ctx context.Context) error {
 	if len(l.errs) > 0 {
 		return errors.Join(l.errs...)
 	}
-	return errors.Join(l.readToEnd(ctx), l.awaitGone(ctx))
+	err := errors.Join(l.readToEnd(ctx), l.awaitGone(ctx))
+	if l.damager != nil {
+		err = errors.Join(err, l.damager.awaitMerged(ctx))
+	}
+	return err
 }
 
 // readToEnd has the static member come back, until its group has read all.
@@ -273,13 +279,18 @@ func until(ctx context.Context, what string, ok func() (bool, error)) error {
 	}
 }
 
-// ReadAll reads every topic that is left from one broker.
-func (l *Load) ReadAll(ctx context.Context, node, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// ReadAll reads every topic that is left from every broker.
+func (l *Load) ReadAll(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience+time.Duration(l.clients.recorder.Now())/4) // the logs grow with the run
 	defer cancel()
 	var reads errgroup.Group
-	for _, topic := range []string{lasting, brief, bulk} {
-		reads.Go(func() error { return l.clients.ReadAll(ctx, node, addr, topic) })
+	for _, b := range l.brokers {
+		for _, topic := range l.topics {
+			reads.Go(func() error { return l.clients.ReadAll(ctx, b.Node, b.Addr, topic) })
+		}
+		if l.damager != nil {
+			reads.Go(func() error { return l.damager.readAll(ctx, b) })
+		}
 	}
 	return reads.Wait()
 }

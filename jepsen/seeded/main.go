@@ -52,10 +52,17 @@ func owners(count int, says string) tool {
 	return t
 }
 
-// kafka is everyone without clients that have objects, and without brokers.
+// kafka is everyone without clients that have objects, and without brokers, damage and the careless client.
 func kafka(count int, says string, kinds ...string) tool {
 	t := everyone(count, says, kinds...)
-	t.args = append(t.args, "--objects=false", "--brokers=false")
+	t.args = append(t.args, "--objects=false", "--brokers=false", "--damage=false", "--careless=false")
+	return t
+}
+
+// calm finds a bug that needs so many seconds of Kafka's clients, and no fault worse than a change of leader.
+func calm(seconds int, says string, args ...string) tool {
+	t := kafka(0, says, "transfer")
+	t.args = slices.Concat(t.args, []string{"--for", fmt.Sprint(seconds, "s")}, args)
 	return t
 }
 

@@ -1,0 +1,39 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Places in an encoded record batch.
+const (
+	atLength     = 8
+	afterLength  = 12
+	atChecksum   = 17
+	atAttributes = 21
+	atLastDelta  = 23
+)
+
+// newBatch is an uncompressed batch of a producer that is not idempotent.
+func newBatch(records ...kmsg.Record) *kmsg.RecordBatch {
+	now := time.Now().UnixMilli()
+	b := &kmsg.RecordBatch{Magic: 2, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+		NumRecords: int32(len(records)), LastOffsetDelta: int32(len(records) - 1)}
+	for i, r := range records {
+		r.OffsetDelta = int32(i)
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // the length 0 takes one byte
+		b.Records = r.AppendTo(b.Records)
+	}
+	return b
+}
+
+// encode gives a batch the right length and checksum, whatever else it claims.
+func encode(b *kmsg.RecordBatch) []byte {
+	encoded := b.AppendTo(nil)
+	binary.BigEndian.PutUint32(encoded[atLength:], uint32(len(encoded)-afterLength))
+	binary.BigEndian.PutUint32(encoded[atChecksum:], crc32.Checksum(encoded[atAttributes:], crc32.MakeTable(crc32.Castagnoli)))
+	return encoded
+}

@@ -196,7 +196,7 @@ func (c *cache) retain(extents []*extent) (kept []*extent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range slices.Backward(extents) {
-		if e.lane == &c.tail && e.state >= loading || e.state == done && e.err == nil && e.lane.held() > replayShare(c.limit)/8*7 {
+		if e.lane == &c.tail && e.state >= loading || e.state == done && e.err == nil && c.short(e.lane, extents) {
 			c.release(e)
 		} else {
 			kept = append(kept, e)
@@ -204,6 +204,13 @@ func (c *cache) retain(extents []*extent) (kept []*extent) {
 	}
 	c.advance()
 	return kept
+}
+
+// short reports whether a lane needs the memory that a consumer would keep: it is nearly full, or the last eighth is too
+// little for the read of another consumer, behind which all others wait.
+func (c *cache) short(l *lane, own []*extent) bool {
+	next := l.first(waiting)
+	return l.held() > replayShare(c.limit)/8*7 || next != nil && !c.fits(next) && !slices.Contains(own, next)
 }
 
 // advance gives memory and connections to the extents that wait for them, in their order.
@@ -359,6 +366,6 @@ func (c *cache) poll(spans []*span) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range spans {
-		s.done = s.extent.state == done
+		s.done, s.queued = s.extent.state == done, s.extent.state == waiting
 	}
 }

@@ -23,6 +23,9 @@ const (
 	storeWait = 5 * time.Second
 	// starveAfter is how long a partition waits for older records of others before it takes its turn.
 	starveAfter = time.Second
+	// retryAfter is how long a partition repeats a storage error without reading. Clients may retry at once, which would cost
+	// GETs without end, and the budget of their other partitions.
+	retryAfter = 500 * time.Millisecond
 )
 
 // Client is who sent a fetch.
@@ -76,6 +79,8 @@ type fetch struct {
 
 	available int64 // bytes of the active partitions
 	satisfied bool  // waiting would not help: a partition has an error, or more than the response takes of it
+	failing   bool  // a partition repeats a storage error
+	rows      int64 // that it counts in reader.rows
 }
 
 // Fetch responds when there are min.bytes of records, or max.wait is over. The caller releases the response.
@@ -99,6 +104,7 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	response := c.reader.encode(r, 0, c.session.id, full)
 	c.ahead.settle(sent, behind)
 	c.session.rotate()
+	c.reader.rows.Add(-f.rows)
 	return response
 }
 
@@ -114,7 +120,11 @@ func (f *fetch) await() {
 		return
 	}
 	f.ahead.release()
-	f.timer.Reset(min(f.maxWait(), maxPark))
+	park := maxPark
+	if f.failing {
+		park = retryAfter
+	}
+	f.timer.Reset(min(f.maxWait(), park))
 	defer f.timer.Stop()
 	for !f.enough() && f.sleep(f.session.inbox.wake) {
 		f.look(f.session.changed())
@@ -126,7 +136,7 @@ func (f *fetch) maxWait() time.Duration {
 }
 
 func (f *fetch) enough() bool {
-	return f.satisfied || f.available >= int64(f.request.MinBytes) || f.available > f.maxBytes
+	return f.satisfied || f.available >= int64(f.request.MinBytes) || f.available > f.maxBytes || f.rows >= maxRowsPerLook
 }
 
 // sleep waits for a signal, and reports whether it came before the timer's, and while the client is there.
@@ -144,8 +154,9 @@ func (f *fetch) sleep(signal <-chan struct{}) bool {
 func (f *fetch) look(partitions []*partition) {
 	f.looks++
 	cursors := make([]*cursor, 0, len(partitions))
+	held := f.rows
 	for _, p := range partitions {
-		f.available -= p.available()
+		f.available, f.rows = f.available-p.available(), f.rows-int64(len(p.rows))
 		if info, code := f.resolve(p); info == nil {
 			p.fail(code)
 		} else {
@@ -154,14 +165,22 @@ func (f *fetch) look(partitions []*partition) {
 		}
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
+	left := false // a partition has records for which the look had no room
 	for _, p := range partitions {
 		if p.code == kerr.UnknownTopicOrPartition.Code && p.topic.info != nil && int64(p.index) < p.topic.info.Partitions && p.index >= 0 {
 			f.client.Gone(p.topic.info.TopicID)
 		}
+		if p.code == 0 && f.began.Before(p.retry) {
+			p.code, p.rows, f.failing = kerr.KafkaStorageError.Code, nil, true
+			continue
+		}
 		available := p.available()
-		f.available += available
+		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.hasMore() || available > int64(p.maxBytes)
+		left = left || len(p.rows) == 0 && p.offset < p.highWatermark
 	}
+	f.reader.rows.Add(f.rows - held)
+	f.satisfied = f.satisfied || left && f.rows > 0
 }
 
 // resolve asks the client at most twice a look for a topic, however many of its partitions do not exist.
@@ -274,7 +293,7 @@ func (r *Reader) relocate(ctx context.Context, cursors []*cursor) bool {
 		return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort)
 	})
 	if len(lost) > 0 {
-		r.query(ctx, lost, depthOf(len(lost), 0))
+		r.query(ctx, lost, r.depthOf(len(lost), 0))
 	}
 	return len(lost) > 0
 }
@@ -290,7 +309,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 			continue
 		}
 		if !f.mayRead(p.topic) {
-			p.fail(kerr.TopicAuthorizationFailed.Code)
+			p.fail(p.topic.code)
 			continue
 		}
 		next := f.fillPartition(p, min(limit-sent, int64(p.maxBytes)), sent == 0)
@@ -299,11 +318,11 @@ func (f *fetch) fill() (sent int64, behind bool) {
 	return sent, behind
 }
 
-// mayRead asks again: a permission may have been revoked while the fetch waited.
+// mayRead asks again: a permission may have been revoked while the fetch waited. For false, t.code says why.
 func (f *fetch) mayRead(t *topic) bool {
 	if t.look != f.looks {
 		if t.look = f.looks; t.info != nil && !f.client.MayRead(t.info.TopicName) {
-			t.info = nil
+			t.info, t.code = nil, kerr.TopicAuthorizationFailed.Code
 		}
 	}
 	return t.info != nil
@@ -328,7 +347,7 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 		}
 		// With records before the fault the client comes again, and learns of it then.
 		if err != nil && p.size == 0 {
-			p.code = f.reader.failed(r, err)
+			p.code, p.retry = f.reader.failed(r, err), time.Now().Add(retryAfter)
 		}
 		if next <= r.LastOffset {
 			break

@@ -3,7 +3,6 @@ package read
 import (
 	"context"
 	"math"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -19,6 +18,10 @@ const (
 	fewestRows, mostRows = 4, 512
 	// maxRowsPerLook bounds a look at very many partitions. The later ones get their offsets only, and wait for their turn.
 	maxRowsPerLook = 4 * rowsPerLook
+	// maxRows bounds the rows that all fetches hold while they wait, at about 64 MiB, but for leastRowsPerLook each.
+	maxRows, leastRowsPerLook = 4 * maxRowsPerLook, 128
+	// fewestAsked partitions go into one query, however few rows the look may still take.
+	fewestAsked = 32
 )
 
 // cursor is a position in a log, and what was found there.
@@ -54,20 +57,25 @@ func (c *cursor) available() (bytes int64) {
 }
 
 func (r row) bytesFrom(offset int64) int64 {
+	size := min(r.ByteSize, maxRowBytes) // so that no sum overflows
 	if offset <= r.BaseOffset {
-		return r.ByteSize
+		return size
 	}
-	return 1 + int64(float64(r.ByteSize-1)*float64(r.LastOffset-offset+1)/float64(r.LastOffset-r.BaseOffset+1))
+	return 1 + int64(float64(size-1)*float64(r.LastOffset-offset+1)/float64(r.LastOffset-r.BaseOffset+1))
 }
 
 // depth bounds the rows of each partition.
 type depth struct {
 	rows  int
 	bytes int64 // beyond what a response takes
+	total int   // rows of all partitions
 }
 
-func depthOf(partitions int, aheadBytes int64) depth {
-	return depth{min(max(rowsPerLook/partitions, fewestRows), mostRows), aheadBytes / int64(partitions)}
+// depthOf takes a quarter of the rows that are free, so that many consumers shrink each other's looks and stop none.
+func (r *Reader) depthOf(partitions int, aheadBytes int64) depth {
+	total := int(max((maxRows-r.rows.Load())/4, leastRowsPerLook))
+	rows := min(max(rowsPerLook/partitions, fewestRows), mostRows, max(total/partitions, 1))
+	return depth{rows, aheadBytes / int64(partitions), total}
 }
 
 // find looks up the rows of cursors, and aheadBytes more than a response takes of them together.
@@ -75,10 +83,14 @@ func (r *Reader) find(ctx context.Context, cursors []*cursor, aheadBytes int64) 
 	if len(cursors) == 0 {
 		return
 	}
-	r.findStale(ctx, cursors, depthOf(len(cursors), aheadBytes))
+	d := r.depthOf(len(cursors), aheadBytes)
+	most := int64(min(d.total, d.rows*len(cursors)))
+	r.rows.Add(most) // until the caller counts those that were found
+	defer r.rows.Add(-most)
+	r.findStale(ctx, cursors, d)
 	// A few partitions that are behind would crawl at their share of the whole.
 	if behind := pick(cursors, (*cursor).hasMore); len(behind) > 0 && len(behind) <= len(cursors)/4 {
-		r.findStale(ctx, behind, depthOf(len(behind), aheadBytes))
+		r.findStale(ctx, behind, r.depthOf(len(behind), aheadBytes))
 	}
 }
 
@@ -92,11 +104,16 @@ func (r *Reader) findStale(ctx context.Context, cursors []*cursor, d depth) {
 // query is linearizable without options.
 func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options ...api.Option) {
 	found := 0
-	for some := range slices.Chunk(cursors, r.config.Limits.Items) {
+	for len(cursors) > 0 {
+		some := cursors[:min(len(cursors), r.config.Limits.Items)]
+		if found < d.total && len(options) > 0 { // a stale query costs no round trip
+			some = some[:min(len(some), max((d.total-found)/d.rows, fewestAsked))]
+		}
+		cursors = cursors[len(some):]
 		// A linearizable read goes to the leader, which may be of a release that refuses the field.
 		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
 			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
-		if found < maxRowsPerLook {
+		if found < d.total {
 			request.FetchMaxBytes = math.MaxInt32
 		}
 		for i, c := range some {

@@ -28,15 +28,21 @@ import (
 
 const patience = time.Minute
 
-// countingPlane counts the partitions that the control plane is asked for.
+// countingPlane counts the partitions that the control plane is asked for, and the rows that it finds.
 type countingPlane struct {
 	*api.Embedded
-	asked atomic.Int64
+	asked, found atomic.Int64
 }
 
 func (p *countingPlane) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, o ...api.Option) (*ops.FindBatchesResponse, error) {
 	defer p.asked.Add(int64(len(r.Requests)))
-	return p.Embedded.FindBatches(ctx, r, o...)
+	response, err := p.Embedded.FindBatches(ctx, r, o...)
+	if err == nil {
+		for i := range response.Responses {
+			p.found.Add(int64(len(response.Responses[i].Batches)))
+		}
+	}
+	return response, err
 }
 
 // harness is a Reader over a real node and an S3 endpoint. It writes objects as a broker in another zone would.
@@ -83,7 +89,7 @@ func (h *harness) close() {
 	h.Close()
 	require.Zero(h.t, h.cache.tail.held()+h.cache.replay.held(), "pinned bytes")
 	require.LessOrEqual(h.t, h.cached(), h.cache.limit)
-	require.Zero(h.t, h.sessionBytes.Load()+h.responseBytes.Load()+h.replays.Load())
+	require.Zero(h.t, h.sessionBytes.Load()+h.responseBytes.Load()+h.replays.Load()+h.rows.Load())
 	require.Empty(h.t, h.notifier.subscribers)
 }
 
@@ -219,6 +225,7 @@ func every(from, step, end int32) (all []int32) {
 type client struct {
 	*Consumer
 	h       *harness
+	as      Client
 	leave   func()
 	request kmsg.FetchRequest // of which the topics are filled in for each fetch
 	offsets map[place]int64
@@ -234,7 +241,7 @@ type place struct {
 
 func (h *harness) client(topic string, partitions []int32) *client {
 	gone := make(chan struct{})
-	c := &client{Consumer: h.NewConsumer(gone), h: h, leave: sync.OnceFunc(func() { close(gone) }), request: kmsg.NewFetchRequest(),
+	c := &client{Consumer: h.NewConsumer(gone), h: h, as: h, leave: sync.OnceFunc(func() { close(gone) }), request: kmsg.NewFetchRequest(),
 		offsets: map[place]int64{}, moved: map[place]bool{}, perPart: 1 << 20}
 	c.request.Version, c.request.MaxWaitMillis, c.request.MinBytes, c.request.MaxBytes, c.request.SessionEpoch = 12, 500, 1, 50<<20, newSession
 	h.t.Cleanup(func() {
@@ -265,7 +272,7 @@ func (c *client) send() *kmsg.FetchResponse {
 		}
 	}
 	clear(c.moved)
-	encoded := c.Fetch(c.h.t.Context(), c.h, &r)
+	encoded := c.Fetch(c.h.t.Context(), c.as, &r)
 	defer encoded.Release()
 	response := &kmsg.FetchResponse{Version: r.Version}
 	if err := response.ReadFrom(encoded.AppendTo(nil)); err != nil {

@@ -162,9 +162,10 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 			unknown = append(unknown, &s.cursor)
 		}
 	}
-	r.findStale(ctx, unknown, depth{rows: 1})
+	one := depth{rows: 1, total: lookupsAtOnce}
+	r.findStale(ctx, unknown, one)
 	// The offsets came from the leader, and this node's state may not have them yet.
-	r.query(ctx, pick(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), depth{rows: 1})
+	r.query(ctx, pick(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), one)
 	for _, s := range searches {
 		if len(s.rows) > 0 && s.needsRecords(s.rows[0]) {
 			all = append(all, &s.cursor)
@@ -172,7 +173,7 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 	}
 	for try := 0; try == 0 || try == 1 && r.relocate(ctx, all); try++ {
 		ahead.plan(all, nil, math.MaxInt32)
-		for r.cache.poll(ahead.pinned); slices.ContainsFunc(ahead.pinned, func(s *span) bool { return !s.done && s.head }); r.cache.poll(ahead.pinned) {
+		for r.cache.poll(ahead.pinned); underWay(ahead.pinned); r.cache.poll(ahead.pinned) {
 			if wake.Wait(ctx, ahead.ready) != nil {
 				return
 			}
@@ -181,6 +182,13 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 	for _, s := range searches {
 		r.step(s)
 	}
+}
+
+// underWay reports whether to wait for a span. One that waits for memory may need that of the others, so these are looked
+// through and unpinned first.
+func underWay(spans []*span) bool {
+	some := slices.ContainsFunc(spans, func(s *span) bool { return s.done && s.head })
+	return slices.ContainsFunc(spans, func(s *span) bool { return !s.done && s.head && !(s.queued && some) })
 }
 
 // step looks through a search's first row, if that was read.

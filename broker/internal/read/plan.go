@@ -2,6 +2,7 @@ package read
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 )
@@ -15,6 +16,8 @@ const (
 	// Rows of a merged object are read together, up to blockBytes, if the gap between them is small.
 	blockBytes = 4 << 20
 	smallGap   = 32 << 10
+	// maxRowBytes is far above what a broker writes. A row is read whole, and a response has less than 2 GiB.
+	maxRowBytes = 1 << 30
 )
 
 // span is a range of an object that a request wants to have in memory, for one or more of its rows.
@@ -29,6 +32,7 @@ type span struct {
 
 	extent *extent // that contains it; nil unless it is pinned
 	done   bool    // the extent has its content, or an error
+	queued bool    // the extent waits for memory
 	unsent int     // rows that the response does not take whole
 }
 
@@ -50,7 +54,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		for i := range cursor.rows {
 			r := &cursor.rows[i]
 			// Clocks may step back; a row is never read before its predecessor for that.
-			if rank = max(rank, r.LogAppendTimestamp); len(r.Bytes) > 0 {
+			if rank = max(rank, r.LogAppendTimestamp); len(r.Bytes) > 0 || r.impossible() {
 				continue
 			}
 			others := byKey[r.ObjectKey]
@@ -81,7 +85,8 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 	slices.SortFunc(rows, func(a, b placedRow) int { return cmp.Compare(a.ByteOffset, b.ByteOffset) })
 	extents, suspect := c.extentsOf(key)
 	first := rows[0]
-	produced := !first.Merged && first.ObjectSize > 0 && first.ObjectSize <= largeObject
+	produced := !first.Merged && first.ObjectSize > 0 && first.ObjectSize <= largeObject &&
+		!slices.ContainsFunc(rows, func(r placedRow) bool { return r.ByteOffset+r.ByteSize > first.ObjectSize })
 	live := produced && time.Since(time.UnixMilli(first.LogAppendTimestamp)) < liveAge
 	var hit, miss *span
 	var missed []*span
@@ -133,9 +138,16 @@ func (s *span) widen(objectSize int64, produced, shared bool) {
 	}
 }
 
+// impossible reports whether a row names a range that cannot be read. The control plane takes any range from any program.
+func (r row) impossible() bool {
+	return len(r.Bytes) == 0 && (r.ByteOffset < 0 || r.ByteSize > maxRowBytes || r.ByteOffset > math.MaxInt64-r.ByteSize)
+}
+
 // content returns the bytes of a row, which must not be changed. Both results are nil if it has not been read yet.
 func (r row) content() ([]byte, error) {
 	switch {
+	case r.impossible():
+		return nil, errDamaged
 	case r.span == nil:
 		return []byte(r.Bytes), nil
 	case !r.span.done:

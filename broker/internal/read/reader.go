@@ -67,6 +67,7 @@ type Reader struct {
 
 	sessionBytes  atomic.Int64
 	responseBytes atomic.Int64
+	rows          atomic.Int64 // that fetches hold
 	replays       atomic.Int64 // consumers that are behind
 
 	stop    context.CancelFunc

@@ -73,6 +73,8 @@ type partition struct {
 	active, removed bool
 	// waiting is since when it has had records and got none of them; zero otherwise.
 	waiting time.Time
+	// retry is when a row that could not be read at this offset is tried again.
+	retry time.Time
 	// What the client was told last; a change puts the partition into an incremental response.
 	sentHighWatermark, sentLogStart int64
 
@@ -149,6 +151,7 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				s.activate(p)
 			}
 			if p.offset != asked.FetchOffset {
+				p.retry = time.Time{}
 				s.activate(p)
 			}
 			p.offset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
@@ -226,7 +229,9 @@ func (s *session) rotate() {
 		case p.code == 0 && p.offset >= p.highWatermark:
 			p.waiting, p.active = time.Time{}, false
 		default:
-			if p.waiting.IsZero() {
+			if p.code != 0 { // it has had its turn
+				p.waiting = time.Time{}
+			} else if p.waiting.IsZero() {
 				p.waiting = now
 			}
 			kept = append(kept, p)

@@ -34,7 +34,8 @@ func TestTheLongestCommitIsWithinWhatIsAssumed(t *testing.T) {
 	defer state.Close()
 	require.NoError(t, state.Update(func(tx *store.WriteTx) error { tx.SetFeatureLevel(ops.FeatureLevel); return nil }))
 	const long = math.MinInt64
-	batch := ops.CommitBatch{Partition: math.MaxInt32, Magic: 2, ByteOffset: long, ByteSize: long, LastOffset: long, TimestampType: 1, BatchMaxTimestamp: long,
+	batch := ops.CommitBatch{TopicID: store.TopicID{1}, Partition: math.MaxInt32, Magic: 2,
+		ByteOffset: long, ByteSize: long, BaseOffset: 0, LastOffset: long, TimestampType: 1, BatchMaxTimestamp: long,
 		ProducerID: long, ProducerEpoch: math.MaxInt16, BaseSequence: math.MaxInt32, LastSequence: math.MaxInt32, BeginsProducer: true}
 	for _, batches := range []int{1, objectBatches} {
 		r := &ops.CommitFileRequest{ObjectKey: strings.Repeat("k", 200), Format: 1, UploaderBrokerID: math.MaxInt32, FileSize: long,

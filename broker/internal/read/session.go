@@ -217,21 +217,19 @@ func (s *session) changed() []*partition {
 	return woken
 }
 
-// rotate ends a fetch. Partitions at their end leave the active ones, and those that got records take the last turns.
-// These stay active even if they got all there is: a client that does not move their offset gets the records again.
+// rotate ends a fetch. Partitions at their end leave the active ones, and those that got records or an error take the last
+// turns. These stay active even if they got all there is: a client that does not move their offset gets the records again.
 func (s *session) rotate() {
 	var served []*partition
 	now, kept := time.Now(), s.active[:0]
 	for _, p := range s.active {
 		switch {
-		case p.size > 0:
+		case p.size > 0 || p.code != 0:
 			p.waiting, served = time.Time{}, append(served, p)
-		case p.code == 0 && p.offset >= p.highWatermark:
+		case p.offset >= p.highWatermark:
 			p.waiting, p.active = time.Time{}, false
 		default:
-			if p.code != 0 { // it has had its turn
-				p.waiting = time.Time{}
-			} else if p.waiting.IsZero() {
+			if p.waiting.IsZero() {
 				p.waiting = now
 			}
 			kept = append(kept, p)

@@ -33,15 +33,14 @@ func TestImpossibleRowFailsAlone(t *testing.T) {
 			_, err := h.plane.CommitFile(t.Context(), &ops.CommitFileRequest{Format: 1, ObjectKey: h.put(batch), FileSize: size,
 				Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, size), ops.PlainBatch(id, 1, 1).At(at[0], at[1]).Stamped(1000)}})
 			require.NoError(t, err)
-			c, failed := h.client("t", []int32{0, 1}), false
-			for range 100 {
-				_, codes := c.poll()
+			c := h.client("t", []int32{1})
+			_, codes := c.poll()
+			require.Equal(t, kerr.KafkaStorageError.Code, codes[place{"t", 1}])
+			c.assign("t", []int32{0}) // behind it, where a huge row leaves nothing of a look's budget
+			for began := time.Now(); c.offsets[place{"t", 0}] == 0 && time.Since(began) < 10*starveAfter; {
+				_, codes = c.poll()
 				require.Zero(t, codes[place{"t", 0}])
-				if failed = failed || codes[place{"t", 1}] == kerr.KafkaStorageError.Code; failed && c.offsets[place{"t", 0}] == 1 {
-					break
-				}
 			}
-			require.True(t, failed)
 			require.Equal(t, map[place]int64{{"t", 0}: 1, {"t", 1}: 0}, c.offsets)
 
 			l := Lookup{Log: h.ref("t", 1), Time: 1}

@@ -97,7 +97,7 @@ func (d *damager) readAll(ctx context.Context, b Broker) error {
 // it cannot read, and the checker misses the rest.
 func (d *damager) readLog(ctx context.Context, from *direct, l *fragileLog) []history.KafkaRecord {
 	records := []history.KafkaRecord{}
-	for next, tries := int64(0), 0; next < l.end && tries < readTries; {
+	for next, tries := int64(0), 0; next < l.end && tries < readTries && ctx.Err() == nil; {
 		read, err := from.readAt(ctx, l.topic, l.partition, next)
 		damage, damaged := d.damageIn(l, next, next+1)
 		switch {
@@ -108,7 +108,9 @@ func (d *damager) readLog(ctx context.Context, from *direct, l *fragileLog) []hi
 		case damaged && errors.Is(err, kerr.KafkaStorageError):
 			next, tries = damage.To, 0
 		default:
-			tries++
+			if !errors.Is(err, kerr.NotLeaderForPartition) { // an election says nothing about the records
+				tries++
+			}
 			_ = sleep.For(ctx, 3*retryAfter)
 		}
 	}

@@ -32,11 +32,11 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 	must.Do(err)
 	defer client.Close()
 	begin, admin := c.recorder.Now(), kadm.NewClient(client)
-	starts := must.Get(offsets(ctx, topic, admin.ListStartOffsets))
-	ends := must.Get(offsets(ctx, topic, admin.ListEndOffsets))
+	starts := must.Get(awaitOffsets(ctx, topic, admin.ListStartOffsets))
+	ends := must.Get(awaitOffsets(ctx, topic, admin.ListEndOffsets))
 	read := readTo(ctx, client, topic, starts, ends)
 	// What retention removed meanwhile is no part of it.
-	starts = must.Get(offsets(ctx, topic, admin.ListStartOffsets))
+	starts = must.Get(awaitOffsets(ctx, topic, admin.ListStartOffsets))
 	for p, start := range starts {
 		answer := &history.Polled{LogStart: start, Records: []history.KafkaRecord{}}
 		for _, r := range read[p] {
@@ -46,6 +46,15 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 		}
 		c.done(&history.Record{Client: id, Node: node, Op: history.KafkaReadAll, Logs: at(topic, p), Invoke: begin, Final: true}, none{}, answer, nil)
 	}
+}
+
+// awaitOffsets outlasts an election, which a busy machine causes without any fault.
+func awaitOffsets(ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (all map[int32]int64, err error) {
+	err = insist(ctx, "the offsets of "+topic, nil, func(ctx context.Context) (err error) {
+		all, err = offsets(ctx, topic, list)
+		return err
+	})
+	return all, err
 }
 
 // maxStorageErrors are excused in one topic: an object may be merged and deleted between a look-up and its GET.
@@ -60,6 +69,7 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 	}
 	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: from})
 	for storageErrors := 0; ; {
+		must.Do(ctx.Err())
 		left := 0
 		for p, end := range ends {
 			if next[p] < end {
@@ -85,7 +95,7 @@ func readTo(ctx context.Context, client *kgo.Client, topic string, starts, ends 
 		if fetches.NumRecords() > 0 {
 			continue
 		}
-		starts, err := offsets(ctx, topic, kadm.NewClient(client).ListStartOffsets)
+		starts, err := awaitOffsets(ctx, topic, kadm.NewClient(client).ListStartOffsets)
 		must.Hold(err == nil, "%d partitions are not read to their end: %w", left, err)
 		for p, start := range starts {
 			next[p] = max(next[p], start)

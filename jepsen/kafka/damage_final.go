@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,19 +56,24 @@ func (d *damager) awaitMerged(ctx context.Context) error {
 	return nil
 }
 
-func (d *damager) unmerged(ctx context.Context) (n int, err error) {
+// unmerged counts the producers' and the damager's objects from its oldest sound one on, without the damaged ones.
+func (d *damager) unmerged(ctx context.Context) (int, error) {
+	oldest, ids := int64(math.MaxInt64), []int64{}
 	for after := ""; ; {
 		page, err := d.Plane.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"})
 		if err != nil {
 			return 0, err
 		}
 		for _, f := range page.Files {
+			folder, _, _ := strings.Cut(strings.TrimPrefix(f.ObjectKey, d.Prefix), "/")
 			if d.sound[f.ObjectKey] {
-				n++
+				oldest, ids = min(oldest, f.FileID), append(ids, f.FileID)
+			} else if ops.IsBrokerKey(f.ObjectKey) && !slices.Contains([]string{"merged", "gathered", "fragile"}, folder) {
+				ids = append(ids, f.FileID)
 			}
 		}
 		if after = page.Next; after == "" {
-			return n, nil
+			return len(slices.DeleteFunc(ids, func(id int64) bool { return id < oldest })), nil
 		}
 	}
 }

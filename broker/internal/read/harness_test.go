@@ -103,8 +103,9 @@ func (h *harness) cached() int64 {
 }
 
 // gets leaves out hedged requests, which depend on the machine's load. TestHedgingIsBounded has their share.
+// It counts what was sent: the slower of two requests may be cancelled before the bucket sees it.
 func (h *harness) gets() float64 {
-	return float64(h.bucket.Stats().Gets) - testutil.ToFloat64(h.metrics.hedged)
+	return testutil.ToFloat64(h.metrics.gets) - testutil.ToFloat64(h.metrics.hedged)
 }
 
 func (h *harness) create(name string, partitions int32) {

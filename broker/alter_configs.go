@@ -112,7 +112,8 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 		return missing
 	}
 	info = cmp.Or(info, &ops.TopicInfo{}) // as in Kafka, an invalid config is told before a missing topic
-	t, v := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}, verdict{}
+	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
+	var v verdict
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
 	if v = cmp.Or(v, missing); v.code != 0 || validateOnly {
 		return v

@@ -96,7 +96,7 @@ func until[A kmsg.Response](s *side, r kmsg.Request, ok func(A) bool) (A, error)
 			return response.(A), nil
 		}
 		if time.Now().After(deadline) {
-			return *new(A), fmt.Errorf("%s at %s: %v, %+v", kmsg.NameForKey(r.Key()), s.addr, err, response)
+			return *new(A), errors.Join(fmt.Errorf("%s at %s: no good response within %s, the last was %+v", kmsg.NameForKey(r.Key()), s.addr, patience, response), err)
 		}
 	}
 }

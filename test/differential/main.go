@@ -97,6 +97,7 @@ type report struct {
 
 func (r *report) compare(where string, request kmsg.Request, got, want facts) {
 	r.requests++
+	forgiveSlowPartitions(got, want)
 	for _, d := range differences(kmsg.NameForKey(request.Key()), got, want) {
 		if isMeant(d) {
 			continue

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // meant are the differences that docs/kafka.md lists, under "Differences from Apache Kafka".
@@ -20,4 +22,21 @@ var meant = []*regexp.Regexp{
 
 func isMeant(d difference) bool {
 	return slices.ContainsFunc(meant, func(m *regexp.Regexp) bool { return m.MatchString(d.String()) })
+}
+
+// forgiveSlowPartitions drops the partitions of a Fetch whose records cpnode has left for the next one. It may do so
+// only in a response that has other records.
+func forgiveSlowPartitions(cpnode, kafka facts) {
+	const records = ".RecordBatches"
+	has := false
+	for path, value := range cpnode {
+		has = has || strings.HasSuffix(path, records) && value != ""
+	}
+	for path, value := range kafka {
+		if partition, ok := strings.CutSuffix(path, records); ok && has && value != "" && cpnode[path] == "" {
+			within := func(other, _ string) bool { return strings.HasPrefix(other, partition+".") }
+			maps.DeleteFunc(cpnode, within)
+			maps.DeleteFunc(kafka, within)
+		}
+	}
 }

@@ -121,7 +121,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"damage: merging checks no row", "broker/merge/read.go",
 		"one.damage = recordbatch.CheckRow(one.content, one.Offsets)", "one.damage = nil", calm(15, checker.CheckKept, "--damage")},
 	{"damage: a truncated object stops merging", "broker/merge/read.go",
-		"err = r.readTruncated(ctx, e, into)", "return err", calm(20, checker.CheckMerging, "--damage")},
+		"err = r.readTruncated(ctx, e, into)", "return err", calm(35, checker.CheckMerging, "--damage")},
 	{"all members of a group are given the same partitions", "broker/group/sync.go",
 		"if m := g.members[a.MemberID]; m != nil {", "for _, m := range g.members {",
 		kafka(60, checker.CheckOwners, "transfer")},

@@ -19,9 +19,9 @@ import (
 	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
 )
 
-// memoryTarget is in MiB: the default bounds of the cache, of requests and of responses, and 150
-// for the rest.
-const memoryTarget = 256 + 256 + 256 + 150
+// memoryTarget is in MiB: the default bounds of the cache, requests, responses, fetch sessions and
+// merging, and 150 for the rest.
+const memoryTarget = 256 + 256 + 256 + 96 + 200 + 150
 
 // noMerging keeps records in the objects that they were written to.
 var noMerging = []string{"--merge.min.age.ms", "3600000"}

@@ -50,8 +50,7 @@ func (r *run) reportMerging(measured phase, rows series, minAge time.Duration) {
 	r.report("their growth in the second half, against that before merging starts", number(growth)+" %",
 		target{fmt.Sprintf("they level off: ≤ %d %%", levelShare), !(growth <= levelShare)})
 	sources := measured.Matching(isProduced)
-	// Objects that were merged from the cache are left out, so this is an upper bound.
-	r.atMost("GETs a source object", ratio(sources.Gets, max(sources.ObjectsRead(), 1)), 2, "")
+	r.atMost("GETs of all passes, for each source object", ratio(measured.Gets, max(sources.ObjectsRead(), 1)), 2, "")
 	r.note("bytes merged for a byte produced", ratio(measured.Matching(isMerged).PutBytes, sources.PutBytes), "")
 	r.note("brokers' CPU", measured.cpuPercent(), " % of a core")
 }

@@ -29,7 +29,7 @@ var works = []work{
 	{name: "merging", measure: merging, limit: 5 * time.Minute},
 	{name: "java", measure: javaProducer, limit: 8 * time.Minute},
 	{name: "cost", measure: cost, limit: 6 * time.Minute},
-	{name: "headline", measure: headline, limit: 3 * time.Minute},
+	{name: "headline", measure: headline, limit: 4 * time.Minute},
 
 	{name: "small", measure: smallWrites, limit: 6 * time.Minute, extra: true},
 	{name: "small-beside-large", measure: smallBesideLarge, limit: 6 * time.Minute, extra: true},

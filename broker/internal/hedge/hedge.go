@@ -11,9 +11,11 @@ import (
 )
 
 const (
-	// One request in Every may be hedged, Burst in a row, and one a second in any case: a store that is slow for all must not
-	// get twice the load.
-	Every, Burst = 10, 8
+	// Every so many requests one may be hedged, and one a second in any case: a store that is slow for all must not get
+	// twice the load.
+	Every = 10
+	// Burst is how many may be hedged in a row.
+	Burst = 8
 	// bytesPerSecond is about what one request to a cloud's store carries.
 	bytesPerSecond = 90e6
 	leastDelay     = 50 * time.Millisecond

@@ -21,6 +21,8 @@ type streamConfig struct {
 	bucketOnly bool
 	producers  []string // the zone of each
 	settings   []clientSetting
+	// sticky is how many records in a row go to one partition; 0 is 1.
+	sticky int64
 	// timestamp is that of a partition's nth record; nil: the time of sending.
 	timestamp func(partition int32, n int64) time.Time
 }
@@ -106,7 +108,8 @@ func (s *stream) closeProducers() {
 // send waits only where the producer's buffer is full.
 func (s *stream) send(ctx context.Context) {
 	partitions, producers := int64(s.partitions), int64(len(s.clients))
-	partition, round := s.sent%partitions, s.sent/partitions
+	sticky := max(s.sticky, 1)
+	partition, round := s.sent/sticky%partitions, s.sent/sticky/partitions*sticky+s.sent%sticky
 	producer := (partition + round) % producers
 	s.sent++
 	r := recordPool.Get().(*kgo.Record)

@@ -9,17 +9,25 @@ import (
 )
 
 func tail(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 1000, 30), size(r, 3, 0.3), r.length(30*time.Second, time.Second))
+	return tailAcrossZones(ctx, r, size(r, 1000, 30), 1, size(r, 3, 0.3), r.length(30*time.Second, time.Second))
 }
 
 func tailWide(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 10_000, 300), size(r, 30.0, 1), r.length(20*time.Second, 2*time.Second))
+	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 1, size(r, 30.0, 1), r.length(20*time.Second, 2*time.Second))
 }
 
-func tailAcrossZones(ctx context.Context, r *run, partitions int, rate float64, length time.Duration) error {
+// tailWideSticky changes partitions every 64 KiB, as franz-go does by default for records without keys.
+func tailWideSticky(ctx context.Context, r *run) error {
+	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 64, size(r, 30.0, 1), r.length(25*time.Second, 2*time.Second))
+}
+
+func tailAcrossZones(ctx context.Context, r *run, partitions int, sticky int64, rate float64, length time.Duration) error {
 	r.describe("%s partitions, %s MB/s written in one zone, read in the two others", number(partitions), number(rate))
+	if sticky > 1 {
+		r.describe("%s, %d records in a row to each partition", r.title, sticky)
+	}
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1]}, zones[1:]...)
+		l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1], sticky: sticky}, zones[1:]...)
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ type work struct {
 var works = []work{
 	{name: "tail", measure: tail, limit: 2 * time.Minute},
 	{name: "tail-wide", measure: tailWide, limit: 3 * time.Minute},
+	{name: "tail-wide-sticky", measure: tailWideSticky, limit: 3 * time.Minute},
 	{name: "replay", measure: replayUnmerged, limit: 2 * time.Minute},
 	{name: "replay-merged", measure: replayMerged, limit: 4 * time.Minute},
 	{name: "replay-one", measure: replayOnePartition, limit: 2 * time.Minute},

@@ -20,6 +20,7 @@ const (
 	// firstStep is the memory that a request gets before more of it has arrived.
 	firstStep = 4 << 10
 	// maxAdvance is the largest request that gets all its memory at once, which saves copying, while there is plenty.
+	// A larger one gets the rest after its first chunk.
 	maxAdvance = 8 << 20
 
 	// A request must arrive at chunkBytes in chunkTime, or in contendedChunkTime while others wait for its memory.
@@ -60,10 +61,9 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memo
 // readRest reads a frame to its size. A size that is announced is not yet a byte, so memory is taken in steps,
 // each as large as what has arrived.
 func (c *connection) readRest(ctx context.Context, in *bufio.Reader, frame []byte, size int64, lease *memory.Lease) ([]byte, error) {
-	advanced := size > firstStep && size <= maxAdvance && lease.GrowIfIdle(size)
 	for leased := int64(0); leased < size; {
 		next := size
-		if !advanced {
+		if size <= firstStep || size > maxAdvance && leased < chunkBytes || !lease.GrowIfIdle(size-leased) {
 			next = min(size, max(2*leased, firstStep))
 			if err := lease.Grow(ctx, next-leased); err != nil {
 				return nil, err

@@ -11,7 +11,7 @@ import (
 const (
 	// A sweep of level 1 merges minDepth to maxDepth rows of each partition. Memory divided by the
 	// depth is the size of a GET, so the depth is low where the windows of level 0 were full.
-	minDepth, maxDepth = 8, 32
+	minDepth, maxDepth = 6, 32
 	// A partition with drainRows in a level is merged by itself, and those with half as many with it:
 	// they then stay in step, and share their GETs.
 	drainRows = ops.MaxReplaced

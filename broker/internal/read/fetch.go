@@ -124,11 +124,21 @@ func (f *fetch) await() {
 	if f.failing {
 		park = retryAfter
 	}
-	f.timer.Reset(min(f.maxWait(), park))
+	f.timer.Reset(aligned(min(f.maxWait(), park)))
 	defer f.timer.Stop()
 	for !f.enough() && f.sleep(f.session.inbox.wake) {
 		f.look(f.session.changed())
 	}
+}
+
+// aligned lets a long wait end at the next tick. Most of what an idle consumer costs is waking a thread for it, and those
+// that time out together share that.
+func aligned(wait time.Duration) time.Duration {
+	const tick, shortest = 10 * time.Millisecond, 250 * time.Millisecond
+	if wait < shortest {
+		return wait
+	}
+	return wait + tick - time.Duration(time.Now().Add(wait).UnixNano())%tick
 }
 
 func (f *fetch) maxWait() time.Duration {

@@ -38,7 +38,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why; v.code == 0 {
-			b.describeCreated(ctx, c, &t, &topic, replicas)
+			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
 		}
 		response.Topics = append(response.Topics, t)
 	}
@@ -116,12 +116,20 @@ func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
 	return verdict{}
 }
 
-func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTopicsResponseTopic, topic *ops.CreateTopic, replicas int16) {
+// From version firstCreatedConfigs on, a response has the configs of its first maxDescribed topics. Those of a topic are
+// a hundred times as large as its request.
+const firstCreatedConfigs, maxDescribed = 5, 10_000
+
+func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTopicsResponseTopic, topic *ops.CreateTopic, replicas int16, configs bool) {
 	if t.TopicID = topic.TopicID; !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
 		t.ConfigErrorCode = topicRefused
 		return
 	}
 	t.NumPartitions, t.ReplicationFactor = topic.NumPartitions, max(replicas, 1)
+	if !configs {
+		t.ConfigErrorCode = kerr.PolicyViolation.Code
+		return
+	}
 	c.reserve(ctx, len(topicKeys)/2, 0) // these entries are small
 	for _, e := range b.config.topicEntries(topic.Config) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: e.Name, Value: e.Value, Source: int8(e.Source)})

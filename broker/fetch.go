@@ -42,3 +42,5 @@ func (f fetchClient) AccessVersion() uint64 {
 	}
 	return f.call.guard.Version()
 }
+
+func (f fetchClient) InTheWay() bool { return f.call.lease.Pooled() && f.broker.memory.Contended() }

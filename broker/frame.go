@@ -50,6 +50,9 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memo
 		return nil, nil, err
 	}
 	lease := c.broker.memory.Lease(&c.allowance, kmsg.Key(binary.BigEndian.Uint16(key)) == kmsg.Produce)
+	if n <= int64(c.broker.config.InlineMaxBytes)+firstStep {
+		lease.SmallWrite()
+	}
 	frame, err := c.readRest(ctx, in, key, n, lease)
 	if err != nil {
 		lease.Release()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -141,4 +142,33 @@ func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 		}
 	}}
 	require.Equal(t, Totals{Objects: 1, Bytes: 11_700, Replaced: 117, Merged: 3, Refused: 3}, w.once())
+}
+
+func TestObjectsThatAreAllRefusedAreGivenUp(t *testing.T) {
+	r := &reader{failing: map[string]failures{}}
+	for range giveUpAfter - 1 {
+		require.False(t, r.unreadable("a@0"))
+	}
+	require.True(t, r.unreadable("a@0"))
+}
+
+// Other programs may commit what no broker would.
+func TestImpossibleRowsAndSizesHoldUpNoOthers(t *testing.T) {
+	for name, change := range map[string]func(*ops.CommitFileRequest){
+		"least offset":    func(r *ops.CommitFileRequest) { r.Batches[0].ByteOffset = math.MinInt64 },
+		"negative offset": func(r *ops.CommitFileRequest) { r.Batches[0].ByteOffset = -4 << 20 },
+		"negative size":   func(r *ops.CommitFileRequest) { r.FileSize = -200_000_000 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := dueWorld(t)
+			odd := w.file(sourceKey(1000), 100, 0, 0, 1)
+			w.putBack(odd.ObjectKey, odd.Bytes)
+			odd.Bytes = nil
+			change(odd)
+			w.do(odd)
+			w.clock.Advance(time.Hour)
+			require.GreaterOrEqual(t, w.once().Replaced, int64(121))
+			require.Zero(t, w.rowsOfLevel(0))
+		})
+	}
 }

@@ -131,7 +131,8 @@ func (m *Merger) listFiles(ctx context.Context, b *backlog, oldest, upTo int64) 
 				return nil
 			}
 			if f.Reason != store.FileReasonMerge.String() && holdsRecords(f.ObjectKey, prefix) {
-				b.files = append(b.files, sourceFile{f.FileID, f.Size, f.BatchCount, committed})
+				size := min(max(f.Size, 0), 1<<40) // commit-file accepts any size, and sums must not overflow
+				b.files = append(b.files, sourceFile{f.FileID, size, f.BatchCount, committed})
 			}
 		}
 		if r.After = page.Next; r.After == "" {

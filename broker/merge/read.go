@@ -60,7 +60,7 @@ func (j *job) coalesce(rows []*row, gap int64) (extents []extent, bytes int64) {
 		e, n := extent{key: j.keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
 		for ; n < len(rows) && rows[n].FileID == rows[0].FileID; n++ {
 			from, to := rows[n].ByteOffset, rows[n].ByteOffset+rows[n].ByteSize
-			if from < e.to || from-e.to > gap || to-e.from > extentBytes {
+			if e.from < 0 || e.to < 0 || from < e.to || to < 0 || from-e.to > gap || to-e.from > extentBytes {
 				break
 			}
 			e.to = to
@@ -82,8 +82,9 @@ type reader struct {
 	failing map[string]failures
 }
 
-// failures is the history of an object whose GETs end in errors that say nothing about its content.
+// failures is the history of an extent whose GETs end in errors that say nothing about its content.
 type failures struct {
+	total int   // whatever became of other reads
 	jobs  int   // in which it failed, with reads of other objects succeeding in between
 	reads int64 // reader.reads at the last of them
 }
@@ -91,7 +92,10 @@ type failures struct {
 const (
 	// unreadableAfter so many failed jobs, an object no longer holds up the others.
 	unreadableAfter = 3
-	maxFailing      = 10_000
+	// giveUpAfter so many failures it does not either, though no other read has succeeded: a job may hold only unreadable
+	// objects. If the whole store was unavailable, that costs their rows one pass of merging.
+	giveUpAfter = 20
+	maxFailing  = 10_000
 )
 
 // read gives each row of an extent its checked and stamped content, or its damage. Only what the
@@ -108,12 +112,14 @@ func (r *reader) read(ctx context.Context, e *extent, into []byte) (err error) {
 	if errors.Is(err, objectstore.ErrShort) {
 		err = r.readTruncated(ctx, e, into)
 	}
+	id := fmt.Sprintf("%s@%d", e.key, e.from) // other extents of the object may be readable
+	impossible := e.from < 0 || e.to < 0      // commit-file accepts any offset
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil || errors.Is(err, recordbatch.ErrDamaged):
-		r.succeeded(e.key)
-	case errors.Is(err, objectstore.ErrNotFound) || r.unreadable(e.key):
+		r.succeeded(id)
+	case errors.Is(err, objectstore.ErrNotFound) || impossible || r.unreadable(id):
 		for _, one := range e.rows {
 			one.content, one.damage = nil, err
 		}
@@ -188,10 +194,11 @@ func (r *reader) unreadable(key string) bool {
 	}
 	f, known := r.failing[key]
 	if !known || r.reads > f.reads {
-		f = failures{f.jobs + 1, r.reads}
-		r.failing[key] = f
+		f.jobs, f.reads = f.jobs+1, r.reads
 	}
-	return f.jobs >= unreadableAfter
+	f.total++
+	r.failing[key] = f
+	return f.jobs >= unreadableAfter || f.total >= giveUpAfter
 }
 
 // stamp writes the time of their commit into record batches that have passed their check.

@@ -4,7 +4,7 @@
 // that finds no room waits, and its connection is not read meanwhile. Three rules keep clients from stopping each other:
 //
 //   - Requests are in classes with bounds of their own, so producers that wait for the object store, and large
-//     requests, leave room for the others.
+//     requests, leave room for the others. Small writes, which need no object store, have a sixteenth on top.
 //   - Each connection has a small [Allowance] outside the pool, so heartbeats and idle fetches never wait.
 //   - One lease of each class may exceed the bounds. Otherwise requests that each hold a part of what they need could
 //     wait for each other for ever, and one that is larger than the pool would never run.
@@ -23,6 +23,7 @@ const (
 	produce class = iota
 	large
 	small
+	reserve // for small Produce requests that would wait; it has no queue
 	classes
 )
 
@@ -66,7 +67,9 @@ func (p *Pool) Contended() bool {
 	return len(p.queues[produce])+len(p.queues[large])+len(p.queues[small]) > 0
 }
 
-func (p *Pool) total() int64 { return p.held[produce] + p.held[large] + p.held[small] }
+func (p *Pool) total() int64 {
+	return p.held[produce] + p.held[large] + p.held[small] + p.held[reserve]
+}
 
 // fits gives Produce up to three quarters, large requests up to half, and both together all but an eighth.
 func (p *Pool) fits(c class, bytes int64) bool {
@@ -108,6 +111,7 @@ type Lease struct {
 	pool      *Pool
 	allowance *Allowance
 	produce   bool
+	passes    bool           // it may use the reserve
 	allowed   int64          // of the allowance
 	pooled    int64          // of the pool
 	held      [classes]int64 // the same by class, under the pool's lock
@@ -117,6 +121,9 @@ type Lease struct {
 func (p *Pool) Lease(allowance *Allowance, isProduce bool) *Lease {
 	return &Lease{pool: p, allowance: allowance, produce: isProduce}
 }
+
+// SmallWrite lets a Produce request pass those that wait for memory.
+func (l *Lease) SmallWrite() { l.passes = l.produce }
 
 // Pooled reports whether the lease holds memory that others may wait for.
 func (l *Lease) Pooled() bool { return l != nil && l.pooled > 0 }
@@ -146,6 +153,12 @@ func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 	l.pooled += bytes
 	p.mu.Lock()
 	if (len(p.queues[c]) == 0 || p.overdrawn[c] == l) && p.grant(l, c, bytes) {
+		p.mu.Unlock()
+		return nil
+	}
+	if l.passes && p.held[reserve]+bytes <= p.limit/16 {
+		p.held[reserve] += bytes
+		l.held[reserve] += bytes
 		p.mu.Unlock()
 		return nil
 	}

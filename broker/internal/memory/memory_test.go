@@ -33,6 +33,10 @@ func TestClassesLeaveRoomForEachOther(t *testing.T) {
 		require.Len(t, fillUp(t.Context(), p, false, mib), 7+1)
 		require.Len(t, fillUp(t.Context(), p, false, 64<<10), 8*16+1)
 		require.NoError(t, p.Lease(new(Allowance), false).Grow(t.Context(), 1000), "a heartbeat never waits")
+		write := p.Lease(new(Allowance), true)
+		write.SmallWrite()
+		require.NoError(t, write.Grow(t.Context(), 20_000), "nor does a small write")
+		write.Release()
 		require.True(t, p.Contended())
 		for _, l := range producers {
 			l.Release()

@@ -21,6 +21,8 @@ const (
 	maxReadWait, linger, leastLinger = 500 * time.Millisecond, 50 * time.Millisecond, 5 * time.Millisecond
 	// storeWait is how long a fetch without any record waits for the store. It is below the time-outs of clients.
 	storeWait = 5 * time.Second
+	// yieldAfter is how often a parked fetch asks whether others wait for the memory of its request.
+	yieldAfter = time.Second
 	// starveAfter is how long a partition waits for older records of others before it takes its turn.
 	starveAfter = time.Second
 	// retryAfter is how long a partition repeats a storage error without reading. Clients may retry at once, which would cost
@@ -38,6 +40,8 @@ type Client interface {
 	MayRead(topic string) bool
 	// AccessVersion changes when permissions do.
 	AccessVersion() uint64
+	// InTheWay reports whether the request holds memory that other requests wait for.
+	InTheWay() bool
 }
 
 // Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
@@ -124,10 +128,15 @@ func (f *fetch) await() {
 	if f.failing {
 		park = retryAfter
 	}
-	f.timer.Reset(aligned(min(f.maxWait(), park)))
 	defer f.timer.Stop()
-	for !f.enough() && f.sleep(f.session.inbox.wake) {
-		f.look(f.session.changed())
+	for until := time.Now().Add(min(f.maxWait(), park)); ; {
+		f.timer.Reset(aligned(min(time.Until(until), yieldAfter)))
+		for !f.enough() && f.sleep(f.session.inbox.wake) {
+			f.look(f.session.changed())
+		}
+		if f.enough() || f.hasLeft() || !time.Now().Before(until) || f.client.InTheWay() {
+			return
+		}
 	}
 }
 

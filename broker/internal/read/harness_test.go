@@ -48,14 +48,15 @@ func (p *countingPlane) FindBatches(ctx context.Context, r *ops.FindBatchesReque
 // harness is a Reader over a real node and an S3 endpoint. It writes objects as a broker in another zone would.
 type harness struct {
 	*Reader
-	t       *testing.T
-	plane   *countingPlane
-	bucket  *s3sim.Server
-	objects objectstore.Store
-	log     bytes.Buffer
-	lag     atomic.Int64 // of the node's clock, in nanoseconds
-	revoked atomic.Uint64
-	out     atomic.Bool
+	t         *testing.T
+	plane     *countingPlane
+	bucket    *s3sim.Server
+	objects   objectstore.Store
+	log       bytes.Buffer
+	lag       atomic.Int64 // of the node's clock, in nanoseconds
+	revoked   atomic.Uint64
+	contended atomic.Bool
+	out       atomic.Bool
 
 	topics   map[string]*ops.TopicInfo
 	ends     map[ops.LogRef]int64
@@ -198,7 +199,7 @@ func (h *harness) merge(topic string, partitions []int32) {
 	require.Equal(h.t, ops.None, merged.Batches[0].Error)
 }
 
-// Resolve and the next three methods implement Client.
+// Resolve and the next four methods implement Client.
 func (h *harness) Resolve(_ context.Context, name string, _ store.TopicID, partition int32) (*ops.TopicInfo, int16) {
 	switch t := h.topics[name]; {
 	case !h.MayRead(name):
@@ -210,6 +211,7 @@ func (h *harness) Resolve(_ context.Context, name string, _ store.TopicID, parti
 	}
 }
 
+func (h *harness) InTheWay() bool        { return h.contended.Load() }
 func (h *harness) Gone(store.TopicID)    {}
 func (h *harness) MayRead(string) bool   { return h.revoked.Load() == 0 }
 func (h *harness) AccessVersion() uint64 { return h.revoked.Load() }

@@ -248,3 +248,12 @@ func TestBacklogStarvesNoPartition(t *testing.T) {
 		return records[place{"t", 1}] == 1
 	}, patience, 20*time.Millisecond)
 }
+
+func TestParkedFetchYieldsItsMemory(t *testing.T) {
+	h := newHarness(t, defaultCache)
+	h.create("t", 1)
+	wait := h.client("t", []int32{0}).park()
+	h.contended.Store(true)
+	_, codes := wait()
+	require.Equal(t, map[place]int16{{"t", 0}: 0}, codes)
+}

@@ -47,7 +47,7 @@ func (line *traceLine) matches(t *testing.T, i int, r reply) {
 }
 
 // goldenOfRelease is the traces whose answers are those of a new cluster.
-var goldenOfRelease = []string{"level-3/*", "level-4/*", "datapath-*"}
+var goldenOfRelease = []string{"level-3/*", "level-7/groups-*", "level-7/merge-*", "datapath-*"}
 
 func TestGoldenTracesOverHTTP(t *testing.T) {
 	t.Parallel()

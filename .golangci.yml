@@ -85,7 +85,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api; brokertest opens a node for tests}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
         objectstore:
-          files: ["${base-path}/purger/objectstore/*.go", "!$test"]
+          files: ["${base-path}/objectstore/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal/field, github.com/cpnode/cpnode/internal/durable]
           deny:

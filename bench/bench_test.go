@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // Real processes run here: times vary, so only counts are asserted.

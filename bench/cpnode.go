@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // memoryTarget is in MiB: the default bounds of the cache, requests, responses, fetch sessions and

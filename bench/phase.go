@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/procstat"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // phase is what the brokers and the bucket did during one measurement.

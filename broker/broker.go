@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/internal/door"
 	"github.com/cpnode/cpnode/internal/quiet"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/shape"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

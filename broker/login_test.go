@@ -23,8 +23,8 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/internal/certs"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
 // public says that it listens on all addresses.

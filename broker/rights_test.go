@@ -19,7 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 var recordFrom = flag.String("record-from", "", "PLAINTEXT,SASL_PLAINTEXT addresses of an empty Apache Kafka with its authorizer, "+

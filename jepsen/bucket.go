@@ -14,8 +14,8 @@ import (
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/workload"
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // storeFaultChance is that of a GET or PUT to meet one of storeFaults.

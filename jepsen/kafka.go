@@ -15,9 +15,9 @@ import (
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
 // briefly lets batches be merged, groups begin, and deleted topics be purged within a run.

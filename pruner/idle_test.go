@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
 // With batches, producers, fences, replays, remote offsets and reports in the state,

@@ -14,9 +14,9 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/purger/objectstore"
 )
 
 // objectsFlags are those of `cpnode check --objects`.

@@ -5,7 +5,7 @@ package main
 import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/outlet"
 	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 )

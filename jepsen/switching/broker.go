@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	switchover "github.com/cpnode/cpnode/switch"
 	"github.com/cpnode/cpnode/switch/remotestore"

@@ -9,8 +9,8 @@ import (
 	"io"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	switchover "github.com/cpnode/cpnode/switch"
 )
 

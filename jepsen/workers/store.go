@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/cpnode/cpnode/jepsen/must"
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3server"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3server"
 )
 
 const (

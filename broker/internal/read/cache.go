@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/wake"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 func TestFailedGetCostsARetryAndNoRecord(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // These tests assert what reads cost in requests and bytes: the counts of BENCHMARKS.md, at a smaller size.

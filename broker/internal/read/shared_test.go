@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // uploader writes objects. Now and then a store takes seconds for one, and all records behind it

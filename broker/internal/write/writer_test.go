@@ -18,8 +18,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/internal/field"
 	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/purger/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/saved"
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // NoObjectStore is the type of no store: objects are deleted by others.

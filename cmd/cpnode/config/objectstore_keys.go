@@ -1,6 +1,6 @@
 package config
 
-import "github.com/cpnode/cpnode/purger/objectstore"
+import "github.com/cpnode/cpnode/objectstore"
 
 var objectStoreKeys = []Key{
 	{"object.store.type", false, func(c *Config) value {

@@ -1,4 +1,4 @@
-module github.com/cpnode/cpnode/purger/objectstore/s3test/versitygw
+module github.com/cpnode/cpnode/objectstore/s3test/versitygw
 
 go 1.26.0
 

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 func TestS3ReusesAllConnections(t *testing.T) {

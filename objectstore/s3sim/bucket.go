@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // object is the content of a key or of a part of an upload. It never changes.

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3server"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3server"
 )
 
 // Server is a running server.

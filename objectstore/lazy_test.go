@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 func openLazily(dir string) *objectstore.Lazy {

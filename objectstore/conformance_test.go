@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3sim"
-	"github.com/cpnode/cpnode/purger/objectstore/s3test"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/objectstore/s3test"
 )
 
 // stores make one of each kind of store, empty.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/purger/objectstore"
-	"github.com/cpnode/cpnode/purger/objectstore/s3test"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/s3test"
 )
 
 // before puts a proxy before a server, which answers some requests itself.

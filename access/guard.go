@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -36,7 +36,7 @@ type Guard struct {
 	state      State
 	superUsers map[string]bool // by name
 	logger     *slog.Logger
-	lines      quiet.Lines
+	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
 
 	loading sync.Mutex

@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -55,25 +55,25 @@ func DefaultClientConfig(endpoints ...string) ClientConfig {
 // Validate names the first field that is wrong.
 func (c *ClientConfig) Validate() error {
 	if len(c.Endpoints) == 0 {
-		return field.Errorf("Endpoints", "at least one must be given")
+		return configerr.Errorf("Endpoints", "at least one must be given")
 	}
 	for _, endpoint := range c.Endpoints {
 		u, err := url.Parse(endpoint)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-			return field.Errorf("Endpoints", "%q is not http://host:port", endpoint)
+			return configerr.Errorf("Endpoints", "%q is not http://host:port", endpoint)
 		}
 	}
 	switch {
 	case c.User != "" && c.Token != "":
-		return field.Errorf("Token", "give a token or a user, not both")
+		return configerr.Errorf("Token", "give a token or a user, not both")
 	case c.AttemptTimeout <= 0:
-		return field.Errorf("AttemptTimeout", "must be positive")
+		return configerr.Errorf("AttemptTimeout", "must be positive")
 	case c.TLS != nil && c.HTTP != nil:
-		return field.Errorf("TLS", "is not used with HTTP; set it in the transport of that client")
+		return configerr.Errorf("TLS", "is not used with HTTP; set it in the transport of that client")
 	case c.RetryFor < 0:
-		return field.Errorf("RetryFor", "must not be negative")
+		return configerr.Errorf("RetryFor", "must not be negative")
 	case c.MaxAnswerBytes <= 0:
-		return field.Errorf("MaxAnswerBytes", "must be positive")
+		return configerr.Errorf("MaxAnswerBytes", "must be positive")
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // Watches are not taken for idle at a port that is full, whichever version of HTTP they speak.
@@ -22,7 +22,7 @@ func TestWatchesKeepTheirPlace(t *testing.T) {
 	server.heartbeat = 50 * time.Millisecond
 	port, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	guarded, served := door.New(port, 2, func() {}), make(chan error, 1)
+	guarded, served := connlimit.New(port, 2, func() {}), make(chan error, 1)
 	go func() { served <- server.Serve(guarded) }()
 	t.Cleanup(func() {
 		require.NoError(t, server.Shutdown(context.Background()))

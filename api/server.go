@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -74,7 +74,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 		Handler: s, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
 		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, BaseContext: withEntrance,
-		ConnState: door.HTTP, // who waits for an answer need not make room for others
+		ConnState: connlimit.HTTP, // who waits for an answer need not make room for others
 	}
 	s.http.RegisterOnShutdown(end)
 	return s

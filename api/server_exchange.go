@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
-	"github.com/cpnode/cpnode/internal/saved"
+	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -93,7 +93,7 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 		return refused
 	}
 	if c.in == wire.JSON {
-		if c.body, err = saved.Text(c.body); err != nil {
+		if c.body, err = textfile.Text(c.body); err != nil {
 			return ops.Errorf(ops.InvalidRequest, "body: %v", err)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/write"
-	"github.com/cpnode/cpnode/internal/door"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/connlimit"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -27,7 +27,7 @@ type Broker struct {
 	plane         ControlPlane
 	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
-	produceErrors quiet.Lines
+	produceErrors lograte.Lines
 	audits        loglimit.Limiter
 
 	topics  *cluster.Topics
@@ -203,7 +203,7 @@ func (b *Broker) isClosing() bool {
 // An orderly end would look like a port that speaks something else, and some clients then give up
 // the records that they hold.
 func Refuse(conn net.Conn) {
-	conn = door.Bare(conn)
+	conn = connlimit.Bare(conn)
 	if tcp, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
 		_ = tcp.SetLinger(0) // what follows is a reset
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // maxPipelined requests of one connection are taken before the first is answered.
@@ -71,7 +71,7 @@ func (c *connection) took() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.unanswered++; c.unanswered == 1 {
-		door.Busy(c.conn, true)
+		connlimit.Busy(c.conn, true)
 	}
 }
 
@@ -79,7 +79,7 @@ func (c *connection) answered() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.unanswered--; c.unanswered == 0 {
-		door.Busy(c.conn, false)
+		connlimit.Busy(c.conn, false)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/broker/internal/memory"
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // At a port that is full, a client makes room for another one only once its request is answered.
@@ -20,7 +20,7 @@ func TestConnectionStaysUntilItsRequestIsAnswered(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	port, accepted := door.New(l, 1, func() {}), make(chan net.Conn, 2)
+	port, accepted := connlimit.New(l, 1, func() {}), make(chan net.Conn, 2)
 	t.Cleanup(func() { port.Close() })
 	dial := func() net.Conn {
 		client, err := net.Dial("tcp", l.Addr().String())

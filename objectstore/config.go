@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 )
 
 // The kinds of stores that a Config names.
@@ -32,17 +32,17 @@ type Config struct {
 func (c *Config) Validate() error {
 	switch {
 	case c.Type != TypeDirectory && c.Type != TypeS3 && c.Type != TypeMemory:
-		return field.Errorf("Type", "%q must be %q, %q or %q", c.Type, TypeDirectory, TypeS3, TypeMemory)
+		return configerr.Errorf("Type", "%q must be %q, %q or %q", c.Type, TypeDirectory, TypeS3, TypeMemory)
 	case c.Type == TypeDirectory && c.Directory == "":
-		return field.Errorf("Directory", "must be given")
+		return configerr.Errorf("Directory", "must be given")
 	case c.Type == TypeS3 && c.S3.Endpoint == "":
-		return field.Errorf("S3.Endpoint", "must be given")
+		return configerr.Errorf("S3.Endpoint", "must be given")
 	case c.Type == TypeS3 && c.S3.Bucket == "":
-		return field.Errorf("S3.Bucket", "must be given")
+		return configerr.Errorf("S3.Bucket", "must be given")
 	case c.Type == TypeS3 && !isURL(c.S3.Endpoint):
-		return field.Errorf("S3.Endpoint", "%q must be a URL of http or https", c.S3.Endpoint)
+		return configerr.Errorf("S3.Endpoint", "%q must be a URL of http or https", c.S3.Endpoint)
 	case (c.S3.AccessKey == "") != (c.S3.SecretKey == ""):
-		return field.Errorf("S3.AccessKey, S3.SecretKey", "give both or neither")
+		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "give both or neither")
 	}
 	return nil
 }

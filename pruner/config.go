@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -79,20 +79,20 @@ func (c Config) Within(l ops.Limits) Config {
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	return cmp.Or(
-		field.AtLeast("ConsolidationInterval", c.ConsolidationInterval, time.Millisecond),
-		field.AtLeast("RetentionInterval", c.RetentionInterval, time.Millisecond),
-		field.AtLeast("ExpireInterval", c.ExpireInterval, time.Millisecond),
-		field.AtLeast("ExpireProducersInterval", c.ExpireProducersInterval, time.Millisecond),
-		field.AtLeast("ExpireOffsetsInterval", c.ExpireOffsetsInterval, time.Millisecond),
-		field.AtLeast("OffsetsRetention", c.OffsetsRetention, time.Millisecond),
-		field.AtLeast("ReportInterval", c.ReportInterval, time.Millisecond),
-		field.AtLeast("ConsolidationMaxBatches", c.ConsolidationMaxBatches, 0),
-		field.AtLeast("RetentionMaxBatches", c.RetentionMaxBatches, 0),
-		field.AtLeast("ProducerExpiration", c.ProducerExpiration, 0),
-		field.AtLeast("ExpireMaxRows", c.ExpireMaxRows, 1),
-		field.AtLeast("PartitionsPerRequest", c.PartitionsPerRequest, 1),
-		field.AtLeast("ReportsPerRequest", c.ReportsPerRequest, 1),
-		field.AtLeast("TopicsPerPage", c.TopicsPerPage, 1),
-		field.AtLeast("MaxPartitions", c.MaxPartitions, 1),
+		configerr.AtLeast("ConsolidationInterval", c.ConsolidationInterval, time.Millisecond),
+		configerr.AtLeast("RetentionInterval", c.RetentionInterval, time.Millisecond),
+		configerr.AtLeast("ExpireInterval", c.ExpireInterval, time.Millisecond),
+		configerr.AtLeast("ExpireProducersInterval", c.ExpireProducersInterval, time.Millisecond),
+		configerr.AtLeast("ExpireOffsetsInterval", c.ExpireOffsetsInterval, time.Millisecond),
+		configerr.AtLeast("OffsetsRetention", c.OffsetsRetention, time.Millisecond),
+		configerr.AtLeast("ReportInterval", c.ReportInterval, time.Millisecond),
+		configerr.AtLeast("ConsolidationMaxBatches", c.ConsolidationMaxBatches, 0),
+		configerr.AtLeast("RetentionMaxBatches", c.RetentionMaxBatches, 0),
+		configerr.AtLeast("ProducerExpiration", c.ProducerExpiration, 0),
+		configerr.AtLeast("ExpireMaxRows", c.ExpireMaxRows, 1),
+		configerr.AtLeast("PartitionsPerRequest", c.PartitionsPerRequest, 1),
+		configerr.AtLeast("ReportsPerRequest", c.ReportsPerRequest, 1),
+		configerr.AtLeast("TopicsPerPage", c.TopicsPerPage, 1),
+		configerr.AtLeast("MaxPartitions", c.MaxPartitions, 1),
 	)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
@@ -56,13 +56,13 @@ func DefaultFileCleanerConfig() FileCleanerConfig {
 // Validate names the first field that is wrong.
 func (c *FileCleanerConfig) Validate() error {
 	return cmp.Or(
-		field.AtLeast("Interval", c.Interval, 1),
-		field.AtLeast("Retention", c.Retention, 0),
-		field.AtLeast("MaxFilesPerCycle", c.MaxFilesPerCycle, 0),
-		field.AtLeast("StoreTimeout", c.StoreTimeout, 1),
-		field.AtLeast("BatchFiles", c.BatchFiles, 1),
-		field.AtLeast("RoundFiles", c.RoundFiles, 1),
-		field.AtLeast("PassedOver", c.PassedOver, 0),
+		configerr.AtLeast("Interval", c.Interval, 1),
+		configerr.AtLeast("Retention", c.Retention, 0),
+		configerr.AtLeast("MaxFilesPerCycle", c.MaxFilesPerCycle, 0),
+		configerr.AtLeast("StoreTimeout", c.StoreTimeout, 1),
+		configerr.AtLeast("BatchFiles", c.BatchFiles, 1),
+		configerr.AtLeast("RoundFiles", c.RoundFiles, 1),
+		configerr.AtLeast("PassedOver", c.PassedOver, 0),
 	)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
@@ -42,7 +42,7 @@ func DefaultTopicPurgerConfig() TopicPurgerConfig {
 
 // Validate names the first field that is wrong.
 func (c *TopicPurgerConfig) Validate() error {
-	return cmp.Or(field.AtLeast("Interval", c.Interval, 1), field.AtLeast("MaxBatchesPerCycle", c.MaxBatchesPerCycle, 0))
+	return cmp.Or(configerr.AtLeast("Interval", c.Interval, 1), configerr.AtLeast("MaxBatchesPerCycle", c.MaxBatchesPerCycle, 0))
 }
 
 // TopicPurger removes what soft-deleted logs hold, oldest delete first, in cycles that

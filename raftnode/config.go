@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
@@ -212,51 +212,51 @@ func DefaultConfig() Config {
 
 // Fields that messages name beside the wrong one.
 const (
-	raftAddr       field.Name = "RaftAddr"
-	raftAdvertise  field.Name = "RaftAdvertise"
-	raftTLS        field.Name = "RaftTLS"
-	raftTLSMode    field.Name = "RaftTLSMode"
-	raftSecretFile field.Name = "RaftSecretFile"
+	raftAddr       configerr.Name = "RaftAddr"
+	raftAdvertise  configerr.Name = "RaftAdvertise"
+	raftTLS        configerr.Name = "RaftTLS"
+	raftTLSMode    configerr.Name = "RaftTLSMode"
+	raftSecretFile configerr.Name = "RaftSecretFile"
 )
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	switch {
 	case !peer.ValidNodeID(c.NodeID):
-		return field.Errorf("NodeID", "%q must be 1 to %d letters, digits, '.', '_' or '-'", c.NodeID, peer.MaxNodeID)
+		return configerr.Errorf("NodeID", "%q must be 1 to %d letters, digits, '.', '_' or '-'", c.NodeID, peer.MaxNodeID)
 	case c.DataDir == "":
-		return field.Errorf("DataDir", "must be given")
+		return configerr.Errorf("DataDir", "must be given")
 	case c.MaxProposals < 1:
-		return field.Errorf("MaxProposals", "%d must be at least 1", c.MaxProposals)
+		return configerr.Errorf("MaxProposals", "%d must be at least 1", c.MaxProposals)
 	case c.MaxProposalBytes < int64(max(c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)):
-		return field.Errorf("MaxProposalBytes", "%d must hold one entry (%d, of a seal %d)", c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
+		return configerr.Errorf("MaxProposalBytes", "%d must hold one entry (%d, of a seal %d)", c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
 	case c.Settings.Limits.EntryBytes < 1 || c.Settings.Limits.RequestBytes < 1:
-		return field.Errorf("Settings.Limits", "EntryBytes and RequestBytes must be at least 1")
+		return configerr.Errorf("Settings.Limits", "EntryBytes and RequestBytes must be at least 1")
 	case c.OutcomeTimeout <= 0:
-		return field.Errorf("OutcomeTimeout", "must be positive")
+		return configerr.Errorf("OutcomeTimeout", "must be positive")
 	case c.ReadTimeout <= 0:
-		return field.Errorf("ReadTimeout", "must be positive")
+		return configerr.Errorf("ReadTimeout", "must be positive")
 	case c.StateSync != StateSyncAlways && c.StateSync != StateSyncInterval:
-		return field.Errorf("StateSync", "%q must be %q or %q", c.StateSync, StateSyncAlways, StateSyncInterval)
+		return configerr.Errorf("StateSync", "%q must be %q or %q", c.StateSync, StateSyncAlways, StateSyncInterval)
 	case c.RaftLogStore != LogStoreBoltDB && c.RaftLogStore != LogStoreWAL:
-		return field.Errorf("RaftLogStore", "%q must be %q or %q", c.RaftLogStore, LogStoreBoltDB, LogStoreWAL)
+		return configerr.Errorf("RaftLogStore", "%q must be %q or %q", c.RaftLogStore, LogStoreBoltDB, LogStoreWAL)
 	case c.StateSyncInterval <= 0:
-		return field.Errorf("StateSyncInterval", "must be positive")
+		return configerr.Errorf("StateSyncInterval", "must be positive")
 	case c.StateSyncMaxTransactions < 1:
-		return field.Errorf("StateSyncMaxTransactions", "%d must be at least 1", c.StateSyncMaxTransactions)
+		return configerr.Errorf("StateSyncMaxTransactions", "%d must be at least 1", c.StateSyncMaxTransactions)
 	case c.StateMaxBytes != 0 && c.StateMaxBytes < minStateBytes:
-		return field.Errorf("StateMaxBytes", "%d must be 0 or at least %d", c.StateMaxBytes, minStateBytes)
+		return configerr.Errorf("StateMaxBytes", "%d must be 0 or at least %d", c.StateMaxBytes, minStateBytes)
 	case c.ClockMaxSkew <= 0:
-		return field.Errorf("ClockMaxSkew", "must be positive")
+		return configerr.Errorf("ClockMaxSkew", "must be positive")
 	case c.ClockSettle < 0:
-		return field.Errorf("ClockSettle", "must not be negative")
+		return configerr.Errorf("ClockSettle", "must not be negative")
 	case c.LeaderSlowDisk < 0 || c.DiskMinFree < 0 || c.CheckpointInterval < 0:
-		return field.Errorf("LeaderSlowDisk, DiskMinFree and CheckpointInterval", "must not be negative")
+		return configerr.Errorf("LeaderSlowDisk, DiskMinFree and CheckpointInterval", "must not be negative")
 	case c.Now == nil:
-		return field.Errorf("Now", "must be given")
+		return configerr.Errorf("Now", "must be given")
 	}
 	if err := peer.ValidAddr(c.RaftAddr, true); err != nil {
-		return field.Errorf(raftAddr, "%w", err)
+		return configerr.Errorf(raftAddr, "%w", err)
 	}
 	if err := c.validateSecurity(); err != nil {
 		return err
@@ -273,19 +273,19 @@ func (c *Config) Validate() error {
 func (c *Config) validatePeers() error {
 	if c.RaftAdvertise != "" {
 		if err := peer.ValidAddr(c.RaftAdvertise, false); err != nil {
-			return field.Errorf(raftAdvertise, "%w", err)
+			return configerr.Errorf(raftAdvertise, "%w", err)
 		}
 	}
 	if err := peer.CheckList(c.Peers, c.NodeID); err != nil {
-		return field.Errorf("Peers", "%w", err)
+		return configerr.Errorf("Peers", "%w", err)
 	}
 	for _, p := range c.Peers {
 		if p.ID == c.NodeID && c.RaftAdvertise != "" && !strings.EqualFold(p.Addr, c.RaftAdvertise) {
-			return field.Errorf("Peers", "%s=%s is this node, and %s says %s; give the same address in both, or no %[3]s", p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
+			return configerr.Errorf("Peers", "%s=%s is this node, and %s says %s; give the same address in both, or no %[3]s", p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
 		}
 	}
 	if len(c.Peers) == 0 && c.RaftAdvertise == "" && hostport.Wildcard(c.RaftAddr) {
-		return field.Errorf(raftAdvertise, "must be given: %s %s is not an address that others can dial", raftAddr, c.RaftAddr)
+		return configerr.Errorf(raftAdvertise, "must be given: %s %s is not an address that others can dial", raftAddr, c.RaftAddr)
 	}
 	return nil
 }
@@ -301,21 +301,21 @@ func (c *Config) validateSecurity() error {
 	t, given := c.RaftTLS, c.RaftTLS != TLSFiles{}
 	switch {
 	case given && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
-		return field.Errorf(raftTLS, "certificate, key and authority go together")
+		return configerr.Errorf(raftTLS, "certificate, key and authority go together")
 	case !moving && c.RaftTLSMode != "" && c.RaftTLSMode != peer.TLSRequire:
-		return field.Errorf(raftTLSMode, "%q must be %q, %q or %q", c.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
+		return configerr.Errorf(raftTLSMode, "%q must be %q, %q or %q", c.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
 	case !given && (moving || len(c.RaftTLSNames) > 0):
-		return field.Errorf(raftTLS, "certificate, key and authority must be given with %s or %s", raftTLSMode, field.Name("RaftTLSNames"))
+		return configerr.Errorf(raftTLS, "certificate, key and authority must be given with %s or %s", raftTLSMode, configerr.Name("RaftTLSNames"))
 	case slices.Contains(c.RaftTLSNames, ""):
-		return field.Errorf("RaftTLSNames", "no name may be empty")
+		return configerr.Errorf("RaftTLSNames", "no name may be empty")
 	case moving && exposed:
-		return field.Errorf(raftTLSMode, "%s takes plain connections too, and %s is not a loopback address; keep %s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, field.Name("Insecure"), peer.TLSRequire)
+		return configerr.Errorf(raftTLSMode, "%s takes plain connections too, and %s is not a loopback address; keep %s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, configerr.Name("Insecure"), peer.TLSRequire)
 	case given && !moving && c.RaftSecretFile != "":
-		return field.Errorf(raftSecretFile, "is not used with %s; give one of them, or %s while a running cluster moves to TLS", raftTLS, raftTLSMode)
+		return configerr.Errorf(raftSecretFile, "is not used with %s; give one of them, or %s while a running cluster moves to TLS", raftTLS, raftTLSMode)
 	case !given && exposed:
-		return field.Errorf(raftAddr, "%s is not a loopback address, and whoever reaches it could change the cluster; give %s or %s, or %s on a network you trust", c.RaftAddr, raftTLS, raftSecretFile, field.Name("Insecure"))
+		return configerr.Errorf(raftAddr, "%s is not a loopback address, and whoever reaches it could change the cluster; give %s or %s, or %s on a network you trust", c.RaftAddr, raftTLS, raftSecretFile, configerr.Name("Insecure"))
 	case c.DeadNodeCleanup < 0:
-		return field.Errorf("DeadNodeCleanup", "must not be negative")
+		return configerr.Errorf("DeadNodeCleanup", "must not be negative")
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
@@ -23,7 +23,7 @@ import (
 type core struct {
 	config  Config
 	logger  *slog.Logger
-	quiet   quiet.Lines
+	quiet   lograte.Lines
 	metrics *metrics
 
 	identity   atomic.Pointer[datadir.Identity]

@@ -9,13 +9,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 )
 
 // slogSink passes raft's lines on to slog. What goes wrong again and again is said now and then.
 type slogSink struct {
 	logger *slog.Logger
-	again  *quiet.Lines
+	again  *lograte.Lines
 }
 
 // repeatAfter is how soon a warning of raft may come again.
@@ -29,7 +29,7 @@ var ofMembers = map[string]bool{
 
 func raftLogger(logger *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
-	l.RegisterSink(slogSink{logger.With("part", "raft"), &quiet.Lines{For: repeatAfter}})
+	l.RegisterSink(slogSink{logger.With("part", "raft"), &lograte.Lines{For: repeatAfter}})
 	return l
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -44,14 +44,14 @@ func DefaultConfig(brokerID int32) Config {
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	if c.RetryMax < c.RetryInitial {
-		return field.Errorf("RetryMax", "must be at least RetryInitial")
+		return configerr.Errorf("RetryMax", "must be at least RetryInitial")
 	}
 	return cmp.Or(
-		field.AtLeast("BrokerID", c.BrokerID, 0),
-		field.AtLeast("Interval", c.Interval, 1),
-		field.AtLeast("RetryInitial", c.RetryInitial, 1),
-		field.AtLeast("CommitTimeout", c.CommitTimeout, 1),
-		field.AtLeast("ReplicaLagMax", c.ReplicaLagMax, 1),
+		configerr.AtLeast("BrokerID", c.BrokerID, 0),
+		configerr.AtLeast("Interval", c.Interval, 1),
+		configerr.AtLeast("RetryInitial", c.RetryInitial, 1),
+		configerr.AtLeast("CommitTimeout", c.CommitTimeout, 1),
+		configerr.AtLeast("ReplicaLagMax", c.ReplicaLagMax, 1),
 	)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -52,10 +52,10 @@ func DefaultConfig() Config {
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	return cmp.Or(
-		field.AtLeast("MinSessionTimeout", c.MinSessionTimeout, 1),
-		field.AtLeast("MaxSessionTimeout", c.MaxSessionTimeout, c.MinSessionTimeout),
-		field.AtLeast("InitialRebalanceDelay", c.InitialRebalanceDelay, 0),
-		field.AtLeast("MaxMembers", c.MaxMembers, 1),
+		configerr.AtLeast("MinSessionTimeout", c.MinSessionTimeout, 1),
+		configerr.AtLeast("MaxSessionTimeout", c.MaxSessionTimeout, c.MinSessionTimeout),
+		configerr.AtLeast("InitialRebalanceDelay", c.InitialRebalanceDelay, 0),
+		configerr.AtLeast("MaxMembers", c.MaxMembers, 1),
 	)
 }
 

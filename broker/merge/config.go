@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 )
 
 // Config is merge.* of the configuration.
@@ -27,12 +27,12 @@ func DefaultConfig() Config {
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	if c.MaxObjectBytes < rowBytes {
-		return field.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", rowBytes)
+		return configerr.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", rowBytes)
 	}
 	return cmp.Or(
-		field.AtLeast("Interval", c.Interval, 1),
-		field.AtLeast("MinAge", c.MinAge, 0),
-		field.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
+		configerr.AtLeast("Interval", c.Interval, 1),
+		configerr.AtLeast("MinAge", c.MinAge, 0),
+		configerr.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
 	)
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -46,7 +46,7 @@ type Gatherer struct {
 	oldest uint64
 	seen   time.Time
 
-	lines quiet.Lines
+	lines lograte.Lines
 
 	written, bytes, replaced, refused, damaged prometheus.Counter
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -45,7 +45,7 @@ type Merger struct {
 	sizes   sizes
 	reader  reader
 	metrics *metrics
-	lines   quiet.Lines
+	lines   lograte.Lines
 
 	lag       lag
 	swapIndex atomic.Uint64 // of the log, at the last swap
@@ -92,7 +92,7 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 	m := &Merger{
 		swapper: newSwapper(worker.New("merger", names, deps), plane, objects, prefix, "merged"),
 		config:  config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
-		lines: quiet.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
+		lines: lograte.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
 	}
 	m.metrics = newMetrics(names, m.Lag)
 	m.reader = reader{objects: objects, metrics: m.metrics, stallAfter: stallAfter, failing: map[string]failures{}}

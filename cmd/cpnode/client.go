@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -64,8 +64,8 @@ func (f *clientFlags) connect(retry time.Duration) (*api.Client, error) {
 		return nil, err
 	}
 	client, err := api.NewClient(c)
-	if wrong, ok := errors.AsType[*field.Error](err); ok {
-		return nil, usageError{wrong.Renamed(map[field.Name]string{"Endpoints": "--endpoints or " + config.EndpointsEnv})}
+	if wrong, ok := errors.AsType[*configerr.Error](err); ok {
+		return nil, usageError{wrong.Renamed(map[configerr.Name]string{"Endpoints": "--endpoints or " + config.EndpointsEnv})}
 	}
 	return client, err
 }

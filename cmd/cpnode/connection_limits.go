@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/door"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/connlimit"
+	"github.com/cpnode/cpnode/internal/lograte"
 )
 
 // leastFiles are for the node itself where there are enough: its log and state, the other nodes, objects.
@@ -38,12 +38,12 @@ func places(c config.Config) (http, kafka int) {
 }
 
 // guard lets at most so many clients in at a port at a time.
-func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometheus.Registerer) *door.Listener {
+func guard(l net.Listener, port string, most int, logger *slog.Logger, r prometheus.Registerer) *connlimit.Listener {
 	label := prometheus.Labels{"port": port}
 	full := promauto.With(r).NewCounter(prometheus.CounterOpts{Name: "cpnode_client_connections_full_total", ConstLabels: label,
 		Help: "Clients for whom the port had no connection left: the one that had been idle for longest made room, or they waited."})
-	var lines quiet.Lines
-	guarded := door.New(l, most, func() {
+	var lines lograte.Lines
+	guarded := connlimit.New(l, most, func() {
 		full.Inc()
 		lines.Say(port, func() {
 			logger.Warn("the port has no connection left for a client: an idle one makes room, or the client waits; raise the limit of open files (ulimit -n, LimitNOFILE)",

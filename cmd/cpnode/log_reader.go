@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/outlet"
+	"github.com/cpnode/cpnode/internal/asyncwriter"
 )
 
 // What a running node says goes to a terminal, a log driver, another program: a reader that may stand still or end.
@@ -38,15 +38,15 @@ func untilUnattended(ctx context.Context) (attended context.Context, end context
 }
 
 // sayThrough has a command say all it says without waiting for its readers. ended is called when one has gone.
-func sayThrough(cmd *cobra.Command, missing func(io.Writer, int) error, ended func()) (log *outlet.Writer) {
+func sayThrough(cmd *cobra.Command, missing func(io.Writer, int) error, ended func()) (log *asyncwriter.Writer) {
 	outliveReader()
 	gone := func(err error) {
 		if errors.Is(err, syscall.EPIPE) {
 			ended()
 		}
 	}
-	log = outlet.New(cmd.ErrOrStderr(), missing, gone)
-	cmd.SetOut(outlet.New(cmd.OutOrStdout(), nil, gone))
+	log = asyncwriter.New(cmd.ErrOrStderr(), missing, gone)
+	cmd.SetOut(asyncwriter.New(cmd.OutOrStdout(), nil, gone))
 	cmd.SetErr(log)
 	return log
 }
@@ -60,7 +60,7 @@ func linesMissing(c config.Config) func(io.Writer, int) error {
 	}
 }
 
-func countMissing(log *outlet.Writer) prometheus.Collector {
+func countMissing(log *asyncwriter.Writer) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "cpnode_log_lines_dropped_total",
 		Help: "Log lines that were dropped because their reader stood still, or was gone."}, func() float64 { return float64(log.Dropped()) })
 }
@@ -72,7 +72,7 @@ const lastWordsTime = 2 * time.Second
 func lastWords(cmd *cobra.Command) {
 	end := time.Now().Add(lastWordsTime)
 	for _, w := range []io.Writer{cmd.OutOrStdout(), cmd.ErrOrStderr()} {
-		if w, ok := w.(*outlet.Writer); ok {
+		if w, ok := w.(*asyncwriter.Writer); ok {
 			w.Flush(time.Until(end))
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/cpnode/cpnode/internal/outlet"
+	"github.com/cpnode/cpnode/internal/asyncwriter"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -30,8 +30,8 @@ const (
 func main() {
 	store.ChildMain() // does not return in a child that looks at a damaged file
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)                   // a second signal ends the process at once
-	log.SetOutput(outlet.New(os.Stderr, nil, nil)) // for Go's own packages, which would wait for a reader that stands still
+	context.AfterFunc(ctx, stop)                        // a second signal ends the process at once
+	log.SetOutput(asyncwriter.New(os.Stderr, nil, nil)) // for Go's own packages, which would wait for a reader that stands still
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

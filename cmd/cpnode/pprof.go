@@ -5,7 +5,7 @@ import (
 	"net/http/pprof"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // mostProfilers may be connected at a time.
@@ -25,7 +25,7 @@ func serveProfiles(addr string) (stop func() error, _ error) {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ConnState: door.HTTP}
-	go server.Serve(door.New(listener, mostProfilers, func() {})) //nolint:errcheck // it ends with Close
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ConnState: connlimit.HTTP}
+	go server.Serve(connlimit.New(listener, mostProfilers, func() {})) //nolint:errcheck // it ends with Close
 	return server.Close, nil
 }

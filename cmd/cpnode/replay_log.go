@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/fsm"
-	"github.com/cpnode/cpnode/internal/saved"
+	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -188,7 +188,7 @@ func (l *lineReader) next() bool {
 	for l.scanner.Scan() {
 		line := l.scanner.Bytes()
 		if l.number++; l.number == 1 {
-			if line, l.unreadable = saved.Text(line); l.unreadable != nil {
+			if line, l.unreadable = textfile.Text(line); l.unreadable != nil {
 				return false
 			}
 		}

@@ -11,14 +11,14 @@ import (
 	"golang.org/x/term"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/saved"
+	"github.com/cpnode/cpnode/internal/textfile"
 )
 
 // secretIn is the one line of a file or a pipe, however it was saved. Spaces count.
 func secretIn(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, 2*access.MaxPasswordBytes))
 	if err == nil {
-		data, err = saved.Text(data)
+		data, err = textfile.Text(data)
 	}
 	secret := strings.TrimRight(string(data), "\r\n")
 	switch {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/outlet"
+	"github.com/cpnode/cpnode/internal/asyncwriter"
 	"github.com/cpnode/cpnode/internal/ownersocket"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/purger"
@@ -166,7 +166,7 @@ func inBackground(work func(context.Context)) (stop func()) {
 
 // newRegistry has what is measured of the process: by Go, by its system, and by the
 // raft of the one node that it runs.
-func newRegistry(said *outlet.Writer) (*prometheus.Registry, error) {
+func newRegistry(said *asyncwriter.Writer) (*prometheus.Registry, error) {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), countMissing(said))
 	return r, raftmetrics.Register(r)

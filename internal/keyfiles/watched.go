@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 )
 
 // Parse makes keys of the contents of files. With replacing there are keys that work, so it can afford to be strict.
@@ -21,7 +21,7 @@ type Watched[T any] struct {
 	parse  Parse[T]
 	port   string
 	logger *slog.Logger
-	wrong  quiet.Lines
+	wrong  lograte.Lines
 
 	mu       sync.Mutex
 	contents [][]byte // that keys were made of

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/internal/certs"
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 )
 
@@ -36,7 +36,7 @@ func openPort(t *testing.T, places int) *testPort {
 	require.NoError(t, err)
 	p.refusals = NewRefusals("test", logger, prometheus.NewRegistry())
 	p.refusals.lines.For = time.Hour
-	p.Listener = Listen(door.New(tcp, places, func() {}), Config{Keys: keys, ClientAuth: tls.VerifyClientCertIfGiven, Refusals: p.refusals})
+	p.Listener = Listen(connlimit.New(tcp, places, func() {}), Config{Keys: keys, ClientAuth: tls.VerifyClientCertIfGiven, Refusals: p.refusals})
 	t.Cleanup(func() { p.Close() })
 	return p
 }
@@ -68,7 +68,7 @@ func (p *testPort) connect(t *testing.T, config *tls.Config) *tls.Conn {
 func TestSilentClientMakesRoomAndBusyOneDoesNot(t *testing.T) {
 	p := openPort(t, 2)
 	busy := p.connect(t, p.files.Client(t))
-	door.Busy(busy, true)
+	connlimit.Busy(busy, true)
 	silent := p.dial(t)
 	p.connect(t, p.files.Client(t))
 	_, err := busy.Write([]byte("answer"))

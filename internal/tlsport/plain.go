@@ -5,21 +5,21 @@ import (
 	"errors"
 	"net"
 
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // Plain is a port without TLS that tells refusals of clients who begin a handshake.
-func Plain(l *door.Listener, refusals *Refusals) net.Listener { return plainListener{l, refusals} }
+func Plain(l *connlimit.Listener, refusals *Refusals) net.Listener { return plainListener{l, refusals} }
 
 type plainListener struct {
-	*door.Listener
+	*connlimit.Listener
 	refusals *Refusals
 }
 
 // Accept implements net.Listener.
 func (l plainListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
-	if tcp, ok := conn.(*door.Conn); ok {
+	if tcp, ok := conn.(*connlimit.Conn); ok {
 		return &plainConn{Conn: tcp, refusals: l.refusals}, nil
 	}
 	return conn, err
@@ -27,7 +27,7 @@ func (l plainListener) Accept() (net.Conn, error) {
 
 // plainConn embeds the concrete type, so that servers keep TCP's ways to write: writev, sendfile.
 type plainConn struct {
-	*door.Conn
+	*connlimit.Conn
 	refusals       *Refusals
 	begun, refused bool
 }
@@ -52,5 +52,5 @@ func (c *plainConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// NetConn is for door.Bare.
+// NetConn is for connlimit.Bare.
 func (c *plainConn) NetConn() net.Conn { return c.Conn }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 )
 
 // reason is why a client did not get through: a label of the metric, and words for the log.
@@ -60,7 +60,7 @@ type Refusals struct {
 	port    string
 	logger  *slog.Logger
 	counted *prometheus.CounterVec
-	lines   quiet.Lines
+	lines   lograte.Lines
 }
 
 // NewRefusals registers the metric of a port.

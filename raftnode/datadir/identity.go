@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/internal/durable"
-	"github.com/cpnode/cpnode/internal/saved"
+	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
@@ -138,7 +138,7 @@ func Read(dir string) (id Identity, err error) {
 	if err != nil {
 		return id, err
 	}
-	if data, err = saved.Text(data); err == nil {
+	if data, err = textfile.Text(data); err == nil {
 		err = json.Unmarshal(lastComma.ReplaceAll(data, []byte("}")), &id)
 	}
 	switch {

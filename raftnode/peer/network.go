@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 )
 
 const (
@@ -31,7 +31,7 @@ type Network struct {
 	options  Options
 	book     addressBook
 	handlers map[Kind]func(net.Conn, Party)
-	refused  quiet.Lines
+	refused  lograte.Lines
 	refusals atomic.Uint64
 	greeting chan struct{}
 

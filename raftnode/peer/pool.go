@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // PoolLimit is how many requests may use a pool at once.
@@ -119,7 +119,7 @@ func (p *Pool) Close() {
 // connection. A request on a connection that a leader closed when it went away
 // would fail with its outcome unknown, though nothing was done.
 func alive(conn net.Conn) bool {
-	conn = door.Bare(conn)
+	conn = connlimit.Bare(conn)
 	file, ok := conn.(syscall.Conn)
 	if !ok {
 		return silent(conn)

@@ -23,7 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -63,7 +63,7 @@ type Reader struct {
 	notifier *notifier
 	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
 	watched    bool
-	unreadable quiet.Lines // by object key: a consumer that is stuck at one asks again and again
+	unreadable lograte.Lines // by object key: a consumer that is stuck at one asks again and again
 
 	sessionBytes  atomic.Int64
 	responseBytes atomic.Int64
@@ -77,7 +77,7 @@ type Reader struct {
 // New starts a Reader. The caller closes it.
 func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	ctx, stop := context.WithCancel(context.Background())
-	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: quiet.Lines{For: time.Minute}, stop: stop}
+	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: lograte.Lines{For: time.Minute}, stop: stop}
 	r.metrics = newMetrics(config.Registerer, r)
 	r.cache = newCache(ctx, config.CacheBytes, newLoader(objects, r.metrics).load, r.metrics)
 	watcher, watched := plane.(LogWatcher)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -31,7 +31,7 @@ type inlineLane struct {
 	plane    InlinePlane   // nil: there is none
 	maxBytes int           // of a buffer; 0: nothing goes inline
 	repeated time.Duration // for how long a commit may be repeated
-	refusals quiet.Lines
+	refusals lograte.Lines
 
 	// These need the writer's mu.
 	rate    rate // of the batches that suit, whichever way they take
@@ -42,7 +42,7 @@ type inlineLane struct {
 }
 
 func newInlineLane(plane Plane, config *Config) *inlineLane {
-	l := &inlineLane{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: quiet.Lines{For: time.Minute}}
+	l := &inlineLane{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
 	if l.plane, _ = plane.(InlinePlane); l.plane == nil {
 		return l
 	}

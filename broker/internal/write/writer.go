@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/internal/quiet"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -34,7 +34,7 @@ type Writer struct {
 	metrics    *metrics
 	keys       string // what the keys of this process's objects begin with
 	maxBatches int    // of a commit
-	failures   quiet.Lines
+	failures   lograte.Lines
 
 	committer *committer
 	inline    *inlineLane

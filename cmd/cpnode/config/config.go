@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
-	"github.com/cpnode/cpnode/internal/field"
+	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -136,7 +136,7 @@ func (c *Config) Validate() error {
 }
 
 // fieldKeys are the keys of what the parts' Validate names by field.
-var fieldKeys = map[field.Name]string{
+var fieldKeys = map[configerr.Name]string{
 	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr", "RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
 	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes", "RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
 	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
@@ -147,7 +147,7 @@ var fieldKeys = map[field.Name]string{
 
 // renamed is an error of a part's Validate with keys in place of fields.
 func renamed(err error) error {
-	if wrong, ok := errors.AsType[*field.Error](err); ok {
+	if wrong, ok := errors.AsType[*configerr.Error](err); ok {
 		return wrong.Renamed(fieldKeys)
 	}
 	return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/saved"
+	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -42,7 +42,7 @@ func (c *Config) LazyObjectStore() (*objectstore.Lazy, error) {
 	if c.ObjectSecretFile != "" {
 		secret, err := os.ReadFile(c.ObjectSecretFile)
 		if err == nil {
-			secret, err = saved.Text(secret)
+			secret, err = textfile.Text(secret)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("object.store.secret.key.file: %w", err)

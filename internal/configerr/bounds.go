@@ -1,4 +1,4 @@
-package field
+package configerr
 
 // AtLeast is the error of a field below its bound, else nil. cmp.Or gives the first of several.
 func AtLeast[N ~int | ~int32 | ~int64](field Name, value, least N) error {

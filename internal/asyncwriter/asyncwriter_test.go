@@ -1,4 +1,4 @@
-package outlet_test
+package asyncwriter_test
 
 import (
 	"bufio"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/outlet"
+	"github.com/cpnode/cpnode/internal/asyncwriter"
 )
 
 func note(to io.Writer, lost int) error {
@@ -24,7 +24,7 @@ func note(to io.Writer, lost int) error {
 func TestReaderStandsStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, end := io.Pipe()
-		w := outlet.New(end, note, nil)
+		w := asyncwriter.New(end, note, nil)
 		began, written := time.Now(), 0
 		for ; w.Dropped() < 3; written++ {
 			_, err := fmt.Fprintf(w, "%d %s\n", written, strings.Repeat("x", 1000))
@@ -66,7 +66,7 @@ func (f *fragile) Write(p []byte) (int, error) {
 func TestReaderWasGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, ended := &fragile{room: 8}, 0
-		w := outlet.New(to, note, func(error) { ended++ })
+		w := asyncwriter.New(to, note, func(error) { ended++ })
 		for _, line := range []string{"first\n", "second\n", "third\n"} {
 			_, err := io.WriteString(w, line)
 			require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestReaderWasGone(t *testing.T) {
 func TestLastWords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, end := io.Pipe()
-		w := outlet.New(end, nil, nil)
+		w := asyncwriter.New(end, nil, nil)
 		began := time.Now()
 		fmt.Fprintln(w, "nobody reads")
 		w.Flush(time.Second)

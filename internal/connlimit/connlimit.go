@@ -1,5 +1,5 @@
-// Package door lets so many clients in at a port and no more, so that a process has files left for itself.
-package door
+// Package connlimit lets so many clients in at a port and no more, so that a process has files left for itself.
+package connlimit
 
 import (
 	"container/list"

@@ -1,5 +1,5 @@
-// Package saved reads what people save with editors of all systems.
-package saved
+// Package textfile reads what people save with editors of all systems.
+package textfile
 
 import (
 	"bytes"

@@ -1,5 +1,5 @@
-// Package outlet lets a program speak to a reader that may stand still, or be gone.
-package outlet
+// Package asyncwriter lets a program speak to a reader that may stand still, or be gone.
+package asyncwriter
 
 import (
 	"bytes"

@@ -1,5 +1,5 @@
-// Package quiet keeps a log readable while something goes wrong again and again.
-package quiet
+// Package lograte keeps a log readable while something goes wrong again and again.
+package lograte
 
 import (
 	"cmp"

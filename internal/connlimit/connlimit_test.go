@@ -1,4 +1,4 @@
-package door_test
+package connlimit_test
 
 import (
 	"io"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/door"
+	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
 // street is a port at which the clients come that a test sends, in a time of the test's own.
@@ -38,7 +38,7 @@ func (s *street) Close() error {
 
 // guarded is a port with two places.
 type guarded struct {
-	*door.Listener
+	*connlimit.Listener
 	street *street
 	full   atomic.Int32
 
@@ -55,7 +55,7 @@ func (g *guarded) in() []net.Conn {
 
 func open(t *testing.T) *guarded {
 	g := &guarded{street: &street{come: make(chan net.Conn), closed: make(chan struct{})}}
-	g.Listener = door.New(g.street, 2, func() { g.full.Add(1) })
+	g.Listener = connlimit.New(g.street, 2, func() { g.full.Add(1) })
 	go func() {
 		for {
 			conn, err := g.Accept()
@@ -106,7 +106,7 @@ func TestNewClientTakesThePlaceOfTheLongestIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := open(t)
 		busy, idle := g.send(t), g.send(t)
-		door.Busy(g.in()[0], true)
+		connlimit.Busy(g.in()[0], true)
 		pass(time.Minute)
 		require.Zero(t, g.full.Load())
 		g.send(t)
@@ -129,28 +129,28 @@ func TestClientWaitsWhileAllAreBusy(t *testing.T) {
 		g := open(t)
 		g.send(t)
 		g.send(t)
-		door.Busy(g.in()[0], true)
-		door.Busy(g.in()[1], true)
+		connlimit.Busy(g.in()[0], true)
+		connlimit.Busy(g.in()[1], true)
 		g.send(t)
 		pass(time.Minute)
 		require.Len(t, g.in(), 2)
-		door.Busy(g.in()[1], false)
+		connlimit.Busy(g.in()[1], false)
 		pass(900 * time.Millisecond)
 		require.Len(t, g.in(), 2, "one that was busy a moment ago")
 		pass(200 * time.Millisecond)
 		require.Len(t, g.in(), 3)
 
-		door.Busy(g.in()[2], true)
+		connlimit.Busy(g.in()[2], true)
 		g.send(t)
 		require.NoError(t, g.in()[0].Close())
 		require.Error(t, g.in()[0].Close(), "which counts once")
-		door.Busy(g.in()[0], false)
+		connlimit.Busy(g.in()[0], false)
 		synctest.Wait()
 		require.Len(t, g.in(), 4)
 		require.Equal(t, 2, g.Open())
 		require.EqualValues(t, 2, g.full.Load())
 
-		door.Busy(g.in()[3], true)
+		connlimit.Busy(g.in()[3], true)
 		waiting := g.send(t)
 		require.NoError(t, g.Close())
 		synctest.Wait()

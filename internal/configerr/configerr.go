@@ -1,5 +1,5 @@
-// Package field names what is wrong in a configuration, also for those who know its fields by other names.
-package field
+// Package configerr names what is wrong in a configuration, also for those who know its fields by other names.
+package configerr
 
 import (
 	"fmt"

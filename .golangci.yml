@@ -91,7 +91,7 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         independent:
-          files: ["${base-path}/internal/model/*.go", "!$test"]
+          files: ["${base-path}/test/model/*.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the model stands alone}
         wire:

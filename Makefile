@@ -19,7 +19,7 @@ SHORT ?= -short
 
 test:
 	go vet ./...
-	go run ./internal/suite $(SHORT) $(PACKAGES)
+	go run ./test/suite $(SHORT) $(PACKAGES)
 
 test-all:
 	@$(MAKE) --no-print-directory test SHORT=
@@ -55,7 +55,7 @@ golden: build
 
 # Breaks the code in one place after the other; a named test must notice each time.
 mutants:
-	go run ./internal/mutants -share $(SHARE)
+	go run ./test/mutants -share $(SHARE)
 
 bench:
 	go test -run '^$$' -bench . -benchmem $(PACKAGES)
@@ -97,14 +97,14 @@ jepsen-long:
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR. Without ADDR
 # a node's responses are then compared with those of Apache Kafka.
 clients: build
-	broker/clients/run "$(ADDR)"
+	test/clients/run "$(ADDR)"
 	$(if $(ADDR),,test/differential/run)
 
 # Checks the types of the page, and has Chromium use it on three nodes. It needs npm and chromium,
 # and leaves its pictures in bin/page.
 page: build
-	cd jepsen/browser && npm ci --silent --ignore-scripts && npx --no tsc
-	go run ./jepsen/browser
+	cd test/browser && npm ci --silent --ignore-scripts && npx --no tsc
+	go run ./test/browser
 
 # Writes the pages that are made from code.
 docs:

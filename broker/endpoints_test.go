@@ -17,10 +17,10 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 // upgradedLater is a node that keeps no TLS addresses at first.

@@ -22,9 +22,9 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/memory"
-	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 // public says that it listens on all addresses.

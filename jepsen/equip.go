@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/overlay"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/overlay"
 )
 
 func (r *running) binaryPath() string { return filepath.Join(r.dir, checker.BinaryFile) }

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/cpnode/cpnode/internal/model"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/model"
 )
 
 var modelOps = flag.Int("model.ops", 3000, "operations that the model test runs, about")

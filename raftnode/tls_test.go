@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/raftnode/peer"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 func TestClusterWithTLS(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
 // panics is a test without a test: in a child process, and where a value is made

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
 // TestKillAtEveryWrite stops a process before each change that it makes to its

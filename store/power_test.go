@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
 // cuts puts together what power cuts at random moments leave, and returns what

@@ -16,10 +16,10 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/internal/loopback"
 	nodes "github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 // tlsNode is a process with both TLS ports, which wants certificates of its clients.

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/certs"
 	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 type testPort struct {

@@ -19,7 +19,7 @@ type runtimes struct {
 	source    string // directory of the clients
 }
 
-// provideRuntimes installs the libraries as broker/clients does, and compiles what is to run. Without
+// provideRuntimes installs the libraries as test/clients does, and compiles what is to run. Without
 // a runtime the others go on.
 func (r *running) provideRuntimes(ctx context.Context) {
 	var root string
@@ -36,9 +36,9 @@ func (r *running) provideRuntimes(ctx context.Context) {
 	}
 }
 
-// libraries installs a client of broker/clients, and says where its libraries are.
+// libraries installs a client of test/clients, and says where its libraries are.
 func libraries(ctx context.Context, root, client string) string {
-	command := exec.CommandContext(ctx, filepath.Join(root, "broker", "clients", "run"), "--home", client)
+	command := exec.CommandContext(ctx, filepath.Join(root, "test", "clients", "run"), "--home", client)
 	command.Stderr = os.Stderr
 	home := must.Get(command.Output())
 	return filepath.Join(strings.TrimSpace(string(home)), "lib")

@@ -17,8 +17,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/mutation"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/test/mutation"
 )
 
 var exact = flag.Bool("exact", false, "simulate exactly: a seed that finds a bug finds it again")

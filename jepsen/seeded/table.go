@@ -1,9 +1,9 @@
 package main
 
 import (
-	"github.com/cpnode/cpnode/internal/mutation"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/test/mutation"
 )
 
 var bugs = []mutation.Row{

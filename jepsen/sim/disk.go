@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
 // diskFault is something that is wrong with a disk for a while.

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/crashdisk"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
 // process is one run of a node, from its start to its end. When it crashes, its disk

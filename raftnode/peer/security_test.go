@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/certs"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 // openPort is a raft port that lets in whoever proves what it must, and echoes frames.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/certs"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 func clientKeys(f certs.Files) string {

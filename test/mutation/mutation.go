@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/overlay"
+	"github.com/cpnode/cpnode/test/overlay"
 )
 
 // Row is one wrong piece of code, and what must notice it. It is an alias so that tables elsewhere

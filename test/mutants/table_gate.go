@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 var gateMutations = []mutation.Row{
 	{"gate: role taken with an unsealed log", "switch/role.go",

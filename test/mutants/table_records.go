@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // recordMutations are those of what keeps acknowledged records: checks at produce, retention, and orphans.
 var recordMutations = []mutation.Row{

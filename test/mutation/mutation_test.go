@@ -33,7 +33,7 @@ func TestShares(t *testing.T) {
 // A row whose code is gone, or whose name is another's, is found.
 func TestCheck(t *testing.T) {
 	t.Chdir("../..")
-	row := Row{Name: "a", File: "internal/mutation/mutation.go", Old: "package mutation", New: "package other"}
+	row := Row{Name: "a", File: "test/mutation/mutation.go", Old: "package mutation", New: "package other"}
 	require.NoError(t, Check([]Row{row}))
 	gone := row
 	gone.Old = "package " + "nowhere"

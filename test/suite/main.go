@@ -2,7 +2,7 @@
 // fifteen seconds of those that it waits for: go test itself says nothing of a package
 // before all that come before it in the alphabet have ended.
 //
-//	go run ./internal/suite [flags of go test] ./...
+//	go run ./test/suite [flags of go test] ./...
 //
 // The packages whose tests take longest begin first, so that the others run beside them and
 // not before them. Nothing is vetted: `go vet` finds more, and make test runs it first.
@@ -31,7 +31,7 @@ const patience = 15 * time.Second
 // all is every package, and longest those of them that take longest.
 const all = "./..."
 
-var longest = []string{"./raftnode", "./store", "./api", "./jepsen/switching", "./internal/model", "./cmd/cpnode", "./jepsen/cluster"}
+var longest = []string{"./raftnode", "./store", "./api", "./jepsen/switching", "./test/model", "./cmd/cpnode", "./jepsen/cluster"}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // trashMutations are those of topics that can be brought back.
 var trashMutations = []mutation.Row{

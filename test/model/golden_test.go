@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/model"
+	"github.com/cpnode/cpnode/test/model"
 )
 
 // traceLine is one recorded operation.

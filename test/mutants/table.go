@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // nodeMutations are those of a control-plane node; gateMutations of a broker's gate.
 var nodeMutations = []mutation.Row{

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // accessMutations are those of users and rights.
 var accessMutations = []mutation.Row{

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // portMutations are those of what keeps one Kafka client from hurting another, and of Kafka's rules for configs.
 var portMutations = []mutation.Row{

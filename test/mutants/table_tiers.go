@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // tierMutations are of what the state believes of tiered storage.
 var tierMutations = []mutation.Row{

@@ -1,4 +1,4 @@
-module github.com/cpnode/cpnode/broker/clients/franz-go
+module github.com/cpnode/cpnode/test/clients/franz-go
 
 go 1.26.0
 

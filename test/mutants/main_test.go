@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/mutation"
+	"github.com/cpnode/cpnode/test/mutation"
 )
 
 // The lines that mutations replace must be there, or `make mutants` says nothing.

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // mergeMutations are those of merging.
 var mergeMutations = []mutation.Row{

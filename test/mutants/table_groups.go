@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/internal/mutation"
+import "github.com/cpnode/cpnode/test/mutation"
 
 // groupMutations are those of consumer groups and of the brokers that nodes are.
 var groupMutations = []mutation.Row{

@@ -1,13 +1,13 @@
 // Command mutants breaks the code in one place after the other and runs the test
 // that must notice. A mutation that is missed means that a rule has no test.
 //
-//	go run ./internal/mutants [-only NAME] [-share 0/3] [-j 2]
+//	go run ./test/mutants [-only NAME] [-share 0/3] [-j 2]
 package main
 
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/mutation"
+	"github.com/cpnode/cpnode/test/mutation"
 )
 
 var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, accessMutations, inlineMutations, portMutations, readMutations,

@@ -1,4 +1,4 @@
-module github.com/cpnode/cpnode/broker/clients/sarama
+module github.com/cpnode/cpnode/test/clients/sarama
 
 go 1.26.0
 

@@ -28,7 +28,7 @@ var recordMutations = []mutation.Row{
 		`b.writer.Suspend()`, `b.writer.Resume()`, test("./broker", "TestProducersLeaveABrokerThatIsCutOff")},
 	{"produce: a duplicate is not told the append time", "ops/commit_plan.go",
 		`tx.Meta().FeatureLevel >= AppendTimeLevel`, `tx.Meta().FeatureLevel > AppendTimeLevel`, test("./broker", "TestARepeatedBatchIsTold")},
-	{"look-up: rows stored with a largest timestamp of 0 are passed over", "broker/internal/read/lookup.go",
+	{"look-up: rows stored with a largest timestamp of 0 are passed over", "broker/internal/read/misstamped.go",
 		`s.offset = p.high`, `_ = s`, test("./broker/internal/read", "TestLookupFindsRecordsStored")},
 	{"output: cells are not escaped", "cmd/cpnode/output.go",
 		`nameEach(row, printable)`, `row`, test("./cmd/cpnode", "TestPrinterEscapes")},

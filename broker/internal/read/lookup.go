@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
@@ -39,9 +38,9 @@ type search struct {
 	cursor
 	*Lookup
 	over bool
-	// listed is where the control plane has the first match, or the end of the log. See findMisstamped.
+	// listed is where the control plane has the first match, or the end of the log.
 	listed int64
-	timed  bool // a record had a timestamp above 0
+	doubts
 }
 
 // Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
@@ -89,64 +88,9 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches [
 			probes = append(probes, newProbe(s))
 		}
 	}
-	r.findMisstamped(ctx, probes)
+	r.bisect(ctx, probes)
 	return pick(searches, func(s *search) bool { return s.offset >= 0 })
 }
-
-// probe is a binary search in the offsets [low, high) for the first row that was committed at a time or later.
-type probe struct {
-	cursor
-	search    *search
-	low, high int64
-}
-
-func newProbe(s *search) *probe {
-	if s.listed < 0 {
-		s.listed = math.MaxInt64 // until the first response says where the log ends
-	}
-	return &probe{cursor: cursor{log: s.log, offset: s.listed - 1}, search: s, high: s.listed}
-}
-
-// findMisstamped moves searches back over rows that the control plane cannot find. Earlier releases believed a header whose
-// largest timestamp was 0, and the state has that; for -1 it has the time of the commit. If the row before a match has 0,
-// the search starts with the first row that was committed late enough. Any other log costs one read of this node's state.
-func (r *Reader) findMisstamped(ctx context.Context, probes []*probe) {
-	for ctx.Err() == nil {
-		if probes = pick(probes, func(p *probe) bool { return p.low < p.high }); len(probes) == 0 {
-			return
-		}
-		cursors := make([]*cursor, len(probes))
-		for i, p := range probes {
-			cursors[i] = &p.cursor
-		}
-		r.query(ctx, cursors, depth{rows: 1}, api.Stale())
-		for _, p := range probes {
-			p.narrow()
-		}
-	}
-}
-
-func (p *probe) narrow() {
-	s := p.search
-	begun := p.high < s.listed
-	p.low = max(p.low, p.logStart)
-	switch {
-	case !begun && p.highWatermark >= 0 && p.highWatermark < p.high:
-		s.listed, p.high, p.offset = p.highWatermark, p.highWatermark, p.highWatermark-1
-		return
-	case len(p.rows) == 0 && p.offset < p.logStart: // it went below the log start, which low now is
-	case len(p.rows) == 0, !begun && !p.rows[0].hasZeroTime():
-		p.low = p.high
-	case p.rows[0].LogAppendTimestamp < s.Time:
-		p.low = p.rows[0].LastOffset + 1
-	default:
-		p.high = max(p.rows[0].BaseOffset, p.logStart)
-		s.offset = p.high
-	}
-	p.offset = p.low + (p.high-p.low)/2
-}
-
-func (r row) hasZeroTime() bool { return r.TimestampType != 1 && r.BatchMaxTimestamp == 0 }
 
 func (s *search) end(code int16) {
 	if s.over, s.Code = true, code; code != 0 {
@@ -166,6 +110,7 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 	r.findStale(ctx, unknown, one)
 	// The offsets came from the leader, and this node's state may not have them yet.
 	r.query(ctx, pick(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), one)
+	r.skim(ctx, pick(searches, func(s *search) bool { return len(s.rows) > 0 && !s.mayMatch(s.rows[0]) }))
 	for _, s := range searches {
 		if len(s.rows) > 0 && s.needsRecords(s.rows[0]) {
 			all = append(all, &s.cursor)
@@ -182,6 +127,7 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 	for _, s := range searches {
 		r.step(s)
 	}
+	r.leap(ctx, pick(searches, func(s *search) bool { return !s.over && s.passed >= maxPassedRows }))
 }
 
 // underWay reports whether to wait for a span. One that waits for memory may need that of the others, so these are looked
@@ -216,6 +162,8 @@ func (r *Reader) step(s *search) {
 		if err == nil {
 			err = s.scan(row, content)
 		}
+	default:
+		s.passed++
 	}
 	if err != nil {
 		s.end(r.failed(row, err))
@@ -223,18 +171,25 @@ func (r *Reader) step(s *search) {
 	}
 	// The row's only match may lie below the log start. The search goes on behind it then.
 	s.over, s.offset, s.rows = s.Offset >= 0 || s.Time == MaxTimestamp, row.LastOffset+1, nil
-	if row.hasZeroTime() && !s.timed { // the header was right, so the control plane is believed
-		s.offset = max(s.offset, s.listed)
-	}
 }
 
 // needsRecords is false for a row whose timestamps settle the matter.
 func (s *search) needsRecords(row row) bool {
-	return row.TimestampType != 1 && (row.BatchMaxTimestamp <= 0 || row.BatchMaxTimestamp >= s.Time)
+	return row.TimestampType != 1 && (s.claims(row) || s.doubts.worthReading(row))
 }
 
+// claims reports whether a row has a match according to its own timestamp.
+func (s *search) claims(row row) bool {
+	if row.TimestampType == 1 {
+		return row.LogAppendTimestamp >= s.Time
+	}
+	return row.BatchMaxTimestamp >= s.Time
+}
+
+func (s *search) mayMatch(row row) bool { return s.claims(row) || s.needsRecords(row) }
+
 func (s *search) scan(row row, content []byte) (err error) {
-	from := max(row.BaseOffset, s.logStart)
+	from, misstamped := max(row.BaseOffset, s.logStart), false
 	damage := row.eachBatch(content, from, func(b placedBatch) bool {
 		// Some clients leave the largest timestamp out of the header, and earlier releases stored that.
 		if largest := b.MaxTimestamp(); largest > 0 && largest < max(s.Time, s.Timestamp+1) {
@@ -242,11 +197,14 @@ func (s *search) scan(row row, content []byte) (err error) {
 		}
 		stored := b.BaseOffset()
 		err = b.EachRecord(func(offset, timestamp int64) bool {
-			offset += b.offset - stored
+			offset, misstamped = offset+b.offset-stored, misstamped || timestamp > max(b.MaxTimestamp(), 0)
 			return offset < from || s.offer(offset, timestamp)
 		})
 		return err == nil && (s.Offset < 0 || s.Time == MaxTimestamp)
 	})
+	if !misstamped {
+		s.doubts.readInVain(row)
+	}
 	if err != nil {
 		return err
 	}
@@ -255,7 +213,6 @@ func (s *search) scan(row row, content []byte) (err error) {
 
 // offer takes a record if it answers the look-up better, and reports whether a later one may.
 func (s *search) offer(offset, timestamp int64) (more bool) {
-	s.timed = s.timed || timestamp > 0
 	if s.Time == MaxTimestamp && (s.Offset < 0 || timestamp > s.Timestamp) || s.Time >= 0 && timestamp >= s.Time {
 		s.Offset, s.Timestamp = offset, timestamp
 	}

@@ -50,8 +50,8 @@ func TestLookupFindsTheRecord(t *testing.T) {
 // from half a minute before its commit. It returns their times, which are a minute apart.
 func (h *harness) writeClaiming(claimed int64, rows int) (times []int64) {
 	for range rows {
-		at := time.Now().Add(-time.Duration(h.lag.Add(-int64(time.Minute))) - 30*time.Second).UnixMilli()
-		h.commit([]ops.LogRef{h.ref("t", 0)}, []recordbatch.Batch{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = at, claimed })})
+		at := h.nextMinute()
+		h.commit([]ops.LogRef{h.ref("t", 0)}, []recordbatch.Batch{claiming(at, claimed)})
 		times = append(times, at)
 	}
 	return times
@@ -80,14 +80,104 @@ func TestLookupFindsRecordsStoredWithAWrongLargestTimestamp(t *testing.T) {
 	}
 }
 
-func TestLookupDoesNotReadAllRecordsOfTimeZero(t *testing.T) {
+// claiming is a batch of one record whose header has another largest timestamp.
+func claiming(at, claimed int64) recordbatch.Batch {
+	return batchtest.Of(1, func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = at, claimed })
+}
+
+// nextMinute moves the node's clock on, and returns a time half a minute before it.
+func (h *harness) nextMinute() int64 {
+	return time.Now().Add(-time.Duration(h.lag.Add(-int64(time.Minute))) - 30*time.Second).UnixMilli()
+}
+
+func TestLookupFindsRecordsStoredAmongThoseOfOtherClients(t *testing.T) {
+	for _, claimed := range []int64{-1, 0} {
+		h := newHarness(t, defaultCache)
+		h.create("t", 3)
+		var times []int64
+		for range 12 {
+			at := h.nextMinute()
+			var logs []ops.LogRef
+			var batches []recordbatch.Batch
+			for p := range int32(3) {
+				logs, batches = append(logs, h.ref("t", p), h.ref("t", p)), append(batches, claiming(at-1000, at-1000), claiming(at, claimed))
+			}
+			h.commit(logs, batches)
+			times = append(times, at)
+		}
+		findsAll := func() {
+			for i, at := range times {
+				lookups := []*Lookup{{Log: h.ref("t", 0), Time: at}, {Log: h.ref("t", 1), Time: at - 999}, {Log: h.ref("t", 2), Time: at}}
+				h.Offsets(t.Context(), lookups)
+				for _, l := range lookups {
+					require.Equal(t, Lookup{Log: l.Log, Time: l.Time, Offset: int64(2*i + 1), Timestamp: at}, *l, "claimed %d", claimed)
+				}
+			}
+		}
+		findsAll()
+		h.merge("t", []int32{1})
+		findsAll()
+	}
+}
+
+func TestLookupFindsRecordsStoredFarBeforeTheControlPlanesMatch(t *testing.T) {
+	h := newHarness(t, defaultCache)
+	h.create("t", 1)
+	h.nextMinute()
+	for range 20 {
+		h.writeTimes(5, 6)
+	}
+	at := h.writeClaiming(0, 1)[0]
+	for range 20 {
+		h.writeTimes(5, 6)
+	}
+	require.Equal(t, [2]int64{40, at}, h.lookUp(at))
+	h.writeTimes(at + 1)
+	require.Equal(t, [2]int64{40, at}, h.lookUp(at))
+	require.Equal(t, [2]int64{40, at}, h.lookUp(7), "every row was committed later")
+	require.Equal(t, [2]int64{81, at + 1}, h.lookUp(at+1))
+}
+
+func TestLookupOfRecentRecordsReadsOneRow(t *testing.T) {
 	h := newHarness(t, 0)
 	h.create("t", 1)
-	for range 20 {
-		h.writeTimes(0)
+	var at int64
+	for range 5 {
+		at = h.nextMinute()
+		h.writeTimes(at-1, at)
 	}
-	require.Equal(t, [2]int64{-1, -1}, h.lookUp(5))
-	h.writeTimes(7)
-	require.Equal(t, [2]int64{20, 7}, h.lookUp(5))
-	require.LessOrEqual(t, h.gets(), 3.0)
+	require.Equal(t, [2]int64{9, at}, h.lookUp(at))
+	require.Equal(t, 1.0, h.gets())
+}
+
+// writeRows commits so many rows of two records with one timestamp.
+func (h *harness) writeRows(rows int, at int64) {
+	var logs []ops.LogRef
+	var batches []recordbatch.Batch
+	two := batchtest.Of(2, func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = at, at })
+	for range rows { // the other partition keeps them from being coalesced
+		logs, batches = append(logs, h.ref("t", 0), h.ref("t", 1)), append(batches, two, two)
+	}
+	h.commit(logs, batches)
+}
+
+func TestLookupCostDoesNotFollowRecordsWithoutAUsefulTime(t *testing.T) {
+	const commits, each = 8, 1000
+	for _, at := range []int64{recordbatch.NoTimestamp, 0, 3} {
+		h := newHarness(t, 0)
+		h.create("t", 2)
+		for range commits {
+			h.writeRows(each, at)
+		}
+		cheaply := func(want [2]int64) {
+			gets, rows := h.gets(), h.plane.found.Load()
+			require.Equal(t, want, h.lookUp(5), "records of time %d", at)
+			require.LessOrEqual(t, h.gets()-gets, float64(doubtBytes/leastDoubtBytes+1), "records of time %d", at)
+			require.Less(t, h.plane.found.Load()-rows, int64(2*maxPassedRows), "records of time %d", at)
+		}
+		cheaply([2]int64{-1, -1})
+		h.writeRows(3, 4)
+		h.writeRows(3, 7)
+		cheaply([2]int64{2 * (commits*each + 3), 7})
+	}
 }

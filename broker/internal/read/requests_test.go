@@ -203,5 +203,5 @@ func TestLookupsByTimeShareTheirObjects(t *testing.T) {
 	for _, l := range lookups {
 		require.Equal(t, Lookup{Log: l.Log, Time: 1021, Offset: 3, Timestamp: 1030}, *l)
 	}
-	require.EqualValues(t, 1, h.gets())
+	require.EqualValues(t, 2, h.gets(), "the match, and the object before it, which was committed late enough to hide one")
 }

@@ -49,6 +49,23 @@ func TestOneRequestCreatesALimitedNumberOfPartitions(t *testing.T) {
 	require.Equal(t, append(make([]error, 10), kerr.PolicyViolation), dialLine(t, startCounted(t).addr).create(7, true, topics...))
 }
 
+func TestOneResponseHasTheConfigsOfALimitedNumberOfTopics(t *testing.T) {
+	t.Parallel()
+	request := &kmsg.CreateTopicsRequest{Version: firstCreatedConfigs, ValidateOnly: true}
+	for i := range maxDescribed + 1 {
+		request.Topics = append(request.Topics, newTopic{Topic: fmt.Sprint("t", i), NumPartitions: 2, ReplicationFactor: -1})
+	}
+	topics := dialLine(t, startCounted(t).addr).ask(request).(*kmsg.CreateTopicsResponse).Topics
+	require.Len(t, topics, maxDescribed+1)
+	last, beyond := topics[maxDescribed-1], topics[maxDescribed]
+	require.Len(t, last.Configs, len(topicKeys))
+	require.Zero(t, last.ConfigErrorCode)
+	require.Empty(t, beyond.Configs)
+	require.Equal(t, kerr.PolicyViolation.Code, beyond.ConfigErrorCode)
+	require.Zero(t, beyond.ErrorCode, "the topic itself is accepted")
+	require.EqualValues(t, 2, beyond.NumPartitions)
+}
+
 func TestMetadataCreatesTopicsAndNamesInvalidOnes(t *testing.T) {
 	t.Parallel()
 	l := dialLine(t, startCounted(t, func(_ *raftnode.Config, c *Config) { c.AutoCreateTopics = true }).addr)

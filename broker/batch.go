@@ -88,7 +88,7 @@ func refuseTransaction() *batchError {
 
 func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError {
 	earliest, latest := a.timestampBounds(now)
-	times, err := b.Validate(earliest, latest)
+	times, err := b.Validate(earliest, latest, a.maxDecompressed)
 	switch {
 	case errors.Is(err, recordbatch.ErrTooLarge): // the Java client then splits the batch
 		return refuseBatch(kerr.MessageTooLarge, "%v", err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/snappy"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,6 +77,30 @@ func TestStrangeBatchesAreRefused(t *testing.T) {
 		assert.Equal(t, test.want, codeOfBatch(nil, test.sent, zstdVersion, time.Now()), name)
 	}
 	require.Equal(t, kerr.UnsupportedCompressionType, codeOfBatch(nil, of(1, func(b *header) { b.Attributes = 4 }), zstdVersion-1, time.Now()))
+}
+
+// As in Kafka, the limit is on each record without its length field, and only in compressed batches.
+func TestDecompressedRecordsAreBounded(t *testing.T) {
+	const snappyCodec = 2
+	topic := map[string]string{"max.decompressed.message.bytes": "1000"}
+	for _, headers := range [][]kmsg.Header{nil, {{Key: "h"}}} {
+		send := func(topic map[string]string, length int, codec int16) error {
+			return codeOfBatch(topic, batchtest.Of(3, func(b *kmsg.RecordBatch) {
+				b.Attributes, b.Records = codec, nil
+				for i, length := range []int{1000, length, 1000} {
+					r := kmsg.Record{Length: int32(length), OffsetDelta: int32(i), Headers: headers, Value: make([]byte, length-7-3*len(headers))}
+					b.Records = r.AppendTo(b.Records)
+				}
+				if codec == snappyCodec {
+					b.Records = snappy.Encode(nil, b.Records)
+				}
+			}), zstdVersion, time.Now())
+		}
+		require.NoError(t, send(topic, 1000, snappyCodec))
+		require.Equal(t, kerr.InvalidRecord, send(topic, 1001, snappyCodec))
+		require.NoError(t, send(topic, 1001, 0))
+		require.NoError(t, send(nil, 1001, snappyCodec))
+	}
 }
 
 func TestEveryRecordsTimeIsBounded(t *testing.T) {

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -24,18 +25,22 @@ const forever = 100 * 365 * 24 * time.Hour
 // accepted is what a topic's own config says of records that are sent to it, and the broker's
 // where it says nothing.
 type accepted struct {
-	maxBytes      int
-	ahead, behind time.Duration
-	appendTime    bool // records get the time of their commit
+	maxBytes        int
+	maxDecompressed int64 // of one record in a compressed batch
+	ahead, behind   time.Duration
+	appendTime      bool // records get the time of their commit
 }
 
 func (c *Config) accepted(topic map[string]string) accepted {
-	a := accepted{maxBytes: c.MaxMessageBytes, ahead: c.MaxTimestampAhead, behind: forever}
+	a := accepted{maxBytes: c.MaxMessageBytes, maxDecompressed: math.MaxInt32, ahead: c.MaxTimestampAhead, behind: forever}
 	if len(topic) == 0 {
 		return a
 	}
 	if n, err := strconv.Atoi(topic["max.message.bytes"]); err == nil {
 		a.maxBytes = n
+	}
+	if n, err := strconv.ParseInt(topic["max.decompressed.message.bytes"], 10, 64); err == nil {
+		a.maxDecompressed = n
 	}
 	setMillis(&a.ahead, topic["message.timestamp.after.max.ms"])
 	setMillis(&a.behind, topic["message.timestamp.before.max.ms"])

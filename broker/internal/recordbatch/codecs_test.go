@@ -87,7 +87,7 @@ func zstdOf(in []byte, windowLog byte) []byte {
 }
 
 func validate(b Batch) error {
-	_, err := b.Validate(math.MinInt64, math.MaxInt64)
+	_, err := b.Validate(math.MinInt64, math.MaxInt64, math.MaxInt64)
 	return err
 }
 

@@ -1,5 +1,10 @@
 package recordbatch
 
+import (
+	"fmt"
+	"math"
+)
+
 // NoTimestamp is the time of a record that has none.
 const NoTimestamp = -1
 
@@ -8,14 +13,14 @@ const NoTimestamp = -1
 //	| length | attributes 1 | timestamp delta | offset delta | key length | key | value length | value |
 //	| headers | key length | key | value length | value | ...
 type recordStart struct {
-	end                         int64 // the position after the record
+	length, end                 int64 // end is the position after the record
 	timestampDelta, offsetDelta int64
 }
 
 // startRecord reads a record up to its key.
 func (r *reader) startRecord() (s recordStart) {
-	length := r.number(varint)
-	s.end = r.position() + length
+	s.length = r.number(varint)
+	s.end = r.position() + s.length
 	r.skip(1)
 	s.timestampDelta = r.number(varlong)
 	s.offsetDelta = r.number(varint)
@@ -87,7 +92,7 @@ func (r *reader) commonRecord() (s recordStart, ok bool) {
 		return s, false
 	}
 	r.at = end
-	return recordStart{r.position(), numbers[timestampDelta], numbers[offsetDelta]}, true
+	return recordStart{numbers[length], r.position(), numbers[timestampDelta], numbers[offsetDelta]}, true
 }
 
 // EachRecord calls fn with the offset and the time of each record, as consumers see them, until it returns false.
@@ -133,14 +138,22 @@ const MaxOutside = 16
 // Validate reads a producer's batch to its last byte. It fails unless there are exactly as many records as the
 // header counts, each well-formed and with the next offset. The times are the records' own, whatever the header's
 // timestamp type; a record without one is never out of the bounds earliest and latest, which are inclusive.
-func (b Batch) Validate(earliest, latest int64) (Times, error) {
+// A record of a compressed batch may decompress to maxDecompressed bytes, without its length field.
+func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) {
 	times := Times{Max: NoTimestamp}
+	if b.attributes()&codecBits == codecNone {
+		maxDecompressed = math.MaxInt64
+	}
 	err := b.read(func(r *reader) error {
 		first := b.int64At(atFirstTimestamp)
 		for i := range b.Count() {
 			record, ok := r.commonRecord()
 			if !ok {
 				record = r.startRecord()
+			}
+			if record.length > maxDecompressed {
+				r.malformed(fmt.Sprintf("record %d decompresses to %d bytes, and max.decompressed.message.bytes is %d", i, record.length, maxDecompressed))
+			} else if !ok {
 				r.checkFields(record.end)
 			}
 			if record.offsetDelta != int64(i) {

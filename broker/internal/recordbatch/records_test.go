@@ -52,7 +52,7 @@ func TestRecordsAreReadInEveryCodec(t *testing.T) {
 	bytewise := compression{"every field in several chunks", codecSnappy, func(in []byte) []byte { return xerialOf(in, 1) }}
 	for _, c := range append(slices.Clone(compressions), bytewise) {
 		b := batchWith(c.codec, len(records), c.compress(recordsOf(records...)))
-		times, err := b.Validate(math.MinInt64, math.MaxInt64)
+		times, err := b.Validate(math.MinInt64, math.MaxInt64, math.MaxInt64)
 		require.NoError(t, err, c.name)
 		require.Equal(t, Times{Max: firstTimestamp + 1<<40}, times, c.name)
 		require.Equal(t, want, offsetsAndTimes(t, b), c.name)
@@ -102,11 +102,11 @@ func batchAt(timestamps ...int64) Batch {
 }
 
 func TestTimesAreTheRecords(t *testing.T) {
-	times, err := batchAt(100, 99, NoTimestamp, 201, 200, -2).Validate(100, 200)
+	times, err := batchAt(100, 99, NoTimestamp, 201, 200, -2).Validate(100, 200, math.MaxInt64)
 	require.NoError(t, err)
 	require.Equal(t, Times{Max: 201, Outside: []RecordTime{{1, 99}, {3, 201}, {5, -2}}}, times)
 
-	times, err = batchAt(slices.Repeat([]int64{-7}, 100)...).Validate(100, 200)
+	times, err = batchAt(slices.Repeat([]int64{-7}, 100)...).Validate(100, 200, math.MaxInt64)
 	require.NoError(t, err)
 	require.EqualValues(t, NoTimestamp, times.Max)
 	require.Len(t, times.Outside, MaxOutside)
@@ -135,7 +135,7 @@ func FuzzRecords(f *testing.F) {
 	f.Add(uint8(codecNone), uint8(3), recordsOf(events(3, 70)...))
 	f.Fuzz(func(t *testing.T, codec, count uint8, records []byte) {
 		b := batchWith(int16(codec&codecBits), int(count), records)
-		times, err := b.Validate(math.MinInt64, math.MaxInt64)
+		times, err := b.Validate(math.MinInt64, math.MaxInt64, math.MaxInt64)
 		if codec&codecBits == codecNone {
 			require.Equal(t, err == nil, validate(batchWith(codecSnappy, int(count), xerialOf(records, 3))) == nil)
 		}

@@ -52,7 +52,7 @@ retention would then delete records, it says how many and asks first.`,
 				return err
 			}
 		}
-		answer, err := createTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config})
+		answer, err := alterTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config}, *unset)
 		return s.report(answer, err, func(p *printer) {
 			p.line("topic " + topic.TopicName + " is changed")
 			for _, key := range slices.Sorted(maps.Keys(config)) {
@@ -60,6 +60,24 @@ retention would then delete records, it says how many and asks first.`,
 			}
 		})
 	})
+}
+
+// alterTopic removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below
+// ops.KafkaLevel refuses that, and an earlier release does not know the field: they store the defaults in topic.Config.
+func alterTopic(ctx context.Context, client *api.Client, topic ops.CreateTopic, unset []string) (*ops.CreateTopicsResponse, error) {
+	removing, known := topic, ops.TopicConfigKeys()
+	removing.Config = maps.Clone(topic.Config)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(unset))) {
+		if !known[name].Fixed {
+			delete(removing.Config, name)
+			removing.Unset = append(removing.Unset, name)
+		}
+	}
+	answer, err := createTopic(ctx, client, removing)
+	if len(removing.Unset) > 0 && ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
+		return createTopic(ctx, client, topic)
+	}
+	return answer, err
 }
 
 // alteredConfig is what keys are to be: a key that is unset is given its default.

@@ -71,7 +71,7 @@ func TestAlterSaysWhatRetentionWillDelete(t *testing.T) {
 	}
 	require.Equal(t, exitOK, alter("--config=retention.ms=5", "--yes").code)
 	require.Equal(t, exitOK, alter("--unset=retention.ms").code)
-	require.Contains(t, mustRun(t, "topic", "describe", "orders", "--endpoints="+n.URL()), "retention.ms=-1\n")
+	require.NotContains(t, mustRun(t, "topic", "describe", "orders", "--endpoints="+n.URL()), "retention.ms=")
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	in, _ := io.Pipe()

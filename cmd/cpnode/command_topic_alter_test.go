@@ -1,0 +1,49 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestUnsetRemovesTheKeyOrStoresItsDefault(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	alter := func(name, endpoint string) map[string]string {
+		mustRun(t, "topic", "create", name, "--config=max.message.bytes=500", "--endpoints="+n.URL())
+		mustRun(t, "topic", "alter", name, "--unset=max.message.bytes", "--config=segment.ms=7", "--endpoints="+endpoint)
+		topic, err := n.client.DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: name})
+		require.NoError(t, err)
+		require.Equal(t, "7", topic.Config["segment.ms"])
+		return topic.Config
+	}
+	require.NotContains(t, alter("orders", n.URL()), "max.message.bytes")
+
+	node, err := url.Parse(n.URL())
+	require.NoError(t, err)
+	for _, refusal := range []ops.Code{ops.UnsupportedFeatureLevel, ops.InvalidRequest} {
+		older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			if r.Body = io.NopCloser(bytes.NewReader(body)); !bytes.Contains(body, []byte("unset")) {
+				httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("X-Cpnode-Node", "dev")
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = fmt.Fprintf(w, `{"error":{"code":"%s","message":"topics[0].unset"}}`, refusal)
+		}))
+		t.Cleanup(older.Close)
+		require.Equal(t, ops.TopicConfigKeys()["max.message.bytes"].Default, alter(fmt.Sprint(refusal), older.URL)["max.message.bytes"])
+	}
+}

@@ -12,4 +12,10 @@ import (
 func TestBugsApply(t *testing.T) {
 	t.Chdir("../..")
 	require.NoError(t, mutation.Check(bugs))
+	for _, bug := range bugs {
+		if second, ok := bug.By.(also); ok {
+			_, err := second.change.Apply()
+			require.NoError(t, err, bug.Name)
+		}
+	}
 }

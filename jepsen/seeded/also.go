@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/overlay"
+)
+
+// also makes a second change before a tool runs, for a bug that two checks keep out.
+type also struct {
+	change overlay.Change
+	by     tool
+}
+
+func (a also) String() string { return fmt.Sprint(a.by) }
+
+// Catch implements mutation.Catcher.
+func (a also) Catch(ctx context.Context, dir, below string) (caught bool, said string, err error) {
+	own, err := os.MkdirTemp(dir, "also-")
+	if err != nil {
+		return false, "", err
+	}
+	both, err := overlay.Write(own, below, a.change)
+	if err != nil {
+		return false, "", err
+	}
+	return a.by.Catch(ctx, dir, both)
+}
+
+// withoutWritersCheck lets a batch into a shared commit although the control plane will refuse it.
+func withoutWritersCheck(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "broker/internal/write/writer.go", Old: "committable(b) != nil", New: "committable(b) != nil && b == nil"}, by}
+}

@@ -82,8 +82,14 @@ linters:
           files: ["${base-path}/broker/*.go", "${base-path}/broker/internal/**.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: a broker is a client of the api}
-            - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api; brokertest opens a node for tests}
+            - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
+        server:
+          files: ["${base-path}/server/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/fsm, desc: raftnode is in between}
+            - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
+            - {pkg: github.com/spf13, desc: flags and commands belong to cmd}
         objectstore:
           files: ["${base-path}/objectstore/*.go", "!$test"]
           list-mode: lax

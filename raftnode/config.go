@@ -184,7 +184,7 @@ type Surroundings struct {
 	BootID func() string
 }
 
-// defaultRaftAddr is that of an embedded node. The daemon has another port (config.DefaultRaftAddr):
+// defaultRaftAddr is that of an embedded node. The daemon has another port (server.DefaultRaftAddr):
 // both were released, and clusters have them in their lists of members.
 const defaultRaftAddr = "127.0.0.1:7400"
 

@@ -1,165 +1,107 @@
-// Package brokertest gives a Go test Kafka brokers of its own, in its process.
+// Package brokertest runs Kafka brokers inside a Go test.
 package brokertest
 
 import (
-	"errors"
 	"fmt"
-	"net"
+	"log/slog"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/server"
 )
 
-// Start runs a broker until the test ends, and returns its address. Its topics are made when
-// clients ask for them; records are kept in memory, and gone afterwards.
+// Start runs a broker until the test ends, and returns its address. Topics are created automatically, and objects
+// are kept in memory.
 func Start(t testing.TB, options ...func(*broker.Config)) (bootstrap string) {
 	t.Helper()
 	return StartCluster(t, 1, options...).Bootstrap()
 }
 
-// Cluster is brokers that share an object store.
+// Cluster is a set of brokers that share an object store.
 type Cluster struct {
 	t       testing.TB
-	members []*member
+	servers []*server.Server
 }
 
-// member is a node of the control plane with its broker.
-type member struct {
-	node   *raftnode.Node
-	broker *broker.Broker
-	addr   string
-	served chan error
-	closed sync.Once // the broker
-	over   bool
-}
-
-// StartCluster runs so many brokers until the test ends: 1, 3 or 5, as a control plane has.
+// StartCluster runs 1, 3 or 5 brokers until the test ends.
 func StartCluster(t testing.TB, brokers int, options ...func(*broker.Config)) *Cluster {
 	t.Helper()
+	configs := serverConfigs(t, brokers) // first, so that the directories are removed last
 	c := &Cluster{t: t}
-	t.Cleanup(func() {
-		for _, m := range c.members { // all of them while there is a majority
-			m.closeBroker(t)
+	t.Cleanup(c.close)
+	for _, config := range configs {
+		for _, set := range options {
+			set(&config.Kafka)
 		}
-		for i := range c.members {
-			c.Stop(i)
-		}
-	})
-	objects := objectstore.NewMemory(nil)
-	for _, config := range nodeConfigs(t, brokers) {
-		m, err := start(config, objects, options)
+		s, err := server.Start(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.members = append(c.members, m)
+		c.servers = append(c.servers, s)
 	}
-	for _, m := range c.members {
-		m.awaitReady(t)
+	for _, s := range c.servers {
+		if err := s.WaitReady(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return c
 }
 
-func nodeConfigs(t testing.TB, n int) []raftnode.Config {
-	dir, configs := t.TempDir(), make([]raftnode.Config, n)
-	var peers []raftnode.Peer
-	for i := range configs {
-		c := raftnode.DefaultConfig()
-		c.NodeID, c.RaftAddr = fmt.Sprintf("test%d", i+1), "127.0.0.1:0"
-		c.DataDir = filepath.Join(dir, c.NodeID)
-		if n > 1 { // they must know of each other's before they begin
-			addr, err := loopback.FreeAddr()
-			if err != nil {
+func serverConfigs(t testing.TB, n int) []server.Config {
+	dir, objects, peers := t.TempDir(), objectstore.NewMemory(nil), make([]raftnode.Peer, n)
+	for i := range peers {
+		peers[i] = raftnode.Peer{ID: fmt.Sprintf("test%d", i+1), Addr: "127.0.0.1:0"}
+		if n > 1 { // the nodes must know each other's addresses before they start
+			var err error
+			if peers[i].Addr, err = loopback.FreeAddr(); err != nil {
 				t.Fatal(err)
 			}
-			c.RaftAddr = addr
-			peers = append(peers, raftnode.Peer{ID: c.NodeID, Addr: addr})
 		}
-		configs[i] = c
 	}
-	for i := range configs {
-		configs[i].Peers = peers
+	configs := make([]server.Config, n)
+	for i, self := range peers {
+		c := server.DefaultConfig()
+		c.Node.NodeID, c.Node.RaftAddr, c.Node.DataDir = self.ID, self.Addr, filepath.Join(dir, self.ID)
+		if n > 1 {
+			c.Node.Peers = peers
+		}
+		c.HTTPAddr, c.KafkaAddr, c.Objects, c.Logger = "", "127.0.0.1:0", objects, slog.New(slog.DiscardHandler)
+		c.Kafka.CommitInterval, c.Kafka.AutoCreateTopics, c.Kafka.InitialRebalanceDelay = time.Millisecond, true, 0
+		configs[i] = c
 	}
 	return configs
 }
 
-func start(c raftnode.Config, objects objectstore.Store, options []func(*broker.Config)) (*member, error) {
-	node, err := raftnode.Open(c)
-	if err != nil {
-		return nil, err
-	}
-	config := broker.DefaultConfig()
-	config.NodeID, config.CommitInterval, config.AutoCreateTopics, config.InitialRebalanceDelay = c.NodeID, time.Millisecond, true, 0
-	for _, set := range options {
-		set(&config)
-	}
-	b, err := broker.New(api.NewEmbedded(node, api.EmbeddedConfig{}), objects, config)
-	if err != nil {
-		return nil, errors.Join(err, node.Close())
-	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, errors.Join(err, b.Close(), node.Close())
-	}
-	m := &member{node: node, broker: b, addr: listener.Addr().String(), served: make(chan error, 1)}
-	go func() { m.served <- b.Serve(listener) }()
-	return m, nil
-}
-
-func (m *member) awaitReady(t testing.TB) {
-	t.Helper()
-	for m.node.Ready() != nil {
-		select {
-		case <-m.node.Stopped():
-			t.Fatal(m.node.Err())
-		case <-t.Context().Done():
-			t.Fatal(t.Context().Err())
-		case <-time.After(time.Millisecond):
-		}
-	}
-}
-
-// Bootstrap is the addresses of the brokers that run, as clients take them.
+// Bootstrap returns the addresses of the running brokers, separated by commas.
 func (c *Cluster) Bootstrap() string {
 	var all []string
-	for _, m := range c.members {
-		if !m.over {
-			all = append(all, m.addr)
+	for _, s := range c.servers {
+		if s.Err() == nil {
+			all = append(all, s.Addresses().Kafka.Listen)
 		}
 	}
 	return strings.Join(all, ",")
 }
 
-// Stop ends a broker and its node, counted from 0, as SIGTERM does. Stopping one again does nothing.
+// Stop shuts broker i down, counted from 0, as SIGTERM does. Stopping it again does nothing.
 func (c *Cluster) Stop(i int) {
 	c.t.Helper()
-	m := c.members[i]
-	if m.over {
-		return
-	}
-	m.over = true
-	m.closeBroker(c.t)
-	if err := m.node.Close(); err != nil {
+	if err := c.servers[i].Close(); err != nil {
 		c.t.Error(err)
 	}
 }
 
-func (m *member) closeBroker(t testing.TB) {
-	t.Helper()
-	m.closed.Do(func() {
-		err := m.broker.Close()
-		if ended := <-m.served; !errors.Is(ended, broker.ErrClosed) {
-			err = errors.Join(err, ended)
-		}
-		if err != nil {
-			t.Error(err)
-		}
-	})
+func (c *Cluster) close() {
+	for _, s := range c.servers { // while there is a quorum
+		s.CloseKafka()
+	}
+	for i := range c.servers {
+		c.Stop(i)
+	}
 }

@@ -17,11 +17,12 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
 )
 
 const (
 	// defaultEndpoint is where `cpnode dev` serves.
-	defaultEndpoint = "http://" + config.DefaultHTTPAddr
+	defaultEndpoint = "http://" + server.DefaultHTTPAddr
 	// patience is how long a verb tries when no node answers: somebody waits.
 	patience = 5 * time.Second
 )

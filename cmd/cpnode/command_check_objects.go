@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/server"
 )
 
 // objectsFlags are those of `cpnode check --objects`.
@@ -112,7 +113,7 @@ func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
 	if err != nil {
 		return nil, usageError{err}
 	}
-	if t := l.ObjectStore.Type; t == config.NoObjectStore || t == objectstore.TypeMemory {
+	if t := l.ObjectStore.Type; t == server.NoObjectStore || t == objectstore.TypeMemory {
 		return nil, usagef("object.store.type: %q holds no objects to look at; name the store as for serve, by flags, environment or --config", t)
 	}
 	objects, err := l.LazyObjectStore()

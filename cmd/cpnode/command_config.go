@@ -75,8 +75,8 @@ func configValidateCommand() *cobra.Command {
 			if err := l.CheckFiles(cmd.Context()); err != nil {
 				return usageError{err}
 			}
-			for _, doubt := range l.Doubts() {
-				fmt.Fprintln(cmd.ErrOrStderr(), doubt)
+			for _, warning := range l.Warnings() {
+				fmt.Fprintln(cmd.ErrOrStderr(), warning)
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 			return err

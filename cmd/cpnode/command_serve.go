@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
 )
 
 func serveCommand() *cobra.Command {
@@ -28,7 +29,7 @@ order; the first time, it forms once all of them have seen each other.`,
 				return err
 			}
 			outliveTerminal()
-			return serve(cmd, l.Config, unasked{}, func() {})
+			return serve(cmd, l.Config, logAddresses, func() {})
 		},
 	}
 	config.AddFlags(c.Flags(), config.Default())
@@ -71,18 +72,16 @@ func devCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return serve(cmd, l.Config, unasked{
-			greets:  true,
-			kafka:   l.Origins["kafka.listen.addr"] == "default",
-			objects: l.ObjectStore.Type == objectstore.TypeDirectory && l.Origins["object.store.directory"] == "default",
-		}, end)
+		l.KafkaOptional = l.Origins["kafka.listen.addr"] == "default" // another Kafka may have the port
+		l.PrivateObjects = l.ObjectStore.Type == objectstore.TypeDirectory && l.Origins["object.store.directory"] == "default"
+		return serve(cmd, l.Config, printGreeting, end)
 	}
 	return c
 }
 
 // devObjects keeps Kafka's records beside the state, unless an object store is named.
 func devObjects(c *config.Config) {
-	if c.ServesKafka() && c.ObjectStore.Type == config.NoObjectStore {
+	if c.ServesKafka() && c.ObjectStore.Type == server.NoObjectStore {
 		c.ObjectStore.Type, c.ObjectStore.Directory = objectstore.TypeDirectory, filepath.Join(c.Node.DataDir, "objects")
 	}
 }

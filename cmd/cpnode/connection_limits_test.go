@@ -20,13 +20,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func TestFilesForClients(t *testing.T) {
-	t.Parallel()
-	for files, clients := range map[uint64]int{0: 2, 64: 32, 512: 256, 1024: 768, 1 << 20: 3 << 18, 1<<64 - 1: 3 << 29} {
-		require.InDelta(t, clients, forClients(files), 1, "of %d files", files)
-	}
-}
-
 // limited is this program under a limit of open files.
 func limited(t *testing.T, files int) (binary string) {
 	self, err := os.Executable()

@@ -4,59 +4,61 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/server"
 )
 
-// announce says where the node is found, and returns what says that it is ready.
-func (s *service) announce(out io.Writer) (ready func()) {
-	if s.not.greets {
-		s.introduce(out)
-		return func() { s.invite(out) }
-	}
-	l := s.listeners
-	s.logger.Info("serving", "release", release(), "node", s.config.Node.NodeID, "http", l.http.url(), "raft", s.node.RaftAddr(), "raft_advertised", s.node.RaftAdvertised(),
-		"kafka", l.kafka.addr(), "data", s.config.Node.DataDir, "https", l.https.url(), "kafka_tls", l.kafkaTLS.advertised)
-	return func() { s.logger.Info("ready") }
+// announcer reports a started node's addresses, and returns the function that reports its readiness.
+type announcer func(out io.Writer, c config.Config, s *server.Server) (ready func())
+
+// logAddresses is the announcer of serve.
+func logAddresses(_ io.Writer, c config.Config, s *server.Server) (ready func()) {
+	a := s.Addresses()
+	c.Logger.Info("serving", "release", release(), "node", c.Node.NodeID, "http", listenerURL("http", a.HTTP), "raft", s.Node().RaftAddr(), "raft_advertised", s.Node().RaftAdvertised(),
+		"kafka", a.Kafka.Listen, "data", c.Node.DataDir, "https", listenerURL("https", a.HTTPS), "kafka_tls", a.KafkaTLS.Advertised)
+	return func() { c.Logger.Info("ready") }
 }
 
-// url is where clients find a port of HTTP, whose name is its scheme; empty for none.
-func (p *port) url() string {
-	if p.advertised == "" {
+// listenerURL is empty for a listener that the node does not have.
+func listenerURL(scheme string, a server.Address) string {
+	if a.Advertised == "" {
 		return ""
 	}
-	return p.name + "://" + p.advertised
+	return scheme + "://" + a.Advertised
 }
 
-// introduce says it to the person who started the node, in one write: a reader has all of it or nothing.
-func (s *service) introduce(to io.Writer) {
-	l := s.listeners
+// printGreeting is the announcer of dev. It prints in one write, so that a reader gets all of the text or none.
+func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func()) {
+	a := s.Addresses()
+	http := listenerURL("http", a.HTTP)
 	var text strings.Builder
-	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), s.config.Node.NodeID)
-	if l.kafka.addr() != "" {
-		fmt.Fprintf(&text, "  kafka %s\n", l.kafka.addr())
+	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), c.Node.NodeID)
+	if a.Kafka.Listen != "" {
+		fmt.Fprintf(&text, "  kafka %s\n", a.Kafka.Listen)
 	}
-	if l.kafkaTLS.advertised != "" {
-		fmt.Fprintf(&text, "  kafka %s with TLS\n", l.kafkaTLS.advertised)
+	if a.KafkaTLS.Advertised != "" {
+		fmt.Fprintf(&text, "  kafka %s with TLS\n", a.KafkaTLS.Advertised)
 	}
-	if l.https.url() != "" {
-		fmt.Fprintf(&text, "  https %s\n", l.https.url())
+	if https := listenerURL("https", a.HTTPS); https != "" {
+		fmt.Fprintf(&text, "  https %s\n", https)
 	}
-	raft := s.node.RaftAddr()
-	if s.node.RaftAdvertised() != raft {
-		raft += ", reached by the other nodes at " + s.node.RaftAdvertised()
+	raft := s.Node().RaftAddr()
+	if advertised := s.Node().RaftAdvertised(); advertised != raft {
+		raft += ", advertised as " + advertised
 	}
-	fmt.Fprintf(&text, "  http  %s\n  raft  %s\n  data  %s\n", l.http.url(), raft, s.config.Node.DataDir)
-	fmt.Fprintf(&text, "Until it is ready, %s/readyz says for what it waits. Ctrl-C stops it.\n", l.http.url())
-	fmt.Fprint(to, text.String())
+	fmt.Fprintf(&text, "  http  %s\n  raft  %s\n  data  %s\n", http, raft, c.Node.DataDir)
+	fmt.Fprintf(&text, "Until the node is ready, %s/readyz shows what it is waiting for. Press Ctrl-C to stop it.\n", http)
+	fmt.Fprint(out, text.String())
+	return func() { suggestCommands(out, a.Kafka.Listen, http) }
 }
 
-// invite says what to do next, once the node is ready.
-func (s *service) invite(to io.Writer) {
-	l := s.listeners
-	fmt.Fprintf(to, "Ready. Try:\n")
-	if l.kafka.addr() != "" {
-		fmt.Fprintf(to, "  echo hello | kcat -b %s -t greetings -P; kcat -b %s -t greetings -C -e\n", l.kafka.addr(), l.kafka.addr())
+func suggestCommands(out io.Writer, kafka, http string) {
+	fmt.Fprintf(out, "Ready. Try:\n")
+	if kafka != "" {
+		fmt.Fprintf(out, "  echo hello | kcat -b %s -t greetings -P; kcat -b %[1]s -t greetings -C -e\n", kafka)
 	}
-	fmt.Fprintf(to, "  %s topic create orders --partitions 3 --endpoints %s\n", program, l.http.url())
-	fmt.Fprintf(to, "  %s/ui in a browser\n", l.http.url())
-	fmt.Fprintf(to, "  curl %s/readyz; curl %[1]s/metrics; curl %[1]s/openapi.json\n", l.http.url())
+	fmt.Fprintf(out, "  %s topic create orders --partitions 3 --endpoints %s\n", program, http)
+	fmt.Fprintf(out, "  %s/ui in a browser\n", http)
+	fmt.Fprintf(out, "  curl %s/readyz; curl %[1]s/metrics; curl %[1]s/openapi.json\n", http)
 }

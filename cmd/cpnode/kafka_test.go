@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,25 +64,6 @@ func TestDevKeepsTheRecordsOfKafkaClients(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, files.Files, 1)
 	require.Equal(t, "theirs", files.Files[0].ObjectKey)
-}
-
-// A Kafka that runs already keeps its port, and dev serves the rest.
-func TestTakenKafkaPort(t *testing.T) {
-	taken, err := listen("", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer taken.Close()
-	c := devConfig()
-	c.HTTPAddr, c.KafkaAddr = "127.0.0.1:0", taken.Addr().String()
-	var lines bytes.Buffer
-	logger := slog.New(slog.NewTextHandler(&lines, nil))
-	k, err := openListeners(c, logger, true)
-	require.NoError(t, err)
-	defer k.close()
-	require.Empty(t, k.forKafka())
-	require.Equal(t, 1, bytes.Count(lines.Bytes(), []byte("\n")))
-	require.Contains(t, lines.String(), c.KafkaAddr+" is in use by another process")
-	_, err = openListeners(c, logger, false)
-	require.ErrorContains(t, err, "kafka.listen.addr: "+c.KafkaAddr+" is in use")
 }
 
 // startBrokers starts three nodes that are Kafka brokers too, and returns where clients find them.

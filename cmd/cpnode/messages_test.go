@@ -132,7 +132,7 @@ func TestGreetingNamesTheAdvertisedRaftAddress(t *testing.T) {
 	out := &listening{onWrite: stop}
 	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "127.0.0.1:0", "--raft-advertise", "127.0.0.1:9", "--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
 	require.Equal(t, exitOK, code)
-	require.Regexp(t, `\n  raft  127\.0\.0\.1:\d+, reached by the other nodes at 127\.0\.0\.1:9\n`, out.text.String())
+	require.Regexp(t, `\n  raft  127\.0\.0\.1:\d+, advertised as 127\.0\.0\.1:9\n`, out.text.String())
 }
 
 // A node that serves on every address says one that can be dialled.

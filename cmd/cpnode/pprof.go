@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"net"
 	"net/http"
 	"net/http/pprof"
 	"time"
@@ -16,9 +18,9 @@ func serveProfiles(addr string) (stop func() error, _ error) {
 	if addr == "" {
 		return func() error { return nil }, nil
 	}
-	listener, err := listen("pprof.addr", addr)
+	listener, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("pprof.addr: %w", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

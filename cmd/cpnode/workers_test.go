@@ -161,7 +161,7 @@ func TestWorkersRunOnRequest(t *testing.T) {
 		require.Contains(t, mustRun(t, "worker", "run", name, "--endpoints", n.URL()), "TOTAL")
 	}
 	_, err = n.client.RunWorker(ctx, &api.RunWorkerRequest{Worker: "file-cleaner"})
-	require.ErrorContains(t, err, "file-cleaner has no object store; give object.store.type")
+	require.ErrorContains(t, err, "file-cleaner has no object store; set object.store.type")
 }
 
 // Workers ask for no more at a time than the limits that the node holds requests to.

@@ -1,87 +1,108 @@
-// Command embedded shows how a Go broker carries the control plane inside itself:
-// three nodes in one program, one of which is closed while commits go on.
+// Command embedded runs three cpnode servers in one process, each with a Kafka listener. It commits files through the
+// Go API, stops the leader, and goes on with the other two. With -serve it instead serves until it is interrupted.
 package main
 
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/worker"
 )
 
 func main() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	if err := run(ctx, "127.0.0.1:7491", "127.0.0.1:7492", "127.0.0.1:7493"); err != nil {
+	serve := flag.Bool("serve", false, "serve Kafka clients until interrupted")
+	flag.Parse()
+	slog.SetLogLoggerLevel(slog.LevelError)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if err := run(ctx, *serve, "127.0.0.1:7491", "127.0.0.1:7492", "127.0.0.1:7493"); err != nil {
 		fmt.Fprintln(os.Stderr, "embedded:", err)
 		os.Exit(1)
 	}
 }
 
-// member is one broker's part of the control plane.
-type member struct {
-	*raftnode.Node
-	api.ControlPlane
+// start runs a complete node: Raft, the background workers, the HTTP API and a Kafka listener.
+func start(ctx context.Context, self raftnode.Peer, peers []raftnode.Peer, dataDir, objectDir string) (*server.Server, error) {
+	config := server.DefaultConfig()
+	config.Node.NodeID, config.Node.RaftAddr, config.Node.Peers = self.ID, self.Addr, peers
+	config.Node.DataDir = dataDir
+	config.HTTPAddr, config.KafkaAddr = "127.0.0.1:0", "127.0.0.1:0"
+	config.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: objectDir}
+	config.Kafka.AutoCreateTopics = true
+	return server.Start(ctx, config)
 }
 
-// run opens a node at each address.
-func run(ctx context.Context, addrs ...string) (err error) {
+// run starts a node at each Raft address. In production each process starts one.
+func run(ctx context.Context, serve bool, addrs ...string) (err error) {
 	dir, err := os.MkdirTemp("", "cpnode-embedded-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	members, err := open(dir, addrs)
-	defer func() {
-		for _, m := range members {
-			err = errors.Join(err, m.Close())
-		}
-	}()
-	if err != nil {
+	objectDir := filepath.Join(dir, "objects")
+	if err := os.Mkdir(objectDir, 0o700); err != nil {
 		return err
 	}
-	for _, m := range members {
-		if err := ready(ctx, m, ""); err != nil {
+	var peers []raftnode.Peer
+	for i, addr := range addrs {
+		peers = append(peers, raftnode.Peer{ID: fmt.Sprint("n", i+1), Addr: addr})
+	}
+	var nodes []*server.Server
+	defer func() { err = errors.Join(err, closeAll(nodes)) }()
+	for _, self := range peers {
+		node, err := start(ctx, self, peers, filepath.Join(dir, self.ID), objectDir)
+		if err != nil {
 			return err
 		}
+		nodes = append(nodes, node)
 	}
-	fmt.Printf("three nodes in one process, %s leads\n", members[0].LeaderID())
+	for _, node := range nodes {
+		if err := node.WaitReady(ctx); err != nil {
+			return err
+		}
+		fmt.Printf("%s serves Kafka on %s\n", name(node), node.Addresses().Kafka.Advertised)
+	}
+	if serve {
+		<-ctx.Done()
+		return nil
+	}
+	return failOver(ctx, nodes)
+}
 
+// failOver commits through every node, stops the leader, and commits and reads through the others.
+func failOver(ctx context.Context, nodes []*server.Server) error {
 	topic := store.TopicID{0xe, 15: 1}
-	_, err = members[0].CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "orders", NumPartitions: 1}}})
+	_, err := nodes[0].Plane().CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "orders", NumPartitions: 1}}})
 	if err != nil {
 		return err
 	}
-	for i, m := range members { // any node takes any request
-		if err := commit(ctx, m, topic, fmt.Sprintf("wal/%06d", i)); err != nil {
+	for i, node := range nodes { // any node accepts any request
+		if err := commit(ctx, node, topic, fmt.Sprintf("wal/%06d", i)); err != nil {
 			return err
 		}
 	}
-	leader, others := split(members)
-	closed := leader.Status().NodeID
-	fmt.Printf("closing %s\n", closed)
-	if err := leader.Close(); err != nil {
+	leader := max(0, slices.IndexFunc(nodes, func(n *server.Server) bool { return name(n) == n.Node().LeaderID() }))
+	fmt.Printf("closing the leader, %s\n", name(nodes[leader]))
+	if err := nodes[leader].Close(); err != nil {
 		return err
 	}
-	for _, m := range others {
-		if err := ready(ctx, m, closed); err != nil {
-			return err
-		}
-	}
-	fmt.Printf("%s leads now\n", others[0].LeaderID())
+	others := slices.Concat(nodes[:leader], nodes[leader+1:])
 	if err := commit(ctx, others[0], topic, "wal/000003"); err != nil {
 		return err
 	}
-	found, err := others[1].FindBatches(ctx, &ops.FindBatchesRequest{
+	found, err := others[1].Plane().FindBatches(ctx, &ops.FindBatchesRequest{
 		Requests:      []ops.FindBatches{{TopicID: topic, MaxPartitionFetchBytes: 1 << 20}},
 		FetchMaxBytes: 1 << 20,
 	})
@@ -91,73 +112,37 @@ func run(ctx context.Context, addrs ...string) (err error) {
 	for _, b := range found.Responses[0].Batches {
 		fmt.Printf("  offsets %d to %d in %s\n", b.BaseOffset, b.LastOffset, b.ObjectKey)
 	}
-	_, err = others[0].DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic}})
-	return err
-}
-
-// open starts nodes that know each other. Brokers would each open one, at the
-// addresses of their configuration.
-func open(dir string, addrs []string) ([]member, error) {
-	var peers []raftnode.Peer
-	for i, addr := range addrs {
-		peers = append(peers, raftnode.Peer{ID: fmt.Sprint("n", i+1), Addr: addr})
-	}
-	var members []member
-	for _, p := range peers {
-		config := raftnode.DefaultConfig()
-		config.NodeID, config.RaftAddr, config.Peers = p.ID, p.Addr, peers
-		config.DataDir = filepath.Join(dir, p.ID)
-		node, err := raftnode.Open(config)
-		if err != nil {
-			return members, err
-		}
-		plane := api.NewEmbedded(node, api.EmbeddedConfig{})
-		node.WhileLeading(purger.NewTopicPurger(purger.DefaultTopicPurgerConfig(), plane, nil, worker.Deps{}).Run)
-		members = append(members, member{node, plane})
-	}
-	return members, nil
-}
-
-// ready waits until the node knows a leader, not the one that was closed, and has
-// caught up with it.
-func ready(ctx context.Context, m member, closed string) error {
-	for {
-		err := m.Ready()
-		if err == nil && m.LeaderID() != closed {
-			return nil
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("node %s is not ready: %w", m.Status().NodeID, errors.Join(err, ctx.Err()))
-		}
-	}
-}
-
-func commit(ctx context.Context, m member, topic store.TopicID, key string) error {
-	answer, err := m.CommitFile(ctx, &ops.CommitFileRequest{
-		ObjectKey: key, Format: 1, UploaderBrokerID: 1, FileSize: 100,
-		Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 10).At(0, 100).Stamped(time.Now().UnixMilli())},
-	})
-	if err != nil {
-		return err
-	}
-	fmt.Printf("  %s committed through %s: offset %d\n", key, m.Status().NodeID, answer.Batches[0].AssignedBaseOffset)
 	return nil
 }
 
-// split is the leader and the others.
-func split(members []member) (leader member, others []member) {
-	leader = members[0]
-	for _, m := range members {
-		if m.Status().NodeID == m.LeaderID() {
-			leader = m
-		}
+// commit records a file of ten records, as a broker with its own data path does after uploading it.
+func commit(ctx context.Context, node *server.Server, topic store.TopicID, key string) error {
+	request := &ops.CommitFileRequest{
+		ObjectKey: key, Format: 1, UploaderBrokerID: 1, FileSize: 100,
+		Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 10).At(0, 100).Stamped(time.Now().UnixMilli())},
 	}
-	for _, m := range members {
-		if m.Node != leader.Node {
-			others = append(others, m)
+	for attempt := 1; ; attempt++ {
+		response, err := node.Plane().CommitFile(ctx, request)
+		if err == nil {
+			fmt.Printf("  %s committed through %s: offset %d\n", key, name(node), response.Batches[0].AssignedBaseOffset)
+			return nil
 		}
+		if attempt == 50 || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond) // during a leader change; a repeated commit is applied once
 	}
-	return leader, others
 }
+
+// closeAll closes the Kafka listeners first, while the cluster still has a quorum.
+func closeAll(nodes []*server.Server) (err error) {
+	for _, node := range nodes {
+		node.CloseKafka()
+	}
+	for _, node := range nodes {
+		err = errors.Join(err, node.Close())
+	}
+	return err
+}
+
+func name(node *server.Server) string { return node.Node().Status().NodeID }

@@ -19,7 +19,7 @@ func TestExampleRuns(t *testing.T) {
 		require.NoError(t, err)
 		addrs = append(addrs, addr)
 	}
-	require.NoError(t, run(t.Context(), addrs...))
+	require.NoError(t, run(t.Context(), false, addrs...))
 }
 
 // Whoever copies the program gets all that it needs from the module.

@@ -248,7 +248,7 @@ func TestValidateNamesTheKey(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "node.id: must be given"},
+		{nil, "node.id: is required"},
 		{[]string{"--node-id=a/b"}, "node.id: "},
 		{[]string{"--node-id=a", "--raft.heartbeat.timeout.ms=501"}, "raft.election.timeout.ms: must be at least raft.heartbeat.timeout.ms, 501"},
 		{[]string{"--node-id=a", "--raft.leader.lease.timeout.ms=501"}, "raft.leader.lease.timeout.ms: must be at most raft.heartbeat.timeout.ms, 500"},
@@ -297,7 +297,7 @@ func TestUnreachableRaftAddressIsDoubted(t *testing.T) {
 	} {
 		l, err := load(t, "", nil, append(strings.Fields(args), "--node-id=a")...)
 		require.NoError(t, err)
-		require.Len(t, l.Doubts(), doubted, args)
+		require.Len(t, l.Warnings(), doubted, args)
 	}
 }
 
@@ -385,7 +385,7 @@ func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
 		config.AddFlags(flags, config.Default())
 		l, err := config.Load(config.Default(), flags, environ)
 		require.NoError(t, err)
-		require.Equal(t, want, l.Merger().MaxBytesPerSecond)
+		require.Equal(t, want, l.Server().Merge.MaxBytesPerSecond)
 		require.EqualValues(t, 32<<20, l.Merge.MaxBytesPerSecond)
 	}
 }

@@ -1,10 +1,5 @@
 package config
 
-import (
-	"errors"
-	"fmt"
-)
-
 var kafkaKeys = []Key{
 	{"kafka.listen.addr", false, func(c *Config) value { return address(&c.KafkaAddr, true) },
 		"Address to serve Kafka's clients on; empty: none. It needs an object store, the same one for all nodes."},
@@ -44,24 +39,4 @@ var kafkaKeys = []Key{
 		"Longest session that a member of a consumer group may ask for."},
 	{"group.max.size", false, func(c *Config) value { return count(&c.Kafka.MaxGroupMembers, 1, 100_000) },
 		"Members of one consumer group."},
-}
-
-// ServesKafka says whether the node has a port for Kafka's clients.
-func (c *Config) ServesKafka() bool { return c.KafkaAddr != "" || c.KafkaTLSAddr != "" }
-
-// validateKafka checks what Kafka's port needs besides its own keys.
-func (c *Config) validateKafka() error {
-	switch {
-	case !c.ServesKafka():
-		return nil
-	case c.ObjectStore.Type == NoObjectStore && c.KafkaAddr == "":
-		return errors.New("kafka.tls.listen.addr: records are kept in an object store: give object.store.type")
-	case c.ObjectStore.Type == NoObjectStore:
-		return errors.New("kafka.listen.addr: records are kept in an object store: give object.store.type")
-	case c.Kafka.MaxSessionTimeout < c.Kafka.MinSessionTimeout:
-		return errors.New("group.max.session.timeout.ms: must be at least group.min.session.timeout.ms")
-	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
-		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)
-	}
-	return nil
 }

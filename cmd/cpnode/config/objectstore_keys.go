@@ -1,10 +1,13 @@
 package config
 
-import "github.com/cpnode/cpnode/objectstore"
+import (
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
+)
 
 var objectStoreKeys = []Key{
 	{"object.store.type", false, func(c *Config) value {
-		return oneOf(&c.ObjectStore.Type, NoObjectStore, objectstore.TypeDirectory, objectstore.TypeS3, objectstore.TypeMemory)
+		return oneOf(&c.ObjectStore.Type, server.NoObjectStore, objectstore.TypeDirectory, objectstore.TypeS3, objectstore.TypeMemory)
 	},
 		"Where the objects of files lie. none: others delete them. memory: nowhere, for tests."},
 	{"object.store.directory", false, func(c *Config) value { return path(&c.ObjectStore.Directory) },

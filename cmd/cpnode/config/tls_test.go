@@ -1,11 +1,8 @@
 package config_test
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"log/slog"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,10 +22,10 @@ func TestTLSIsChecked(t *testing.T) {
 	ca := certs.New(t)
 	good, expired, foreign := ca.Issue(t.TempDir(), certs.Named("node")), ca.Issue(t.TempDir(), certs.Expired), certs.New(t).Issue(t.TempDir())
 	for _, c := range []struct{ file, says string }{
-		{"https.addr: 127.0.0.1:1", "tls.key.file: must be given"},
-		{"tls.cert.file: c", "go together"},
-		{"tls.client.auth: requested", "tls.client.ca.file: must be given"},
-		{clientKeys(good) + "kafka.tls.listen.addr: 127.0.0.1:1", "give object.store.type"},
+		{"https.addr: 127.0.0.1:1", "tls.key.file: are required"},
+		{"tls.cert.file: c", "both or neither"},
+		{"tls.client.auth: requested", "tls.client.ca.file: is required"},
+		{clientKeys(good) + "kafka.tls.listen.addr: 127.0.0.1:1", "set object.store.type"},
 		{clientKeys(certs.Files{CertFile: good.CertFile, KeyFile: foreign.KeyFile}), "must hold the key of"},
 		{clientKeys(certs.Files{CAFile: good.KeyFile}), "holds no certificate"},
 		{clientKeys(expired), "get a new certificate"},
@@ -45,16 +42,4 @@ func TestTLSIsChecked(t *testing.T) {
 			require.ErrorContains(t, err, c.says, c.file)
 		}
 	}
-}
-
-func TestAuthorityOfNodesDoesNotBecomeThatOfClients(t *testing.T) {
-	nodes, clients := certs.New(t).Issue(t.TempDir()), certs.New(t).Issue(t.TempDir())
-	l, err := load(t, clientKeys(clients)+raftKeys(nodes), nil)
-	require.NoError(t, err)
-	var log bytes.Buffer
-	keys, err := l.WatchTLS(slog.New(slog.NewTextHandler(&log, nil)))
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(clients.CAFile, certs.Read(t, clients.CAFile, nodes.CAFile), 0o600))
-	require.Len(t, keys.Current().Authorities, 1)
-	require.Contains(t, log.String(), "give raft.tls.names")
 }

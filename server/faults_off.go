@@ -1,6 +1,6 @@
 //go:build !faults
 
-package main
+package server
 
 import (
 	"github.com/cpnode/cpnode/api"
@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// injectFaults does nothing: only a build with the tag faults can be disturbed from outside.
+// injectFaults does nothing: only a build with the tag faults has fault injection.
 func injectFaults(_ *raftnode.Config, objects *objectstore.Lazy) (*objectstore.Lazy, error) {
 	return objects, nil
 }

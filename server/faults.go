@@ -1,6 +1,6 @@
 //go:build faults
 
-package main
+package server
 
 import (
 	"cmp"
@@ -16,49 +16,47 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// What a fault harness may change in a build with the tag faults. They are taken out
-// of the environment, of which the configuration lets nothing stand that it does not know.
+// Fault injection, in builds with the tag faults. The variables are removed from the environment because the
+// configuration rejects unknown ones.
 var (
-	// faultClockOffset is what the node's clock, which stamps entries, is ahead of the
-	// machine's, in milliseconds; behind a comma may stand for how many after the start.
+	// faultClockOffset is "OFFSET" or "OFFSET,DURATION" in milliseconds: how far the node's clock is ahead, and for
+	// how long after the start.
 	faultClockOffset = takeEnv("CPNODE_FAULT_CLOCK_OFFSET_MS")
-	// faultDialFile names a file of lines "address other", read at each connection to
-	// another node: it is made to other in place of address.
+	// faultDialFile names a file of lines "address other", read on each dial: other is dialed instead of address.
 	faultDialFile = takeEnv("CPNODE_FAULT_DIAL_FILE")
-	// faultDelayFile names a file of lines "what milliseconds", read each time: a put into
-	// the object store or a get from it takes so much longer, or entries reach the state so late (apply).
+	// faultDelayFile names a file of lines "what milliseconds", read on each use: the delay of a put, a get
+	// or the apply of an entry.
 	// For stored and commit see cluster.Delays.
 	faultDelayFile = takeEnv("CPNODE_FAULT_DELAY_FILE")
 )
 
 func takeEnv(name string) string {
 	text := os.Getenv(name)
-	_ = os.Unsetenv(name) // it fails for names that are none
+	_ = os.Unsetenv(name) // it fails only for invalid names
 	return text
 }
 
-// injectFaults has the node believe its environment about the clock, the network, the object
-// store, which may be nil, and how fast it is itself.
+// injectFaults applies the variables above to the node and to the object store, which may be nil.
 func injectFaults(c *raftnode.Config, objects *objectstore.Lazy) (*objectstore.Lazy, error) {
 	if faultClockOffset != "" {
-		now, err := wrongClock(faultClockOffset)
+		now, err := skewedClock(faultClockOffset)
 		if err != nil {
 			return objects, fmt.Errorf("clock offset: %w", err)
 		}
 		c.Now = now
 	}
 	if faultDialFile != "" {
-		c.Surroundings.Dial = dialElsewhere
+		c.Surroundings.Dial = dialRedirected
 	}
 	if faultDelayFile != "" {
 		c.Surroundings.Apply = applyLate
-		objects = slowly(objects)
+		objects = withDelays(objects)
 	}
 	return objects, nil
 }
 
-// wrongClock is a clock that is off, and set right after a while if the text says so.
-func wrongClock(text string) (func() time.Time, error) {
+// skewedClock returns the clock that faultClockOffset describes.
+func skewedClock(text string) (func() time.Time, error) {
 	offset, length, ends := strings.Cut(text, ",")
 	by, err := strconv.ParseInt(offset, 10, 64)
 	if err != nil {
@@ -80,8 +78,8 @@ func wrongClock(text string) (func() time.Time, error) {
 	}, nil
 }
 
-func dialElsewhere(ctx context.Context, addr string) (net.Conn, error) {
-	other, err := said(faultDialFile, addr)
+func dialRedirected(ctx context.Context, addr string) (net.Conn, error) {
+	other, err := lookupLine(faultDialFile, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +87,8 @@ func dialElsewhere(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", cmp.Or(other, addr))
 }
 
-// said is what a file of lines "what value" says of it; nothing when it has no such line.
-func said(path, what string) (string, error) {
+// lookupLine returns the value for what in a file of lines "what value", or "" if there is none.
+func lookupLine(path, what string) (string, error) {
 	text, err := os.ReadFile(path)
 	for line := range strings.SplitSeq(string(text), "\n") {
 		if name, value, ok := strings.Cut(line, " "); ok && name == what {

@@ -1,6 +1,6 @@
 //go:build faults
 
-package main
+package server
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// delay is how much longer something takes now. A file that is not there delays nothing.
+// delay is the current delay of an action; 0 if the file is missing.
 func delay(what string) time.Duration {
-	text, err := said(faultDelayFile, what)
+	text, err := lookupLine(faultDelayFile, what)
 	if err != nil {
 		return 0
 	}
@@ -25,20 +25,20 @@ func delay(what string) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// delayInterval is how soon something goes on that is not delayed any more.
+// delayInterval is how often a delayed action checks whether the delay was lifted.
 const delayInterval = 10 * time.Millisecond
 
-// applyLate is raftnode.Surroundings.Apply: entries reach the state when they are so old.
+// applyLate is raftnode.Surroundings.Apply: it holds entries back until they are as old as the delay.
 func applyLate(taken time.Time) {
 	for time.Since(taken) < delay("apply") {
 		time.Sleep(delayInterval)
 	}
 }
 
-// slowStore takes its time.
+// slowStore delays puts and gets.
 type slowStore struct{ objectstore.Store }
 
-func slowly(objects *objectstore.Lazy) *objectstore.Lazy {
+func withDelays(objects *objectstore.Lazy) *objectstore.Lazy {
 	if objects == nil {
 		return nil
 	}
@@ -49,25 +49,25 @@ func slowly(objects *objectstore.Lazy) *objectstore.Lazy {
 
 // Put implements objectstore.Store.
 func (s slowStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	if err := linger(ctx, "put"); err != nil {
+	if err := waitDelay(ctx, "put"); err != nil {
 		return err
 	}
 	if err := s.Store.Put(ctx, key, body, size); err != nil {
 		return err
 	}
-	return linger(ctx, "stored")
+	return waitDelay(ctx, "stored")
 }
 
 // Get implements objectstore.Store.
 func (s slowStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	if err := linger(ctx, "get"); err != nil {
+	if err := waitDelay(ctx, "get"); err != nil {
 		return nil, err
 	}
 	return s.Store.Get(ctx, key)
 }
 
-// linger returns when the delay is over, or not there any more.
-func linger(ctx context.Context, what string) error {
+// waitDelay returns when the delay is over, or has been lifted.
+func waitDelay(ctx context.Context, what string) error {
 	for began := time.Now(); time.Since(began) < delay(what); {
 		if err := sleep.For(ctx, delayInterval); err != nil {
 			return err
@@ -76,10 +76,10 @@ func linger(ctx context.Context, what string) error {
 	return nil
 }
 
-// latePlane holds up the first try of an inline commit, as a network may, and lets its repeats pass.
+// latePlane delays the first attempt of an inline commit, as a network may, and lets its retries pass.
 type latePlane struct {
 	*api.Embedded
-	held string // the latest key; a broker has one commit under way
+	held string // the latest key; a broker has one commit in flight
 }
 
 func brokerPlane(plane *api.Embedded) broker.ControlPlane { return &latePlane{Embedded: plane} }
@@ -91,6 +91,6 @@ func (p *latePlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, op
 		return p.Embedded.CommitFile(ctx, r, opts...)
 	}
 	p.held = r.ObjectKey
-	time.AfterFunc(by, func() { _, _ = p.Embedded.CommitFile(ctx, r) }) // nobody hears the answer
+	time.AfterFunc(by, func() { _, _ = p.Embedded.CommitFile(ctx, r) }) // the response is lost
 	return nil, ops.Errorf(ops.OutcomeUnknown, "held up")
 }

@@ -1,4 +1,4 @@
-package config
+package server
 
 import (
 	"context"
@@ -6,23 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// Doubts are what is allowed, and most likely not meant.
-func (c *Config) Doubts() (doubts []string) {
-	for _, p := range c.Node.Peers {
-		if p.ID == c.Node.NodeID && hostport.Loopback(c.Node.RaftAddr) && !hostport.Loopback(p.Addr) {
-			doubts = append(doubts, fmt.Sprintf("raft.addr: %s is on loopback, but by peers the others reach this node at %s: give raft.addr, unless something forwards to it", c.Node.RaftAddr, p.Addr))
-		}
-	}
-	return append(doubts, c.tlsDoubts()...)
-}
-
-// CheckFiles looks whether the files that are named exist and hold what they should. Nothing is asked of other machines.
+// CheckFiles verifies that the files which the configuration names exist and are valid. It contacts no other machine.
 func (c *Config) CheckFiles(ctx context.Context) (err error) {
 	if err := c.checkKeyFiles(); err != nil {
 		return err
@@ -40,9 +29,9 @@ func (c *Config) CheckFiles(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkKeyFiles is stricter than a node that starts: it refuses a certificate that has ended.
+// checkKeyFiles is stricter than Start: it rejects an expired certificate.
 func (c *Config) checkKeyFiles() error {
-	node, silent := c.RaftNode(), slog.New(slog.DiscardHandler)
+	node, silent := c.raftConfig(), slog.New(slog.DiscardHandler)
 	if _, err := peer.NewSecurity(peer.TLSFiles{}, node.RaftSecretFile, silent); err != nil {
 		return fmt.Errorf("raft.secret.file: %w", err)
 	}

@@ -1,0 +1,137 @@
+package server
+
+import (
+	"log/slog"
+	"regexp"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/pruner"
+	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// Config configures a Server. Start from DefaultConfig. The fields correspond to the keys of docs/configuration.md,
+// and validation errors name those keys.
+type Config struct {
+	// Node configures the Raft node. Start sets its logger, its registerer and its HTTP addresses.
+	Node raftnode.Config
+
+	// HTTPAddr and HTTPSAddr are the host:port of the HTTP API, without and with TLS. An empty address leaves the
+	// listener out, and port 0 picks a free port.
+	HTTPAddr, HTTPSAddr string
+	// HTTPAdvertise and HTTPSAdvertise are the addresses given to clients. The default is the listener's address,
+	// with the host of the Raft address if the listener is bound to all interfaces.
+	HTTPAdvertise, HTTPSAdvertise string
+	// RequestMemory is api.EmbeddedConfig.RequestMemory.
+	RequestMemory int64
+
+	// KafkaAddr and KafkaTLSAddr are the Kafka listeners, without and with TLS. They need an object store.
+	KafkaAddr, KafkaTLSAddr string
+	// KafkaOptional makes a KafkaAddr that cannot be bound a warning instead of an error.
+	KafkaOptional bool
+	// Kafka configures the broker. Start sets its cluster id, and fills in its node id, logger, registerer, policy
+	// and advertised addresses where they are unset.
+	Kafka broker.Config
+
+	// TLS configures HTTPSAddr and KafkaTLSAddr.
+	TLS TLS
+	// HTTPInsecure and KafkaInsecure admit clients from beyond loopback without authentication or TLS. Insecure
+	// implies both, and Node.Insecure.
+	HTTPInsecure, KafkaInsecure, Insecure bool
+	// SuperUsers lists the principals that ACLs do not limit: "User:alice;User:bob".
+	SuperUsers string
+	// AllowedHosts lists, separated by commas, further Host headers that a loopback HTTP listener accepts.
+	AllowedHosts string
+
+	// ObjectStore names the object store. With type NoObjectStore the node neither writes nor deletes objects.
+	ObjectStore objectstore.Config
+	// ObjectSecretFile is a file that holds ObjectStore.S3.SecretKey.
+	ObjectSecretFile string
+	// Objects, if set, is used instead of ObjectStore. The caller closes it after the server.
+	Objects objectstore.Store
+	// PrivateObjects declares that the directory store holds only what this cluster's Kafka listeners write. Start
+	// creates the directory, and files committed through the API are left to whoever committed them.
+	PrivateObjects bool
+	// InlineBytes is Node.Settings.InlineBytes. It applies only if the gatherer runs.
+	InlineBytes int64
+
+	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge and Gather configure the background workers.
+	TopicPurger   purger.TopicPurgerConfig
+	FileCleaner   purger.FileCleanerConfig
+	OrphanScanner purger.OrphanScannerConfig
+	Pruner        pruner.Config
+	Merge         merge.Config
+	Gather        merge.GatherConfig
+	// DisabledWorkers names the workers that do not run, as `cpnode worker run` does: "retention-enforcer".
+	DisabledWorkers []string
+
+	// Logger receives the log of all parts; nil means slog.Default().
+	Logger *slog.Logger
+	// Registry receives the metrics of all parts and is served at /metrics; nil means a new one. Two servers
+	// cannot share a registry.
+	Registry *prometheus.Registry
+	// Version is the release that the HTTP API reports.
+	Version string
+}
+
+// The default addresses.
+const (
+	DefaultHTTPAddr = "127.0.0.1:7480"
+	DefaultRaftAddr = "127.0.0.1:7490"
+)
+
+// DefaultConfig returns the defaults of `cpnode serve`. Only Node.NodeID must be added.
+func DefaultConfig() Config {
+	node := raftnode.DefaultConfig()
+	node.DataDir, node.RaftAddr = "cpnode-data", DefaultRaftAddr
+	return Config{
+		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
+		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
+		ObjectStore: objectstore.Config{Type: NoObjectStore}, InlineBytes: ops.DefaultInlineBytes,
+		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
+		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),
+		Merge: merge.DefaultConfig(), Gather: merge.DefaultGatherConfig(),
+	}
+}
+
+// ServesKafka reports whether the node has a Kafka listener.
+func (c *Config) ServesKafka() bool { return c.KafkaAddr != "" || c.KafkaTLSAddr != "" }
+
+// raftConfig is Node with the settings that apply to all listeners.
+func (c *Config) raftConfig() raftnode.Config {
+	node := c.Node
+	node.Insecure = node.Insecure || c.Insecure
+	node.ClientCAFile = c.TLS.ClientCAFile
+	return node
+}
+
+// commaBeforePrincipal matches where people, and YAML lists, separate principals by a comma. Kafka uses semicolons
+// because certificate subjects contain commas.
+var commaBeforePrincipal = regexp.MustCompile(`,\s*User:`)
+
+// SuperPrincipals returns the principals of SuperUsers.
+func (c *Config) SuperPrincipals() (principals []string) {
+	for p := range strings.SplitSeq(commaBeforePrincipal.ReplaceAllString(c.SuperUsers, ";User:"), ";") {
+		if p = strings.TrimSpace(p); p != "" {
+			principals = append(principals, p)
+		}
+	}
+	return principals
+}
+
+// allowedHosts is AllowedHosts with the node's own names.
+func (c *Config) allowedHosts() string {
+	return c.AllowedHosts + "," + c.HTTPAddr + "," + c.HTTPAdvertise
+}
+
+func networkPolicy(insecure bool) access.Policy {
+	return access.Policy{AskBeyondLoopback: !insecure, TrustNetwork: insecure}
+}

@@ -1,0 +1,94 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/hostport"
+)
+
+// Validate checks the configuration without reading a file or opening a socket. Start calls it.
+func (c *Config) Validate() error {
+	return cmp.Or(c.validateNode(), c.validateHTTP(), c.validateWorkers(), c.validateTLS(), c.validateKafka(), c.ValidateObjectStore())
+}
+
+// Warnings lists settings that are valid but probably not intended. Start logs them.
+func (c *Config) Warnings() (warnings []string) {
+	for _, p := range c.Node.Peers {
+		if p.ID == c.Node.NodeID && hostport.Loopback(c.Node.RaftAddr) && !hostport.Loopback(p.Addr) {
+			warnings = append(warnings, fmt.Sprintf("raft.addr: %s is on loopback, but peers lists this node at %s; set raft.addr unless a proxy forwards to it", c.Node.RaftAddr, p.Addr))
+		}
+	}
+	return append(warnings, c.tlsWarnings()...)
+}
+
+func (c *Config) validateNode() error {
+	switch heartbeat := c.Node.HeartbeatTimeout; {
+	case c.Node.NodeID == "":
+		return errors.New("node.id: is required: a name for this node, such as a")
+	case c.Node.ElectionTimeout < heartbeat:
+		return fmt.Errorf("raft.election.timeout.ms: must be at least raft.heartbeat.timeout.ms, %d", heartbeat.Milliseconds())
+	case c.Node.LeaderLeaseTimeout > heartbeat:
+		return fmt.Errorf("raft.leader.lease.timeout.ms: must be at most raft.heartbeat.timeout.ms, %d", heartbeat.Milliseconds())
+	}
+	node := c.raftConfig()
+	return withKeyNames(node.Validate())
+}
+
+func (c *Config) validateHTTP() error {
+	if c.HTTPAddr != "" && !c.Insecure && !c.HTTPInsecure && !hostport.Loopback(c.HTTPAddr) {
+		return fmt.Errorf("http.addr: %s is not a loopback address, and passwords need TLS; use 127.0.0.1, https.addr, or --http.insecure on a network you trust", c.HTTPAddr)
+	}
+	return nil
+}
+
+func (c *Config) validateWorkers() error {
+	for _, name := range c.DisabledWorkers {
+		if !slices.Contains(workerNames, name) {
+			return fmt.Errorf("DisabledWorkers: %q is not one of %s", name, strings.Join(workerNames, ", "))
+		}
+	}
+	return withKeyNames(c.Merge.Validate())
+}
+
+func (c *Config) validateKafka() error {
+	switch {
+	case !c.ServesKafka():
+		return nil
+	case !c.hasObjectStore() && c.KafkaAddr == "":
+		return errors.New("kafka.tls.listen.addr: records are kept in an object store: set object.store.type")
+	case !c.hasObjectStore():
+		return errors.New("kafka.listen.addr: records are kept in an object store: set object.store.type")
+	case c.Kafka.MaxSessionTimeout < c.Kafka.MinSessionTimeout:
+		return errors.New("group.max.session.timeout.ms: must be at least group.min.session.timeout.ms")
+	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
+		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)
+	}
+	kafka := c.Kafka
+	kafka.ClusterID = "unknown" // until the cluster has formed
+	if err := kafka.Validate(); err != nil {
+		return fmt.Errorf("Kafka.%w", err)
+	}
+	return nil
+}
+
+// keyNames maps the fields that other packages name in their errors to configuration keys.
+var keyNames = map[configerr.Name]string{
+	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr", "RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
+	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes", "RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
+	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
+	"MaxObjectBytes": "merge.max.object.bytes",
+	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
+	"S3.AccessKey, S3.SecretKey": "object.store.access.key, object.store.secret.key.file",
+}
+
+func withKeyNames(err error) error {
+	if invalid, ok := errors.AsType[*configerr.Error](err); ok {
+		return invalid.Renamed(keyNames)
+	}
+	return err
+}

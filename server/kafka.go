@@ -1,0 +1,116 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// CloseKafka closes the Kafka listeners and leaves the node running. It commits and acknowledges the records that
+// were accepted, which takes a quorum: to stop a whole cluster, call it on every server before the first Close.
+func (s *Server) CloseKafka() { s.stopKafka() }
+
+// startKafka serves Kafka clients once the node is ready.
+func (s *Server) startKafka() error {
+	all := s.listeners.forKafka()
+	s.stopKafka = s.background(func(ctx context.Context) {
+		if len(all) == 0 {
+			return
+		}
+		defer closeListeners(all)
+		if err := s.serveKafka(ctx, all); err != nil {
+			s.logger.Error("the Kafka listener has stopped", "error", err)
+		}
+	})
+	return nil
+}
+
+func (s *Server) serveKafka(ctx context.Context, all []*listener) error {
+	ready := make([]net.Listener, len(all))
+	var waiting errgroup.Group
+	for i, l := range all {
+		waiting.Go(func() (err error) {
+			ready[i], err = l.awaitReady(ctx, s.node, len(s.config.Node.Peers) > 1)
+			return err
+		})
+	}
+	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the node may stop before it was ready
+		return err
+	}
+	b, err := broker.New(brokerPlane(s.plane), s.objects, s.brokerConfig())
+	if err != nil {
+		return err
+	}
+	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
+	for i, l := range all {
+		wrapped := s.listeners.wrap(l, ready[i], s.registry)
+		serving.Go(func() error {
+			if err := b.Serve(wrapped); !errors.Is(err, broker.ErrClosed) {
+				return err
+			}
+			return nil
+		})
+	}
+	<-ctx.Done()
+	return errors.Join(b.Close(), serving.Wait())
+}
+
+func (s *Server) brokerConfig() broker.Config {
+	c := s.config.Kafka
+	c.NodeID, c.ClusterID = cmp.Or(c.NodeID, s.config.Node.NodeID), s.node.Status().ClusterID
+	c.Policy = cmp.Or(c.Policy, networkPolicy(s.config.Insecure || s.config.KafkaInsecure))
+	c.Logger = cmp.Or(c.Logger, s.logger)
+	if c.Registerer == nil {
+		c.Registerer = s.registry
+	}
+	c.AdvertisedAddr, c.TLSAdvertisedAddr = s.listeners.kafka.advertised, s.listeners.kafkaTLS.advertised
+	return c
+}
+
+// awaitReady returns the socket once the node is ready. Until then clients wait in the backlog, unless there are
+// other brokers: then their connections are reset, so that they try those.
+func (l *listener) awaitReady(ctx context.Context, node *raftnode.Node, otherBrokers bool) (net.Listener, error) {
+	for node.Ready() != nil && ctx.Err() == nil {
+		if !otherBrokers {
+			sleep.For(ctx, readyInterval)
+			continue
+		}
+		if err := l.tcp.SetDeadline(time.Now().Add(readyInterval)); err != nil {
+			return nil, err
+		}
+		conn, err := l.tcp.Accept()
+		switch {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+		case err != nil:
+			return nil, err
+		case node.Ready() == nil: // the client may have seen the node become ready
+			return &primedListener{l.tcp, conn}, l.tcp.SetDeadline(time.Time{})
+		default:
+			broker.Refuse(conn)
+		}
+	}
+	return l.tcp, l.tcp.SetDeadline(time.Time{})
+}
+
+// primedListener returns a connection that was already accepted before any other.
+type primedListener struct {
+	net.Listener
+	first net.Conn // nil once returned
+}
+
+func (p *primedListener) Accept() (net.Conn, error) {
+	if first := p.first; first != nil {
+		p.first = nil
+		return first, nil
+	}
+	return p.Listener.Accept()
+}

@@ -1,0 +1,159 @@
+package server
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/tlsport"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// Address is the host:port that a listener is bound to, and the one that clients are given. Both are empty for a
+// listener that the node does not have.
+type Address struct{ Listen, Advertised string }
+
+// Addresses are those of a node's client listeners.
+type Addresses struct{ HTTP, HTTPS, Kafka, KafkaTLS Address }
+
+// Addresses returns the addresses of the client listeners, with the ports that were picked.
+func (s *Server) Addresses() Addresses {
+	l := s.listeners
+	return Addresses{l.http.address(), l.https.address(), l.kafka.address(), l.kafkaTLS.address()}
+}
+
+// listener is one address on which clients are served.
+type listener struct {
+	name           string           // in metrics and the log
+	secure         bool             // it uses TLS
+	protocols      []string         // offered through ALPN
+	tcp            *net.TCPListener // nil if the node does not have this listener
+	advertised     string
+	maxConnections int
+}
+
+func (l *listener) address() Address {
+	if l.tcp == nil {
+		return Address{}
+	}
+	return Address{l.tcp.Addr().String(), l.advertised}
+}
+
+// listeners are a node's client listeners.
+type listeners struct {
+	http, https, kafka, kafkaTLS listener
+
+	keys       *keyfiles.Watched[*keyfiles.TLS]
+	clientAuth tls.ClientAuthType
+	logger     *slog.Logger
+}
+
+// listen binds all client listeners.
+func (s *Server) listen() error {
+	c := &s.config
+	keys, err := c.watchTLS(s.logger)
+	if err != nil {
+		return err
+	}
+	l := &listeners{
+		http: listener{name: "http"}, https: listener{name: "https", secure: true, protocols: []string{"h2", "http/1.1"}},
+		kafka: listener{name: "kafka"}, kafkaTLS: listener{name: "kafka_tls", secure: true},
+		keys: keys, clientAuth: c.TLS.clientAuthType(), logger: s.logger,
+	}
+	s.listeners = l
+	s.onClose(func() error {
+		closeListeners(append(l.forHTTP(), l.forKafka()...))
+		return nil
+	})
+	err = l.kafka.open(c, "kafka.listen.addr", c.KafkaAddr, c.Kafka.AdvertisedAddr)
+	if err != nil && c.KafkaOptional {
+		s.logger.Warn("starting without a Kafka listener", "reason", err)
+		err = nil
+	}
+	err = cmp.Or(l.http.open(c, "http.addr", c.HTTPAddr, c.HTTPAdvertise), err,
+		l.https.open(c, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise),
+		l.kafkaTLS.open(c, "kafka.tls.listen.addr", c.KafkaTLSAddr, c.Kafka.TLSAdvertisedAddr))
+	if err != nil {
+		return err
+	}
+	http, kafka := connectionLimits(c.ServesKafka())
+	shareConnections(http, l.forHTTP())
+	shareConnections(kafka, l.forKafka())
+	return nil
+}
+
+// open does nothing without an address.
+func (l *listener) open(c *Config, key, addr, advertised string) error {
+	if addr == "" {
+		return nil
+	}
+	socket, err := net.Listen("tcp", addr)
+	if err != nil {
+		return explainAddress(err, key, addr)
+	}
+	l.tcp = socket.(*net.TCPListener)
+	l.advertised = cmp.Or(advertised, reachableAddr(c.Node, socket.Addr().String()))
+	return nil
+}
+
+func (l *listeners) forHTTP() []*listener  { return onlyOpen(&l.http, &l.https) }
+func (l *listeners) forKafka() []*listener { return onlyOpen(&l.kafka, &l.kafkaTLS) }
+
+func onlyOpen(all ...*listener) []*listener {
+	return slices.DeleteFunc(all, func(l *listener) bool { return l.tcp == nil })
+}
+
+// wrap adds the connection limit, and TLS if the listener uses it. It is called once for each listener.
+func (l *listeners) wrap(of *listener, tcp net.Listener, r prometheus.Registerer) net.Listener {
+	limited, refusals := limitConnections(tcp, of.name, of.maxConnections, l.logger, r), tlsport.NewRefusals(of.name, l.logger, r)
+	if !of.secure {
+		return tlsport.Plain(limited, refusals)
+	}
+	return tlsport.Listen(limited, tlsport.Config{Keys: l.keys, ClientAuth: l.clientAuth, Protocols: of.protocols, Refusals: refusals})
+}
+
+// watchCertificate warns before the certificate of the client listeners expires.
+func (s *Server) watchCertificate() error {
+	expiry := &keyfiles.Expiry{Ends: func() time.Time { return s.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: s.logger}
+	s.background(expiry.Run)
+	return s.registry.Register(expiry.Metric("cpnode_tls_certificate_end_timestamp_seconds"))
+}
+
+func closeListeners(all []*listener) {
+	for _, l := range all {
+		_ = l.tcp.Close() // it fails if its server has closed it
+	}
+}
+
+func explainAddress(err error, key, addr string) error {
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("%s: %s is in use by another process; stop it or choose another port", key, addr)
+	}
+	return fmt.Errorf("%s: %w", key, err)
+}
+
+// reachableAddr replaces a wildcard host, which no client can dial, by the host of the node's Raft address.
+func reachableAddr(c raftnode.Config, bound string) string {
+	if !hostport.Wildcard(bound) {
+		return bound
+	}
+	raftAddr := cmp.Or(c.RaftAdvertise, c.RaftAddr)
+	for _, p := range c.Peers {
+		if p.ID == c.NodeID {
+			raftAddr = p.Addr
+		}
+	}
+	host, _, _ := net.SplitHostPort(raftAddr) // validated
+	_, port, _ := net.SplitHostPort(bound)
+	return net.JoinHostPort(host, port)
+}

@@ -1,0 +1,195 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// ErrClosed is the Err of a server after Close.
+var ErrClosed = errors.New("the server is closed")
+
+// readyInterval is how often a starting node is polled for readiness.
+const readyInterval = 10 * time.Millisecond
+
+// Server is a running node. Its methods are safe for concurrent use.
+type Server struct {
+	config    Config
+	logger    *slog.Logger
+	registry  *prometheus.Registry
+	listeners *listeners
+	objects   *objectstore.Lazy // nil without an object store
+	node      *raftnode.Node
+	plane     *api.Embedded
+
+	running   context.Context // ends with the reason that Err reports
+	fail      context.CancelCauseFunc
+	stopKafka func()
+	closers   []func() error // in the order of starting
+	close     func() error
+}
+
+// Start opens the listeners and the data directory, and starts all parts. It does not wait for the other nodes: see
+// WaitReady. ctx bounds the start only; the server runs until Close. After an error nothing is left open.
+func Start(ctx context.Context, config Config) (*Server, error) {
+	if err := cmp.Or(ctx.Err(), config.Validate()); err != nil {
+		return nil, err
+	}
+	config.Logger = cmp.Or(config.Logger, slog.Default())
+	s := &Server{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
+	s.running, s.fail = context.WithCancelCause(context.Background())
+	s.close = sync.OnceValue(s.closeAll)
+	for _, warning := range config.Warnings() {
+		s.logger.Warn(warning)
+	}
+	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
+	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
+	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.startWorkers, s.startHTTP, s.startKafka} {
+		if err := start(); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+	}
+	return s, nil
+}
+
+// Plane returns the control plane, which has a method for each operation. A follower forwards to the leader.
+func (s *Server) Plane() *api.Embedded { return s.plane }
+
+// Node returns the Raft node, for its status and membership. Close the server, not the node.
+func (s *Server) Node() *raftnode.Node { return s.node }
+
+// Ready returns nil if the node can serve requests, and otherwise what it is waiting for.
+func (s *Server) Ready() error {
+	if err := s.Err(); err != nil {
+		return err
+	}
+	return s.node.Ready()
+}
+
+// WaitReady blocks until Ready returns nil, the server stops, or ctx ends.
+func (s *Server) WaitReady(ctx context.Context) error {
+	poll := time.NewTicker(readyInterval)
+	defer poll.Stop()
+	for {
+		waiting := s.Ready()
+		if waiting == nil {
+			return nil
+		}
+		select {
+		case <-poll.C:
+		case <-s.Done():
+			return s.Err()
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", ctx.Err(), waiting)
+		}
+	}
+}
+
+// Done is closed when the server stops serving: on Close, or by itself after a storage or listener error. Close must
+// be called in either case.
+func (s *Server) Done() <-chan struct{} { return s.running.Done() }
+
+// Err is nil until Done is closed, and then the reason.
+func (s *Server) Err() error { return context.Cause(s.running) }
+
+// Close completes the requests in progress, stops all parts, transfers leadership and closes the files. Further calls
+// return the first call's result.
+func (s *Server) Close() error { return s.close() }
+
+func (s *Server) closeAll() (err error) {
+	s.fail(ErrClosed)
+	for _, closer := range slices.Backward(s.closers) {
+		err = errors.Join(err, closer())
+	}
+	return err
+}
+
+func (s *Server) onClose(closer func() error) { s.closers = append(s.closers, closer) }
+
+// background runs work until Close, or until stop is called. Both wait for it to return.
+func (s *Server) background(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { work(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	s.onClose(func() error {
+		stop()
+		return nil
+	})
+	return stop
+}
+
+func (s *Server) openObjects() (err error) {
+	if given := s.config.Objects; given != nil {
+		s.objects = objectstore.NewLazy(func(context.Context) (objectstore.Store, error) { return given, nil })
+		return nil
+	}
+	if s.objects, err = s.config.LazyObjectStore(); s.objects != nil {
+		s.onClose(s.objects.Close)
+	}
+	return err
+}
+
+func (s *Server) openNode() (err error) {
+	c := &s.config
+	c.Node = c.raftConfig()
+	c.Node.Logger, c.Node.Registerer = s.logger, s.registry
+	c.Node.HTTPAdvertise, c.Node.HTTPSAdvertise = s.listeners.http.advertised, s.listeners.https.advertised
+	if s.objects, err = injectFaults(&c.Node, s.objects); err != nil {
+		return err
+	}
+	if s.objects != nil && c.runs(gatherer) { // nothing else moves inline batches out of the state
+		c.Node.Settings.InlineBytes = c.InlineBytes
+	}
+	if s.node, err = raftnode.Open(c.Node); err != nil {
+		return explainOpen(err, c.Node)
+	}
+	s.onClose(s.node.Close)
+	s.background(s.watchNode)
+	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
+		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
+		Logger: s.logger, Registerer: s.registry,
+	})
+	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty
+		return os.MkdirAll(c.ObjectStore.Directory, 0o700)
+	}
+	return nil
+}
+
+func (s *Server) watchNode(ctx context.Context) {
+	select {
+	case <-s.node.Stopped():
+		s.fail(fmt.Errorf("the node has stopped: %w; run cpnode check on its data directory", s.node.Err()))
+	case <-ctx.Done():
+	}
+}
+
+// explainOpen adds the cure to an error of raftnode.Open.
+func explainOpen(err error, c raftnode.Config) error {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return explainAddress(err, "raft.addr", c.RaftAddr)
+	case errors.Is(err, raftnode.ErrLogDamaged) && len(c.Peers) > 1:
+		return fmt.Errorf("%w; check the disk, then empty %s and restart the node: it recovers from the other nodes", err, c.DataDir)
+	case errors.Is(err, raftnode.ErrLogDamaged):
+		return fmt.Errorf("%w; check the disk; without another node, restore a backup: cpnode restore", err)
+	}
+	return err
+}

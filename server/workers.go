@@ -1,0 +1,218 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/pruner"
+	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// The workers, as Config.DisabledWorkers and `cpnode worker run` name them.
+const (
+	topicPurger         = "topic-purger"
+	consolidationPruner = "consolidation-pruner"
+	retentionEnforcer   = "retention-enforcer"
+	producerExpirer     = "producer-expirer"
+	offsetExpirer       = "offset-expirer"
+	fenceExpirer        = "fence-expirer"
+	replayExpirer       = "replay-expirer"
+	crossTierReporter   = "cross-tier-reporter"
+	fileCleaner         = "file-cleaner"
+	orphanScanner       = "orphan-scanner"
+	gatherer            = "gatherer"
+	merger              = "merger"
+)
+
+var workerNames = []string{
+	topicPurger, consolidationPruner, retentionEnforcer, producerExpirer, offsetExpirer, fenceExpirer, replayExpirer,
+	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger,
+}
+
+func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWorkers, worker) }
+
+// workerSet collects a server's workers while they are started.
+type workerSet struct {
+	*Server
+	deps  worker.Deps
+	hooks api.Workers
+}
+
+// startWorkers starts the background workers, and makes them available to the API. All but the merger run only while
+// the node is the leader.
+func (s *Server) startWorkers() error {
+	c := &s.config
+	c.FileCleaner, c.Pruner = c.FileCleaner.Within(c.Node.Settings.Limits), c.Pruner.Within(c.Node.Settings.Limits)
+	w := &workerSet{
+		Server: s,
+		deps:   worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: s.node.KnowsAge, Logger: s.logger, Registerer: s.registry},
+		hooks:  api.Workers{RunOnce: map[string]func(context.Context) ([]api.WorkerTotal, error){}},
+	}
+	w.startStateWorkers()
+	w.startTierWorkers()
+	w.startObjectWorkers()
+	w.startMerger()
+	for _, name := range c.DisabledWorkers {
+		w.unavailable(name, "is disabled by the program that embeds this node")
+	}
+	s.plane.SetSchedule(s.cleanupSchedule())
+	s.plane.SetWorkers(w.hooks)
+	return nil
+}
+
+func (w *workerSet) startStateWorkers() {
+	c := &w.config
+	onLeader(w, topicPurger, purger.NewTopicPurger(c.TopicPurger, w.plane, w.viewState, w.deps), purgeTotals)
+	onLeader(w, retentionEnforcer, pruner.NewRetentionEnforcer(w.plane, c.Pruner, w.deps), retentionTotals)
+	onLeader(w, producerExpirer, pruner.NewProducerExpirer(w.plane, c.Pruner, w.deps), expireTotals)
+	onLeader(w, offsetExpirer, pruner.NewOffsetExpirer(w.plane, c.Pruner, w.deps), expireTotals)
+	onLeader(w, fenceExpirer, pruner.NewFenceExpirer(w.plane, c.Pruner, w.deps), expireTotals)
+	onLeader(w, replayExpirer, pruner.NewReplayExpirer(w.plane, c.Pruner, w.deps), expireTotals)
+}
+
+// startTierWorkers starts the workers that act on what brokers report about tiered storage.
+func (w *workerSet) startTierWorkers() {
+	c := &w.config
+	remote, reporter := pruner.NewRemoteOffsets(c.Pruner.MaxPartitions), pruner.NewCrossTierReporter(w.plane, c.Pruner, w.deps)
+	onLeader(w, consolidationPruner, pruner.NewConsolidationPruner(w.plane, remote, nil, c.Pruner, w.deps), pruneTotals)
+	onLeader(w, crossTierReporter, reporter, reportTotals)
+	w.hooks.ReportRemoteOffsets = func(offsets []ops.PruneLog) bool { return remote.Report(offsets) == nil }
+	w.hooks.ReportLogStarts = func(starts []ops.AdvanceLogStart) bool {
+		complete := true
+		for _, s := range starts {
+			accepted := reporter.AdvanceRemoteLogStart(ops.LogRef{TopicID: s.TopicID, Partition: s.Partition}, s.RemoteLogStartOffset)
+			complete = complete && accepted
+		}
+		return complete
+	}
+}
+
+func (w *workerSet) startObjectWorkers() {
+	if w.objects == nil {
+		w.logger.Info("objects are not deleted: object.store.type is none")
+		for _, name := range []string{fileCleaner, orphanScanner, gatherer} {
+			w.unavailable(name, "has no object store; set object.store.type on all nodes and restart them")
+		}
+		return
+	}
+	c := &w.config
+	var files purger.FileForgetter = w.plane
+	if c.PrivateObjects {
+		files = ownFiles{w.plane, w.objectPrefix}
+	}
+	w.node.WhileLeading(w.warnIfStoreUnavailable)
+	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, files, w.objects, w.deps), cleanTotals)
+	onLeader(w, orphanScanner, purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.objects, w.deps), scanTotals)
+	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.objects, w.objectPrefix, w.deps), gatherTotals)
+}
+
+// startMerger runs this broker's share of the merging, on followers too.
+func (w *workerSet) startMerger() {
+	c := &w.config
+	if w.objects == nil || !c.ServesKafka() || !c.runs(merger) {
+		w.unavailable(merger, "merges the records of Kafka clients; set kafka.listen.addr on all nodes and restart them")
+		return
+	}
+	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.objects, w.objectPrefix, w.deps)
+	onRequest(w, merger, m, mergeTotals)
+	w.hooks.MergeLag = m.Lag
+	w.background(func(ctx context.Context) {
+		if w.WaitReady(ctx) == nil { // until then the cluster may have no id for the object keys
+			m.Run(ctx)
+		}
+	})
+}
+
+// runner is a worker whose cycle returns a T.
+type runner[T any] interface {
+	Run(context.Context)
+	RunOnce(context.Context) (T, error)
+}
+
+func onLeader[T any](w *workerSet, name string, r runner[T], totals func(T) []api.WorkerTotal) {
+	if w.config.runs(name) {
+		w.node.WhileLeading(r.Run)
+		onRequest(w, name, r, totals)
+	}
+}
+
+// onRequest lets `cpnode worker run` run one cycle.
+func onRequest[T any](w *workerSet, name string, r runner[T], totals func(T) []api.WorkerTotal) {
+	w.hooks.RunOnce[name] = func(ctx context.Context) ([]api.WorkerTotal, error) {
+		result, err := r.RunOnce(ctx)
+		return totals(result), err
+	}
+}
+
+// unavailable makes `cpnode worker run` say why a worker does not run.
+func (w *workerSet) unavailable(name, reason string) {
+	w.hooks.RunOnce[name] = func(context.Context) ([]api.WorkerTotal, error) {
+		return nil, ops.Errorf(ops.InvalidRequest, "worker: %s %s", name, reason)
+	}
+}
+
+func (s *Server) viewState(ctx context.Context, fn func(*store.ReadTx) error) error {
+	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, fn)
+	return err
+}
+
+func (s *Server) objectPrefix() string { return broker.ObjectPrefix(s.node.Status().ClusterID) }
+
+// cleanupSchedule tells the API when deleted data is due to disappear.
+func (s *Server) cleanupSchedule() survey.Schedule {
+	c := &s.config
+	schedule := survey.Schedule{Purge: survey.Pace{Interval: c.TopicPurger.Interval}}
+	if s.objects != nil && c.runs(fileCleaner) {
+		schedule.Clean = survey.Pace{Grace: c.FileCleaner.Retention, Interval: c.FileCleaner.Interval}
+	}
+	return schedule
+}
+
+// warnIfStoreUnavailable reports a misconfigured store before there is an object to delete.
+func (s *Server) warnIfStoreUnavailable(ctx context.Context) {
+	if err := s.objects.Ready(ctx); err != nil && ctx.Err() == nil {
+		s.logger.Warn("the object store cannot be opened; it is retried on next use", "error", err)
+	}
+}
+
+// nodeClock gives workers the node's time, which stamped the rows whose age they judge.
+type nodeClock struct {
+	clockwork.Clock
+	now func() time.Time
+}
+
+func (c nodeClock) Now() time.Time                  { return c.now() }
+func (c nodeClock) Since(t time.Time) time.Duration { return c.now().Sub(t) }
+func (c nodeClock) Until(t time.Time) time.Duration { return t.Sub(c.now()) }
+
+// ownFiles shows the file cleaner only the files of this cluster's Kafka listeners: see Config.PrivateObjects.
+type ownFiles struct {
+	*api.Embedded
+	prefix func() string
+}
+
+// GetFilesToDelete implements purger.FileForgetter.
+func (o ownFiles) GetFilesToDelete(ctx context.Context, r *ops.GetFilesToDeleteRequest, opts ...api.Option) (*ops.GetFilesToDeleteResponse, error) {
+	response, err := o.Embedded.GetFilesToDelete(ctx, &ops.GetFilesToDeleteRequest{MarkedBefore: r.MarkedBefore}, opts...)
+	if err != nil {
+		return nil, err
+	}
+	prefix := o.prefix()
+	response.Files = slices.DeleteFunc(response.Files, func(f ops.FileToDelete) bool { return !strings.HasPrefix(f.ObjectKey, prefix) })
+	if r.Limit > 0 {
+		response.Files = response.Files[:min(int64(len(response.Files)), r.Limit)]
+	}
+	return response, nil
+}

@@ -2,20 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/objectcheck"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"
 )
@@ -62,41 +59,17 @@ func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 
 var clusterIDText = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// objectsFound is the output of `cpnode check --objects -o json`.
-type objectsFound struct {
-	Clean         bool            `json:"clean"`
-	Findings      []objectFinding `json:"findings"`
-	More          int64           `json:"more_findings"`
-	Lost          []lostRecords   `json:"lost,omitempty"`           // records of objects that are missing
-	OtherClusters []string        `json:"other_clusters,omitempty"` // the first few whose objects were spared
-
-	missing map[string]bool     // keys
-	Totals  purger.OrphanTotals `json:"totals"`
-}
-
-// objectFinding is a finding, and why it could not be deleted.
-type objectFinding struct {
-	purger.Finding
-	Problem string `json:"problem,omitempty"`
-}
-
-// objectsCheck is one comparison, of a store with the files that client knows.
-type objectsCheck struct {
-	*objectsFlags
-	*session
-	objects *objectstore.Lazy
-	before  time.Time
-}
-
 func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error {
 	objects, err := openObjects(cmd)
 	if err != nil {
 		return err
 	}
 	defer objects.Close() //nolint:errcheck // only read, or answered
-	return flags.run(cmd, nil, func(_ context.Context, s *session, _ []string) error {
-		c := &objectsCheck{f, s, objects, time.Now().Add(-f.olderThan)}
-		found, err := c.run()
+	return flags.run(cmd, nil, func(ctx context.Context, s *session, _ []string) error {
+		check := &objectcheck.Check{
+			Client: s.Client, Objects: objects, ModifiedBefore: time.Now().Add(-f.olderThan), FormerClusters: f.formerClusters, MaxFindings: f.limit,
+		}
+		found, err := f.run(ctx, cmd, check)
 		if err != nil {
 			return err
 		}
@@ -123,134 +96,50 @@ func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
 	return objects, objects.Ready(cmd.Context())
 }
 
-// run compares, and deletes orphans when that was said or is confirmed.
-func (c *objectsCheck) run() (*objectsFound, error) {
-	if !c.remove {
-		return c.compare(false)
+// run compares, and with --delete deletes the orphans after confirmation.
+func (f *objectsFlags) run(ctx context.Context, cmd *cobra.Command, check *objectcheck.Check) (*objectcheck.Report, error) {
+	if !f.remove {
+		return withCheckProgress(ctx, cmd, check, check.Compare)
 	}
-	if err := errors.Join(c.refuseEmptyCluster(), c.refuseOtherStore()); err != nil {
+	if err := check.SafeToDelete(ctx); err != nil {
 		return nil, err
 	}
-	if c.yes {
-		return c.compare(true)
-	}
-	found, err := c.compare(false)
-	if err != nil || found.Totals.Orphans == 0 {
-		return found, err
-	}
-	question := fmt.Sprintf("Delete %s (%s) older than %s that no file of this cluster knows?", counted(found.Totals.Orphans, "object"), size(found.Totals.OrphanBytes), c.olderThan)
-	if err := confirmed(c.cmd, false, question); err != nil {
-		return nil, err
-	}
-	return c.compare(true)
-}
-
-// refuseEmptyCluster: to a cluster that knows no file every object is an orphan, and most
-// likely the wrong cluster was named.
-func (c *objectsCheck) refuseEmptyCluster() error {
-	page, err := listFiles(c.cmd.Context(), c.Client, "", "", 1)
-	if err == nil && len(page.Files) == 0 {
-		err = fmt.Errorf("this cluster knows no file, so every object would be deleted: is it the right one? (--endpoints)")
-	}
-	return err
-}
-
-// refuseOtherStore: what another cluster keeps in its store would be orphans too.
-func (c *objectsCheck) refuseOtherStore() error {
-	const some = 20
-	page, err := listFiles(c.cmd.Context(), c.Client, "uploaded", "", some)
-	if err != nil || len(page.Files) == 0 {
-		return err
-	}
-	for _, f := range page.Files {
-		if _, err := objectstore.GetRange(c.cmd.Context(), c.objects, f.ObjectKey, 0, min(f.Size, 1)); !errors.Is(err, objectstore.ErrNotFound) {
-			return err
+	if !f.yes {
+		found, err := withCheckProgress(ctx, cmd, check, check.Compare)
+		if err != nil || found.Totals.Orphans == 0 {
+			return found, err
+		}
+		question := fmt.Sprintf("Delete %s (%s) older than %s?", counted(found.Totals.Orphans, "orphaned object"), size(found.Totals.OrphanBytes), f.olderThan)
+		if err := confirmed(cmd, false, question); err != nil {
+			return nil, err
 		}
 	}
-	return errOtherStore
+	return withCheckProgress(ctx, cmd, check, check.DeleteOrphans)
 }
 
-var errOtherStore = errors.New("no object that this cluster knows is in this store: is it the right one (object.store.*, --config), and the right cluster (--endpoints)?")
+// progressAfter is how long a check runs before its progress is shown.
+const progressAfter = 2 * time.Second
 
-func (c *objectsCheck) compare(remove bool) (*objectsFound, error) {
-	found := &objectsFound{Findings: []objectFinding{}, missing: map[string]bool{}}
-	total, err := c.expected()
+// withCheckProgress runs one pass of a check, with a progress line on a terminal.
+func withCheckProgress(ctx context.Context, cmd *cobra.Command, check *objectcheck.Check, pass func(context.Context) (*objectcheck.Report, error)) (*objectcheck.Report, error) {
+	if !isTerminal(cmd.ErrOrStderr()) {
+		return pass(ctx)
+	}
+	total, err := check.Count(ctx)
 	if err != nil {
 		return nil, err
 	}
-	show, began := progressOn(c.cmd.ErrOrStderr()), time.Now()
+	show, began := progressOn(cmd.ErrOrStderr()), time.Now()
 	defer show("")
-	found.Totals, err = purger.FindOrphans(c.cmd.Context(), c.objects, c.Client, purger.OrphanOptions{
-		ModifiedBefore: c.before, Delete: remove, FormerClusters: c.formerClusters, Spared: found.spared,
-		Found: func(f purger.Finding) { found.add(f, c.limit) },
-		Progress: func(t purger.OrphanTotals) {
-			if spent := time.Since(began); spent > progressAfter {
-				show(progressText(t.Objects+t.Files, total, "objects and files", spent))
-			}
-		},
-	})
-	t := found.Totals
-	found.Clean = t.Orphans == t.Deleted && t.Missing == 0 && t.SizesDiffer == 0
-	if err == nil && t.Missing > 0 && t.Missing < t.Files {
-		found.Lost, err = findLost(c.cmd.Context(), c.Client, found.missing)
-	}
-	return found, err
-}
-
-// progressAfter is for how long nobody needs to be told that something goes on.
-const progressAfter = 2 * time.Second
-
-// expected is how many objects and files there are to look at, if a person watches: they
-// are counted in a fraction of the time that looking at them takes.
-func (c *objectsCheck) expected() (total int64, err error) {
-	if !isTerminal(c.cmd.ErrOrStderr()) {
-		return 0, nil
-	}
-	if err := c.objects.List(c.cmd.Context(), "", "", func(objectstore.Object) bool { total++; return true }); err != nil {
-		return 0, err
-	}
-	files, err := countFiles(c.cmd.Context(), c.Client)
-	return total + files, err
-}
-
-// countFiles is the number of files that batches refer to.
-func countFiles(ctx context.Context, client *api.Client) (n int64, err error) {
-	const rows = 10_000
-	for after := ""; ; {
-		page, err := client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: rows, State: "uploaded"})
-		if err != nil {
-			return 0, err
-		}
-		n += int64(len(page.Files))
-		if after = page.Next; after == "" {
-			return n, nil
+	check.Progress = func(examined int64) {
+		if spent := time.Since(began); spent > progressAfter {
+			show(progressText(examined, total, "objects and files", spent))
 		}
 	}
+	return pass(ctx)
 }
 
-// add keeps a finding, up to limit; 0 is all.
-func (o *objectsFound) add(f purger.Finding, limit int) {
-	if f.Kind == purger.Missing {
-		o.missing[f.ObjectKey] = true
-	}
-	if limit > 0 && len(o.Findings) == limit {
-		o.More++
-		return
-	}
-	finding := objectFinding{Finding: f}
-	if f.Err != nil {
-		finding.Problem = f.Err.Error()
-	}
-	o.Findings = append(o.Findings, finding)
-}
-
-func (o *objectsFound) spared(clusterID string) {
-	if len(o.OtherClusters) < keysShown && !slices.Contains(o.OtherClusters, clusterID) {
-		o.OtherClusters = append(o.OtherClusters, clusterID)
-	}
-}
-
-func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
+func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 	if len(found.Findings) > 0 {
 		for _, o := range found.Findings { // with exact sizes: they may differ by one
 			p.row(string(o.Kind), o.ObjectKey, known(o.Size), known(o.FileSize), at(o.ModifiedAt), outcome(o))
@@ -269,12 +158,12 @@ func printObjects(p *printer, found *objectsFound, f *objectsFlags) {
 	}
 	p.linef("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
 	if t.Missing > 0 && t.Missing == t.Files {
-		p.line(errOtherStore.Error())
+		p.line(objectcheck.ErrOtherStore.Error())
 	}
 	printLost(p, found.Lost)
 }
 
-func outcome(f objectFinding) string {
+func outcome(f objectcheck.Finding) string {
 	switch {
 	case f.Deleted:
 		return "deleted"

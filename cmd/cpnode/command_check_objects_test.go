@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/objectcheck"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -66,7 +67,7 @@ func TestCheckObjects(t *testing.T) {
 	w := newObjectsWorld(t)
 	r := w.check("", "--delete", "--yes")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "this cluster knows no file")
+	require.Contains(t, r.stderr, "this cluster has no files")
 	r = w.check("")
 	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Contains(t, r.stdout, "0 orphans")
@@ -80,7 +81,7 @@ func TestCheckObjects(t *testing.T) {
 	require.NotContains(t, r.stdout, "delete-records")
 	r = w.check("", "--delete", "--yes")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "no object that this cluster knows is in this store")
+	require.Contains(t, r.stderr, "none of this cluster's objects is in this store")
 	require.Equal(t, []string{"theirs"}, w.keys())
 	require.NoError(t, os.Remove(filepath.Join(w.dir, "theirs")))
 
@@ -90,7 +91,7 @@ func TestCheckObjects(t *testing.T) {
 	w.put("young-orphan", 20, time.Hour)
 	r = w.check("", "-o", "json")
 	require.Equal(t, exitFailed, r.code)
-	var found objectsFound
+	var found objectcheck.Report
 	require.NoError(t, json.Unmarshal([]byte(r.stdout), &found))
 	require.False(t, found.Clean)
 	kinds := map[string]string{}
@@ -100,7 +101,7 @@ func TestCheckObjects(t *testing.T) {
 	require.Equal(t, map[string]string{"old-orphan": "orphan", "gone": "missing", "short": "size_differs"}, kinds)
 	require.EqualValues(t, 2, found.Totals.YoungObjects)
 
-	require.Equal(t, []lostRecords{{demoOrders.id, "orders", 0, 1, 1}}, found.Lost)
+	require.Equal(t, []objectcheck.LostRecords{{TopicID: demoOrders.id, TopicName: "orders", FirstOffset: 1, LastOffset: 1}}, found.Lost)
 
 	r = w.check("", "--limit", "1")
 	require.Regexp(t, `orders +0 +1 to 1\n`, r.stdout)
@@ -108,7 +109,7 @@ func TestCheckObjects(t *testing.T) {
 	require.Contains(t, r.stdout, "and 2 more: --limit 0 lists all")
 	r = w.check("n\n", "--delete")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "Delete 1 object (10 B) older than 24h0m0s")
+	require.Contains(t, r.stderr, "Delete 1 orphaned object (10 B) older than 24h0m0s")
 	require.Equal(t, []string{"fine", "old-orphan", "short", "young-orphan"}, w.keys())
 	r = w.check("y\n", "--delete")
 	require.Equal(t, exitFailed, r.code, "others are still wrong")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -91,29 +92,13 @@ func writeNewFile(path string, write func(io.Writer) error) error {
 	return nil
 }
 
-// What the first line of a dump says, and of which format.
-const (
-	dumpFormat  = 1
-	dumpedLog   = "log"
-	dumpedState = "state"
-)
-
-// dumpHead begins a dump.
-type dumpHead struct {
-	Dump    string `json:"dump,omitempty"` // dumpedLog or dumpedState
-	Format  int    `json:"format,omitempty"`
-	Release string `json:"release,omitempty"`
-}
-
-// logHead is the first line of a dumped log.
-type logHead struct {
-	dumpHead
-	raftnode.LogDump
+func dumpHeader(of string) replay.Header {
+	return replay.Header{Dump: of, Format: replay.DumpFormat, Release: release()}
 }
 
 // stateHead is the first line of a dumped state.
 type stateHead struct {
-	dumpHead
+	replay.Header
 	raftnode.StateDump
 }
 
@@ -123,7 +108,7 @@ func dumpLog(ctx context.Context, dir string, lines *dumpWriter, secrets bool) e
 		if l.LastIndex > 0 {
 			lines.total = int64(l.LastIndex - l.FirstIndex + 1)
 		}
-		return lines.json.Encode(logHead{dumpHead{dumpedLog, dumpFormat, release()}, l})
+		return lines.json.Encode(replay.LogHeader{Header: dumpHeader(replay.DumpOfLog), LogDump: l})
 	}, func(e raftnode.LogEntry) error {
 		if !secrets {
 			if err := e.HideSecrets(); err != nil {
@@ -137,7 +122,7 @@ func dumpLog(ctx context.Context, dir string, lines *dumpWriter, secrets bool) e
 func dumpState(ctx context.Context, dir string, lines *dumpWriter, secrets bool) error {
 	lines.what = "rows"
 	return raftnode.DumpState(ctx, store.Child{}, dir, func(s raftnode.StateDump) error {
-		return lines.json.Encode(stateHead{dumpHead{dumpedState, dumpFormat, release()}, s})
+		return lines.json.Encode(stateHead{dumpHeader(replay.DumpOfState), s})
 	}, func(r store.Row) error {
 		if !secrets {
 			r.HideSecrets()

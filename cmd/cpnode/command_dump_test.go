@@ -77,7 +77,7 @@ func TestDumpAndReplayOfALog(t *testing.T) {
 		args []string
 		says string
 	}{
-		{[]string{cut}, "the dump was cut short: it ends at entry"},
+		{[]string{cut}, "the dump is truncated: it ends at entry"},
 		{[]string{tail}, "the log begins at 6, what came before is in a snapshot: give a state that holds it with --from"},
 		{[]string{hole}, "hole.jsonl:6: entry 6 where 5 should be"},
 		{[]string{newer}, "a dump of format 2, this release reads 1"},

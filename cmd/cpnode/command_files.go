@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -32,32 +32,13 @@ Small writes have no object until they are gathered: --state inline lists them.`
 		if *limit < 0 {
 			return usagef("--limit: must be >= 0")
 		}
-		files, err := listFiles(ctx, s.Client, *state, *after, *limit)
+		files, err := listing.Files(ctx, s.Client, *state, *after, *limit)
 		if err != nil || !*alive {
 			return s.report(files, err, func(p *printer) { printFiles(p, files, noFiles(*state, *after)) })
 		}
 		measured, err := measureAlive(ctx, s.Client, files)
 		return s.report(measured, err, func(p *printer) { measured.print(p, noFiles(*state, *after)) })
 	})
-}
-
-// listFiles is the list up to limit files, 0 for all.
-func listFiles(ctx context.Context, client *api.Client, state, after string, limit int) (*ops.ListFilesResponse, error) {
-	all := &ops.ListFilesResponse{Next: after}
-	for {
-		rows := pageRows
-		if limit > 0 {
-			rows = min(rows, limit-len(all.Files))
-		}
-		page, err := client.ListFiles(ctx, &ops.ListFilesRequest{After: all.Next, Limit: int64(rows), State: state})
-		if err != nil {
-			return nil, err
-		}
-		all.Files, all.Next = append(all.Files, page.Files...), page.Next
-		if page.Next == "" || len(all.Files) == limit {
-			return all, nil
-		}
-	}
 }
 
 // noFiles is what to say when there is none of the files that were asked for.

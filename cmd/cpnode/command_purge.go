@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -38,11 +39,11 @@ type purgeStatus struct {
 }
 
 func purgeState(ctx context.Context, client *api.Client) (*purgeStatus, error) {
-	topics, err := listTopics(ctx, client)
+	topics, err := listing.Topics(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	files, err := listFiles(ctx, client, "deleting", "", pageRows)
+	files, err := listing.Files(ctx, client, "deleting", "", pageRows)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func purgedText(t *ops.PurgeDeletedLogsResponse) string {
 
 // printSpared says why a purge has left deleted topics. The purge is done, so no error of this counts.
 func printSpared(ctx context.Context, p *printer, client *api.Client) {
-	all, err := listTopics(ctx, client)
+	all, err := listing.Topics(ctx, client)
 	if err != nil {
 		return
 	}

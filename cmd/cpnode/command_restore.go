@@ -1,10 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,9 +8,8 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/progress"
+	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/store"
 )
 
 func restoreCommand() *cobra.Command {
@@ -53,7 +48,7 @@ the directory is made all the same, and the exit code is 1.`,
 // restoreResult is the output of `cpnode restore -o json`.
 type restoreResult struct {
 	raftnode.RestoreReport
-	Objects restoredObjects `json:"objects"`
+	Objects restore.Objects `json:"objects"`
 }
 
 // runRestore fails for the sake of objects only where the command line asks about them: a store that the environment
@@ -67,17 +62,17 @@ func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self
 	if asked && unopened != nil {
 		return unopened
 	}
-	made, err := restore(file, dir, self, cmd.ErrOrStderr())
+	made, err := restore.FromFile(file, dir, self, showBytes(cmd.ErrOrStderr()))
 	if err != nil {
 		return err
 	}
-	found := checkRestored(cmd.Context(), dir, objects, unopened)
+	found := restore.CheckObjects(cmd.Context(), dir, objects, unopened)
 	err = output.print(cmd, restoreResult{made, found}, func(p *printer) {
 		p.linef("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID)
-		found.print(p)
+		printRestoredObjects(p, found)
 		p.line("next: " + serveLine(cmd.Flags(), dir, self))
 	})
-	return verdict(!asked || found.whole(), err)
+	return verdict(!asked || found.Complete(), err)
 }
 
 // serveLine starts the restored node on the same object store. It leaves out --config, which names the old peers.
@@ -100,21 +95,4 @@ func shellWord(text string) string {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
-func restore(file, dir string, self raftnode.Peer, stderr io.Writer) (made raftnode.RestoreReport, err error) {
-	from, err := os.Open(file)
-	if err != nil {
-		return made, err
-	}
-	defer from.Close() //nolint:errcheck // it was only read
-	info, err := from.Stat()
-	if err != nil {
-		return made, err
-	}
-	made, err = raftnode.RestoreDir(&progress.Reader{From: from, Total: info.Size(), Show: showBytes(stderr)}, dir, self)
-	if errors.Is(err, store.ErrStream) {
-		return made, fmt.Errorf("%s cannot be restored: %w", file, err)
-	}
-	return made, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -81,7 +82,7 @@ func switchedTopics(ctx context.Context, client *api.Client, names []string) (cl
 		}
 		return []ops.TopicInfo{topic.TopicInfo}, nil, nil
 	}
-	all, err := listTopics(ctx, client)
+	all, err := listing.Topics(ctx, client)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -55,7 +56,7 @@ func newWatch(cmd *cobra.Command, client *api.Client, format outputFormat) (*wat
 		return nil, err
 	}
 	w.index = info.AppliedIndex
-	topics, err := listTopics(cmd.Context(), client)
+	topics, err := listing.Topics(cmd.Context(), client)
 	if err != nil {
 		return nil, err
 	}

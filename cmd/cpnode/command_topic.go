@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -137,7 +138,7 @@ func topicListCommand() *cobra.Command {
 	}
 	deleted := c.Flags().Bool("deleted", false, "only deleted ones that can be brought back")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		all, err := listTopics(ctx, s.Client)
+		all, err := listing.Topics(ctx, s.Client)
 		if err != nil {
 			return err
 		}
@@ -155,23 +156,8 @@ func topicListCommand() *cobra.Command {
 	})
 }
 
-// listTopics is the whole list.
-func listTopics(ctx context.Context, client *api.Client, opts ...api.Option) (*ops.ListTopicsResponse, error) {
-	all := &ops.ListTopicsResponse{}
-	for {
-		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next}, opts...)
-		if err != nil {
-			return nil, err
-		}
-		all.Topics, all.Next = append(all.Topics, page.Topics...), page.Next
-		if page.Next == "" {
-			return all, nil
-		}
-	}
-}
-
 // pageRows is what a list is asked for at a time.
-const pageRows = 1000
+const pageRows = listing.PageRows
 
 func topicDescribeCommand() *cobra.Command {
 	c := &cobra.Command{

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -48,7 +49,7 @@ group offsets. cpnode topic list --deleted shows which can be, and until when.`,
 
 // topicInTrash is the one topic of a name or an id that can be brought back. Among several it does not guess.
 func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*ops.TopicInfo, error) {
-	all, err := listTopics(ctx, client)
+	all, err := listing.Topics(ctx, client)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -80,7 +81,7 @@ var (
 
 func topicNamesWithout(unwanted func(ops.TopicInfo) bool) nameSource {
 	return func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-		all, err := listTopics(ctx, client, api.Stale())
+		all, err := listing.Topics(ctx, client, api.Stale())
 		if err != nil {
 			return nil, err
 		}

@@ -71,7 +71,7 @@ func TestIdleClientsLeaveFilesForTheNode(t *testing.T) {
 	}
 	log, err := os.ReadFile(leader.Log)
 	require.NoError(t, err)
-	require.Contains(t, string(log), "raise the limit of open files")
+	require.Contains(t, string(log), "raise the open file limit")
 }
 
 // valueOf is what a metric of ports says of one.

@@ -25,7 +25,7 @@ func TestDamagedLogSaysHowTheNodeComesBack(t *testing.T) {
 	log, err := os.ReadFile(n.Log)
 	require.NoError(t, err)
 	require.Contains(t, string(log), "raft log is damaged")
-	require.Contains(t, string(log), "then empty "+n.Dir+" and start the node again: it fetches all from the others")
+	require.Contains(t, string(log), "then empty "+n.Dir+" and restart the node")
 
 	n.Kill() // which the harness wants of a node that ended, too
 	require.NoError(t, n.Wipe())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -32,7 +33,7 @@ func measureAlive(ctx context.Context, client *api.Client, files *ops.ListFilesR
 	if len(inUse) == 0 {
 		return alive, nil
 	}
-	return alive, eachBatch(ctx, client, func(b *ops.FoundBatch) {
+	return alive, listing.EachBatch(ctx, client, func(b *ops.FoundBatch) {
 		if f := inUse[b.ObjectKey]; f != nil {
 			f.AliveBytes += b.ByteSize
 		}

@@ -1,42 +1,16 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/internal/objectcheck"
 )
 
-// lostRecords are consecutive ones that an object held which is gone.
-type lostRecords struct {
-	TopicID     store.TopicID `json:"topic_id"`
-	TopicName   string        `json:"topic_name"`
-	Partition   int32         `json:"partition"`
-	FirstOffset int64         `json:"first_offset"`
-	LastOffset  int64         `json:"last_offset"`
-}
-
-// findLost looks through all topics for what objects held.
-func findLost(ctx context.Context, client *api.Client, gone map[string]bool) (lost []lostRecords, err error) {
-	err = eachBatch(ctx, client, func(b *ops.FoundBatch) {
-		switch end := len(lost) - 1; {
-		case !gone[b.ObjectKey]:
-		case end >= 0 && lost[end].TopicID == b.TopicID && lost[end].Partition == b.Partition && lost[end].LastOffset+1 == b.BaseOffset:
-			lost[end].LastOffset = b.LastOffset
-		default:
-			lost = append(lost, lostRecords{b.TopicID, b.TopicName, b.Partition, b.BaseOffset, b.LastOffset})
-		}
-	})
-	return lost, err
-}
-
 // printLost says which records are lost, and how readers come past them.
-func printLost(p *printer, lost []lostRecords) {
+func printLost(p *printer, lost []objectcheck.LostRecords) {
 	if len(lost) == 0 {
 		return
 	}

@@ -68,7 +68,7 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"nonsense"}, exitUsage, `unknown command "nonsense"`},
 		{[]string{"serv"}, exitUsage, "did you mean serve?"},
 		{[]string{"topic", "remove"}, exitUsage, `unknown command "remove"`},
-		{[]string{"serve"}, exitUsage, "node.id: must be given"},
+		{[]string{"serve"}, exitUsage, "node.id: is required"},
 		{[]string{"status"}, exitUsage, "cluster status?)"},
 		{[]string{"topics"}, exitUsage, "topic list?)"},
 		{[]string{"serve", "--nod-id", "a"}, exitUsage, "did you mean --node-id?"},
@@ -86,7 +86,7 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"check", other}, exitFailed, "not a cpnode data directory"},
 		{[]string{"check", damaged, "-o", "xml"}, exitUsage, "not text or json"},
 		{[]string{"restore", damaged}, exitUsage, "--data-dir: must be given"},
-		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node-id: must be given"},
+		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node.id: is required"},
 		{[]string{"restore", damaged, "--data-dir", filepath.Join(t.TempDir(), "d"), "--node-id", "a"}, exitFailed, "it does not begin as one"},
 		{[]string{"backup"}, exitUsage, "takes 1 argument, not 0"},
 		{[]string{"dump", other, "--log", "--state"}, exitUsage, "give one of them"},
@@ -185,7 +185,7 @@ func TestConfigCommands(t *testing.T) {
 	}
 	r := cpnode(t, "config", "validate")
 	require.Equal(t, exitUsage, r.code)
-	require.Contains(t, r.stderr, "node.id: must be given")
+	require.Contains(t, r.stderr, "node.id: is required")
 }
 
 func TestReplayVerify(t *testing.T) {
@@ -207,7 +207,7 @@ func TestReplayVerify(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, bytes.Join(lines, nil), 0o600))
 	r := cpnode(t, "replay", "--verify", "--feature-level", "2", file)
 	require.Equal(t, exitFailed, r.code)
-	require.Regexp(t, `altered\.jsonl:`+fmt.Sprint(altered)+`: .* answers otherwise at response\..*high_watermark\n  recorded  9`, r.stderr)
+	require.Regexp(t, `altered\.jsonl:`+fmt.Sprint(altered)+`: .* differs at response\..*high_watermark\n  recorded  9`, r.stderr)
 }
 
 // A node refuses a body over the limit before it reads it; so does replay.
@@ -222,7 +222,7 @@ func TestReplayRefusesWhatANodeWould(t *testing.T) {
 
 func TestReplayNamesWhatAnEditorDid(t *testing.T) {
 	t.Parallel()
-	for text, says := range map[string]string{`{"dump":"log","format":"1"}`: "not the head of a dump", "{}\r{}\r": "carriage return"} {
+	for text, says := range map[string]string{`{"dump":"log","format":"1"}`: "invalid dump header", "{}\r{}\r": "carriage return"} {
 		file := filepath.Join(t.TempDir(), "dump.jsonl")
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		require.Contains(t, typing(t, exitFailed, "", "replay "+file), says)

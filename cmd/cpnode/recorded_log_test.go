@@ -19,6 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -71,7 +72,7 @@ func commandsOf(t *testing.T, path string) map[string]bool {
 	defer in.Close()
 	found := map[string]bool{}
 	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, maxTraceLine)
+	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
 		var e raftnode.LogEntry
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &e))
@@ -197,7 +198,7 @@ func proposeTrace(t *testing.T, nodes []embeddedNode, clock *atomic.Int64, path 
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
-		var tr trace
+		var tr replay.Record
 		require.NoError(t, json.Unmarshal([]byte(line), &tr))
 		op, ok := ops.Lookup(tr.Op)
 		require.True(t, ok)

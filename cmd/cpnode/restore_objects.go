@@ -1,37 +1,14 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/raftnode/datadir"
-	"github.com/cpnode/cpnode/store"
-)
-
-// restoredObjects says whether the objects that a restored state refers to are still there.
-type restoredObjects struct {
-	Checked     bool     `json:"checked"`
-	Problem     string   `json:"problem,omitempty"` // why not
-	Needed      int64    `json:"needed"`
-	Missing     int64    `json:"missing"`                // or of another size than their files say
-	MissingKeys []string `json:"missing_keys,omitempty"` // the first few
-	LastWriteAt int64    `json:"last_write_at"`          // in the backup, Unix ms
-}
-
-const (
-	statsAtOnce = 16
-	keysShown   = 10
 )
 
 // namesObjectStore says whether the command line does, and not the environment alone.
@@ -42,47 +19,11 @@ func namesObjectStore(flags *pflag.FlagSet) (named bool) {
 	return named
 }
 
-// checkRestored looks for the objects of the state in dir. unopened is why there is no store to look in.
-func checkRestored(ctx context.Context, dir string, objects objectstore.Store, unopened error) (found restoredObjects) {
-	var mu sync.Mutex
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(statsAtOnce)
-	meta, err := store.ReadFiles(filepath.Join(dir, datadir.StateFile), func(f store.File) bool {
-		if unopened == nil && f.State == store.FileUploaded {
-			group.Go(func() error {
-				o, err := objects.Stat(running, f.ObjectKey)
-				if errors.Is(err, objectstore.ErrNotFound) || err == nil && o.Size != f.Size {
-					mu.Lock()
-					defer mu.Unlock()
-					found.miss(f.ObjectKey)
-					return nil
-				}
-				return err
-			})
-		}
-		return unopened == nil && running.Err() == nil
-	})
-	if err = errors.Join(unopened, err, group.Wait(), ctx.Err()); err != nil {
-		found.Problem = err.Error()
-	}
-	found.Checked, found.Needed, found.LastWriteAt = err == nil, meta.Totals.FilesUploaded, meta.LastClockMs
-	return found
-}
-
-func (o *restoredObjects) miss(key string) {
-	o.Missing++
-	o.MissingKeys = append(o.MissingKeys, key)
-	slices.Sort(o.MissingKeys)
-	o.MissingKeys = o.MissingKeys[:min(len(o.MissingKeys), keysShown)]
-}
-
-func (o *restoredObjects) whole() bool { return o.Checked && o.Missing == 0 }
-
-func (o *restoredObjects) print(p *printer) {
+func printRestoredObjects(p *printer, o restore.Objects) {
 	switch {
 	case o.Needed == 0:
 		return
-	case o.whole():
+	case o.Complete():
 		p.linef("objects: %d needed, none missing", o.Needed)
 		return
 	case !o.Checked:

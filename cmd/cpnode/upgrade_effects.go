@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 )
@@ -36,7 +37,7 @@ unless inline.max.bytes is 0 or their topic has diskless.latency=bucket.
 func leftToLeaders(ctx context.Context, client *api.Client, level int64) (string, error) {
 	var names []string
 	expires := func(t ops.TopicInfo) bool { return pruner.Expires(t.Config) }
-	err := eachLog(ctx, client, expires, func(topic string, l *ops.LogInfo) error {
+	err := listing.EachLog(ctx, client, expires, func(topic string, l *ops.LogInfo) error {
 		prefix, err := hasClassicPrefix(ctx, client, l)
 		if prefix || level < ops.TiersLevel && l.OlderElsewhere() {
 			names = append(names, topic)

@@ -1,4 +1,4 @@
-package main
+package replay
 
 import (
 	"bufio"
@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzReplayLine: whatever a line of a trace says, it is answered or refused, and
-// the state stays one that can go on.
+// FuzzReplayLine: any line gets a response or an error, and the state stays usable.
 func FuzzReplayLine(f *testing.F) {
 	golden, err := os.Open("../../testdata/golden/maintenance-22.jsonl")
 	require.NoError(f, err)

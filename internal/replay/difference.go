@@ -1,4 +1,4 @@
-package main
+package replay
 
 import (
 	"bytes"
@@ -10,20 +10,19 @@ import (
 	"strings"
 )
 
-// compareAnswers is nil when two answers are the same JSON: keys in any order,
-// lists in theirs, numbers exact, and messages for people aside. Otherwise its error
-// shows the first difference and both answers.
-func compareAnswers(op string, recorded, replayed []byte) error {
+// compareResponses returns nil if two responses are the same JSON, ignoring key order and "message" fields.
+// Otherwise the error shows the first difference and both responses.
+func compareResponses(op string, recorded, replayed []byte) error {
 	want, err := exactJSON(recorded)
 	if err != nil {
-		return fmt.Errorf("the recorded answer does not decode: %w", err)
+		return fmt.Errorf("the recorded response does not decode: %w", err)
 	}
 	got, err := exactJSON(replayed)
 	if err != nil {
 		return err
 	}
 	if found := firstDifference("", want, got); found != "" {
-		return fmt.Errorf("%s answers otherwise at %s\nof\n  recorded  %s\n  replayed  %s", op, found, recorded, replayed)
+		return fmt.Errorf("%s differs at %s\nof\n  recorded  %s\n  replayed  %s", op, found, recorded, replayed)
 	}
 	return nil
 }

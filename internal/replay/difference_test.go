@@ -1,4 +1,4 @@
-package main
+package replay
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 func TestCompareAnswersNamesTheFirstDifference(t *testing.T) {
 	t.Parallel()
 	const recorded = `{"response":{"a":[1,{"b":"x"}],"big":9007199254740993,"c":null}}`
-	require.NoError(t, compareAnswers("op", []byte(recorded), []byte(`{"response": {"c":null, "big":9007199254740993, "a":[1, {"b":"x"}]}}`)))
+	require.NoError(t, compareResponses("op", []byte(recorded), []byte(`{"response": {"c":null, "big":9007199254740993, "a":[1, {"b":"x"}]}}`)))
 	for replayed, want := range map[string]string{
 		`{"response":{"a":[1,{"b":"y"}],"big":9007199254740993,"c":null}}`:       "at response.a[1].b\n  recorded  \"x\"\n  replayed  \"y\"\n",
 		`{"response":{"a":[1,{"b":"x"}],"big":9007199254740992,"c":null}}`:       "at response.big\n  recorded  9007199254740993\n  replayed  9007199254740992\n",
@@ -20,7 +20,7 @@ func TestCompareAnswersNamesTheFirstDifference(t *testing.T) {
 		`{"response":{"a":{"0":1},"big":9007199254740993,"c":null}}`:             "at response.a\n",
 		`{"error":{"code":"NO_LEADER"}}`:                                         "at error\n",
 	} {
-		require.ErrorContains(t, compareAnswers("op", []byte(recorded), []byte(replayed)), want)
+		require.ErrorContains(t, compareResponses("op", []byte(recorded), []byte(replayed)), want)
 	}
-	require.ErrorContains(t, compareAnswers("op", []byte(`{"response":nonsense}`), []byte(`{}`)), "the recorded answer does not decode")
+	require.ErrorContains(t, compareResponses("op", []byte(`{"response":nonsense}`), []byte(`{}`)), "the recorded response does not decode")
 }

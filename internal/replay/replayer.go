@@ -1,4 +1,4 @@
-package main
+package replay
 
 import (
 	"errors"
@@ -12,16 +12,15 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// replayer applies operations to a state of its own, through encoded entries as a
-// node would.
+// replayer applies operations to a temporary state, through encoded entries as a node would.
 type replayer struct {
 	dir      string
 	store    *store.Store
 	settings ops.Settings
 }
 
-// newReplayer begins with a copy of the state of a stopped node, or with an empty
-// one when dataDir is empty; 0 leaves the level of a copy as it is.
+// newReplayer starts from a copy of a stopped node's state, or from an empty state if dataDir is empty. A
+// featureLevel of 0 keeps the level of the copy.
 func newReplayer(dataDir string, featureLevel uint64) (*replayer, error) {
 	dir, err := os.MkdirTemp("", "cpnode-replay-")
 	if err != nil {
@@ -53,16 +52,16 @@ func (r *replayer) open(dataDir string) (err error) {
 	return err
 }
 
-// raise brings the state to a feature level, which never goes back.
+// raise sets the feature level, which cannot be lowered.
 func (r *replayer) raise(level uint64) error {
 	return r.store.Update(func(tx *store.WriteTx) error {
-		present := tx.Meta().FeatureLevel
+		current := tx.Meta().FeatureLevel
 		switch {
 		case level > ops.NewestFeatureLevel:
-			return fmt.Errorf("--feature-level %d: this release knows levels up to %d", level, ops.NewestFeatureLevel)
-		case level != 0 && level < present:
-			return fmt.Errorf("--feature-level %d: the state is at level %d already", level, present)
-		case level > present:
+			return fmt.Errorf("--feature-level %d: this release supports levels up to %d", level, ops.NewestFeatureLevel)
+		case level != 0 && level < current:
+			return fmt.Errorf("--feature-level %d: the state is at level %d already", level, current)
+		case level > current:
 			tx.SetFeatureLevel(level)
 		}
 		return nil
@@ -71,20 +70,19 @@ func (r *replayer) raise(level uint64) error {
 
 func (r *replayer) close() error { return errors.Join(r.store.Close(), os.RemoveAll(r.dir)) }
 
-// do carries out one operation and returns its answer as a line. An error means
-// that the state is damaged.
-func (r *replayer) do(t *trace) ([]byte, error) {
-	answer, err := r.run(t)
-	var refused *ops.Error
+// do runs one operation and returns its result as a line. An error means that the state is corrupt.
+func (r *replayer) do(t *Record) ([]byte, error) {
+	response, err := r.run(t)
+	var rejected *ops.Error
 	switch {
 	case err == nil:
-		if a, ok := answer.(interface{ WithoutMessage() any }); ok {
-			answer = a.WithoutMessage() // words for people differ between releases
+		if a, ok := response.(interface{ WithoutMessage() any }); ok {
+			response = a.WithoutMessage() // messages differ between releases
 		}
-		body, err := wire.Append(wire.JSON, nil, answer)
+		body, err := wire.Append(wire.JSON, nil, response)
 		return responseLine(body), err
-	case errors.As(err, &refused):
-		return errorLine(refused.Code), nil
+	case errors.As(err, &rejected):
+		return errorLine(rejected.Code), nil
 	case errors.Is(err, wire.ErrTooLarge):
 		return errorLine(ops.RequestTooLarge), nil
 	case errors.As(err, new(*wire.FieldError)):
@@ -93,7 +91,7 @@ func (r *replayer) do(t *trace) ([]byte, error) {
 	return nil, err
 }
 
-func (r *replayer) run(t *trace) (answer any, err error) {
+func (r *replayer) run(t *Record) (response any, err error) {
 	op, ok := ops.Lookup(t.Op)
 	if !ok || op.IsInternal() {
 		return nil, ops.Errorf(ops.UnknownOperation, "no operation %q", t.Op)
@@ -115,19 +113,19 @@ func (r *replayer) run(t *trace) (answer any, err error) {
 		return out.Answer, err
 	}
 	err = r.store.View(func(tx *store.ReadTx) error {
-		answer, err = request.(ops.Query).Query(tx, limits)
+		response, err = request.(ops.Query).Query(tx, limits)
 		return err
 	})
-	return answer, err
+	return response, err
 }
 
-// apply logs one command: encoded, decoded and applied in a transaction.
+// apply encodes a command, decodes it and applies it in a transaction.
 func (r *replayer) apply(cmd ops.Command, nowMs int64) (result any, err error) {
 	data, err := ops.Encode(cmd, nowMs)
 	if err != nil {
 		return nil, err
 	}
-	op, _ := ops.Lookup(cmd.Op()) // registered, since it was begun by a request
+	op, _ := ops.Lookup(cmd.Op()) // registered, because a request produced it
 	if limit := op.EntryBytes(r.settings.Limits); len(data) > limit {
 		return nil, ops.Errorf(ops.RequestTooLarge, "the log entry takes %d bytes, at most %d", len(data), limit)
 	}

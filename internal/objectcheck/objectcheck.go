@@ -1,0 +1,145 @@
+// Package objectcheck compares an object store with the files of a running cluster. It reports orphaned objects,
+// missing objects with the records that they held, and sizes that differ, and it can delete the orphans.
+package objectcheck
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger"
+)
+
+// Reasons for which deleting orphans is refused: every object would count as one.
+var (
+	// ErrEmptyCluster: the cluster has no files.
+	ErrEmptyCluster = errors.New("this cluster has no files, so every object would be deleted: check --endpoints")
+	// ErrOtherStore: the store has none of the cluster's objects.
+	ErrOtherStore = errors.New("none of this cluster's objects is in this store: check the store (object.store.*, --config) and the cluster (--endpoints)")
+)
+
+const (
+	sampledFiles     = 20 // looked up to tell whether the store is the cluster's
+	maxOtherClusters = 10
+)
+
+// Check is one comparison of a store with a cluster.
+type Check struct {
+	Client  *api.Client
+	Objects objectstore.Store
+	// ModifiedBefore spares newer objects, whose commit may be in flight.
+	ModifiedBefore time.Time
+	// FormerClusters are the ids of other clusters whose objects may be orphans too.
+	FormerClusters []string
+	// MaxFindings bounds Report.Findings; 0 means all.
+	MaxFindings int
+	// Progress, if set, is called with the number of objects and files examined so far.
+	Progress func(examined int64)
+}
+
+// Report is the result of a check, and the output of `cpnode check --objects -o json`.
+type Report struct {
+	Clean         bool                `json:"clean"`
+	Findings      []Finding           `json:"findings"`
+	More          int64               `json:"more_findings"`
+	Lost          []LostRecords       `json:"lost,omitempty"`
+	OtherClusters []string            `json:"other_clusters,omitempty"` // the first few whose objects were spared
+	Totals        purger.OrphanTotals `json:"totals"`
+}
+
+// Finding is one discrepancy, with the reason if an orphan could not be deleted.
+type Finding struct {
+	purger.Finding
+	Problem string `json:"problem,omitempty"`
+}
+
+// Compare runs the check and changes nothing.
+func (c *Check) Compare(ctx context.Context) (*Report, error) { return c.run(ctx, false) }
+
+// DeleteOrphans runs the check and deletes the orphans. Call SafeToDelete first.
+func (c *Check) DeleteOrphans(ctx context.Context) (*Report, error) { return c.run(ctx, true) }
+
+// SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together.
+func (c *Check) SafeToDelete(ctx context.Context) error {
+	page, err := listing.Files(ctx, c.Client, "", "", 1)
+	if err != nil {
+		return err
+	}
+	if len(page.Files) == 0 {
+		return ErrEmptyCluster
+	}
+	if page, err = listing.Files(ctx, c.Client, "uploaded", "", sampledFiles); err != nil || len(page.Files) == 0 {
+		return err
+	}
+	for _, f := range page.Files {
+		if _, err := objectstore.GetRange(ctx, c.Objects, f.ObjectKey, 0, min(f.Size, 1)); !errors.Is(err, objectstore.ErrNotFound) {
+			return err
+		}
+	}
+	return ErrOtherStore
+}
+
+// Count returns how many objects and files a check will examine. It takes a fraction of the check's time.
+func (c *Check) Count(ctx context.Context) (n int64, err error) {
+	if err := c.Objects.List(ctx, "", "", func(objectstore.Object) bool { n++; return true }); err != nil {
+		return 0, err
+	}
+	const rows = 10_000
+	for after := ""; ; {
+		page, err := c.Client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: rows, State: "uploaded"})
+		if err != nil {
+			return 0, err
+		}
+		n += int64(len(page.Files))
+		if after = page.Next; after == "" {
+			return n, nil
+		}
+	}
+}
+
+func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err error) {
+	r, missing := &Report{Findings: []Finding{}}, map[string]bool{}
+	r.Totals, err = purger.FindOrphans(ctx, c.Objects, c.Client, purger.OrphanOptions{
+		ModifiedBefore: c.ModifiedBefore, Delete: deleteOrphans, FormerClusters: c.FormerClusters, Spared: r.addOtherCluster,
+		Found: func(f purger.Finding) {
+			if f.Kind == purger.Missing {
+				missing[f.ObjectKey] = true
+			}
+			r.add(f, c.MaxFindings)
+		},
+		Progress: func(t purger.OrphanTotals) {
+			if c.Progress != nil {
+				c.Progress(t.Objects + t.Files)
+			}
+		},
+	})
+	t := r.Totals
+	r.Clean = t.Orphans == t.Deleted && t.Missing == 0 && t.SizesDiffer == 0
+	if err == nil && t.Missing > 0 && t.Missing < t.Files {
+		r.Lost, err = findLost(ctx, c.Client, missing)
+	}
+	return r, err
+}
+
+func (r *Report) add(f purger.Finding, limit int) {
+	if limit > 0 && len(r.Findings) == limit {
+		r.More++
+		return
+	}
+	finding := Finding{Finding: f}
+	if f.Err != nil {
+		finding.Problem = f.Err.Error()
+	}
+	r.Findings = append(r.Findings, finding)
+}
+
+func (r *Report) addOtherCluster(id string) {
+	if len(r.OtherClusters) < maxOtherClusters && !slices.Contains(r.OtherClusters, id) {
+		r.OtherClusters = append(r.OtherClusters, id)
+	}
+}

@@ -28,6 +28,12 @@ linters:
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: github.com/hashicorp/raft, desc: the state does not know how entries come}
             - {pkg: math/rand, desc: all nodes must come to the same state}
+        engine:
+          files: ["${base-path}/store/internal/**.go"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/store/internal, github.com/cpnode/cpnode/internal/durable]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: the storage engine does not know the tables}
         ops:
           files: ["${base-path}/ops/**.go", "!$test"]
           deny:

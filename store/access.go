@@ -56,7 +56,7 @@ func (tx *WriteTx) ChangeAccess(change func(*Access)) error {
 	tx.changes++
 	a.Version++
 	change(&a)
-	return tx.put(bucketAccess, metaKey, appendAccess(tx.arena.buf(64), &a))
+	return tx.put(bucketAccess, metaKey, appendAccess(tx.arena.Buf(64), &a))
 }
 
 // User is the row of a user.
@@ -84,7 +84,7 @@ func (tx *WriteTx) PutUser(name string, u User) error {
 	if err != nil {
 		return err
 	}
-	if err := tx.put(bucketUsers, []byte(name), appendUser(tx.arena.buf(512), &u)); err != nil {
+	if err := tx.put(bucketUsers, []byte(name), appendUser(tx.arena.Buf(512), &u)); err != nil {
 		return err
 	}
 	return tx.ChangeAccess(func(a *Access) {

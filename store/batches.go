@@ -13,11 +13,11 @@ func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps
 // blocks, to its first one.
 func (c *cursor) seekBlock(id uint64, offset int64) {
 	want := appendBatchKey(c.tx.key[:0], id, offset)
-	c.seekFloor(want, want[:8])
+	c.SeekFloor(want, want[:8])
 }
 
 // inList says whether the cursor is at a block of that list.
-func (c *cursor) inList(id uint64) bool { return len(c.key) == batchKeySize && decodeID(c.key) == id }
+func (c *cursor) inList(id uint64) bool { return len(c.Key) == batchKeySize && decodeID(c.Key) == id }
 
 // BatchCursor walks the batches of one log in offset order:
 //
@@ -83,12 +83,12 @@ func (bc *BatchCursor) open() {
 		bc.seek()
 		return
 	}
-	payload, err := bc.cursor.payload()
+	payload, err := bc.cursor.Payload()
 	if err != nil {
 		bc.err, bc.cursor = err, nil
 		return
 	}
-	bc.block = newBlockReader(bc.cursor.key, payload)
+	bc.block = newBlockReader(bc.cursor.Key, payload)
 }
 
 // Next moves to the next batch; false at the end or on damage.
@@ -103,7 +103,7 @@ func (bc *BatchCursor) Next() bool {
 			bc.cursor = nil
 			return false
 		}
-		bc.cursor.next()
+		bc.cursor.Next()
 		bc.open()
 	}
 	return false
@@ -197,9 +197,9 @@ type cutBlock struct {
 // keys of blocks to delete and the block to rewrite.
 func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone func(*Batch) error) (whole [][]byte, rest cutBlock, err error) {
 	c := tx.newCursor(bucketBatches)
-	for c.seek(appendID(tx.key[:0], l.ID)); c.inList(l.ID); c.next() {
-		k := c.key
-		payload, err := c.payload()
+	for c.Seek(appendID(tx.key[:0], l.ID)); c.inList(l.ID); c.Next() {
+		k := c.Key
+		payload, err := c.Payload()
 		if err != nil {
 			return nil, rest, err
 		}
@@ -209,7 +209,7 @@ func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone fu
 			if limit == 0 || !drop(&r.batch) {
 				rest.first = r.batch
 				if cut {
-					rest.key = append(tx.arena.buf(batchKeySize), k...)
+					rest.key = append(tx.arena.Buf(batchKeySize), k...)
 					rest.payload = tx.remainder(&r, len(payload))
 				}
 				return whole, rest, nil
@@ -223,14 +223,14 @@ func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone fu
 		if err := r.err(); err != nil {
 			return nil, rest, err
 		}
-		whole = append(whole, append(tx.arena.buf(batchKeySize), k...))
+		whole = append(whole, append(tx.arena.Buf(batchKeySize), k...))
 	}
 	return whole, rest, nil
 }
 
 // remainder encodes the batches from r's present one on as a block of their own.
 func (tx *WriteTx) remainder(r *blockReader, size int) []byte {
-	b := binary.AppendVarint(tx.arena.buf(size+64), r.batch.BaseOffset)
+	b := binary.AppendVarint(tx.arena.Buf(size+64), r.batch.BaseOffset)
 	var prev Batch
 	for more := true; more; more = r.next() {
 		b = appendBlockBatch(b, &prev, &r.batch)

@@ -105,7 +105,7 @@ func TestReadAfterEmptyingPagesInOneTransaction(t *testing.T) {
 			}
 			c := tx.newCursor(bucketBatches)
 			c.seekBlock(1, 0)
-			require.Nil(t, c.key)
+			require.Nil(t, c.Key)
 			w.commit(tx, 10)
 			for _, p := range w.logs {
 				w.verify(&tx.ReadTx, p)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // load is a state as a busy cluster makes it: files of batches for some distinct
@@ -172,7 +174,7 @@ func BenchmarkReadBare(b *testing.B) {
 
 // bareRows is a file with a row of 60 bytes for each batch and nothing else.
 func bareRows(tb testing.TB, logs, perLog int) *bbolt.DB {
-	db, err := bbolt.Open(filepath.Join(tb.TempDir(), "bare.db"), 0o600, boltOptions(Options{Sync: SyncNever}))
+	db, err := bbolt.Open(filepath.Join(tb.TempDir(), "bare.db"), 0o600, engine.BoltOptions(engine.Options{Sync: SyncNever}))
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, db.Close()) })
 	row := make([]byte, 60)

@@ -3,7 +3,7 @@ package store
 import (
 	"encoding/binary"
 
-	"github.com/cpnode/cpnode/store/internal/memtable"
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // Batches are packed into blocks: one bbolt row holds up to blockRows
@@ -85,7 +85,7 @@ type tail struct {
 	payload []byte
 	last    Batch // newest batch in it
 	dirty   bool
-	hint    memtable.Hint
+	hint    engine.Hint
 }
 
 // tailOf is the block that the next batch of l goes to, or nil when it opens a new one.
@@ -100,18 +100,18 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
 		return nil, corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
 	}
-	payload, err := c.payload()
+	payload, err := c.Payload()
 	if err != nil {
 		return nil, err
 	}
-	r := newBlockReader(c.key, payload)
+	r := newBlockReader(c.Key, payload)
 	for r.next() {
 	}
 	if err := r.err(); err != nil {
 		return nil, err
 	}
 	t := &tail{payload: append(make([]byte, 0, len(payload)+tailRoom), payload...), last: r.batch}
-	copy(t.key[:], c.key)
+	copy(t.key[:], c.Key)
 	tx.cache.tails[l.ID] = t
 	return t, nil
 }
@@ -156,7 +156,7 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 func (tx *WriteTx) flushTail(t *tail) {
 	if t != nil && t.dirty {
 		t.dirty = false
-		tx.recent.tables[active].Extend(int(bucketBatches), t.key[:], t.payload, tx.recent.seq, &t.hint)
+		tx.kv.Extend(int(bucketBatches), t.key[:], t.payload, &t.hint)
 	}
 }
 

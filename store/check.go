@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // Report is what Check found in a state file.
@@ -47,7 +49,7 @@ func Check(path string) (Report, error) {
 		r.Problems = []string{problem}
 		return r, nil
 	}
-	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: defaultLockTimeout, FreelistType: bbolt.FreelistMapType})
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: engine.DefaultLockTimeout, FreelistType: bbolt.FreelistMapType})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return r, fmt.Errorf("%w: %s", ErrLocked, path)

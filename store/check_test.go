@@ -47,7 +47,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		tx.SetClock(w.now)
 	})
 	require.NoError(t, w.s.Close())
-	return w.s.path, w.logs[0].key
+	return w.s.Path(), w.logs[0].key
 }
 
 // commitNothing makes a file whose batches were all refused.
@@ -254,7 +254,7 @@ func TestCheckNamesTheDamage(t *testing.T) {
 
 // inFile is damage that no transaction of the store can do.
 func inFile(damage func(*bbolt.Tx) error) func(*testing.T, *WriteTx) {
-	return func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.store.db.Update(damage)) }
+	return func(t *testing.T, tx *WriteTx) { require.NoError(t, tx.store.engine.DB().Update(damage)) }
 }
 
 func joined(r Report) string {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 func TestMain(m *testing.M) {
@@ -154,18 +156,19 @@ func usedPages(t *testing.T, path string) (used []int64, end int64) {
 	f, err := os.Open(path)
 	require.NoError(t, err)
 	defer f.Close()
-	metas, problem, err := metasOf(f)
+	metas, problem, err := boltfile.LoadMetas(f)
 	require.NoError(t, err)
 	require.Empty(t, problem)
-	meta, problem := metas.newest()
+	meta, problem := metas.Newest()
 	require.Empty(t, problem)
-	w := pageWalk{file: f, meta: meta, seen: make([]bool, meta.pages)}
-	require.Empty(t, w.tree(pageRef{id: meta.root, root: true, buckets: true}))
-	for id, seen := range w.seen {
+	reachable, problem, err := boltfile.Reachable(f, metas)
+	require.NoError(t, err)
+	require.Empty(t, problem)
+	for id, seen := range reachable {
 		if seen {
 			used = append(used, int64(id))
 		}
 	}
-	require.Less(t, len(used), len(w.seen)-2, "freed pages must be among them")
-	return used, int64(meta.pages) * meta.pageSize
+	require.Less(t, len(used), len(reachable)-2, "freed pages must be among them")
+	return used, int64(meta.Pages) * meta.PageSize
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 func TestCompact(t *testing.T) {
@@ -37,7 +39,7 @@ func TestCompact(t *testing.T) {
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.Equal(t, after, info.Size())
-	require.NoFileExists(t, installPath(path))
+	require.NoFileExists(t, engine.InstallPath(path))
 	require.Equal(t, want.Digest.String(), requireWhole(t, path).Digest)
 
 	s, err = Open(path, boot("c"))
@@ -63,16 +65,16 @@ func TestCompactOfAStateLargerThanItsFirstMapping(t *testing.T) {
 	}
 	want := metaOf(t, w.s)
 	require.NoError(t, w.s.Close())
-	_, after, err := Compact(w.s.path, Options{Sync: SyncInterval, InitialMmapBytes: mapped})
+	_, after, err := Compact(w.s.Path(), Options{Sync: SyncInterval, InitialMmapBytes: mapped})
 	require.NoError(t, err)
 	require.Greater(t, after, int64(2*mapped))
-	require.Equal(t, want.Digest.String(), requireWhole(t, w.s.path).Digest)
+	require.Equal(t, want.Digest.String(), requireWhole(t, w.s.Path()).Digest)
 }
 
 func TestCompactOfAFileInUse(t *testing.T) {
 	w := newWorldAt(t, boot("a"))
 	o := boot("a")
 	o.LockTimeout = 1
-	_, _, err := Compact(w.s.path, o)
+	_, _, err := Compact(w.s.Path(), o)
 	require.ErrorIs(t, err, ErrLocked)
 }

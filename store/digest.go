@@ -30,6 +30,12 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	return nil
 }
 
+func (d Digest) bytes() (b [16]byte) {
+	binary.BigEndian.PutUint64(b[:], d.hi)
+	binary.BigEndian.PutUint64(b[8:], d.lo)
+	return b
+}
+
 func (d *Digest) add(h Digest) {
 	var carry uint64
 	d.lo, carry = bits.Add64(d.lo, h.lo, 0)

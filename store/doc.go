@@ -9,6 +9,9 @@
 // written once, in key order, when it commits, together with the applied index,
 // the clock, the counters and the digest. See DESIGN.md for the layout.
 //
+// This package holds the tables. Memtables, sync points, recovery and snapshots are in
+// internal/engine; durability.go exports what callers need of them.
+//
 // Caveats: every value that leaves the package is a copy; nothing returned is
 // tied to the transaction except cursors. A WriteTx is used by one goroutine.
 // Nothing here reads a clock, the environment or randomness.

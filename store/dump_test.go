@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // A dump has every row of every bucket, and of a block every batch.
@@ -61,7 +63,7 @@ func TestDumpNamesFields(t *testing.T) {
 	})
 	require.NoError(t, s.Close())
 	text := map[string]string{}
-	require.NoError(t, Dump(s.path, func(Meta) error { return nil }, func(r Row) error {
+	require.NoError(t, Dump(s.Path(), func(Meta) error { return nil }, func(r Row) error {
 		line, err := json.Marshal(r)
 		text[r.Bucket] = string(line)
 		return err
@@ -78,7 +80,7 @@ func TestDumpNamesFields(t *testing.T) {
 func TestDumpStopsAtDamage(t *testing.T) {
 	s := openTest(t)
 	update(t, s, func(tx *WriteTx) { tx.putRaw(bucketFences, []byte("wal/9"), []byte{1, 2}) })
-	db := s.db
+	db := s.engine.DB()
 	require.ErrorIs(t, dumpOf(db, func(Row) error { return nil }), ErrCorrupt)
 	update(t, s, func(tx *WriteTx) { tx.deleteRaw(bucketFences, []byte("wal/9")) })
 	update(t, s, func(tx *WriteTx) { require.NoError(t, tx.PutFence("wal/9", 4)) })
@@ -87,5 +89,7 @@ func TestDumpStopsAtDamage(t *testing.T) {
 }
 
 func dumpOf(db *bbolt.DB, row func(Row) error) error {
-	return db.View(func(tx *bbolt.Tx) error { return dumpBucket(&ReadTx{btx: tx}, bucketFences, row) })
+	return db.View(func(tx *bbolt.Tx) error {
+		return dumpBucket(&ReadTx{kv: engine.FileTx(tx, engineBuckets)}, bucketFences, row)
+	})
 }

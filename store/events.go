@@ -94,7 +94,7 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 
 func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 	tx.meta.LastEventSeq++
-	b := binary.AppendUvarint(tx.arena.buf(64+128*len(refs)), tx.meta.LastEventSeq)
+	b := binary.AppendUvarint(tx.arena.Buf(64+128*len(refs)), tx.meta.LastEventSeq)
 	b = binary.AppendUvarint(b, uint64(len(refs)))
 	for _, ref := range refs {
 		key, row, err := tx.changedRow(ref)

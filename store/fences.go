@@ -20,7 +20,7 @@ func (tx *WriteTx) PutFence(objectKey string, untilMs int64) error {
 	}
 	tx.changes++
 	tx.meta.Totals.Fences++
-	tx.putNew(bucketFences, []byte(objectKey), binary.AppendVarint(tx.arena.buf(16), untilMs))
+	tx.putNew(bucketFences, []byte(objectKey), binary.AppendVarint(tx.arena.Buf(16), untilMs))
 	tx.putRaw(bucketFenceTimes, appendFenceTimeKey(nil, untilMs, objectKey), nil)
 	return nil
 }

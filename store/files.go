@@ -73,9 +73,9 @@ func (tx *WriteTx) putFile(f *File, p *Replay) {
 	tx.changes++
 	tx.meta.Totals.Replays++
 	delete(tx.files.slots, f.ID) // it may have been looked for
-	id := appendID(tx.arena.buf(fileKeySize), f.ID)
-	tx.putNew(bucketFiles, id, appendFile(tx.arena.buf(128), f))
-	tx.putNew(bucketReplays, id, appendReplay(tx.arena.buf(160), p))
+	id := appendID(tx.arena.Buf(fileKeySize), f.ID)
+	tx.putNew(bucketFiles, id, appendFile(tx.arena.Buf(128), f))
+	tx.putNew(bucketReplays, id, appendReplay(tx.arena.Buf(160), p))
 	tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id)
 }
 
@@ -92,7 +92,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	if err := tx.files.write(tx, id, f); err != nil {
 		return err
 	}
-	return tx.put(bucketReplays, appendID(tx.arena.buf(fileKeySize), id), appendReplay(tx.arena.buf(160), &p))
+	return tx.put(bucketReplays, appendID(tx.arena.Buf(fileKeySize), id), appendReplay(tx.arena.Buf(160), &p))
 }
 
 // releaseFile takes one batch from a file and says whether its object may be deleted now.
@@ -119,7 +119,7 @@ func (tx *WriteTx) markFile(f *File, nowMs int64) {
 	f.State, f.MarkedForDeletionAt = FileDeleting, nowMs
 	tx.meta.Totals.FilesUploaded--
 	tx.meta.Totals.FilesDeleting++
-	tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), nowMs, f.ID), nil)
+	tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
 }
 
 // DeletingFiles calls fn for each file marked for deletion before ms, oldest
@@ -150,7 +150,7 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 	if f.State == FileGathered {
 		index, total = bucketGatheredFiles, &tx.meta.Totals.FilesGathered
 	}
-	if err := tx.delete(index, appendDeletingKey(tx.arena.buf(deletingKeySize), f.MarkedForDeletionAt, f.ID)); err != nil {
+	if err := tx.delete(index, appendDeletingKey(tx.arena.Buf(deletingKeySize), f.MarkedForDeletionAt, f.ID)); err != nil {
 		return err
 	}
 	*total--
@@ -184,5 +184,5 @@ func (tx *ReadTx) ReplaysFrom(from uint64, fn func(fileID uint64, clockMs int64)
 func (tx *WriteTx) DropReplay(fileID uint64) error {
 	tx.changes++
 	tx.meta.Totals.Replays--
-	return tx.delete(bucketReplays, appendID(tx.arena.buf(fileKeySize), fileID))
+	return tx.delete(bucketReplays, appendID(tx.arena.Buf(fileKeySize), fileID))
 }

@@ -95,7 +95,7 @@ func TestCheckOfGroups(t *testing.T) {
 			})
 			require.NoError(t, s.Update(c.damage))
 			require.NoError(t, s.Close())
-			report, err := Check(s.path)
+			report, err := Check(s.Path())
 			require.NoError(t, err)
 			require.ErrorContains(t, report.Err(), c.want)
 		})

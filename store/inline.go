@@ -41,14 +41,14 @@ func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []Log
 func (tx *WriteTx) putInline(id uint64, content []byte, logs []LogKey) {
 	tx.meta.Totals.FilesInline++
 	tx.meta.Totals.InlineBytes += int64(len(content))
-	row := tx.arena.buf(len(logs) * logKeySize)
+	row := tx.arena.Buf(len(logs) * logKeySize)
 	for _, k := range logs {
 		row = appendLogKey(row, k)
 	}
-	tx.putNew(bucketInlineFiles, appendID(tx.arena.buf(fileKeySize), id), row)
+	tx.putNew(bucketInlineFiles, appendID(tx.arena.Buf(fileKeySize), id), row)
 	number := int64(0)
 	for chunk := range slices.Chunk(content, chunkBytes) {
-		tx.putNew(bucketInlineBytes, appendChunkKey(tx.arena.buf(chunkKeySize), id, number), chunk)
+		tx.putNew(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), id, number), chunk)
 		number++
 	}
 }
@@ -59,17 +59,17 @@ func (tx *WriteTx) dropInline(f *File, nowMs int64) error {
 	tx.meta.Totals.InlineBytes -= f.Size
 	tx.markGathered(f, nowMs)
 	for number := range chunksOf(f.Size) {
-		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.buf(chunkKeySize), f.ID, number)); err != nil {
+		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), f.ID, number)); err != nil {
 			return err
 		}
 	}
-	return tx.delete(bucketInlineFiles, appendID(tx.arena.buf(fileKeySize), f.ID))
+	return tx.delete(bucketInlineFiles, appendID(tx.arena.Buf(fileKeySize), f.ID))
 }
 
 func (tx *WriteTx) markGathered(f *File, nowMs int64) {
 	f.State, f.MarkedForDeletionAt = FileGathered, nowMs
 	tx.meta.Totals.FilesGathered++
-	tx.putRaw(bucketGatheredFiles, appendDeletingKey(tx.arena.buf(deletingKeySize), nowMs, f.ID), nil)
+	tx.putRaw(bucketGatheredFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
 }
 
 // IsInline says whether the bytes of a batch lie in the state.

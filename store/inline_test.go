@@ -46,7 +46,7 @@ func TestCheckFindsLostInlineBytes(t *testing.T) {
 		require.NoError(t, tx.delete(bucketInlineBytes, appendChunkKey(nil, sampleInline(t, tx), 1)))
 	})
 	require.NoError(t, s.Close())
-	report, err := Check(s.path)
+	report, err := Check(s.Path())
 	require.NoError(t, err)
 	require.ErrorContains(t, report.Err(), "lies outside of its inline file")
 }

@@ -60,7 +60,7 @@ func (tx *WriteTx) ChangedLogs() []LogKey { return tx.changedLogs }
 // queueForPurge soft-deletes a log, whose row the caller puts, and has it wait from nowMs on.
 func (tx *WriteTx) queueForPurge(k LogKey, l *Log, nowMs int64) {
 	l.Deleted, l.DeletedAt = true, nowMs
-	tx.putRaw(bucketDeletedLogs, appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), nowMs, k), nil)
+	tx.putRaw(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), nowMs, k), nil)
 }
 
 // DeletedLog names a soft-deleted log; the order of purging is that of
@@ -97,7 +97,7 @@ func (tx *WriteTx) DropLog(k LogKey) error {
 	if !ok || !l.Deleted || l.Batches() != 0 {
 		return corrupt(bucketLogs, appendLogKey(nil, k), "log to drop is live, missing or not empty")
 	}
-	if err := tx.delete(bucketDeletedLogs, appendDeletedLogKey(tx.arena.buf(deletedLogKeySize), l.DeletedAt, k)); err != nil {
+	if err := tx.delete(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), l.DeletedAt, k)); err != nil {
 		return err
 	}
 	if err := tx.logs.remove(tx, k); err != nil {

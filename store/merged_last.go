@@ -20,11 +20,11 @@ func (tx *WriteTx) takeBackLast(l *Log) error {
 	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
 		return corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
 	}
-	payload, err := c.payload()
+	payload, err := c.Payload()
 	if err != nil {
 		return err
 	}
-	r, kept := newBlockReader(bytes.Clone(c.key), payload), 0
+	r, kept := newBlockReader(bytes.Clone(c.Key), payload), 0
 	for r.next() && len(r.buf) > 0 {
 		kept = len(payload) - len(r.buf)
 	}

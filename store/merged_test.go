@@ -227,7 +227,7 @@ func TestCheckFindsDamageOfMergedBatches(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "damaged.db")
-			copyFile(t, w.s.path, path)
+			copyFile(t, w.s.Path(), path)
 			s, err := Open(path, Options{Sync: SyncNever})
 			require.NoError(t, err)
 			update(t, s, func(tx *WriteTx) {

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // ReadFiles is Dump for the files alone: it calls fn for each, by id, until it returns false, and
@@ -18,7 +20,7 @@ func ReadFiles(path string, fn func(File) bool) (meta Meta, err error) {
 
 // viewFile is View of a state file that no process has open for writing.
 func viewFile(path string, fn func(*ReadTx) error) error {
-	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: defaultLockTimeout})
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: engine.DefaultLockTimeout})
 	if err != nil {
 		return err
 	}

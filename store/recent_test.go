@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 func openBuffered(t *testing.T, path string, maxBytes int) *Store {
@@ -75,15 +77,15 @@ func holds(t *testing.T, tx *ReadTx, rows map[string]string, key string) {
 	value, exists := rows[key]
 	assert.Equal(t, []any{value, exists, nil}, []any{string(payload), found, err})
 	c := tx.newCursor(bucketUsers)
-	c.seekFloor([]byte(key), []byte(key[:1]))
-	assert.Equal(t, floor, string(c.key))
+	c.SeekFloor([]byte(key), []byte(key[:1]))
+	assert.Equal(t, floor, string(c.Key))
 }
 
 // Whatever moment a reader catches, its rows add up to the digest that it reads.
 func TestReadersSeeWholeStatesWhileTheFileIsWritten(t *testing.T) {
 	w := newWorld(t, 3, 8)
 	require.NoError(t, w.s.Close())
-	w.s = openBuffered(t, w.s.path, 0)
+	w.s = openBuffered(t, w.s.Path(), 0)
 	var over atomic.Bool
 	var beside sync.WaitGroup
 	defer beside.Wait()
@@ -126,7 +128,7 @@ func TestBufferIsBounded(t *testing.T) {
 	for group := range uint64(40) {
 		require.NoError(t, fill(roomy, group))
 		bytes, _ := roomy.Buffered()
-		require.Less(t, bytes, maxLoad+2<<20)
+		require.Less(t, bytes, engine.MaxLoad+2<<20)
 	}
 	full := openBuffered(t, filepath.Join(t.TempDir(), "state.db"), 1<<20)
 	require.NoError(t, fill(full, 1))

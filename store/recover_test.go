@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 func boot(id string) Options {
@@ -26,7 +28,7 @@ func died(t *testing.T, o Options) (dir string) {
 		update(t, w.s, func(tx *WriteTx) { w.commit(tx, 30); require.NoError(t, tx.SetApplied(uint64(i+6), 1)) })
 	}
 	require.EqualValues(t, 2, w.s.Unrecorded())
-	return copyOf(t, filepath.Dir(w.s.path))
+	return copyOf(t, filepath.Dir(w.s.Path()))
 }
 
 // newWorldAt is a world on a store with records.
@@ -34,7 +36,7 @@ func newWorldAt(t *testing.T, o Options) *world {
 	w := newWorld(t, 1, 4)
 	require.NoError(t, w.s.Close())
 	path := filepath.Join(t.TempDir(), "state.db")
-	data, err := os.ReadFile(w.s.path)
+	data, err := os.ReadFile(w.s.Path())
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(path, data, 0o600))
 	w.s, err = Open(path, o)
@@ -59,11 +61,11 @@ func TestOpenGoesByTheRecords(t *testing.T) {
 		f, err := os.OpenFile(filepath.Join(dir, "state.db"), os.O_RDWR, 0)
 		require.NoError(t, err)
 		defer f.Close()
-		metas, problem, err := metasOf(f)
+		metas, problem, err := boltfile.LoadMetas(f)
 		require.NoError(t, err)
 		require.Empty(t, problem)
-		newest, _ := metas.newest()
-		_, err = f.WriteAt(make([]byte, 4096), int64(newest.root)*4096)
+		newest, _ := metas.Newest()
+		_, err = f.WriteAt(make([]byte, 4096), int64(newest.Root)*4096)
 		require.NoError(t, err)
 	}
 	closed := func(t *testing.T, dir string) {
@@ -117,7 +119,7 @@ func TestOpenGoesByTheRecords(t *testing.T) {
 				require.Equal(t, "five", string(s.Record().Part))
 			}
 			require.NoError(t, s.Close())
-			requireWhole(t, s.path)
+			requireWhole(t, s.Path())
 		})
 	}
 }
@@ -125,7 +127,7 @@ func TestOpenGoesByTheRecords(t *testing.T) {
 func otherState(t *testing.T, dir string) {
 	w := newWorld(t, 9, 2)
 	require.NoError(t, w.s.Close())
-	data, err := os.ReadFile(w.s.path)
+	data, err := os.ReadFile(w.s.Path())
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "state.db"), data, 0o600))
 }
@@ -163,101 +165,4 @@ func TestExchangedFileIsVerified(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoChild)
 	_, err = Open(path, boot("a"))
 	require.ErrorContains(t, err, "older than its records")
-}
-
-// TestRecordOfTheStateInPlaceStays: an install that ended before the rename leaves a
-// record, the newest, of a state that is not there. The next one must take its place.
-func TestRecordOfTheStateInPlaceStays(t *testing.T) {
-	dir := died(t, boot("a"))
-	path := filepath.Join(dir, "state.db")
-	r, _, err := openRecords(path, 0, disk{})
-	require.NoError(t, err)
-	slots, err := readSlots(r.file)
-	require.NoError(t, err)
-	newest := *slots[1-r.next]
-	foreign := newest
-	foreign.Index, foreign.Part = 99, []byte("ninety-nine")
-	require.NoError(t, r.write(&foreign))
-	require.NoError(t, r.Close())
-
-	opened := boot("a")
-	seen := false
-	opened.Watch = func(c Change) error {
-		if c.Op == OpWrite && c.Path == recordPath(path) && !seen {
-			seen = true
-			got, err := readFileSlots(c.Path)
-			require.NoError(t, err)
-			at := int(c.Off / recordSlotSize)
-			require.Equal(t, uint64(99), got[at].Index, "the one that is written over")
-			require.Equal(t, newest.sequence, got[1-at].sequence)
-		}
-		return nil
-	}
-	s, err := Open(path, opened)
-	require.NoError(t, err)
-	require.True(t, seen)
-	require.EqualValues(t, 7, s.Record().Index)
-	require.Equal(t, "five", string(s.Record().Part))
-	s.disk.watch = nil
-	require.NoError(t, s.Close())
-}
-
-func readFileSlots(path string) ([2]*Record, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return [2]*Record{}, err
-	}
-	defer f.Close()
-	return readSlots(f)
-}
-
-// TestFailedSyncEndsTheStore: the kernel may have dropped what it could not write.
-func TestFailedSyncEndsTheStore(t *testing.T) {
-	w := newWorldAt(t, boot("a"))
-	update(t, w.s, func(tx *WriteTx) { w.commit(tx, 3); require.NoError(t, tx.SetApplied(1, 1)) })
-	p, err := w.s.Point(nil)
-	require.NoError(t, err)
-	require.NoError(t, w.s.file.Close()) // what an fsync says that fails
-	require.ErrorIs(t, p.Commit(nil), ErrSync)
-	require.ErrorIs(t, w.s.Update(func(*WriteTx) error { return nil }), ErrSync)
-	_, err = w.s.Snapshot()
-	require.Error(t, err)
-	records, err := readFileSlots(recordPath(w.s.path))
-	require.NoError(t, err)
-	newest := records[0]
-	if records[1].sequence > newest.sequence {
-		newest = records[1]
-	}
-	require.Empty(t, newest.boot, "not even a process of this boot may trust the file")
-	_ = w.s.Close()
-	s, err := Open(w.s.path, boot("a"))
-	require.NoError(t, err)
-	require.Zero(t, metaOf(t, s).AppliedIndex, "back to the last sync point")
-	w.s = s
-}
-
-func TestRecordsAreReadOrNot(t *testing.T) {
-	r := Record{Index: 3, Term: 4, Part: []byte("part"), sequence: 9, clean: true, boot: "b"}
-	b := r.append(nil)
-	got, ok := decodeRecord(append(b, 0, 0))
-	require.True(t, ok)
-	require.Equal(t, r, got)
-	for i := range b {
-		_, ok := decodeRecord(b[:i])
-		require.False(t, ok, "cut at %d", i)
-		bad := append([]byte(nil), b...)
-		bad[i] ^= 0x20
-		_, ok = decodeRecord(bad)
-		require.False(t, ok, "byte %d", i)
-	}
-}
-
-func FuzzRecord(f *testing.F) {
-	r := Record{Index: 3, Term: 4, Part: []byte("part"), sequence: 9, clean: true, boot: "b"}
-	f.Add(r.append(nil))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		if r, ok := decodeRecord(b); ok {
-			require.Equal(t, b[:len(r.append(nil))], r.append(nil))
-		}
-	})
 }

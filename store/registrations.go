@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"slices"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // Registration is the row of a registered partition.
@@ -103,8 +105,8 @@ func (tx *WriteTx) indexReplicas(k LogKey, old, r *Registration) error {
 		if slices.Contains(old.Replicas, id) && old.InISR(id) == r.InISR(id) {
 			continue
 		}
-		key := appendReplicaKey(tx.arena.buf(replicaKeySize), id, k)
-		tx.putRaw(bucketReplicas, key, appendBool(tx.arena.buf(1+crcSize), r.InISR(id)))
+		key := appendReplicaKey(tx.arena.Buf(replicaKeySize), id, k)
+		tx.putRaw(bucketReplicas, key, appendBool(tx.arena.Buf(1+engine.CRCSize), r.InISR(id)))
 	}
 	return nil
 }
@@ -151,7 +153,7 @@ func (tx *WriteTx) PutSealProducers(k LogKey, all []SealProducer) error {
 	key := appendLogKey(nil, k)
 	if len(all) > 0 {
 		tx.changes++
-		return tx.put(bucketSealProducers, key, appendSealProducers(tx.arena.buf(128), all))
+		return tx.put(bucketSealProducers, key, appendSealProducers(tx.arena.Buf(128), all))
 	}
 	_, ok, err := tx.get(bucketSealProducers, key)
 	if err != nil || !ok {

@@ -2,48 +2,17 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// A row is its payload followed by a CRC-32C over key and payload, so that a
-// flipped bit in either is found when the row is read.
-const crcSize = 4
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// ErrCorrupt is wrapped by every error that says the file holds what this
-// package would not have written: the node must be rebuilt.
-var ErrCorrupt = errors.New("state file is damaged")
-
 func corrupt(b bucket, key []byte, problem string) error {
-	return fmt.Errorf("%w: bucket %s, key %x: %s", ErrCorrupt, b, key, problem)
+	return engine.Corrupt(b.String(), key, problem)
 }
 
-func rowCRC(key, payload []byte) uint32 {
-	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, payload)
-}
-
-// sealRow completes a row: payload grows in place when it has room.
-func sealRow(key, payload []byte) []byte {
-	return binary.BigEndian.AppendUint32(payload, rowCRC(key, payload))
-}
-
-// openRow checks the row's CRC and returns its payload, which is valid as long
-// as the transaction.
-func openRow(b bucket, key, row []byte) ([]byte, error) {
-	if len(row) < crcSize {
-		return nil, corrupt(b, key, "row is too short")
-	}
-	payload, sum := row[:len(row)-crcSize], row[len(row)-crcSize:]
-	if rowCRC(key, payload) != binary.BigEndian.Uint32(sum) {
-		return nil, corrupt(b, key, "checksum mismatch")
-	}
-	return payload, nil
-}
+func openRow(b bucket, key, row []byte) ([]byte, error) { return engine.OpenRow(b.String(), key, row) }
 
 // rowReader reads the fields of a payload; the first problem sticks.
 type rowReader struct {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 var updateGolden = flag.Bool("update", false, "write testdata/rows.golden anew")
@@ -197,7 +199,7 @@ func FuzzRowDecoders(f *testing.F) {
 	view(f, s, func(tx *ReadTx) {
 		for b := range bucket(bucketCount) {
 			require.NoError(f, tx.bucket(b).ForEach(func(_, row []byte) error {
-				f.Add(append([]byte(nil), row[:len(row)-crcSize]...))
+				f.Add(append([]byte(nil), row[:len(row)-engine.CRCSize]...))
 				return nil
 			}))
 		}
@@ -218,7 +220,7 @@ func FuzzRowDecoders(f *testing.F) {
 }
 
 func TestRowsAreChecked(t *testing.T) {
-	key, row := []byte("key"), sealRow([]byte("key"), []byte("payload"))
+	key, row := []byte("key"), engine.SealRow([]byte("key"), []byte("payload"))
 	payload, err := openRow(bucketFiles, key, row)
 	require.NoError(t, err)
 	require.Equal(t, "payload", string(payload))

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 func TestNewStore(t *testing.T) {
@@ -82,7 +83,7 @@ func TestOpenRefuses(t *testing.T) {
 	raw := func(t *testing.T, change func(*bbolt.Tx) error) string {
 		s, err := Open(filepath.Join(t.TempDir(), "state.db"), Options{Sync: SyncNever})
 		require.NoError(t, err)
-		require.NoError(t, s.db.Update(change))
+		require.NoError(t, s.engine.DB().Update(change))
 		require.NoError(t, s.Close())
 		return s.Path()
 	}
@@ -105,7 +106,7 @@ func TestOpenRefuses(t *testing.T) {
 	t.Run("another layout", func(t *testing.T) {
 		path := raw(t, func(tx *bbolt.Tx) error {
 			payload := appendMeta(nil, &Meta{SchemaVersion: SchemaVersion + 1})
-			return tx.Bucket([]byte("meta")).Put(metaKey, sealRow(metaKey, payload))
+			return tx.Bucket([]byte("meta")).Put(metaKey, engine.SealRow(metaKey, payload))
 		})
 		_, err := Open(path, Options{})
 		require.ErrorIs(t, err, ErrSchema)
@@ -174,37 +175,4 @@ func TestArenaIsUsedAgain(t *testing.T) {
 			require.Equal(t, refs, f.BatchCount)
 		}
 	})
-}
-
-func TestArena(t *testing.T) {
-	var a arena
-	x := append(a.buf(10), "0123456789"...)
-	y := append(a.buf(10), "abcde"...)
-	z := append(a.buf(4), "wxyz"...)
-	require.Equal(t, "0123456789abcdewxyz", string(x)+string(y)+string(z))
-	big := a.buf(arenaChunk + 1)
-	require.Equal(t, arenaChunk+1, cap(big))
-	require.Len(t, a.chunks, 2)
-	for range 2 * maxIdleArenaChunks {
-		a.buf(arenaChunk)
-	}
-	a.reset()
-	require.Len(t, a.chunks, maxIdleArenaChunks)
-	require.Equal(t, "0123456789abcdewxyz", string(x)+string(y)+string(z))
-}
-
-// A state could not be opened again at once: a child that its process had begun to start
-// held the lock for a moment longer.
-func TestLockEndsWithTheStore(t *testing.T) {
-	options := Options{Sync: SyncInterval, LockTimeout: time.Nanosecond}
-	path := filepath.Join(t.TempDir(), "state.db")
-	s, err := Open(path, options)
-	require.NoError(t, err)
-	child, err := syscall.Dup(int(s.records.file.Fd()))
-	require.NoError(t, err)
-	defer syscall.Close(child)
-	require.NoError(t, s.Close())
-	s, err = Open(path, options)
-	require.NoError(t, err)
-	require.NoError(t, s.Close())
 }

@@ -7,6 +7,8 @@ import (
 	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 func TestCopyStreamChecksOnTheWay(t *testing.T) {
@@ -18,7 +20,7 @@ func TestCopyStreamChecksOnTheWay(t *testing.T) {
 	info, err := CopyStream(&out, iotest.HalfReader(bytes.NewReader(stream)))
 	require.NoError(t, err)
 	require.Equal(t, stream, out.Bytes())
-	require.Equal(t, StreamInfo{Index: 70, Term: 4, Size: int64(len(stream) - streamHeaderSize - streamTrailerSize)}, info)
+	require.Equal(t, StreamInfo{Index: 70, Term: 4, Size: int64(len(stream) - engine.StreamHeaderSize - engine.StreamTrailerSize)}, info)
 
 	for _, n := range []int{0, 8, 39, 40, 41, len(stream) / 2, len(stream) - 41, len(stream) - 40, len(stream) - 1} {
 		_, err := CopyStream(&bytes.Buffer{}, bytes.NewReader(stream[:n]))

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // streamOf is the stream of a store's present state.
@@ -69,7 +71,7 @@ func TestSnapshotAndInstall(t *testing.T) {
 	_, err = io.Copy(io.Discard, snap)
 	require.ErrorIs(t, err, ErrClosed)
 	require.Equal(t, want, metaOf(t, to.s))
-	require.NoFileExists(t, installPath(to.s.path))
+	require.NoFileExists(t, engine.InstallPath(to.s.Path()))
 	// The installed state is live: written, reopened, read.
 	installed := &world{t: t, rand: from.rand, s: to.s, logs: []*plainLog{{key: from.logs[3].key}}, refs: map[uint64]int64{}}
 	update(t, to.s, func(tx *WriteTx) { installed.commit(tx, 1) })
@@ -104,7 +106,7 @@ func TestInstallRefusesAStreamCutShort(t *testing.T) {
 	for _, n := range cuts {
 		err := install(to.s, bytes.NewReader(stream[:n]))
 		require.ErrorIs(t, err, ErrStream, "cut at %d", n)
-		require.NoFileExists(t, installPath(to.s.path))
+		require.NoFileExists(t, engine.InstallPath(to.s.Path()))
 	}
 	require.Equal(t, before, metaOf(t, to.s))
 	broken := errors.New("connection reset")
@@ -132,7 +134,7 @@ func TestInstallRefusesAnAlteredStream(t *testing.T) {
 // handmade is a stream with the right sums whatever it holds.
 func handmade(info StreamInfo, file []byte) []byte {
 	info.Size = int64(len(file))
-	b := append(info.header(), file...)
+	b := append(engine.StreamHeader(info), file...)
 	sum := sha256.Sum256(b)
 	return append(binary.BigEndian.AppendUint64(b, uint64(len(file))), sum[:]...)
 }
@@ -141,7 +143,7 @@ func TestInstallRefusesADamagedSender(t *testing.T) {
 	from, to := twoWorlds(t)
 	before := metaOf(t, to.s)
 	stream := streamOf(t, from.s)
-	file := stream[streamHeaderSize : len(stream)-streamTrailerSize]
+	file := stream[engine.StreamHeaderSize : len(stream)-engine.StreamTrailerSize]
 	info := StreamInfo{Index: 70, Term: 4}
 	install := func(info StreamInfo, file []byte) error {
 		return install(to.s, bytes.NewReader(handmade(info, file)))
@@ -165,14 +167,14 @@ func TestInstallRefusesADamagedSender(t *testing.T) {
 func TestOpenRemovesWhatACrashLeft(t *testing.T) {
 	from, to := twoWorlds(t)
 	stream, before := streamOf(t, from.s), metaOf(t, to.s)
-	require.NoError(t, os.WriteFile(installPath(to.s.path), stream[streamHeaderSize:50_000], 0o600))
+	require.NoError(t, os.WriteFile(engine.InstallPath(to.s.Path()), stream[engine.StreamHeaderSize:50_000], 0o600))
 	require.NoError(t, to.s.Close())
-	s, err := Open(to.s.path, Options{Sync: SyncNever})
+	s, err := Open(to.s.Path(), Options{Sync: SyncNever})
 	require.NoError(t, err)
-	require.NoFileExists(t, installPath(to.s.path))
+	require.NoFileExists(t, engine.InstallPath(to.s.Path()))
 	require.Equal(t, before, metaOf(t, s))
 	// An install that was cut off in this process starts anew, too.
-	require.NoError(t, os.WriteFile(installPath(to.s.path), stream[:9], 0o600))
+	require.NoError(t, os.WriteFile(engine.InstallPath(to.s.Path()), stream[:9], 0o600))
 	require.NoError(t, install(s, bytes.NewReader(stream)))
 	require.NoError(t, s.Close())
 }
@@ -266,7 +268,7 @@ func TestOneStateIsReceivedAtATime(t *testing.T) {
 	next := whole()
 	installed.Abort() // the file is no longer its own
 	first.Abort()
-	require.FileExists(t, installPath(to.s.path))
+	require.FileExists(t, engine.InstallPath(to.s.Path()))
 	require.ErrorContains(t, to.s.Install(installed, nil), "installed or given up")
 	require.NoError(t, to.s.Install(next, nil))
 }
@@ -305,7 +307,7 @@ func TestSnapshotOutlivesAnInstall(t *testing.T) {
 
 func TestExtractKeepsAFileThatIsThere(t *testing.T) {
 	from, to := twoWorlds(t)
-	_, err := Extract(bytes.NewReader(streamOf(t, from.s)), to.s.path)
+	_, err := Extract(bytes.NewReader(streamOf(t, from.s)), to.s.Path())
 	require.ErrorIs(t, err, os.ErrExist)
 	require.EqualValues(t, 9, metaOf(t, to.s).AppliedIndex)
 }
@@ -317,7 +319,7 @@ func TestClosedStoreNeitherSendsNorReceives(t *testing.T) {
 	_, err := to.s.Snapshot()
 	require.ErrorIs(t, err, ErrClosed)
 	require.ErrorIs(t, install(to.s, bytes.NewReader(stream)), ErrClosed)
-	require.NoFileExists(t, installPath(to.s.path))
+	require.NoFileExists(t, engine.InstallPath(to.s.Path()))
 	_, err = to.s.Stats()
 	require.ErrorIs(t, err, ErrClosed)
 }
@@ -338,7 +340,7 @@ func TestStats(t *testing.T) {
 	}
 	stats, err := w.s.Stats()
 	require.NoError(t, err)
-	info, err := os.Stat(w.s.path)
+	info, err := os.Stat(w.s.Path())
 	require.NoError(t, err)
 	require.Equal(t, info.Size(), stats.FileBytes)
 	require.EqualValues(t, os.Getpagesize(), stats.PageBytes)
@@ -350,32 +352,9 @@ func TestStats(t *testing.T) {
 	require.InDelta(t, before, stats.FreePages, 20, "known at once, not only after a commit")
 }
 
-func FuzzStreamHeader(f *testing.F) {
-	f.Add(StreamInfo{Index: 1, Term: 2, Size: 3}.header())
-	f.Fuzz(func(t *testing.T, b []byte) {
-		info, err := decodeStreamHeader(b)
-		if err != nil {
-			require.ErrorIs(t, err, ErrStream)
-			return
-		}
-		require.Equal(t, b, info.header())
-	})
-}
-
-// The header is checked by itself: its size must not be believed before it is known to be whole.
-func TestStreamHeader(t *testing.T) {
-	header := StreamInfo{Index: 1, Term: 2, Size: 3}.header()
-	for i := range header {
-		bad := bytes.Clone(header)
-		bad[i] ^= 0x10
-		_, err := decodeStreamHeader(bad)
-		require.ErrorIs(t, err, ErrStream, "byte %d", i)
-	}
-}
-
 // A snapshot that is read slowly lets go of the state and still is what it was.
 func TestDetachedSnapshot(t *testing.T) {
-	for _, read := range []int64{0, 10, streamHeaderSize, 5_000, 60_000, 1 << 40} {
+	for _, read := range []int64{0, 10, engine.StreamHeaderSize, 5_000, 60_000, 1 << 40} {
 		from, to := twoWorlds(t)
 		want := metaOf(t, from.s)
 		snap, err := from.s.Snapshot()
@@ -393,7 +372,7 @@ func TestDetachedSnapshot(t *testing.T) {
 		require.EqualValues(t, snap.Size(), got.Len())
 		require.NoError(t, install(to.s, &got))
 		require.Equal(t, want, metaOf(t, to.s))
-		entries, err := os.ReadDir(filepath.Dir(from.s.path))
+		entries, err := os.ReadDir(filepath.Dir(from.s.Path()))
 		require.NoError(t, err)
 		require.Len(t, entries, 1, "the copy has no name")
 		require.NoError(t, from.s.Close(), "while it is not released")
@@ -402,25 +381,3 @@ func TestDetachedSnapshot(t *testing.T) {
 		require.ErrorIs(t, err, ErrClosed)
 	}
 }
-
-// A process that is killed while it copies the rest would leave gigabytes that nobody removes.
-func TestDetachedSnapshotHasNoNameWhileItIsCopied(t *testing.T) {
-	from, _ := twoWorlds(t)
-	snap, err := from.s.Snapshot()
-	require.NoError(t, err)
-	defer snap.Release()
-	pages, copied := snap.pages, false
-	snap.pages = readerFunc(func(p []byte) (int, error) {
-		entries, err := os.ReadDir(filepath.Dir(from.s.path))
-		require.NoError(t, err)
-		require.Len(t, entries, 1, "the state")
-		copied = true
-		return pages.Read(p)
-	})
-	require.NoError(t, snap.Detach())
-	require.True(t, copied)
-}
-
-type readerFunc func([]byte) (int, error)
-
-func (f readerFunc) Read(p []byte) (int, error) { return f(p) }

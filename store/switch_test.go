@@ -139,7 +139,7 @@ func TestCheckOfRegistrations(t *testing.T) {
 			update(t, s, func(tx *WriteTx) { sampleSwitch(t, tx) })
 			update(t, s, func(tx *WriteTx) { c.damage(t, tx) })
 			require.NoError(t, s.Close())
-			report, err := Check(s.path)
+			report, err := Check(s.Path())
 			require.NoError(t, err)
 			require.ErrorContains(t, report.Err(), c.want)
 		})

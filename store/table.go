@@ -3,7 +3,7 @@ package store
 import (
 	"bytes"
 
-	"github.com/cpnode/cpnode/store/internal/memtable"
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // table describes a bucket whose rows are read and written by key one at a time,
@@ -36,7 +36,7 @@ type slot[V any] struct {
 	dirty  bool   // it is among the changed ones
 	stored bool   // the bucket has a row
 	hash   Digest // of that row, so that it need not be read again
-	hint   memtable.Hint
+	hint   engine.Hint
 }
 
 // within forgets all rows where there are more than most. None may be changed.
@@ -164,7 +164,7 @@ func (t *table[K, V]) flush(tx *WriteTx) {
 }
 
 func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
-	key := t.appendKey(tx.arena.buf(192), k)
+	key := t.appendKey(tx.arena.Buf(192), k)
 	if s.stored {
 		tx.meta.Digest.sub(s.hash)
 	}
@@ -172,7 +172,7 @@ func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
 		payload := t.appendRow(key[len(key):], &s.value)
 		s.hash = rowHash(t.bucket, key, payload)
 		tx.meta.Digest.add(s.hash)
-		tx.recent.tables[active].Put(int(t.bucket), key, payload, tx.recent.seq, &s.hint)
+		tx.kv.Put(int(t.bucket), key, payload, &s.hint)
 	} else if s.stored {
 		tx.deleteRaw(t.bucket, key)
 	}

@@ -45,8 +45,8 @@ func (tx *WriteTx) countTime(l *Log, b *Batch) {
 		if (l.NextRow+1)%size != 0 {
 			continue
 		}
-		key := appendBatchTimeKey(tx.arena.buf(batchTimeKeySize), l.ID, level, l.NextRow/size)
-		tx.putRaw(bucketBatchTimes, key, appendTimeGroup(tx.arena.buf(32), *g))
+		key := appendBatchTimeKey(tx.arena.Buf(batchTimeKeySize), l.ID, level, l.NextRow/size)
+		tx.putRaw(bucketBatchTimes, key, appendTimeGroup(tx.arena.Buf(32), *g))
 	}
 }
 
@@ -55,7 +55,7 @@ func (tx *WriteTx) countTime(l *Log, b *Batch) {
 func (tx *WriteTx) dropTimes(l *Log, first uint64) error {
 	for level, size := range groupSizes {
 		for g := first / size; g < l.FirstRow/size; g++ {
-			if err := tx.delete(bucketBatchTimes, appendBatchTimeKey(tx.arena.buf(batchTimeKeySize), l.ID, level, g)); err != nil {
+			if err := tx.delete(bucketBatchTimes, appendBatchTimeKey(tx.arena.Buf(batchTimeKeySize), l.ID, level, g)); err != nil {
 				return err
 			}
 		}

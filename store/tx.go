@@ -1,19 +1,15 @@
 package store
 
 import (
-	"bytes"
-
-	"go.etcd.io/bbolt"
+	"github.com/cpnode/cpnode/store/internal/arena"
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // ReadTx reads one consistent state. It is used by one goroutine at a time, and
 // short: while it is open, pages that are freed are not used again.
 type ReadTx struct {
-	btx     *bbolt.Tx
-	buckets [bucketCount]*bbolt.Bucket
-	cursors [bucketCount]*bbolt.Cursor // for point reads, made once
-	recent  recent                     // above the file; in a write transaction with its own number
-	batches cursor                     // of BatchCursor, made once
+	kv      engine.Tx
+	batches cursor // of BatchCursor, made once
 	meta    Meta
 	key     [64]byte // room for the key of a point read
 	write   *WriteTx // the transaction this is part of, nil for a plain read
@@ -35,7 +31,7 @@ type ReadTx struct {
 type WriteTx struct {
 	ReadTx
 	store       *Store // nil once it has ended
-	arena       *arena
+	arena       *arena.Arena
 	cache       *cache
 	changes     uint64
 	changedRows []rowRef // by the present entry
@@ -48,8 +44,7 @@ type producerKey struct {
 }
 
 // init fills tx in place, since its parts point at each other.
-func (tx *ReadTx) init(btx *bbolt.Tx) error {
-	tx.btx = btx
+func (tx *ReadTx) init() error {
 	tx.topics = table[TopicID, Topic]{bucket: bucketTopics, appendRow: appendTopic, decode: decodeTopic,
 		appendKey: func(b []byte, id TopicID) []byte { return append(b, id[:]...) }}
 	tx.logs = table[LogKey, Log]{bucket: bucketLogs, appendRow: appendLog, decode: decodeLog, appendKey: appendLogKey}
@@ -75,35 +70,19 @@ func (tx *ReadTx) init(btx *bbolt.Tx) error {
 // transaction the digest and totals include what was flushed so far.
 func (tx *ReadTx) Meta() Meta { return tx.meta }
 
-// bucket is that of the file alone, nil for a late one that has no row yet.
-func (tx *ReadTx) bucket(b bucket) *bbolt.Bucket {
-	if tx.buckets[b] == nil {
-		tx.buckets[b] = tx.btx.Bucket([]byte(bucketTable[b].name))
-	}
-	return tx.buckets[b]
-}
-
 // get is the checked payload of a row, valid as long as the transaction and
 // until the row is written.
 func (tx *ReadTx) get(b bucket, key []byte) (payload []byte, ok bool, err error) {
-	for _, t := range tx.recent.tables {
-		if payload, changed := t.Get(int(b), key, tx.recent.seq); changed {
-			return payload, payload != nil, nil
-		}
-	}
-	if tx.bucket(b) == nil {
-		return nil, false, nil
-	}
-	if tx.cursors[b] == nil { // bbolt's Get would make one for each call
-		tx.cursors[b] = tx.bucket(b).Cursor()
-	}
-	found, row := tx.cursors[b].Seek(key)
-	if !bytes.Equal(found, key) {
-		return nil, false, nil
-	}
-	payload, err = openRow(b, key, row)
-	return payload, err == nil, err
+	return tx.kv.Get(int(b), key)
 }
+
+// cursor iterates over the rows of one bucket.
+type cursor struct {
+	engine.Cursor
+	tx *ReadTx
+}
+
+func (tx *ReadTx) newCursor(b bucket) cursor { return cursor{tx.kv.Cursor(int(b)), tx} }
 
 // getRow is get, decoded.
 func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []byte) (V, error)) (v V, ok bool, err error) {
@@ -119,12 +98,12 @@ func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []
 // is staged must have been written.
 func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool, error)) error {
 	c := tx.newCursor(b)
-	for c.seek(from); c.key != nil; c.next() {
-		payload, err := c.payload()
+	for c.Seek(from); c.Key != nil; c.Next() {
+		payload, err := c.Payload()
 		if err != nil {
 			return err
 		}
-		if more, err := fn(c.key, payload); err != nil || !more {
+		if more, err := fn(c.Key, payload); err != nil || !more {
 			return err
 		}
 	}
@@ -149,7 +128,7 @@ func (tx *WriteTx) put(b bucket, key, payload []byte) error {
 
 // putRaw writes a row that the digest does not count, or counts elsewhere.
 func (tx *WriteTx) putRaw(b bucket, key, payload []byte) {
-	tx.recent.tables[active].Put(int(b), key, payload, tx.recent.seq, nil)
+	tx.kv.Put(int(b), key, payload, nil)
 }
 
 // putNew is put of a logical row that is not there, without the search for an old one.
@@ -175,7 +154,7 @@ func (tx *WriteTx) delete(b bucket, key []byte) error {
 }
 
 func (tx *WriteTx) deleteRaw(b bucket, key []byte) {
-	tx.recent.tables[active].Delete(int(b), key, tx.recent.seq)
+	tx.kv.Delete(int(b), key)
 }
 
 // Changes counts the rows that were changed so far: an entry that leaves it as it

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 // verified is what a file holds from a pair of meta pages on.
@@ -17,13 +20,38 @@ type verified struct {
 	Problem string `json:"problem,omitempty"` // the first, empty when all is well
 }
 
+func (v verified) verdict() engine.Verdict {
+	return engine.Verdict{Head: engine.Head{Index: v.Index, Term: v.Term, Digest: v.Digest.bytes()}, Version: v.Schema, Problem: v.Problem}
+}
+
+func verifyFile(f *os.File, metas boltfile.MetaPages) (engine.Verdict, error) {
+	v, err := verifyState(f, metas)
+	return v.verdict(), err
+}
+
+// childVerifier is the engine.Verifier that reads in a child process.
+type childVerifier struct{ child Child }
+
+func (c childVerifier) Verify(path, metas string) (engine.Verdict, error) {
+	v, err := c.child.verify(path, metas)
+	return v.verdict(), err
+}
+
+func (c childVerifier) Check(path string) (problem string, err error) {
+	report, err := c.child.Check(context.Background(), path)
+	if err != nil || len(report.Problems) == 0 {
+		return "", err
+	}
+	return report.Problems[0], nil
+}
+
 // verifyState reads all pages and rows that metas lead to in a state file, without
 // bbolt and without believing anything. The digest is computed from the rows: where a
 // disk has lost what it said was durable, pages of several states can be whole, each by
 // itself, and lead to each other.
-func verifyState(f *os.File, metas metaPages) (v verified, err error) {
+func verifyState(f *os.File, metas boltfile.MetaPages) (v verified, err error) {
 	c := rowCheck{buckets: map[string]bucket{}}
-	v.Problem, err = walkPages(f, metas, c.row)
+	v.Problem, err = boltfile.Walk(f, metas, c.row)
 	if err != nil || v.Problem != "" {
 		return v, err
 	}
@@ -94,10 +122,10 @@ func runVerify(args []string) (any, error) {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	metas, problem, err := metasOf(f)
+	metas, problem, err := boltfile.LoadMetas(f)
 	if args[1] != "" {
 		problem = ""
-		metas, err = parseMetas(args[1])
+		metas, err = boltfile.ParseMetas(args[1])
 	}
 	if err != nil || problem != "" {
 		return verified{Problem: problem}, err

@@ -17,7 +17,7 @@ func openTest(t testing.TB) *Store {
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.NoError(t, s.Close())
-		requireWhole(t, s.path)
+		requireWhole(t, s.Path())
 	})
 	return s
 }
@@ -50,7 +50,9 @@ func view(t testing.TB, s *Store, fn func(*ReadTx)) {
 func reopen(t testing.TB, s *Store) {
 	t.Helper()
 	require.NoError(t, s.Close())
-	require.NoError(t, s.openFile())
+	again, err := Open(s.Path(), Options{Sync: SyncNever})
+	require.NoError(t, err)
+	*s = *again
 }
 
 // world is a store with a few logs and, beside it, what they must hold.

@@ -146,16 +146,16 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		return ops.Apply(tx, e)
 `,
 		seeds(10, "has the same digest")},
-	{"a record before its state is synced", "store/point.go",
-		`	if err := s.disk.syncDB(s.path, p.db); err != nil {
-		return s.failSync(err)
+	{"a record before its state is synced", "store/internal/engine/point.go",
+		`	if err := e.disk.syncDB(e.path, p.db); err != nil {
+		return e.failSync(err)
 	}
-	if err := s.records.write(&rec)`,
-		`	if err := s.records.write(&rec)`, seeds(40, "the cluster is not whole again")},
+	if err := e.records.write(&rec)`,
+		`	if err := e.records.write(&rec)`, seeds(40, "the cluster is not whole again")},
 	{"the log compacted past what the state on disk holds", "fsm/snapshot.go",
 		"if err := f.writeAll(); err != nil {\n\t\treturn nil, err", "if err := f.flush(); err != nil {\n\t\treturn nil, err", seeds(40, "digest")},
-	{"pages of the newest record written over", "store/point.go",
-		"s.pinned, p.tx = p.tx, nil", "s.pinned = nil", seeds(40, "damaged")},
+	{"pages of the newest record written over", "store/internal/engine/point.go",
+		"e.pinned, p.tx = p.tx, nil", "e.pinned = nil", seeds(40, "damaged")},
 	{"new records deleted by a clock that was wrong after a boot", "raftnode/ages.go",
 		"wait := need - k.steady(steady)", "wait := need - need - 0*k.steady(steady)",
 		seeds(20, "and was to be kept for")},

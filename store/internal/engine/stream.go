@@ -1,4 +1,4 @@
-package store
+package engine
 
 import (
 	"bufio"
@@ -21,8 +21,8 @@ import (
 const (
 	streamMagic       = "cpnstate"
 	streamVersion     = 1
-	streamHeaderSize  = 40
-	streamTrailerSize = 8 + sha256.Size
+	StreamHeaderSize  = 40
+	StreamTrailerSize = 8 + sha256.Size
 )
 
 // ErrStream: what was read is not a state stream, or is damaged or cut short.
@@ -35,8 +35,9 @@ type StreamInfo struct {
 	Size  int64  // of the state file, in bytes
 }
 
-func (i StreamInfo) header() []byte {
-	b := append(make([]byte, 0, streamHeaderSize), streamMagic...)
+// StreamHeader encodes the header of a stream.
+func StreamHeader(i StreamInfo) []byte {
+	b := append(make([]byte, 0, StreamHeaderSize), streamMagic...)
 	b = binary.BigEndian.AppendUint32(b, streamVersion)
 	b = binary.BigEndian.AppendUint64(b, i.Index)
 	b = binary.BigEndian.AppendUint64(b, i.Term)
@@ -47,7 +48,7 @@ func (i StreamInfo) header() []byte {
 func decodeStreamHeader(b []byte) (i StreamInfo, err error) {
 	be := binary.BigEndian
 	switch {
-	case len(b) != streamHeaderSize || string(b[:8]) != streamMagic:
+	case len(b) != StreamHeaderSize || string(b[:8]) != streamMagic:
 		return i, fmt.Errorf("%w: it does not begin as one", ErrStream)
 	case be.Uint32(b[8:]) != streamVersion:
 		return i, fmt.Errorf("%w: version %d, this release reads %d", ErrStream, be.Uint32(b[8:]), streamVersion)
@@ -60,7 +61,7 @@ func decodeStreamHeader(b []byte) (i StreamInfo, err error) {
 // PeekStream reads what the stream that r is at the beginning of announces, and
 // leaves r there.
 func PeekStream(r *bufio.Reader) (StreamInfo, error) {
-	header, err := r.Peek(streamHeaderSize)
+	header, err := r.Peek(StreamHeaderSize)
 	if err != nil {
 		return StreamInfo{}, streamError(err)
 	}

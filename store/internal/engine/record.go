@@ -1,8 +1,7 @@
-package store
+package engine
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 // Beside the state file lies a file of records, each of which says from where the
@@ -27,7 +28,7 @@ import (
 const (
 	recordMagic     = "cpnsync1"
 	recordSlotSize  = 64 << 10
-	recordFixedSize = 8 + 8 + 1 + 8 + 8 + 16 + 2*metaPageSize + 1 + 4 + 4
+	recordFixedSize = 8 + 8 + 1 + 8 + 8 + 16 + 2*boltfile.MetaPageSize + 1 + 4 + 4
 	recordBootSize  = 64
 
 	recordClean  = 1 << 0
@@ -43,18 +44,13 @@ type Record struct {
 	Term  uint64 // of that entry
 	Part  []byte // what the owner keeps with it
 
-	digest   Digest // of the state
-	sequence uint64 // of records, from 1 on
-	clean    bool   // the file was closed, and not changed since
-	synced   bool   // every transaction after it is synced by itself
-	boot     string // of the machine when it was written; empty: not known
-	metas    metaPages
+	digest   [16]byte // of the state
+	sequence uint64   // of records, from 1 on
+	clean    bool     // the file was closed, and not changed since
+	synced   bool     // every transaction after it is synced by itself
+	boot     string   // of the machine when it was written; empty: not known
+	metas    boltfile.MetaPages
 }
-
-// metaPages are both meta pages of a bbolt file, without the zeros that fill them.
-type metaPages [2][metaPageSize]byte
-
-const metaPageSize = boltHeaderSize + boltMetaSize
 
 func (r *Record) append(b []byte) []byte {
 	be := binary.BigEndian
@@ -62,7 +58,7 @@ func (r *Record) append(b []byte) []byte {
 	b = be.AppendUint64(b, r.sequence)
 	b = append(b, bitIf(r.clean, recordClean)|bitIf(r.synced, recordSynced))
 	b = be.AppendUint64(be.AppendUint64(b, r.Index), r.Term)
-	b = be.AppendUint64(be.AppendUint64(b, r.digest.hi), r.digest.lo)
+	b = append(b, r.digest[:]...)
 	b = append(append(b, r.metas[0][:]...), r.metas[1][:]...)
 	b = append(append(b, byte(len(r.boot))), r.boot...)
 	b = append(be.AppendUint32(b, uint32(len(r.Part))), r.Part...)
@@ -83,7 +79,7 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 		return r, false
 	}
 	r = Record{sequence: be.Uint64(b[8:]), clean: b[16]&recordClean != 0, synced: b[16]&recordSynced != 0, Index: be.Uint64(b[17:]), Term: be.Uint64(b[25:])}
-	r.digest = Digest{hi: be.Uint64(b[33:]), lo: be.Uint64(b[41:])}
+	r.digest = [16]byte(b[33:49])
 	n := 49 + copy(r.metas[0][:], b[49:])
 	n += copy(r.metas[1][:], b[n:])
 	boot := int(b[n])
@@ -101,9 +97,9 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 	return r, be.Uint32(b[n:]) == crc32.Checksum(b[:n], castagnoli)
 }
 
-// recordPath is where the records of the state file at path are: state.sync
+// RecordPath is where the records of the state file at path are: state.sync
 // beside state.db.
-func recordPath(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".sync" }
+func RecordPath(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".sync" }
 
 // recordFile is an open file of records.
 type recordFile struct {
@@ -116,7 +112,7 @@ type recordFile struct {
 // openRecords locks the records of the state file at path, and makes an empty file
 // for them when there is none. The records found come newest first.
 func openRecords(path string, timeout time.Duration, d disk) (*recordFile, []Record, error) {
-	path = recordPath(path)
+	path = RecordPath(path)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = d.create(path)
@@ -237,7 +233,7 @@ func lockFile(f *os.File, timeout time.Duration) error {
 // a state at the given index; ok says whether there is one. It changes nothing
 // and takes no lock.
 func NewestRecord(path string, index uint64) (rec Record, ok bool, err error) {
-	f, err := os.Open(recordPath(path))
+	f, err := os.Open(RecordPath(path))
 	if errors.Is(err, fs.ErrNotExist) {
 		return rec, false, nil
 	}
@@ -252,47 +248,4 @@ func NewestRecord(path string, index uint64) (rec Record, ok bool, err error) {
 		}
 	}
 	return rec, ok, err
-}
-
-// readMetas reads both meta pages.
-func readMetas(f io.ReaderAt, pageSize int64) (m metaPages, err error) {
-	for i := range m {
-		if _, err := f.ReadAt(m[i][:], int64(i)*pageSize); err != nil {
-			return m, err
-		}
-	}
-	return m, nil
-}
-
-// newest decodes the newer meta page; both must be whole.
-func (m metaPages) newest() (newest boltMeta, problem string) {
-	var metas [2]boltMeta
-	for i := range m {
-		if metas[i], problem = decodeBoltMeta(m[i][:], uint64(i)); problem != "" {
-			return newest, fmt.Sprintf("meta page %d: %s", i, problem)
-		}
-	}
-	if metas[0].pageSize != metas[1].pageSize || metas[0].transaction == metas[1].transaction {
-		return newest, "the meta pages do not belong together"
-	}
-	newest = metas[0]
-	if metas[1].transaction > newest.transaction {
-		newest = metas[1]
-	}
-	if newest.freelist != boltNoFreelist {
-		return newest, "the file has a free list page, which this package does not write"
-	}
-	return newest, ""
-}
-
-func (m metaPages) String() string { return hex.EncodeToString(append(m[0][:], m[1][:]...)) }
-
-func parseMetas(s string) (m metaPages, err error) {
-	b, err := hex.DecodeString(s)
-	if err != nil || len(b) != 2*metaPageSize {
-		return m, fmt.Errorf("%q is not two meta pages", s)
-	}
-	copy(m[0][:], b)
-	copy(m[1][:], b[metaPageSize:])
-	return m, nil
 }

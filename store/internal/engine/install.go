@@ -1,4 +1,4 @@
-package store
+package engine
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"hash"
 	"io"
 	"os"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 // ErrReceiving says that another Receiver has the place where the file is made.
@@ -17,31 +19,32 @@ var ErrReceiving = errors.New("another state is being received")
 // Receiver takes a stream and writes the state file in it. It is used by one
 // goroutine.
 type Receiver struct {
-	disk  disk
-	path  string
-	leave func()   // the path is another one's from then on; nil once it was called
-	file  *os.File // nil once it is finished or aborted
-	info  StreamInfo
-	hash  hash.Hash
-	state Digest // of what was received, once it is checked
+	schema *Schema
+	disk   disk
+	path   string
+	leave  func()   // the path is another one's from then on; nil once it was called
+	file   *os.File // nil once it is finished or aborted
+	info   StreamInfo
+	hash   hash.Hash
+	state  [16]byte // of what was received, once it is checked
 
 	head, tail []byte // as far as they were received
 	wrote      int64  // of the file
 }
 
-func newReceiver(path string, d disk, leave func()) (*Receiver, error) {
+func newReceiver(path string, schema *Schema, d disk, leave func()) (*Receiver, error) {
 	f, err := d.create(path)
 	if err != nil {
 		leave()
 		return nil, err
 	}
-	return &Receiver{disk: d, path: path, leave: leave, file: f, hash: sha256.New()}, nil
+	return &Receiver{schema: schema, disk: d, path: path, leave: leave, file: f, hash: sha256.New()}, nil
 }
 
 // Write takes the next bytes of the stream.
 func (r *Receiver) Write(p []byte) (int, error) {
 	whole := len(p)
-	if missing := streamHeaderSize - len(r.head); missing > 0 {
+	if missing := StreamHeaderSize - len(r.head); missing > 0 {
 		n := min(missing, len(p))
 		r.head, p = append(r.head, p[:n]...), p[n:]
 		if n < missing {
@@ -60,7 +63,7 @@ func (r *Receiver) Write(p []byte) (int, error) {
 		r.hash.Write(p[:n])
 		r.wrote, p = r.wrote+n, p[n:]
 	}
-	if len(r.tail)+len(p) > streamTrailerSize {
+	if len(r.tail)+len(p) > StreamTrailerSize {
 		return 0, fmt.Errorf("%w: it goes on after its end", ErrStream)
 	}
 	r.tail = append(r.tail, p...)
@@ -84,7 +87,7 @@ func (r *Receiver) Finish() (StreamInfo, error) {
 }
 
 func (r *Receiver) finish() error {
-	if len(r.tail) < streamTrailerSize {
+	if len(r.tail) < StreamTrailerSize {
 		return streamError(io.ErrUnexpectedEOF)
 	}
 	if !bytes.Equal(r.tail, r.hash.Sum(binary.BigEndian.AppendUint64(nil, uint64(r.info.Size)))) {
@@ -103,10 +106,10 @@ func (r *Receiver) finish() error {
 }
 
 func (r *Receiver) verify() error {
-	metas, problem, err := metasOf(r.file)
-	var v verified
+	metas, problem, err := boltfile.LoadMetas(r.file)
+	var v Verdict
 	if err == nil && problem == "" {
-		v, err = verifyState(r.file, metas)
+		v, err = r.schema.Verify(r.file, metas)
 		problem = v.Problem
 	}
 	switch {
@@ -114,8 +117,8 @@ func (r *Receiver) verify() error {
 		return err
 	case problem != "":
 		return fmt.Errorf("%w: %w: %s", ErrStream, ErrCorrupt, problem)
-	case v.Schema != SchemaVersion:
-		return fmt.Errorf("%w: version %d, this release reads %d", ErrSchema, v.Schema, SchemaVersion)
+	case v.Version != r.schema.Version:
+		return fmt.Errorf("%w: version %d, this release reads %d", ErrSchema, v.Version, r.schema.Version)
 	case v.Index != r.info.Index || v.Term != r.info.Term:
 		return fmt.Errorf("%w: announced index %d of term %d, holds index %d of term %d", ErrStream, r.info.Index, r.info.Term, v.Index, v.Term)
 	}
@@ -147,8 +150,8 @@ func (r *Receiver) Info() StreamInfo { return r.info }
 
 // Extract writes the state file of the stream that r holds to path, where no file
 // may be: see Receiver.Finish.
-func Extract(r io.Reader, path string) (StreamInfo, error) {
-	to, err := newReceiver(path, disk{}, func() {})
+func Extract(r io.Reader, path string, schema *Schema) (StreamInfo, error) {
+	to, err := newReceiver(path, schema, disk{}, func() {})
 	if err != nil {
 		return StreamInfo{}, err
 	}
@@ -159,22 +162,22 @@ func Extract(r io.Reader, path string) (StreamInfo, error) {
 	return to.Finish()
 }
 
-// installPath is where the file is made that takes the place of path.
-func installPath(path string) string { return path + ".install" }
+// InstallPath is where the file is made that takes the place of path.
+func InstallPath(path string) string { return path + ".install" }
 
 // Receive begins to receive a state that may then be installed. There is one Receiver
 // at a time, until it was installed or given up: before that, Receive answers
 // ErrReceiving. Any goroutine may call it.
-func (s *Store) Receive() (*Receiver, error) {
-	if !s.receiving.CompareAndSwap(false, true) {
+func (e *Engine) Receive() (*Receiver, error) {
+	if !e.receiving.CompareAndSwap(false, true) {
 		return nil, ErrReceiving
 	}
-	leave := func() { s.receiving.Store(false) }
-	if err := s.disk.remove(installPath(s.path)); err != nil {
+	leave := func() { e.receiving.Store(false) }
+	if err := e.disk.remove(InstallPath(e.path)); err != nil {
 		leave()
 		return nil, err
 	}
-	return newReceiver(installPath(s.path), s.disk, leave)
+	return newReceiver(InstallPath(e.path), e.schema, e.disk, leave)
 }
 
 // Install replaces the state by the one that r has received and finished; part is
@@ -182,22 +185,22 @@ func (s *Store) Receive() (*Receiver, error) {
 // its record, or the new state with its own. Snapshots taken before go on to show
 // the old state. After an error the store is closed (View answers ErrClosed) unless
 // nothing was changed.
-func (s *Store) Install(r *Receiver, part []byte) error {
-	s.committing.Lock()
-	defer s.committing.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.db == nil {
+func (e *Engine) Install(r *Receiver, part []byte) error {
+	e.committing.Lock()
+	defer e.committing.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.db == nil {
 		r.Abort()
 		return ErrClosed
 	}
-	if err := s.unsound(); err != nil {
+	if err := e.unsound(); err != nil {
 		return err
 	}
 	if r.leave == nil {
 		return errors.New("the received state was installed or given up before")
 	}
-	if err := s.replace(Record{Index: r.info.Index, Term: r.info.Term, Part: part, digest: r.state}); err != nil {
+	if err := e.replace(Record{Index: r.info.Index, Term: r.info.Term, Part: part, digest: r.state}); err != nil {
 		return err
 	}
 	r.left()
@@ -205,43 +208,43 @@ func (s *Store) Install(r *Receiver, part []byte) error {
 }
 
 // replace puts the file beside in place of the open one, whose last record stays.
-func (s *Store) replace(rec Record) (err error) {
-	if s.records == nil {
-		if err = s.disk.rename(installPath(s.path), s.path); err == nil {
-			err = s.disk.syncDir(s.path)
+func (e *Engine) replace(rec Record) (err error) {
+	if e.records == nil {
+		if err = e.disk.rename(InstallPath(e.path), e.path); err == nil {
+			err = e.disk.syncDir(e.path)
 		}
 	} else {
-		rec, err = s.putInPlace(rec)
+		rec, err = e.putInPlace(rec)
 	}
 	// The old file has lost its name, or may have. It is closed once its snapshots
 	// are released, which must not hold up the new one.
-	old, holders := s.db, s.holders
-	s.db, s.file = nil, nil
-	s.cache = cache{}
-	s.recent.Store(noRecent())
-	s.stuck.Store(false)
-	s.lastRoom.Store(0)
-	s.unpin()
-	s.retired.Go(func() {
+	old, holders := e.db, e.holders
+	e.db, e.file = nil, nil
+	e.replaced = true
+	e.recent.Store(e.emptyRecent())
+	e.stuck.Store(false)
+	e.lastRoom.Store(0)
+	e.Unpin()
+	e.retired.Go(func() {
 		holders.Wait() // bbolt would wait with a mutex, in which no simulated time passes
 		_ = old.Close()
 	})
 	if err != nil {
 		return err
 	}
-	if err := s.openFile(); err != nil {
+	if err := e.openFile(); err != nil {
 		return err
 	}
-	return s.pinInstalled(rec)
+	return e.pinInstalled(rec)
 }
 
 // pinInstalled pins the state that its record was written for before the rename.
-func (s *Store) pinInstalled(rec Record) error {
-	if s.records == nil {
+func (e *Engine) pinInstalled(rec Record) error {
+	if e.records == nil {
 		return nil
 	}
-	s.transactions.Add(1)
-	p, err := s.point(nil)
+	e.transactions.Add(1)
+	p, err := e.point(nil)
 	if err != nil {
 		return err
 	}
@@ -249,7 +252,7 @@ func (s *Store) pinInstalled(rec Record) error {
 		p.Release()
 		return errors.Join(ErrCorrupt, errors.New("the installed file is not the one that was recorded"))
 	}
-	s.pin(p, rec)
+	e.pin(p, rec)
 	p.Release()
 	return nil
 }

@@ -1,19 +1,19 @@
-package store
+package engine
 
 import (
 	"bytes"
 
 	"go.etcd.io/bbolt"
 
-	"github.com/cpnode/cpnode/store/internal/memtable"
+	"github.com/cpnode/cpnode/store/internal/engine/memtable"
 )
 
-// cursor walks the rows of one bucket as a transaction sees them: those of the file, under those in memory.
-type cursor struct {
-	key []byte // of the present row; nil at the end
+// Cursor walks the rows of one bucket as a transaction sees them: those of the file, under those in memory.
+type Cursor struct {
+	Key []byte // of the present row; nil at the end
 
-	tx     *ReadTx
-	bucket bucket
+	tx     *Tx
+	bucket int
 	value  []byte // of the present row where it is in memory, else nil
 
 	// Each layer stands at its first row that is not before the present one.
@@ -22,18 +22,19 @@ type cursor struct {
 	fileKey, fileRow []byte
 }
 
-func (tx *ReadTx) newCursor(b bucket) cursor {
-	c := cursor{tx: tx, bucket: b}
-	if rows := tx.bucket(b); rows != nil {
+// Cursor returns an unpositioned cursor over bucket b.
+func (tx *Tx) Cursor(b int) Cursor {
+	c := Cursor{tx: tx, bucket: b}
+	if rows := tx.FileBucket(b); rows != nil {
 		c.file = rows.Cursor()
 	}
 	return c
 }
 
-// seek moves to the first row at or after key.
-func (c *cursor) seek(key []byte) {
+// Seek moves to the first row at or after key.
+func (c *Cursor) Seek(key []byte) {
 	for i, t := range c.tx.recent.tables {
-		c.recent[i] = t.Seek(int(c.bucket), key)
+		c.recent[i] = t.Seek(c.bucket, key)
 	}
 	if c.file != nil {
 		c.fileKey, c.fileRow = c.file.Seek(key)
@@ -41,43 +42,43 @@ func (c *cursor) seek(key []byte) {
 	c.settle()
 }
 
-// next moves to the following row.
-func (c *cursor) next() {
+// Next moves to the following row.
+func (c *Cursor) Next() {
 	c.pass()
 	c.settle()
 }
 
 // pass moves every layer beyond the present key.
-func (c *cursor) pass() {
+func (c *Cursor) pass() {
 	for i, r := range c.recent {
-		if r != nil && bytes.Equal(r.Key, c.key) {
+		if r != nil && bytes.Equal(r.Key, c.Key) {
 			c.recent[i] = r.Next()
 		}
 	}
-	if c.fileKey != nil && bytes.Equal(c.fileKey, c.key) {
+	if c.fileKey != nil && bytes.Equal(c.fileKey, c.Key) {
 		c.fileKey, c.fileRow = c.file.Next()
 	}
 }
 
 // settle makes the least key of all layers the present one, unless its row was deleted.
-func (c *cursor) settle() {
+func (c *Cursor) settle() {
 	for ; ; c.pass() {
-		c.key = c.fileKey
+		c.Key = c.fileKey
 		for _, r := range c.recent {
-			if r != nil && (c.key == nil || bytes.Compare(r.Key, c.key) < 0) {
-				c.key = r.Key
+			if r != nil && (c.Key == nil || bytes.Compare(r.Key, c.Key) < 0) {
+				c.Key = r.Key
 			}
 		}
-		if c.key == nil || c.exists() {
+		if c.Key == nil || c.exists() {
 			return
 		}
 	}
 }
 
 // exists goes by the newest layer that knows the present key.
-func (c *cursor) exists() bool {
+func (c *Cursor) exists() bool {
 	for _, r := range c.recent {
-		if r != nil && bytes.Equal(r.Key, c.key) {
+		if r != nil && bytes.Equal(r.Key, c.Key) {
 			if value, changed := r.At(c.tx.recent.seq); changed {
 				c.value = value
 				return value != nil
@@ -85,37 +86,37 @@ func (c *cursor) exists() bool {
 		}
 	}
 	c.value = nil
-	return bytes.Equal(c.fileKey, c.key)
+	return bytes.Equal(c.fileKey, c.Key)
 }
 
-// payload is that of the present row. Only rows of the file have a checksum.
-func (c *cursor) payload() ([]byte, error) {
+// Payload is that of the present row. Only rows of the file have a checksum.
+func (c *Cursor) Payload() ([]byte, error) {
 	if c.value != nil {
 		return c.value, nil
 	}
-	return openRow(c.bucket, c.key, c.fileRow)
+	return OpenRow(c.tx.buckets[c.bucket].Name, c.Key, c.fileRow)
 }
 
-// seekFloor moves to the last row at or before key that begins with prefix. Without one it is seek.
-func (c *cursor) seekFloor(key, prefix []byte) {
+// SeekFloor moves to the last row at or before key that begins with prefix. Without one it is seek.
+func (c *Cursor) SeekFloor(key, prefix []byte) {
 	floor := c.lastTouched(key, prefix)
 	if !bytes.HasPrefix(floor, prefix) {
-		c.seek(key)
+		c.Seek(key)
 		return
 	}
-	if c.seek(floor); bytes.Equal(c.key, floor) {
+	if c.Seek(floor); bytes.Equal(c.Key, floor) {
 		return
 	}
 	// That row was deleted. Rows go from the front, so hardly ever is one left before it.
 	floor = key
-	for c.seek(prefix); c.key != nil && bytes.Compare(c.key, key) <= 0; c.next() {
-		floor = c.key
+	for c.Seek(prefix); c.Key != nil && bytes.Compare(c.Key, key) <= 0; c.Next() {
+		floor = c.Key
 	}
-	c.seek(floor)
+	c.Seek(floor)
 }
 
 // lastTouched is the last key up to key in any layer, also of a deleted row. If it lacks the prefix, it may be any lower key.
-func (c *cursor) lastTouched(key, prefix []byte) (last []byte) {
+func (c *Cursor) lastTouched(key, prefix []byte) (last []byte) {
 	var room [64]byte
 	after := append(append(room[:0], key...), 0)
 	if c.file != nil {
@@ -126,7 +127,7 @@ func (c *cursor) lastTouched(key, prefix []byte) (last []byte) {
 		}
 	}
 	for _, t := range c.tx.recent.tables {
-		if k := t.Before(int(c.bucket), after, prefix, c.tx.recent.seq); bytes.Compare(k, last) > 0 {
+		if k := t.Before(c.bucket, after, prefix, c.tx.recent.seq); bytes.Compare(k, last) > 0 {
 			last = k
 		}
 	}

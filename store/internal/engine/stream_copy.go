@@ -1,4 +1,4 @@
-package store
+package engine
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 func CopyStream(w io.Writer, r io.Reader) (StreamInfo, error) {
 	hash := sha256.New()
 	both := io.MultiWriter(w, hash)
-	var header [streamHeaderSize]byte
+	var header [StreamHeaderSize]byte
 	if _, err := io.ReadFull(io.TeeReader(r, both), header[:]); err != nil {
 		return StreamInfo{}, streamError(err)
 	}
@@ -27,7 +27,7 @@ func CopyStream(w io.Writer, r io.Reader) (StreamInfo, error) {
 		return info, streamError(err)
 	}
 	want := hash.Sum(binary.BigEndian.AppendUint64(nil, uint64(info.Size)))
-	var trailer [streamTrailerSize]byte
+	var trailer [StreamTrailerSize]byte
 	if _, err := io.ReadFull(io.TeeReader(r, w), trailer[:]); err != nil {
 		return info, streamError(err)
 	}

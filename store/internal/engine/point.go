@@ -1,4 +1,4 @@
-package store
+package engine
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 // ErrSync is wrapped when the state could not be synced. What the kernel holds of
@@ -17,7 +19,7 @@ var ErrSync = errors.New("the state file could not be synced")
 // transaction, so the pages that the state is made of are not written to, until it
 // is released or a later one is committed. It is used by one goroutine.
 type Point struct {
-	store  *Store
+	engine *Engine
 	db     *bbolt.DB
 	tx     *held
 	file   *os.File // of db
@@ -32,13 +34,13 @@ type held struct {
 }
 
 // hold begins a transaction that is to be released. It needs mu.
-func (s *Store) hold() (*held, error) {
-	tx, err := s.db.Begin(false)
+func (e *Engine) hold() (*held, error) {
+	tx, err := e.db.Begin(false)
 	if err != nil {
 		return nil, err
 	}
-	s.holders.Add(1)
-	return &held{tx, s.holders}, nil
+	e.holders.Add(1)
+	return &held{tx, e.holders}, nil
 }
 
 func (h *held) release() {
@@ -49,34 +51,34 @@ func (h *held) release() {
 // Point takes hold of the state in the file, between two transactions, and copies and
 // syncs nothing. at, unless nil, is called with the state's head before another
 // transaction can reach the file: what it notes goes with the point.
-func (s *Store) Point(at func(Meta)) (*Point, error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.db == nil {
+func (e *Engine) Point(at func(*bbolt.Tx) error) (*Point, error) {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	if e.db == nil {
 		return nil, ErrClosed
 	}
-	s.filing.Lock()
-	defer s.filing.Unlock()
-	return s.point(at)
+	e.filing.Lock()
+	defer e.filing.Unlock()
+	return e.point(at)
 }
 
 // point needs mu and filing.
-func (s *Store) point(at func(Meta)) (*Point, error) {
-	btx, err := s.hold()
+func (e *Engine) point(at func(*bbolt.Tx) error) (*Point, error) {
+	btx, err := e.hold()
 	if err != nil {
 		return nil, err
 	}
-	var tx ReadTx
-	metas, err := readMetas(s.file, int64(s.db.Info().PageSize))
-	if err := errors.Join(err, tx.init(btx.Tx)); err != nil {
+	head, headErr := e.schema.Head(btx.Tx)
+	metas, err := boltfile.ReadMetas(e.file, int64(e.db.Info().PageSize))
+	if err = errors.Join(err, headErr); err == nil && at != nil {
+		err = at(btx.Tx)
+	}
+	if err != nil {
 		btx.release()
 		return nil, err
 	}
-	if at != nil {
-		at(tx.meta)
-	}
-	return &Point{store: s, db: s.db, tx: btx, file: s.file, count: s.transactions.Load(), record: Record{
-		Index: tx.meta.AppliedIndex, Term: tx.meta.AppliedTerm, digest: tx.meta.Digest, metas: metas, boot: s.boot, synced: s.options.Sync == SyncAlways,
+	return &Point{engine: e, db: e.db, tx: btx, file: e.file, count: e.transactions.Load(), record: Record{
+		Index: head.Index, Term: head.Term, digest: head.Digest, metas: metas, boot: e.boot, synced: e.options.Sync == SyncAlways,
 	}}, nil
 }
 
@@ -89,55 +91,57 @@ func (p *Point) Index() uint64 { return p.record.Index }
 // instead. part makes the owner's part from that of the record before; nil keeps
 // it. After an error that wraps ErrSync the store takes no more transactions.
 func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
-	s := p.store
-	s.committing.Lock()
-	defer s.committing.Unlock()
+	e := p.engine
+	e.committing.Lock()
+	defer e.committing.Unlock()
 	defer p.Release()
-	if p.tx == nil || s.closed {
+	if p.tx == nil || e.closed {
 		return ErrClosed
 	}
-	if s.records == nil {
+	if e.records == nil {
 		return errors.New("a store without sync has no points to recover from")
 	}
-	if err := s.unsound(); err != nil {
+	if err := e.unsound(); err != nil {
 		return err
 	}
-	if p.db != s.pinnedDB && s.pinnedDB != nil || p.count < s.committed.Load() {
+	if p.db != e.pinnedDB && e.pinnedDB != nil || p.count < e.committed.Load() {
 		return nil
 	}
 	rec := p.record
-	rec.Part = s.Record().Part
+	rec.Part = e.Record().Part
 	if part != nil {
 		if rec.Part, err = part(rec.Part); err != nil {
 			return err
 		}
 	}
-	if err := s.disk.syncDB(s.path, p.db); err != nil {
-		return s.failSync(err)
+	if err := e.disk.syncDB(e.path, p.db); err != nil {
+		return e.failSync(err)
 	}
-	if err := s.records.write(&rec); err != nil {
-		return s.failSync(err)
+	if err := e.records.write(&rec); err != nil {
+		return e.failSync(err)
 	}
-	s.pin(p, rec)
+	e.pin(p, rec)
 	return nil
 }
 
 // pin keeps the transaction of a committed point, in place of the one before.
 // Where every transaction is synced none is needed.
-func (s *Store) pin(p *Point, rec Record) {
-	s.unpin()
-	s.record.Store(&rec)
-	s.committed.Store(p.count)
-	s.pinnedDB = p.db
-	if s.options.Sync == SyncInterval {
-		s.pinned, p.tx = p.tx, nil
+func (e *Engine) pin(p *Point, rec Record) {
+	e.Unpin()
+	e.record.Store(&rec)
+	e.committed.Store(p.count)
+	e.pinnedDB = p.db
+	if e.options.Sync == SyncInterval {
+		e.pinned, p.tx = p.tx, nil
 	}
 }
 
-func (s *Store) unpin() {
-	if s.pinned != nil {
-		s.pinned.release()
-		s.pinned = nil
+// Unpin releases the transaction that protects the pages of the newest record. Outside this package only
+// tests call it, to simulate the end of the process.
+func (e *Engine) Unpin() {
+	if e.pinned != nil {
+		e.pinned.release()
+		e.pinned = nil
 	}
 }
 
@@ -151,55 +155,55 @@ func (p *Point) Release() {
 
 // Record is the newest record on disk: the state is recovered from there, or from
 // later.
-func (s *Store) Record() Record {
-	if r := s.record.Load(); r != nil {
+func (e *Engine) Record() Record {
+	if r := e.record.Load(); r != nil {
 		return *r
 	}
 	return Record{}
 }
 
 // Unrecorded is how many transactions of the file came after the newest record.
-func (s *Store) Unrecorded() uint64 { return s.transactions.Load() - s.committed.Load() }
+func (e *Engine) Unrecorded() uint64 { return e.transactions.Load() - e.committed.Load() }
 
 // failSync ends the store's writing. The kernel may have dropped what it could not
 // write, so the next process must not take the file for whole: a record without a
 // boot id says so, if that much can still be written.
-func (s *Store) failSync(err error) error {
+func (e *Engine) failSync(err error) error {
 	err = fmt.Errorf("%w: %w", ErrSync, err)
-	s.broken.CompareAndSwap(nil, &err)
-	doubt := s.Record()
+	e.broken.CompareAndSwap(nil, &err)
+	doubt := e.Record()
 	doubt.boot, doubt.clean = "", false
-	if s.options.Sync == SyncInterval && doubt.metas != (metaPages{}) {
-		_ = s.records.write(&doubt) // nothing is left to do about it
+	if e.options.Sync == SyncInterval && doubt.metas != (boltfile.MetaPages{}) {
+		_ = e.records.write(&doubt) // nothing is left to do about it
 	}
 	return err
 }
 
 // unsound is why nothing more may be written, nil while all is well.
-func (s *Store) unsound() error {
-	if err := s.broken.Load(); err != nil {
+func (e *Engine) unsound() error {
+	if err := e.broken.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
 // farewell records, with nobody else using the store, that the file is whole.
-func (s *Store) farewell() error {
-	if s.records == nil || s.unsound() != nil || s.record.Load() == nil {
+func (e *Engine) farewell() error {
+	if e.records == nil || e.unsound() != nil || e.record.Load() == nil {
 		return nil
 	}
-	if err := s.writeAll(); err != nil && !NoSpace(err) { // without them the file is older, and as whole
+	if err := e.writeAll(); err != nil && !NoSpace(err) { // without them the file is older, and as whole
 		return err
 	}
-	p, err := s.point(nil)
+	p, err := e.point(nil)
 	if err != nil {
 		return err
 	}
 	defer p.Release()
 	rec := p.record
-	rec.Part, rec.clean = s.Record().Part, true
-	if err := s.disk.syncDB(s.path, s.db); err != nil {
-		return s.failSync(err)
+	rec.Part, rec.clean = e.Record().Part, true
+	if err := e.disk.syncDB(e.path, e.db); err != nil {
+		return e.failSync(err)
 	}
-	return s.records.write(&rec)
+	return e.records.write(&rec)
 }

@@ -1,12 +1,11 @@
-package store
+// Package boltfile reads and validates the pages of a bbolt file without opening it in bbolt.
+package boltfile
 
 import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/fnv"
 	"io"
-	"math/bits"
 	"os"
 	"slices"
 )
@@ -41,100 +40,58 @@ const (
 	maxTreeDepth = 32
 )
 
-// boltMeta is what a meta page says.
-type boltMeta struct {
-	pageSize    int64
-	root        uint64
-	freelist    uint64
-	pages       uint64 // all page ids are below it
-	transaction uint64
-}
-
-// CheckPages reads every page of a bbolt file that the newest meta page leads to
+// Check reads every page of a bbolt file that the newest meta page leads to
 // and returns what is wrong with the first bad one as a problem, "" when all is
 // well. The raft log is such a file too.
-func CheckPages(path string) (problem string, err error) {
+func Check(path string) (problem string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	metas, problem, err := metasOf(f)
+	metas, problem, err := LoadMetas(f)
 	if problem != "" || err != nil {
 		return problem, err
 	}
-	return walkPages(f, metas, nil)
+	return Walk(f, metas, nil)
 }
 
-// metasOf reads both meta pages, which must both be whole: with one of them
-// damaged, the other may be an older state.
-func metasOf(f io.ReaderAt) (m metaPages, problem string, err error) {
-	var first boltMeta
-	for i := range m {
-		if _, err := f.ReadAt(m[i][:], int64(i)*first.pageSize); err == io.EOF {
-			return m, fmt.Sprintf("the file ends in meta page %d", i), nil
-		} else if err != nil {
-			return m, "", err
-		}
-		if i == 0 {
-			if first, problem = decodeBoltMeta(m[0][:], 0); problem != "" {
-				return m, "meta page 0: " + problem, nil
-			}
-		}
-	}
-	_, problem = m.newest()
-	return m, problem, nil
-}
-
-// walkPages reads every page that the newer of the meta pages leads to, and gives
+// Walk reads every page that the newer of the meta pages leads to, and gives
 // each bucket (without a key) and each row to row, unless that is nil; what it
 // answers is a problem.
-func walkPages(f *os.File, metas metaPages, row func(bucket, key, value []byte) string) (problem string, err error) {
+func Walk(f *os.File, metas MetaPages, row func(bucket, key, value []byte) string) (problem string, err error) {
+	return new(pageWalk).run(f, metas, row)
+}
+
+// Reachable reports, by page ID, which pages the newer meta page leads to.
+func Reachable(f *os.File, metas MetaPages) (reachable []bool, problem string, err error) {
+	var w pageWalk
+	problem, err = w.run(f, metas, nil)
+	return w.seen, problem, err
+}
+
+func (w *pageWalk) run(f *os.File, metas MetaPages, row func(bucket, key, value []byte) string) (problem string, err error) {
 	info, err := f.Stat()
 	if err != nil {
 		return "", err
 	}
-	meta, problem := metas.newest()
+	meta, problem := metas.Newest()
 	if problem != "" {
 		return problem, nil
 	}
-	if meta.pages > uint64(info.Size()/meta.pageSize) {
-		return fmt.Sprintf("the file ends after %d bytes, before its page %d", info.Size(), meta.pages-1), nil
+	if meta.Pages > uint64(info.Size()/meta.PageSize) {
+		return fmt.Sprintf("the file ends after %d bytes, before its page %d", info.Size(), meta.Pages-1), nil
 	}
-	readAhead(f, int64(meta.pages)*meta.pageSize)
-	w := pageWalk{file: f, meta: meta, seen: make([]bool, meta.pages), row: row}
-	return w.tree(pageRef{id: meta.root, root: true, buckets: true}), w.err
-}
-
-func decodeBoltMeta(buf []byte, id uint64) (m boltMeta, problem string) {
-	e := binary.NativeEndian
-	b := buf[boltHeaderSize:]
-	h := fnv.New64a()
-	h.Write(b[:boltMetaSize-8])
-	switch {
-	case e.Uint32(b) != boltMagic:
-		return m, "not a state file"
-	case e.Uint32(b[4:]) != boltVersion:
-		return m, "unknown version"
-	case e.Uint64(b[56:]) != h.Sum64():
-		return m, "checksum mismatch"
-	case e.Uint64(buf) != id || e.Uint16(buf[8:]) != boltMetaPage || e.Uint16(buf[10:]) != 0 || e.Uint32(buf[12:]) != 0:
-		return m, "wrong header"
-	}
-	m = boltMeta{
-		pageSize: int64(e.Uint32(b[8:])), root: e.Uint64(b[16:]), freelist: e.Uint64(b[32:]),
-		pages: e.Uint64(b[40:]), transaction: e.Uint64(b[48:]),
-	}
-	if m.pageSize < 1<<10 || m.pageSize > 1<<16 || bits.OnesCount64(uint64(m.pageSize)) != 1 {
-		return m, "impossible page size"
-	}
-	return m, ""
+	readAhead(f, int64(meta.Pages)*meta.PageSize)
+	*w = pageWalk{file: f, meta: meta, seen: make([]bool, meta.Pages), row: row}
+	problem = w.tree(pageRef{id: meta.Root, root: true, buckets: true})
+	return problem, w.err
 }
 
 // pageWalk visits the pages of a tree.
 type pageWalk struct {
 	file io.ReaderAt
-	meta boltMeta
+	meta Meta
 	seen []bool // page is part of a tree
 	row  func(bucket, key, value []byte) string
 	err  error // reading failed
@@ -179,22 +136,22 @@ func (w *pageWalk) tree(ref pageRef) (problem string) {
 // read returns the page with its overflow and marks it as seen.
 func (w *pageWalk) read(ref pageRef) (page []byte, problem string) {
 	bad := func(what string) ([]byte, string) { return nil, fmt.Sprintf("page %d: %s", ref.id, what) }
-	if ref.id < 2 || ref.id >= w.meta.pages {
+	if ref.id < 2 || ref.id >= w.meta.Pages {
 		return bad("does not exist")
 	}
 	if ref.depth > maxTreeDepth {
 		return bad("lies too deep")
 	}
 	level := &w.levels[ref.depth]
-	page = level.room(w.meta.pageSize)
-	if _, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.pageSize); w.err != nil {
+	page = level.room(w.meta.PageSize)
+	if _, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.PageSize); w.err != nil {
 		return nil, ""
 	}
 	if binary.NativeEndian.Uint64(page) != ref.id {
 		return bad("carries another page's number")
 	}
 	last := ref.id + uint64(binary.NativeEndian.Uint32(page[12:]))
-	if last >= w.meta.pages {
+	if last >= w.meta.Pages {
 		return bad("reaches beyond the last page")
 	}
 	for i := ref.id; i <= last; i++ {
@@ -204,14 +161,14 @@ func (w *pageWalk) read(ref pageRef) (page []byte, problem string) {
 		w.seen[i] = true
 	}
 	if last > ref.id {
-		page = level.room(int64(last-ref.id+1) * w.meta.pageSize)
-		_, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.pageSize)
+		page = level.room(int64(last-ref.id+1) * w.meta.PageSize)
+		_, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.PageSize)
 	}
 	return page, ""
 }
 
 func (w *pageWalk) pagesFor(size int) int64 {
-	return (int64(size) + w.meta.pageSize - 1) / w.meta.pageSize
+	return (int64(size) + w.meta.PageSize - 1) / w.meta.PageSize
 }
 
 // pageElement is one element of a branch or leaf page.
@@ -252,7 +209,7 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 		}
 		all[i], end = el, end+size
 	}
-	if !ref.inline && len(page) != int(w.pagesFor(end)*w.meta.pageSize) {
+	if !ref.inline && len(page) != int(w.pagesFor(end)*w.meta.PageSize) {
 		return bad("takes more pages than it fills")
 	}
 	for i, el := range all {

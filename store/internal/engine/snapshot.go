@@ -1,4 +1,4 @@
-package store
+package engine
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash"
-	"hash/fnv"
 	"io"
 	"os"
 	"path/filepath"
@@ -33,47 +32,26 @@ type Snapshot struct {
 
 // Snapshot takes hold of the present state, without what is buffered and finds no space. It
 // copies nothing; the caller must release it, and before that Close does not return.
-func (s *Store) Snapshot() (*Snapshot, error) {
-	if err := s.WriteAll(); err != nil && !NoSpace(err) {
+func (e *Engine) Snapshot() (*Snapshot, error) {
+	if err := e.WriteAll(); err != nil && !NoSpace(err) {
 		return nil, err
 	}
-	p, err := s.Point(nil)
+	p, err := e.Point(nil)
 	if err != nil {
 		return nil, err
 	}
-	pages, err := p.record.metas.alone()
-	if err != nil {
-		p.Release()
-		return nil, err
-	}
-	info := StreamInfo{Index: p.record.Index, Term: p.record.Term, Size: p.tx.Size()}
-	front := append(info.header(), pages...)
-	return &Snapshot{
-		info: info, dir: filepath.Dir(s.path), tx: p.tx,
-		front: bytes.NewReader(front), pages: io.NewSectionReader(p.file, int64(len(pages)), info.Size-int64(len(pages))),
-		left: streamHeaderSize + info.Size, hash: sha256.New(),
-	}, nil
-}
-
-// alone is two whole meta pages that both lead to the newer state: the pages of
-// the older one are not part of a stream.
-func (m metaPages) alone() ([]byte, error) {
-	newest, problem := m.newest()
+	pages, problem := p.record.metas.Standalone()
 	if problem != "" {
+		p.Release()
 		return nil, errors.Join(ErrCorrupt, errors.New(problem))
 	}
-	at := newest.transaction % 2
-	pages := make([]byte, 2*newest.pageSize)
-	here, other := pages[int64(at)*newest.pageSize:], pages[int64(1-at)*newest.pageSize:]
-	copy(here, m[at][:])
-	copy(other, m[at][:])
-	e := binary.NativeEndian
-	e.PutUint64(other, 1-at)
-	e.PutUint64(other[boltHeaderSize+boltMetaSize-16:], newest.transaction-1)
-	h := fnv.New64a()
-	h.Write(other[boltHeaderSize : boltHeaderSize+boltMetaSize-8])
-	e.PutUint64(other[boltHeaderSize+boltMetaSize-8:], h.Sum64())
-	return pages, nil
+	info := StreamInfo{Index: p.record.Index, Term: p.record.Term, Size: p.tx.Size()}
+	front := append(StreamHeader(info), pages...)
+	return &Snapshot{
+		info: info, dir: filepath.Dir(e.path), tx: p.tx,
+		front: bytes.NewReader(front), pages: io.NewSectionReader(p.file, int64(len(pages)), info.Size-int64(len(pages))),
+		left: StreamHeaderSize + info.Size, hash: sha256.New(),
+	}, nil
 }
 
 // Index is that of the last log entry applied to the state.
@@ -83,7 +61,7 @@ func (s *Snapshot) Index() uint64 { return s.info.Index }
 func (s *Snapshot) Term() uint64 { return s.info.Term }
 
 // Size is the length of the stream.
-func (s *Snapshot) Size() int64 { return streamHeaderSize + s.info.Size + streamTrailerSize }
+func (s *Snapshot) Size() int64 { return StreamHeaderSize + s.info.Size + StreamTrailerSize }
 
 // Read reads the stream: header, state file, trailer.
 func (s *Snapshot) Read(p []byte) (n int, err error) {
@@ -101,7 +79,7 @@ func (s *Snapshot) Read(p []byte) (n int, err error) {
 	}
 	s.hash.Write(p[:n])
 	if s.left -= int64(n); s.left == 0 {
-		trailer := binary.BigEndian.AppendUint64(make([]byte, 0, streamTrailerSize), uint64(s.info.Size))
+		trailer := binary.BigEndian.AppendUint64(make([]byte, 0, StreamTrailerSize), uint64(s.info.Size))
 		s.end = bytes.NewReader(s.hash.Sum(trailer))
 		return n, nil
 	}

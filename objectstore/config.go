@@ -10,25 +10,25 @@ import (
 	"github.com/cpnode/cpnode/internal/configerr"
 )
 
-// The kinds of stores that a Config names.
+// The values of Config.Type.
 const (
 	TypeDirectory = "directory"
 	TypeS3        = "s3"
 	TypeMemory    = "memory"
 )
 
-// Config names a store.
+// Config selects and configures an object store.
 type Config struct {
-	Type      string // one of the constants
-	Directory string // of type "directory"
+	Type      string // one of the Type constants
+	Directory string // root path, for TypeDirectory
 	S3        S3Config
-	// Prefix is put before every object key, as it is: a path ends in a slash.
+	// Prefix is prepended verbatim to every object key, so a path prefix must end in a slash.
 	Prefix string
-	// Logger is told what is odd about a store when it is opened; it may be nil.
+	// Logger receives warnings about the store's configuration when it is opened. It may be nil.
 	Logger *slog.Logger
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field.
 func (c *Config) Validate() error {
 	switch {
 	case c.Type != TypeDirectory && c.Type != TypeS3 && c.Type != TypeMemory:
@@ -52,7 +52,7 @@ func isURL(text string) bool {
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
-// openBucket says what would otherwise surprise: nothing refuses it.
+// openBucket opens the bucket and warns about settings that are valid but surprising.
 func openBucket(ctx context.Context, c *Config) (Store, error) {
 	s, err := OpenS3(ctx, c.S3)
 	if err != nil || c.Logger == nil {
@@ -67,7 +67,7 @@ func openBucket(ctx context.Context, c *Config) (Store, error) {
 	return s, nil
 }
 
-// Open makes the store that c names. A directory or bucket must exist.
+// Open opens the configured store. The directory or bucket must exist.
 func Open(ctx context.Context, c Config) (Store, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("object store: %w", err)

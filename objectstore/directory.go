@@ -16,27 +16,26 @@ import (
 	"github.com/cpnode/cpnode/internal/durable"
 )
 
-// Directory is a store in a directory of a local or shared file system: an object is the
-// file whose path is its key. Nothing outside of the directory is ever touched, whatever
-// keys say and wherever symbolic links lead.
+// Directory is a store on a local or shared file system: each object is a file whose path is its key. No key or
+// symbolic link can reach outside the root directory.
 //
-// What Put and Delete answer is on disk. Directories that become empty stay.
+// Put and Delete are durable when they return. Empty directories are not removed.
 type Directory struct {
 	root *os.Root
 }
 
 var _ Store = (*Directory)(nil)
 
-// incoming is the directory for files that are not whole yet. No key lies in it.
+// incoming is the directory for partially written files. It holds no keys.
 const incoming = ".incoming"
 
-// OpenDirectory opens the store in dir, which must exist: one that is not mounted must
-// not look like an empty one.
+// OpenDirectory opens the store in dir. dir must exist, so that a missing mount is not mistaken for an empty
+// store.
 func OpenDirectory(dir string) (*Directory, error) {
 	root, err := os.OpenRoot(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("object store: %w: mount the directory, or make it", err)
+		return nil, fmt.Errorf("object store: %w: mount or create the directory", err)
 	case err != nil:
 		return nil, fmt.Errorf("object store: %w", err)
 	}
@@ -45,12 +44,11 @@ func OpenDirectory(dir string) (*Directory, error) {
 	return d, nil
 }
 
-// abandonedAfter is when a file that is not whole is left of a process that died: a Put writes to
-// its own all the time.
+// abandonedAfter is the age at which a partial file must belong to a dead process: a running Put keeps updating
+// its file.
 const abandonedAfter = 24 * time.Hour
 
-// removeAbandoned does what it can: the directory may be mounted read-only, and the next one who
-// opens it tries again.
+// removeAbandoned is best effort: the directory may be mounted read-only, and the next open tries again.
 func (d *Directory) removeAbandoned() {
 	entries, err := fs.ReadDir(d.root.FS(), incoming)
 	if err != nil {
@@ -63,16 +61,16 @@ func (d *Directory) removeAbandoned() {
 	}
 }
 
-// checkPath is the error for a key that is no path below the root.
+// checkPath rejects a key that is not a path below the root.
 func checkPath(key string) error {
 	first, _, _ := strings.Cut(key, "/")
 	if !fs.ValidPath(key) || key == "." || first == incoming || strings.ContainsRune(key, 0) {
-		return fmt.Errorf("%q: not a key that a directory can hold", key)
+		return fmt.Errorf("%q: not a valid key for a directory store", key)
 	}
 	return nil
 }
 
-// file is the file of a key; links and directories are no objects.
+// file stats the file of a key. Links and directories are not objects.
 func (d *Directory) file(key string) (fs.FileInfo, error) {
 	if err := checkPath(key); err != nil {
 		return nil, err
@@ -84,7 +82,7 @@ func (d *Directory) file(key string) (fs.FileInfo, error) {
 	return info, err
 }
 
-// missing says that a path leads nowhere, also because it leads through a file.
+// missing reports whether err means that the path does not exist, including a parent that is a file.
 func missing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
@@ -113,7 +111,7 @@ func (d *Directory) Get(ctx context.Context, key string) (io.ReadCloser, error) 
 	return d.root.Open(key)
 }
 
-// Put implements Store: it writes a file beside, and then gives it its key.
+// Put implements Store. It writes a temporary file and renames it to the key.
 func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if err := errors.Join(checkPath(key), ctx.Err()); err != nil {
 		return err
@@ -143,9 +141,9 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size in
 	return durable.Sync(d.root, parent)
 }
 
-// place gives a written file its key, and has it on disk. The key comes first where it is new:
-// file and directory then reach the disk together, in half the time. A file that has the key
-// already may be somebody's record, and only makes way for one that is on disk.
+// place durably renames a written file to its key. For a new key it renames first, so that file and directory are
+// synced together, in half the time. An existing object may hold committed records, so it is only replaced by a
+// file that is already synced.
 func (d *Directory) place(f *os.File, name, key string) error {
 	if d.root.Link(name, key) == nil {
 		return errors.Join(f.Sync(), d.root.Remove(name))
@@ -156,9 +154,8 @@ func (d *Directory) place(f *os.File, name, key string) error {
 	return d.root.Rename(name, key)
 }
 
-// Delete implements Store. Each directory that keys lie in is synced once, after all of
-// them: also for an absent object, since an earlier call may have removed its file and
-// ended before that was on disk.
+// Delete implements Store. Each parent directory is synced once, after all removals. That includes absent objects:
+// an earlier call may have removed the file and ended before the sync.
 func (d *Directory) Delete(ctx context.Context, keys []string) []error {
 	errs := make([]error, len(keys))
 	inside := map[string][]int{} // by directory

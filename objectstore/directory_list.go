@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// List implements Store. Of each directory on the way to the present key it holds the
-// names, which bounds its memory by the largest directories and not by all objects.
+// List implements Store. It holds only the entries of the directories on the current path, so the largest
+// directories bound its memory, not the number of objects.
 func (d *Directory) List(ctx context.Context, prefix, after string, fn func(Object) bool) error {
 	l := listing{d, prefix, after, fn}
 	_, err := l.walk(ctx, "")
@@ -23,8 +23,7 @@ type listing struct {
 	fn            func(Object) bool
 }
 
-// walk lists the directory whose path, with a slash at its end, is dir; the root's is
-// empty. more is false when fn has seen enough.
+// walk lists dir, which ends in a slash or is empty for the root. more is false once fn has stopped the listing.
 func (l *listing) walk(ctx context.Context, dir string) (more bool, err error) {
 	names, err := l.store.names(dir)
 	if missing(err) {
@@ -64,14 +63,14 @@ func (l *listing) visit(ctx context.Context, key string) (more bool, err error) 
 	return l.fn(object(key, info)), nil
 }
 
-// mayHold says whether a directory may hold keys that are asked for.
+// mayHold reports whether a directory can contain requested keys.
 func (l *listing) mayHold(dir string) bool {
 	matches := strings.HasPrefix(dir, l.prefix) || strings.HasPrefix(l.prefix, dir)
 	return matches && (dir > l.after || strings.HasPrefix(l.after, dir))
 }
 
-// names are the files and directories of a directory. The latter end in a slash, which
-// makes their order that of the keys in them: "a.b" before "a/b".
+// names lists the files and subdirectories of a directory. Subdirectories end in a slash, so that they sort like
+// their keys: "a.b" before "a/b".
 func (d *Directory) names(dir string) ([]string, error) {
 	f, err := d.root.Open(cmp.Or(strings.TrimSuffix(dir, "/"), "."))
 	if err != nil {

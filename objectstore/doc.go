@@ -1,13 +1,12 @@
-// Package objectstore gives brokers and workers the objects that committed files lie in.
+// Package objectstore is the interface of brokers and workers to object storage.
 //
-// There are three stores: [Directory], [S3] for any endpoint that speaks its protocol,
-// and [Memory]. [Open] makes the one that a [Config] names, [Lazy] puts that off until it
-// is needed, [WithPrefix] narrows a store to the keys that begin alike. All may be used from any goroutine.
+// It has three implementations: [Directory], [S3] for any S3-compatible service, and [Memory]. [Open] opens the
+// one that a [Config] selects, [Lazy] defers that to the first use, and [WithPrefix] restricts a store to a key
+// prefix. All are safe for concurrent use.
 //
-// A key is what commit-file calls object_key. Stores differ in the keys that they can
-// hold: a directory takes slash-separated paths, without empty, "." or ".." elements,
-// and no key that is a directory of another one ("a" beside "a/b"). A key that a store
-// cannot hold is an error everywhere, never an absent object.
+// A key is the object_key of commit-file. Valid keys differ by store: a directory accepts slash-separated paths
+// without empty, "." or ".." elements, and no key that is the parent of another ("a" and "a/b"). Every operation
+// reports an invalid key as an error, never as an absent object.
 package objectstore
 
 import (
@@ -18,14 +17,14 @@ import (
 	"time"
 )
 
-// ErrNotFound is the answer of Stat and Get for a key without an object.
+// ErrNotFound is returned by Stat and Get for a key that has no object.
 var ErrNotFound = errors.New("no such object")
 
-// ErrShort: the object provably ends before the range that was asked for does. A transfer that
-// broke off is another error.
+// ErrShort: the object provably ends before the requested range does. An interrupted transfer is a different
+// error.
 var ErrShort = errors.New("the object ends before the range does")
 
-// Object is what a store knows of one object besides its content.
+// Object is the metadata of an object.
 type Object struct {
 	Key  string
 	Size int64 // bytes
@@ -33,28 +32,26 @@ type Object struct {
 	ModifiedAt time.Time
 }
 
-// Store is one place that holds objects.
+// Store is an object store.
 type Store interface {
-	// List calls fn for each object whose key begins with prefix and is greater than
-	// after, in the order of the keys' bytes, until fn returns false. It reads page by
-	// page: objects that come or go meanwhile may be seen or not.
+	// List calls fn for each object whose key begins with prefix and is greater than after, in byte order of the
+	// keys, until fn returns false. It reads in pages, so it may miss concurrent puts and deletes.
 	List(ctx context.Context, prefix, after string, fn func(Object) bool) error
-	// Stat describes one object, or is ErrNotFound.
+	// Stat returns the metadata of an object, or ErrNotFound.
 	Stat(ctx context.Context, key string) (Object, error)
-	// Get opens one object, or is ErrNotFound. The caller closes it.
+	// Get opens an object, or returns ErrNotFound. The caller must close it.
 	Get(ctx context.Context, key string) (io.ReadCloser, error)
-	// Put writes one object of size bytes, whole or not at all, over an older one.
+	// Put atomically creates or replaces an object of size bytes.
 	Put(ctx context.Context, key string, body io.Reader, size int64) error
-	// Delete removes objects, and answers one error a key, in the order of keys: nil
-	// only where the store has confirmed that no object has the key, for good. An
-	// object that was absent before is confirmed too. Where ctx ends, or the outcome is
-	// not known, the key has an error.
+	// Delete removes objects and returns one error per key, in order. An error is nil only if the store has
+	// confirmed that the object is durably gone, or never existed. If ctx ends or the outcome is unknown, the key
+	// has an error.
 	Delete(ctx context.Context, keys []string) []error
-	// Close lets go of what the store holds open. Nothing may be under way.
+	// Close releases the store's resources. No call may be in progress.
 	Close() error
 }
 
-// failAll is the answer of Delete when nothing can be said of any key.
+// failAll is the result of a Delete that failed for all keys.
 func failAll(n int, err error) []error {
 	return slices.Repeat([]error{err}, n)
 }

@@ -5,24 +5,24 @@ import (
 	"io"
 )
 
-// Lazy is a store that is opened by the first call that needs it, and, while that fails,
-// by each next one: what uses it can start before the store answers.
+// Lazy is a store that is opened on first use, and again on each use until that succeeds. Its user can therefore
+// start while the object store is unavailable.
 type Lazy struct {
 	open   func(context.Context) (Store, error)
-	turn   chan struct{} // holds a token while nobody opens
-	opened Store         // read and written by who has the token
+	turn   chan struct{} // a lock that respects contexts: holds a token while free
+	opened Store         // guarded by turn
 }
 
 var _ Store = (*Lazy)(nil)
 
-// NewLazy makes a store of what open opens.
+// NewLazy returns a store that calls open on first use.
 func NewLazy(open func(context.Context) (Store, error)) *Lazy {
 	l := &Lazy{open: open, turn: make(chan struct{}, 1)}
 	l.turn <- struct{}{}
 	return l
 }
 
-// Ready opens the store if it is not open. Its error is that of opening, or ctx's.
+// Ready opens the store if necessary. It returns the error of opening, or that of ctx.
 func (l *Lazy) Ready(ctx context.Context) error {
 	_, err := l.get(ctx)
 	return err
@@ -82,7 +82,7 @@ func (l *Lazy) Put(ctx context.Context, key string, body io.Reader, size int64) 
 	return s.Put(ctx, key, body, size)
 }
 
-// Delete implements Store: of a store that cannot be opened nothing is confirmed.
+// Delete implements Store. If the store cannot be opened, every key fails.
 func (l *Lazy) Delete(ctx context.Context, keys []string) []error {
 	s, err := l.get(ctx)
 	if err != nil {

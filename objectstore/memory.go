@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Memory is a store in the memory of the process, for tests and trials.
+// Memory is an in-memory store, for tests and evaluation.
 type Memory struct {
 	now func() time.Time
 
@@ -22,17 +22,16 @@ type Memory struct {
 }
 
 type memoryObject struct {
-	content    []byte // never changed
+	content    []byte // immutable
 	modifiedAt time.Time
 }
 
 var _ Store = (*Memory)(nil)
 
-// errEmptyKey is the one key that no store can hold.
+// errEmptyKey rejects the one key that is invalid in every store.
 var errEmptyKey = errors.New("an object key must not be empty")
 
-// NewMemory is an empty store, whose objects are as old as now says at their Put; nil is
-// time.Now.
+// NewMemory returns an empty store. now supplies modification times; nil means time.Now.
 func NewMemory(now func() time.Time) *Memory {
 	if now == nil {
 		now = time.Now
@@ -74,7 +73,7 @@ func (m *Memory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return memoryBody{bytes.NewReader(o.content)}, nil
 }
 
-// memoryBody can seek, so that a range costs by its own size.
+// memoryBody is seekable, so that a range read does not scan the object.
 type memoryBody struct{ *bytes.Reader }
 
 func (memoryBody) Close() error { return nil }
@@ -115,7 +114,7 @@ func (m *Memory) Put(ctx context.Context, key string, body io.Reader, size int64
 }
 
 func wrongSize(key string, got, want int64) error {
-	return fmt.Errorf("%q: the body has %d bytes, announced were %d", key, got, want)
+	return fmt.Errorf("%q: the body has %d bytes, expected %d", key, got, want)
 }
 
 // Delete implements Store.

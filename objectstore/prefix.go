@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// WithPrefix is the part of a store whose keys begin with prefix, which is put before
-// the keys of every call and taken off the keys of what is listed. It shares what it is
-// part of: closing one closes both.
+// WithPrefix returns a view of a store that prepends prefix to the keys of every call and strips it from listed
+// keys. Closing the view closes the underlying store.
 func WithPrefix(s Store, prefix string) Store {
 	if prefix == "" {
 		return s

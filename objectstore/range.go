@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// GetRange is the bytes [from, from+size) of an object. It fails as ReadRange does.
+// GetRange returns the bytes [from, from+size) of an object. Its errors are those of ReadRange.
 func GetRange(ctx context.Context, s Store, key string, from, size int64) ([]byte, error) {
 	if err := checkRange(key, from, size); err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func ReadRange(ctx context.Context, s Store, key string, from int64, into []byte
 	return rangeError(key, from, into, readAt(body, from, into))
 }
 
-// rangeReader is a store that can ask for a part of an object.
+// rangeReader is a store that supports range requests.
 type rangeReader interface {
 	readRange(ctx context.Context, key string, from int64, into []byte) error
 }
@@ -58,8 +58,8 @@ func rangeError(key string, from int64, into []byte, err error) error {
 	return fmt.Errorf("%q: reading %d bytes at offset %d: %w", key, len(into), from, err)
 }
 
-// readAt skips so many bytes of body and fills into. Only a clean end of body is ErrShort:
-// io.ReadFull would report that and a broken connection alike.
+// readAt skips a number of bytes of body and fills into. Only a clean EOF is ErrShort: io.ReadFull would not
+// distinguish it from a broken connection.
 func readAt(body io.Reader, skip int64, into []byte) (err error) {
 	if seeker, ok := body.(io.Seeker); ok {
 		_, err = seeker.Seek(skip, io.SeekStart)

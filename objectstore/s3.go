@@ -16,42 +16,41 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// S3Config says where a bucket is.
+// S3Config locates a bucket.
 type S3Config struct {
 	Endpoint string // URL: scheme, host and port
 	Bucket   string
-	Region   string // empty: asked of the endpoint
-	// AccessKey and SecretKey sign requests. When both are empty they are looked for
-	// where AWS's tools do: environment, shared credentials file, instance role.
+	Region   string // empty: discovered from the endpoint
+	// AccessKey and SecretKey sign requests. If both are empty, the AWS credential chain applies: environment,
+	// shared credentials file, instance role.
 	AccessKey, SecretKey string
 }
 
-// S3 is a store in a bucket, of any service that speaks S3's protocol. Deleting in a
-// bucket that keeps versions leaves those.
+// S3 is a store in a bucket of an S3-compatible service. In a versioned bucket, Delete leaves the old versions.
 type S3 struct {
 	client    *minio.Client
 	transport *http.Transport
 	bucket    string
-	single    atomic.Bool // the service deletes one object a request
+	single    atomic.Bool // the service has no multi-object delete
 }
 
 var _ Store = (*S3)(nil)
 
 const (
-	// s3Attempts of one request, within seconds; the workers try again later anyway.
+	// s3Attempts bounds the attempts of one request. Workers retry later anyway.
 	s3Attempts = 3
-	// s3DeleteKeys is how many keys the protocol lets one request delete.
+	// s3DeleteKeys is the protocol's limit on keys per delete request.
 	s3DeleteKeys = 1000
-	// s3SinglePutBytes is the largest object that is one PUT. In parts it would be billed for
-	// each, and take two more round trips.
+	// s3SinglePutBytes is the largest object uploaded in one PUT. A multipart upload is billed per part and takes
+	// two more round trips.
 	s3SinglePutBytes = 256 << 20
 )
 
-// errUnanswered is for keys that the answer to a deletion does not mention.
-var errUnanswered = errors.New("the object store did not say what became of the object")
+// errUnanswered is for keys that a delete response omits.
+var errUnanswered = errors.New("the object store's delete response omits the object")
 
-// OpenS3 connects to a bucket, which must exist. Credentials may be good for a part of its keys
-// only: then it says nothing of the bucket as a whole, and the first use tells.
+// OpenS3 connects to a bucket, which must exist. If the credentials are scoped to a prefix, existence cannot be
+// checked, and a missing bucket shows at first use.
 func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 	endpoint, err := url.Parse(config.Endpoint)
 	if err != nil {
@@ -70,7 +69,7 @@ func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 	}
 	exists, err := client.BucketExists(ctx, config.Bucket)
 	if err == nil && !exists {
-		err = errors.New("there is no such bucket")
+		err = errors.New("the bucket does not exist")
 	}
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden {
 		transport.CloseIdleConnections()
@@ -81,8 +80,8 @@ func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 	return s, nil
 }
 
-// KeepsVersions says whether a deletion in the bucket frees nothing; false too where the
-// credentials may not ask.
+// KeepsVersions reports whether the bucket is versioned, so that deletes free no space. It is false if the
+// credentials lack permission to check.
 func (s *S3) KeepsVersions(ctx context.Context) bool {
 	versions, err := s.client.GetBucketVersioning(ctx, s.bucket)
 	return err == nil && versions.Enabled()
@@ -141,7 +140,7 @@ func (s *S3) Put(ctx context.Context, key string, body io.Reader, size int64) er
 	return s3Error(key, err)
 }
 
-// s3Error names the key, and tells apart an object that is not there.
+// s3Error adds the key to err, and maps a missing object to ErrNotFound.
 func s3Error(key string, err error) error {
 	if err == nil {
 		return nil
@@ -152,8 +151,8 @@ func s3Error(key string, err error) error {
 	return fmt.Errorf("%q: %w", key, err)
 }
 
-// Delete implements Store: one request for up to 1,000 keys, where the service takes such. Only
-// those that the answer names as deleted are confirmed.
+// Delete implements Store. It uses multi-object deletes of up to 1,000 keys if the service supports them. Only
+// keys that the response lists as deleted are confirmed.
 func (s *S3) Delete(ctx context.Context, keys []string) []error {
 	errs := make([]error, 0, len(keys))
 	for len(keys) > 0 {
@@ -176,7 +175,7 @@ func notImplemented(err error) bool {
 	return errors.As(err, &answer) && (answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented")
 }
 
-// deleteEach asks for one key after the other, several at a time.
+// deleteEach sends one request per key, several concurrently.
 func (s *S3) deleteEach(ctx context.Context, keys []string) []error {
 	const atOnce = 32
 	errs := make([]error, len(keys))
@@ -185,7 +184,7 @@ func (s *S3) deleteEach(ctx context.Context, keys []string) []error {
 	for i, key := range keys {
 		requests.Go(func() error {
 			errs[i] = s3Error(key, s.client.RemoveObject(ctx, s.bucket, key, minio.RemoveObjectOptions{}))
-			if errors.Is(errs[i], ErrNotFound) { // Google Cloud Storage says so
+			if errors.Is(errs[i], ErrNotFound) { // Google Cloud Storage reports absent objects
 				errs[i] = nil
 			}
 			return nil
@@ -206,7 +205,7 @@ func (s *S3) deleteSome(ctx context.Context, keys []string) []error {
 	}
 	close(objects)
 	for r := range s.client.RemoveObjectsWithResult(ctx, s.bucket, objects, minio.RemoveObjectsOptions{}) {
-		if r.ObjectName == "" { // of the answer as a whole
+		if r.ObjectName == "" { // an error of the whole request
 			unanswered = r.Err
 			continue
 		}

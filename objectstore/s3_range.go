@@ -12,7 +12,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// readRange is one request, which is not retried: callers hedge and retry by their own clocks.
+// readRange sends one request without retries: callers hedge and retry on their own schedule.
 func (s *S3) readRange(ctx context.Context, key string, from int64, into []byte) error {
 	if len(into) == 0 {
 		return nil
@@ -38,15 +38,15 @@ func (s *S3) readRange(ctx context.Context, key string, from int64, into []byte)
 	skip, err := locateRange(header, from, end)
 	if err == nil {
 		err = readAt(body, skip, into)
-		if errors.Is(err, ErrShort) { // the headers did not say so, and only they are proof
+		if errors.Is(err, ErrShort) { // only the headers can prove that the object is short
 			err = io.ErrUnexpectedEOF
 		}
 	}
 	return rangeError(key, from, into, err)
 }
 
-// locateRange says where the bytes [from, end) of an object begin in a response. A server or a
-// proxy may ignore Range and send the whole object, or send another range than was asked for.
+// locateRange returns the position of the bytes [from, end) of an object in a response. A server or proxy may
+// ignore Range and send the whole object, or send a different range.
 func locateRange(header http.Header, from, end int64) (skip int64, err error) {
 	contentRange := header.Get("Content-Range")
 	length, lengthErr := strconv.ParseInt(header.Get("Content-Length"), 10, 64)

@@ -16,7 +16,7 @@ const (
 	// s3IdleConnections are kept for reuse. A bucket is fast only by many requests at a time, and
 	// a new connection costs a TLS handshake and a slow start. minio-go keeps 16.
 	s3IdleConnections = 1024
-	// s3WriteBytes is the size of a body's writes to a plain connection; net/http's is 32 KiB.
+	// s3WriteBytes is the write size for request bodies without TLS; net/http uses 32 KiB.
 	s3WriteBytes = 256 << 10
 )
 
@@ -44,7 +44,7 @@ type bulkConn struct{ net.Conn }
 
 var writeBuffers = sync.Pool{New: func() any { return new([s3WriteBytes]byte) }}
 
-// ReadFrom is what net/http sends a body with.
+// ReadFrom is how net/http sends a request body.
 func (c bulkConn) ReadFrom(body io.Reader) (int64, error) {
 	buffer := writeBuffers.Get().(*[s3WriteBytes]byte)
 	defer writeBuffers.Put(buffer)

@@ -77,7 +77,7 @@ func TestCheckObjects(t *testing.T) {
 	}
 	w.put("theirs", 10, 48*time.Hour)
 	r = w.check("")
-	require.Contains(t, r.stdout, "is it the right one (object.store.*, --config)", "an empty directory is most likely not mounted")
+	require.Contains(t, r.stdout, "check the store", "an empty directory is most likely not mounted")
 	require.NotContains(t, r.stdout, "delete-records")
 	r = w.check("", "--delete", "--yes")
 	require.Equal(t, exitFailed, r.code)

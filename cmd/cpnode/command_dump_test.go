@@ -78,9 +78,9 @@ func TestDumpAndReplayOfALog(t *testing.T) {
 		says string
 	}{
 		{[]string{cut}, "the dump is truncated: it ends at entry"},
-		{[]string{tail}, "the log begins at 6, what came before is in a snapshot: give a state that holds it with --from"},
-		{[]string{hole}, "hole.jsonl:6: entry 6 where 5 should be"},
-		{[]string{newer}, "a dump of format 2, this release reads 1"},
+		{[]string{tail}, "the log begins at 6, and earlier entries are in a snapshot: pass a state that contains them with --from"},
+		{[]string{hole}, "hole.jsonl:6: found entry 6, expected 5"},
+		{[]string{newer}, "the dump has format 2, but this release reads format 1"},
 		{[]string{file("state.jsonl", stateLines...)}, "is a dumped state; replay takes a dumped log or recorded operations"},
 		{[]string{file("wide.jsonl", "\xff\xfe{\x00")}, "wide.jsonl: is UTF-16: save it as UTF-8"},
 		{[]string{"--verify", file("empty.jsonl")}, "empty.jsonl: holds no recorded operation"},

@@ -86,7 +86,7 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"check", other}, exitFailed, "not a cpnode data directory"},
 		{[]string{"check", damaged, "-o", "xml"}, exitUsage, "not text or json"},
 		{[]string{"restore", damaged}, exitUsage, "--data-dir: must be given"},
-		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node.id: is required"},
+		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node-id: must be given"},
 		{[]string{"restore", damaged, "--data-dir", filepath.Join(t.TempDir(), "d"), "--node-id", "a"}, exitFailed, "it does not begin as one"},
 		{[]string{"backup"}, exitUsage, "takes 1 argument, not 0"},
 		{[]string{"dump", other, "--log", "--state"}, exitUsage, "give one of them"},

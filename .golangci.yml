@@ -34,6 +34,15 @@ linters:
           allow: [github.com/cpnode/cpnode/store/internal, github.com/cpnode/cpnode/internal/durable]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the storage engine does not know the tables}
+        product:
+          files: ["$all", "!${base-path}/jepsen/**", "!${base-path}/test/**", "!${base-path}/examples/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/jepsen, desc: the product does not link its fault harness}
+            - {pkg: github.com/cpnode/cpnode/test, desc: the product does not link test code}
+        examples:
+          files: ["${base-path}/examples/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/jepsen, desc: examples do not depend on the fault harness}
         ops:
           files: ["${base-path}/ops/**.go", "!$test"]
           deny:

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
@@ -74,7 +74,7 @@ func (p *peer) prepareNodes() (err error) {
 	if err := os.WriteFile(secret, []byte(s3.SecretKey), 0o600); err != nil {
 		return err
 	}
-	if p.cluster, err = cluster.New(p.run.binary, p.dir, zones...); err != nil {
+	if p.cluster, err = localcluster.New(p.run.binary, p.dir, zones...); err != nil {
 		return err
 	}
 	p.stopWatch = func() {}
@@ -148,7 +148,7 @@ func (p *peer) withoutLatency(setUp func() error) error {
 }
 
 // scrape adds up series over nodes.
-func scrape(ctx context.Context, nodes []*cluster.Node, series ...string) (sum float64, err error) {
+func scrape(ctx context.Context, nodes []*localcluster.Node, series ...string) (sum float64, err error) {
 	for _, n := range nodes {
 		metrics, err := n.Metrics(ctx)
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 )
 
 // onKafka measures a new cluster of Apache Kafka.
@@ -44,7 +44,7 @@ func (r *run) onKafka(ctx context.Context, m measure) error {
 }
 
 func (p *peer) stopKafka() {
-	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), localcluster.Patience)
 	defer cancel()
 	if _, err := p.run.script(ctx, nil, "stop", p.dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)

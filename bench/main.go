@@ -24,8 +24,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/command"
 )
 
 func main() {
@@ -61,7 +61,7 @@ func benchmark(ctx context.Context, args []string, out io.Writer) error {
 		defer os.RemoveAll(dir)
 	}
 	binary := filepath.Join(dir, "cpnode")
-	if err := cluster.Provide(ctx, o.binary, binary); err != nil {
+	if err := localcluster.Provide(ctx, o.binary, binary); err != nil {
 		return fmt.Errorf("providing cpnode: %w", err)
 	}
 	defer os.RemoveAll(binary)

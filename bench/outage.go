@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -98,7 +98,7 @@ func (o outageSteps) wipe(ctx context.Context) error {
 
 // overflow writes until inline writes are refused.
 func (o outageSteps) overflow(ctx context.Context) error {
-	err := cluster.Eventually(ctx, "inline writes to be refused", func() (bool, error) {
+	err := localcluster.Eventually(ctx, "inline writes to be refused", func() (bool, error) {
 		o.write(ctx, outageRate, time.Second)
 		refused, err := scrape(ctx, o.peer.cluster.Nodes, "cpnode_kafka_inline_refused_total")
 		return refused > 0, err
@@ -115,7 +115,7 @@ func (o outageSteps) recover(ctx context.Context) error {
 	if err := o.endPhase(ctx, "at the bound"); err != nil {
 		return err
 	}
-	err := cluster.Within(ctx, gatherLimit, "all to be gathered", func() (bool, error) {
+	err := localcluster.Within(ctx, gatherLimit, "all to be gathered", func() (bool, error) {
 		o.write(ctx, outageRate, time.Second)
 		age, err := o.peer.gauge(ctx, "cpnode_inline_oldest_age_seconds")
 		return age+1 < time.Since(back).Seconds(), err

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
@@ -32,7 +32,7 @@ type peer struct {
 	topics int // created so far
 
 	// The rest is nil of Apache Kafka.
-	cluster    *cluster.Cluster
+	cluster    *localcluster.Cluster
 	bucket     *s3sim.Server
 	pprofAddrs []string
 	stopWatch  func()
@@ -121,7 +121,7 @@ func (p *peer) awaitMetadataAt(ctx context.Context, addr string, topics []string
 		return err
 	}
 	defer c.Close()
-	return cluster.Eventually(ctx, "metadata at "+addr, func() (bool, error) {
+	return localcluster.Eventually(ctx, "metadata at "+addr, func() (bool, error) {
 		request := kmsg.NewPtrMetadataRequest()
 		request.Topics = []kmsg.MetadataRequestTopic{} // nil asks for all
 		for _, topic := range topics {

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // storeFaultChance is that of a GET or PUT to meet one of storeFaults.

@@ -7,12 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 	"github.com/cpnode/cpnode/test/overlay"
 )
 
@@ -20,7 +21,7 @@ func (r *running) binaryPath() string { return filepath.Join(r.dir, checker.Bina
 
 // provide makes the binaries. Kinds of faults that they do not allow are left out.
 func (r *running) provide(ctx context.Context) {
-	must.Do(cluster.Provide(ctx, r.binary, r.binaryPath(), "-tags", cluster.FaultsTag))
+	must.Do(localcluster.Provide(ctx, r.binary, r.binaryPath(), "-tags", cluster.FaultsTag))
 	injects := must.Get(cluster.HasFaults(r.binaryPath()))
 	for _, name := range []string{nemesis.KindCut, nemesis.KindMix, nemesis.KindSlow, nemesis.KindClock, nemesis.KindBoot} {
 		if !injects {
@@ -47,7 +48,7 @@ func provideNext(ctx context.Context, target string) {
 		File: filepath.Join(root, "ops", "feature_level.go"),
 		Old:  fmt.Sprintf(line, ops.FeatureLevel), New: fmt.Sprintf(line, ops.FeatureLevel+1),
 	}))
-	must.Do(cluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
+	must.Do(localcluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
 }
 
 // Pace of the workers. An object stays longer than a writer goes on trying to commit it:

@@ -10,14 +10,14 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // briefly lets batches be merged, groups begin, and deleted topics be purged within a run.
@@ -93,7 +93,7 @@ func (r *running) readKafka(ctx context.Context, index uint64) {
 	must.Do(err)
 }
 
-func (r *running) listObjects(ctx context.Context, n *cluster.Node, index uint64) {
+func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index uint64) {
 	client := must.Get(api.NewClient(api.DefaultClientConfig(n.URL())))
 	defer client.Close()
 	all, begin := history.Objects{Keys: []string{}}, r.recorder.Now()

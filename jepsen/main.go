@@ -19,9 +19,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/command"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func main() { command.Main("jepsen", start) }

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 )
@@ -39,7 +39,7 @@ type meter struct {
 	figures []history.Figure
 }
 
-func startMeter(ctx context.Context, nodes []*cluster.Node) *meter {
+func startMeter(ctx context.Context, nodes []*localcluster.Node) *meter {
 	m := &meter{figures: slices.Clone(covered)}
 	ctx, m.end = context.WithCancel(ctx)
 	for _, n := range nodes {

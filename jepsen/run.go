@@ -10,16 +10,17 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // nemesisStream sets its random choices apart from those of clients.
@@ -44,7 +45,7 @@ func run(ctx context.Context, o options, out io.Writer) (*checker.Report, error)
 type running struct {
 	options
 	out      io.Writer
-	cluster  *cluster.Cluster
+	cluster  *localcluster.Cluster
 	recorder *history.Recorder
 	nemesis  nemesis.Nemesis
 	store    objectstore.Store // nil without objects
@@ -62,7 +63,7 @@ func (r *running) record(ctx context.Context) (err error) {
 	for i := range r.nodes {
 		ids = append(ids, string(rune('a'+i)))
 	}
-	r.cluster = must.Get(cluster.New(r.binaryPath(), r.dir, ids...))
+	r.cluster = must.Get(localcluster.New(r.binaryPath(), r.dir, ids...))
 	r.cluster.Flags = cluster.Judged
 	defer func() { err = errors.Join(err, r.closeBucket(ctx)) }()
 	end := r.equip(ctx)

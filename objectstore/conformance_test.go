@@ -258,7 +258,7 @@ func TestS3Failures(t *testing.T) {
 	missing := config
 	missing.Bucket = "elsewhere"
 	_, err := objectstore.OpenS3(t.Context(), missing)
-	require.ErrorContains(t, err, "no such bucket")
+	require.ErrorContains(t, err, "the bucket does not exist")
 	wrong := config
 	wrong.SecretKey = "not-it"
 	refused, err := objectstore.OpenS3(t.Context(), wrong)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // cluster is three nodes on loopback, each a child process of this binary, and clients.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

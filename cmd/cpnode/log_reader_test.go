@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	nodes "github.com/cpnode/cpnode/jepsen/cluster"
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // Who finds nothing is told what there is none of, and how to get some; who is refused is

@@ -6,11 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -58,7 +59,7 @@ func (r *running) watchOffsets(ctx context.Context, groups []string) {
 }
 
 // coordinatorOf is the node whose broker coordinates a group.
-func (r *running) coordinatorOf(ctx context.Context, group string) (at *cluster.Node) {
+func (r *running) coordinatorOf(ctx context.Context, group string) (at *localcluster.Node) {
 	admin := r.looker()
 	defer admin.Close()
 	must.Await(ctx, "a coordinator of group "+group, func() bool {
@@ -75,7 +76,7 @@ func (r *running) cutCoordinatorOff(ctx context.Context, g *groups, group string
 	n := r.coordinatorOf(ctx, group)
 	length := min(longestCut, max(leastCut, r.length/2))
 	r.fault(ctx, "coordinator cut off", n, func() {
-		defer r.cluster.Links.Heal()
+		defer cluster.Links(r.cluster).Heal()
 		cluster.CutOff(r.cluster, n, true, true)
 		until := time.Now().Add(length)
 		must.Sleep(ctx, r.between(length/3, length*2/3)) // mostly when there is another one

@@ -6,22 +6,23 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // fault does something to a node, and writes down when all nodes were ready again. Others may be
 // done meanwhile.
-func (r *running) fault(ctx context.Context, kind string, n *cluster.Node, do func()) {
+func (r *running) fault(ctx context.Context, kind string, n *localcluster.Node, do func()) {
 	f := nemesis.Fault{Kind: kind, Nodes: []string{n.ID}}
 	must.Do(f.Take(ctx, r.cluster, r.recorder.Now, do))
 	must.Do(nemesis.Append(r.path(checker.FaultsFile), f))
 }
 
 // killFor kills a node, and starts it again after a while.
-func (r *running) killFor(ctx context.Context, kind string, n *cluster.Node, down time.Duration) {
+func (r *running) killFor(ctx context.Context, kind string, n *localcluster.Node, down time.Duration) {
 	r.fault(ctx, kind, n, func() {
 		n.Kill()
 		must.Sleep(ctx, down)
@@ -30,7 +31,7 @@ func (r *running) killFor(ctx context.Context, kind string, n *cluster.Node, dow
 }
 
 // slowWhile has a node slow at something while something else is done.
-func (r *running) slowWhile(ctx context.Context, kind string, n *cluster.Node, by cluster.Delays, do func()) {
+func (r *running) slowWhile(ctx context.Context, kind string, n *localcluster.Node, by cluster.Delays, do func()) {
 	r.fault(ctx, kind, n, func() {
 		must.Do(cluster.Delay(n, by))
 		do()
@@ -39,7 +40,7 @@ func (r *running) slowWhile(ctx context.Context, kind string, n *cluster.Node, b
 }
 
 // any is any node.
-func (r *running) any() *cluster.Node {
+func (r *running) any() *localcluster.Node {
 	return r.cluster.Nodes[r.random.IntN(len(r.cluster.Nodes))]
 }
 

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // foreign is a client in another language, which says what it does on its standard output. A line is
@@ -156,7 +156,7 @@ func (f *foreign) Turn(topic string) {
 
 // Flush implements writer.
 func (f *foreign) Flush(ctx context.Context) error {
-	return cluster.Eventually(ctx, "an answer to all that "+f.name+" has sent", func() (bool, error) {
+	return localcluster.Eventually(ctx, "an answer to all that "+f.name+" has sent", func() (bool, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return len(f.underWay) == 0, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // writer writes numbered records, idempotently.

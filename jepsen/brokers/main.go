@@ -26,9 +26,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/jepsen/command"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func main() { command.Main("brokers", start) }

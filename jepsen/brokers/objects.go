@@ -7,10 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // vanishing are settings with which objects go while a state that is behind still names them, and
@@ -79,7 +80,7 @@ type reader struct {
 
 // follow starts a reader of each client that is installed.
 func (r *running) follow() (readers []reader) {
-	zones := cluster.IDs(r.cluster.Nodes)
+	zones := localcluster.IDs(r.cluster.Nodes)
 	f := r.clients.Follow(kafka.Following{Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays})
 	readers = append(readers, reader{"franz-go", f.Next, func(context.Context) error { f.Stop(); return nil }})
 	if r.runtimes.classpath != "" {
@@ -113,7 +114,7 @@ func (r *running) fallBehind(ctx context.Context, b *rebirths) {
 }
 
 // readAfresh reads everything at one broker, whose state names objects that are gone.
-func (r *running) readAfresh(ctx context.Context, at *cluster.Node) {
+func (r *running) readAfresh(ctx context.Context, at *localcluster.Node) {
 	f := r.clients.Follow(kafka.Following{Name: "new reader", Topics: followedTopics, Partitions: followedPartitions, Zones: []string{at.ID}, Stays: time.Hour})
 	defer f.Stop()
 	r.awaitEnd(ctx, reader{name: f.Name, next: f.Next})

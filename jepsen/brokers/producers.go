@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // producers are ids of producers, with their latest epochs.
@@ -72,7 +72,7 @@ func (r *running) brokerIDs(ctx context.Context) map[string]int32 {
 }
 
 // nodeAt is the node whose broker listens there, or nil.
-func (r *running) nodeAt(host string, port int32) *cluster.Node {
+func (r *running) nodeAt(host string, port int32) *localcluster.Node {
 	if i := slices.Index(r.cluster.KafkaAddrs(), net.JoinHostPort(host, fmt.Sprint(port))); i >= 0 {
 		return r.cluster.Nodes[i]
 	}

@@ -13,14 +13,15 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // running is one test: three brokers, their clients, and what is done to them.
@@ -28,7 +29,7 @@ type running struct {
 	options
 	out      io.Writer
 	random   *rand.Rand
-	cluster  *cluster.Cluster
+	cluster  *localcluster.Cluster
 	control  *api.Client // of the control plane
 	recorder *history.Recorder
 	clients  *kafka.Clients
@@ -43,7 +44,7 @@ type running struct {
 func run(ctx context.Context, o options, out io.Writer) error {
 	r := &running{options: o, out: out, random: rand.New(rand.NewPCG(o.seed, 0))}
 	fmt.Fprintf(out, "test %s, seed %d, under %s\n", o.test, o.seed, o.dir)
-	if err := cluster.Provide(ctx, o.binary, r.path(checker.BinaryFile), "-tags", cluster.FaultsTag); err != nil {
+	if err := localcluster.Provide(ctx, o.binary, r.path(checker.BinaryFile), "-tags", cluster.FaultsTag); err != nil {
 		return err
 	}
 	_, err := page.Judge(ctx, o.dir, o.seed, r.record(ctx), out)
@@ -91,7 +92,7 @@ func (r *running) stop(ctx context.Context) {
 
 // equip makes the nodes. Each is a broker in a zone of its own, and has the same directory for objects.
 func (r *running) equip() {
-	r.cluster = must.Get(cluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"))
+	r.cluster = must.Get(localcluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"))
 	r.cluster.Flags = cluster.Judged
 	must.Do(cluster.Interpose(r.cluster))
 	objects := r.path("records")

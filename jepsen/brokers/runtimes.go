@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // runtimes start clients in other languages. What is not installed is empty.

@@ -10,10 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // small tests records that travel inline: first their way in, then their way out.
@@ -60,10 +61,10 @@ func (r *running) numbered(ctx context.Context, topic string, by cluster.Delays,
 
 // disturbGatherings cuts a topic, deletes one, and kills the leader, each between the put of a gathering and its entry.
 func (r *running) disturbGatherings(ctx context.Context, b *rebirths) {
-	r.duringGathering(ctx, "cut while gathering", func(*cluster.Node) { r.trim(ctx) })
+	r.duringGathering(ctx, "cut while gathering", func(*localcluster.Node) { r.trim(ctx) })
 	b.again(ctx) // so that it has inline records
-	r.duringGathering(ctx, "deleted while gathering", func(*cluster.Node) { b.again(ctx) })
-	r.duringGathering(ctx, "killed while gathering", func(leader *cluster.Node) {
+	r.duringGathering(ctx, "deleted while gathering", func(*localcluster.Node) { b.again(ctx) })
+	r.duringGathering(ctx, "killed while gathering", func(leader *localcluster.Node) {
 		leader.Kill()
 		must.Sleep(ctx, r.between(0, 3*time.Second))
 		must.Do(leader.Start())
@@ -71,7 +72,7 @@ func (r *running) disturbGatherings(ctx context.Context, b *rebirths) {
 }
 
 // duringGathering does something when the leader's next object is in the store, and the leader does not know yet.
-func (r *running) duringGathering(ctx context.Context, kind string, do func(leader *cluster.Node)) {
+func (r *running) duringGathering(ctx context.Context, kind string, do func(leader *localcluster.Node)) {
 	r.brokerIDs(ctx)
 	leader := must.Get(r.cluster.Leader(ctx))
 	pattern := r.path("records/*/gathered/*/[0-9]*")

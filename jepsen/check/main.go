@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/command"
+	"github.com/cpnode/cpnode/test/command"
 )
 
 func main() { command.Main("check", run) }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // checkFiles has the run's own binary check every node's directory, and compares the
@@ -12,7 +12,7 @@ import (
 func (v *Verdict) checkFiles(ctx context.Context, dir string, nodes []string) error {
 	digests := map[uint64]string{}
 	for _, node := range nodes {
-		s, err := cluster.CheckDir(ctx, filepath.Join(dir, BinaryFile), filepath.Join(dir, node))
+		s, err := localcluster.CheckDir(ctx, filepath.Join(dir, BinaryFile), filepath.Join(dir, node))
 		if err != nil {
 			return err
 		}

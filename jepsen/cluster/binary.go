@@ -1,36 +1,24 @@
+// Package cluster injects faults into a localcluster.Cluster: proxies between the nodes, clock skew,
+// delays and blocked log pipes. Most of them need a binary that is built with FaultsTag.
 package cluster
 
 import (
 	"context"
 	"debug/buildinfo"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // FaultsTag is the build tag of a cpnode whose clock and network can be changed from
 // outside.
 const FaultsTag = "faults"
 
-// Provide puts the binary that is to run at target, so that a run can be judged and
-// repeated with it: a copy of given, or one that is built from this module with these
-// flags of go build when given is empty.
-func Provide(ctx context.Context, given, target string, flags ...string) error {
-	if given == "" {
-		args := append([]string{"build", "-o", target}, flags...)
-		build := exec.CommandContext(ctx, "go", append(args, "github.com/cpnode/cpnode/cmd/cpnode")...)
-		build.Stderr = os.Stderr
-		return build.Run()
-	}
-	data, err := os.ReadFile(given)
-	if err != nil {
-		return err
-	}
-	return writeProgram(target, data)
-}
+// Judged are flags of nodes whose history is judged. A delete of records stays in one entry: one
+// that is split lets readers see the log starts between, and the checker takes it for one effect.
+// What deletes by time begins within a run.
+var Judged = []string{"--delete.records.max.batches.per.entry", "100000", "--clock.settle.ms", "5000"}
 
 // ModuleRoot is where the source of this module lies.
 func ModuleRoot(ctx context.Context) (string, error) {
@@ -39,14 +27,6 @@ func ModuleRoot(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("the module's root: %w", err)
 	}
 	return strings.TrimSpace(string(root)), nil
-}
-
-// writeProgram lets no process begin meanwhile: it would inherit the open file until
-// it runs a program of its own, and the kernel starts none that is open for writing.
-func writeProgram(target string, code []byte) error {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	return os.WriteFile(target, code, 0o700)
 }
 
 // HasFaults says whether a binary was built with the tag faults.

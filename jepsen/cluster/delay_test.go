@@ -9,7 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // A node is slow at what it is told to be slow at, for as long as it is told so.
@@ -18,8 +21,8 @@ func TestDelay(t *testing.T) {
 	const late = 1500 * time.Millisecond
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "cpnode")
-	require.NoError(t, Provide(t.Context(), "", binary, "-tags", FaultsTag))
-	c, err := New(binary, dir, "a", "b", "c")
+	require.NoError(t, localcluster.Provide(t.Context(), "", binary, "-tags", FaultsTag))
+	c, err := localcluster.New(binary, dir, "a", "b", "c")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	for _, n := range c.Nodes {
@@ -58,7 +61,7 @@ func TestDelay(t *testing.T) {
 		began := time.Now()
 		written, err := leader.Ask(t.Context())
 		require.NoError(t, err)
-		require.NoError(t, Eventually(t.Context(), "the follower to apply it", func() (bool, error) {
+		require.NoError(t, localcluster.Eventually(t.Context(), "the follower to apply it", func() (bool, error) {
 			info, err := follower.Ask(t.Context(), api.Stale())
 			return err == nil && info.AppliedIndex >= written.AppliedIndex, nil
 		}))
@@ -68,4 +71,13 @@ func TestDelay(t *testing.T) {
 	require.Greater(t, applied(), late/2)
 	require.NoError(t, Delay(follower, Delays{}))
 	require.Less(t, applied(), late/2)
+}
+
+func create(t *testing.T, n *localcluster.Node) {
+	client, err := api.NewClient(api.DefaultClientConfig(n.URL()))
+	require.NoError(t, err)
+	defer client.Close()
+	topic := ops.CreateTopic{TopicID: store.TopicID{1, 6: 0x40, 8: 0x80}, TopicName: "topic", NumPartitions: 1}
+	_, err = client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+	require.NoError(t, err)
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // The released binary's clock and network cannot be changed from outside: it has no
@@ -16,7 +18,7 @@ func TestReleaseHasNoFaults(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	faulty := filepath.Join(dir, FaultsTag)
-	require.NoError(t, Provide(t.Context(), "", faulty, "-tags", FaultsTag))
+	require.NoError(t, localcluster.Provide(t.Context(), "", faulty, "-tags", FaultsTag))
 	for binary, want := range map[string]bool{provideReleased(t, dir): false, faulty: true} {
 		has, err := HasFaults(binary)
 		require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/network"
 )
 
@@ -18,16 +19,14 @@ const (
 	delayVar    = "CPNODE_FAULT_DELAY_FILE"
 )
 
-// What is below are functions, not methods: a program that makes no faults has no word of them.
-
 // SkewClock sets the node's clock ahead of the machine's, from its next start on. It is
 // for a binary that HasFaults.
-func SkewClock(n *Node, by time.Duration) {
+func SkewClock(n *localcluster.Node, by time.Duration) {
 	n.Env[clockVar] = strconv.FormatInt(by.Milliseconds(), 10)
 }
 
 // SkewClockFor is SkewClock for so long after each start; then the clock is set right.
-func SkewClockFor(n *Node, by, length time.Duration) {
+func SkewClockFor(n *localcluster.Node, by, length time.Duration) {
 	n.Env[clockVar] = fmt.Sprintf("%d,%d", by.Milliseconds(), length.Milliseconds())
 }
 
@@ -44,14 +43,14 @@ type Delays struct {
 
 // Delay slows the node, at once and until it is told otherwise. It is for nodes that AllowDelays
 // was called for.
-func Delay(n *Node, by Delays) error {
+func Delay(n *localcluster.Node, by Delays) error {
 	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\nstored %d\ncommit %d\n",
 		by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds(), by.Stored.Milliseconds(), by.Commit.Milliseconds()))
 }
 
 // AllowDelays lets Delay slow a node that has not run yet, of a binary that HasFaults. Its store should be a
 // directory: in a bucket, such a node reads a range by a GET of the whole object.
-func AllowDelays(n *Node) { n.Env[delayVar] = n.Dir + ".delays" }
+func AllowDelays(n *localcluster.Node) { n.Env[delayVar] = n.Dir + ".delays" }
 
 // replaceFile lets nobody read half of the content.
 func replaceFile(path, content string) error {
@@ -63,36 +62,42 @@ func replaceFile(path, content string) error {
 
 // Interpose puts a proxy between any two nodes, also those that are added later.
 // It is for nodes that have not run yet, of a binary that HasFaults.
-func Interpose(c *Cluster) error {
-	c.Links, c.rewire = network.New(), wire
-	return wire(c)
+func Interpose(c *localcluster.Cluster) error {
+	c.Network = proxies{network.New()}
+	return c.Network.Connect(c)
 }
 
+// proxies is the localcluster.Network that Interpose installs.
+type proxies struct{ *network.Links }
+
+// Links are the proxies of a cluster that Interpose was called for.
+func Links(c *localcluster.Cluster) *network.Links { return c.Network.(proxies).Links }
+
 // CutOff holds up what a node sends to all others, what it is sent, or both, until the links heal.
-func CutOff(c *Cluster, n *Node, sends, hears bool) {
+func CutOff(c *localcluster.Cluster, n *localcluster.Node, sends, hears bool) {
 	for _, other := range c.Others(n) {
 		if sends {
-			c.Links.Cut(n.ID, other.ID)
+			Links(c).Cut(n.ID, other.ID)
 		}
 		if hears {
-			c.Links.Cut(other.ID, n.ID)
+			Links(c).Cut(other.ID, n.ID)
 		}
 	}
 }
 
-// wire tells every node where it reaches the others. A node reads that at each
+// Connect tells every node where it reaches the others. A node reads that at each
 // connection.
-func wire(c *Cluster) error {
+func (p proxies) Connect(c *localcluster.Cluster) error {
 	for _, n := range c.Nodes {
 		var lines strings.Builder
 		for _, other := range c.Others(n) {
-			proxy, err := c.Links.Between(n.ID, other.ID, other.RaftAddr)
+			proxy, err := p.Between(n.ID, other.ID, other.RaftAddr)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(&lines, "%s %s\n", other.RaftAddr, proxy)
 		}
-		path := filepath.Join(c.dir, n.ID+".dial")
+		path := filepath.Join(filepath.Dir(n.Dir), n.ID+".dial")
 		if err := replaceFile(path, lines.String()); err != nil {
 			return err
 		}

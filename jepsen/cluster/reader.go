@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // reader takes what a node says to its log file.
@@ -16,17 +18,21 @@ type reader struct {
 }
 
 // ReadLogs puts a reader between every node, none of which has run yet, and its log file.
-func ReadLogs(c *Cluster) {
-	c.listen = func(n *Node, log *os.File) (*os.File, error) {
+func ReadLogs(c *localcluster.Cluster) {
+	c.PipeLog = func(log *os.File) (localcluster.LogPipe, error) {
 		from, into, err := os.Pipe()
 		if err != nil {
 			return nil, errors.Join(err, log.Close())
 		}
-		n.reader = &reader{pipe: into, done: make(chan struct{})}
-		go n.reader.run(from, log)
-		return into, nil
+		r := &reader{pipe: into, done: make(chan struct{})}
+		go r.run(from, log)
+		return r, nil
 	}
 }
+
+func (r *reader) Writer() *os.File { return r.pipe }
+
+func (r *reader) Wait() { <-r.done }
 
 // filler is what else is in a full pipe. Nodes never say it.
 var filler = []byte{0}
@@ -50,9 +56,9 @@ func (r *reader) run(from, log *os.File) {
 
 // Unread has nobody read what a node says, and its pipe full, until goOn is called. It is for nodes
 // of a cluster that ReadLogs was called for.
-func Unread(n *Node) (goOn func()) {
+func Unread(n *localcluster.Node) (goOn func()) {
 	var over atomic.Bool
-	r, filled := n.reader, make(chan struct{})
+	r, filled := n.LogPipe.(*reader), make(chan struct{})
 	r.mu.Lock()
 	go func() {
 		defer close(filled)

@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // corrupt stops a node, changes bytes in one of its files, and starts it again.
-func (n *Nemesis) corrupt(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) corrupt(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	victim := n.any()
 	f.Nodes = []string{victim.ID}
 	must.Do(victim.Stop())
@@ -28,7 +28,7 @@ func (n *Nemesis) corrupt(ctx context.Context, f *Fault, leader *cluster.Node) {
 
 // corruptState changes a byte of both pages by which a bbolt file is read. The node
 // finds that out, and helps itself.
-func (n *Nemesis) corruptState(ctx context.Context, f *Fault, victim *cluster.Node) {
+func (n *Nemesis) corruptState(ctx context.Context, f *Fault, victim *localcluster.Node) {
 	const rootPage = 16 + 16 // in a page: after its header, magic, version, page size and flags
 	page := int64(os.Getpagesize())
 	path := filepath.Join(victim.Dir, "state.db")
@@ -45,7 +45,7 @@ func (n *Nemesis) corruptState(ctx context.Context, f *Fault, victim *cluster.No
 
 // corruptLog changes one byte of the raft log. What of it can be trusted nobody knows,
 // so the node comes back empty, as the operator is told, and learns before it votes.
-func (n *Nemesis) corruptLog(ctx context.Context, f *Fault, victim *cluster.Node) {
+func (n *Nemesis) corruptLog(ctx context.Context, f *Fault, victim *localcluster.Node) {
 	path, written := largest(filepath.Join(victim.Dir, "raft.wal"))
 	at := n.Random.Int64N(written)
 	flip(path, at)

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -31,13 +31,13 @@ const FullDisk = "disk full"
 // SmallDisk is a file system of its own, which one node keeps its data on.
 type SmallDisk struct {
 	Root string
-	Node *cluster.Node
+	Node *localcluster.Node
 	kept string // where its data is at the end
 }
 
 // NewSmallDisk puts the node, which has not run yet, on a small disk at root. It takes
 // Linux and the right to mount.
-func NewSmallDisk(root string, node *cluster.Node) (*SmallDisk, error) {
+func NewSmallDisk(root string, node *localcluster.Node) (*SmallDisk, error) {
 	if err := os.Mkdir(root, 0o700); err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (zeros) Read(p []byte) (int, error) {
 
 // fillDisk fills the disk of the node that has a small one, which now and then leads,
 // and frees it. The node goes on without a restart.
-func (n *Nemesis) fillDisk(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) fillDisk(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	victim := n.Disk.Node
 	if victim != leader && n.Random.IntN(2) == 0 {
 		n.handOver(ctx, victim)

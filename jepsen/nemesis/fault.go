@@ -6,9 +6,9 @@ import (
 	"errors"
 	"os"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // Fault is one thing that was done to the cluster, and how long it took until all
@@ -26,7 +26,7 @@ type Fault struct {
 }
 
 // Take runs the scenario of the fault, and notes when it began and ended, and when all nodes were ready again.
-func (f *Fault) Take(ctx context.Context, c *cluster.Cluster, now func() int64, do func()) error {
+func (f *Fault) Take(ctx context.Context, c *localcluster.Cluster, now func() int64, do func()) error {
 	f.Begin = now()
 	err := must.Try(do)
 	f.End = now()

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // Kind is one kind of fault.
 type Kind struct {
 	Name string
-	do   func(n *Nemesis, ctx context.Context, f *Fault, leader *cluster.Node)
+	do   func(n *Nemesis, ctx context.Context, f *Fault, leader *localcluster.Node)
 }
 
 // Names of kinds that need more than processes and signals.

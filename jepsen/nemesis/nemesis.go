@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 )
 
 // Bounds of times, chosen evenly between them.
@@ -52,7 +52,7 @@ func (b bounds) choose(r *rand.Rand) time.Duration {
 
 // Nemesis does one thing after the other.
 type Nemesis struct {
-	Cluster *cluster.Cluster
+	Cluster *localcluster.Cluster
 	Random  *rand.Rand
 	Now     func() int64 // the history's clock
 	Kinds   []Kind       // that it may do
@@ -98,7 +98,7 @@ func (n *Nemesis) one(ctx context.Context, k Kind) (f Fault, err error) {
 }
 
 // other is any node but that one.
-func (n *Nemesis) other(not *cluster.Node) *cluster.Node {
+func (n *Nemesis) other(not *localcluster.Node) *localcluster.Node {
 	for {
 		if node := n.any(); node != not {
 			return node
@@ -106,12 +106,12 @@ func (n *Nemesis) other(not *cluster.Node) *cluster.Node {
 	}
 }
 
-func (n *Nemesis) any() *cluster.Node {
+func (n *Nemesis) any() *localcluster.Node {
 	return n.Cluster.Nodes[n.Random.IntN(len(n.Cluster.Nodes))]
 }
 
 // role says what the node was when the fault began.
-func role(node, leader *cluster.Node) string {
+func role(node, leader *localcluster.Node) string {
 	if node == leader {
 		return "leader"
 	}

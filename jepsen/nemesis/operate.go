@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // upgrade restarts one node after the other with the next release, and raises the
 // cluster's feature level. Once that is done it is a rolling restart.
-func (n *Nemesis) upgrade(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) upgrade(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	if n.released {
 		n.restartAll(ctx, f, leader)
 		return
@@ -31,13 +32,13 @@ func (n *Nemesis) upgrade(ctx context.Context, f *Fault, leader *cluster.Node) {
 }
 
 // transfer hands leadership to another node.
-func (n *Nemesis) transfer(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) transfer(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	to := n.other(leader)
 	f.Kind, f.Nodes = "leader transfer", []string{leader.ID, to.ID}
 	n.handOver(ctx, to)
 }
 
-func (n *Nemesis) handOver(ctx context.Context, to *cluster.Node) {
+func (n *Nemesis) handOver(ctx context.Context, to *localcluster.Node) {
 	n.admin(ctx, to.ID+" to lead", func(c *api.Client) {
 		_, err := c.ClusterTransfer(ctx, &api.ClusterTransferRequest{NodeID: to.ID})
 		unless(ctx, c, err, func(s *api.ClusterStatusResponse) bool { return s.LeaderID == to.ID })
@@ -62,7 +63,7 @@ var skews = []time.Duration{-3 * time.Second, 3 * time.Second, -time.Hour, 24 * 
 
 // skewClock restarts a node with a clock that is off, and hands it the lead if it takes
 // it, and restarts it with the right one.
-func (n *Nemesis) skewClock(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) skewClock(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	victim, by := n.any(), skews[n.Random.IntN(len(skews))]
 	f.Kind, f.Nodes, f.Note = "clock skew of "+role(victim, leader), []string{victim.ID}, "off by "+by.String()
 	cluster.SkewClock(victim, by)
@@ -78,7 +79,7 @@ func (n *Nemesis) skewClock(ctx context.Context, f *Fault, leader *cluster.Node)
 
 // bootWrong ends all nodes, and starts them with one wrong time, which nobody can outvote. It
 // is set right before what deletes by time begins.
-func (n *Nemesis) bootWrong(ctx context.Context, f *Fault, _ *cluster.Node) {
+func (n *Nemesis) bootWrong(ctx context.Context, f *Fault, _ *localcluster.Node) {
 	by, length := bootAhead.choose(n.Random), bootWrongFor.choose(n.Random)
 	for _, node := range n.Cluster.Nodes {
 		cluster.SkewClockFor(node, by, length)
@@ -90,7 +91,7 @@ func (n *Nemesis) bootWrong(ctx context.Context, f *Fault, _ *cluster.Node) {
 }
 
 // offerLead asks once that the node leads, and does not wait long.
-func (n *Nemesis) offerLead(ctx context.Context, node *cluster.Node) {
+func (n *Nemesis) offerLead(ctx context.Context, node *localcluster.Node) {
 	client := must.Get(n.Cluster.Client())
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, skewFor.to)
@@ -100,12 +101,12 @@ func (n *Nemesis) offerLead(ctx context.Context, node *cluster.Node) {
 
 // changeMembers lets another node join, removes one of the old, lets that join again
 // with an empty directory, and removes the other.
-func (n *Nemesis) changeMembers(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) changeMembers(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	victim := n.any()
 	n.spares++
 	spare := must.Get(n.Cluster.Add(fmt.Sprintf("x%d", n.spares)))
 	f.Kind, f.Nodes = "members: "+role(victim, leader)+" replaced and put back", []string{spare.ID, victim.ID}
-	spare.Flags = []string{"--peers", cluster.Peers(n.Cluster.Nodes...)}
+	spare.Flags = []string{"--peers", localcluster.Peers(n.Cluster.Nodes...)}
 	n.join(ctx, spare)
 	n.remove(ctx, victim)
 	n.join(ctx, victim)
@@ -114,7 +115,7 @@ func (n *Nemesis) changeMembers(ctx context.Context, f *Fault, leader *cluster.N
 }
 
 // join starts an empty node, and waits until it votes.
-func (n *Nemesis) join(ctx context.Context, node *cluster.Node) {
+func (n *Nemesis) join(ctx context.Context, node *localcluster.Node) {
 	must.Do(node.Start())
 	n.admin(ctx, node.ID+" to join", func(c *api.Client) {
 		must.Get(c.ClusterJoin(ctx, &api.ClusterJoinRequest{NodeID: node.ID, RaftAddr: node.RaftAddr}))
@@ -124,7 +125,7 @@ func (n *Nemesis) join(ctx context.Context, node *cluster.Node) {
 
 // awaitVote waits until the node votes with the directory that it has now, and nobody
 // else of its name does: one that was wiped is a voter until others find that out.
-func (n *Nemesis) awaitVote(ctx context.Context, node *cluster.Node) {
+func (n *Nemesis) awaitVote(ctx context.Context, node *localcluster.Node) {
 	n.admin(ctx, node.ID+" to vote", func(c *api.Client) {
 		instance := must.Get(node.Instance())
 		lines, votes := 0, false
@@ -138,7 +139,7 @@ func (n *Nemesis) awaitVote(ctx context.Context, node *cluster.Node) {
 }
 
 // remove takes a node out of the cluster, and its process and files away.
-func (n *Nemesis) remove(ctx context.Context, node *cluster.Node) {
+func (n *Nemesis) remove(ctx context.Context, node *localcluster.Node) {
 	n.admin(ctx, node.ID+" to be removed", func(c *api.Client) {
 		_, err := c.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: node.ID})
 		unless(ctx, c, err, func(s *api.ClusterStatusResponse) bool {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -16,10 +16,10 @@ const (
 )
 
 // act is something done to one node for a while; meanwhile is called in the middle.
-type act func(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func())
+type act func(ctx context.Context, node *localcluster.Node, length time.Duration, meanwhile func())
 
 // kill kills one node, mostly the leader, or all at once, and starts them again.
-func (n *Nemesis) kill(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) kill(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	if n.Random.Float64() < allChance {
 		n.killAll(ctx, f)
 		return
@@ -28,7 +28,7 @@ func (n *Nemesis) kill(ctx context.Context, f *Fault, leader *cluster.Node) {
 }
 
 func (n *Nemesis) killAll(ctx context.Context, f *Fault) {
-	f.Kind, f.Nodes = "kill all", cluster.IDs(n.Cluster.Nodes)
+	f.Kind, f.Nodes = "kill all", localcluster.IDs(n.Cluster.Nodes)
 	for _, node := range n.Cluster.Nodes {
 		node.Kill()
 	}
@@ -39,7 +39,7 @@ func (n *Nemesis) killAll(ctx context.Context, f *Fault) {
 }
 
 // pause stops one node, mostly the leader, or all followers, for a while.
-func (n *Nemesis) pause(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) pause(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	if n.Random.Float64() < isolateChance {
 		n.pauseFollowers(ctx, f, leader)
 		return
@@ -49,7 +49,7 @@ func (n *Nemesis) pause(ctx context.Context, f *Fault, leader *cluster.Node) {
 
 // hit does something to one node, mostly the leader, and maybe pauses another one
 // meanwhile.
-func (n *Nemesis) hit(ctx context.Context, f *Fault, leader *cluster.Node, name string, do act, length bounds) {
+func (n *Nemesis) hit(ctx context.Context, f *Fault, leader *localcluster.Node, name string, do act, length bounds) {
 	victim := leader
 	if n.Random.Float64() < followerChance {
 		victim = n.other(leader)
@@ -66,9 +66,9 @@ func (n *Nemesis) hit(ctx context.Context, f *Fault, leader *cluster.Node, name 
 
 // pauseFollowers pauses all but the leader for longer than it goes on without them:
 // what it logged alone meanwhile has an effect after all when it is elected again.
-func (n *Nemesis) pauseFollowers(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) pauseFollowers(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	followers := n.Cluster.Others(leader)
-	f.Kind, f.Nodes = "pause all followers", cluster.IDs(followers)
+	f.Kind, f.Nodes = "pause all followers", localcluster.IDs(followers)
 	for _, node := range followers {
 		must.Do(node.Pause())
 	}
@@ -79,7 +79,7 @@ func (n *Nemesis) pauseFollowers(ctx context.Context, f *Fault, leader *cluster.
 }
 
 // killFor is an act: the node is down for so long.
-func killFor(ctx context.Context, node *cluster.Node, down time.Duration, meanwhile func()) {
+func killFor(ctx context.Context, node *localcluster.Node, down time.Duration, meanwhile func()) {
 	node.Kill()
 	meanwhile()
 	must.Sleep(ctx, down)
@@ -87,7 +87,7 @@ func killFor(ctx context.Context, node *cluster.Node, down time.Duration, meanwh
 }
 
 // holdFor is an act: the node does nothing for so long.
-func holdFor(ctx context.Context, node *cluster.Node, length time.Duration, meanwhile func()) {
+func holdFor(ctx context.Context, node *localcluster.Node, length time.Duration, meanwhile func()) {
 	must.Do(node.Pause())
 	meanwhile()
 	must.Sleep(ctx, length)
@@ -95,14 +95,14 @@ func holdFor(ctx context.Context, node *cluster.Node, length time.Duration, mean
 }
 
 // second pauses another node for a moment, a moment later.
-func (n *Nemesis) second(ctx context.Context, node *cluster.Node) {
+func (n *Nemesis) second(ctx context.Context, node *localcluster.Node) {
 	must.Sleep(ctx, secondAfter.choose(n.Random))
 	holdFor(ctx, node, secondPauseFor.choose(n.Random), func() {})
 }
 
 // restartAll stops and starts one node after the other, the leader when its turn comes,
 // each when the one before is ready: what an operator does for a new configuration.
-func (n *Nemesis) restartAll(ctx context.Context, f *Fault, _ *cluster.Node) {
+func (n *Nemesis) restartAll(ctx context.Context, f *Fault, _ *localcluster.Node) {
 	f.Kind = "rolling restart"
 	n.rollOver(ctx, f)
 }
@@ -115,7 +115,7 @@ func (n *Nemesis) rollOver(ctx context.Context, f *Fault) {
 }
 
 // restart ends a node as an operator does, and waits until it is back.
-func restart(ctx context.Context, node *cluster.Node) {
+func restart(ctx context.Context, node *localcluster.Node) {
 	must.Do(node.Stop())
 	must.Do(node.Start())
 	must.Do(node.AwaitReady(ctx))

@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -20,33 +21,33 @@ const (
 // slows are parts that stand still or are slow while a majority is whole. They take turns.
 var slows = []struct {
 	kind string
-	do   func(n *Nemesis, ctx context.Context, f *Fault, leader, other *cluster.Node)
+	do   func(n *Nemesis, ctx context.Context, f *Fault, leader, other *localcluster.Node)
 }{
-	{"frozen leader", func(_ *Nemesis, ctx context.Context, f *Fault, leader, _ *cluster.Node) {
+	{"frozen leader", func(_ *Nemesis, ctx context.Context, f *Fault, leader, _ *localcluster.Node) {
 		freeze(ctx, f, leader)
 	}},
 	{"unread log of the leader", (*Nemesis).leaveUnread},
-	{"frozen follower", func(_ *Nemesis, ctx context.Context, f *Fault, _, other *cluster.Node) {
+	{"frozen follower", func(_ *Nemesis, ctx context.Context, f *Fault, _, other *localcluster.Node) {
 		freeze(ctx, f, other)
 	}},
 	{"narrow link to a follower", (*Nemesis).narrow},
 }
 
 // slow has one part be slow. Who uses the others must hardly notice.
-func (n *Nemesis) slow(ctx context.Context, f *Fault, leader *cluster.Node) {
+func (n *Nemesis) slow(ctx context.Context, f *Fault, leader *localcluster.Node) {
 	s := slows[n.slowed%len(slows)]
 	n.slowed++
 	f.Kind, f.Whole = s.kind, true
 	s.do(n, ctx, f, leader, n.other(leader))
 }
 
-func freeze(ctx context.Context, f *Fault, victim *cluster.Node) {
+func freeze(ctx context.Context, f *Fault, victim *localcluster.Node) {
 	f.Nodes, f.Away = []string{victim.ID}, []string{victim.ID}
 	holdFor(ctx, victim, frozenFor, func() {})
 }
 
 // leaveUnread has nobody read what the leader says, and gives it something to say.
-func (n *Nemesis) leaveUnread(ctx context.Context, f *Fault, leader, other *cluster.Node) {
+func (n *Nemesis) leaveUnread(ctx context.Context, f *Fault, leader, other *localcluster.Node) {
 	f.Nodes, f.Away = []string{leader.ID, other.ID}, []string{other.ID}
 	defer cluster.Unread(leader)()
 	must.Do(other.Stop())
@@ -55,10 +56,10 @@ func (n *Nemesis) leaveUnread(ctx context.Context, f *Fault, leader, other *clus
 }
 
 // narrow has a follower fall behind, whom the leader still hears.
-func (n *Nemesis) narrow(ctx context.Context, f *Fault, leader, other *cluster.Node) {
+func (n *Nemesis) narrow(ctx context.Context, f *Fault, leader, other *localcluster.Node) {
 	f.Nodes = []string{leader.ID, other.ID}
-	n.Cluster.Links.Narrow(leader.ID, other.ID, narrowRate)
-	defer n.Cluster.Links.Heal()
+	cluster.Links(n.Cluster).Narrow(leader.ID, other.ID, narrowRate)
+	defer cluster.Links(n.Cluster).Heal()
 	must.Sleep(ctx, slowFor)
 	n.admin(ctx, "the cluster's status", func(c *api.Client) {
 		s := status(ctx, c)

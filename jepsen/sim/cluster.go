@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // cluster is the nodes of one run.

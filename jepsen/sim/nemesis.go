@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // nemesis carries out the faults of a scenario.

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // await asks for the status until it is as wanted, and shows how it changes.
 func (t *tour) await(ctx context.Context, what string, wanted func(api.ClusterStatusResponse) bool) {
 	var last error
-	err := cluster.Eventually(ctx, what, func() (bool, error) {
+	err := localcluster.Eventually(ctx, what, func() (bool, error) {
 		var s api.ClusterStatusResponse
 		if last = must.Try(func() { s = t.status(ctx) }); last != nil {
 			return false, nil //nolint:nilerr // there may be a leader next time
@@ -67,9 +67,9 @@ func (t *tour) awaitNew(ctx context.Context, before map[string]string) {
 }
 
 // awaitReason waits until a node says why it is not ready, in these words.
-func (t *tour) awaitReason(ctx context.Context, n *cluster.Node, words string) {
+func (t *tour) awaitReason(ctx context.Context, n *localcluster.Node, words string) {
 	reason := ""
-	err := cluster.Eventually(ctx, fmt.Sprintf("node %s to say %q", n.ID, words), func() (_ bool, err error) {
+	err := localcluster.Eventually(ctx, fmt.Sprintf("node %s to say %q", n.ID, words), func() (_ bool, err error) {
 		reason, err = n.NotReady(ctx)
 		return strings.Contains(reason, words), err
 	})
@@ -79,7 +79,7 @@ func (t *tour) awaitReason(ctx context.Context, n *cluster.Node, words string) {
 
 // watchAlone waits until a node, which is no majority, knows no leader any more, and
 // watches then that it neither finds one nor moves its term on.
-func (t *tour) watchAlone(ctx context.Context, n *cluster.Node) (own api.MemberStatus) {
+func (t *tour) watchAlone(ctx context.Context, n *localcluster.Node) (own api.MemberStatus) {
 	must.In("without a majority", func() {
 		must.Await(ctx, n.ID+" to miss the leader", func() bool {
 			s, _ := ownStatus(ctx, n)
@@ -122,7 +122,7 @@ func (t *tour) watching(ctx context.Context, look func()) {
 }
 
 // refusesReads checks that a node that is outside answers no linearizable read.
-func refusesReads(ctx context.Context, n *cluster.Node) {
+func refusesReads(ctx context.Context, n *localcluster.Node) {
 	info, err := n.Ask(ctx)
 	must.Hold(err != nil, "node %s is outside the cluster, and answers a linearizable read at index %d", n.ID, info.AppliedIndex)
 }

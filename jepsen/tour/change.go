@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func (t *tour) three(ctx context.Context) {
@@ -20,12 +20,12 @@ func (t *tour) five(ctx context.Context) { t.join(ctx, "n4", "n5") }
 
 // join starts new nodes, adds them to the cluster, and waits until they vote.
 func (t *tour) join(ctx context.Context, ids ...string) {
-	var added []*cluster.Node
+	var added []*localcluster.Node
 	unknown := map[string]string{}
 	members := slices.Clone(t.cluster.Nodes)
 	for _, id := range ids {
 		n := must.Get(t.cluster.Add(id))
-		n.Flags = []string{"--peers", cluster.Peers(slices.Concat(members, []*cluster.Node{n})...)}
+		n.Flags = []string{"--peers", localcluster.Peers(slices.Concat(members, []*localcluster.Node{n})...)}
 		must.Do(n.Start())
 		added, unknown[id] = append(added, n), ""
 	}
@@ -53,20 +53,20 @@ func (t *tour) remove(ctx context.Context) {
 	t.awaitRemoved(ctx, down)
 }
 
-func (t *tour) removeOne(ctx context.Context, n *cluster.Node) {
+func (t *tour) removeOne(ctx context.Context, n *localcluster.Node) {
 	t.verb(ctx, "cluster", "remove", n.ID, "--yes")
 	t.cluster.Drop(n)
 	t.direct()
 	t.awaitVoters(ctx)
 }
 
-func (t *tour) awaitRemoved(ctx context.Context, n *cluster.Node) {
+func (t *tour) awaitRemoved(ctx context.Context, n *localcluster.Node) {
 	t.awaitReason(ctx, n, "was removed from the cluster")
 	refusesReads(ctx, n)
 }
 
 // roles is who leads, and who does not.
-func (t *tour) roles(ctx context.Context) (leader *cluster.Node, followers []*cluster.Node) {
+func (t *tour) roles(ctx context.Context) (leader *localcluster.Node, followers []*localcluster.Node) {
 	s := t.status(ctx)
 	leader = t.cluster.Node(s.LeaderID)
 	must.Hold(leader != nil, "%q leads, which is none of the nodes", s.LeaderID)
@@ -78,7 +78,7 @@ func (t *tour) moveOne(ctx context.Context) {
 	_, followers := t.roles(ctx)
 	n := followers[0]
 	must.Do(errors.Join(n.Stop(), n.Move()))
-	n.Flags = []string{"--peers", cluster.Peers(t.cluster.Nodes...)}
+	n.Flags = []string{"--peers", localcluster.Peers(t.cluster.Nodes...)}
 	t.say("   %s goes on at %s", n.ID, n.RaftAddr)
 	must.Do(n.Start())
 	t.awaitVoters(ctx)
@@ -91,10 +91,10 @@ func (t *tour) moveAll(ctx context.Context) {
 		must.Do(n.Move())
 	}
 	for _, n := range t.cluster.Nodes {
-		n.Flags = []string{"--peers", cluster.Peers(t.cluster.Nodes...)}
+		n.Flags = []string{"--peers", localcluster.Peers(t.cluster.Nodes...)}
 	}
 	t.direct()
-	t.say("   they go on at %s", cluster.Peers(t.cluster.Nodes...))
+	t.say("   they go on at %s", localcluster.Peers(t.cluster.Nodes...))
 	must.Do(t.cluster.Start(ctx))
 	t.awaitVoters(ctx)
 }

@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func (t *tour) binaryPath() string { return filepath.Join(t.dir, checker.BinaryFile) }
@@ -49,7 +49,7 @@ func (t *tour) status(ctx context.Context) (s api.ClusterStatusResponse) {
 }
 
 // ownStatus is what a node says of itself and the cluster, with or without a leader.
-func ownStatus(ctx context.Context, n *cluster.Node) (s *api.ClusterStatusResponse, own api.MemberStatus) {
+func ownStatus(ctx context.Context, n *localcluster.Node) (s *api.ClusterStatusResponse, own api.MemberStatus) {
 	client := must.Get(api.NewClient(api.DefaultClientConfig(n.URL())))
 	defer client.Close()
 	s = must.Get(client.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale()))

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // wipeOne has a node lose its data while another one is down: the wiped one has no
@@ -24,7 +24,7 @@ func (t *tour) wipeOne(ctx context.Context) {
 }
 
 // wipe has nodes lose their data at once, and starts them again.
-func wipe(nodes ...*cluster.Node) {
+func wipe(nodes ...*localcluster.Node) {
 	for _, n := range nodes {
 		n.Kill()
 	}
@@ -35,7 +35,7 @@ func wipe(nodes ...*cluster.Node) {
 }
 
 // instances is the directories that the cluster knows nodes by.
-func (t *tour) instances(ctx context.Context, nodes ...*cluster.Node) map[string]string {
+func (t *tour) instances(ctx context.Context, nodes ...*localcluster.Node) map[string]string {
 	s := t.status(ctx)
 	all := map[string]string{}
 	for _, n := range nodes {
@@ -57,13 +57,13 @@ func (t *tour) wipeTwo(ctx context.Context) {
 	for _, n := range lost {
 		t.awaitReason(ctx, n, "2 of 3 voters have lost their data: see cpnode recover")
 	}
-	t.goOnWith(ctx, survivor, cluster.Peers(t.cluster.Nodes...))
+	t.goOnWith(ctx, survivor, localcluster.Peers(t.cluster.Nodes...))
 	t.awaitNew(ctx, before)
 }
 
 // awaitStranded waits until a node that led is alone, and checks that it has all that
 // was acknowledged. A follower might lack some of it, so the tour always keeps the leader.
-func (t *tour) awaitStranded(ctx context.Context, survivor *cluster.Node) {
+func (t *tour) awaitStranded(ctx context.Context, survivor *localcluster.Node) {
 	own := t.watchAlone(ctx, survivor)
 	records := must.Get(t.recorder.SoFar())
 	commits, index := acknowledged(records)
@@ -73,7 +73,7 @@ func (t *tour) awaitStranded(ctx context.Context, survivor *cluster.Node) {
 
 // goOnWith recovers the cluster from the directory of one node, after a look at what
 // there is.
-func (t *tour) goOnWith(ctx context.Context, survivor *cluster.Node, peers string) {
+func (t *tour) goOnWith(ctx context.Context, survivor *localcluster.Node, peers string) {
 	must.Do(survivor.Stop())
 	t.verb(ctx, "recover", survivor.Dir, "--dry-run")
 	t.verb(ctx, "recover", survivor.Dir, "--peers", peers, "--yes")
@@ -96,7 +96,7 @@ func (t *tour) loseTwo(ctx context.Context) {
 	t.say("   the directories of %s and %s are deleted", lost[0].ID, lost[1].ID)
 	t.awaitStranded(ctx, survivor)
 	survivor.Flags = nil
-	t.goOnWith(ctx, survivor, cluster.Peers(survivor))
+	t.goOnWith(ctx, survivor, localcluster.Peers(survivor))
 	t.awaitVoters(ctx)
 	t.old = lost[0]
 	t.join(ctx, "n6", "n7")

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // oldDir is where the copy of a lost directory is kept.
@@ -35,8 +35,8 @@ func (t *tour) returnOld(ctx context.Context) {
 }
 
 // comingTo are the flags of a node that takes the members for its peers.
-func (t *tour) comingTo(n *cluster.Node) []string {
-	return []string{"--peers", cluster.Peers(slices.Concat(t.cluster.Nodes, []*cluster.Node{n})...)}
+func (t *tour) comingTo(n *localcluster.Node) []string {
+	return []string{"--peers", localcluster.Peers(slices.Concat(t.cluster.Nodes, []*localcluster.Node{n})...)}
 }
 
 // visit has the node of another cluster come with peers of this one.
@@ -51,7 +51,7 @@ func (t *tour) visit(ctx context.Context) {
 }
 
 // refusesJoin checks that a node cannot be added, and that it is said why.
-func (t *tour) refusesJoin(ctx context.Context, n *cluster.Node) {
+func (t *tour) refusesJoin(ctx context.Context, n *localcluster.Node) {
 	err := must.Try(func() { t.verb(ctx, "cluster", "join", n.ID+"="+n.RaftAddr) })
 	must.Hold(err != nil, "node %s of another cluster may join", n.ID)
 	must.Hold(strings.Contains(err.Error(), "belongs to cluster"), "node %s of another cluster may not join, for another reason: %w", n.ID, err)

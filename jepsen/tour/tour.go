@@ -8,13 +8,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/page"
 	"github.com/cpnode/cpnode/jepsen/workload"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -29,16 +30,16 @@ const (
 type tour struct {
 	options
 	out      io.Writer
-	cluster  *cluster.Cluster // its nodes are the members, and those that are to be
+	cluster  *localcluster.Cluster // its nodes are the members, and those that are to be
 	recorder *history.Recorder
 	load     *workload.Workload
-	old      *cluster.Node // was lost; a copy of its directory was kept
-	shown    string        // the status that the timeline shows last
+	old      *localcluster.Node // was lost; a copy of its directory was kept
+	shown    string             // the status that the timeline shows last
 }
 
 // run takes the tour in its directory, and judges it.
 func run(ctx context.Context, o options, out io.Writer) error {
-	if err := cluster.Provide(ctx, o.binary, filepath.Join(o.dir, checker.BinaryFile)); err != nil {
+	if err := localcluster.Provide(ctx, o.binary, filepath.Join(o.dir, checker.BinaryFile)); err != nil {
 		return err
 	}
 	_, err := page.Judge(ctx, o.dir, o.seed, record(ctx, o, out), out)
@@ -50,7 +51,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 func record(ctx context.Context, o options, out io.Writer) (err error) {
 	defer must.Catch(&err)
 	t := &tour{options: o, out: out}
-	t.cluster = must.Get(cluster.New(t.binaryPath(), o.dir, "n1"))
+	t.cluster = must.Get(localcluster.New(t.binaryPath(), o.dir, "n1"))
 	t.cluster.Flags = cluster.Judged
 	defer t.cluster.Close()
 	t.cluster.Nodes[0].Flags = nil // a cluster of one needs no peers
@@ -86,7 +87,7 @@ func (t *tour) step(ctx context.Context, name string, take func(*tour, context.C
 	t.shown = ""
 	f := nemesis.Fault{Kind: name}
 	must.Do(f.Take(ctx, t.cluster, t.recorder.Now, func() { take(t, ctx) }))
-	f.Nodes = cluster.IDs(t.cluster.Nodes)
+	f.Nodes = localcluster.IDs(t.cluster.Nodes)
 	t.direct()
 	must.Sleep(ctx, t.hold)
 	t.load.Rest(func() { t.judge(ctx) })

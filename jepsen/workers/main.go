@@ -19,8 +19,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/command"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func main() { command.Main("workers", start) }

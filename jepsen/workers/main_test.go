@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // TestBothStores is the program, smaller: the targets are for it, the rest must hold.
@@ -16,7 +16,7 @@ func TestBothStores(t *testing.T) {
 		t.Skip("-short: builds the binary and runs three processes")
 	}
 	binary := filepath.Join(t.TempDir(), "cpnode")
-	require.NoError(t, cluster.Provide(t.Context(), "", binary))
+	require.NoError(t, localcluster.Provide(t.Context(), "", binary))
 	for _, kind := range []string{storeDirectory, storeS3} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

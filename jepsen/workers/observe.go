@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // metrics are those of one node, by series.
 type metrics map[string]float64
 
 // scrape is nil while the node does not answer.
-func scrape(ctx context.Context, n *cluster.Node) metrics {
+func scrape(ctx context.Context, n *localcluster.Node) metrics {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	m, err := n.Metrics(ctx)

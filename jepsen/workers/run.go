@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 type harness struct {
 	options
 	binary  string
-	cluster *cluster.Cluster
+	cluster *localcluster.Cluster
 	client  *api.Client
 	load    *load
 	watch   *observer
@@ -43,10 +44,10 @@ type harness struct {
 func run(ctx context.Context, o options, out io.Writer) (missed int, err error) {
 	defer must.Catch(&err)
 	h := &harness{options: o, binary: filepath.Join(o.dir, "cpnode"), out: report.New(out)}
-	must.Do(cluster.Provide(ctx, o.binary, h.binary))
+	must.Do(localcluster.Provide(ctx, o.binary, h.binary))
 	objects := openObjects(ctx, o.store, o.dir)
 	defer func() { err = errors.Join(err, objects.close()) }()
-	h.cluster = must.Get(cluster.New(h.binary, o.dir, "a", "b", "c"))
+	h.cluster = must.Get(localcluster.New(h.binary, o.dir, "a", "b", "c"))
 	h.cluster.Flags = cluster.Judged
 	defer h.cluster.Close()
 	for _, n := range h.cluster.Nodes {
@@ -132,7 +133,7 @@ func (h *harness) killInTheMiddle(ctx context.Context) {
 
 // killOnce kills the node that leads once this counter is above 0: of any node, since
 // another may lead by now.
-func (h *harness) killOnce(ctx context.Context, counter string) (leader *cluster.Node) {
+func (h *harness) killOnce(ctx context.Context, counter string) (leader *localcluster.Node) {
 	await(ctx, counter+" to grow", func() bool {
 		grown := false
 		leader = nil
@@ -169,5 +170,5 @@ const patience = 5 * time.Minute
 
 // await asks again and again until ok.
 func await(ctx context.Context, what string, ok func() bool) {
-	must.Do(cluster.Within(ctx, patience, what, func() (bool, error) { return ok(), nil }))
+	must.Do(localcluster.Within(ctx, patience, what, func() (bool, error) { return ok(), nil }))
 }

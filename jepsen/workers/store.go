@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3server"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 const (

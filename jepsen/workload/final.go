@@ -5,8 +5,8 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // finalPage is how many batches a read of the end asks for at a time.

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // quietPatience is how long the workers may take to clean up after all clients, and

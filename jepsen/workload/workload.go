@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -52,7 +52,7 @@ type Endpoint struct {
 }
 
 // Endpoints are the nodes of a cluster of processes, where they are now.
-func Endpoints(c *cluster.Cluster) (all []Endpoint) {
+func Endpoints(c *localcluster.Cluster) (all []Endpoint) {
 	for _, n := range c.Nodes {
 		all = append(all, Endpoint{ID: n.ID, URL: n.URL()})
 	}

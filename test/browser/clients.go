@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // clients are the applications of a small shop. They work until their context ends.
@@ -84,7 +84,7 @@ func produce(ctx context.Context, producer *kgo.Client, topic string, records fl
 
 // abandon has a group read one record, and leave.
 func (c *clients) abandon(ctx context.Context, group string) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
+	ctx, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()
 	consumer := c.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics("payments"), kgo.DisableAutoCommit())
 	must.Do(errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx)))

@@ -17,8 +17,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/command"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func main() { command.Main("browser", run) }

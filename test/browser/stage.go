@@ -5,19 +5,19 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/must"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // stage is the cluster that the story looks at.
 type stage struct {
-	cluster *cluster.Cluster
+	cluster *localcluster.Cluster
 	clients clients
 }
 
 func newStage(binary, dir string) *stage {
-	c := must.Get(cluster.New(binary, dir, "n1", "n2", "n3"))
+	c := must.Get(localcluster.New(binary, dir, "n1", "n2", "n3"))
 	objects := filepath.Join(dir, "objects")
 	c.Flags = append(c.Flags, "--object.store.type", "directory", "--object.store.directory", objects,
 		"--clock.settle.ms", "0", "--group.initial.rebalance.delay.ms", "0", "--merge.interval.ms", "5000", "--merge.min.age.ms", "5000")

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	children "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
-	children "github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/sim"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 // childArg makes this executable run one scenario.

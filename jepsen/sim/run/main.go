@@ -18,10 +18,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/command"
-	"github.com/cpnode/cpnode/jepsen/must"
 	"github.com/cpnode/cpnode/jepsen/sim/exact"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/must"
 )
 
 func main() {

@@ -1,0 +1,50 @@
+package localcluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+)
+
+// Checked is what `cpnode check` says of the files of a node.
+type Checked struct {
+	Clean        bool
+	Digest       string // of the state; equal ones at the same index are equal states
+	AppliedIndex uint64
+	Batches      int
+	Answer       []byte // all of it, as JSON
+}
+
+// Check checks the files of a node, which is down, and says what state they hold.
+func (c *Cluster) Check(ctx context.Context, n *Node) (Checked, error) {
+	return CheckDir(ctx, c.binary, n.Dir)
+}
+
+// CheckDir has a binary check a directory. Damage is no error; that nothing could be said of the
+// files is.
+func CheckDir(ctx context.Context, binary, dir string) (Checked, error) {
+	answer, exit := exec.CommandContext(ctx, binary, "check", dir, "-o", "json").Output()
+	var report struct {
+		Clean     bool `json:"clean"`
+		Directory struct {
+			State struct {
+				Digest       string `json:"digest"`
+				AppliedIndex uint64 `json:"applied_index"`
+				Totals       struct {
+					Batches int `json:"batches"`
+				} `json:"totals"`
+			} `json:"state"`
+		} `json:"directory"`
+	}
+	if err := json.Unmarshal(answer, &report); err != nil {
+		var said []byte
+		if failed, ok := errors.AsType[*exec.ExitError](exit); ok {
+			said = failed.Stderr
+		}
+		return Checked{}, fmt.Errorf("check %s: %w: %s", dir, errors.Join(err, exit), said)
+	}
+	state := report.Directory.State
+	return Checked{report.Clean, state.Digest, state.AppliedIndex, state.Totals.Batches, answer}, nil
+}

@@ -1,0 +1,306 @@
+// Package localcluster runs cpnode as its users do: real processes of the built binary,
+// which can be killed, paused, started again with other flags, and ended.
+//
+// A node's methods are for one goroutine at a time; different nodes may be used
+// concurrently.
+package localcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+const (
+	// Patience is how long anything may take that is waited for.
+	Patience = time.Minute
+	// pollInterval is how often it is looked at.
+	pollInterval = 20 * time.Millisecond
+	// attemptTimeout is how long a node may take to say who leads.
+	attemptTimeout = 700 * time.Millisecond
+)
+
+// Cluster is nodes on loopback that share a list of peers.
+type Cluster struct {
+	Nodes []*Node
+	Flags []string // of serve, for every node
+	// Network, if set, routes the traffic between the nodes. Close closes it.
+	Network Network
+	// PipeLog, if set, is called at each start of a node to put a pipe in front of its log file, which it takes over.
+	PipeLog func(log *os.File) (LogPipe, error)
+
+	dropped []*Node
+	binary  string // of cpnode
+	dir     string // holds a directory and a log file for each node
+}
+
+// Network routes the traffic between the nodes of a cluster.
+type Network interface {
+	// Connect sets up the routes between all nodes. It is called again when a node is added.
+	Connect(*Cluster) error
+	Close()
+}
+
+// LogPipe carries the output of one process to its log file.
+type LogPipe interface {
+	// Writer is the process's stdout and stderr. The node closes it when the process exits.
+	Writer() *os.File
+	// Wait returns once all output is in the log file.
+	Wait()
+}
+
+// New makes nodes with these ids under dir; none runs yet. Their --peers name all of
+// them.
+func New(binary, dir string, ids ...string) (*Cluster, error) {
+	c := &Cluster{binary: binary, dir: dir}
+	for _, id := range ids {
+		if _, err := c.Add(id); err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range c.Nodes {
+		n.Flags = []string{"--peers", Peers(c.Nodes...)}
+	}
+	return c, nil
+}
+
+// Peers is nodes as --peers takes them.
+func Peers(nodes ...*Node) string {
+	return strings.Join(each(nodes, func(n *Node) string { return n.ID + "=" + n.RaftAddr }), ",")
+}
+
+// Add makes one more node, with addresses of its own; it does not run yet. Flags
+// come after those that every node needs.
+func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
+	dir := filepath.Join(c.dir, id)
+	n := &Node{ID: id, Dir: dir, Log: dir + ".log", Flags: flags, Env: map[string]string{}, Binary: c.binary, cluster: c}
+	if err := n.Move(); err != nil {
+		return nil, err
+	}
+	c.Nodes = append(c.Nodes, n)
+	if c.Network != nil {
+		return n, c.Network.Connect(c)
+	}
+	return n, nil
+}
+
+// Drop takes a node out of those that are started, waited for and stopped together.
+// It is left as it is, until Close.
+func (c *Cluster) Drop(n *Node) {
+	c.Nodes = c.Others(n)
+	c.dropped = append(c.dropped, n)
+}
+
+// Start starts what is down, and waits until all nodes are ready.
+func (c *Cluster) Start(ctx context.Context) error {
+	for _, n := range c.Nodes {
+		if err := n.Start(); err != nil {
+			return err
+		}
+	}
+	return c.AwaitReady(ctx)
+}
+
+// AwaitReady waits until all nodes are ready.
+func (c *Cluster) AwaitReady(ctx context.Context) error {
+	for _, n := range c.Nodes {
+		if err := n.AwaitReady(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Stop ends all nodes with SIGTERM, one after the other, and waits until they have
+// closed their files.
+func (c *Cluster) Stop() error {
+	for _, n := range c.Nodes {
+		if err := n.Stop(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopTries is how often StopAlike stops the nodes; each time again is rare.
+const stopTries = 5
+
+// StopAlike ends all nodes with the same entries applied, when nobody but their workers
+// writes. The leader is the last to go: else the next one begins with its workers, and
+// who stopped before has not applied what they do. What comes between all the same has
+// the nodes started and stopped again.
+func (c *Cluster) StopAlike(ctx context.Context) error {
+	for range stopTries {
+		if err := c.stopLeaderLast(ctx); err != nil {
+			return err
+		}
+		if alike, err := c.alike(ctx); err != nil || alike {
+			return err
+		}
+		if err := c.Start(ctx); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("stopped %d times, each time with entries that some nodes had applied and others not", stopTries)
+}
+
+func (c *Cluster) stopLeaderLast(ctx context.Context) error {
+	if _, err := c.Settle(ctx); err != nil {
+		return err
+	}
+	leader, err := c.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range c.Others(leader) {
+		err = errors.Join(err, n.Stop())
+	}
+	return errors.Join(err, leader.Stop())
+}
+
+// alike says whether all nodes, which are down, have applied the same entries.
+func (c *Cluster) alike(ctx context.Context) (bool, error) {
+	at := map[uint64]bool{}
+	for _, n := range c.Nodes {
+		found, err := c.Check(ctx, n)
+		if err != nil {
+			return false, err
+		}
+		at[found.AppliedIndex] = true
+	}
+	return len(at) == 1, nil
+}
+
+// Close leaves no process behind. It may be called at any time, also twice.
+func (c *Cluster) Close() {
+	for _, n := range slices.Concat(c.Nodes, c.dropped) {
+		n.Kill()
+	}
+	if c.Network != nil {
+		c.Network.Close()
+		c.Network = nil
+	}
+}
+
+// Leader waits until a node leads, which a read that a majority confirmed says. Its error
+// may be a node that has ended by itself.
+func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
+	return leader, Eventually(ctx, "a leader", func() (bool, error) {
+		for _, n := range c.Nodes {
+			if err := n.endedByItself(); err != nil {
+				return false, err
+			}
+			info, err := n.Ask(ctx)
+			if err == nil {
+				leader = c.Node(info.Leader)
+				return leader != nil, nil
+			}
+		}
+		return false, nil
+	})
+}
+
+// Release has every node run another binary from its next start on, which it takes from
+// where it is.
+func (c *Cluster) Release(binary string) error { return os.Rename(binary, c.binary) }
+
+// URLs are where the nodes answer.
+func (c *Cluster) URLs() []string { return each(c.Nodes, (*Node).URL) }
+
+// KafkaAddrs are where they serve Kafka's clients.
+func (c *Cluster) KafkaAddrs() []string {
+	return each(c.Nodes, func(n *Node) string { return n.KafkaAddr })
+}
+
+// IDs are those of nodes, in their order.
+func IDs(nodes []*Node) []string { return each(nodes, func(n *Node) string { return n.ID }) }
+
+func each(nodes []*Node, of func(*Node) string) (all []string) {
+	for _, n := range nodes {
+		all = append(all, of(n))
+	}
+	return all
+}
+
+// Others are all nodes but one.
+func (c *Cluster) Others(but *Node) []*Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == but })
+}
+
+// Client asks all nodes, and goes on to the next when one does not answer.
+func (c *Cluster) Client() (*api.Client, error) {
+	return api.NewClient(api.DefaultClientConfig(c.URLs()...))
+}
+
+// Node is the node of that id, nil when there is none.
+func (c *Cluster) Node(id string) *Node {
+	for _, n := range c.Nodes {
+		if n.ID == id {
+			return n
+		}
+	}
+	return nil
+}
+
+// Settle waits until all nodes have applied the same entries, and returns the index
+// of the last one. It means something when nobody writes any more.
+func (c *Cluster) Settle(ctx context.Context) (index uint64, err error) {
+	return index, Eventually(ctx, "all nodes to apply the same entries", func() (bool, error) {
+		// What a leader had begun before is done once it confirms a read.
+		if _, err := c.Nodes[0].Ask(ctx); err != nil {
+			return false, nil //nolint:nilerr // it is asked again
+		}
+		for i, n := range c.Nodes {
+			info, err := n.Ask(ctx, api.Stale())
+			if err != nil || i > 0 && info.AppliedIndex != index {
+				return false, nil //nolint:nilerr // it is asked again
+			}
+			index = info.AppliedIndex
+		}
+		return true, nil
+	})
+}
+
+// Ask is a small read of one node, for what its answer says about the cluster.
+func (n *Node) Ask(ctx context.Context, opts ...api.Option) (info api.Info, err error) {
+	if n.process == nil {
+		return info, n.down()
+	}
+	config := api.DefaultClientConfig(n.URL())
+	config.AttemptTimeout, config.RetryFor = attemptTimeout, 0
+	client, err := api.NewClient(config)
+	if err != nil {
+		return info, err
+	}
+	defer client.Close()
+	_, err = client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, append(opts, api.Observe(&info))...)
+	return info, err
+}
+
+// Eventually asks again and again until ok, an error, or Patience has passed.
+func Eventually(ctx context.Context, what string, ok func() (bool, error)) error {
+	return Within(ctx, Patience, what, ok)
+}
+
+// Within is Eventually with a patience of its own.
+func Within(ctx context.Context, patience time.Duration, what string, ok func() (bool, error)) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("waited %s for %s", patience, what))
+	defer cancel()
+	for {
+		if done, err := ok(); err != nil || done {
+			return err
+		}
+		if sleep.For(ctx, pollInterval) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}

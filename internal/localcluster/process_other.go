@@ -1,0 +1,8 @@
+//go:build !linux
+
+package localcluster
+
+import "syscall"
+
+// DiesWithUs makes a process a group of its own, so that Ctrl-C does not reach it.
+func DiesWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

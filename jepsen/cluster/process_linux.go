@@ -1,9 +1,0 @@
-package cluster
-
-import "syscall"
-
-// DiesWithUs makes a process a group of its own, so that Ctrl-C does not reach it,
-// that dies with this process.
-func DiesWithUs() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-}

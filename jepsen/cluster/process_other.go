@@ -1,8 +1,0 @@
-//go:build !linux
-
-package cluster
-
-import "syscall"
-
-// DiesWithUs makes a process a group of its own, so that Ctrl-C does not reach it.
-func DiesWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

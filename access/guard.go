@@ -135,14 +135,14 @@ func (g *Guard) Authorize(id *Identity, right Right) error {
 	}
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
 	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
-		g.logger.Warn("a user lacks a right", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", cut(right.String(), 1024))
+		g.logger.Warn("authorization failed", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", cut(right.String(), 1024))
 	})
-	return ops.Errorf(ops.Unauthorized, "%s lacks %s", id.Principal(), right)
+	return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s", id.Principal(), right)
 }
 
 // Audit leaves a line about an administrative action. request must hold no secret.
 func (g *Guard) Audit(id *Identity, action, request, outcome string) {
-	g.logger.Info("asked to change the cluster", "verb", action, "request", cut(request, 2048), "outcome", outcome,
+	g.logger.Info("cluster change requested", "verb", action, "request", cut(request, 2048), "outcome", outcome,
 		"user", id.Principal(), "address", id.address())
 }
 

@@ -109,7 +109,7 @@ func TestNoDenialHoldsForAdministrators(t *testing.T) {
 	w := newWorld(t)
 	ada, right := w.user("ada", "secret"), Read.Topic("orders")
 	w.acls("DENY * ALL LITERAL * *")
-	require.EqualError(t, w.Authorize(ada, right), `UNAUTHORIZED: User:ada lacks READ on TOPIC "orders"`)
+	require.EqualError(t, w.Authorize(ada, right), `UNAUTHORIZED: User:ada lacks the permission READ on TOPIC "orders"`)
 	require.Contains(t, w.log.String(), "user=User:ada address=10.0.0.1")
 	w.do(&ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin})
 	require.NoError(t, w.Authorize(ada, right))

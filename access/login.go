@@ -14,21 +14,21 @@ const refusalTakes = 300 * time.Millisecond
 
 // Why a client is turned away. It hears the first two, which say nothing about any user.
 const (
-	reasonNoUser    = "a user is needed: give a name and password, a token or a client certificate"
-	reasonCleartext = "passwords and tokens are taken over TLS or loopback only"
+	reasonNoUser    = "authentication required: provide a user name and password, a token or a client certificate"
+	reasonCleartext = "passwords and tokens are accepted only over TLS or loopback"
 
-	reasonUnknownUser   = "there is no such user, or it has no password"
-	reasonWrongPassword = "the password is wrong"
+	reasonUnknownUser   = "the user does not exist or has no password"
+	reasonWrongPassword = "wrong password"
 )
 
 // turnAway counts and logs a failed login, and is what the client hears.
 func (g *Guard) turnAway(id *Identity, why string) error {
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
 	g.lines.Say(id.Port+id.address()+why, func() {
-		g.logger.Warn("a client was not let in", "name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why)
+		g.logger.Warn("client authentication failed", "name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why)
 	})
 	if why != reasonNoUser && why != reasonCleartext {
-		why = "the credentials are wrong, or no longer valid"
+		why = "invalid or expired credentials"
 	}
 	return &ops.Error{Code: ops.Unauthenticated, Message: why}
 }
@@ -95,7 +95,7 @@ func (g *Guard) Token(ctx context.Context, peer Peer, secret string) (*Identity,
 	case !peer.Private:
 		return g.conclude(ctx, began, id, reasonCleartext)
 	case !known:
-		return g.conclude(ctx, began, id, "the token is unknown, or was revoked")
+		return g.conclude(ctx, began, id, "the token is unknown or revoked")
 	}
 	return g.conclude(ctx, began, id, r.lapsed(&id, time.Now))
 }

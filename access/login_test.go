@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-const wrong = "UNAUTHENTICATED: the credentials are wrong, or no longer valid"
+const wrong = "UNAUTHENTICATED: invalid or expired credentials"
 
 // logIn has a client of Kafka's do it.
 func (w *world) logIn(m sasl.Mechanism) (id *Identity, err error) {

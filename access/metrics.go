@@ -13,12 +13,12 @@ const (
 // newMetrics returns the counter of refusals.
 func newMetrics(r prometheus.Registerer, g *Guard) *prometheus.CounterVec {
 	refusals := promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_access_refusals_total",
-		Help: "Clients that were refused: unauthenticated for missing or wrong credentials, unauthorized for a missing right."}, []string{"port", "reason"})
+		Help: "Rejected clients, by reason: unauthenticated (missing or invalid credentials) or unauthorized (missing permission)."}, []string{"port", "reason"})
 	for _, port := range []string{PortHTTP, PortKafka} {
 		refusals.WithLabelValues(port, refusedLogin)
 		refusals.WithLabelValues(port, refusedRight)
 	}
-	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_access_on", Help: "1 while every port asks for a user."}, func() float64 {
+	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_access_on", Help: "1 while authentication is required on all listeners."}, func() float64 {
 		if g.rules().On {
 			return 1
 		}

@@ -33,7 +33,7 @@ func (g *Guard) SASL(peer Peer, mechanism string) (Exchange, error) {
 	case hashes[mechanism] != nil:
 		return g.scram(id, mechanism)
 	case mechanism != Plain:
-		return nil, g.turnAway(&id, "the SASL mechanism is none of "+strings.Join(peer.Mechanisms(), ", "))
+		return nil, g.turnAway(&id, "the SASL mechanism must be one of "+strings.Join(peer.Mechanisms(), ", "))
 	case !peer.Private:
 		return nil, g.turnAway(&id, reasonCleartext)
 	}
@@ -43,7 +43,7 @@ func (g *Guard) SASL(peer Peer, mechanism string) (Exchange, error) {
 	}, nil
 }
 
-const reasonMalformed = "the SASL message is malformed, or asks to act as another user"
+const reasonMalformed = "the SASL message is malformed, or requests authorization as another user"
 
 // plain takes RFC 4616's message: whom to act as, the name and the password.
 func (g *Guard) plain(ctx context.Context, peer Peer, message string) (*Identity, error) {
@@ -96,7 +96,7 @@ func scramFault(talk *scram.ServerConversation, answer string, userExists bool) 
 	case answer == scram.ErrInvalidProof:
 		return reasonWrongPassword
 	}
-	return "the last SCRAM message is malformed; librdkafka before 2.6.1 sends a wrong nonce: upgrade it, or use PLAIN over TLS"
+	return "the final SCRAM message is malformed; librdkafka before 2.6.1 sends a wrong nonce: upgrade it, or use PLAIN over TLS"
 }
 
 // credential is a user's for a mechanism, or a decoy and the zero user.

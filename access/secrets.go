@@ -26,7 +26,7 @@ func CheckPassword(password string) error {
 	case password == "":
 		return errors.New("the password is empty")
 	case len(password) > MaxPasswordBytes:
-		return fmt.Errorf("the password has more than %d bytes", MaxPasswordBytes)
+		return fmt.Errorf("the password is longer than %d bytes", MaxPasswordBytes)
 	}
 	return nil
 }

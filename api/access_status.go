@@ -19,9 +19,9 @@ type AccessStatusResponse struct {
 	On        bool              `json:"on"`
 	Users     int64             `json:"users"`
 	ACLs      int64             `json:"acls"`
-	Anonymous []access.Stranger `json:"anonymous" doc:"By address and right."`
-	More      bool              `json:"more" doc:"A node has seen more than it remembers."`
-	Silent    []string          `json:"silent" doc:"Nodes that did not say whom they have seen."`
+	Anonymous []access.Stranger `json:"anonymous" doc:"By address and permission."`
+	More      bool              `json:"more" doc:"A node has seen more clients than it can track."`
+	Silent    []string          `json:"silent" doc:"Nodes that did not report their clients."`
 }
 
 // Validate has nothing to check.

@@ -86,17 +86,17 @@ func TestRightsOnATopicReachNoObjectAndNoOtherTopic(t *testing.T) {
 	_, err := shop.CreateTopics(ctx, own)
 	require.NoError(t, err)
 	_, err = shop.CommitFile(ctx, commitOf("object", 1))
-	require.EqualError(t, err, "UNAUTHORIZED: User:shop lacks CLUSTER_ACTION on CLUSTER")
+	require.EqualError(t, err, "UNAUTHORIZED: User:shop lacks the permission CLUSTER_ACTION on CLUSTER")
 
 	other := &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{9}, TopicName: "payroll", NumPartitions: 1}}}
 	_, err = maker.CreateTopics(ctx, other)
 	require.NoError(t, err)
 	other.Topics[0].Config = map[string]string{"retention.ms": "1"}
 	_, err = maker.CreateTopics(ctx, other)
-	require.ErrorContains(t, err, "lacks ALTER on TOPIC", "who may create may not change")
+	require.ErrorContains(t, err, "lacks the permission ALTER on TOPIC", "who may create may not change")
 	for _, id := range []store.TopicID{{9}, {10}} {
 		_, err = shop.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{own.Topics[0].TopicID, id}})
-		require.EqualError(t, err, "UNAUTHORIZED: User:shop lacks DELETE on TOPIC "+id.String(), "whether it exists or not")
+		require.EqualError(t, err, "UNAUTHORIZED: User:shop lacks the permission DELETE on TOPIC "+id.String(), "whether it exists or not")
 	}
 	_, err = shop.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{own.Topics[0].TopicID}})
 	require.NoError(t, err)
@@ -134,7 +134,7 @@ func TestAccessInACluster(t *testing.T) {
 	t.Run("the leader decides", func(t *testing.T) {
 		_, err := ada.CommitFile(ctx, commitOf("object", 1))
 		requireCode(t, err, ops.Unauthorized)
-		require.Contains(t, leader.log.String(), `msg="a user lacks a right" user=User:ada address=127.0.0.1`)
+		require.Contains(t, leader.log.String(), `msg="authorization failed" user=User:ada address=127.0.0.1`)
 		for version, by := range map[byte]*access.Identity{
 			forwardVersion:    {Kind: access.Node},                                  // from a node that knows of no users
 			forwardWithCaller: {Kind: access.ByPassword, Name: "ada", Created: 999}, // from one that knows another ada

@@ -11,16 +11,16 @@ type ClusterStatusRequest struct{}
 // ClusterStatusResponse is the cluster as its leader sees it, or as one node does,
 // which is among the members even while it is none.
 type ClusterStatusResponse struct {
-	Complete           bool           `json:"complete" doc:"The leader asked all members; else one node answers for itself."`
+	Complete           bool           `json:"complete" doc:"True if the leader polled all members; otherwise this is one node's local view."`
 	ClusterID          string         `json:"cluster_id" doc:"Empty until the cluster is formed."`
 	LeaderID           string         `json:"leader_id" doc:"Empty when none is known."`
 	Term               int64          `json:"term"`
-	ConfigurationIndex int64          `json:"configuration_index" doc:"Log index of the members' configuration; -1 when not known."`
-	FeatureLevel       int64          `json:"feature_level" doc:"Of the cluster: what may be logged."`
-	FailuresTolerated  int64          `json:"failures_tolerated" doc:"How many more voters may fail now; -1 when not known."`
-	StateClockAheadMs  int64          `json:"state_clock_ahead_ms" doc:"The state's clock beyond that of the node that answers; 0 unless it is ahead."`
-	DeletionWaitsMs    int64          `json:"deletion_waits_ms" doc:"How long what deletes by time is still expected to wait; 0: it does not."`
-	DeletionWaitsFor   string         `json:"deletion_waits_for" doc:"Why it waits; empty when it does not."`
+	ConfigurationIndex int64          `json:"configuration_index" doc:"Log index of the membership configuration; -1 if unknown."`
+	FeatureLevel       int64          `json:"feature_level" doc:"Feature level of the cluster."`
+	FailuresTolerated  int64          `json:"failures_tolerated" doc:"How many more voters can fail without losing quorum; -1 if unknown."`
+	StateClockAheadMs  int64          `json:"state_clock_ahead_ms" doc:"How far the cluster clock is ahead of the responding node's clock; 0 if it is not ahead."`
+	DeletionWaitsMs    int64          `json:"deletion_waits_ms" doc:"Expected time until time-based retention resumes; 0 if it is not paused."`
+	DeletionWaitsFor   string         `json:"deletion_waits_for" doc:"Why time-based retention is paused; empty if it is not."`
 	Members            []MemberStatus `json:"members"`
 	MergeLagMs         int64          `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
 }
@@ -28,28 +28,28 @@ type ClusterStatusResponse struct {
 // MemberStatus is one member. Numbers that are not known are -1.
 type MemberStatus struct {
 	NodeID        string `json:"node_id"`
-	Instance      string `json:"instance" doc:"Names the data directory."`
-	RaftAddr      string `json:"raft_addr" doc:"Empty until the leader has written it down."`
+	Instance      string `json:"instance" doc:"Identifies the data directory."`
+	RaftAddr      string `json:"raft_addr" doc:"Empty until the leader has recorded it."`
 	HTTPAddr      string `json:"http_addr"`
 	HTTPSAddr     string `json:"https_addr,omitzero"`
 	Role          string `json:"role" doc:"voter or learner; empty when not known."`
 	Leader        bool   `json:"leader"`
 	Reachable     bool   `json:"reachable"`
-	LastContactMs int64  `json:"last_contact_ms" doc:"How long ago it was last heard of."`
-	LastIndex     int64  `json:"last_index" doc:"End of its log."`
+	LastContactMs int64  `json:"last_contact_ms" doc:"Time since the last contact."`
+	LastIndex     int64  `json:"last_index" doc:"Last index in its raft log."`
 	CommitIndex   int64  `json:"commit_index"`
-	AppliedIndex  int64  `json:"applied_index" doc:"What its state holds."`
-	ClockOffsetMs int64  `json:"clock_offset_ms" doc:"Its clock beyond the leader's; 0 when not known."`
-	FeatureLevel  int64  `json:"feature_level" doc:"Highest level that its release supports."`
+	AppliedIndex  int64  `json:"applied_index" doc:"Last index applied to its state."`
+	ClockOffsetMs int64  `json:"clock_offset_ms" doc:"Offset of its clock from the leader's; 0 if unknown."`
+	FeatureLevel  int64  `json:"feature_level" doc:"Highest feature level that its version supports."`
 	DiskFreeBytes int64  `json:"disk_free_bytes"`
-	Problem       string `json:"problem" doc:"What is wrong with it; empty when nothing is."`
+	Problem       string `json:"problem" doc:"The member's problem; empty if it is healthy."`
 }
 
 // ClusterJoinRequest adds a node, started with an empty directory and with peers of
 // the cluster. It learns until it has caught up and is then made a voter.
 type ClusterJoinRequest struct {
 	NodeID   string `json:"node_id"`
-	RaftAddr string `json:"raft_addr" doc:"Where the node listens for others, host:port."`
+	RaftAddr string `json:"raft_addr" doc:"The node's raft address, host:port."`
 }
 
 // ClusterJoinResponse names the directory that was added. To add a member again is no error.
@@ -60,7 +60,7 @@ type ClusterJoinResponse struct {
 // ClusterRemoveRequest removes a node for good; a leader hands over first.
 type ClusterRemoveRequest struct {
 	NodeID string `json:"node_id"`
-	Force  bool   `json:"force" default:"false" doc:"Also when the voters left that answer are no majority."`
+	Force  bool   `json:"force" default:"false" doc:"Remove the node even if the remaining reachable voters are not a quorum."`
 }
 
 // ClusterRemoveResponse names the node that was removed.
@@ -80,7 +80,7 @@ type ClusterTransferResponse struct {
 
 // ClusterUpgradeRequest raises the feature level, which every member must support.
 type ClusterUpgradeRequest struct {
-	Level int64 `json:"level" min:"0" default:"0" doc:"0 = the level that the leader's release supports."`
+	Level int64 `json:"level" min:"0" default:"0" doc:"0 = the level that the leader's version supports."`
 }
 
 // ClusterUpgradeResponse is the level before and after.
@@ -91,15 +91,15 @@ type ClusterUpgradeResponse struct {
 
 // RunWorkerRequest asks for one cycle of a worker now, after one that is under way.
 type RunWorkerRequest struct {
-	Worker string `json:"worker" doc:"Its name, such as topic-purger; an unknown one is refused with those there are."`
+	Worker string `json:"worker" doc:"Worker name, such as topic-purger; the error for an unknown name lists the valid ones."`
 }
 
 // RunWorkerResponse is what the cycle did, also when it failed after it had done
 // something; one that did nothing and failed is an error.
 type RunWorkerResponse struct {
 	Totals  []WorkerTotal `json:"totals"`
-	Error   ops.Code      `json:"error" doc:"NONE, or why the cycle ended before it was through; what the totals say was done all the same."`
-	Message string        `json:"message" doc:"The same for people, empty for NONE."`
+	Error   ops.Code      `json:"error" doc:"NONE, or why the cycle ended early; the totals count the work done either way."`
+	Message string        `json:"message" doc:"Human-readable error message; empty for NONE."`
 }
 
 // WorkerTotal is one number of a cycle; 1 stands for yes.
@@ -112,13 +112,13 @@ type WorkerTotal struct {
 // pruner and the cross-tier reporter. The leader keeps it in memory: report again and
 // again.
 type ReportRemoteOffsetsRequest struct {
-	Offsets   []ops.PruneLog        `json:"offsets" doc:"Offsets not above those reported before change nothing."`
-	LogStarts []ops.AdvanceLogStart `json:"log_starts" default:"[]" doc:"For advance-cross-tier-log-start, gathered for a moment; those not above what was reported before change nothing."`
+	Offsets   []ops.PruneLog        `json:"offsets" doc:"Offsets at or below those already reported are ignored."`
+	LogStarts []ops.AdvanceLogStart `json:"log_starts" default:"[]" doc:"For advance-cross-tier-log-start, batched briefly; offsets at or below those already reported are ignored."`
 }
 
 // ReportRemoteOffsetsResponse says whether all was taken.
 type ReportRemoteOffsetsResponse struct {
-	Complete bool `json:"complete" doc:"False: the leader had no room for some partitions."`
+	Complete bool `json:"complete" doc:"False if the leader's queue was full for some partitions."`
 }
 
 // Validate has nothing to check.
@@ -147,14 +147,14 @@ func (r *RunWorkerRequest) Validate(ops.Limits) error { return given("worker", r
 // Validate bounds the number of partitions.
 func (r *ReportRemoteOffsetsRequest) Validate(l ops.Limits) error {
 	if n := len(r.Offsets) + len(r.LogStarts); n > l.Items {
-		return ops.Errorf(ops.RequestTooLarge, "offsets, log_starts: %d elements, at most %d", n, l.Items)
+		return ops.Errorf(ops.RequestTooLarge, "offsets, log_starts: %d elements, the limit is %d", n, l.Items)
 	}
 	return nil
 }
 
 func given(field, value string) error {
 	if value == "" {
-		return ops.Errorf(ops.InvalidRequest, "%s: must be given", field)
+		return ops.Errorf(ops.InvalidRequest, "%s: is required", field)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func TestBackupsAreBounded(t *testing.T) {
 	_, err := clientOf(t, s.url).Backup(t.Context(), &bytes.Buffer{}, nil)
 	requireCode(t, err, ops.Overloaded)
 	r := s.send(t, http.MethodGet, protocol.BackupPath, nil)
-	r.requireCode(t, http.StatusTooManyRequests, ops.Overloaded, "2 backups are being read")
+	r.requireCode(t, http.StatusTooManyRequests, ops.Overloaded, "2 backups are already in progress")
 	r = s.send(t, http.MethodPost, protocol.BackupPath, nil)
 	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "takes GET")
 }

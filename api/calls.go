@@ -76,11 +76,11 @@ func optionsOf(v *verb, opts []Option) (callOptions, error) {
 	bounded := o.read.MinIndex != 0 || o.read.MaxStaleness != 0
 	switch {
 	case v.write && o.read != raftnode.ReadOptions{}:
-		return o, ops.Errorf(ops.InvalidRequest, "%s: is a write, which takes no read options", v.name)
+		return o, ops.Errorf(ops.InvalidRequest, "%s: is a write, which accepts no read options", v.name)
 	case o.read.MaxStaleness < 0:
 		return o, ops.Errorf(ops.InvalidRequest, "max_staleness_ms: must be >= 0")
 	case bounded && o.read.Level != raftnode.Stale:
-		return o, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: are for stale reads")
+		return o, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: apply only to stale reads")
 	}
 	return o, nil
 }

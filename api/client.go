@@ -55,7 +55,7 @@ func DefaultClientConfig(endpoints ...string) ClientConfig {
 // Validate names the first field that is wrong.
 func (c *ClientConfig) Validate() error {
 	if len(c.Endpoints) == 0 {
-		return configerr.Errorf("Endpoints", "at least one must be given")
+		return configerr.Errorf("Endpoints", "at least one is required")
 	}
 	for _, endpoint := range c.Endpoints {
 		u, err := url.Parse(endpoint)
@@ -65,11 +65,11 @@ func (c *ClientConfig) Validate() error {
 	}
 	switch {
 	case c.User != "" && c.Token != "":
-		return configerr.Errorf("Token", "give a token or a user, not both")
+		return configerr.Errorf("Token", "set a token or a user, not both")
 	case c.AttemptTimeout <= 0:
 		return configerr.Errorf("AttemptTimeout", "must be positive")
 	case c.TLS != nil && c.HTTP != nil:
-		return configerr.Errorf("TLS", "is not used with HTTP; set it in the transport of that client")
+		return configerr.Errorf("TLS", "cannot be combined with HTTP; set it in the transport of that client")
 	case c.RetryFor < 0:
 		return configerr.Errorf("RetryFor", "must not be negative")
 	case c.MaxAnswerBytes <= 0:

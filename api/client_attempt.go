@@ -75,14 +75,14 @@ func (c *Client) addCredentials(req *http.Request) {
 func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 	var body bytes.Buffer
 	if resp.ContentLength > c.config.MaxAnswerBytes {
-		return nil, fmt.Errorf("an answer of %d bytes, at most %d are taken", resp.ContentLength, c.config.MaxAnswerBytes)
+		return nil, fmt.Errorf("response of %d bytes exceeds the limit of %d", resp.ContentLength, c.config.MaxAnswerBytes)
 	}
 	body.Grow(int(max(resp.ContentLength, 0)) + bytes.MinRead)
 	if _, err := body.ReadFrom(io.LimitReader(resp.Body, c.config.MaxAnswerBytes+1)); err != nil {
 		return nil, err
 	}
 	if int64(body.Len()) > c.config.MaxAnswerBytes {
-		return nil, fmt.Errorf("an answer of more than %d bytes", c.config.MaxAnswerBytes)
+		return nil, fmt.Errorf("response exceeds %d bytes", c.config.MaxAnswerBytes)
 	}
 	return body.Bytes(), nil
 }
@@ -92,7 +92,7 @@ func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 func (c *Client) answer(cl *call, resp *http.Response, body []byte) (any, Info, error) {
 	format, ok := protocol.FormatOf(resp.Header.Get("Content-Type"))
 	if !ok || resp.Header.Get(protocol.HeaderNode) == "" {
-		return nil, Info{}, unansweredError(cl, fmt.Errorf("status %d from %s, which is no node", resp.StatusCode, resp.Request.URL.Host))
+		return nil, Info{}, unansweredError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
 	}
 	answer, err := cl.verb.decodeAnswer(format, resp.StatusCode != http.StatusOK, body)
 	return answer, infoOf(resp.Header), err
@@ -127,7 +127,7 @@ func unansweredError(cl *call, err error) error {
 
 // ErrNoAnswer: no node has answered. Such an error is also an *ops.Error, whose code says
 // whether something may have been done, and wraps the error of the connection.
-var ErrNoAnswer = errors.New("no answer")
+var ErrNoAnswer = errors.New("no response")
 
 // NoAnswerError is an [ErrNoAnswer] with its parts.
 type NoAnswerError struct {

@@ -129,7 +129,7 @@ func (c *Client) sendTogether(endpoint int, riders []*rider) {
 	cl := &call{verb: verbs[commitFilesName], body: wire.JoinList(c.config.Format, "files", bodies)}
 	answer, info, err := c.attempt(ctx, endpoint, cl)
 	if err == nil && len(answer.(*CommitFilesResponse).Files) != len(riders) {
-		err = unansweredError(cl, errors.New("the answer is not for as many files"))
+		err = unansweredError(cl, errors.New("the response has a different number of files than the request"))
 	}
 	alone := c.gatherings[endpoint].refusedTogether(err)
 	for i, r := range riders {

@@ -214,7 +214,7 @@ func about(pause time.Duration) time.Duration { return pause/2 + rand.N(pause/2)
 func (r *retries) giveUp(err error) error {
 	code := protocol.CodeOf(err)
 	if r.unknown == nil && r.open > 0 && r.call.verb.name == commitFileName && code != ops.InvalidRequest {
-		r.unknown = ops.Errorf(ops.OutcomeUnknown, "another node was asked too, and has not answered")
+		r.unknown = ops.Errorf(ops.OutcomeUnknown, "the request was also sent to another node, which has not responded")
 	}
 	if r.unknown == nil || errors.Is(err, r.unknown) || code == ops.ObjectKeyConflict || code == ops.ObjectKeyFenced {
 		return err

@@ -212,7 +212,7 @@ func TestAnswerOfAProxyTellsNothing(t *testing.T) {
 	c := newClient(t, DefaultClientConfig(proxy.URL))
 	_, err := c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
 	requireCode(t, err, ops.OutcomeUnknown)
-	require.ErrorContains(t, err, "which is no node")
+	require.ErrorContains(t, err, "which is not a cpnode server")
 }
 
 func TestClientBoundsAnswers(t *testing.T) {
@@ -223,7 +223,7 @@ func TestClientBoundsAnswers(t *testing.T) {
 	config := DefaultClientConfig(s.url)
 	config.MaxAnswerBytes, config.RetryFor = 20, 0
 	_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.ErrorContains(t, err, "at most 20 are taken")
+	require.ErrorContains(t, err, "exceeds the limit of 20")
 
 	endless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		for w.(http.Flusher).Flush(); ; {
@@ -235,7 +235,7 @@ func TestClientBoundsAnswers(t *testing.T) {
 	defer endless.Close()
 	config.Endpoints = []string{endless.URL}
 	_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.ErrorContains(t, err, "more than 20 bytes")
+	require.ErrorContains(t, err, "exceeds 20 bytes")
 }
 
 func TestRouterKeepsAwayFromWhatFails(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 // has given one; it is an [ErrNoAnswer] too.
 var (
 	// ErrNodeCertificate: the client refuses the node's certificate. It wraps the error of crypto/x509.
-	ErrNodeCertificate = errors.New("the node's certificate is refused")
+	ErrNodeCertificate = errors.New("the node's certificate failed verification")
 	// ErrClientCertificate: the node refuses the client's certificate, or wants one.
-	ErrClientCertificate = errors.New("the node wants a valid client certificate of an authority that it trusts")
+	ErrClientCertificate = errors.New("the node requires a valid client certificate signed by a CA that it trusts")
 	// ErrScheme: the endpoint says http:// for a TLS port, or https:// for a plain one.
 	ErrScheme = errors.New("the endpoint has the wrong scheme")
 )
@@ -40,7 +40,7 @@ func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
 	}
 	if resp.StatusCode == http.StatusUpgradeRequired && resp.TLS == nil {
 		resp.Body.Close()
-		return nil, fmt.Errorf("%w: %s speaks TLS, use https://", ErrScheme, req.URL.Host)
+		return nil, fmt.Errorf("%w: %s uses TLS, use https://", ErrScheme, req.URL.Host)
 	}
 	return resp, nil
 }
@@ -50,7 +50,7 @@ func nameRefusal(host string, err error) error {
 		return fmt.Errorf("%s: %w: %w", host, ErrNodeCertificate, failed.Err)
 	}
 	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil || errors.Is(err, http.ErrSchemeMismatch) {
-		return fmt.Errorf("%w: %s does not speak TLS, use http:// or the node's https.addr", ErrScheme, host)
+		return fmt.Errorf("%w: %s does not use TLS, use http:// or the node's https.addr", ErrScheme, host)
 	}
 	for op, ok := errors.AsType[*net.OpError](err); ok; op, ok = errors.AsType[*net.OpError](op.Err) {
 		if op.Op == "remote error" && strings.Contains(op.Err.Error(), "certificate") { // alerts have no exported type

@@ -43,13 +43,13 @@ type clientWatch struct {
 
 // errGarbled is wrapped by the error of an event that cannot be read: cut by a lost
 // connection, or for good.
-var errGarbled = errors.New("watch: an event cannot be read")
+var errGarbled = errors.New("watch: cannot decode an event")
 
 // mostGarbled ends a watch whose next event cannot be read, however often it is sent.
 const mostGarbled = 3
 
 // errEnough is the end of a watch whose consumer wants no more.
-var errEnough = errors.New("the consumer wants no more")
+var errEnough = errors.New("the consumer stopped the watch")
 
 func (w *clientWatch) run(ctx context.Context) error {
 	pause := firstPause

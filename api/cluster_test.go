@@ -61,14 +61,14 @@ func TestClusterRefusals(t *testing.T) {
 		ctx, admin := t.Context(), cp.(Admin)
 		_, err := admin.ClusterJoin(ctx, &ClusterJoinRequest{RaftAddr: "127.0.0.1:1"})
 		requireCode(t, err, ops.InvalidRequest)
-		require.ErrorContains(t, err, "node_id: must be given")
+		require.ErrorContains(t, err, "node_id: is required")
 		_, err = admin.ClusterJoin(ctx, &ClusterJoinRequest{NodeID: "n4"})
-		require.ErrorContains(t, err, "raft_addr: must be given")
+		require.ErrorContains(t, err, "raft_addr: is required")
 		_, err = admin.ClusterJoin(ctx, &ClusterJoinRequest{NodeID: "n4", RaftAddr: "0.0.0.0:1"})
 		requireCode(t, err, ops.InvalidRequest)
 		require.ErrorContains(t, err, "INVALID_REQUEST: raft_addr: ")
 		_, err = admin.ClusterJoin(ctx, &ClusterJoinRequest{NodeID: "n4", RaftAddr: "127.0.0.1:1"})
-		require.ErrorContains(t, err, "does the node run")
+		require.ErrorContains(t, err, "is the node running")
 		_, err = admin.ClusterRemove(ctx, &ClusterRemoveRequest{NodeID: "n9"})
 		requireCode(t, err, ops.InvalidRequest)
 		require.ErrorContains(t, err, "INVALID_REQUEST: node_id: ")
@@ -89,7 +89,7 @@ func TestClusterTransfer(t *testing.T) {
 	r := nodes[1].post(t, "cluster-transfer", `{"node_id": "`+target+`"}`)
 	require.Equal(t, http.StatusOK, r.status, "%s", r.body)
 	eventually(t, "the node leads", func() bool { return nodes[1].node.LeaderID() == target })
-	require.Regexp(t, `msg="asked to change the cluster" verb=cluster-transfer request="{.*`+target+`.*}" outcome=OK`, nodes[0].log.String())
+	require.Regexp(t, `msg="cluster change requested" verb=cluster-transfer request="{.*`+target+`.*}" outcome=OK`, nodes[0].log.String())
 }
 
 // Without a leader, a node still says what it knows itself.
@@ -102,7 +102,7 @@ func TestStatusOfOneNode(t *testing.T) {
 		require.NoError(t, s.node.Close())
 	}
 	eventually(t, "no leader is known", func() bool { return alone.node.LeaderID() == "" })
-	alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader, "no leader is known: a majority of the voters, ")
+	alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader, "no leader is known: a quorum of the voters, ")
 	validate := answerValidator(t)
 	r := alone.post(t, "cluster-status?consistency=stale", `{}`)
 	validate("cluster-status", r)

@@ -24,7 +24,7 @@ type CommitFilesResponse struct {
 type CommittedFile struct {
 	Error   ops.Code `json:"error" doc:"NONE, or the code of the error object."`
 	Message string   `json:"message,omitzero" default:""`
-	Index   int64    `json:"index" doc:"Of the log entry; 0 without one."`
+	Index   int64    `json:"index" doc:"Index of the log entry; 0 if there is none."`
 	ops.CommitFileResponse
 }
 
@@ -37,7 +37,7 @@ const (
 // Validate bounds their number. What is wrong with one of them is in its answer.
 func (r *CommitFilesRequest) Validate(ops.Limits) error {
 	if len(r.Files) > maxFilesAtOnce {
-		return ops.Errorf(ops.RequestTooLarge, "files: %d elements, at most %d", len(r.Files), maxFilesAtOnce)
+		return ops.Errorf(ops.RequestTooLarge, "files: %d elements, the limit is %d", len(r.Files), maxFilesAtOnce)
 	}
 	return nil
 }

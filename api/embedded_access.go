@@ -62,7 +62,7 @@ func (r *namedRight) hideName(by *access.Identity, err error) error {
 	if r.byID.IsZero() || protocol.CodeOf(err) != ops.Unauthorized {
 		return err
 	}
-	return ops.Errorf(ops.Unauthorized, "%s lacks %s on TOPIC %s", by.Principal(), r.Operation, r.byID)
+	return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on TOPIC %s", by.Principal(), r.Operation, r.byID)
 }
 
 // nameTopics looks up the names that ACLs go by. An unknown id has the empty one, which only * covers.
@@ -152,4 +152,4 @@ func (e *Embedded) unsure(err error) error {
 	return err
 }
 
-var errUnsure = ops.Errorf(ops.NoLeader, "this node is not ready, and does not know these credentials")
+var errUnsure = ops.Errorf(ops.NoLeader, "this node is not ready and cannot verify these credentials")

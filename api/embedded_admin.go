@@ -15,18 +15,18 @@ import (
 
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
 var adminVerbs = []*verb{
-	direct("cluster-status", "Ask how the members of the cluster are.", false, clusterStatus),
-	looking("cluster-health", "Ask whether the cluster is healthy, with cause and cure.", clusterHealth),
-	looking("get-overview", "Rank groups by lag and topics by size, and list what waits to be cleaned up.", getOverview),
-	looking("get-group-lag", "Ask how far a consumer group is behind, partition by partition.", getGroupLag),
+	direct("cluster-status", "Get the status of the cluster members.", false, clusterStatus),
+	looking("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.", clusterHealth),
+	looking("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
+	looking("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
 	direct("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 		instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 		return &ClusterJoinResponse{instance}, err
 	}),
-	direct("cluster-remove", "Remove a node from the cluster for good.", true, func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
+	direct("cluster-remove", "Remove a node from the cluster permanently.", true, func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
 		return &ClusterRemoveResponse{r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
 	}),
-	direct("cluster-transfer", "Hand leadership to another node.", true, func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
+	direct("cluster-transfer", "Transfer leadership to another node.", true, func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 		err := e.node.Transfer(ctx, r.NodeID)
 		return &ClusterTransferResponse{e.node.LeaderID()}, err
 	}),
@@ -34,10 +34,10 @@ var adminVerbs = []*verb{
 		from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 	}),
-	looking("access-status", "Ask whether access is on, and who still comes without a user.", accessStatus),
-	direct(commitFilesName, "Commit several objects, each by itself.", true, commitFiles),
-	direct("run-worker", "Carry out one cycle of a background worker now.", true, runWorker),
-	direct("report-remote-offsets", "Say what tiered storage holds, for the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
+	looking("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
+	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
+	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
+	direct("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
 }
 
 // direct is a verb that is no log entry of its own, by the types of its request and
@@ -86,7 +86,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 // ownStatus is what this node knows without asking anybody.
 func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 	if read.MinIndex > 0 || read.MaxStaleness > 0 {
-		return nil, Info{}, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: are for reads of the state")
+		return nil, Info{}, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: apply only to reads of the state")
 	}
 	s := e.node.Status()
 	answer := &ClusterStatusResponse{
@@ -152,7 +152,7 @@ func runWorker(ctx context.Context, e *Embedded, r *RunWorkerRequest) (*RunWorke
 	run := w.RunOnce[r.Worker]
 	if run == nil {
 		names := slices.Sorted(maps.Keys(w.RunOnce))
-		return nil, ops.Errorf(ops.InvalidRequest, "worker: %q is none of %s", r.Worker, strings.Join(names, ", "))
+		return nil, ops.Errorf(ops.InvalidRequest, "worker: %q is not one of %s", r.Worker, strings.Join(names, ", "))
 	}
 	totals, err := run(ctx)
 	answer := &RunWorkerResponse{Totals: totals, Error: ops.None}

@@ -53,7 +53,7 @@ func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAn
 func (e *Embedded) survive(op *operation, answer func(*ops.Error)) {
 	if fault := recover(); fault != nil {
 		e.logger.Error("an operation panicked", "operation", op.name, "panic", fault, "stack", string(debug.Stack()))
-		answer(ops.Errorf(ops.Internal, "a fault of this node; its log says more"))
+		answer(ops.Errorf(ops.Internal, "internal error; see this node's log"))
 	}
 }
 

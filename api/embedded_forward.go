@@ -71,7 +71,7 @@ func (e *Embedded) forwardOnce(ctx context.Context, call []byte) (wireAnswer, er
 	}
 	a, err := parseAnswer(frame)
 	if err != nil {
-		return a, ops.Errorf(ops.OutcomeUnknown, "the leader's answer: %v", err)
+		return a, ops.Errorf(ops.OutcomeUnknown, "the leader's response: %v", err)
 	}
 	return a, nil
 }
@@ -86,7 +86,7 @@ func (e *Embedded) answerForwarded(ctx context.Context, frame []byte) []byte {
 	var ok bool
 	if c.op, ok = e.operations[name]; !ok {
 		// The node that forwards knows it: it is of a newer release.
-		refused := ops.Errorf(ops.UnsupportedFeatureLevel, "the leader, %s, is of an older release and has no %s yet", e.id, name)
+		refused := ops.Errorf(ops.UnsupportedFeatureLevel, "the leader, %s, runs an older version that does not support %s", e.id, name)
 		return appendAnswer(failed(c.out, nil, refused))
 	}
 	memory := e.memory.Part()

@@ -37,18 +37,18 @@ func newMetrics(r prometheus.Registerer, memory *budget.Budget) *metrics {
 		requests: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_requests_total",
 			Help: "Requests by operation and outcome: OK, or the code of the error object."}, []string{"operation", "outcome"}),
 		durations: with.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_request_duration_seconds",
-			Help: "Time from a request to its answer, by operation.", Buckets: durationBuckets}, []string{"operation"}),
+			Help: "Request latency, by operation.", Buckets: durationBuckets}, []string{"operation"}),
 		successes: with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_request_last_success_timestamp_seconds",
-			Help: "When a request was last answered with OK by this node, by operation, in Unix time; 0: never."}, []string{"operation"}),
+			Help: "Time of this node's last successful request, by operation, in Unix time; 0 if there was none."}, []string{"operation"}),
 		inFlight: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_requests_in_flight",
-			Help: "Requests that are being answered."}),
+			Help: "Requests in flight."}),
 		sent: with.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_total",
-			Help: "Requests that this node handed on to the leader."}),
+			Help: "Requests that this node forwarded to the leader."}),
 		served: with.NewCounter(prometheus.CounterOpts{Name: "cpnode_requests_forwarded_served_total",
-			Help: "Requests that other nodes handed on to this one."}),
+			Help: "Requests that other nodes forwarded to this node."}),
 	}
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_requests_held_bytes",
-		Help: "Memory of the requests that are being read and carried out, as request.memory.bytes counts it."}, func() float64 { return float64(memory.Held()) })
+		Help: "Memory used by requests in flight, as counted against request.memory.bytes."}, func() float64 { return float64(memory.Held()) })
 	return m
 }
 

@@ -92,7 +92,7 @@ func newWatchMetrics(m *metrics, r prometheus.Registerer) *watchMetrics {
 		events: promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_watch_events_total",
 			Help: "Events read for watches, by kind: change, reset, rows or reset-end."}, []string{"kind"}),
 		closed: promauto.With(r).NewCounter(prometheus.CounterOpts{Name: "cpnode_watch_closed_behind_total",
-			Help: "Watches that were closed because their client was too far behind."}),
+			Help: "Watches closed because their client lagged too far."}),
 		requests: m.of(protocol.WatchName),
 	}
 	for _, kind := range []string{ops.WatchChange, ops.WatchReset, ops.WatchRows, ops.WatchResetEnd} {

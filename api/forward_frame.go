@@ -29,7 +29,7 @@ const (
 	forwardAnswerTrail = 18
 )
 
-var errForwardFrame = errors.New("forwarded frame is cut short or of another version")
+var errForwardFrame = errors.New("forwarded frame is truncated or has an unsupported version")
 
 func appendCall(dst []byte, version byte, c *wireCall) []byte {
 	dst = append(dst, version, byte(c.in), byte(c.out), byte(len(c.op.name)))

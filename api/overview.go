@@ -16,24 +16,24 @@ type ClusterHealthRequest struct{}
 
 // ClusterHealthResponse is the status of the cluster with what it means.
 type ClusterHealthResponse struct {
-	NodeID   string                `json:"node_id" doc:"The node that answers."`
+	NodeID   string                `json:"node_id" doc:"The responding node."`
 	Verdict  Severity              `json:"verdict" doc:"healthy, degraded or down: the worst of the findings."`
-	Findings []Finding             `json:"findings" doc:"The worst first."`
-	Status   ClusterStatusResponse `json:"status" doc:"The leader's, or this node's own when no leader answers."`
+	Findings []Finding             `json:"findings" doc:"Most severe first."`
+	Status   ClusterStatusResponse `json:"status" doc:"The leader's status, or this node's own if no leader responds."`
 }
 
 // GetOverviewRequest asks for the groups that are furthest behind, the largest topics and what
 // waits to be cleaned up. They come from the node's last survey of its state, at any consistency:
 // asking starts the next one.
 type GetOverviewRequest struct {
-	Limit int64  `json:"limit" default:"10" min:"1" doc:"Rows of each list, at most 1,000."`
+	Limit int64  `json:"limit" default:"10" min:"1" doc:"Maximum rows per list, at most 1,000."`
 	Match string `json:"match" default:"" maxlen:"1024" doc:"Only topics and groups whose names contain this."`
-	Topic string `json:"topic" default:"" maxlen:"1024" doc:"Only the topic of this name, and the groups that read it."`
+	Topic string `json:"topic" default:"" maxlen:"1024" doc:"Only the topic with this name, and the groups that consume it."`
 }
 
 // GetOverviewResponse is the head of each ranking.
 type GetOverviewResponse struct {
-	NowMs int64 `json:"now_ms" doc:"The clock of the node that answers."`
+	NowMs int64 `json:"now_ms" doc:"Current time on the responding node."`
 	survey.Overview
 }
 
@@ -41,7 +41,7 @@ type GetOverviewResponse struct {
 // committed, by topic id and partition.
 type GetGroupLagRequest struct {
 	GroupID       string        `json:"group_id" maxlen:"1024"`
-	FromTopicID   store.TopicID `json:"from_topic_id" default:"" doc:"With from_partition: the last answer's next."`
+	FromTopicID   store.TopicID `json:"from_topic_id" default:"" doc:"With from_partition: the next value of the previous response."`
 	FromPartition int32         `json:"from_partition" default:"0" min:"0"`
 	Limit         int64         `json:"limit" default:"100" min:"1" doc:"At most 1,000."`
 }
@@ -49,8 +49,8 @@ type GetGroupLagRequest struct {
 // GetGroupLagResponse is one page. Offsets of deleted topics count for the limit, and are left out.
 type GetGroupLagResponse struct {
 	Error      ops.Code              `json:"error" doc:"NONE or GROUP_ID_NOT_FOUND."`
-	NowMs      int64                 `json:"now_ms" doc:"The clock of the node that answers."`
-	Summary    []survey.GroupLag     `json:"summary" doc:"The whole group by the last survey; empty until one has seen it."`
+	NowMs      int64                 `json:"now_ms" doc:"Current time on the responding node."`
+	Summary    []survey.GroupLag     `json:"summary" doc:"Totals for the group from the last overview scan; empty until a scan has covered it."`
 	Partitions []survey.PartitionLag `json:"partitions"`
 	Next       []ops.LogRef          `json:"next" doc:"Where the next page begins; empty on the last one."`
 }

@@ -50,7 +50,7 @@ func TestOverviewWhileNodesFail(t *testing.T) {
 	require.Equal(t, nodes[1].config.NodeID, h.NodeID)
 
 	require.NoError(t, nodes[2].node.Close())
-	h = nodes[1].awaitHealth(t, Degraded, "node "+nodes[2].config.NodeID+" does not answer")
+	h = nodes[1].awaitHealth(t, Degraded, "node "+nodes[2].config.NodeID+" is unreachable")
 	require.Contains(t, h.Findings[0].Cure, "cluster remove "+nodes[2].config.NodeID)
 
 	require.NoError(t, nodes[1].node.Close())
@@ -73,7 +73,7 @@ func TestOverviewWhileNodesFail(t *testing.T) {
 func TestHealthKnowsTheCure(t *testing.T) {
 	t.Parallel()
 	full := single(t, func(c *raftnode.Config) { c.DiskMinFree = 1 << 60 })
-	full.awaitHealth(t, Degraded, "node n1 is short of space")
+	full.awaitHealth(t, Degraded, "node n1 is low on disk space")
 
 	config := testConfig(t, "n1")
 	config.RaftAddr = freeAddr(t)

@@ -128,15 +128,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rt, ok := s.routes[r.URL.Path]
 	switch {
 	case !s.hosts.allow(r):
-		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: this node is not called %q: use its address, or add the name to http.allowed.hosts", hostName(r.Host)))
+		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: %q is not an allowed host name: use the node's address, or add "+
+			"the name to http.allowed.hosts", hostName(r.Host)))
 	case !ok && serveUI(w, r):
 	case !ok:
-		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "there is no %q; /openapi.json lists what there is", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
+		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
 		w.Header().Set("Allow", strings.Join(rt.methods, ", "))
 		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s takes %s", r.URL.Path, strings.Join(rt.methods, " or ")))
 	case s.sites.Check(r) != nil:
-		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Origin: a page of another site may not ask this node: %s", r.Header.Get("Origin")))
+		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Origin: cross-origin requests are not allowed: %s", r.Header.Get("Origin")))
 	default:
 		rt.serve(w, r)
 	}

@@ -37,7 +37,7 @@ func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Bac
 	}
 	err = s.embedded.demand(by, forAdministrators) // by the state that was waited for
 	if err == nil && b.Index() < asked.AppliedIndex {
-		err = ops.Errorf(ops.StorageFull, "the state file has no space for the newest entries; a stale backup does without them")
+		err = ops.Errorf(ops.StorageFull, "the state file has no space for the newest entries; a stale backup omits them")
 	}
 	if err != nil {
 		b.Release()
@@ -72,7 +72,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Length", strconv.FormatInt(b.Size(), 10))
 	h.Set(protocol.HeaderAppliedIndex, strconv.FormatUint(b.Index(), 10))
 	if _, err := b.WriteTo(&patientWriter{w, http.NewResponseController(w), protocol.BackupStall}); err != nil {
-		s.embedded.logger.Warn("a backup was cut short", "error", err)
+		s.embedded.logger.Warn("a backup was interrupted", "error", err)
 		s.embedded.backups.done(started, ops.OutcomeUnknown)
 		panic(http.ErrAbortHandler) // the connection too, so that the reader knows
 	}

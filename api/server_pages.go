@@ -25,18 +25,19 @@ type page struct {
 
 func pages() []page {
 	return []page{
-		{reference.Page{Path: "/livez", Summary: "Whether the process runs.", MediaType: "text/plain"}, (*Server).live, false},
-		{reference.Page{Path: "/readyz", Summary: "Whether this node should be sent requests, and why not.", MediaType: "text/plain", NotReady: true},
+		{reference.Page{Path: "/livez", Summary: "Liveness: whether the process is running.", MediaType: "text/plain"}, (*Server).live, false},
+		{reference.Page{Path: "/readyz", Summary: "Readiness: whether this node can serve requests, and if not, why.", MediaType: "text/plain", NotReady: true},
 			(*Server).ready, false},
-		{reference.Page{Path: "/version", Summary: "The release that runs.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true}, (*Server).version, false},
-		{reference.Page{Path: metricsPath, Summary: "Metrics, in the formats of Prometheus.", MediaType: "text/plain", Refuses: true}, (*Server).showMetrics, false},
+		{reference.Page{Path: "/version", Summary: "The running version.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true}, (*Server).version, false},
+		{reference.Page{Path: metricsPath, Summary: "Metrics in the Prometheus formats.", MediaType: "text/plain", Refuses: true}, (*Server).showMetrics, false},
 		{reference.Page{Path: protocol.BackupPath, Summary: "The state of this node as one stream, for cpnode restore and cpnode check.",
 			MediaType: backupMediaType, Refuses: true}, (*Server).backup, true},
-		{reference.Page{Path: protocol.WatchPath, Summary: "Server-sent events change, reset, rows and reset-end: what becomes of topics, brokers and partitions.",
+		{reference.Page{Path: protocol.WatchPath, Summary: "Server-sent events change, reset, rows and reset-end: changes to " +
+			"topics, brokers and partitions.",
 			MediaType: watchMediaType, Refuses: true, Parameters: []string{protocol.ParamFromIndex, protocol.HeaderLastEventID},
 			Item: reflect.TypeFor[ops.WatchEvent]()}, (*Server).watch, true},
-		{reference.Page{Path: sessionPath, Summary: "Who asks.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
-			http.MethodPost: "Trade the password of Basic authentication for a token that this node takes for 12 hours.", http.MethodDelete: "End the session of a token.",
+		{reference.Page{Path: sessionPath, Summary: "The authenticated user.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
+			http.MethodPost: "Exchange Basic authentication credentials for a session token that this node accepts for 12 hours.", http.MethodDelete: "End the session of a token.",
 		}}, (*Server).session, false},
 		{reference.Page{Path: "/openapi.json", Summary: "This document.", MediaType: protocol.MediaTypes[wire.JSON]}, (*Server).openAPI, false},
 	}

@@ -34,7 +34,7 @@ func TestRefusedRequestsNameWhatIsWrong(t *testing.T) {
 	}{
 		"empty body":        {"commit-file", ``, "body: is empty"},
 		"not an object":     {"commit-file", `[]`, "body: must be an object"},
-		"cut short":         {"commit-file", `{"object_key":"k"`, "ends too early"},
+		"cut short":         {"commit-file", `{"object_key":"k"`, "unexpected end of input"},
 		"trailing data":     {"commit-file", commitBody + `{}`, "trailing data"},
 		"null":              {"commit-file", strings.Replace(commitBody, `"k"`, `null`, 1), "object_key: must not be null"},
 		"duplicate key":     {"commit-file", strings.Replace(commitBody, `{`, `{"file_size":1,`, 1), "file_size: duplicate key"},
@@ -47,13 +47,13 @@ func TestRefusedRequestsNameWhatIsWrong(t *testing.T) {
 		"negative cap":      {"purge-deleted-logs", `{"max_batches":-1}`, "max_batches: must be >= 0"},
 		"negative in depth": {"get-log-info", `{"requests":[{"topic_id":"00000000-0000-0000-0000-000000000001","partition":-1}]}`, "requests[0].partition: must be >= 0"},
 		"bad topic id":      {"delete-topics", `{"topic_ids":["x"]}`, "topic_ids[0]: must be a UUID"},
-		"write with query":  {"commit-file?min_index=1", commitBody, `"min_index": a write takes no query parameters`},
+		"write with query":  {"commit-file?min_index=1", commitBody, `"min_index": a write accepts no query parameters`},
 		"unknown parameter": {"get-log-info?consistancy=stale", `{"requests":[]}`, `"consistancy": unknown query parameter`},
 		"bad consistency":   {"get-log-info?consistency=strong", `{"requests":[]}`, "consistency: must be linearizable or stale"},
-		"parameter twice":   {"get-log-info?consistency=stale&consistency=stale", `{"requests":[]}`, "consistency: is given twice"},
+		"parameter twice":   {"get-log-info?consistency=stale&consistency=stale", `{"requests":[]}`, "consistency: is specified twice"},
 		"bad index":         {"get-log-info?consistency=stale&min_index=-1", `{"requests":[]}`, "min_index: must be an integer >= 0"},
-		"index, not stale":  {"get-log-info?min_index=1", `{"requests":[]}`, "min_index: is for consistency=stale"},
-		"age, not stale":    {"get-log-info?consistency=linearizable&max_staleness_ms=1", `{"requests":[]}`, "max_staleness_ms: is for consistency=stale"},
+		"index, not stale":  {"get-log-info?min_index=1", `{"requests":[]}`, "min_index: applies only to consistency=stale"},
+		"age, not stale":    {"get-log-info?consistency=linearizable&max_staleness_ms=1", `{"requests":[]}`, "max_staleness_ms: applies only to consistency=stale"},
 		"no age":            {"get-log-info?consistency=stale&max_staleness_ms=0", `{"requests":[]}`, "max_staleness_ms: must be an integer from 1"},
 		"broken query":      {"get-log-info?%zz", `{"requests":[]}`, "query:"},
 	} {
@@ -113,7 +113,7 @@ func TestRequestsAsPeopleSendThem(t *testing.T) {
 	r = s.send(t, http.MethodPost, "/v1/list-topics", []byte("\xff\xfe{\x00}\x00"))
 	r.requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "body: is UTF-16: save it as UTF-8")
 	r = s.send(t, http.MethodPost, "/v1/list-topics", []byte("{}"), "Origin", "https://example.org")
-	r.requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "Origin: a page of another site may not ask this node: https://example.org")
+	r.requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "Origin: cross-origin requests are not allowed: https://example.org")
 	r = s.send(t, http.MethodPost, "/v1/list-topics", []byte("{}"), "Origin", s.url)
 	require.Equal(t, http.StatusOK, r.status, "%s", r.body)
 }
@@ -342,7 +342,7 @@ func TestFaultsAreLoggedOnceAndNotTold(t *testing.T) {
 			s.registry = prometheus.NewRegistry()
 			s.listen(t, &faultyNode{s.node, fault})
 			r := s.post(t, "list-topics", `{}`)
-			r.requireCode(t, http.StatusInternalServerError, ops.Internal, "its log says more")
+			r.requireCode(t, http.StatusInternalServerError, ops.Internal, "see this node's log")
 			require.NotContains(t, string(r.body), "secret")
 			require.Equal(t, 1, strings.Count(s.log.String(), "level=ERROR"), s.log.String())
 			require.Contains(t, s.log.String(), "the secret cause")

@@ -67,7 +67,7 @@ func (s *Server) stream(ctx context.Context, w http.ResponseWriter, watcher *wat
 		}
 		if watcher.behind > s.maxBehind {
 			s.embedded.watches.closed.Inc()
-			_ = stream.comment(fmt.Sprintf("closed: %d events behind", watcher.behind)) // fails when the client has gone
+			_ = stream.comment(fmt.Sprintf("closed: lagging by %d events", watcher.behind)) // fails when the client has gone
 			return
 		}
 		if err = s.awaitEvents(ctx, stream, watcher); err == nil {
@@ -109,7 +109,7 @@ func watchFrom(r *http.Request) (from uint64, err error) {
 	}
 	for name, given := range values {
 		if name != protocol.ParamFromIndex || len(given) > 1 {
-			return 0, ops.Errorf(ops.InvalidRequest, "%q: a watch takes one %s", name, protocol.ParamFromIndex)
+			return 0, ops.Errorf(ops.InvalidRequest, "%q: a watch accepts one %s", name, protocol.ParamFromIndex)
 		}
 	}
 	name, text := protocol.ParamFromIndex, values.Get(protocol.ParamFromIndex)

@@ -49,7 +49,7 @@ func makeVerbs() map[string]*verb {
 	all["get-files-to-delete"].run = runFilesToDelete
 	for _, v := range adminVerbs {
 		if all[v.name] != nil {
-			panic("api: verb " + v.name + " is there twice")
+			panic("api: verb " + v.name + " is registered twice")
 		}
 		all[v.name] = v
 	}
@@ -105,11 +105,11 @@ func (v *verb) decodeAnswer(f wire.Format, refused bool, body []byte) (any, erro
 		if e, ok := protocol.DecodeError(f, body); ok {
 			return nil, e
 		}
-		return nil, ops.Errorf(ops.OutcomeUnknown, "the answer is an error that cannot be read")
+		return nil, ops.Errorf(ops.OutcomeUnknown, "cannot decode the error response")
 	}
 	answer := v.newResponse()
 	if err := wire.DecodeAnswer(f, body, answer); err != nil {
-		return nil, ops.Errorf(ops.OutcomeUnknown, "the answer cannot be read: %v", err)
+		return nil, ops.Errorf(ops.OutcomeUnknown, "cannot decode the response: %v", err)
 	}
 	return answer, nil
 }

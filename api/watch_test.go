@@ -111,8 +111,8 @@ func TestWatchRefusals(t *testing.T) {
 	s := single(t, nil)
 	for query, message := range map[string]string{
 		"?from_index=-1": "from_index: must be an integer >= 0", "?from_index=x": "from_index: must be an integer >= 0",
-		"?from_index=": "from_index: must be an integer >= 0", "?from_index=1&from_index=2": `"from_index": a watch takes one from_index`,
-		"?from=1": `"from": a watch takes one from_index`,
+		"?from_index=": "from_index: must be an integer >= 0", "?from_index=1&from_index=2": `"from_index": a watch accepts one from_index`,
+		"?from=1": `"from": a watch accepts one from_index`,
 	} {
 		s.send(t, http.MethodGet, protocol.WatchPath+query, nil).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, message)
 	}
@@ -245,7 +245,7 @@ func TestWatchClosesClientsThatAreBehind(t *testing.T) {
 	close(w.let)
 	<-done
 	require.Contains(t, w.sent.String(), fmt.Sprintf("id: %d\n", first))
-	require.True(t, strings.HasSuffix(w.sent.String(), ": closed: 6 events behind\n\n"), w.sent.String())
+	require.True(t, strings.HasSuffix(w.sent.String(), ": closed: lagging by 6 events\n\n"), w.sent.String())
 	require.Equal(t, 1.0, testutil.ToFloat64(s.embedded.watches.closed))
 }
 

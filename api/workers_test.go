@@ -67,7 +67,7 @@ func TestContractOfWorkers(t *testing.T) {
 
 		_, err = admin.RunWorker(ctx, &RunWorkerRequest{})
 		requireCode(t, err, ops.InvalidRequest)
-		require.ErrorContains(t, err, "worker: must be given")
+		require.ErrorContains(t, err, "worker: is required")
 		_, err = admin.RunWorker(ctx, &RunWorkerRequest{Worker: "sweepr"})
 		requireCode(t, err, ops.InvalidRequest)
 		require.ErrorContains(t, err, `worker: "sweepr" is none of broken, failed, half, refused, sweeper`)

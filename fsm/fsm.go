@@ -21,7 +21,7 @@ var (
 	ErrStopped = errors.New("the state machine has stopped")
 	// ErrApplied is the answer to an entry that the state held already: its
 	// result was given when it was applied, and is not kept.
-	ErrApplied = errors.New("the entry was applied before")
+	ErrApplied = errors.New("the entry was already applied")
 )
 
 // Result is the answer to one entry, in raft's future.
@@ -346,7 +346,7 @@ func carryOutOne(tx *store.WriteTx, entry *raft.Log) (any, error) {
 		}
 		return ops.Apply(tx, e)
 	default:
-		return nil, fmt.Errorf("entry of type %s does not belong here", entry.Type)
+		return nil, fmt.Errorf("unexpected entry of type %s", entry.Type)
 	}
 }
 

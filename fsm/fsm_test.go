@@ -209,7 +209,7 @@ func TestNewerFeatureLevelStops(t *testing.T) {
 	m.ApplyBatch(history(t, 1))
 	require.NoError(t, m.store.Update(func(tx *store.WriteTx) error { tx.SetFeatureLevel(ops.FeatureLevel + 1); return nil }))
 	_, err := New(m.store, m.owner())
-	require.ErrorContains(t, err, "run a newer release on this node")
+	require.ErrorContains(t, err, "run a newer version on this node")
 	behind := newMachine(t)
 	require.ErrorIs(t, behind.Restore(receive(t, behind, streamOf(t, m), position(3, "n1"))), ErrStopped)
 }

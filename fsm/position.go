@@ -44,14 +44,14 @@ func DecodePosition(b []byte) (p Position, err error) {
 		return p, nil
 	}
 	if len(b) < positionFixed || b[0] != positionVersion {
-		return p, errors.New("position in the log has a format that this release does not know")
+		return p, errors.New("the log position has a format that this version does not support")
 	}
 	for i, n := range []*uint64{&p.Index, &p.Term, &p.ConfigurationIndex, &p.Received} {
 		*n = binary.BigEndian.Uint64(b[1+8*i:])
 	}
 	defer func() {
 		if recover() != nil { // raft has no other way to say so
-			err = errors.New("position in the log does not decode")
+			err = errors.New("cannot decode the log position")
 		}
 	}()
 	p.Configuration = raft.DecodeConfiguration(b[positionFixed:])

@@ -181,7 +181,7 @@ func (f *FSM) restore(r io.ReadCloser) error {
 	}
 	info, err := store.PeekStream(bufio.NewReader(r))
 	if err == nil && info.Index > f.Applied() {
-		err = fmt.Errorf("it holds index %d, and the state only %d", info.Index, f.Applied())
+		err = fmt.Errorf("the snapshot is at index %d, but the state is only at %d", info.Index, f.Applied())
 	}
 	return err
 }

@@ -12,8 +12,8 @@ const (
 // AccessChange is the answer to a change of users, tokens, ACLs or the switch.
 type AccessChange struct {
 	Error   Code     `json:"error"`
-	Message string   `json:"message,omitzero" default:"" doc:"The error for people."`
-	Behind  []string `json:"behind,omitzero" default:"[]" doc:"Nodes that did not confirm the change: they go by the old rules until they have caught up."`
+	Message string   `json:"message,omitzero" default:"" doc:"Human-readable error message."`
+	Behind  []string `json:"behind,omitzero" default:"[]" doc:"Nodes that did not confirm the change: they enforce the old rules until they have caught up."`
 }
 
 // Change gives the part that all of these answers share.
@@ -26,7 +26,7 @@ func accessRefused(code Code, format string, args ...any) AccessChange {
 }
 
 func noSuchUser(name string) AccessChange {
-	return accessRefused(ResourceNotFound, "there is no user %q", name)
+	return accessRefused(ResourceNotFound, "user %q does not exist", name)
 }
 
 // WithoutSecrets is a copy of a request or a command without its salts, hashes and records, for logs and dumps.

@@ -79,11 +79,11 @@ func TestBadUsersAndACLs(t *testing.T) {
 		return &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: resourceType, ResourceName: name, Principal: principal, Host: host}}}
 	}
 	for says, r := range map[string]ops.Request{
-		"have 64 bytes":           &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA512, 32)}},
-		"each mechanism once":     &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA256, 32)}, DropMechanisms: []string{ops.ScramSHA256}},
-		"must be User:NAME":       acl("TOPIC", "t", "ada", "*"),
-		"names are not looked up": acl("TOPIC", "t", "User:ada", "example.org"),
-		"is called kafka-cluster": acl("CLUSTER", "mine", "User:ada", "*"),
+		"have 64 bytes":               &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA512, 32)}},
+		"each mechanism at most once": &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA256, 32)}, DropMechanisms: []string{ops.ScramSHA256}},
+		"must be User:NAME":           acl("TOPIC", "t", "ada", "*"),
+		"host names are not resolved": acl("TOPIC", "t", "User:ada", "example.org"),
+		"is named kafka-cluster":     acl("CLUSTER", "mine", "User:ada", "*"),
 	} {
 		require.ErrorContains(t, r.Validate(ops.Limits{}), says)
 	}

@@ -11,7 +11,7 @@ import (
 // ACL allows or denies one principal one operation on resources. The words are Kafka's.
 type ACL struct {
 	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER"`
-	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster is called kafka-cluster."`
+	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster resource is named kafka-cluster."`
 	PatternType  string `json:"pattern_type" default:"LITERAL" oneof:"LITERAL,PREFIXED"`
 	Principal    string `json:"principal" maxlen:"1024" doc:"User:NAME, or User:* for all."`
 	Host         string `json:"host" default:"*" maxlen:"64" doc:"The client's IP address, a network such as 10.0.0.0/8, or * for all."`
@@ -71,13 +71,13 @@ func (a *ACL) check(at string) error {
 	kind, name, _ := strings.Cut(a.Principal, ":")
 	switch {
 	case a.ResourceName == "":
-		return invalid(at+"resource_name", "must not be empty; * stands for all")
+		return invalid(at+"resource_name", "must not be empty; * matches all")
 	case a.ResourceType == ResourceCluster && a.ResourceName != ClusterName:
-		return invalid(at+"resource_name", "the cluster is called %s", ClusterName)
+		return invalid(at+"resource_name", "the cluster resource is named %s", ClusterName)
 	case kind != "User" || name == "":
 		return invalid(at+"principal", "must be User:NAME")
 	case a.Host != Wildcard && !a.Network().IsValid():
-		return invalid(at+"host", "must be an IP address, a network or *: names are not looked up")
+		return invalid(at+"host", "must be an IP address, a network or *: host names are not resolved")
 	}
 	return nil
 }

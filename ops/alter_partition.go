@@ -14,7 +14,7 @@ type AlterPartitionRequest struct {
 	BrokerID       int32         `json:"broker_id" doc:"The leader."`
 	LeaderEpoch    int32         `json:"leader_epoch"`
 	PartitionEpoch int32         `json:"partition_epoch"`
-	NewISR         []ISRMember   `json:"new_isr" doc:"All of it, the leader included."`
+	NewISR         []ISRMember   `json:"new_isr" doc:"The complete ISR, including the leader."`
 }
 
 // ISRMember is a broker under the epoch that the leader knows of it.

@@ -16,7 +16,7 @@ type BeginSwitchRequest struct {
 // why not, and names the partition.
 type BeginSwitchResponse struct {
 	Error   Code   `json:"error"`
-	Message string `json:"message,omitzero" doc:"Why not, for people."`
+	Message string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
 // WithoutMessage is the answer as a trace has it.

@@ -6,14 +6,14 @@ import "github.com/cpnode/cpnode/store"
 // unfences the broker.
 type BrokerHeartbeatRequest struct {
 	BrokerID    int32 `json:"broker_id"`
-	BrokerEpoch int64 `json:"broker_epoch" doc:"As register-broker answered it."`
+	BrokerEpoch int64 `json:"broker_epoch" doc:"As returned by register-broker."`
 }
 
 // BrokerHeartbeatResponse says how the broker stands; SessionMs is -1 when it failed.
 type BrokerHeartbeatResponse struct {
 	Error     Code  `json:"error"`
 	Fenced    bool  `json:"fenced" doc:"true when the broker must not serve."`
-	SessionMs int64 `json:"session_ms" doc:"Milliseconds of silence after which the broker is fenced."`
+	SessionMs int64 `json:"session_ms" doc:"Session timeout in milliseconds, after which the broker is fenced."`
 }
 
 // Validate has nothing to check beyond the fields' bounds.

@@ -11,9 +11,9 @@ type ClaimGroupsRequest struct {
 
 // ClaimGroup names a broker for one group.
 type ClaimGroup struct {
-	GroupID     string `json:"group_id" maxlen:"1024" doc:"Empty is a name too, as for Kafka."`
+	GroupID     string `json:"group_id" maxlen:"1024" doc:"The empty string is a valid name, as in Kafka."`
 	BrokerID    int32  `json:"broker_id" min:"0"`
-	BrokerEpoch int64  `json:"broker_epoch" doc:"Of the broker's registration."`
+	BrokerEpoch int64  `json:"broker_epoch" doc:"Epoch of the broker's registration."`
 }
 
 // ClaimGroupsResponse answers each group in the order of the request.
@@ -27,7 +27,7 @@ type ClaimedGroup struct {
 	Error       Code   `json:"error"`
 	BrokerID    int32  `json:"broker_id"`
 	BrokerEpoch int64  `json:"broker_epoch"`
-	GroupEpoch  int64  `json:"group_epoch" doc:"What the coordinator's writes carry. Rises with each coordinator, also when a group was deleted meanwhile."`
+	GroupEpoch  int64  `json:"group_epoch" doc:"Fences the coordinator's writes. Increases with each new coordinator, even if the group was deleted in between."`
 }
 
 // Validate bounds the request.

@@ -167,7 +167,7 @@ type logReader struct {
 
 var (
 	errTooFewFields  = errors.New("array is too short")
-	errTooManyFields = errors.New("array has fields that this release does not know")
+	errTooManyFields = errors.New("array has fields that this version does not support")
 	errLength        = errors.New("declared length exceeds the entry")
 )
 

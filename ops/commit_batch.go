@@ -68,7 +68,8 @@ func (b *CommitBatch) validate(at int) error {
 	case b.BeginsProducer && !b.idempotent():
 		return refuse("begins_producer", "needs an idempotent producer: producer_id and producer_epoch >= 0")
 	case b.idempotent() && b.LastSequence != b.lastSequence():
-		return refuse("last_sequence", "must be %d: %d records of producer %d from sequence %d on; without an idempotent producer, producer_id is -1 (in Go, begin with ops.PlainBatch)",
+		return refuse("last_sequence", "must be %d: %d records of producer %d from sequence %d on; without an idempotent "+
+			"producer, producer_id is -1 (in Go, start from ops.PlainBatch)",
 			b.lastSequence(), b.LastOffset-b.BaseOffset+1, b.ProducerID, b.BaseSequence)
 	}
 	return nil

@@ -20,10 +20,14 @@ func TestRecordsWithOneSequenceAreNoBatch(t *testing.T) {
 		want  string
 	}{
 		"zero values": {ops.CommitBatch{TopicID: topic, ByteSize: 100, LastOffset: 9}, //nolint:exhaustruct_v5 // what the message is for
-			"batches[0].last_sequence: must be 9: 10 records of producer 0 from sequence 0 on; without an idempotent producer, producer_id is -1 (in Go, begin with ops.PlainBatch)"},
+			"batches[0].last_sequence: must be 9: 10 records of producer 0 from sequence 0 on; without an idempotent " +
+				"producer, producer_id is -1 (in Go, start from ops.PlainBatch)"},
 		"no sequence": {withSequences(7, -1, -1), "batches[0].base_sequence: must be >= 0 for producer_id 7; without an idempotent producer, producer_id is -1"},
-		"too few":     {withSequences(7, 5, 13), "batches[0].last_sequence: must be 14: 10 records of producer 7 from sequence 5 on; without an idempotent producer, producer_id is -1 (in Go, begin with ops.PlainBatch)"},
-		"no wrap":     {withSequences(7, math.MaxInt32, math.MaxInt32), "batches[0].last_sequence: must be 8: 10 records of producer 7 from sequence 2147483647 on; without an idempotent producer, producer_id is -1 (in Go, begin with ops.PlainBatch)"},
+		"too few": {withSequences(7, 5, 13), "batches[0].last_sequence: must be 14: 10 records of producer 7 from " +
+			"sequence 5 on; without an idempotent producer, producer_id is -1 (in Go, start from ops.PlainBatch)"},
+		"no wrap": {withSequences(7, math.MaxInt32, math.MaxInt32), "batches[0].last_sequence: must be 8: 10 records of " +
+			"producer 7 from sequence 2147483647 on; without an idempotent producer, producer_id is -1 (in Go, start from " +
+			"ops.PlainBatch)"},
 		"a sequence":  {withSequences(7, math.MaxInt32, 8), ""},
 		"no producer": {withSequences(-1, -1, -1), ""},
 	} {

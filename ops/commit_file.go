@@ -15,8 +15,8 @@ type CommitFileRequest struct {
 	Format           int64         `json:"format" default:"1" doc:"Layout of the object."`
 	UploaderBrokerID int32         `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64         `json:"file_size" doc:"Size of the object in bytes."`
-	Batches          []CommitBatch `json:"batches" doc:"Record batches, in the order in which offsets are given."`
-	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"The content, in place of an object: the state keeps it until it is gathered. From feature level 6 on."`
+	Batches          []CommitBatch `json:"batches" doc:"Record batches, in the order in which offsets are assigned."`
+	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"Inline content, instead of an object: held in the state until it is flushed to object storage. Requires feature level 6."`
 }
 
 // CommitBatch is one record batch of an object, made by PlainBatch. BaseOffset and
@@ -35,7 +35,7 @@ type CommitBatch struct {
 	ProducerEpoch     int16         `json:"producer_epoch" default:"-1"`
 	BaseSequence      int32         `json:"base_sequence" default:"-1"`
 	LastSequence      int32         `json:"last_sequence" default:"-1"`
-	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"Of a producer that the partition does not know: its history begins here, at any base_sequence."`
+	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence."`
 }
 
 // CommitFileResponse answers a commit, batch by batch in the order of the request.

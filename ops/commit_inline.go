@@ -31,7 +31,7 @@ func (r *CommitFileRequest) validateBytes() error {
 	for i := range r.Batches {
 		b := &r.Batches[i]
 		if b.ByteOffset < end || b.ByteSize > r.FileSize-b.ByteOffset {
-			return invalid(fmt.Sprintf("batches[%d].byte_offset", i), "the batch must lie within bytes, behind the one before it")
+			return invalid(fmt.Sprintf("batches[%d].byte_offset", i), "the batch must lie within bytes, after the previous batch")
 		}
 		end = b.ByteOffset + b.ByteSize
 	}
@@ -40,15 +40,15 @@ func (r *CommitFileRequest) validateBytes() error {
 
 // refusesBytes is the result of a new commit whose bytes the state does not take, else nil.
 func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
-	const cure = "; put them into an object, and commit that"
+	const cure = "; upload them as an object and commit that"
 	if !c.request.inline() {
 		return nil, nil
 	}
 	if c.inlineBytes == 0 {
-		return Errorf(InlineRefused, "bytes: the leader has no object store to gather them into, or inline.max.bytes is 0"+cure), nil
+		return Errorf(InlineRefused, "bytes: the leader has no object store to flush them to, or inline.max.bytes is 0"+cure), nil
 	}
 	if held := tx.Meta().Totals.InlineBytes; c.request.FileSize > c.inlineBytes-held {
-		return Errorf(InlineRefused, "bytes: %d lie inline already, of at most %d (inline.max.bytes)"+cure, held, c.inlineBytes), nil
+		return Errorf(InlineRefused, "bytes: %d are already stored inline, the limit is %d (inline.max.bytes)"+cure, held, c.inlineBytes), nil
 	}
 	var seen store.TopicID
 	for i := range c.request.Batches {

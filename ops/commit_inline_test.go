@@ -54,8 +54,8 @@ func (n *node) refusesUnlogged(r ops.Request, says string) {
 
 func TestRefusedBytesNeverEnterTheLog(t *testing.T) {
 	n := inlineNode(t, ops.InlineLevel-1, nil)
-	n.refusesUnlogged(small("a"), "bytes: needs feature level 6")
-	n.refusesUnlogged(gathers("g", 1), "gathers: needs feature level 6")
+	n.refusesUnlogged(small("a"), "bytes: requires feature level 6")
+	n.refusesUnlogged(gathers("g", 1), "gathers: requires feature level 6")
 	inlineNode(t, ops.InlineLevel, map[string]string{"diskless.latency": "bucket"}).refusesUnlogged(small("a"), "diskless.latency=bucket")
 
 	n = inlineNode(t, ops.InlineLevel, nil)
@@ -67,7 +67,7 @@ func TestRefusedBytesNeverEnterTheLog(t *testing.T) {
 	for _, key := range []string{"a", "b", "c", "a"} { // a repeat needs no room
 		n.takes(small(key), startMs)
 	}
-	n.refusesUnlogged(small("d"), "INLINE_REFUSED: bytes: 300 lie inline already")
+	n.refusesUnlogged(small("d"), "INLINE_REFUSED: bytes: 300 are already stored inline")
 	n.settings.InlineBytes = 0
 	n.refusesUnlogged(small("d"), "no object store")
 }

@@ -16,7 +16,7 @@ type CommitOffsetsRequest struct {
 type OffsetCommit struct {
 	GroupID    string            `json:"group_id" maxlen:"1024"`
 	GroupEpoch int64             `json:"group_epoch"`
-	Sequence   int64             `json:"sequence" min:"0" doc:"Rises with each commit of a group epoch. One that arrives behind a later one changes no partition that the later one wrote."`
+	Sequence   int64             `json:"sequence" min:"0" doc:"Increases with each commit in a group epoch. A commit that arrives after a later one does not overwrite the partitions that the later one wrote."`
 	Offsets    []CommittedOffset `json:"offsets"`
 }
 
@@ -24,7 +24,7 @@ type OffsetCommit struct {
 type CommittedOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
-	Offset      int64         `json:"offset" doc:"Of the next record to read. From feature level 7 on it may be negative, as in Kafka."`
+	Offset      int64         `json:"offset" doc:"Offset of the next record to consume. From feature level 7 it may be negative, as in Kafka."`
 	LeaderEpoch int32         `json:"leader_epoch" default:"-1" min:"-1"`
 	Metadata    string        `json:"metadata" default:"" maxlen:"4096"`
 }
@@ -39,7 +39,7 @@ type CommitOffsetsResponse struct {
 type CommittedOffsets struct {
 	GroupID string `json:"group_id"`
 	Error   Code   `json:"error"`
-	Errors  []Code `json:"errors" doc:"NONE, or UNKNOWN_TOPIC_ID where the topic or the partition is not there."`
+	Errors  []Code `json:"errors" doc:"NONE, or UNKNOWN_TOPIC_ID if the topic or partition does not exist."`
 }
 
 // Validate bounds the request: its offsets over all commits, too.

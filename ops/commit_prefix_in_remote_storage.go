@@ -15,7 +15,7 @@ type CommitPrefix struct {
 	BrokerID            int32         `json:"broker_id"`
 	LeaderEpoch         int32         `json:"leader_epoch"`
 	LogStartOffset      int64         `json:"log_start_offset"`
-	HighestRemoteOffset int64         `json:"highest_remote_offset" doc:"Last offset that remote storage holds; -1 = none."`
+	HighestRemoteOffset int64         `json:"highest_remote_offset" doc:"Last offset in remote storage; -1 = none."`
 }
 
 // CommitPrefixInRemoteStorageResponse answers each partition in the order of the request.

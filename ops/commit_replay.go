@@ -36,7 +36,7 @@ func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
 }
 
 func keyFenced(key string) *Error {
-	return Errorf(ObjectKeyFenced, "object_key: %q was declared safe to delete or was forgotten; upload under a new key", key)
+	return Errorf(ObjectKeyFenced, "object_key: %q was declared safe to delete or its file was deleted; upload under a new key", key)
 }
 
 // replay answers the identical commit as before; anything else under the same
@@ -51,7 +51,7 @@ func (c *commitFile) replay(tx *store.ReadTx, f *store.File, nowMs int64) (any, 
 		return nil, err
 	}
 	if !kept || nowMs-f.CommittedAt > c.replayRetentionMs || p.Digest != digest {
-		return Errorf(ObjectKeyConflict, "object_key: %q was committed before, with other content or too long ago", c.request.ObjectKey), nil
+		return Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", c.request.ObjectKey), nil
 	}
 	return c.restore(&p), nil
 }

@@ -16,7 +16,7 @@ type CommitSeal struct {
 	LeaderEpoch         int32           `json:"leader_epoch"`
 	LogStartOffset      int64           `json:"log_start_offset"`
 	DisklessStartOffset int64           `json:"diskless_start_offset" doc:"The seal: the end of the sealed log."`
-	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Remembered batches, oldest first for each producer."`
+	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Retained batch metadata, oldest first for each producer."`
 }
 
 // CommitSealResponse answers each partition in the order of the request.

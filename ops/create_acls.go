@@ -26,7 +26,8 @@ func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out change[*Creat
 	}
 	_, missing, err := splitACLs(tx, r.ACLs)
 	if all.ACLs+int64(len(missing)) > maxACLs {
-		out.answer = &CreateAclsResponse{accessRefused(PolicyViolation, "there may be %d ACLs at most: delete some, or use prefixes", maxACLs), 0}
+		out.answer = &CreateAclsResponse{accessRefused(PolicyViolation, "the limit of %d ACLs is reached: delete some, or use "+
+			"prefixed patterns", maxACLs), 0}
 		return out, err
 	}
 	out.answer = &CreateAclsResponse{accessChanged(), int64(len(missing))}

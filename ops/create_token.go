@@ -10,9 +10,9 @@ import (
 // CreateTokenRequest gives a user a token for HTTP. The token itself is never sent: access.NewToken makes one.
 type CreateTokenRequest struct {
 	User      string `json:"user" maxlen:"256"`
-	TokenID   string `json:"token_id" maxlen:"64" doc:"Names it among the user's tokens."`
+	TokenID   string `json:"token_id" maxlen:"64" doc:"Name of the token, unique for the user."`
 	Hash      Bytes  `json:"hash" doc:"SHA-256 of the token."`
-	ExpiresAt int64  `json:"expires_at" min:"1" doc:"Unix ms, by the clock of the node that is shown the token."`
+	ExpiresAt int64  `json:"expires_at" min:"1" doc:"Unix ms, by the clock of the node that validates the token."`
 }
 
 // CreateTokenResponse is RESOURCE_NOT_FOUND without the user, DUPLICATE_RESOURCE where the id is taken, and
@@ -47,9 +47,9 @@ func (r *CreateTokenRequest) decide(tx *store.ReadTx, nowMs int64) (out change[*
 	case !exists:
 		answer = noSuchUser(r.User)
 	case slices.ContainsFunc(u.Tokens, ofTokenID(r.TokenID)):
-		answer = accessRefused(DuplicateResource, "user %q has a token %q", r.User, r.TokenID)
+		answer = accessRefused(DuplicateResource, "user %q already has a token %q", r.User, r.TokenID)
 	case len(u.Tokens) >= maxTokensPerUser:
-		answer = accessRefused(PolicyViolation, "user %q has %d tokens, the most there may be: revoke one", r.User, maxTokensPerUser)
+		answer = accessRefused(PolicyViolation, "user %q has %d tokens, which is the limit: revoke one", r.User, maxTokensPerUser)
 	default:
 		u.Tokens = append(u.Tokens, store.Token{ID: r.TokenID, Hash: r.Hash, ExpiresAt: r.ExpiresAt})
 		out.write = func(tx *store.WriteTx) error { return tx.PutUser(r.User, u) }

@@ -19,9 +19,9 @@ type CreateTopic struct {
 	TopicID        store.TopicID     `json:"topic_id"`
 	TopicName      string            `json:"topic_name"`
 	FirstPartition int32             `json:"first_partition" default:"0" min:"0"`
-	NumPartitions  int32             `json:"num_partitions" min:"0" doc:"Partitions that the topic is to have; existing ones stay as they are."`
-	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others stay as they are."`
-	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys that go back to their defaults. Feature level 7."`
+	NumPartitions  int32             `json:"num_partitions" min:"0" doc:"Desired number of partitions; existing partitions are unchanged."`
+	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others are unchanged."`
+	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys to reset to their defaults. Requires feature level 7."`
 }
 
 // CreateTopicsResponse answers each topic in the order of the request.
@@ -35,7 +35,7 @@ type CreatedTopic struct {
 	TopicID           store.TopicID `json:"topic_id"`
 	Error             Code          `json:"error"`
 	PartitionsCreated int64         `json:"partitions_created"`
-	Message           string        `json:"message,omitzero" doc:"Why not, for people."`
+	Message           string        `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
 // WithoutMessage is the answer as a trace has it.

@@ -22,7 +22,7 @@ func TestCreateTopics(t *testing.T) {
 		create(a+`"num_partitions": 6`, `"topic_id": "@a", "error": "NONE", "partitions_created": 2`, 1),
 		create(a+`"num_partitions": 0, "config": {"retention.ms": "5"}`, `"topic_id": "@a", "error": "NONE", "partitions_created": 0`, 1),
 		create(a+`"num_partitions": 0, "config": {"retention.ms": "5"}`, `"topic_id": "@a", "error": "NONE", "partitions_created": 0`, 0),
-		create(a+`"num_partitions": 9, "config": {"diskless.enable": "true"}`, refused("@a", "INVALID_REQUEST", "diskless.enable of an existing topic does not change"), 0),
+		create(a+`"num_partitions": 9, "config": {"diskless.enable": "true"}`, refused("@a", "INVALID_REQUEST", "diskless.enable of an existing topic cannot be changed"), 0),
 		create(`"topic_id": "@a", "topic_name": "b", "num_partitions": 9`, refused("@a", "INVALID_REQUEST", "the topic's name is a"), 0),
 		create(`"topic_id": "@b", "topic_name": "a", "num_partitions": 9`, refused("@b", "TOPIC_ALREADY_EXISTS", "the name is that of topic @a"), 0),
 		create(`"topic_id": "@b", "topic_name": "a/b", "num_partitions": 9`, refused("@b", "INVALID_REQUEST", "the name must be 1 to 249 letters, digits, '.', '_' and '-', and not . or .."), 0),

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // DeleteTopicsRequest soft-deletes topics, at a cost that does not depend on their size: their
 // logs are gone for every operation but purge-deleted-logs, and their names are free.
 type DeleteTopicsRequest struct {
-	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown ids are no error."`
+	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
 }
 
 // DeleteTopicsResponse counts the logs that were live before.

@@ -6,7 +6,7 @@ import "github.com/cpnode/cpnode/store"
 type DescribeAclsRequest struct {
 	ResourceType string `json:"resource_type" default:""`
 	ResourceName string `json:"resource_name" default:""`
-	PatternType  string `json:"pattern_type" default:"" doc:"MATCH: all that apply to resource_name, by prefix and * too."`
+	PatternType  string `json:"pattern_type" default:"" doc:"MATCH: all ACLs that apply to resource_name, including prefixed and wildcard patterns."`
 	Principal    string `json:"principal" default:""`
 	Host         string `json:"host" default:""`
 	Operation    string `json:"operation" default:""`

@@ -51,7 +51,7 @@ func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		}
 		state, err := tx.GroupState(g.ID)
 		if size += len(state); size > maxStateBytes {
-			err = Errorf(RequestTooLarge, "group_ids: the states of these groups take more than %d bytes; ask for fewer", maxStateBytes)
+			err = Errorf(RequestTooLarge, "group_ids: the states of these groups exceed %d bytes; request fewer", maxStateBytes)
 		}
 		return DescribedGroup{None, groupInfo(*id, &g), state}, err
 	})

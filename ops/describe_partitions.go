@@ -29,10 +29,10 @@ type DescribedPartition struct {
 
 	ClassicToDisklessStartOffset int64           `json:"classic_to_diskless_start_offset" doc:">= 0: the seal, -1: no switch, -2: not sealed yet."`
 	ClassicPrefixInRemoteStorage bool            `json:"classic_prefix_in_remote_storage"`
-	DisklessLeaderEpoch          int32           `json:"diskless_leader_epoch" doc:"Leader epoch of the seal, -1 without."`
-	ProducerStates               []ProducerState `json:"producer_states" doc:"As the seal brought them; none once the log has forgotten every producer."`
-	AdvertisedReplicas           []int32         `json:"advertised_replicas" doc:"What clients are told."`
-	Blocked                      bool            `json:"blocked,omitzero" doc:"Nothing of the diskless log is pruned until an operator says that remote storage was cleaned: override-switch, remote_cleaned."`
+	DisklessLeaderEpoch          int32           `json:"diskless_leader_epoch" doc:"Leader epoch of the seal, -1 if there is none."`
+	ProducerStates               []ProducerState `json:"producer_states" doc:"As recorded by the seal; empty once all producers of the log have expired."`
+	AdvertisedReplicas           []int32         `json:"advertised_replicas" doc:"As reported to clients."`
+	Blocked                      bool            `json:"blocked,omitzero" doc:"Nothing of the diskless log is pruned until an operator confirms that remote storage was cleaned: override-switch, remote_cleaned."`
 }
 
 // Validate bounds the request.

@@ -4,7 +4,7 @@ import "github.com/cpnode/cpnode/store"
 
 // DescribeTopicRequest asks for one topic, by id or by name.
 type DescribeTopicRequest struct {
-	TopicID   store.TopicID `json:"topic_id" default:"" doc:"Exactly one of topic_id and topic_name is given."`
+	TopicID   store.TopicID `json:"topic_id" default:"" doc:"Exactly one of topic_id and topic_name is required."`
 	TopicName string        `json:"topic_name" default:"" doc:"Finds live topics only."`
 }
 
@@ -19,7 +19,7 @@ type DescribeTopicResponse struct {
 // Validate wants exactly one of the two.
 func (r *DescribeTopicRequest) Validate(Limits) error {
 	if r.TopicID.IsZero() == (r.TopicName == "") {
-		return invalid("topic_id", "exactly one of topic_id and topic_name must be given")
+		return invalid("topic_id", "exactly one of topic_id and topic_name is required")
 	}
 	return nil
 }

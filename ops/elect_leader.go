@@ -10,7 +10,7 @@ import (
 type ElectLeaderRequest struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
-	Election  string        `json:"election" oneof:"preferred,unclean" doc:"preferred: the first replica. unclean: a live replica that may lack records, where nothing else is left."`
+	Election  string        `json:"election" oneof:"preferred,unclean" doc:"preferred: the first replica. unclean: a live replica that may lack records, as a last resort."`
 }
 
 // ElectLeaderResponse says whether the partition has another leader now.

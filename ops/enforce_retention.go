@@ -5,16 +5,16 @@ import "github.com/cpnode/cpnode/store"
 // EnforceRetentionRequest removes batches that are too old or too much.
 type EnforceRetentionRequest struct {
 	Requests             []EnforceRetention `json:"requests"`
-	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Cap for each partition; 0 = all."`
-	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"retention_bytes is the least that stays, as Kafka's retention.bytes is, and not the most. From feature level 7 on."`
+	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Limit per partition; 0 = no limit."`
+	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"Treat retention_bytes as the minimum to retain, like Kafka's retention.bytes, rather than the maximum. Requires feature level 7."`
 }
 
 // EnforceRetention asks for one partition.
 type EnforceRetention struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition" min:"0"`
-	RetentionBytes int64         `json:"retention_bytes" doc:"Negative = not by size."`
-	RetentionMs    int64         `json:"retention_ms" doc:"Negative = not by time."`
+	RetentionBytes int64         `json:"retention_bytes" doc:"Negative = no size limit."`
+	RetentionMs    int64         `json:"retention_ms" doc:"Negative = no time limit."`
 }
 
 // EnforceRetentionResponse answers each partition in the order of the request.

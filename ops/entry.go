@@ -35,7 +35,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // ErrEntry is wrapped by every error of Decode: the entry cannot be applied by
 // this release, and a node that meets it in its log must stop.
-var ErrEntry = errors.New("log entry does not decode")
+var ErrEntry = errors.New("cannot decode log entry")
 
 var entryBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
@@ -63,7 +63,7 @@ func Decode(data []byte) (Entry, error) {
 	case len(data) < entryHeader:
 		return Entry{}, fmt.Errorf("%w: %d bytes", ErrEntry, len(data))
 	case data[0] != entryVersion:
-		return Entry{}, fmt.Errorf("%w: version %d, this release knows %d", ErrEntry, data[0], entryVersion)
+		return Entry{}, fmt.Errorf("%w: version %d, this version supports %d", ErrEntry, data[0], entryVersion)
 	case crc32.Checksum(data[entryHeader:], castagnoli) != binary.BigEndian.Uint32(data[1:]):
 		return Entry{}, fmt.Errorf("%w: checksum mismatch", ErrEntry)
 	}
@@ -108,7 +108,7 @@ func (r *logReader) entry() (e Entry, err error) {
 		return e, err
 	}
 	if version != commandVersion {
-		return e, fmt.Errorf("command version %d, this release knows %d", version, commandVersion)
+		return e, fmt.Errorf("command version %d, this version supports %d", version, commandVersion)
 	}
 	op, ok := Lookup(string(name))
 	if !ok || !op.IsWrite() {

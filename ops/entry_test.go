@@ -231,8 +231,8 @@ func TestUnknownEntriesAreRefused(t *testing.T) {
 		{"\x94\x02\xabcommit-file\x01\x93", "command version 2"},
 		{"\x94\x01\xa1x\x01\x90", `unknown operation "x"`},
 		{"\x94\x01\xacfind-batches\x01\x90", `unknown operation "find-batches"`},
-		{"\x95\x01\xaddelete-topics\x01\x91\xc4\x10" + strings.Repeat("a", 16) + "\x01", "fields that this release does not know"},
-		{"\x94\x01\xaddelete-topics\x01\x92\xc4\x10" + strings.Repeat("a", 16) + "\x01", "fields that this release does not know"},
+		{"\x95\x01\xaddelete-topics\x01\x91\xc4\x10" + strings.Repeat("a", 16) + "\x01", "fields that this version does not support"},
+		{"\x94\x01\xaddelete-topics\x01\x92\xc4\x10" + strings.Repeat("a", 16) + "\x01", "fields that this version does not support"},
 		{"\x94\x01\xaddelete-topics\x01\x90", "array is too short"},
 		{"\x94\x01\xaddelete-topics\x01\x91\xc4\x0f" + strings.Repeat("a", 16), "15 bytes instead of 16"},
 		{"\x94\x01\xacdelete-files\x01\x92\xdd\xff\xff\xff\xff\x01", "declared length exceeds the entry"},
@@ -242,7 +242,7 @@ func TestUnknownEntriesAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, c.want)
 	}
 	_, err := Decode([]byte{9, 0, 0, 0, 0, 0})
-	require.ErrorContains(t, err, "version 9, this release knows 1")
+	require.ErrorContains(t, err, "version 9, this version supports 1")
 }
 
 // sealed puts the frame of an entry around a body.

@@ -109,7 +109,7 @@ func invalid(field, problem string, args ...any) *Error {
 // atMost is the 413 for a list that is longer than a limit allows.
 func atMost(field string, n, limit int) error {
 	if n > limit {
-		return Errorf(RequestTooLarge, "%s: %d elements, at most %d", field, n, limit)
+		return Errorf(RequestTooLarge, "%s: %d elements, the limit is %d", field, n, limit)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // ExpireFencesRequest removes the rows of fences that no longer hold. Whether a
 // key is fenced goes by the clock alone.
 type ExpireFencesRequest struct {
-	MaxRows int64 `json:"max_rows" min:"0" doc:"Cap of rows removed; 0 = all."`
+	MaxRows int64 `json:"max_rows" min:"0" doc:"Maximum rows to remove; 0 = no limit."`
 }
 
 // ExpireFencesResponse counts the fences removed. Next is always empty: the

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // ExpireGatheredRequest forgets inline files that lost their last batch longer ago than anybody
 // repeats a commit. They have no object to delete, and leave no fence.
 type ExpireGatheredRequest struct {
-	MaxRows int64 `json:"max_rows" min:"0" doc:"Cap of files forgotten; 0 = all."`
+	MaxRows int64 `json:"max_rows" min:"0" doc:"Maximum files to expire; 0 = no limit."`
 }
 
 // ExpireGatheredResponse counts the files forgotten. Next is always empty: the oldest go first.

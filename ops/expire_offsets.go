@@ -13,8 +13,8 @@ import (
 // topics that are gone. A group without members and offsets goes too.
 type ExpireOffsetsRequest struct {
 	EmptyBefore int64  `json:"empty_before" doc:"Unix ms."`
-	After       string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
-	MaxRows     int64  `json:"max_rows" min:"0" doc:"Cap of offsets removed; 0 = none."`
+	After       string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	MaxRows     int64  `json:"max_rows" min:"0" doc:"Maximum offsets to remove; 0 = no limit."`
 }
 
 // ExpireOffsetsResponse counts what went. Next is where to go on when a bound left some unseen.
@@ -54,7 +54,7 @@ func parseOffsetPlace(s string) (p offsetPlace, err error) {
 		p.log.Topic, err = store.ParseTopicID(fields[0])
 	}
 	if err != nil || p.String() != s {
-		return p, invalid("after", "is not a position that an answer gave")
+		return p, invalid("after", "is not a position returned by a previous response")
 	}
 	return p, nil
 }

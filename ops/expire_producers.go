@@ -8,9 +8,9 @@ import (
 
 // ExpireProducersRequest forgets idempotent producers that no longer write.
 type ExpireProducersRequest struct {
-	IdleBefore int64  `json:"idle_before" doc:"Unix ms; producers whose last batch was accepted before it go."`
-	After      string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
-	MaxRows    int64  `json:"max_rows" min:"0" doc:"Cap of producers removed; 0 = none."`
+	IdleBefore int64  `json:"idle_before" doc:"Unix ms; producers whose last batch was accepted before this time are expired."`
+	After      string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	MaxRows    int64  `json:"max_rows" min:"0" doc:"Maximum producers to remove; 0 = no limit."`
 }
 
 // ExpireProducersResponse counts the producers removed. Next is where to go on
@@ -41,7 +41,7 @@ func parseProducerRef(s string) (producerRef, error) {
 		return p, nil
 	}
 	if _, err := fmt.Sscanf(s, "%d:%d", &p.LogID, &p.ProducerID); err != nil || p.String() != s {
-		return p, invalid("after", "is not a position that an answer gave")
+		return p, invalid("after", "is not a position returned by a previous response")
 	}
 	return p, nil
 }

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // ExpireReplaysRequest removes the answers kept for retried commits that would no
 // longer be given. Whether a retry is answered goes by the clock alone.
 type ExpireReplaysRequest struct {
-	MaxRows int64 `json:"max_rows" min:"0" doc:"Cap of rows removed; 0 = all."`
+	MaxRows int64 `json:"max_rows" min:"0" doc:"Maximum rows to remove; 0 = no limit."`
 }
 
 // ExpireReplaysResponse counts the replays removed. Next is always empty: the

@@ -57,7 +57,7 @@ const AppendTimeLevel = 7
 // error says what to do about another.
 func Supported(level uint64) error {
 	if level > FeatureLevel {
-		return fmt.Errorf("the cluster is at feature level %d, this release supports %d: run a newer release on this node", level, FeatureLevel)
+		return fmt.Errorf("the cluster is at feature level %d, this version supports %d: run a newer version on this node", level, FeatureLevel)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func needsLevel(tx *store.ReadTx, needed uint64, field string, used bool) error 
 	if !used || tx.Meta().FeatureLevel >= needed {
 		return nil
 	}
-	return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, needed, tx.Meta().FeatureLevel)
+	return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, needed, tx.Meta().FeatureLevel)
 }
 
 // gated is the Steps of a request that uses a field, or a value of one, which needs a feature level.

@@ -10,10 +10,10 @@ import (
 // FindBatchesRequest asks which batches to fetch from given offsets on.
 type FindBatchesRequest struct {
 	Requests               []FindBatches `json:"requests"`
-	FetchMaxBytes          int32         `json:"fetch_max_bytes" min:"0" doc:"Budget in bytes for the whole request, spent in its order."`
+	FetchMaxBytes          int32         `json:"fetch_max_bytes" min:"0" doc:"Byte limit for the whole request, applied in request order."`
 	MaxBatchesPerPartition int64         `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit."`
-	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Give inline batches too, with their bytes. Without it a partition's answer ends before the first of them."`
-	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Give object_size and merged of each batch too. Nodes of a5dc3e1 and older refuse it."`
+	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Also return inline batches, with their bytes. Otherwise a partition's result ends before the first inline batch."`
+	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Also return object_size and merged for each batch. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // FindBatches asks for one partition.
@@ -54,7 +54,7 @@ type FoundBatch struct {
 	LogAppendTimestamp int64         `json:"log_append_timestamp"`
 	BatchMaxTimestamp  int64         `json:"batch_max_timestamp"`
 	TimestampType      int8          `json:"timestamp_type"`
-	Bytes              Content       `json:"bytes,omitzero" doc:"Only of an inline batch, which has no object: its byte_size bytes."`
+	Bytes              Content       `json:"bytes,omitzero" doc:"Only for an inline batch, which has no object: its byte_size bytes."`
 	ObjectSize         int64         `json:"object_size,omitzero" doc:"Only with objects: the size of the whole object."`
 	Merged             bool          `json:"merged,omitzero" doc:"Only with objects: merge-batches committed the object, not commit-file."`
 }

@@ -14,16 +14,16 @@ import (
 // FindBatchesToMergeRequest lists, by partition, the oldest batches that were merged a given number
 // of times. A partition's list ends before a batch that is inline, or in another program's object.
 type FindBatchesToMergeRequest struct {
-	Level                  int32  `json:"level" default:"0" min:"0" doc:"How often the batches were merged: 0, 1 or 2."`
-	After                  string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
-	KeyPrefix              string `json:"key_prefix" default:"" maxlen:"1024" doc:"Objects with this prefix count like those of cpnode's brokers; empty = no others do."`
-	Shard                  int32  `json:"shard" default:"0" min:"0" doc:"Only this one of shards contiguous, equally long ranges of the live partitions."`
+	Level                  int32  `json:"level" default:"0" min:"0" doc:"How many times the batches were merged: 0, 1 or 2."`
+	After                  string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	KeyPrefix              string `json:"key_prefix" default:"" maxlen:"1024" doc:"Objects with this prefix are treated like those of cpnode's brokers; empty = none."`
+	Shard                  int32  `json:"shard" default:"0" min:"0" doc:"Which shard to scan; the live partitions are divided into shards contiguous ranges of equal length."`
 	Shards                 int32  `json:"shards" default:"0" min:"0" doc:"0 = all partitions."`
 	MinCount               int64  `json:"min_count" default:"0" min:"0" doc:"Only partitions with at least this many batches of the level."`
 	AfterFileID            int64  `json:"after_file_id" default:"0" min:"0" doc:"Skip a partition's leading batches in files up to this one."`
 	MaxFileID              int64  `json:"max_file_id" default:"0" min:"0" doc:"End before a batch in a later file; 0 = no limit."`
 	MaxTimestamp           int64  `json:"max_timestamp" default:"0" min:"0" doc:"End before a batch that was appended later, in Unix ms; 0 = no limit."`
-	MaxBatchesPerPartition int64  `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit but that of an answer."`
+	MaxBatchesPerPartition int64  `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = only the response size limit applies."`
 	MaxBytesPerPartition   int64  `json:"max_bytes_per_partition" default:"0" min:"0" doc:"End after the batch that exceeds this; 0 = no limit."`
 }
 
@@ -33,7 +33,7 @@ type FindBatchesToMergeResponse struct {
 	Partitions []PartitionToMerge `json:"partitions" doc:"By topic id and partition."`
 	Files      []FileToMerge      `json:"files" doc:"The files of these batches."`
 	Next       string             `json:"next"`
-	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are in service, by broker id. They share the merging."`
+	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, by broker id. They share the merging."`
 	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
 }
 
@@ -102,7 +102,7 @@ func parseLogPosition(text string) (logPosition, error) {
 			return logPosition{store.LogKey{Topic: topic, Partition: int32(partition)}, int64(seen)}, nil
 		}
 	}
-	return logPosition{}, invalid("after", "is not a position that an answer gave")
+	return logPosition{}, invalid("after", "is not a position returned by a previous response")
 }
 
 // Query is one forward scan. It ends once it has read lim.AnswerRows rows of any kind, and reads

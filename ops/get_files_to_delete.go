@@ -4,8 +4,8 @@ import "github.com/cpnode/cpnode/store"
 
 // GetFilesToDeleteRequest asks for files that no batch refers to any more.
 type GetFilesToDeleteRequest struct {
-	MarkedBefore int64 `json:"marked_before" doc:"Unix ms; only files marked strictly before it."`
-	Limit        int64 `json:"limit" default:"0" min:"0" doc:"0 = no limit but that of an answer."`
+	MarkedBefore int64 `json:"marked_before" doc:"Unix ms; only files marked for deletion strictly before it."`
+	Limit        int64 `json:"limit" default:"0" min:"0" doc:"0 = only the response size limit applies."`
 }
 
 // GetFilesToDeleteResponse is oldest mark first, then by file id.

@@ -82,7 +82,7 @@ func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
 			return err == nil, err
 		}
 		if q.left--; q.left < 0 {
-			return false, Errorf(RequestTooLarge, "groups: have committed more partitions than an answer takes; ask for fewer groups, or name partitions")
+			return false, Errorf(RequestTooLarge, "groups: too many committed partitions for one response; request fewer groups, or specify partitions")
 		}
 		offsets = append(offsets, GroupOffset{k.Topic, k.Partition, o.Offset, o.LeaderEpoch, o.Metadata, o.CommittedAt})
 		return true, nil

@@ -20,7 +20,7 @@ type InitLog struct {
 	Partition           int32           `json:"partition" min:"0"`
 	LogStartOffset      int64           `json:"log_start_offset"`
 	DisklessStartOffset int64           `json:"diskless_start_offset" doc:"First offset owned by diskless storage, >= log_start_offset."`
-	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Remembered batches, oldest first for each producer."`
+	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Retained batch metadata, oldest first for each producer."`
 }
 
 // InitDisklessLogResponse answers each partition in the order of the request.

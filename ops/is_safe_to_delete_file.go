@@ -10,7 +10,7 @@ import (
 // deleted: whether no commit of it was applied. With Fence none ever is from then on.
 type IsSafeToDeleteFileRequest struct {
 	ObjectKey string `json:"object_key"`
-	Fence     bool   `json:"fence" default:"false" doc:"When safe, also refuse a commit of the key that is still in flight."`
+	Fence     bool   `json:"fence" default:"false" doc:"When safe, also reject a commit of the key that is still in flight."`
 }
 
 // IsSafeToDeleteFileResponse answers it. A key that is only fenced is safe.

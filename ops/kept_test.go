@@ -32,8 +32,8 @@ func TestNothingIsPrunedAboveAnOperatorsSeal(t *testing.T) {
 			n.level(ops.TiersLevel) // who sealed is known from before
 		}
 		now = n.play(now, prune(79, 0, blocked(0), 0),
-			overrides(0, -1, 0, 0, cleaned+`, "dry_run": true`).logs(0), overrides(0, 49, 0, 0, cleaned).logs(0).wants(`{"error": "INVALID_REQUEST", "message": "seal_offset: the seal does not change with remote_cleaned; give -1"}`),
-			overrides(0, 50, 0, 0, cleaned+`, "clear_producer_states": true`).logs(0).wants(`{"error": "INVALID_REQUEST", "message": "clear_producer_states: not with remote_cleaned; ask for one after the other"}`), prune(79, 0, blocked(0), 0),
+			overrides(0, -1, 0, 0, cleaned+`, "dry_run": true`).logs(0), overrides(0, 49, 0, 0, cleaned).logs(0).wants(`{"error": "INVALID_REQUEST", "message": "seal_offset: the seal cannot be changed with remote_cleaned; set it to -1"}`),
+			overrides(0, 50, 0, 0, cleaned+`, "clear_producer_states": true`).logs(0).wants(`{"error": "INVALID_REQUEST", "message": "clear_producer_states: cannot be combined with remote_cleaned; send separate requests"}`), prune(79, 0, blocked(0), 0),
 			overrides(0, -1, 0, 0, cleaned), overrides(0, 50, 0, 0, cleaned).logs(0))
 		require.False(t, n.stands(0).Blocked)
 		n.play(now, prune(69, 0, pruned(70, 2, false), 1))
@@ -118,7 +118,7 @@ func TestSwitchAfterAnUncleanElectionWaitsForCleaning(t *testing.T) {
 		}
 		waits := beginA.logs(0).wants(`{"error": "INVALID_REQUEST", "message": "partition 0: an unclean election may have lost records that remote storage still lists; delete those there, then: cpnode switch override TOPIC 0 --remote-cleaned"}`)
 		now = n.play(now, waits, overrides(0, -1, 0, 0, cleaned+`, "dry_run": true`).logs(0), waits,
-			overrides(0, -1, 0, 0, cleaned), overrides(0, -1, 0, 0, cleaned).wants(`{"error": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no diskless log of such a partition, nor an unclean election"}`).logs(0))
+			overrides(0, -1, 0, 0, cleaned), overrides(0, -1, 0, 0, cleaned).wants(`{"error": "UNKNOWN_TOPIC_OR_PARTITION", "message": "the partition has neither a diskless log nor an unclean election"}`).logs(0))
 		n.play(now, beginA)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 // ListFilesRequest lists files by id.
 type ListFilesRequest struct {
-	After string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
-	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = no limit but that of an answer."`
+	After string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = only the response size limit applies."`
 	State string `json:"state" default:"" oneof:",uploaded,deleting,inline,gathered" doc:"Only files in this state; empty = those with an object: uploaded and deleting."`
 }
 
@@ -27,7 +27,7 @@ type FileInfo struct {
 	FileID              int64  `json:"file_id"`
 	ObjectKey           string `json:"object_key"`
 	Format              int64  `json:"format"`
-	Reason              string `json:"reason" doc:"What made the file: produce."`
+	Reason              string `json:"reason" doc:"What created the file: produce."`
 	State               string `json:"state" doc:"uploaded, deleting, inline or gathered."`
 	UploaderBrokerID    int32  `json:"uploader_broker_id"`
 	CommittedAt         int64  `json:"committed_at"`
@@ -48,7 +48,7 @@ func (r *ListFilesRequest) after() (uint64, error) {
 	}
 	id, err := strconv.ParseUint(r.After, 10, 63)
 	if err != nil {
-		return 0, invalid("after", "is not a position that an answer gave")
+		return 0, invalid("after", "is not a position returned by a previous response")
 	}
 	return id, nil
 }

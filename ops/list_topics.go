@@ -8,8 +8,8 @@ import (
 
 // ListTopicsRequest lists topics by id, also those that wait to be purged.
 type ListTopicsRequest struct {
-	After string `json:"after" default:"" doc:"The last answer's next; empty = from the start."`
-	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = no limit but that of an answer."`
+	After string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = only the response size limit applies."`
 }
 
 // ListTopicsResponse is one page; Next is empty on the last one.
@@ -22,11 +22,11 @@ type ListTopicsResponse struct {
 type TopicInfo struct {
 	TopicID    store.TopicID     `json:"topic_id"`
 	TopicName  string            `json:"topic_name"`
-	Origin     string            `json:"origin" doc:"classic or diskless: how the topic first appeared."`
-	Partitions int64             `json:"partitions" doc:"Those with a log, or of a classic topic those that are registered."`
+	Origin     string            `json:"origin" doc:"classic or diskless: how the topic was created."`
+	Partitions int64             `json:"partitions" doc:"Partitions with a log or, for a classic topic, registered partitions."`
 	DeletedAt  int64             `json:"deleted_at" doc:"Unix ms of the soft delete, -1 = live."`
 	Config     map[string]string `json:"config"`
-	PurgeAt    int64             `json:"purge_at,omitzero" doc:"Only of a deleted topic that can be brought back: Unix ms until which it is kept."`
+	PurgeAt    int64             `json:"purge_at,omitzero" doc:"Only for a deleted topic that can be restored: Unix ms until which it is retained."`
 }
 
 // Validate bounds the page and reads the position.
@@ -41,7 +41,7 @@ func (r *ListTopicsRequest) after() (store.TopicID, error) {
 	}
 	id, err := store.ParseTopicID(r.After)
 	if err != nil {
-		return id, invalid("after", "is not a position that an answer gave")
+		return id, invalid("after", "is not a position returned by a previous response")
 	}
 	return id, nil
 }

@@ -48,7 +48,7 @@ func (c *mergeBatches) settled(tx *store.ReadTx) (mergeFile, any, error) {
 	case err != nil:
 		return file, nil, err
 	case !ok || hex.EncodeToString(kept.Digest[:]) != c.digest:
-		return file, Errorf(ObjectKeyConflict, "object_key: %q was committed before, with other content or too long ago", c.object.ObjectKey), nil
+		return file, Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", c.object.ObjectKey), nil
 	case len(kept.Outcomes) > len(c.before):
 		return file, mergeResult{string(kept.Outcomes[len(c.before):]), true}, nil
 	}
@@ -98,7 +98,7 @@ func (c *mergeBatches) keep(tx *store.WriteTx, f *mergeFile, outcomes string, no
 	kept := store.Replay{ClockMs: nowMs, Outcomes: []byte(c.before + outcomes)}
 	digest, err := hex.DecodeString(c.digest)
 	if err != nil || len(digest) != digestSize {
-		return fmt.Errorf("%q is no digest of a request", c.digest)
+		return fmt.Errorf("%q is not a request digest", c.digest)
 	}
 	copy(kept.Digest[:], digest)
 	if f.exists {

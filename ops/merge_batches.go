@@ -15,8 +15,8 @@ type MergeBatchesRequest struct {
 	Format           int64        `json:"format" default:"1" doc:"Layout of the object."`
 	UploaderBrokerID int32        `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64        `json:"file_size" doc:"Size of the object in bytes."`
-	Batches          []MergeBatch `json:"batches" doc:"The batches of the object, those of a partition in the order of their offsets."`
-	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Batches of a partition that touch in the object become one, and deleted topics are served too. From feature level 6 on."`
+	Batches          []MergeBatch `json:"batches" doc:"The batches of the object, in offset order within each partition."`
+	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Coalesce a partition's batches that are adjacent in the object, and accept deleted topics too. Requires feature level 6."`
 }
 
 // MergeBatch is one batch that replaces Replaced consecutive ones: the oldest of a partition
@@ -24,10 +24,10 @@ type MergeBatchesRequest struct {
 type MergeBatch struct {
 	TopicID      store.TopicID `json:"topic_id"`
 	Partition    int32         `json:"partition" min:"0"`
-	FirstBatchID int64         `json:"first_batch_id" doc:"The first batch that is replaced, as find-batches names it."`
+	FirstBatchID int64         `json:"first_batch_id" doc:"The first batch that is replaced, as returned by find-batches."`
 	Replaced     int64         `json:"replaced" doc:"How many batches are replaced, at most 256."`
-	ByteOffset   int64         `json:"byte_offset" doc:"Where their records begin in the object; -1 = the one batch stays in its own."`
-	ByteSize     int64         `json:"byte_size" doc:"Size of their records, which is that of the batches."`
+	ByteOffset   int64         `json:"byte_offset" doc:"Where their records begin in the object; -1 = the single batch stays in its current object."`
+	ByteSize     int64         `json:"byte_size" doc:"Size of their records, equal to the total size of the batches."`
 }
 
 // MaxReplaced is how many batches one can replace: an entry takes them all.

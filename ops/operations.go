@@ -4,84 +4,89 @@ package ops
 func init() {
 	// Data path.
 	write[CreateTopicsRequest, CreateTopicsResponse, createTopic]("create-topics", "Create topics, or add partitions to them.")
-	write[CommitFileRequest, CommitFileResponse, commitFile]("commit-file", "Give the batches of a new object their offsets.")
-	read[FindBatchesRequest, FindBatchesResponse]("find-batches", "Find the batches to fetch from given offsets on.")
+	write[CommitFileRequest, CommitFileResponse, commitFile]("commit-file", "Assign offsets to the batches of a new object.")
+	read[FindBatchesRequest, FindBatchesResponse]("find-batches", "Find the batches to fetch, starting at the given offsets.")
 	read[ListOffsetsRequest, ListOffsetsResponse]("list-offsets", "Find offsets by timestamp.")
-	frees[DeleteRecordsRequest, DeleteRecordsResponse, deleteRecords]("delete-records", "Move log starts forward.")
-	frees[DeleteTopicsRequest, DeleteTopicsResponse, deleteTopic]("delete-topics", "Soft-delete topics; what they hold is purged later.")
-	frees[TrashTopicsRequest, TrashTopicsResponse, trashTopic]("trash-topics", "Soft-delete topics so that they can be brought back for a while.").since(UndeleteLevel)
-	write[UndeleteTopicRequest, UndeleteTopicResponse, undeleteTopic]("undelete-topic", "Bring a deleted topic back.").since(UndeleteLevel).whenFull()
+	frees[DeleteRecordsRequest, DeleteRecordsResponse, deleteRecords]("delete-records", "Advance log start offsets.")
+	frees[DeleteTopicsRequest, DeleteTopicsResponse, deleteTopic]("delete-topics", "Soft-delete topics; their data is purged later.")
+	frees[TrashTopicsRequest, TrashTopicsResponse, trashTopic]("trash-topics", "Soft-delete topics so that they can be restored "+
+		"for a limited time.").since(UndeleteLevel)
+	write[UndeleteTopicRequest, UndeleteTopicResponse, undeleteTopic]("undelete-topic", "Restore a deleted topic.").since(UndeleteLevel).whenFull()
 	read[GetLogInfoRequest, GetLogInfoResponse]("get-log-info", "Read the offsets and sizes of logs.")
-	read[GetProducerStateRequest, GetProducerStateResponse]("get-producer-state", "Read what is remembered of idempotent producers.")
+	read[GetProducerStateRequest, GetProducerStateResponse]("get-producer-state", "Read the state of idempotent producers.")
 	read[GetCrossTierLogStartRequest, GetCrossTierLogStartResponse]("get-cross-tier-log-start", "Read the lowest offsets in tiered storage.")
 
 	// Maintenance.
-	frees[PurgeDeletedLogsRequest, PurgeDeletedLogsResponse, purgeLogs]("purge-deleted-logs", "Remove what soft-deleted logs hold.").Background = true
-	frees[PruneDisklessLogsRequest, PruneDisklessLogsResponse, pruneLog]("prune-diskless-logs", "Remove batches that tiered storage holds.").Background = true
-	frees[EnforceRetentionRequest, EnforceRetentionResponse, retainLog]("enforce-retention", "Remove batches by size and age.").Background = true
+	frees[PurgeDeletedLogsRequest, PurgeDeletedLogsResponse, purgeLogs]("purge-deleted-logs", "Purge the data of soft-deleted logs.").Background = true
+	frees[PruneDisklessLogsRequest, PruneDisklessLogsResponse, pruneLog]("prune-diskless-logs", "Remove batches that are in tiered storage.").Background = true
+	frees[EnforceRetentionRequest, EnforceRetentionResponse, retainLog]("enforce-retention", "Enforce size-based and time-based retention.").Background = true
 	read[GetFilesToDeleteRequest, GetFilesToDeleteResponse]("get-files-to-delete", "List files whose objects may be deleted.")
-	frees[DeleteFilesRequest, DeleteFilesResponse, deleteFiles]("delete-files", "Forget files whose objects are gone.")
-	write[IsSafeToDeleteFileRequest, IsSafeToDeleteFileResponse, fenceFile]("is-safe-to-delete-file", "Ask whether an uploaded object is not committed.")
+	frees[DeleteFilesRequest, DeleteFilesResponse, deleteFiles]("delete-files", "Remove the metadata of files whose objects are deleted.")
+	write[IsSafeToDeleteFileRequest, IsSafeToDeleteFileResponse, fenceFile]("is-safe-to-delete-file", "Check that an uploaded object is not committed "+
+		"and is safe to delete.")
 	write[AdvanceCrossTierLogStartRequest, AdvanceCrossTierLogStartResponse, someItems[AdvanceLogStart, CrossTierLogStart, *AdvanceLogStart]]("advance-cross-tier-log-start", "Report the lowest offsets in tiered storage.")
-	write[InitDisklessLogRequest, InitDisklessLogResponse, initLogs]("init-diskless-log", "Begin the diskless part of logs.")
+	write[InitDisklessLogRequest, InitDisklessLogResponse, initLogs]("init-diskless-log", "Initialize the diskless part of logs.")
 	write[RepairDisklessLogRequest, RepairDisklessLogResponse, someItems[RepairLog, RepairedLog, *RepairLog]]("repair-diskless-log", "Set the first diskless offset of logs.")
-	frees[ExpireProducersRequest, ExpireProducersResponse, dropIdleProducers]("expire-producers", "Forget idle producers.").Background = true
-	frees[ExpireFencesRequest, ExpireFencesResponse, dropFences]("expire-fences", "Remove fences that no longer hold.").Background = true
-	frees[ExpireReplaysRequest, ExpireReplaysResponse, dropReplays]("expire-replays", "Remove the kept answers of old commits.").Background = true
-	frees[ExpireGatheredRequest, ExpireGatheredResponse, dropGathered]("expire-gathered", "Forget inline files that were gathered long ago.").since(InlineLevel).Background = true
-	read[FindBatchesToMergeRequest, FindBatchesToMergeResponse]("find-batches-to-merge", "List the oldest batches of partitions that were merged equally often.").since(MergesLevel)
-	frees[MergeBatchesRequest, MergeBatchesResponse, mergeBatches]("merge-batches", "Replace runs of batches by one each.").since(MergesLevel).Background = true
+	frees[ExpireProducersRequest, ExpireProducersResponse, dropIdleProducers]("expire-producers", "Expire idle producers.").Background = true
+	frees[ExpireFencesRequest, ExpireFencesResponse, dropFences]("expire-fences", "Remove expired fences.").Background = true
+	frees[ExpireReplaysRequest, ExpireReplaysResponse, dropReplays]("expire-replays", "Expire the cached responses of old commits.").Background = true
+	frees[ExpireGatheredRequest, ExpireGatheredResponse, dropGathered]("expire-gathered", "Expire inline files that were flushed to object "+
+		"storage long ago.").since(InlineLevel).Background = true
+	read[FindBatchesToMergeRequest, FindBatchesToMergeResponse]("find-batches-to-merge", "List the oldest batches of partitions that have "+
+		"been merged the same number of times.").since(MergesLevel)
+	frees[MergeBatchesRequest, MergeBatchesResponse, mergeBatches]("merge-batches", "Replace each run of batches with one merged batch.").since(MergesLevel).Background = true
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)
-	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register the broker that a node is.").since(GroupsLevel)
-	write[BrokerHeartbeatRequest, BrokerHeartbeatResponse, heartbeat]("broker-heartbeat", "Say that a broker is alive.").since(2).whenFull()
-	write[FenceBrokerRequest, FenceBrokerResponse, fenceBroker]("fence-broker", "Take a broker out of service.").since(2).whenFull()
-	write[UnfenceBrokerRequest, UnfenceBrokerResponse, unfenceBroker]("unfence-broker", "Put a broker back into service.").since(2).whenFull()
-	write[RegisterPartitionsRequest, RegisterPartitionsResponse, registerPartitions]("register-partitions", "Register partitions that brokers keep replicas of.").since(2)
+	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register a node's built-in broker.").since(GroupsLevel)
+	write[BrokerHeartbeatRequest, BrokerHeartbeatResponse, heartbeat]("broker-heartbeat", "Send a broker heartbeat.").since(2).whenFull()
+	write[FenceBrokerRequest, FenceBrokerResponse, fenceBroker]("fence-broker", "Fence a broker.").since(2).whenFull()
+	write[UnfenceBrokerRequest, UnfenceBrokerResponse, unfenceBroker]("unfence-broker", "Unfence a broker.").since(2).whenFull()
+	write[RegisterPartitionsRequest, RegisterPartitionsResponse, registerPartitions]("register-partitions", "Register partitions that have replicas on brokers.").since(2)
 	writeWhole[AlterPartitionRequest, AlterPartitionResponse]("alter-partition", "Change the ISR of a partition, as its leader.").since(2).whenFull()
-	writeWhole[ElectLeaderRequest, ElectLeaderResponse]("elect-leader", "Elect another leader of a partition.").since(2).whenFull()
-	writeWhole[BeginSwitchRequest, BeginSwitchResponse]("begin-switch", "Begin to turn a classic topic into a diskless one.").since(2)
-	write[CommitSealRequest, CommitSealResponse, someItems[CommitSeal, CommittedSeal, *CommitSeal]]("commit-seal", "Commit from where on diskless storage owns partitions.").since(2).SealsLogs = true
-	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse, someItems[CommitPrefix, CommittedPrefix, *CommitPrefix]]("commit-prefix-in-remote-storage", "Trust the remote copy of classic prefixes alone.").since(2)
-	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse]("override-switch", "Change where a partition stands in its switch, as an operator.").since(2)
+	writeWhole[ElectLeaderRequest, ElectLeaderResponse]("elect-leader", "Elect a new leader for a partition.").since(2).whenFull()
+	writeWhole[BeginSwitchRequest, BeginSwitchResponse]("begin-switch", "Start switching a classic topic to diskless.").since(2)
+	write[CommitSealRequest, CommitSealResponse, someItems[CommitSeal, CommittedSeal, *CommitSeal]]("commit-seal", "Commit the offsets at which partitions become diskless.").since(2).SealsLogs = true
+	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse, someItems[CommitPrefix, CommittedPrefix, *CommitPrefix]]("commit-prefix-in-remote-storage", "Make the remote copy of classic prefixes authoritative.").since(2)
+	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse]("override-switch", "Override the switch state of a partition, as an operator.").since(2)
 	read[DescribePartitionsRequest, DescribePartitionsResponse]("describe-partitions", "Read the registrations of partitions.").since(2)
 
 	// Consumer groups. Coordinators go on without space: what they write is as large as before.
-	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]]("claim-groups", "Ask who coordinates consumer groups, and name who is to where nobody does.").since(GroupsLevel).whenFull()
-	writeWhole[PutGroupRequest, PutGroupResponse]("put-group", "Keep how a consumer group stands after a rebalance.").since(GroupsLevel).whenFull()
-	read[DescribeGroupsRequest, DescribeGroupsResponse]("describe-groups", "Read consumer groups.").since(GroupsLevel)
+	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]]("claim-groups", "Find the coordinators of consumer groups, "+
+		"assigning one where there is none.").since(GroupsLevel).whenFull()
+	writeWhole[PutGroupRequest, PutGroupResponse]("put-group", "Store the state of a consumer group after a rebalance.").since(GroupsLevel).whenFull()
+	read[DescribeGroupsRequest, DescribeGroupsResponse]("describe-groups", "Describe consumer groups.").since(GroupsLevel)
 	read[ListGroupsRequest, ListGroupsResponse]("list-groups", "List consumer groups.").since(GroupsLevel)
-	write[CommitOffsetsRequest, CommitOffsetsResponse, commitOffsets]("commit-offsets", "Keep how far consumer groups have read.").since(GroupsLevel)
-	read[GetOffsetsRequest, GetOffsetsResponse]("get-offsets", "Read how far consumer groups have read.").since(GroupsLevel)
-	frees[DeleteOffsetsRequest, DeleteOffsetsResponse, deleteOffsets]("delete-offsets", "Forget how far a consumer group has read partitions.").since(GroupsLevel)
-	frees[DeleteGroupsRequest, DeleteGroupsResponse, deleteGroup]("delete-groups", "Forget consumer groups without members.").since(GroupsLevel)
-	frees[ExpireOffsetsRequest, ExpireOffsetsResponse, dropOffsets]("expire-offsets", "Forget offsets that nobody will ask for.").since(GroupsLevel).Background = true
+	write[CommitOffsetsRequest, CommitOffsetsResponse, commitOffsets]("commit-offsets", "Commit consumer group offsets.").since(GroupsLevel)
+	read[GetOffsetsRequest, GetOffsetsResponse]("get-offsets", "Fetch the committed offsets of consumer groups.").since(GroupsLevel)
+	frees[DeleteOffsetsRequest, DeleteOffsetsResponse, deleteOffsets]("delete-offsets", "Delete committed offsets of a consumer group.").since(GroupsLevel)
+	frees[DeleteGroupsRequest, DeleteGroupsResponse, deleteGroup]("delete-groups", "Delete empty consumer groups.").since(GroupsLevel)
+	frees[ExpireOffsetsRequest, ExpireOffsetsResponse, dropOffsets]("expire-offsets", "Expire unused committed offsets.").since(GroupsLevel).Background = true
 
 	// Users and rights. An administrator must get in, and shut others out, also when the disk is full.
-	writeWhole[PutUserRequest, PutUserResponse]("put-user", "Make or change a user.").since(AccessLevel).whenFull()
-	writeWhole[DeleteUserRequest, DeleteUserResponse]("delete-user", "Remove a user.").since(AccessLevel).whenFull()
+	writeWhole[PutUserRequest, PutUserResponse]("put-user", "Create or update a user.").since(AccessLevel).whenFull()
+	writeWhole[DeleteUserRequest, DeleteUserResponse]("delete-user", "Delete a user.").since(AccessLevel).whenFull()
 	read[ListUsersRequest, ListUsersResponse]("list-users", "List users and their tokens.").since(AccessLevel)
-	writeWhole[CreateTokenRequest, CreateTokenResponse]("create-token", "Give a user a token.").since(AccessLevel)
+	writeWhole[CreateTokenRequest, CreateTokenResponse]("create-token", "Create a token for a user.").since(AccessLevel)
 	writeWhole[DeleteTokenRequest, DeleteTokenResponse]("delete-token", "Revoke a token.").since(AccessLevel).whenFull()
-	writeWhole[CreateAclsRequest, CreateAclsResponse]("create-acls", "Allow or deny something.").since(AccessLevel).whenFull()
-	writeWhole[DeleteAclsRequest, DeleteAclsResponse]("delete-acls", "Remove ACLs.").since(AccessLevel).whenFull()
-	read[DescribeAclsRequest, DescribeAclsResponse]("describe-acls", "Find ACLs.").since(AccessLevel)
-	writeWhole[SetAccessRequest, SetAccessResponse]("set-access", "Have every port ask for a user, or not.").since(AccessLevel).whenFull()
+	writeWhole[CreateAclsRequest, CreateAclsResponse]("create-acls", "Create ACLs.").since(AccessLevel).whenFull()
+	writeWhole[DeleteAclsRequest, DeleteAclsResponse]("delete-acls", "Delete ACLs.").since(AccessLevel).whenFull()
+	read[DescribeAclsRequest, DescribeAclsResponse]("describe-acls", "Describe ACLs.").since(AccessLevel)
+	writeWhole[SetAccessRequest, SetAccessResponse]("set-access", "Enable or disable required authentication on all listeners.").since(AccessLevel).whenFull()
 
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
-	read[DescribeTopicRequest, DescribeTopicResponse]("describe-topic", "Read one topic with its logs.")
+	read[DescribeTopicRequest, DescribeTopicResponse]("describe-topic", "Describe a topic and its logs.")
 	read[ListFilesRequest, ListFilesResponse]("list-files", "List files.")
 
 	// Proposed by nodes alone.
-	internal[checkpointDigest]("checkpoint-digest", "Note the digest of the state at one entry.")
-	internal[raiseFeatureLevel]("raise-feature-level", "Raise the level of what may be logged.")
-	internal[setEventHistory]("set-event-history", "Set how many changes are kept for watchers.").since(EventsFeatureLevel)
-	internal[setClock]("set-clock", "Set the clock of the state back to that of a majority.").since(ClockLevel)
-	internal[doubtTiers]("doubt-tiers", "Doubt what remote storage lists, after the state was set back.").since(TiersLevel)
-	internal[releaseTopics]("release-topics", "Hand deleted topics whose time has come over to the purge.").since(UndeleteLevel)
-	internal[advanceBroker]("advance-broker", "Go on with a change that goes over the partitions of a broker.").since(2)
+	internal[checkpointDigest]("checkpoint-digest", "Record the digest of the state at a log entry.")
+	internal[raiseFeatureLevel]("raise-feature-level", "Raise the feature level.")
+	internal[setEventHistory]("set-event-history", "Set how many changes are retained for watchers.").since(EventsFeatureLevel)
+	internal[setClock]("set-clock", "Reset the cluster clock to the time of a quorum.").since(ClockLevel)
+	internal[doubtTiers]("doubt-tiers", "Mark remote storage metadata as untrusted after a state rollback.").since(TiersLevel)
+	internal[releaseTopics]("release-topics", "Schedule deleted topics for purging once their restore period ends.").since(UndeleteLevel)
+	internal[advanceBroker]("advance-broker", "Continue a broker state change across its partitions.").since(2)
 }
 
 // requestPointer and commandPointer let a line of the table name types, where the methods are those of pointers.

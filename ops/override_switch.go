@@ -12,18 +12,18 @@ type OverrideSwitchRequest struct {
 	TopicID             store.TopicID `json:"topic_id"`
 	Partition           int32         `json:"partition" min:"0"`
 	SealOffset          int64         `json:"seal_offset" doc:">= 0 seals there, -1 aborts the switch, -2 arms it (again)."`
-	LogStartOffset      int64         `json:"log_start_offset" doc:"Of the leader's classic log; a seal lies between the two."`
-	LogEndOffset        int64         `json:"log_end_offset" doc:"Of the leader's classic log."`
-	ClearProducerStates bool          `json:"clear_producer_states" default:"false" doc:"Forget the producers that an earlier seal came with."`
-	DryRun              bool          `json:"dry_run" default:"false" doc:"Only say what would happen."`
-	RemoteCleaned       bool          `json:"remote_cleaned,omitzero" default:"false" doc:"Remote storage holds nothing of the log but its own records any more: it may be pruned again. The seal stays: seal_offset is -1, or the seal. For any log, also of a topic born diskless."`
+	LogStartOffset      int64         `json:"log_start_offset" doc:"Log start offset of the leader's classic log; the seal must be between it and the log end offset."`
+	LogEndOffset        int64         `json:"log_end_offset" doc:"Log end offset of the leader's classic log."`
+	ClearProducerStates bool          `json:"clear_producer_states" default:"false" doc:"Clear the producer states recorded by an earlier seal."`
+	DryRun              bool          `json:"dry_run" default:"false" doc:"Dry run: report what would happen."`
+	RemoteCleaned       bool          `json:"remote_cleaned,omitzero" default:"false" doc:"Confirms that remote storage now contains only the log's own records, so pruning may resume. The seal is unchanged: seal_offset must be -1 or the seal. Valid for any log, including topics created as diskless."`
 }
 
 // OverrideSwitchResponse says what was done, or would be.
 type OverrideSwitchResponse struct {
 	Error      Code          `json:"error"`
-	Message    string        `json:"message,omitzero" doc:"Why not, for people."`
-	Unreadable []OffsetRange `json:"unreadable,omitzero" doc:"Of a dry run: the classic records that nobody could read any more."`
+	Message    string        `json:"message,omitzero" doc:"Human-readable error message."`
+	Unreadable []OffsetRange `json:"unreadable,omitzero" doc:"For a dry run: the classic records that would become unreadable."`
 }
 
 // OffsetRange is the offsets [From, To).
@@ -45,7 +45,7 @@ func (r *OverrideSwitchRequest) Begin(s Settings) Steps {
 	steps := logWhole(r)
 	steps.guard = func(tx *store.ReadTx) error {
 		if r.RemoteCleaned && knowsTiers(tx) && s.TierDoubt.Index > tx.Meta().Doubt.Index { // what comes would undo it
-			return Errorf(NoLeader, "the leader has still to note that the state was set back; try again in a moment")
+			return Errorf(NoLeader, "the leader has not recorded the state rollback yet; try again shortly")
 		}
 		return needsLevel(tx, TiersLevel, "remote_cleaned", r.RemoteCleaned)
 	}
@@ -93,11 +93,11 @@ func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*Ov
 	answer := &OverrideSwitchResponse{Error: None}
 	switch {
 	case !ok && !reg.TwoLineages:
-		answer = refused(UnknownTopicOrPartition, "there is no diskless log of such a partition, nor an unclean election")
+		answer = refused(UnknownTopicOrPartition, "the partition has neither a diskless log nor an unclean election")
 	case r.SealOffset != store.NoSwitch && !(registered && r.SealOffset == reg.ClassicToDisklessStartOffset):
-		answer = refused(InvalidRequest, "seal_offset: the seal does not change with remote_cleaned; give -1")
+		answer = refused(InvalidRequest, "seal_offset: the seal cannot be changed with remote_cleaned; set it to -1")
 	case r.ClearProducerStates:
-		answer = refused(InvalidRequest, "clear_producer_states: not with remote_cleaned; ask for one after the other")
+		answer = refused(InvalidRequest, "clear_producer_states: cannot be combined with remote_cleaned; send separate requests")
 	}
 	if answer.Error != None || r.DryRun {
 		return change[*OverrideSwitchResponse]{answer: answer}, nil

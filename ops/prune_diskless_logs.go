@@ -5,14 +5,14 @@ import "github.com/cpnode/cpnode/store"
 // PruneDisklessLogsRequest removes batches that tiered storage holds.
 type PruneDisklessLogsRequest struct {
 	Requests   []PruneLog `json:"requests"`
-	MaxBatches int64      `json:"max_batches" min:"0" doc:"Cap for each partition; 0 = all."`
+	MaxBatches int64      `json:"max_batches" min:"0" doc:"Limit per partition; 0 = no limit."`
 }
 
 // PruneLog asks for one partition.
 type PruneLog struct {
 	TopicID             store.TopicID `json:"topic_id"`
 	Partition           int32         `json:"partition" min:"0"`
-	HighestRemoteOffset int64         `json:"highest_remote_offset" doc:"Last offset that tiered storage holds, -1 = none."`
+	HighestRemoteOffset int64         `json:"highest_remote_offset" doc:"Last offset in tiered storage, -1 = none."`
 }
 
 // PruneDisklessLogsResponse answers each partition in the order of the request.
@@ -28,8 +28,8 @@ type PrunedLog struct {
 	LogStartOffset int64         `json:"log_start_offset"`
 	BatchesDeleted int64         `json:"batches_deleted"`
 	BytesDeleted   int64         `json:"bytes_deleted"`
-	MoreRemain     bool          `json:"more_remain" doc:"The cap left batches that tiered storage holds."`
-	Blocked        bool          `json:"blocked,omitzero" doc:"Nothing is pruned until an operator says that remote storage was cleaned: override-switch, remote_cleaned."`
+	MoreRemain     bool          `json:"more_remain" doc:"The limit was reached before all batches in tiered storage were pruned."`
+	Blocked        bool          `json:"blocked,omitzero" doc:"Nothing is pruned until an operator confirms that remote storage was cleaned: override-switch, remote_cleaned."`
 }
 
 // Validate bounds the request.

@@ -11,7 +11,7 @@ import (
 // PurgeDeletedLogsRequest removes what soft-deleted logs still hold, oldest
 // delete first. Topics in the trash stay until their purge time.
 type PurgeDeletedLogsRequest struct {
-	MaxBatches int64 `json:"max_batches" min:"0" doc:"Cap of batches, and of the soft-deleted logs looked at; 0 = all."`
+	MaxBatches int64 `json:"max_batches" min:"0" doc:"Maximum batches to remove and soft-deleted logs to examine; 0 = no limit."`
 }
 
 // PurgeDeletedLogsResponse counts what went.
@@ -19,8 +19,8 @@ type PurgeDeletedLogsResponse struct {
 	BatchesDeleted int64 `json:"batches_deleted"`
 	LogsPurged     int64 `json:"logs_purged"`
 	FilesMarked    int64 `json:"files_marked" doc:"Files that lost their last batch."`
-	MoreRemain     bool  `json:"more_remain" doc:"A soft-deleted log is left that may be purged."`
-	CapReached     bool  `json:"cap_reached" doc:"It is left because of max_batches."`
+	MoreRemain     bool  `json:"more_remain" doc:"A soft-deleted log remains to be purged."`
+	CapReached     bool  `json:"cap_reached" doc:"It remains because max_batches was reached."`
 }
 
 // Validate has nothing to add to the tags.

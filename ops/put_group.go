@@ -11,10 +11,10 @@ import (
 type PutGroupRequest struct {
 	GroupID      string `json:"group_id" maxlen:"1024"`
 	GroupEpoch   int64  `json:"group_epoch"`
-	Generation   int32  `json:"generation" doc:"Never goes back within a group epoch."`
-	ProtocolType string `json:"protocol_type" maxlen:"256" doc:"As the members said: consumer, connect, ..."`
+	Generation   int32  `json:"generation" doc:"Never decreases within a group epoch."`
+	ProtocolType string `json:"protocol_type" maxlen:"256" doc:"Protocol type reported by the members: consumer, connect, ..."`
 	Members      int32  `json:"members" min:"0" doc:"0: the group is empty from now on, and its offsets expire."`
-	State        Bytes  `json:"state" doc:"What the coordinator needs to go on; the control plane does not read it."`
+	State        Bytes  `json:"state" doc:"Coordinator state, opaque to the control plane."`
 }
 
 // PutGroupResponse is NOT_COORDINATOR when the group has another epoch, and INVALID_REQUEST

@@ -17,10 +17,10 @@ type PutUserRequest struct {
 	Name           string       `json:"name" maxlen:"256"`
 	MustBeNew      bool         `json:"must_be_new" default:"false"`
 	MustExist      bool         `json:"must_exist" default:"false"`
-	Role           string       `json:"role" default:"" doc:"admin, who may do everything, or user; empty: as before, and user for a new one."`
-	Credentials    []Credential `json:"credentials" default:"[]" doc:"Each replaces that of its mechanism."`
-	DropMechanisms []string     `json:"drop_mechanisms" default:"[]" oneof:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"Credentials to remove. The user goes with the last one, as in Kafka."`
-	DecoyKey       string       `json:"decoy_key,omitzero" default:"" maxlen:"64" doc:"Leave it out: the leader draws it. The first one makes up the salts of users who do not exist."`
+	Role           string       `json:"role" default:"" doc:"admin (all permissions) or user; empty = unchanged, or user for a new user."`
+	Credentials    []Credential `json:"credentials" default:"[]" doc:"Each replaces the existing credential for its mechanism."`
+	DropMechanisms []string     `json:"drop_mechanisms" default:"[]" oneof:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"Credentials to remove. Removing the last one deletes the user, as in Kafka."`
+	DecoyKey       string       `json:"decoy_key,omitzero" default:"" maxlen:"64" doc:"Omit it: the leader generates it. The first one seeds the fake salts returned for users that do not exist."`
 }
 
 // Credential is what a server keeps of a password for one SCRAM mechanism (RFC 5802).
@@ -71,7 +71,7 @@ func (r *PutUserRequest) Validate(Limits) error {
 		mechanisms = append(mechanisms, c.Mechanism)
 	}
 	if slices.Sort(mechanisms); len(slices.Compact(mechanisms)) < len(mechanisms) {
-		return invalid("credentials, drop_mechanisms", "name each mechanism once at most")
+		return invalid("credentials, drop_mechanisms", "specify each mechanism at most once")
 	}
 	return nil
 }
@@ -81,11 +81,11 @@ func checkUserName(name string) error {
 	case name == "":
 		return invalid("name", "must not be empty")
 	case name == AnonymousName || name == Wildcard:
-		return invalid("name", "%s stands for others in ACLs: choose another", name)
+		return invalid("name", "%s is reserved in ACLs: choose another name", name)
 	case strings.Contains(name, ":"):
-		return invalid("name", "must have no colon, which ends the name in HTTP's Basic authentication")
+		return invalid("name", "must not contain a colon, which ends the user name in HTTP Basic authentication")
 	case !printable(name) || strings.TrimSpace(name) != name:
-		return invalid("name", "must be printable UTF-8, without spaces at its ends")
+		return invalid("name", "must be printable UTF-8, without leading or trailing spaces")
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (r *PutUserRequest) answer(u *store.User, exists bool, users int64) AccessC
 	case !exists && r.MustExist:
 		return noSuchUser(r.Name)
 	case !exists && users >= maxUsers:
-		return accessRefused(PolicyViolation, "there are %d users, the most there may be: delete one", maxUsers)
+		return accessRefused(PolicyViolation, "there are %d users, which is the limit: delete one", maxUsers)
 	}
 	for _, mechanism := range r.DropMechanisms {
 		if !slices.ContainsFunc(u.Credentials, ofMechanism(mechanism)) {

@@ -14,7 +14,7 @@ type FeatureLevelRaised struct{ From, To uint64 }
 // Validate refuses a level that this release does not know.
 func (r *RaiseFeatureLevel) Validate(Limits) error {
 	if err := Supported(r.Level); err != nil {
-		return Errorf(UnsupportedFeatureLevel, "level %d: this release supports %d", r.Level, FeatureLevel)
+		return Errorf(UnsupportedFeatureLevel, "level %d: this version supports %d", r.Level, FeatureLevel)
 	}
 	return nil
 }

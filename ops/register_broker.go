@@ -10,9 +10,9 @@ import (
 // heartbeat unfences it. The same incarnation again is a retry.
 type RegisterBrokerRequest struct {
 	BrokerID      int32    `json:"broker_id" min:"0"`
-	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Made anew each time the broker starts; not empty."`
+	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Generated each time the broker starts; not empty."`
 	Rack          string   `json:"rack" default:"" maxlen:"256"`
-	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Where clients and other brokers reach it, in a form of their own."`
+	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Endpoints for clients and other brokers, in a format that they define."`
 	CleanShutdown bool     `json:"clean_shutdown" doc:"false: its disks may be gone, so it leaves the ISRs of partitions that need them."`
 }
 
@@ -20,7 +20,7 @@ type RegisterBrokerRequest struct {
 type RegisterBrokerResponse struct {
 	Error       Code   `json:"error"`
 	BrokerEpoch int64  `json:"broker_epoch"`
-	Message     string `json:"message,omitzero" doc:"Why not, for people."`
+	Message     string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
 // WithoutMessage is the answer as a trace has it.
@@ -43,7 +43,7 @@ func (r *RegisterBrokerRequest) Begin(s Settings) Steps {
 		respond: func(w walked) any {
 			answer := &RegisterBrokerResponse{Error: w.answer, BrokerEpoch: w.epoch}
 			if w.answer == InvalidRequest {
-				answer.Message = fmt.Sprintf("broker_id: %d is the broker of a node of the control plane; register under another id", r.BrokerID)
+				answer.Message = fmt.Sprintf("broker_id: %d belongs to a control plane node; register with another ID", r.BrokerID)
 			}
 			return answer
 		},

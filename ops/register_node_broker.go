@@ -10,11 +10,11 @@ import (
 // register-broker does for others. The state gives it its number, once for each node. A node has
 // one broker at a time: a new one ends the session of the one before, which may have been killed.
 type RegisterNodeBrokerRequest struct {
-	NodeID        string   `json:"node_id" maxlen:"256" doc:"Of the node; not empty."`
-	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Made anew each time the broker starts; not empty."`
+	NodeID        string   `json:"node_id" maxlen:"256" doc:"ID of the node; not empty."`
+	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Generated each time the broker starts; not empty."`
 	Rack          string   `json:"rack" default:"" maxlen:"256"`
-	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Where clients reach it, host:port."`
-	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Where they reach it over TLS, from feature level 5 on. A registered incarnation may add it, and keeps its epoch."`
+	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Advertised address for clients, host:port."`
+	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Advertised TLS address; requires feature level 5. A registered incarnation may add it and keeps its epoch."`
 }
 
 // RegisterNodeBrokerResponse carries the number and the epoch of the registration, -1 when it was refused.

@@ -30,7 +30,7 @@ func TestRegisterNodeBroker(t *testing.T) {
 		registers(2_000_000, "program", true),
 		registersNode("c", "x", 2_000_001, 6), // above every id that was registered
 		registers(1_000_001, "program", true).wants(`{"error": "INVALID_REQUEST", "broker_epoch": -1,
-			"message": "broker_id: 1000001 is the broker of a node of the control plane; register under another id"}`).logs(0),
+			"message": "broker_id: 1000001 belongs to a control plane node; register with another ID"}`).logs(0),
 		registers(math.MaxInt32, "program", true),
 		registersNode("d", "x", 1_000_003, 8), // the first free one
 		registersNode("d", "y", 1_000_003, 9),

@@ -13,9 +13,9 @@ import (
 type RegisterPartitionsRequest struct {
 	TopicID    store.TopicID       `json:"topic_id"`
 	TopicName  string              `json:"topic_name"`
-	Partitions []RegisterPartition `json:"partitions" doc:"Existing ones stay as they are; with none, only the config is set."`
-	Diskless   bool                `json:"diskless" default:"false" doc:"Born diskless: the logs are made as well."`
-	Config     map[string]string   `json:"config" default:"{}" doc:"Config keys to set; others stay as they are."`
+	Partitions []RegisterPartition `json:"partitions" doc:"Existing partitions are unchanged; if empty, only the config is set."`
+	Diskless   bool                `json:"diskless" default:"false" doc:"The topic is created as diskless, so its logs are created too."`
+	Config     map[string]string   `json:"config" default:"{}" doc:"Config keys to set; others are unchanged."`
 }
 
 // RegisterPartition is one partition with its replicas.
@@ -27,7 +27,7 @@ type RegisterPartition struct {
 // RegisterPartitionsResponse says whether all of it was done; Message says why not.
 type RegisterPartitionsResponse struct {
 	Error   Code   `json:"error"`
-	Message string `json:"message,omitzero" doc:"Why not, for people."`
+	Message string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
 // WithoutMessage is the answer as a trace has it.
@@ -139,9 +139,9 @@ func (c *registerPartitions) missing(tx *store.ReadTx) (missing []*RegisterParti
 		asked := &c.request.Partitions[i]
 		switch {
 		case asked.Partition < 0 || int64(asked.Partition) >= c.maxPartitions || seen[asked.Partition]:
-			return nil, c.refused(InvalidRequest, "partition %d: is named twice, or not below %d", asked.Partition, c.maxPartitions), nil
+			return nil, c.refused(InvalidRequest, "partition %d: is listed twice, or not below %d", asked.Partition, c.maxPartitions), nil
 		case !distinct(asked.Replicas):
-			return nil, c.refused(InvalidRequest, "partition %d: has no replicas, or one twice", asked.Partition), nil
+			return nil, c.refused(InvalidRequest, "partition %d: has no replicas, or a duplicate replica", asked.Partition), nil
 		}
 		seen[asked.Partition] = true
 		r, exists, err := tx.Registration(store.LogKey{Topic: c.request.TopicID, Partition: asked.Partition})

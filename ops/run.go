@@ -81,5 +81,5 @@ func partial(parts int, err error) error {
 	if parts == 0 || errors.Is(err, &Error{Code: OutcomeUnknown}) {
 		return err
 	}
-	return &Error{Code: OutcomeUnknown, Message: fmt.Sprintf("stopped after %d parts, which stand: %v", parts, err)}
+	return &Error{Code: OutcomeUnknown, Message: fmt.Sprintf("stopped after %d parts, which remain applied: %v", parts, err)}
 }

@@ -175,7 +175,7 @@ func checkConfig(field string, config map[string]string) error {
 		known, ok := configKeys[k]
 		switch {
 		case !ok:
-			return invalid(path, "unknown config key, known are %s", strings.Join(slices.Sorted(maps.Keys(configKeys)), ", "))
+			return invalid(path, "unknown config key, supported keys are %s", strings.Join(slices.Sorted(maps.Keys(configKeys)), ", "))
 		case len(config[k]) > maxConfigValue:
 			return invalid(path, "must be at most %d bytes", maxConfigValue)
 		case !known.valid(config[k]):
@@ -191,7 +191,7 @@ func CheckTopicConfig(config map[string]string, level uint64) *Error {
 		return err
 	}
 	if field := laterConfig(config); field != "" && level < KafkaLevel {
-		return Errorf(UnsupportedFeatureLevel, "%s: needs feature level %d; run cpnode cluster upgrade first", field, KafkaLevel)
+		return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d; run cpnode cluster upgrade first", field, KafkaLevel)
 	}
 	return nil
 }
@@ -205,9 +205,9 @@ func checkUnset(field string, unset []string, set map[string]string) error {
 		case !known:
 			return invalid(path, "unknown config key")
 		case slices.Contains(fixedConfig, k):
-			return invalid(path, "%s of an existing topic does not change", k)
+			return invalid(path, "%s of an existing topic cannot be changed", k)
 		case both:
-			return invalid(path, "%s is set too", k)
+			return invalid(path, "%s is also set", k)
 		}
 	}
 	return atMost(field, len(unset), len(configKeys))

@@ -51,7 +51,7 @@ func checkKnownTopic(t *store.Topic, name string, origin store.Origin, config ma
 	}
 	for _, k := range fixedConfig {
 		if v, given := config[k]; given && v != t.Config[k] {
-			return Errorf(InvalidRequest, "%s of an existing topic does not change", k)
+			return Errorf(InvalidRequest, "%s of an existing topic cannot be changed", k)
 		}
 	}
 	return nil

@@ -6,9 +6,9 @@ import "github.com/cpnode/cpnode/store"
 // topic.undelete.window.ms, so that undelete-topic can bring them back. The deletion of a topic
 // with registrations is final: brokers drop their replicas.
 type TrashTopicsRequest struct {
-	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown ids are no error."`
-	Now      bool            `json:"now" default:"false" doc:"Make the deletion final, also of topics that are in the trash."`
-	DryRun   bool            `json:"dry_run" default:"false" doc:"Answer, and change nothing."`
+	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
+	Now      bool            `json:"now" default:"false" doc:"Delete permanently, including topics that are in the trash."`
+	DryRun   bool            `json:"dry_run" default:"false" doc:"Dry run: change nothing."`
 }
 
 // TrashTopicsResponse answers each topic in the order of the request.
@@ -20,7 +20,7 @@ type TrashTopicsResponse struct {
 type TrashedTopic struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	LogsDeleted int64         `json:"logs_deleted" doc:"Logs that were live."`
-	PurgeAt     int64         `json:"purge_at,omitzero" doc:"Unix ms until which it can be brought back; absent = final."`
+	PurgeAt     int64         `json:"purge_at,omitzero" doc:"Unix ms until which it can be restored; absent = permanently deleted."`
 }
 
 // Validate bounds the request.
@@ -85,7 +85,7 @@ type dryTrash struct{ *trashTopic }
 
 func (c dryTrash) decide(tx *store.ReadTx, nowMs int64) (change[TrashedTopic], error) {
 	if level := tx.Meta().FeatureLevel; level < UndeleteLevel { // as the proposer would refuse the entry
-		return change[TrashedTopic]{}, Errorf(UnsupportedFeatureLevel, "%s needs feature level %d, the cluster is at %d", c.Op(), UndeleteLevel, level)
+		return change[TrashedTopic]{}, Errorf(UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d", c.Op(), UndeleteLevel, level)
 	}
 	decided, err := c.trashTopic.decide(tx, nowMs)
 	return change[TrashedTopic]{answer: decided.answer}, err

@@ -16,7 +16,7 @@ const trashedMs, dueMs = 2000, 86_402_000
 var (
 	trashA      = trash("", `"logs_deleted": 2, "purge_at": 86402000`, 1)
 	undeleteA   = undelete("", `"error": "NONE", "logs_restored": 2`, 1)
-	tooLateForA = undelete("", `"error": "INVALID_REQUEST", "logs_restored": 0, "message": "its deletion is final"`, 0)
+	tooLateForA = undelete("", `"error": "INVALID_REQUEST", "logs_restored": 0, "message": "the topic is permanently deleted"`, 0)
 )
 
 func trash(options, want string, entries int) step {

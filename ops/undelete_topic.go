@@ -10,14 +10,14 @@ import (
 // configuration, producers and group offsets. It can be repeated.
 type UndeleteTopicRequest struct {
 	TopicID   store.TopicID `json:"topic_id"`
-	TopicName string        `json:"topic_name" default:"" doc:"The name that it is to have; empty = the one that it had."`
+	TopicName string        `json:"topic_name" default:"" doc:"Name to restore it under; empty = its previous name."`
 }
 
 // UndeleteTopicResponse counts the logs that came back, or says why none did.
 type UndeleteTopicResponse struct {
 	Error        Code   `json:"error"`
 	LogsRestored int64  `json:"logs_restored"`
-	Message      string `json:"message,omitzero" doc:"Why not, for people."`
+	Message      string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
 // WithoutMessage is the answer as a trace has it.
@@ -77,7 +77,7 @@ func (c *undeleteTopic) check(tx *store.ReadTx, t *store.Topic, known bool, name
 	case t.InTrash():
 		return checkNewTopic(tx, c.id, name)
 	case t.Deleted:
-		return Errorf(InvalidRequest, "its deletion is final"), nil
+		return Errorf(InvalidRequest, "the topic is permanently deleted"), nil
 	case t.Name != name:
 		return Errorf(InvalidRequest, "the topic is not deleted, and its name is %s", t.Name), nil
 	}

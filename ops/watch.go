@@ -18,9 +18,9 @@ const (
 // WatchEvent is one step of a watch: rows as they are after it.
 type WatchEvent struct {
 	Kind          string             `json:"-"`
-	Index         int64              `json:"index" doc:"Of the log entry; of the state in rows and reset-end; in reset, the index up to which changes are not kept."`
+	Index         int64              `json:"index" doc:"Index of the log entry; in rows and reset-end, of the state; in reset, the index up to which changes are no longer retained."`
 	Topics        []TopicInfo        `json:"topics,omitzero" doc:"Topics that were created or changed."`
-	DeletedTopics []store.TopicID    `json:"deleted_topics,omitzero" doc:"Their partitions are gone too."`
+	DeletedTopics []store.TopicID    `json:"deleted_topics,omitzero" doc:"Their partitions are deleted too."`
 	Brokers       []WatchedBroker    `json:"brokers,omitzero"`
 	Partitions    []WatchedPartition `json:"partitions,omitzero"`
 }
@@ -33,8 +33,8 @@ type WatchedBroker struct {
 	Rack          string   `json:"rack"`
 	Endpoints     []string `json:"endpoints"`
 	Fenced        bool     `json:"fenced"`
-	NodeID        string   `json:"node_id,omitzero" doc:"The node of the control plane that the broker is; absent for one that a program registered."`
-	TLSEndpoint   string   `json:"tls_endpoint,omitzero" doc:"Where clients reach a node's broker over TLS."`
+	NodeID        string   `json:"node_id,omitzero" doc:"The control plane node that runs this broker; absent for an externally registered broker."`
+	TLSEndpoint   string   `json:"tls_endpoint,omitzero" doc:"Advertised TLS address of a node's broker."`
 }
 
 // WatchedPartition is a registered partition, without the producers of its seal, which
@@ -50,7 +50,7 @@ type WatchedPartition struct {
 	PartitionEpoch               int32          `json:"partition_epoch"`
 	ClassicToDisklessStartOffset int64          `json:"classic_to_diskless_start_offset" doc:">= 0: the seal, -1: no switch, -2: not sealed yet."`
 	ClassicPrefixInRemoteStorage bool           `json:"classic_prefix_in_remote_storage"`
-	DisklessLeaderEpoch          int32          `json:"diskless_leader_epoch" doc:"Leader epoch of the seal, -1 without."`
+	DisklessLeaderEpoch          int32          `json:"diskless_leader_epoch" doc:"Leader epoch of the seal, -1 if there is none."`
 }
 
 // rows is how many rows the event holds.

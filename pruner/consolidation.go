@@ -72,13 +72,14 @@ func NewConsolidationPruner(plane LogPruner, source Consolidation, switchPending
 	return &ConsolidationPruner{
 		worker: worker.New("consolidation-pruner", m, deps),
 		plane:  plane, source: source, switchPending: switchPending, config: config,
-		partitions: m.Gauge("partitions", "Partitions that the last run looked at; 0 on a node that does not lead."),
-		blocked:    m.Gauge("blocked_partitions", "Partitions that the last run left alone because remote storage may list records that are not theirs: see override-switch, remote_cleaned."),
-		refused:    m.Counter("refused_partitions_total", "Partitions of which tiered storage was said to hold more than the log has."),
-		remain:     m.Gauge("work_remains", "1 when the last run left batches that tiered storage holds."),
-		saturated:  m.Counter("saturated_cycles_total", "Runs that took their interval, with more to do."),
-		batches:    m.Counter("deleted_batches_total", "Batches removed by runs that succeeded."),
-		bytes:      m.Counter("deleted_bytes_total", "Size of batches removed by runs that succeeded."),
+		partitions: m.Gauge("partitions", "Partitions examined by the last run; 0 if this node is not the leader."),
+		blocked: m.Gauge("blocked_partitions", "Partitions that the last run skipped because remote storage may list "+
+			"records that do not belong to them: see override-switch, remote_cleaned."),
+		refused:   m.Counter("refused_partitions_total", "Partitions whose reported tiered storage offset is beyond the end of the log."),
+		remain:    m.Gauge("work_remains", "1 if the last run left batches that are already in tiered storage."),
+		saturated: m.Counter("saturated_cycles_total", "Runs that used their whole interval and left work pending."),
+		batches:   m.Counter("deleted_batches_total", "Batches removed by successful runs."),
+		bytes:     m.Counter("deleted_bytes_total", "Size of batches removed by successful runs."),
 	}
 }
 
@@ -176,10 +177,10 @@ func (p *ConsolidationPruner) record(t *PruneTotals) {
 	p.batches.Add(float64(t.BatchesDeleted))
 	p.bytes.Add(float64(t.BytesDeleted))
 	if t.Refused > 0 {
-		p.worker.Logger.Warn("tiered storage is said to hold more than the logs have; nothing is pruned for that", "partitions", t.Refused)
+		p.worker.Logger.Warn("reported tiered storage offsets are beyond the log end; not pruning these partitions", "partitions", t.Refused)
 	}
 	if t.BatchesDeleted > 0 {
-		p.worker.Logger.Info("pruned what tiered storage holds", "partitions", t.Partitions, "batches", t.BatchesDeleted, "bytes", t.BytesDeleted, "more_remain", t.MoreRemain)
+		p.worker.Logger.Info("pruned batches that are in tiered storage", "partitions", t.Partitions, "batches", t.BatchesDeleted, "bytes", t.BytesDeleted, "more_remain", t.MoreRemain)
 	}
 }
 

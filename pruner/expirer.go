@@ -144,7 +144,7 @@ func (e *Expirer) RunOnce(ctx context.Context) (ExpireTotals, error) {
 		}
 	})
 	if totals.Removed > 0 {
-		e.worker.Logger.Info("removed what no longer matters", "rows", totals.Removed)
+		e.worker.Logger.Info("removed expired metadata", "rows", totals.Removed)
 	}
 	return totals, err
 }

@@ -11,7 +11,7 @@ import (
 
 // ErrTooManyPartitions: a report had partitions for which there is no room; the
 // others were taken.
-var ErrTooManyPartitions = errors.New("no room for more partitions")
+var ErrTooManyPartitions = errors.New("partition limit reached")
 
 // RemoteOffsets is a [Consolidation] that knows what it was told, in memory: brokers
 // report again and again, and a new leader hears of every partition in time. It may

@@ -55,10 +55,10 @@ func NewCrossTierReporter(plane ReportControlPlane, config Config, deps worker.D
 		worker: worker.New("cross-tier-reporter", m, deps),
 		plane:  plane, config: config,
 		pending: map[ops.LogRef]int64{}, stored: map[ops.LogRef]int64{},
-		reported: m.Counter("reported_partitions_total", "Offsets that the control plane took."),
-		refused:  m.Counter("refused_partitions_total", "Offsets for which there was no room until others are reported."),
+		reported: m.Counter("reported_partitions_total", "Offsets accepted by the control plane."),
+		refused:  m.Counter("refused_partitions_total", "Offsets rejected because the queue of pending reports was full."),
 	}
-	m.GaugeFunc("pending_partitions", "Partitions whose offset waits to be reported.", func() float64 { return float64(r.Pending()) })
+	m.GaugeFunc("pending_partitions", "Partitions with an offset waiting to be reported.", func() float64 { return float64(r.Pending()) })
 	return r
 }
 

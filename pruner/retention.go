@@ -52,13 +52,14 @@ func NewRetentionEnforcer(plane RetentionControlPlane, config Config, deps worke
 	e := &RetentionEnforcer{
 		worker: worker.New("retention-enforcer", m, deps),
 		plane:  plane, config: config,
-		partitions: m.Gauge("partitions", "Partitions that are scheduled; 0 on a node that does not lead."),
-		elsewhere:  m.Gauge("tiered_partitions", "Partitions that are scheduled and have older records in another tier: from feature level 3 on their leaders expire them, and this worker does not."),
-		capped:     m.Counter("capped_turns_total", "Turns of a partition that took as many batches as one may; the next comes soon."),
-		batches:    m.Counter("deleted_batches_total", "Batches removed."),
-		bytes:      m.Counter("deleted_bytes_total", "Size of batches removed."),
+		partitions: m.Gauge("partitions", "Partitions scheduled for retention; 0 if this node is not the leader."),
+		elsewhere: m.Gauge("tiered_partitions", "Scheduled partitions that have older records in another tier. From feature "+
+			"level 3, their leaders enforce retention instead of this worker."),
+		capped:  m.Counter("capped_turns_total", "Retention runs on a partition that reached the batch limit; the next run follows shortly."),
+		batches: m.Counter("deleted_batches_total", "Batches removed."),
+		bytes:   m.Counter("deleted_bytes_total", "Size of batches removed."),
 	}
-	m.GaugeFunc("schedule_lag_seconds", "How long the most overdue partition has waited for its turn; 0 when none is overdue.", e.lagSeconds)
+	m.GaugeFunc("schedule_lag_seconds", "How long the most overdue partition has waited for retention; 0 if none is overdue.", e.lagSeconds)
 	return e
 }
 
@@ -138,7 +139,7 @@ func (e *RetentionEnforcer) enforceDue(ctx context.Context, s *schedule, now tim
 		}
 	}
 	if totals.BatchesDeleted > 0 {
-		e.worker.Logger.Info("removed what is past its retention", "partitions", totals.Partitions, "batches", totals.BatchesDeleted, "bytes", totals.BytesDeleted)
+		e.worker.Logger.Info("deleted batches past their retention", "partitions", totals.Partitions, "batches", totals.BatchesDeleted, "bytes", totals.BytesDeleted)
 	}
 	return err
 }

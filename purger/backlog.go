@@ -36,10 +36,10 @@ const none = -1
 
 func newBacklog(m worker.Metrics, clock clockwork.Clock) *backlog {
 	b := &backlog{
-		saturated: m.Counter("saturated_cycles_total", "Cycles that their cap ended, with more to do."),
+		saturated: m.Counter("saturated_cycles_total", "Cycles that reached their limit and left work pending."),
 		remains:   m.Gauge("work_remains", "1 while the last cycle left work for the next one, else 0."),
 	}
-	m.GaugeFunc("oldest_waiting_age_seconds", "How long the oldest work that the last cycle left has waited since it was marked; 0: none.",
+	m.GaugeFunc("oldest_waiting_age_seconds", "Time since the oldest work left by the last cycle was marked for deletion; 0 if there is none.",
 		func() float64 { return b.age(clock.Now()) })
 	b.forget()
 	return b

@@ -157,5 +157,5 @@ func TestFileCleanerBehindFailingS3(t *testing.T) {
 	require.Zero(t, w.metric("file_cleaner_backoff_seconds"))
 	require.Zero(t, w.metric("file_cleaner_work_remains"))
 	require.EqualValues(t, 40, w.metric("file_cleaner_files_total"))
-	require.Contains(t, w.log.String(), "works again")
+	require.Contains(t, w.log.String(), "worker recovered")
 }

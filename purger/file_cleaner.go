@@ -94,11 +94,11 @@ type FileCleaner struct {
 
 // CleanTotals is what one cycle did.
 type CleanTotals struct {
-	ObjectsDeleted int64 `json:"objects_deleted" doc:"Objects that the object store confirmed to be gone."`
+	ObjectsDeleted int64 `json:"objects_deleted" doc:"Objects whose deletion the object store confirmed."`
 	BytesDeleted   int64 `json:"bytes_deleted"`
 	FilesForgotten int64 `json:"files_forgotten"`
-	ObjectsFailed  int64 `json:"objects_failed" doc:"Objects that were tried and not confirmed; they stay for the next cycle."`
-	CapReached     bool  `json:"cap_reached" doc:"More files were due than one cycle takes."`
+	ObjectsFailed  int64 `json:"objects_failed" doc:"Objects whose deletion was not confirmed; they are retried in the next cycle."`
+	CapReached     bool  `json:"cap_reached" doc:"More files were due than one cycle can process."`
 
 	oldestLeft int64 // mark of the oldest file that was due and stays, or none
 }
@@ -109,7 +109,7 @@ type CleanTotals struct {
 const maxListAge = 5 * time.Minute
 
 // errStoreSlow is why a deletion was given up.
-var errStoreSlow = errors.New("the object store did not answer in time")
+var errStoreSlow = errors.New("the object store request timed out")
 
 // NewFileCleaner makes one that does nothing until it runs. config must be valid.
 func NewFileCleaner(config FileCleanerConfig, plane FileForgetter, objects objectstore.Store, deps worker.Deps) *FileCleaner {
@@ -120,8 +120,8 @@ func NewFileCleaner(config FileCleanerConfig, plane FileForgetter, objects objec
 		queue:     queue{plane: plane, most: config.PassedOver},
 		deleted:   m.Counter("objects_deleted_total", "Objects whose deletion the object store confirmed."),
 		bytes:     m.Counter("deleted_bytes_total", "Size of the objects that were deleted."),
-		failed:    m.Counter("objects_failed_total", "Objects whose deletion the object store did not confirm; they are tried again."),
-		forgotten: m.Counter("files_total", "Files forgotten after their object was gone."),
+		failed:    m.Counter("objects_failed_total", "Objects whose deletion the object store did not confirm; they are retried."),
+		forgotten: m.Counter("files_total", "Files whose metadata was removed after their object was deleted."),
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *FileCleaner) round(ctx context.Context, limit int64, total *CleanTotals
 	}
 	d, err := c.queue.list(ctx, listedAt.Add(-c.config.Retention).UnixMilli(), limit)
 	if err != nil {
-		return false, fmt.Errorf("asking for files to delete: %w", err)
+		return false, fmt.Errorf("listing files to delete: %w", err)
 	}
 	if c.setBackSince(listedAt) {
 		return false, nil // what was asked for may be younger than it seemed
@@ -270,7 +270,7 @@ func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelet
 	c.bytes.Add(float64(bytes))
 	c.failed.Add(float64(failed))
 	if failed > 0 {
-		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, the first: %w", failed, len(batch), cmp.Or(context.Cause(bounded), err))
+		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, first error: %w", failed, len(batch), cmp.Or(context.Cause(bounded), err))
 	}
 	return confirmed, err
 }
@@ -282,14 +282,14 @@ func (c *FileCleaner) forget(ctx context.Context, keys []string, total *CleanTot
 	}
 	answer, err := c.plane.DeleteFiles(ctx, &ops.DeleteFilesRequest{ObjectKeys: keys})
 	if err != nil {
-		return fmt.Errorf("forgetting files: %w", err)
+		return fmt.Errorf("removing file metadata: %w", err)
 	}
 	refused := slices.DeleteFunc(answer.Files, func(f ops.DeletedFile) bool { return f.Error == ops.None })
 	forgotten := int64(len(keys) - len(refused))
 	total.FilesForgotten += forgotten
 	c.forgotten.Add(float64(forgotten))
 	if len(refused) > 0 {
-		return fmt.Errorf("%d files were not forgotten though their objects are gone, the first: %s: %s", len(refused), refused[0].ObjectKey, refused[0].Error)
+		return fmt.Errorf("the metadata of %d files was not removed although their objects are deleted, first error: %s: %s", len(refused), refused[0].ObjectKey, refused[0].Error)
 	}
 	return nil
 }

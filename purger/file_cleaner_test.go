@@ -343,7 +343,7 @@ func TestFileCleanerHangingStore(t *testing.T) {
 	require.Len(t, keysOf(t, objects), 15)
 	require.EqualValues(t, 1, objects.calls.Load(), "the second batch is not tried")
 	require.Contains(t, w.log.String(), "10 of 10 objects not confirmed")
-	require.Contains(t, w.log.String(), "did not answer in time")
+	require.Contains(t, w.log.String(), "request timed out")
 
 	objects.set(healthy)
 	w.waits(w.cleanCycles, 50*time.Millisecond)
@@ -352,7 +352,7 @@ func TestFileCleanerHangingStore(t *testing.T) {
 	require.Empty(t, w.files())
 	require.Empty(t, keysOf(t, objects))
 	require.Zero(t, w.metric("file_cleaner_backoff_seconds"))
-	require.Contains(t, w.log.String(), "works again")
+	require.Contains(t, w.log.String(), "worker recovered")
 }
 
 // TestFileCleanerSlowStore: what a cycle was told to delete is not trusted for longer
@@ -447,6 +447,7 @@ func TestFileCleanerForgetFails(t *testing.T) {
 	require.EqualValues(t, 1, w.metric("file_cleaner_work_remains"))
 	plane.broken, plane.inUse = false, keys[2]
 	totals, err = c.RunOnce(t.Context())
-	require.ErrorContains(t, err, fmt.Sprintf("1 files were not forgotten though their objects are gone, the first: %s: FILE_IN_USE", keys[2]))
+	require.ErrorContains(t, err, fmt.Sprintf("the metadata of 1 files was not removed although their objects are deleted, "+
+		"first error: %s: FILE_IN_USE", keys[2]))
 	require.EqualValues(t, 5, totals.FilesForgotten)
 }

@@ -52,8 +52,9 @@ func NewOrphanScanner(config OrphanScannerConfig, index FileIndex, objects objec
 	m := worker.Metrics{Prefix: "orphan_scanner", Registerer: deps.Registerer}
 	return &OrphanScanner{
 		worker: worker.New("orphan-scanner", m, deps), config: config, index: index, objects: objects,
-		orphans: m.Gauge("orphans", "Objects older than a day that no file knows, by the leader's last pass over the store, or the present one if that has found more."),
-		bytes:   m.Gauge("orphan_bytes", "Size of the objects that no file knows."),
+		orphans: m.Gauge("orphans", "Orphaned objects older than a day, according to the leader's last scan of the object "+
+			"store, or the current scan if it has found more."),
+		bytes: m.Gauge("orphan_bytes", "Size of orphaned objects."),
 	}
 }
 
@@ -68,7 +69,7 @@ func (s *OrphanScanner) Run(ctx context.Context) {
 	for soon := true; sleep.By(ctx, s.worker.Clock, pace(s.config.Interval, soon)) == nil; {
 		totals, err := s.RunOnce(ctx)
 		if err != nil && ctx.Err() == nil {
-			s.worker.Logger.Warn("objects that no file knows cannot be counted; orphan.scanner.interval.ms=0 stops trying", "error", err)
+			s.worker.Logger.Warn("cannot scan for orphaned objects; set orphan.scanner.interval.ms=0 to disable the scan", "error", err)
 		}
 		soon = totals.MoreRemain
 	}
@@ -97,7 +98,7 @@ func (s *OrphanScanner) record(t ScanTotals, after string) {
 	s.orphans.Set(float64(max(t.Orphans, s.lastPass.Orphans)))
 	s.bytes.Set(float64(max(t.OrphanBytes, s.lastPass.OrphanBytes)))
 	if !t.MoreRemain && t.Orphans > 0 {
-		s.worker.Logger.Info("found objects that no file knows; `cpnode check --objects` lists them", "objects", t.Orphans, "bytes", t.OrphanBytes)
+		s.worker.Logger.Info("found orphaned objects; `cpnode check --objects` lists them", "objects", t.Orphans, "bytes", t.OrphanBytes)
 	}
 }
 

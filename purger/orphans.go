@@ -63,9 +63,9 @@ const (
 type Finding struct {
 	Kind       FindingKind `json:"kind" doc:"orphan, missing or size_differs."`
 	ObjectKey  string      `json:"object_key"`
-	Size       int64       `json:"size" doc:"Of the object, in bytes; -1 when it is missing."`
-	FileSize   int64       `json:"file_size" doc:"As the file says; -1 for an orphan."`
-	ModifiedAt int64       `json:"modified_at" doc:"Of the object, Unix ms; -1 when it is missing."`
+	Size       int64       `json:"size" doc:"Size of the object in bytes; -1 if it is missing."`
+	FileSize   int64       `json:"file_size" doc:"Size recorded in the file metadata; -1 for an orphan."`
+	ModifiedAt int64       `json:"modified_at" doc:"Modification time of the object, Unix ms; -1 if it is missing."`
 	Deleted    bool        `json:"deleted" doc:"The orphan's object was deleted."`
 	// Err is why an orphan that was to be deleted was not.
 	Err error `json:"-"`
@@ -73,15 +73,15 @@ type Finding struct {
 
 // OrphanTotals count what was looked at and found.
 type OrphanTotals struct {
-	Objects             int64 `json:"objects" doc:"Objects looked at."`
-	Files               int64 `json:"files" doc:"Files looked at, of those that batches refer to."`
+	Objects             int64 `json:"objects" doc:"Objects examined."`
+	Files               int64 `json:"files" doc:"Files examined, of those referenced by batches."`
 	Orphans             int64 `json:"orphans"`
 	OrphanBytes         int64 `json:"orphan_bytes"`
 	Deleted             int64 `json:"deleted" doc:"Orphans that were deleted."`
-	Missing             int64 `json:"missing" doc:"Files whose object is not there."`
+	Missing             int64 `json:"missing" doc:"Files whose object is missing."`
 	SizesDiffer         int64 `json:"sizes_differ"`
-	YoungObjects        int64 `json:"young_objects" doc:"Objects not looked up, for their age."`
-	OtherClusterObjects int64 `json:"other_cluster_objects,omitzero" doc:"Objects not looked up, since their keys name another cluster."`
+	YoungObjects        int64 `json:"young_objects" doc:"Objects skipped because of their age."`
+	OtherClusterObjects int64 `json:"other_cluster_objects,omitzero" doc:"Objects skipped because their keys belong to another cluster."`
 }
 
 const (

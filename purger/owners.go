@@ -33,7 +33,7 @@ func (f *finder) otherOwner(ctx context.Context, key string) (clusterID string, 
 	if namer, ok := f.index.(clusterNamer); ok && f.clusterID == "" {
 		status, err := namer.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
-			return "", fmt.Errorf("asking for the cluster's id: %w", err)
+			return "", fmt.Errorf("reading the cluster ID: %w", err)
 		}
 		f.clusterID = status.ClusterID
 	}

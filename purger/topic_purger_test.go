@@ -112,7 +112,7 @@ func TestTopicPurgerBacksOff(t *testing.T) {
 	plane.err.Store(nil)
 	w.waits(w.purgeCycles, 30*time.Second)
 	require.Zero(t, w.metric("topic_purger_backoff_seconds"))
-	require.Contains(t, w.log.String(), "works again")
+	require.Contains(t, w.log.String(), "worker recovered")
 	w.waits(w.purgeCycles, time.Hour)
 }
 

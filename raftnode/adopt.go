@@ -78,9 +78,9 @@ func (m *members) askBack(ctx context.Context, formed []reply) (waiting []string
 		case err != nil:
 			waiting = append(waiting, fmt.Sprintf("%s: %v", p.ID, err))
 		case said.Error != nil:
-			waiting = append(waiting, fmt.Sprintf("%s: %s has lost its data and asks to be taken back: %s", p.ID, m.config.NodeID, said.Error.Message))
+			waiting = append(waiting, fmt.Sprintf("%s: %s has lost its data and requests to rejoin: %s", p.ID, m.config.NodeID, said.Error.Message))
 		default:
-			waiting = append(waiting, fmt.Sprintf("%s: is taking %s back", p.ID, m.config.NodeID))
+			waiting = append(waiting, fmt.Sprintf("%s: is re-adding %s", p.ID, m.config.NodeID))
 		}
 	}
 	return waiting

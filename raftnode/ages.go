@@ -25,15 +25,15 @@ type ageProblem string
 const (
 	agesKnown  ageProblem = ""
 	clockNew   ageProblem = "the node has just started"
-	clockSet   ageProblem = "the clock was set"
-	stateAhead ageProblem = "the state's clock is ahead"
+	clockSet   ageProblem = "the clock jumped"
+	stateAhead ageProblem = "the cluster clock is ahead"
 )
 
 // ages says whether this node can tell how old things in the state are. What deletes by time
 // waits until then: a clock may have been wrong when they were written, or be wrong now.
 func (k *clocks) ages() unknownAge {
 	if ahead := k.stateAhead(); ahead > k.config.ClockMaxSkew {
-		return unknownAge{stateAhead, fmt.Sprintf("the state's clock is %s ahead of this node's", rounded(ahead)), ahead - k.config.ClockMaxSkew}
+		return unknownAge{stateAhead, fmt.Sprintf("the cluster clock is %s ahead of this node's clock", rounded(ahead)), ahead - k.config.ClockMaxSkew}
 	}
 	return k.marks(0)
 }
@@ -52,9 +52,9 @@ func (k *clocks) marks(span time.Duration) unknownAge {
 	case wait <= 0:
 		return unknownAge{}
 	case jump != 0 && steady < need:
-		return unknownAge{clockSet, fmt.Sprintf("this node's clock was set by %s, %s ago", rounded(jump), rounded(steady)), wait}
+		return unknownAge{clockSet, fmt.Sprintf("this node's clock jumped by %s, %s ago", rounded(jump), rounded(steady)), wait}
 	default:
-		return unknownAge{clockNew, "the clocks of a majority have not been watched for long enough", wait}
+		return unknownAge{clockNew, "node clocks are not yet confirmed stable", wait}
 	}
 }
 

@@ -49,7 +49,7 @@ func (n *Node) Backup() (*Backup, error) {
 	}
 	if n.backups.Add(1) > maxBackups {
 		n.backups.Add(-1)
-		return nil, ops.Errorf(ops.Overloaded, "%d backups are being read", maxBackups)
+		return nil, ops.Errorf(ops.Overloaded, "%d backups are already in progress", maxBackups)
 	}
 	s, err := n.fsm.Stream()
 	if err != nil {
@@ -96,6 +96,6 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	}
 	n.logger.Info("sending the state", "to", from.NodeID, "index", said.Index, "bytes", said.Size)
 	if _, err := state.WriteTo(conn); err != nil {
-		n.logger.Warn("the state was not sent", "to", from.NodeID, "error", err)
+		n.logger.Warn("cannot send the state", "to", from.NodeID, "error", err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // ErrDiverged is wrapped by the error of a node that has stopped because its state
 // is not what the others have, or because no majority has the same.
-var ErrDiverged = errors.New("the state differs from that of other nodes")
+var ErrDiverged = errors.New("the state has diverged from other nodes")
 
 // checkpoint is the digest of this node's state at one log entry, the same on all
 // nodes.
@@ -87,7 +87,7 @@ func (n *Node) proposeCheckpoints(ctx context.Context) {
 			continue
 		}
 		if _, err := n.Propose(ctx, &ops.CheckpointDigest{}); err != nil && ctx.Err() == nil {
-			n.quiet.Say("checkpoint", func() { n.logger.Warn("cannot log a checkpoint", "error", err) })
+			n.quiet.Say("checkpoint", func() { n.logger.Warn("cannot propose a checkpoint", "error", err) })
 		}
 	}
 }
@@ -110,7 +110,8 @@ func (d *divergence) compare(mine checkpoint) {
 		case sameAsMajority:
 			return
 		case inMinority:
-			d.fail(fmt.Errorf("%w: at log entry %d this node has digest %s, a majority of the voters %s; start it again: it fetches the state from another node",
+			d.fail(fmt.Errorf("%w: at log entry %d this node has digest %s, a majority of the voters %s; restart it to fetch "+
+				"the state from another node",
 				ErrDiverged, mine.Index, mine.Digest, v.digest))
 			return
 		case divided:

@@ -83,9 +83,9 @@ func (k *clocks) problem() (why string, off bool) {
 		}
 	}
 	if count(all, func(c clockOf) bool { return c.known }) <= len(all)/2 {
-		return "the clocks of a majority are not known to this node", false
+		return "this node does not know the clocks of a quorum", false
 	}
-	return fmt.Sprintf("this node's clock is more than %s from a majority's%s", k.config.ClockMaxSkew, far), true
+	return fmt.Sprintf("this node's clock is more than %s from the clocks of a quorum%s", k.config.ClockMaxSkew, far), true
 }
 
 // refuses is the answer to a write while the clock must not be used.

@@ -225,11 +225,11 @@ func (c *Config) Validate() error {
 	case !peer.ValidNodeID(c.NodeID):
 		return configerr.Errorf("NodeID", "%q must be 1 to %d letters, digits, '.', '_' or '-'", c.NodeID, peer.MaxNodeID)
 	case c.DataDir == "":
-		return configerr.Errorf("DataDir", "must be given")
+		return configerr.Errorf("DataDir", "is required")
 	case c.MaxProposals < 1:
 		return configerr.Errorf("MaxProposals", "%d must be at least 1", c.MaxProposals)
 	case c.MaxProposalBytes < int64(max(c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)):
-		return configerr.Errorf("MaxProposalBytes", "%d must hold one entry (%d, of a seal %d)", c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
+		return configerr.Errorf("MaxProposalBytes", "%d must be large enough for one entry (%d, or %d for a seal)", c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
 	case c.Settings.Limits.EntryBytes < 1 || c.Settings.Limits.RequestBytes < 1:
 		return configerr.Errorf("Settings.Limits", "EntryBytes and RequestBytes must be at least 1")
 	case c.OutcomeTimeout <= 0:
@@ -253,7 +253,7 @@ func (c *Config) Validate() error {
 	case c.LeaderSlowDisk < 0 || c.DiskMinFree < 0 || c.CheckpointInterval < 0:
 		return configerr.Errorf("LeaderSlowDisk, DiskMinFree and CheckpointInterval", "must not be negative")
 	case c.Now == nil:
-		return configerr.Errorf("Now", "must be given")
+		return configerr.Errorf("Now", "is required")
 	}
 	if err := peer.ValidAddr(c.RaftAddr, true); err != nil {
 		return configerr.Errorf(raftAddr, "%w", err)
@@ -281,11 +281,11 @@ func (c *Config) validatePeers() error {
 	}
 	for _, p := range c.Peers {
 		if p.ID == c.NodeID && c.RaftAdvertise != "" && !strings.EqualFold(p.Addr, c.RaftAdvertise) {
-			return configerr.Errorf("Peers", "%s=%s is this node, and %s says %s; give the same address in both, or no %[3]s", p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
+			return configerr.Errorf("Peers", "%s=%s is this node, and %s is %s; set the same address in both, or omit %[3]s", p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
 		}
 	}
 	if len(c.Peers) == 0 && c.RaftAdvertise == "" && hostport.Wildcard(c.RaftAddr) {
-		return configerr.Errorf(raftAdvertise, "must be given: %s %s is not an address that others can dial", raftAddr, c.RaftAddr)
+		return configerr.Errorf(raftAdvertise, "is required: %s %s is not an address that other nodes can connect to", raftAddr, c.RaftAddr)
 	}
 	return nil
 }
@@ -301,19 +301,22 @@ func (c *Config) validateSecurity() error {
 	t, given := c.RaftTLS, c.RaftTLS != TLSFiles{}
 	switch {
 	case given && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
-		return configerr.Errorf(raftTLS, "certificate, key and authority go together")
+		return configerr.Errorf(raftTLS, "certificate, key and CA must be set together")
 	case !moving && c.RaftTLSMode != "" && c.RaftTLSMode != peer.TLSRequire:
 		return configerr.Errorf(raftTLSMode, "%q must be %q, %q or %q", c.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
 	case !given && (moving || len(c.RaftTLSNames) > 0):
-		return configerr.Errorf(raftTLS, "certificate, key and authority must be given with %s or %s", raftTLSMode, configerr.Name("RaftTLSNames"))
+		return configerr.Errorf(raftTLS, "certificate, key and CA are required with %s or %s", raftTLSMode, configerr.Name("RaftTLSNames"))
 	case slices.Contains(c.RaftTLSNames, ""):
-		return configerr.Errorf("RaftTLSNames", "no name may be empty")
+		return configerr.Errorf("RaftTLSNames", "names must not be empty")
 	case moving && exposed:
-		return configerr.Errorf(raftTLSMode, "%s takes plain connections too, and %s is not a loopback address; keep %s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, configerr.Name("Insecure"), peer.TLSRequire)
+		return configerr.Errorf(raftTLSMode, "%s also accepts plaintext connections, and %s is not a loopback address; keep "+
+			"%s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, configerr.Name("Insecure"), peer.TLSRequire)
 	case given && !moving && c.RaftSecretFile != "":
-		return configerr.Errorf(raftSecretFile, "is not used with %s; give one of them, or %s while a running cluster moves to TLS", raftTLS, raftTLSMode)
+		return configerr.Errorf(raftSecretFile, "cannot be combined with %s; set one of them, or %s while a running cluster "+
+			"migrates to TLS", raftTLS, raftTLSMode)
 	case !given && exposed:
-		return configerr.Errorf(raftAddr, "%s is not a loopback address, and whoever reaches it could change the cluster; give %s or %s, or %s on a network you trust", c.RaftAddr, raftTLS, raftSecretFile, configerr.Name("Insecure"))
+		return configerr.Errorf(raftAddr, "%s is not a loopback address, and anyone who can reach it could change the "+
+			"cluster; set %s or %s, or %s on a trusted network", c.RaftAddr, raftTLS, raftSecretFile, configerr.Name("Insecure"))
 	case c.DeadNodeCleanup < 0:
 		return configerr.Errorf("DeadNodeCleanup", "must not be negative")
 	}

@@ -124,7 +124,7 @@ func askMajority(ctx context.Context, n *Node, l *tenure) error {
 				return ErrNotLeader
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("%w: a majority did not confirm it", ErrNotLeader)
+			return fmt.Errorf("%w: a quorum did not confirm leadership", ErrNotLeader)
 		}
 	}
 	return nil

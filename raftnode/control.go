@@ -80,7 +80,7 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 		}
 		return controlAnswer{Error: errorObject(n.Remove(ctx, request.ID, request.Force))}
 	default:
-		return controlAnswer{Error: ops.Errorf(ops.UnknownOperation, "control verb %q is not known", request.Verb)}
+		return controlAnswer{Error: ops.Errorf(ops.UnknownOperation, "unknown control verb %q", request.Verb)}
 	}
 }
 

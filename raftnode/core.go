@@ -74,7 +74,7 @@ func (c *core) run(fn func()) { c.done.Go(fn) }
 // It returns why: the first error it was called with. It does not wait.
 func (c *core) fail(err error) error {
 	if c.failure.CompareAndSwap(nil, &err) {
-		c.logger.Error("this node has stopped and must be looked at", "error", err)
+		c.logger.Error("this node has stopped after a fatal error and needs operator attention", "error", err)
 		c.remember(err)
 		close(c.failed)
 		c.cancel()
@@ -89,7 +89,7 @@ func (c *core) remember(err error) {
 		return
 	}
 	if err := c.note(func(id *datadir.Identity) { id.Corrupt = err.Error() }); err != nil {
-		c.logger.Error("could not note that the state must be replaced", "error", err)
+		c.logger.Error("cannot record that the state must be replaced", "error", err)
 	}
 }
 

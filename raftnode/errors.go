@@ -12,9 +12,9 @@ import (
 var ErrNotLeader = fmt.Errorf("%w", &ops.Error{Code: ops.NoLeader, Message: "this node is not the leader"})
 
 // errRemoved is why a node is not ready that the cluster goes on without.
-var errRemoved = errors.New("this node was removed from the cluster; to join again, empty its directory and start it anew")
+var errRemoved = errors.New("this node was removed from the cluster; to join again, empty its data directory and restart it")
 
-var errNoReport = errors.New("the answer holds no report")
+var errNoReport = errors.New("the response contains no report")
 
 var errShuttingDown = &ops.Error{Code: ops.ShuttingDown, Message: "this node is shutting down"}
 

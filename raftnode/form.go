@@ -49,7 +49,7 @@ func (m *members) form(ctx context.Context) error {
 		slices.Sort(waiting)
 		reason := strings.Join(waiting, "; ")
 		m.waiting.Store(&reason)
-		m.quiet.Say(reason, func() { m.logger.Info("waiting to be part of a cluster", "for", reason) })
+		m.quiet.Say(reason, func() { m.logger.Info("waiting to join a cluster", "for", reason) })
 		if err := sleep.For(ctx, formRetry); err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ type reply struct {
 func (r *reply) silence() string {
 	var dial *net.OpError
 	if errors.As(r.err, &dial) && dial.Op == "dial" {
-		return fmt.Sprintf("%s: is not reached at %s (%v): start it there, or correct the peers", r.peer.ID, r.peer.Addr, dial.Err)
+		return fmt.Sprintf("%s: is unreachable at %s (%v): start it there, or correct the peers", r.peer.ID, r.peer.Addr, dial.Err)
 	}
 	return fmt.Sprintf("%s: %v", r.peer.ID, r.err)
 }
@@ -113,7 +113,7 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 func foreign(clusters map[peer.ClusterID][]string) (waiting []string) {
 	for cluster, names := range clusters {
 		slices.Sort(names)
-		waiting = append(waiting, fmt.Sprintf("%s: of cluster %s; the peers are not of one cluster", strings.Join(names, ", "), cluster))
+		waiting = append(waiting, fmt.Sprintf("%s: belongs to cluster %s; the peers belong to different clusters", strings.Join(names, ", "), cluster))
 	}
 	return waiting
 }
@@ -157,14 +157,14 @@ func (m *members) joined(id datadir.Identity) error {
 		return err
 	}
 	m.waiting.Store(nil)
-	m.logger.Info("part of the cluster", "cluster", id.Cluster.String())
+	m.logger.Info("joined the cluster", "cluster", id.Cluster.String())
 	return nil
 }
 
 // warnOfPeers says when this node was started with other peers than the members.
 func (m *members) warnOfPeers() {
 	if members := peersOf(m.servers()); len(m.config.Peers) > 0 && len(members) > 0 && !samePeers(m.config.Peers, members) {
-		m.logger.Warn("the configured peers are not the members of the cluster; they only say where to look for them",
+		m.logger.Warn("the configured peers differ from the cluster membership; they are only used for discovery",
 			"configured", peerList(m.config.Peers), "members", peerList(members))
 	}
 }

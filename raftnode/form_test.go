@@ -38,7 +38,7 @@ func TestDifferentPeersFormNoCluster(t *testing.T) {
 	}
 	waitsFor(t, c.nodes[0], "n3: was started with the peers "+peerList(c.configs[2].Peers))
 	waitsFor(t, c.nodes[2], "n1: was started with the peers "+peerList(c.configs[0].Peers))
-	waitsFor(t, c.nodes[2], "n4: is not reached at 127.0.0.1:1 (connect: connection refused): start it there")
+	waitsFor(t, c.nodes[2], "n4: is unreachable at 127.0.0.1:1 (connect: connection refused): start it there")
 	for _, n := range c.nodes {
 		require.Empty(t, n.Status().ClusterID)
 	}
@@ -138,7 +138,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, "node n2: it belongs to cluster "+theirs.Status().ClusterID+", node n1 to cluster "+ours.Status().ClusterID)
 	}
 	_, _, err := ours.network.Dial(t.Context(), theirs.RaftAddr(), 99, "")
-	require.ErrorContains(t, err, "it does not know this kind of connection")
+	require.ErrorContains(t, err, "it does not support this connection type")
 }
 
 func TestWrongDataDirectory(t *testing.T) {
@@ -272,7 +272,7 @@ func TestFatalEntryStopsTheNode(t *testing.T) {
 	err := n.raft.Apply([]byte{9, 9}, 0).Error()
 	require.NoError(t, err, "raft itself is content")
 	<-n.Stopped()
-	require.Regexp(t, `entry \d+: log entry does not decode: 2 bytes`, n.Err().Error())
+	require.Regexp(t, "entry \\d+: cannot decode log entry: 2 bytes", n.Err().Error())
 	requireCode(t, n.Ready(), ops.NodeCorrupt)
 	_, err = commit(t.Context(), n, "a", 0)
 	requireCode(t, err, ops.NodeCorrupt)
@@ -283,7 +283,7 @@ func TestFatalEntryStopsTheNode(t *testing.T) {
 	require.NoError(t, err)
 	defer again.Close()
 	<-again.Stopped()
-	require.Regexp(t, `entry \d+: log entry does not decode: 2 bytes`, again.Err().Error())
+	require.Regexp(t, "entry \\d+: cannot decode log entry: 2 bytes", again.Err().Error())
 }
 
 // raft would panic over it.
@@ -302,7 +302,7 @@ func TestDamagedLogIsRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(log.StoreLog(&raft.Log{Index: next, Term: 2, Data: []byte("not sealed")}), log.Close()))
 	_, err = Open(config)
-	require.ErrorContains(t, err, fmt.Sprintf("raft log is damaged: entry %d ", next))
+	require.ErrorContains(t, err, fmt.Sprintf("raft log is corrupt: entry %d ", next))
 }
 
 // A list of segments or a vote from an old copy of raft.db knows less than its own log.
@@ -320,7 +320,7 @@ func TestPromisesOlderThanTheLogAreRefused(t *testing.T) {
 	require.NoError(t, s.Close())
 	_, err = Open(config)
 	require.ErrorIs(t, err, ErrLogLost)
-	require.Regexp(t, "its last entry is of term [2-9], the last that it remembers to have been in is 1", err.Error())
+	require.Regexp(t, "its last entry is of term [2-9], but the stored current term is 1", err.Error())
 }
 
 // The state names its cluster, on all nodes alike, after a restore and a recovery as well.

@@ -31,7 +31,7 @@ const workSign = time.Second
 // frozen, and its machine still takes what is sent.
 const leaderSilence = 2 * workSign
 
-var errReplaced = errors.New("it is silent, and another node leads")
+var errReplaced = errors.New("it is not responding, and another node is now the leader")
 
 // maxLeaders is how many leaders one request is sent to in turn, if all refuse it.
 const maxLeaders = 4
@@ -64,7 +64,7 @@ func (f *forwarding) forward(ctx context.Context, payload []byte) ([]byte, error
 		return nil, err
 	}
 	if limit := f.forwardRequestLimit(); len(payload) > limit {
-		return nil, ops.Errorf(ops.RequestTooLarge, "request of %d bytes, at most %d are forwarded", len(payload), limit)
+		return nil, ops.Errorf(ops.RequestTooLarge, "request of %d bytes exceeds the forwarding limit of %d", len(payload), limit)
 	}
 	var refused elected
 	refusal := ErrNotLeader
@@ -139,7 +139,7 @@ func (f *forwarding) ask(ctx context.Context, leader raft.ServerID, payload []by
 }
 
 // errCutShort is that of a request which no leader has whole.
-var errCutShort = errors.New("the request was not sent whole")
+var errCutShort = errors.New("the request was not sent completely")
 
 func (f *forwarding) forwardRequestLimit() int {
 	return f.config.Settings.Limits.RequestBytes + forwardSlack

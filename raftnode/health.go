@@ -69,7 +69,7 @@ func (h *health) judgeLeader(w *watcher, now time.Time) {
 	}
 	if !leads {
 		if h.transport.IsMute() {
-			h.logger.Info("no longer mute: another node may lead")
+			h.logger.Info("resumed raft traffic after stepping down")
 			h.transport.Speak()
 		}
 		return
@@ -103,9 +103,9 @@ func (w *watcher) say(logger *slog.Logger, reason *unfit) {
 	switch {
 	case kind == w.said:
 	case reason == nil:
-		logger.Info("fit to lead again", "was", w.said)
+		logger.Info("eligible to lead again", "was", w.said)
 	default:
-		logger.Warn("this node should not lead", "reason", reason.kind, "why", reason.why)
+		logger.Warn("this node is not eligible to lead", "reason", reason.kind, "why", reason.why)
 	}
 	w.said = kind
 }
@@ -119,7 +119,7 @@ func (h *health) yield(reason *unfit) {
 		return all || to.ID != ""
 	})
 	if to.ID == "" {
-		h.quiet.Say("no voter is fit", func() { h.logger.Warn("no other voter that answers is fit to lead", "reason", reason.kind) })
+		h.quiet.Say("no voter is eligible", func() { h.logger.Warn("no other reachable voter is eligible to lead", "reason", reason.kind) })
 		return
 	}
 	ended := time.Now().Add(yieldRetry)
@@ -128,7 +128,7 @@ func (h *health) yield(reason *unfit) {
 	for err != nil && !h.leadership.anotherLeads() && time.Now().Before(ended) && sleep.For(h.ctx, yieldLook) == nil {
 	}
 	if err != nil && !h.leadership.anotherLeads() {
-		h.logger.Warn("could not hand leadership over", "reason", reason.kind, "to", peer.NameOf(to.ID), "error", err)
+		h.logger.Warn("leadership transfer failed", "reason", reason.kind, "to", peer.NameOf(to.ID), "error", err)
 		return
 	}
 	h.metrics.yielded(reason.kind)

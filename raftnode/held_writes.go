@@ -41,7 +41,7 @@ func (h *held) awaitRelease(ctx context.Context, later bool) error {
 	}
 	defer h.waiting.Add(-1)
 	if h.waiting.Add(1) > maxWaiting && !later {
-		return ops.Errorf(ops.NoLeader, "leadership is being handed over")
+		return ops.Errorf(ops.NoLeader, "leadership transfer in progress")
 	}
 	_ = wake.Wait(ctx, *until) // the caller looks at ctx
 	return nil

@@ -22,7 +22,7 @@ func (m *members) readmit(ctx context.Context, from peer.Party) error {
 
 func (m *members) readmitAlone(ctx context.Context, from peer.Party) error {
 	if (from.Cluster != peer.ClusterID{}) {
-		return invalid("a node of cluster %s is not taken in", from.Cluster)
+		return invalid("a node of cluster %s cannot join", from.Cluster)
 	}
 	servers := m.servers()
 	if _, member := findServer(servers, from.ServerID()); member {
@@ -34,11 +34,12 @@ func (m *members) readmitAlone(ctx context.Context, from peer.Party) error {
 	}
 	for _, s := range others {
 		if addr, err := m.answersAt(ctx, s.ID); err == nil {
-			return invalid("node %s runs elsewhere, at %s, with another data directory; stop that one first, or give this node a name of its own", from.NodeID, addr)
+			return invalid("node %s is already running at %s with another data directory; stop that one first, or give this "+
+				"node a unique ID", from.NodeID, addr)
 		}
 	}
 	if !m.outvotes(servers, others[0].ID) {
-		return invalid("without %s, the voters that answer are no majority; start the others first", from.NodeID)
+		return invalid("without %s, the reachable voters are not a quorum; start the others first", from.NodeID)
 	}
 	if len(others) > 1 { // the one that was to replace the first is gone as well
 		return m.carryOut(ctx, removeServer(others[1].ID, ""))
@@ -82,14 +83,14 @@ func (m *members) join(ctx context.Context, p Peer) (instance string, err error)
 		return "", ErrNotLeader
 	}
 	if !peer.ValidNodeID(p.ID) {
-		return "", invalid("node_id: %q is not a node id", p.ID)
+		return "", invalid("node_id: %q is not a valid node ID", p.ID)
 	}
 	if err := peer.ValidAddr(p.Addr, false); err != nil {
 		return "", invalid("raft_addr: %v", err)
 	}
 	said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
 	if dial := (&net.OpError{}); errors.As(err, &dial) && dial.Op == "dial" {
-		return "", invalid("raft_addr: %v; does the node run, and is that its raft address?", err)
+		return "", invalid("raft_addr: %v; is the node running, and is that its raft address?", err)
 	}
 	if err != nil {
 		return "", invalid("raft_addr: %v", err)
@@ -115,11 +116,11 @@ func (m *members) joinAlone(ctx context.Context, r *nodeReport) error {
 func (m *members) mayJoin(r *nodeReport) error {
 	switch {
 	case r.Removed:
-		return invalid("node_id: node %s was removed from the cluster; empty its directory and start it again first", r.NodeID)
+		return invalid("node_id: node %s was removed from the cluster; empty its data directory and restart it first", r.NodeID)
 	case r.Cluster != peer.ClusterID{}:
-		return invalid("node_id: node %s belongs to cluster %s already, this one is %s", r.NodeID, r.Cluster, m.identity.Load().Cluster)
+		return invalid("node_id: node %s already belongs to cluster %s; this cluster is %s", r.NodeID, r.Cluster, m.identity.Load().Cluster)
 	case r.FeatureLevel < m.fsm.FeatureLevel():
-		return invalid("node_id: node %s runs a release that supports feature level %d, the cluster is at %d; upgrade it first", r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
+		return invalid("node_id: node %s runs a version that supports feature level %d, the cluster is at %d; upgrade it first", r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
 	}
 	for _, p := range r.Peers {
 		if p.ID != r.NodeID && len(called(m.servers(), p.ID)) > 0 {

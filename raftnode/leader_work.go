@@ -46,7 +46,7 @@ func (n *Node) noteDoubt(ctx context.Context) {
 	n.onceUpgraded(ctx, ops.TiersLevel, func() error {
 		_, err := n.Propose(ctx, &ops.DoubtTiers{Doubt: *noted})
 		if err != nil && ctx.Err() == nil {
-			n.logger.Warn("cannot note yet that the state was set back", "error", err)
+			n.logger.Warn("cannot record the state rollback yet", "error", err)
 		}
 		return err
 	})
@@ -72,7 +72,7 @@ func (n *Node) finishWalks(ctx context.Context) {
 			}
 		}
 		if err != nil && ctx.Err() == nil {
-			n.logger.Warn("cannot go on with the change of a broker", "brokers", unfinished, "error", err)
+			n.logger.Warn("cannot continue the broker state change", "brokers", unfinished, "error", err)
 		}
 		if sleep.For(ctx, walkInterval) != nil {
 			return

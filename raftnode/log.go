@@ -51,7 +51,7 @@ const slowFraction = 10
 func (n *Node) openLog(dir string) (err error) {
 	o := raftlog.Options{
 		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, Timed: n.metrics.logTimed, Appended: n.trail.store, SlowWrite: n.config.LeaderSlowDisk / slowFraction,
-		Starved: n.health.starve("raft's log", &n.health.space.log), BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
+		Starved: n.health.starve("the raft log", &n.health.space.log), BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
 	}
 	if open := n.config.Surroundings.Log; open != nil {
 		disk, err := open()
@@ -65,7 +65,7 @@ func (n *Node) openLog(dir string) (err error) {
 		return err
 	}
 	if kind := n.log.Kind(); kind != n.config.RaftLogStore {
-		n.logger.Warn("the directory keeps its raft log as it was begun", "store", kind, "configured", n.config.RaftLogStore)
+		n.logger.Warn("the data directory keeps the raft log store it was created with", "store", kind, "configured", n.config.RaftLogStore)
 	}
 	return nil
 }
@@ -89,14 +89,14 @@ func (n *Node) checkLog() error {
 	if err != nil {
 		return err
 	}
-	const advice = "empty the directory and start the node again: it is taken back as a learner"
+	const advice = "empty the data directory and restart the node: it rejoins as a learner"
 	switch applied, end := n.fsm.Applied(), max(last, at.Index, at.Received); {
 	case end < applied:
 		return fmt.Errorf("%w: it ends at %d, the state at %d; %s", ErrLogLost, end, applied, advice)
 	case first > at.Index+1:
 		return fmt.Errorf("%w: it begins at %d, the snapshot ends at %d; %s", ErrLogLost, first, at.Index, advice)
 	case last == 0 && at.Index > 0 && n.log.Term() == 0:
-		return fmt.Errorf("%w: it holds no promise, the snapshot ends at %d; %s", ErrLogLost, at.Index, advice)
+		return fmt.Errorf("%w: it has no stored term or vote, the snapshot ends at %d; %s", ErrLogLost, at.Index, advice)
 	case last == 0 && at.Index == 0 && n.log.Term() == 0 && n.identity.Load().Joined:
 		return fmt.Errorf("%w: it is empty; %s", ErrLogLost, advice)
 	}
@@ -105,7 +105,7 @@ func (n *Node) checkLog() error {
 		return err
 	}
 	if kept := n.log.Term(); term > kept {
-		return fmt.Errorf("%w: its last entry is of term %d, the last that it remembers to have been in is %d; %s", ErrLogLost, term, kept, advice)
+		return fmt.Errorf("%w: its last entry is of term %d, but the stored current term is %d; %s", ErrLogLost, term, kept, advice)
 	}
 	return n.log.ScanGaps(n.fsm.Applied())
 }

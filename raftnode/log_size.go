@@ -12,7 +12,7 @@ import (
 func (n *Node) boundLog() {
 	for n.config.LogMaxBytes > 0 && sleep.For(n.ctx, n.config.SnapshotInterval/10) == nil {
 		if err := n.shortenLog(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && n.ctx.Err() == nil {
-			n.logger.Warn("the raft log is over its size, and was not shortened", "error", err)
+			n.logger.Warn("the raft log exceeds its size limit and could not be truncated", "error", err)
 		}
 	}
 }

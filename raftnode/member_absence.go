@@ -21,13 +21,13 @@ func (a *absence) heard(logger *slog.Logger, member string, problem error, now t
 	switch {
 	case problem == nil:
 		if !a.said.IsZero() {
-			logger.Info("a member answers again", "member", member, "after", rounded(now.Sub(a.since)))
+			logger.Info("member is reachable again", "member", member, "after", rounded(now.Sub(a.since)))
 		}
 		*a = absence{}
 	case a.since.IsZero():
 		a.since = now
 	case now.Sub(a.since) >= absentAfter && now.Sub(a.said) >= absentAgain:
 		a.said = now
-		logger.Warn("a member does not answer", "member", member, "for", rounded(now.Sub(a.since)), "error", problem)
+		logger.Warn("member is unreachable", "member", member, "for", rounded(now.Sub(a.since)), "error", problem)
 	}
 }

@@ -26,8 +26,8 @@ func TestAbsenceIsSaidNowAndThen(t *testing.T) {
 		a.heard(logger, "b", io.EOF, now)
 	}
 	a.heard(logger, "b", nil, now)
-	require.Equal(t, 6, strings.Count(log.String(), `level=WARN msg="a member does not answer" member=b`), log.String())
-	require.Equal(t, 1, strings.Count(log.String(), `level=INFO msg="a member answers again" member=b after=59m59s`), log.String())
+	require.Equal(t, 6, strings.Count(log.String(), `level=WARN msg="member is unreachable" member=b`), log.String())
+	require.Equal(t, 1, strings.Count(log.String(), `level=INFO msg="member is reachable again" member=b after=59m59s`), log.String())
 }
 
 func TestRaftDoesNotRepeatItself(t *testing.T) {

@@ -38,13 +38,13 @@ func (m *members) takeStep(ctx context.Context) {
 		}
 		err := m.carryOut(ctx, c)
 		if err == nil {
-			m.logger.Info("changed the members", "node", peer.NameOf(c.id), "instance", peer.InstanceOf(c.id), "reason", c.reason)
+			m.logger.Info("changed the cluster membership", "node", peer.NameOf(c.id), "instance", peer.InstanceOf(c.id), "reason", c.reason)
 			return nil
 		}
 		return fmt.Errorf("%s, instance %s: %s: %w", peer.NameOf(c.id), peer.InstanceOf(c.id), c.reason, err)
 	})
 	if err != nil && ctx.Err() == nil {
-		m.logger.Warn("cannot change the members yet", "error", err)
+		m.logger.Warn("cannot change the cluster membership yet", "error", err)
 	}
 }
 
@@ -90,9 +90,9 @@ func (m *members) replaced(servers []raft.Server) (change, bool) {
 		added := servers[i+1+at].ID
 		switch since := m.polls.of(added).since; {
 		case !since.IsZero() && m.polls.of(old.ID).at.After(since):
-			return removeServer(added, "the directory that it would replace answers"), true
+			return removeServer(added, "the member that it would replace is still reachable"), true
 		case !m.reachable(old.ID) && m.outvotes(servers, old.ID):
-			return removeServer(old.ID, "replaced by another directory"), true
+			return removeServer(old.ID, "replaced by another data directory"), true
 		}
 	}
 	return change{}, false
@@ -155,7 +155,7 @@ func (m *members) dead(servers []raft.Server) (change, bool) {
 			last = p.at
 		}
 		if s.ID != m.id() && !last.IsZero() && time.Since(last) >= limit && m.outvotes(servers, s.ID) {
-			return removeServer(s.ID, "it has not answered for "+limit.String()), true
+			return removeServer(s.ID, "it has been unreachable for "+limit.String()), true
 		}
 	}
 	return change{}, false
@@ -171,7 +171,7 @@ func (m *members) changeAlone(ctx context.Context, fn func(context.Context) erro
 	case m.changing <- struct{}{}:
 		defer func() { <-m.changing }()
 	case <-ctx.Done():
-		return ops.Errorf(ops.NoLeader, "another change of the members is under way: %v", ctx.Err())
+		return ops.Errorf(ops.NoLeader, "another membership change is in progress: %v", ctx.Err())
 	}
 	return fn(ctx)
 }

@@ -111,7 +111,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	requireCode(t, join(Peer{ID: "n7", Addr: freeAddr(t)}), ops.InvalidRequest)
 	older := *c.nodes[c.followers()[0]].report(leader.self())
 	older.Cluster, older.NodeID, older.FeatureLevel = peer.ClusterID{}, "n8", ops.FeatureLevel-1
-	require.ErrorContains(t, leader.members.mayJoin(&older), "node n8 runs a release that supports feature level")
+	require.ErrorContains(t, leader.members.mayJoin(&older), "node n8 runs a version that supports feature level")
 	older.FeatureLevel++
 	require.NoError(t, leader.members.mayJoin(&older))
 	c.voters("n1", "n2", "n3")
@@ -198,7 +198,7 @@ func TestNodeThatIsWipedAndStartedAtOnceIsNotRemovedAgain(t *testing.T) {
 	eventually(t, func() bool { return c.nodes[c.leader()].members.reachable(old) }, "the leader has heard it")
 	c.wipe(wiped)
 	n := c.start(wiped)
-	eventually(t, func() bool { return len(c.nodes[c.leader()].servers()) == 4 }, "it is taken back")
+	eventually(t, func() bool { return len(c.nodes[c.leader()].servers()) == 4 }, "it rejoins")
 	eventually(t, func() bool { return len(c.nodes[c.leader()].servers()) == 3 }, "one of the two is removed")
 	_, member := findServer(c.nodes[c.leader()].servers(), n.id())
 	require.True(t, member, "it is the other one")
@@ -232,7 +232,7 @@ func TestSecondNodeOfANameIsNotReadmitted(t *testing.T) {
 	twin.Peers = slices.Clone(c.configs[at].Peers)
 	twin.Peers[at].Addr = twin.RaftAddr
 	n := openNode(t, twin)
-	waitsFor(t, n, "runs elsewhere, at "+c.configs[at].RaftAddr)
+	waitsFor(t, n, "is already running at "+c.configs[at].RaftAddr)
 	require.Empty(t, n.servers())
 	require.Len(t, c.status(), 3)
 }

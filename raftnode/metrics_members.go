@@ -12,13 +12,16 @@ import (
 type memberCollector struct{ node *Node }
 
 var (
-	descMembers   = stateDesc("cpnode_members", "Members of the cluster as this node knows it, by role: voter or learner.", "role")
-	descTolerated = stateDesc("cpnode_failures_tolerated", "On the leader: how many more voters may fail now without the cluster losing its majority.")
-	descPeerUp    = stateDesc("cpnode_peer_up", "On the leader: 1 when the other member answered lately, else 0.", "peer")
-	descContact   = stateDesc("cpnode_peer_last_contact_seconds", "On the leader: time since the other member answered; -1 when it has not yet.", "peer")
-	descLag       = stateDesc("cpnode_peer_lag_entries", "On the leader: log entries that the other member's state lacked of what was committed when it last was asked; -1 when unknown.", "peer")
-	descBehind    = stateDesc("cpnode_peer_lag_seconds", "On the leader: for how long the other member's log has lacked something that was committed; a second or two while much is written; -1 when unknown.", "peer")
-	descMargin    = stateDesc("cpnode_peer_log_margin_entries", "On the leader: log entries that this node may still drop before the other member needs a snapshot; below 0 it needs one now.", "peer")
+	descMembers   = stateDesc("cpnode_members", "Members of the cluster known to this node, by role: voter or learner.", "role")
+	descTolerated = stateDesc("cpnode_failures_tolerated", "On the leader: how many more voters can fail without the cluster losing quorum.")
+	descPeerUp    = stateDesc("cpnode_peer_up", "On the leader: 1 if the member responded recently, else 0.", "peer")
+	descContact   = stateDesc("cpnode_peer_last_contact_seconds", "On the leader: time since the member last responded; -1 if it never has.", "peer")
+	descLag       = stateDesc("cpnode_peer_lag_entries", "On the leader: committed log entries that the member had not "+
+		"applied when last polled; -1 if unknown.", "peer")
+	descBehind = stateDesc("cpnode_peer_lag_seconds", "On the leader: how long the member's log has been missing committed "+
+		"entries; a second or two is normal under heavy writes; -1 if unknown.", "peer")
+	descMargin = stateDesc("cpnode_peer_log_margin_entries", "On the leader: log entries that can still be truncated "+
+		"before the member needs a snapshot; negative if it needs one now.", "peer")
 )
 
 // Describe implements prometheus.Collector.

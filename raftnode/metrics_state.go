@@ -13,22 +13,24 @@ type stateCollector struct{ node *Node }
 
 var (
 	descTopics    = stateDesc("cpnode_topics", "Live topics.")
-	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state: live; trash, which can be brought back; deleted, which wait for the purge.", "state")
+	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state: live, trash (can be restored) or deleted (awaiting purge).", "state")
 	descBatches   = stateDesc("cpnode_batches", "Retained batches.")
 	descFiles     = stateDesc("cpnode_files", "Files, by state.", "state")
-	descInline    = stateDesc("cpnode_inline_bytes", "Records that lie in the state until they are gathered into an object.")
-	descInlineMax = stateDesc("cpnode_inline_max_bytes", "Their bound, beyond which writes need the object store: inline.max.bytes.")
-	descInlineAge = stateDesc("cpnode_inline_oldest_age_seconds", "How long the oldest of them has waited; 0 without any.")
-	descReplays   = stateDesc("cpnode_commit_replays", "Commits that can be answered again.")
+	descInline    = stateDesc("cpnode_inline_bytes", "Inline records held in the state until they are flushed to object storage.")
+	descInlineMax = stateDesc("cpnode_inline_max_bytes", "Limit on inline records (inline.max.bytes), above which writes need the object store.")
+	descInlineAge = stateDesc("cpnode_inline_oldest_age_seconds", "Age of the oldest inline record; 0 if there is none.")
+	descReplays   = stateDesc("cpnode_commit_replays", "Cached commit responses, kept for retries.")
 	descProducers = stateDesc("cpnode_producer_states", "States of idempotent producers.")
 	descFences    = stateDesc("cpnode_object_fences", "Fenced object keys.")
-	descBrokers   = stateDesc("cpnode_brokers", "Brokers that have registered.")
-	descGroups    = stateDesc("cpnode_consumer_groups", "Consumer groups, also those without members.")
-	descOffsets   = stateDesc("cpnode_consumer_group_offsets", "Partitions that consumer groups have committed, over all groups.")
-	descSwitch    = stateDesc("cpnode_switch_partitions", "Registered partitions, by where their classic records are: the state that describe-partitions names.", "state")
+	descBrokers   = stateDesc("cpnode_brokers", "Registered brokers.")
+	descGroups    = stateDesc("cpnode_consumer_groups", "Consumer groups, including empty ones.")
+	descOffsets   = stateDesc("cpnode_consumer_group_offsets", "Partitions with a committed offset, summed over all consumer groups.")
+	descSwitch    = stateDesc("cpnode_switch_partitions", "Registered partitions, by the location of their classic records: "+
+		"the state reported by describe-partitions.", "state")
 	descNoLeader  = stateDesc("cpnode_switch_partitions_without_leader", "Registered partitions that have no leader.")
-	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of what the node keeps, by file: state; raft_log, which holds the votes, and the entries with raft.log.store boltdb; raft_wal, the segments of the entries.", "file")
-	descFreeBytes = stateDesc("cpnode_store_free_bytes", "Of a file what its free pages hold for later transactions, by file.", "file")
+	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of the node's data, by file: state; raft_log (votes, and "+
+		"entries if raft.log.store is boltdb); raft_wal (entry segments).", "file")
+	descFreeBytes = stateDesc("cpnode_store_free_bytes", "Size of the free pages available for reuse, by file.", "file")
 )
 
 func stateDesc(name, help string, labels ...string) *prometheus.Desc {

@@ -122,7 +122,7 @@ func (n *Node) openFiles(dir string) (err error) {
 		return err
 	}
 	if took := time.Since(began); took >= slowOpen {
-		n.logger.Info("the start waited for the state, all of whose pages are read and checked", "took", took.Round(time.Millisecond))
+		n.logger.Info("startup waited for all pages of the state to be read and verified", "took", took.Round(time.Millisecond))
 	}
 	if err := n.checkCluster(); err != nil {
 		return err
@@ -147,7 +147,8 @@ func (n *Node) checkCluster() error {
 		return err
 	}
 	if own := n.identity.Load().Cluster; state != own && state != (peer.ClusterID{}) {
-		return fmt.Errorf("%w: the state is of cluster %s, the directory of %s; put its own file back, or if cpnode recover was interrupted run it again", ErrOtherCluster, state, own)
+		return fmt.Errorf("%w: the state belongs to cluster %s, the directory to %s; restore the original state file, or if "+
+			"cpnode recover was interrupted run it again", ErrOtherCluster, state, own)
 	}
 	return nil
 }
@@ -299,7 +300,7 @@ func (n *Node) handOver() {
 	ctx, cancel := context.WithTimeout(n.ctx, transferTimeout)
 	defer cancel()
 	if err := n.Transfer(ctx, ""); err != nil {
-		n.logger.Warn("could not hand leadership over", "error", err)
+		n.logger.Warn("leadership transfer failed", "error", err)
 	}
 }
 

@@ -58,7 +58,7 @@ type proposer struct {
 
 // errClockSet is that of a write that went by how old things are when that could no longer
 // be told.
-var errClockSet = ops.Errorf(ops.NoLeader, "a clock was set while this was carried out")
+var errClockSet = ops.Errorf(ops.NoLeader, "a clock jumped while this request was executing")
 
 // settings is what this node's writes go by.
 func (n *Node) settings() ops.Settings {
@@ -115,7 +115,7 @@ func (p *proposer) confirm(out ops.Outcome, answer error) error {
 	case err == nil:
 		return answer
 	case out.Parts > 0:
-		return unknown("stopped after %d parts, which stand: %v", out.Parts, err)
+		return unknown("stopped after %d parts, which remain applied: %v", out.Parts, err)
 	default:
 		return p.node.readError(p.ctx, err)
 	}
@@ -173,7 +173,7 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 // their refusal would leave it half done.
 func (n *Node) encode(op *ops.Operation, cmd ops.Command, later bool) ([]byte, error) {
 	if level := n.fsm.FeatureLevel(); op.FeatureLevel > level {
-		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%s needs feature level %d, the cluster is at %d", op.Name, op.FeatureLevel, level)
+		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d", op.Name, op.FeatureLevel, level)
 	}
 	if err := n.clocks.refuses(); err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func (n *Node) encode(op *ops.Operation, cmd ops.Command, later bool) ([]byte, e
 		return nil, err
 	}
 	if limit := op.EntryBytes(n.config.Settings.Limits); len(entry) > limit {
-		return nil, ops.Errorf(ops.RequestTooLarge, "log entry of %d bytes, at most %d are taken", len(entry), limit)
+		return nil, ops.Errorf(ops.RequestTooLarge, "log entry of %d bytes exceeds the limit of %d", len(entry), limit)
 	}
 	n.metrics.entryBytes.Observe(float64(len(entry)))
 	return entry, nil
@@ -208,7 +208,7 @@ func (p *proposer) wait(answered <-chan outcome) outcome {
 	case <-p.ctx.Done():
 		return outcome{err: unknown("the caller stopped waiting: %v", p.ctx.Err())}
 	case <-timeout.C:
-		return outcome{err: unknown("no outcome within %s", p.node.config.OutcomeTimeout)}
+		return outcome{err: unknown("no result within %s", p.node.config.OutcomeTimeout)}
 	case <-p.node.ctx.Done():
 		return outcome{err: unknown("this node stopped")}
 	}
@@ -239,7 +239,7 @@ func applyError(err error) error {
 	case errors.Is(err, raft.ErrNotLeader):
 		return ErrNotLeader
 	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return ops.Errorf(ops.NoLeader, "the leader takes no entries at present")
+		return ops.Errorf(ops.NoLeader, "the leader is not accepting proposals at the moment")
 	default:
 		return unknown("%v", err)
 	}

@@ -114,7 +114,7 @@ func TestRecoverInterruptedLeavesTheCluster(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(filepath.Dir(inTheWay)))
 	_, err = RecoverDir(t.Context(), store.Child{}, config.DataDir, nil, false)
-	require.ErrorContains(t, err, "peers: must be given")
+	require.ErrorContains(t, err, "peers: is required")
 	r := recoverDir(t, config, peers, false)
 	n = openNode(t, config)
 	ready(t, n)
@@ -267,7 +267,7 @@ func TestRecoverRefusesAStateThatIsNotedAsBad(t *testing.T) {
 	for _, dry := range []bool{true, false} {
 		_, err = RecoverDir(t.Context(), store.Child{}, config.DataDir, nil, dry)
 		require.ErrorIs(t, err, store.ErrCorrupt)
-		require.ErrorContains(t, err, "the state differs from that of other nodes: at log entry 5; if it is the one to go on from")
+		require.ErrorContains(t, err, "the state has diverged from other nodes: at log entry 5; to recover from this node anyway")
 	}
 	require.Equal(t, files, dirFiles(t, config.DataDir))
 }

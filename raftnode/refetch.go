@@ -50,7 +50,7 @@ func (r *repair) openState(dir string) (err error) {
 		}
 		id.Corrupt = err.Error()
 	}
-	r.logger.Error("the state is replaced", "because", id.Corrupt)
+	r.logger.Error("replacing the state", "because", id.Corrupt)
 	r.metrics.replacedAt.Set(unixSeconds(time.Now()))
 	if err := r.putAside(dir, &id); err != nil {
 		return fmt.Errorf("replace the state: %w", err)
@@ -99,9 +99,9 @@ type missingState struct {
 // reason says what the node waits for.
 func (m *missingState) reason() string {
 	if why := m.why.Load(); why != nil {
-		return "this node's state was damaged and is fetched from another node: " + *why
+		return "this node's state was corrupt and is being fetched from another node: " + *why
 	}
-	return "this node's state was damaged and is fetched from another node"
+	return "this node's state was corrupt and is being fetched from another node"
 }
 
 // stateHere is an error while there is no state to read.
@@ -144,7 +144,7 @@ func (r *repair) stateArrived() error {
 		return err
 	}
 	if r.missing.CompareAndSwap(m, nil) {
-		r.logger.Info("the state is whole again", "index", r.fsm.Applied())
+		r.logger.Info("the state has been repaired", "index", r.fsm.Applied())
 		close(m.there)
 	}
 	return nil
@@ -169,7 +169,7 @@ func (r *repair) refetch() {
 			}
 			problems = append(problems, fmt.Sprintf("%s: %v", peer.NameOf(s.ID), err))
 			if full = errors.Is(err, syscall.ENOSPC); full {
-				problems = append(problems, "make room for the state: "+datadir.StateFile+damagedSuffix+" may be moved elsewhere")
+				problems = append(problems, "free disk space for the state: "+datadir.StateFile+damagedSuffix+" may be moved elsewhere")
 				break
 			}
 		}
@@ -266,7 +266,7 @@ func askState(conn net.Conn, index uint64) (said stateAnswer, err error) {
 	case said.Error != "":
 		return said, errors.New(said.Error)
 	case said.Index < index:
-		return said, fmt.Errorf("it sends the state of entry %d, %d is needed", said.Index, index)
+		return said, fmt.Errorf("it sent the state at entry %d, but %d is required", said.Index, index)
 	}
 	return said, nil
 }

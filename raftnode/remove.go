@@ -51,7 +51,7 @@ func (m *members) removable(id string, force bool) ([]raft.Server, error) {
 			return nil, invalid("node_id: %s is the only voter", id)
 		}
 		if !force && !m.outvotes(servers, voter.ID) {
-			return nil, invalid("node_id: without %s, the voters that answer are no majority; start the others first, or force it", id)
+			return nil, invalid("node_id: without %s, the reachable voters are not a quorum; start the others first, or force it", id)
 		}
 	}
 	return targets, nil
@@ -76,7 +76,7 @@ func (m *members) removeSelf(ctx context.Context, force bool) error {
 			}
 		}
 		if err := sleep.For(ctx, barrierRetry); err != nil {
-			return unknown("leadership was handed over; the next leader did not remove %s: %v", m.config.NodeID, err)
+			return unknown("leadership was transferred; the next leader did not remove %s: %v", m.config.NodeID, err)
 		}
 	}
 }

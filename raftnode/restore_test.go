@@ -76,7 +76,7 @@ func TestRestoreRefuses(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(used, "photo.jpg"), nil, 0o600))
 	_, err := RestoreDir(bytes.NewReader(stream), used, self)
 	require.ErrorIs(t, err, ErrNotEmpty)
-	require.ErrorContains(t, err, "holds photo.jpg")
+	require.ErrorContains(t, err, "contains photo.jpg")
 	require.FileExists(t, filepath.Join(used, "photo.jpg"))
 
 	flipped := bytes.Clone(stream)

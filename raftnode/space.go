@@ -86,9 +86,9 @@ func short(left, bound int64, was bool) bool {
 func (s *space) low() string {
 	switch {
 	case s.disk.Load():
-		return fmt.Sprintf("%d bytes are free in the data directory, %d must be before clients can write again", s.bytes.Load(), s.minFree+s.minFree/spaceSlack)
+		return fmt.Sprintf("%d bytes are free in the data directory, %d are required before clients can write again", s.bytes.Load(), s.minFree+s.minFree/spaceSlack)
 	case s.file.Load():
-		return "the state file is near its bound"
+		return "the state file is near its size limit"
 	case s.waits():
 		return "entries wait for space on this node's disk"
 	default:
@@ -133,7 +133,7 @@ func (h *health) refusesSpace(op *ops.Operation) error {
 		}
 	}
 	if left <= len(all)/2 {
-		return ops.Errorf(ops.StorageFull, "a majority of the voters has no space:%s", full)
+		return ops.Errorf(ops.StorageFull, "a majority of the voters is out of disk space:%s", full)
 	}
 	return nil
 }

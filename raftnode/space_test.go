@@ -49,7 +49,7 @@ func TestWritesAreRefusedWithoutSpace(t *testing.T) {
 
 	free.Store(124) // not enough to end it
 	eventually(t, func() bool {
-		return strings.HasPrefix(n.health.space.low(), "124 bytes are free in the data directory, 125 must be")
+		return strings.HasPrefix(n.health.space.low(), "124 bytes are free in the data directory, 125 are required")
 	}, "says what is enough")
 	require.Never(t, func() bool { return n.health.space.low() == "" }, 3*spaceInterval, 10*time.Millisecond)
 	free.Store(125)

@@ -60,7 +60,7 @@ func (k *clocks) noteClock() {
 			continue
 		}
 		if err := k.note(func(id *datadir.Identity) { id.SettledMs = clock }); err != nil {
-			k.quiet.Say("note clock", func() { k.logger.Warn("cannot remember the clock", "error", err) })
+			k.quiet.Say("note clock", func() { k.logger.Warn("cannot persist the clock", "error", err) })
 		}
 	}
 }
@@ -71,14 +71,14 @@ func (k *clocks) sayAges(said ageProblem) ageProblem {
 	switch {
 	case u.kind == said:
 	case u.kind == agesKnown:
-		k.logger.Info("what deletes by time goes on", "waited_for", said)
+		k.logger.Info("time-based retention resumed", "waited_for", said)
 	case u.kind == clockNew:
-		k.logger.Info("what deletes by time waits until the clocks have been watched for a while", "for", rounded(u.wait))
+		k.logger.Info("time-based retention is paused until node clocks are confirmed stable", "for", rounded(u.wait))
 	case u.kind == stateAhead && k.fsm.FeatureLevel() < ops.ClockLevel:
-		k.logger.Warn("new records get a time that is to come, and what deletes by time waits: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait),
-			"cure", "cpnode cluster upgrade, once all nodes run a release with feature level 3")
+		k.logger.Warn("new records get future timestamps, and time-based retention is paused: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait),
+			"cure", "cpnode cluster upgrade, once all nodes run a version with feature level 3")
 	default:
-		k.logger.Warn("what deletes by time waits: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait))
+		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait))
 	}
 	return u.kind
 }
@@ -96,10 +96,10 @@ func (n *Node) setClockBack(ctx context.Context) {
 	}
 	result, err := n.Propose(ctx, &ops.SetClock{ClockMs: n.clock()})
 	if err != nil {
-		n.quiet.Say("set clock", func() { n.logger.Warn("cannot set the state's clock back", "error", err) })
+		n.quiet.Say("set clock", func() { n.logger.Warn("cannot reset the cluster clock", "error", err) })
 		return
 	}
 	if c := result.Answer.(ops.ClockSet); c.From != c.To {
-		n.logger.Warn("the state's clock was set back; what was stamped meanwhile is cleaned up later by as much", "by", rounded(time.Duration(c.From-c.To)*time.Millisecond))
+		n.logger.Warn("the cluster clock was moved back; data stamped in the meantime expires later by the same amount", "by", rounded(time.Duration(c.From-c.To)*time.Millisecond))
 	}
 }

@@ -98,11 +98,11 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 	require.Positive(t, sample(t, registry, "cpnode_clock_deletion_wait_seconds", ""))
 	status, err := n.Cluster(t.Context())
 	require.NoError(t, err)
-	require.Contains(t, status.Clock.WaitsFor, "the state's clock is 240h0m0s ahead of this node's")
-	eventually(t, func() bool { return log.has("the state's clock is 240h0m0s ahead") }, "logged")
+	require.Contains(t, status.Clock.WaitsFor, "the cluster clock is 240h0m0s ahead of this node's")
+	eventually(t, func() bool { return log.has("the cluster clock is 240h0m0s ahead") }, "logged")
 
 	eventually(t, func() bool { return n.clocks.stateAhead() < time.Minute }, "the state's clock is set back")
-	require.True(t, log.has("the state's clock was set back"))
+	require.True(t, log.has("the cluster clock was moved back"))
 	require.InDelta(t, time.Now().UnixMilli(), commitAt(t, n, "after").LogAppendTime, 60_000)
 	require.Zero(t, deleted(t, n))
 }

@@ -72,7 +72,7 @@ func (n *Node) Ready() error {
 	case !self.Joined && n.members.waiting.Load() != nil:
 		return fmt.Errorf("not part of a cluster yet: %s", *n.members.waiting.Load())
 	case !self.Joined:
-		return fmt.Errorf("not part of a cluster yet: waits for the answers of its peers, %s", peerList(n.config.Peers))
+		return fmt.Errorf("not part of a cluster yet: waiting for its peers to respond, %s", peerList(n.config.Peers))
 	}
 	if err := n.repair.stateHere(); err != nil {
 		return err
@@ -80,15 +80,15 @@ func (n *Node) Ready() error {
 	leader := n.LeaderID()
 	switch {
 	case n.health.diskHangs(time.Now()):
-		return errors.New("a write to this node's raft log hangs: look at its disk")
+		return errors.New("a write to this node's raft log hangs: check its disk")
 	case n.transport.IsMute():
-		return errors.New("nothing was committed for too long: this node waits for another leader")
+		return errors.New("no entry has been committed for too long: this node is waiting for a new leader")
 	case n.health.space.waits():
 		return errors.New("entries wait for space on this node's disk")
 	case leader == "":
 		return n.leaderless()
 	case leader == n.config.NodeID && n.leadership.leading() == nil:
-		return errors.New("this node is taking over as the leader")
+		return errors.New("this node is assuming leadership")
 	case n.raft.CommitIndex() == 0:
 		return errors.New("the leader has not reported yet")
 	}
@@ -107,5 +107,5 @@ func (n *Node) leaderless() error {
 	for _, s := range voters(n.servers()) {
 		names = append(names, peer.NameOf(s.ID))
 	}
-	return fmt.Errorf("no leader is known: a majority of the voters, %s, must be up and reach each other", strings.Join(names, ", "))
+	return fmt.Errorf("no leader is known: a quorum of the voters, %s, must be up and able to reach each other", strings.Join(names, ", "))
 }

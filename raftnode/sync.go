@@ -41,7 +41,7 @@ func (n *Node) syncState() {
 		n.syncedFrom.Store(n.fsm.Applied())
 		start := time.Now()
 		if err := n.fsm.Sync(); err != nil {
-			n.logger.Warn("the state was not synced", "error", err)
+			n.logger.Warn("cannot sync the state to disk", "error", err)
 			continue
 		}
 		n.metrics.syncTime.Observe(time.Since(start).Seconds())

@@ -47,7 +47,7 @@ func (n *Node) takeOver(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			n.logger.Warn("cannot take over yet", "term", term, "error", err)
+			n.logger.Warn("cannot assume leadership yet", "term", term, "error", err)
 		}
 		sleep.For(ctx, barrierRetry)
 	}

@@ -55,16 +55,16 @@ func TestSecurityIsChecked(t *testing.T) {
 		says   string
 	}{
 		{func(c *Config) { c.RaftAddr = "0.0.0.0:0" }, "is not a loopback address"},
-		{func(c *Config) { c.RaftAddr, c.Insecure = "0.0.0.0:0", true }, "RaftAdvertise: must be given"},
-		{func(c *Config) { c.RaftSecretFile = certs.SecretFile(t, "short") }, "at least 16 are needed"},
+		{func(c *Config) { c.RaftAddr, c.Insecure = "0.0.0.0:0", true }, "RaftAdvertise: is required"},
+		{func(c *Config) { c.RaftSecretFile = certs.SecretFile(t, "short") }, "at least 16 are required"},
 		{func(c *Config) { c.RaftSecretFile = filepath.Join(t.TempDir(), "none") }, "no such file"},
-		{func(c *Config) { c.RaftTLS.CAFile = "x" }, "go together"},
+		{func(c *Config) { c.RaftTLS.CAFile = "x" }, "must be set together"},
 		{func(c *Config) { c.RaftTLSMode = "prefer" }, `RaftTLSMode: "prefer" must be`},
-		{func(c *Config) { c.RaftTLSMode = peer.TLSDial }, "must be given with RaftTLSMode"},
-		{func(c *Config) { c.RaftTLS, c.RaftTLSMode, c.RaftAddr = files, peer.TLSDial, "0.0.0.0:0" }, "takes plain connections too"},
-		{func(c *Config) { c.RaftTLS, c.RaftTLSNames = files, []string{""} }, "no name may be empty"},
+		{func(c *Config) { c.RaftTLSMode = peer.TLSDial }, "are required with RaftTLSMode"},
+		{func(c *Config) { c.RaftTLS, c.RaftTLSMode, c.RaftAddr = files, peer.TLSDial, "0.0.0.0:0" }, "also accepts plaintext connections"},
+		{func(c *Config) { c.RaftTLS, c.RaftTLSNames = files, []string{""} }, "names must not be empty"},
 		{func(c *Config) { c.RaftTLS, c.RaftTLSNames = files, []string{"other"} }, "none of them is in raft.tls.names"},
-		{func(c *Config) { c.RaftTLS, c.ClientCAFile = files, files.CAFile }, "signs clients too"},
+		{func(c *Config) { c.RaftTLS, c.ClientCAFile = files, files.CAFile }, "also signs client certificates"},
 		{func(c *Config) { c.RaftTLS = TLSFiles{CertFile: "x", KeyFile: "x", CAFile: "x"} }, "no such file"},
 	} {
 		config := testConfig(t, "n1")

@@ -40,7 +40,7 @@ func (m *members) transfer(ctx context.Context, id string) error {
 			return nil
 		}
 		if attempt == transferAttempts || ctx.Err() != nil {
-			return ops.Errorf(ops.NoLeader, "leadership could not be handed over, %d attempts: %v", attempt, err)
+			return ops.Errorf(ops.NoLeader, "leadership transfer failed after %d attempts: %v", attempt, err)
 		}
 	}
 }
@@ -63,17 +63,17 @@ func (m *members) handOver(ctx context.Context, to raft.ServerID) error {
 	defer cancel()
 	release, ok := m.leadership.holdWrites()
 	if !ok {
-		return ops.Errorf(ops.NoLeader, "leadership is being handed over already")
+		return ops.Errorf(ops.NoLeader, "a leadership transfer is already in progress")
 	}
 	defer release()
 	if !m.askNow(ctx, askTimeout, func(since time.Time) bool {
 		p := m.polls.of(to)
 		return !m.inFlight.any() && p.answered(since) && p.report.LastIndex >= m.raft.LastIndex()
 	}) {
-		return ops.Errorf(ops.NoLeader, "node %s does not catch up", peer.NameOf(to))
+		return ops.Errorf(ops.NoLeader, "node %s is not catching up", peer.NameOf(to))
 	}
 	if err := await(ctx, func() error { return m.transport.HaveStand(to) }); err != nil {
-		return ops.Errorf(ops.NoLeader, "node %s does not stand for election: %v", peer.NameOf(to), err)
+		return ops.Errorf(ops.NoLeader, "node %s did not start an election: %v", peer.NameOf(to), err)
 	}
 	for m.raft.State() == raft.Leader {
 		if sleep.For(ctx, successorLook) != nil {
@@ -104,7 +104,7 @@ func (m *members) successor(ctx context.Context, id string) (raft.Server, error)
 		return all || fit && time.Since(since) >= successorWait
 	})
 	if best.ID == "" {
-		return best, ops.Errorf(ops.NoLeader, "no other voter answers and is caught up")
+		return best, ops.Errorf(ops.NoLeader, "no other voter is reachable and caught up")
 	}
 	return best, nil
 }
@@ -139,7 +139,7 @@ func (m *members) awaitSuccessor(ctx context.Context, id raft.ServerID) error {
 	defer cancel()
 	last := m.raft.LastIndex()
 	if !m.askNow(ctx, askTimeout, func(since time.Time) bool { p := m.polls.of(id); return p.keepsUp(since, last) }) {
-		return ops.Errorf(ops.NoLeader, "node %s does not answer, or is not caught up", peer.NameOf(id))
+		return ops.Errorf(ops.NoLeader, "node %s is unreachable or not caught up", peer.NameOf(id))
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (m *members) awaitSuccessor(ctx context.Context, id raft.ServerID) error {
 // named is another voter by its name.
 func (m *members) named(id string) (raft.Server, error) {
 	if id == m.config.NodeID {
-		return raft.Server{}, invalid("node_id: %s leads already", id)
+		return raft.Server{}, invalid("node_id: %s is already the leader", id)
 	}
 	if found := called(voters(m.servers()), id); len(found) > 0 {
 		return found[0], nil

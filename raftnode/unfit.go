@@ -41,7 +41,7 @@ func (h *health) hostUnfit(now time.Time) *unfit {
 		return &unfit{unfitState, m.reason(), false}
 	}
 	if run, _ := h.log.Slow(now); h.config.LeaderSlowDisk > 0 && run >= h.config.LeaderSlowDisk {
-		return &unfit{unfitSlow, "writes to the raft log stay slow", false}
+		return &unfit{unfitSlow, "writes to the raft log are persistently slow", false}
 	}
 	if low := h.space.low(); low != "" { // another node may have space
 		return &unfit{unfitSpace, low, false}
@@ -64,7 +64,7 @@ func (h *health) stuckUnfit(now time.Time) *unfit {
 	waiting := h.leadership.leading() == nil || h.inFlight.any()
 	stuck := h.progress.stuck(now, h.raft.CommitIndex()+h.fsm.Applied(), waiting)
 	if h.config.LeaderSlowDisk > 0 && stuck >= h.config.LeaderSlowDisk {
-		return &unfit{unfitStuck, "entries wait, and none was committed for too long", true}
+		return &unfit{unfitStuck, "entries are pending, and none has been committed for too long", true}
 	}
 	return nil
 }

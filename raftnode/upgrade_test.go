@@ -73,13 +73,13 @@ func TestUpgradeAsksTheMembersNow(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotLeader)
 
 	c.become(other, levelBefore)
-	require.Equal(t, fmt.Sprintf("UNSUPPORTED_FEATURE_LEVEL: level %d: %s runs a release that supports level %d; upgrade that first", ops.FeatureLevel, name, levelBefore),
+	require.Equal(t, fmt.Sprintf("UNSUPPORTED_FEATURE_LEVEL: level %d: %s runs a version that supports feature level %d; upgrade it first", ops.FeatureLevel, name, levelBefore),
 		refusedUpgrade(t, leader, nil))
 
 	c.stop(other)
 	away := func(p *poll) bool { return p.problem != "" }
 	why := refusedUpgrade(t, leader, away)
-	require.Contains(t, why, name+" does not answer (")
+	require.Contains(t, why, name+" is unreachable (")
 	require.Contains(t, why, "cpnode cluster remove "+name)
 
 	raised := make(chan error, 1)

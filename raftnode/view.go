@@ -172,7 +172,7 @@ func (n *Node) readError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("read: %w", ctx.Err())
 	default:
-		return ops.Errorf(ops.NotCaughtUp, "this node's state at index %d was not new enough within %s", n.fsm.Applied(), n.config.ReadTimeout)
+		return ops.Errorf(ops.NotCaughtUp, "this node's state, at index %d, did not catch up within %s", n.fsm.Applied(), n.config.ReadTimeout)
 	}
 }
 

@@ -84,6 +84,6 @@ func (n *Node) noteSlow(operation string, index uint64, began time.Time, err err
 		if err != nil {
 			details = append(details, "error", err)
 		}
-		n.logger.Warn("a write was slow", details...)
+		n.logger.Warn("slow write request", details...)
 	})
 }

@@ -8,14 +8,14 @@ type metrics struct {
 
 func newMetrics(s *Sessions, r prometheus.Registerer) *metrics {
 	beats := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_broker_heartbeats_total",
-		Help: "Heartbeats of brokers that this node has answered as the leader, from memory or after looking at the state."}, []string{"from"})
+		Help: "Broker heartbeats handled by this node as the leader, from memory or after reading the state."}, []string{"from"})
 	m := &metrics{
 		memory: beats.WithLabelValues("memory"), state: beats.WithLabelValues("state"),
 		expired: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_broker_sessions_expired_total",
-			Help: "Brokers that this node has fenced because they were silent."}),
+			Help: "Brokers fenced by this node because their session timed out."}),
 	}
 	sessions := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_broker_sessions",
-		Help: "Brokers that are not fenced; 0 where this node does not lead."}, func() float64 {
+		Help: "Unfenced brokers; 0 if this node is not the leader."}, func() float64 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return float64(len(s.brokers))

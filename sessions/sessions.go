@@ -123,7 +123,7 @@ func (s *Sessions) Run(ctx context.Context) {
 	defer ticker.Stop()
 	for {
 		if err := s.look(ctx); err != nil && ctx.Err() == nil {
-			s.config.Logger.Warn("sessions of brokers could not be looked at; trying again", "error", err)
+			s.config.Logger.Warn("cannot check broker sessions; retrying", "error", err)
 		}
 		select {
 		case <-ticker.Chan():
@@ -184,9 +184,9 @@ func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 		return nil
 	}
 	if _, err := s.node.Propose(ctx, f); err != nil {
-		return fmt.Errorf("fence broker %d, which is silent: %w", f.BrokerID, err)
+		return fmt.Errorf("fence broker %d after its session timed out: %w", f.BrokerID, err)
 	}
-	s.config.Logger.Info("a broker was silent, and is fenced", "broker", f.BrokerID, "epoch", f.BrokerEpoch, "silence", silence)
+	s.config.Logger.Info("fenced a broker whose session timed out", "broker", f.BrokerID, "epoch", f.BrokerEpoch, "silence", silence)
 	s.metrics.expired.Inc()
 	return nil
 }

@@ -135,7 +135,7 @@ func (g *Gate) answered(p *partition, kind commitKind, code ops.Code, err error)
 	a.next = g.clock.Now().Add(min(g.config.RetryInitial<<min(a.failures, 20), g.config.RetryMax))
 	a.failures++
 	if err != nil || code != ops.None {
-		g.logger.Warn("a commit was not carried out", "operation", kind.String(), "topic", p.ref.TopicID.String(),
+		g.logger.Warn("a commit failed", "operation", kind.String(), "topic", p.ref.TopicID.String(),
 			"partition", p.ref.Partition, "code", code, "error", err, "try", a.failures)
 	}
 }
@@ -180,7 +180,7 @@ func (g *Gate) sealWithProducers(p *partition) (item ops.CommitSeal, due bool) {
 	}
 	item.ProducerStates = newestStates(states, statesPerSeal>>min(p.commits[commitSeal].tooLarge, 20))
 	if left := len(states) - len(item.ProducerStates); left > 0 {
-		g.logger.Warn("a seal takes the newest batches of its producers only; one that wrote before them begins anew",
+		g.logger.Warn("a seal keeps only the newest batches of its producers; producers that wrote earlier lose their state",
 			"topic", p.ref.TopicID.String(), "partition", p.ref.Partition, "left_out", left)
 	}
 	return item, true

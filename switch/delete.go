@@ -109,7 +109,7 @@ func spansSeal(log LocalLog, seal int64) bool {
 // warnKept and warnSpans log once that a prefix stays, until that has changed.
 func (g *Gate) warnKept(p *partition) {
 	if !p.kept && holdsPrefix(p.log, p.reg.Seal()) {
-		g.logger.Warn("the local classic prefix is kept: remote storage is off, or copying to it is",
+		g.logger.Warn("the local classic prefix is kept: remote storage or remote copy is disabled",
 			"topic", p.ref.TopicID.String(), "partition", p.ref.Partition)
 	}
 	p.kept = true

@@ -149,7 +149,7 @@ func (g *Gate) Open(ref ops.LogRef, log LocalLog) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.log != nil {
-		return fmt.Errorf("switchover: partition %s-%d is open already", ref.TopicID, ref.Partition)
+		return fmt.Errorf("switchover: partition %s-%d is already open", ref.TopicID, ref.Partition)
 	}
 	p.log = log
 	return nil

@@ -21,12 +21,12 @@ func (g *Gate) register(registerer prometheus.Registerer) {
 		registerer.MustRegister(prometheus.NewGaugeFunc(
 			prometheus.GaugeOpts{Name: "cpnode_switch_" + name, Help: help, ConstLabels: labels}, read))
 	}
-	gauge("deletions_queued", "Partitions whose local classic prefix waits to be deleted on this broker.", nil,
+	gauge("deletions_queued", "Partitions whose local classic prefix is awaiting deletion on this broker.", nil,
 		func() float64 { return float64(g.deletions.len()) })
 	gauge("local_prefix_bytes", "Bytes of local segments that begin below a committed seal.", nil,
 		func() float64 { return g.sum(func(p *partition) int64 { return p.prefixBytes.Load() }) })
 	for _, state := range states {
-		gauge("gate_partitions", "Partitions on this broker, by where their classic prefix is.", prometheus.Labels{"state": string(state)},
+		gauge("gate_partitions", "Partitions on this broker, by the location of their classic prefix.", prometheus.Labels{"state": string(state)},
 			func() float64 { return g.sum(func(p *partition) int64 { return p.isIn(state) }) })
 	}
 }

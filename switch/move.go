@@ -26,7 +26,7 @@ const (
 func (g *Gate) StartMove(ref ops.LogRef, future LocalLog) error {
 	return g.alone(ref, func(p *partition) error {
 		if p.future != nil {
-			return fmt.Errorf("%w: %s-%d is being moved already", ErrNoMove, ref.TopicID, ref.Partition)
+			return fmt.Errorf("%w: %s-%d is already being moved", ErrNoMove, ref.TopicID, ref.Partition)
 		}
 		p.future = future
 		return nil

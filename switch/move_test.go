@@ -95,7 +95,7 @@ func TestMoveWaitsWhileNothingIsCopied(t *testing.T) {
 	b.remote.SetCopying(true)
 	b.Apply(off)
 	state, _ = b.copyAll()
-	require.Equal(t, switchover.MoveWaiting, state, "remote storage is off for the topic")
+	require.Equal(t, switchover.MoveWaiting, state, "remote storage is disabled for the topic")
 	require.Zero(t, future.LocalLogStartOffset())
 
 	b.Apply(flagged(20))

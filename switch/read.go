@@ -63,7 +63,7 @@ func (r *ReadResult) Bytes() int {
 }
 
 // errPrefixElsewhere: the local log has, or had, a record that may not be read from it.
-var errPrefixElsewhere = errors.New("switchover: the record is not to be read locally")
+var errPrefixElsewhere = errors.New("switchover: the record must not be read from the local log")
 
 // Read is the one way to records, for consumers and for followers. Below the seal it returns
 // classic records only. Once the prefix is in remote storage it comes from there and from
@@ -122,7 +122,8 @@ func (g *Gate) readOnce(ctx context.Context, p *partition, r *ReadRequest) (Read
 	result, reg, err := g.readLocal(p, r, remoteEnd)
 	if errors.Is(err, errPrefixElsewhere) || r.Replica == Consumer && errors.Is(err, ErrNotLocal) {
 		if result.Tier, err = reg.elsewhere(r, remoteEnd); err != nil && g.deletions.add(r.Ref) {
-			g.logger.Info("a read was refused: only the remote copy of the prefix counts, and this broker's metadata does not list it yet; what is left of the prefix here is to be deleted",
+			g.logger.Info("read rejected: only the remote copy of the prefix is authoritative, and this broker's metadata "+
+				"does not list it yet; the local remainder of the prefix is due for deletion",
 				"topic", r.Ref.TopicID.String(), "partition", r.Ref.Partition, "offset", r.Offset, "remote_end", remoteEnd, "replica", r.Replica)
 		}
 	}

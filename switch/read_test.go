@@ -96,7 +96,7 @@ func TestRefusedReadQueuesTheDeletionAgain(t *testing.T) {
 		require.ErrorIs(t, err, switchover.ErrNotLeaderOrFollower)
 		require.True(t, b.status().DeletionQueued)
 	}
-	require.Equal(t, 1, b.lines.with("a read was refused"), "logged with the deletion that it queues")
+	require.Equal(t, 1, b.lines.with("read rejected"), "logged with the deletion that it queues")
 }
 
 func TestFollowerAtTheSealIsAnsweredEmpty(t *testing.T) {

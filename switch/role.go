@@ -97,10 +97,10 @@ func (g *Gate) reportOffline(p *partition) {
 	p.reported = reason
 	where := []any{"topic", p.ref.TopicID.String(), "partition", p.ref.Partition}
 	if reason == "" {
-		g.logger.Info("the partition is served again", where...)
+		g.logger.Info("the partition is online again", where...)
 		return
 	}
-	g.logger.Error("the partition is offline here", append(where, "reason", reason)...)
+	g.logger.Error("the partition is offline on this broker", append(where, "reason", reason)...)
 }
 
 // fetching is what the fetchers are to do for a partition.
@@ -259,8 +259,8 @@ func (r *Registration) cannotLead(end int64) string {
 		return fmt.Sprintf("this leader's log ends at %d, below the seal %d, and the prefix is only on local disks: "+
 			"move leadership to a replica that holds the prefix", end, r.Seal())
 	case !ops.ConsolidationEnabledFor(r.TopicConfig):
-		return fmt.Sprintf("this leader's log ends at %d, below the seal %d, and remote storage is off for the topic: "+
-			"it cannot rebuild the log", end, r.Seal())
+		return fmt.Sprintf("this leader's log ends at %d, below the seal %d, and remote storage is disabled for the topic: it "+
+			"cannot rebuild the log", end, r.Seal())
 	}
 	return ""
 }

@@ -64,7 +64,7 @@ func TestLeaderBelowTheSeal(t *testing.T) {
 	}{
 		"prefix only on local disks": {waiting(20), "move leadership to a replica that holds the prefix", ""},
 		"prefix in remote storage":   {flagged(20), "", "rebuilds"},
-		"remote storage is off":      {noRemote, "cannot rebuild", ""},
+		"remote storage is disabled": {noRemote, "cannot rebuild", ""},
 		"at the seal":                {waiting(15), "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

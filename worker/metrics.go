@@ -52,11 +52,11 @@ type cycleMetrics struct {
 
 func newCycleMetrics(m Metrics) *cycleMetrics {
 	return &cycleMetrics{
-		cycles:      m.Counter("cycles_total", "Cycles begun."),
-		errors:      m.Counter("errors_total", "Cycles that failed; not those that found the control plane unavailable."),
+		cycles:      m.Counter("cycles_total", "Cycles started."),
+		errors:      m.Counter("errors_total", "Failed cycles, excluding those that found the control plane unavailable."),
 		unavailable: m.Counter("unavailable_total", "Cycles that found the control plane unavailable."),
-		duration:    m.histogram("cycle_duration_seconds", "Time of a cycle that succeeded.", cycleSeconds),
-		backoff:     m.Gauge("backoff_seconds", "Pause before the next cycle because the last one failed; 0 while cycles succeed."),
-		lastSuccess: m.Gauge("last_success_timestamp_seconds", "When the last cycle succeeded on this node, in Unix time; 0: never."),
+		duration:    m.histogram("cycle_duration_seconds", "Duration of successful cycles.", cycleSeconds),
+		backoff:     m.Gauge("backoff_seconds", "Backoff before the next cycle after a failure; 0 while cycles succeed."),
+		lastSuccess: m.Gauge("last_success_timestamp_seconds", "Time of the last successful cycle on this node, in Unix time; 0 if there was none."),
 	}
 }

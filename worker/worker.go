@@ -116,7 +116,7 @@ type troubles struct {
 func (w *Worker) pause(t *troubles, wait time.Duration, err error) time.Duration {
 	if err == nil {
 		if t.failures > 0 {
-			w.Logger.Info("works again", "failures", t.failures)
+			w.Logger.Info("worker recovered", "failures", t.failures)
 		}
 		*t = troubles{}
 		w.metrics.backoff.Set(0)
@@ -125,11 +125,11 @@ func (w *Worker) pause(t *troubles, wait time.Duration, err error) time.Duration
 	away := Unavailable(err)
 	switch {
 	case t.failures > 0 && away == t.unavailable:
-		w.Logger.Debug("still fails", "failures", t.failures, "error", err)
+		w.Logger.Debug("worker is still failing", "failures", t.failures, "error", err)
 	case away:
 		w.Logger.Info("the control plane is unavailable", "error", err)
 	default:
-		w.Logger.Warn("fails and goes on trying", "error", err)
+		w.Logger.Warn("worker failed; retrying", "error", err)
 	}
 	wait = backoff(t.failures, w.Random())
 	*t = troubles{t.failures + 1, away}

@@ -88,8 +88,8 @@ func TestRepeat(t *testing.T) {
 	require.Equal(t, 3.0, testutil.ToFloat64(w.metrics.errors))
 	require.Equal(t, 2.0, testutil.ToFloat64(w.metrics.unavailable))
 	require.Equal(t, 1, strings.Count(log.String(), "the control plane is unavailable"))
-	require.Equal(t, 2, strings.Count(log.String(), "fails and goes on trying"))
-	require.Equal(t, 2, strings.Count(log.String(), "works again"))
+	require.Equal(t, 2, strings.Count(log.String(), "worker failed; retrying"))
+	require.Equal(t, 2, strings.Count(log.String(), "worker recovered"))
 	require.Equal(t, 5, strings.Count(log.String(), "\n"))
 }
 

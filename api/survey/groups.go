@@ -14,13 +14,13 @@ type GroupLag struct {
 	EmptySince     int64  `json:"empty_since" doc:"Unix ms; -1 while it has members."`
 	Partitions     int64  `json:"partitions"`
 	LagRecords     int64  `json:"lag_records" doc:"The sum over its partitions."`
-	LagMs          int64  `json:"lag_ms" doc:"The largest of its partitions."`
-	Estimated      bool   `json:"estimated" doc:"That of one of its partitions is."`
-	WorstTopic     string `json:"worst_topic" doc:"With worst_partition: where that is; empty without a lag."`
+	LagMs          int64  `json:"lag_ms" doc:"The maximum over its partitions."`
+	Estimated      bool   `json:"estimated" doc:"True if the lag of any of its partitions is an estimate."`
+	WorstTopic     string `json:"worst_topic" doc:"With worst_partition: the partition with the highest lag; empty if there is no lag."`
 	WorstPartition int32  `json:"worst_partition"`
-	Trend          string `json:"trend" doc:"Of lag_ms within window_ms: growing, shrinking or steady; empty while it cannot be told."`
+	Trend          string `json:"trend" doc:"Trend of lag_ms within window_ms: growing, shrinking or steady; empty if not yet known."`
 	RecordsRead    int64  `json:"records_read" doc:"Within window_ms; -1 when the group or some of its partitions are new."`
-	CommittedAt    int64  `json:"committed_at" doc:"Unix ms of its last commit; -1 without."`
+	CommittedAt    int64  `json:"committed_at" doc:"Unix ms of its last commit; -1 if there is none."`
 
 	read   int64 // the sum of its offsets
 	topics []string
@@ -30,11 +30,11 @@ type GroupLag struct {
 type PartitionLag struct {
 	TopicName     string `json:"topic_name"`
 	Partition     int32  `json:"partition"`
-	Offset        int64  `json:"offset" doc:"As it was committed."`
+	Offset        int64  `json:"offset" doc:"The committed offset."`
 	HighWatermark int64  `json:"high_watermark"`
-	LagRecords    int64  `json:"lag_records" doc:"Without those that were deleted unread."`
-	LagMs         int64  `json:"lag_ms" doc:"How long ago the oldest unread batch in diskless storage was committed; 0 without one."`
-	Estimated     bool   `json:"estimated" doc:"lag_ms is rough: the oldest unread record was merged with newer ones, or lies in another tier."`
+	LagRecords    int64  `json:"lag_records" doc:"Excludes records that were deleted before being consumed."`
+	LagMs         int64  `json:"lag_ms" doc:"Age of the oldest unconsumed batch in diskless storage; 0 if there is none."`
+	Estimated     bool   `json:"estimated" doc:"lag_ms is an estimate: the oldest unconsumed record was merged with newer ones, or is in another tier."`
 	CommittedAt   int64  `json:"committed_at" doc:"Unix ms."`
 }
 

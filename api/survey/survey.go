@@ -10,20 +10,20 @@ const unknown = -1
 
 // Overview is the whole cluster, as far as one node's state has come.
 type Overview struct {
-	SurveyedAt int64 `json:"surveyed_at" doc:"Unix ms when the survey began; -1: the first is under way, and the rest says nothing."`
+	SurveyedAt int64 `json:"surveyed_at" doc:"Unix ms when the overview scan started; -1 while the first scan is running, and the other fields are not yet valid."`
 	TookMs     int64 `json:"took_ms"`
-	WindowMs   int64 `json:"window_ms" doc:"The time that records_written, records_read and trends are of; 0 in the first survey."`
+	WindowMs   int64 `json:"window_ms" doc:"The period covered by records_written, records_read and trends; 0 for the first scan."`
 
 	TopicCount     int64 `json:"topic_count"`
 	PartitionCount int64 `json:"partition_count"`
 	GroupCount     int64 `json:"group_count"`
-	Bytes          int64 `json:"bytes" doc:"Of the batches of live topics."`
+	Bytes          int64 `json:"bytes" doc:"Total size of the batches of live topics."`
 	RecordsWritten int64 `json:"records_written"`
-	RecordsRead    int64 `json:"records_read" doc:"By how much groups moved their committed offsets on."`
+	RecordsRead    int64 `json:"records_read" doc:"How far groups advanced their committed offsets."`
 
 	BytesWritten []int64 `json:"bytes_written" doc:"Size of the objects that were committed in each 2 s of up to two minutes, oldest first."`
 
-	Groups  []GroupLag  `json:"groups" doc:"Furthest behind first."`
+	Groups  []GroupLag  `json:"groups" doc:"Highest lag first."`
 	Topics  []TopicSize `json:"topics" doc:"Largest first."`
 	Waiting []Backlog   `json:"waiting" doc:"One of each kind."`
 }

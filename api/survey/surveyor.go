@@ -30,7 +30,7 @@ const (
 )
 
 // errUnwanted ends a walk whose result nobody waits for any more.
-var errUnwanted = ops.Errorf(ops.NotCaughtUp, "the survey was given up since nobody asked for it; ask again")
+var errUnwanted = ops.Errorf(ops.NotCaughtUp, "the overview scan was canceled because no request was waiting for it; try again")
 
 // Surveyor surveys one state. It may be used from any goroutine. It needs no closing: a walk ends
 // with the first read that fails.

@@ -22,20 +22,20 @@ type Pace struct {
 
 // Backlog is what waits for one kind of work.
 type Backlog struct {
-	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches are to go to tiered storage. switch: topics that are becoming diskless."`
+	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches await tiered storage. switch: topics that are becoming diskless."`
 	Count int64         `json:"count"`
-	Late  bool          `json:"late" doc:"One of them is."`
-	Items []WaitingItem `json:"items" doc:"Those that are late first, then the oldest."`
+	Late  bool          `json:"late" doc:"True if any item is overdue."`
+	Items []WaitingItem `json:"items" doc:"Overdue items first, then the oldest."`
 }
 
 // WaitingItem is a topic or an object that waits.
 type WaitingItem struct {
-	Name       string `json:"name" doc:"An object goes by its file id: its key is for brokers alone."`
-	Partitions int64  `json:"partitions" doc:"Those that wait; 0 for an object."`
+	Name       string `json:"name" doc:"An object is identified by its file ID; its key is visible to brokers only."`
+	Partitions int64  `json:"partitions" doc:"Pending partitions; 0 for an object."`
 	Bytes      int64  `json:"bytes" doc:"-1 for a switch."`
-	Since      int64  `json:"since" doc:"Unix ms. The state does not say when a switch began: that is when a survey first saw it."`
-	DueAt      int64  `json:"due_at" doc:"Unix ms until which it waits on purpose; -1: it waits for others than the nodes."`
-	Late       bool   `json:"late" doc:"It has been due for ten minutes beyond two cycles of its worker, or its prune waits for an operator."`
+	Since      int64  `json:"since" doc:"Unix ms. The state does not record when a switch started, so this is when a scan first saw it."`
+	DueAt      int64  `json:"due_at" doc:"Unix ms when it becomes due; -1 if it depends on something other than the nodes."`
+	Late       bool   `json:"late" doc:"Overdue by ten minutes plus two cycles of its worker, or its pruning needs operator action."`
 }
 
 // slack covers a change of leader, and the wait for clocks after a start.

@@ -29,7 +29,7 @@ export async function request(method, path, headers, body) {
     });
     text = await answer.text();
   } catch {
-    throw new Refusal(0, 'The node does not answer.');
+    throw new Refusal(0, 'The node is unreachable.');
   }
   // A refusal of the session before must not end the one that has begun meanwhile.
   const renewed = hasToken() && sessionStorage.getItem(tokenKey) !== token;
@@ -43,7 +43,7 @@ function refusalOf(status, text) {
   try {
     return new Refusal(status, JSON.parse(text).error.message);
   } catch { // a proxy's answer
-    return new Refusal(status >= 500 ? 0 : status, `The answer was HTTP ${status}.`);
+    return new Refusal(status >= 500 ? 0 : status, `The request failed with HTTP ${status}.`);
   }
 }
 

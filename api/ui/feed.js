@@ -30,7 +30,7 @@ export class Feed {
       this.error = undefined;
       this.answeredAt = Date.now();
     } catch (error) {
-      this.error = error instanceof Refusal ? error : new Refusal(500, `The answer cannot be read: ${error}`);
+      this.error = error instanceof Refusal ? error : new Refusal(500, `Cannot decode the response: ${error}`);
       if (this.error.status !== 0) this.value = undefined;
     }
     // The node logs each question that a right is missing for.

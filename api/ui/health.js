@@ -52,20 +52,20 @@ const signs = { healthy: 'M7 12.5l3.5 3.5 6.5-7.5', degraded: 'M12 6.5v7M12 17.4
 
 /** @param {Status} s */
 function margin(s) {
-  if (!s.complete) return `Nothing can be written through ${thisNode()}. It shows what it knows by itself.`;
-  if (s.failures_tolerated > 0) return `The cluster survives ${count(s.failures_tolerated, 'more failure')}.`;
-  return s.members.length === 1 ? 'A single node survives no failure.' : 'The cluster survives no further failure.';
+  if (!s.complete) return `Writes are unavailable through ${thisNode()}. This page shows its local view.`;
+  if (s.failures_tolerated > 0) return `The cluster can tolerate ${count(s.failures_tolerated, 'more failure')}.`;
+  return s.members.length === 1 ? 'A single node has no fault tolerance.' : 'The cluster can tolerate no further failure.';
 }
 
 /** @param {Finding} f @param {boolean} titled */
 function finding(f, titled) {
   if (f.severity === 'healthy') return h('p.finding.note', `${capital(f.title)}: ${f.cause}. `, prose(f.cure));
-  return h('div.finding', titled && h('h2', capital(f.title)), facts([['Cause', f.cause], ['Cure', prose(f.cure)]]));
+  return h('div.finding', titled && h('h2', capital(f.title)), facts([['Cause', f.cause], ['Remedy', prose(f.cure)]]));
 }
 
 function lostContact() {
-  const age = health.value && `What you see is ${span(Date.now() - health.answeredAt)} old. `;
-  return [age, 'The rest of the cluster may be well. ', otherNodes('Try ')];
+  const age = health.value && `This data is ${span(Date.now() - health.answeredAt)} old. `;
+  return [age, 'The rest of the cluster may be healthy. ', otherNodes('Try ')];
 }
 
 export function verdictPanel() {
@@ -82,13 +82,13 @@ export function caveat(home) {
   if (silent()) return !home && h('p.caveat', `${verdict()?.words}. `, lostContact());
   if (stalenessMs >= 0 && stalenessMs < 5000 || home && !health.value?.status.complete) return false;
   const since = stalenessMs < 0 ? 'since it started' : `for ${span(stalenessMs)}`;
-  return h('p.caveat', `${capital(thisNode())} has not been up to date with a leader ${since}. Its numbers may be old.`);
+  return h('p.caveat', `${capital(thisNode())} has not been in sync with a leader ${since}. Its data may be stale.`);
 }
 
 /** @param {Member} m @param {Status} s */
 function standing(m, s) {
   if (!s.complete) return m.reachable ? tag('degraded', 'no leader') : tag('', 'unknown');
-  if (!m.reachable) return tag('down', m.last_contact_ms < 0 ? 'no answer' : `silent for ${span(m.last_contact_ms)}`);
+  if (!m.reachable) return tag('down', m.last_contact_ms < 0 ? 'unreachable' : `unreachable for ${span(m.last_contact_ms)}`);
   return m.problem ? tag('degraded', 'has a problem') : tag('healthy', silent() ? 'was up' : 'up');
 }
 
@@ -104,11 +104,11 @@ function vitals(m, s) {
 
 export function nodesSection() {
   const s = health.value?.status;
-  const answer = s?.complete ? `${s.members.filter(m => m.reachable).length} of ${s.members.length} up` : 'Only a leader knows them all';
+  const answer = s?.complete ? `${s.members.filter(m => m.reachable).length} of ${s.members.length} up` : 'Full status requires a leader';
   return section('Nodes', s && !silent() && answer, from(health, ({ node_id, status }) => h('div.cards', status.members.map(m => set(
     h('a.card.node',
       h('div.head', h('h3', m.node_id, m.node_id === node_id && h('small', ' serves this page')), standing(m, status)),
-      status.complete ? facts(vitals(m, status)) : h('p.note', m.reachable ? `Its log ends at ${exact(m.last_index)}` : m.raft_addr)),
+      status.complete ? facts(vitals(m, status)) : h('p.note', m.reachable ? `Last log index ${exact(m.last_index)}` : m.raft_addr)),
     { href: to('node', { id: m.node_id }) })))));
 }
 
@@ -119,11 +119,11 @@ function nodeDetails(m, { status: s, findings }) {
   return [
     findings.filter(f => f.node_id === m.node_id).map(f => h('section.card', finding(f, true))),
     h('section.card.figures', facts([['State', standing(m, s)], ...vitals(m, s)])),
-    section('As it last answered', false, h('div.card.pairs', facts([
-      ['End of its log', said(m.last_index)], ['Committed', said(m.commit_index)], ['Applied', said(m.applied_index)],
-      ['Clock ahead of the leader’s', s.complete && m.reachable ? `${m.clock_offset_ms} ms` : dash],
+    section('Last reported status', false, h('div.card.pairs', facts([
+      ['Last log index', said(m.last_index)], ['Commit index', said(m.commit_index)], ['Applied index', said(m.applied_index)],
+      ['Clock offset from leader', s.complete && m.reachable ? `${m.clock_offset_ms} ms` : dash],
       ['Highest feature level', said(m.feature_level)], ['Raft address', m.raft_addr || dash],
-      ['Its own page', pageOf(m.node_id, addresses.get(m.node_id) ?? dash)], ['Instance', m.instance || dash],
+      ['Web UI', pageOf(m.node_id, addresses.get(m.node_id) ?? dash)], ['Instance', m.instance || dash],
     ]))),
   ];
 }
@@ -133,7 +133,7 @@ export function nodeView(query) {
   const id = query.get('id') ?? '';
   const draw = () => [heading(`Node ${id}`), from(health, value => {
     const m = value.status.members.find(member => member.node_id === id);
-    return m ? nodeDetails(m, value) : empty('The cluster has no such node.');
+    return m ? nodeDetails(m, value) : empty('Node not found.');
   })];
   return { title: `Node ${id}`, feeds: [], draw };
 }

@@ -13,7 +13,7 @@ export function askForLogin(parent, why, done) {
   const password = input({ name: 'password', type: 'password', autocomplete: 'current-password' });
   const said = set(h('p.refused', why), { role: 'alert' }), button = h('button.primary', 'Log in');
   const form = h('form.card.login', h('h1', 'Log in'), h('p.note', `to the node at ${location.host}`),
-    !isSecureContext && h('p.refused', 'This connection is not encrypted: whoever is on the way can read your password.'),
+    !isSecureContext && h('p.refused', 'This connection is not encrypted: anyone on the network path can read your password.'),
     h('label', 'User', user), h('label', 'Password', password), said, button,
     h('p.note', prose('No user yet, or no password? On a node, run `cpnode user add NAME --admin --data-dir DIR`')));
   form.addEventListener('submit', async event => {

@@ -29,7 +29,7 @@ const views = new Map([
   ['groups', ['groups', groupsView]], ['group', ['groups', groupView]],
   ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
 ]);
-const tabs = ['Overview', 'Traffic', 'Groups', 'Waiting', 'Topics'];
+const tabs = Object.entries({ overview: 'Overview', traffic: 'Traffic', groups: 'Groups', waiting: 'Backlog', topics: 'Topics' });
 
 const [header, main, footer] = ['header', 'main', 'footer'].map(part => /** @type {HTMLElement} */ (document.querySelector(part)));
 const user = new Feed(whoAmI, () => 10_000);
@@ -47,7 +47,7 @@ function bar() {
   const v = verdict();
   return [
     brand(),
-    h('nav', tabs.map(tab => set(link(to(tab.toLowerCase()), tab), { 'aria-current': tab.toLowerCase() === shown.tab && 'page' }))),
+    h('nav', tabs.map(([tab, label]) => set(link(to(tab), label), { 'aria-current': tab === shown.tab && 'page' }))),
     set(h(shown.home ? 'p.unseen' : 'p.state', v && tag(v.tone, v.words)), { role: 'status' }),
     h('div.tools',
       user.value && user.value !== 'User:ANONYMOUS' && h('span.note.wide', name(user.value.replace(/^User:/, ''))),
@@ -62,7 +62,7 @@ function draw() {
   document.title = [paused ? 'Paused' : v?.tone !== 'healthy' && v?.words, shown.title, 'cpnode'].filter(Boolean).join(' · ');
   main.classList.toggle('old', silent());
   patch(header, bar());
-  patch(main, [h('div', paused ? h('p.caveat', 'Paused: nothing here changes until you resume.') : caveat(shown.home)), shown.draw()]);
+  patch(main, [h('div', paused ? h('p.caveat', 'Paused: the page does not update until you resume.') : caveat(shown.home)), shown.draw()]);
   patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level} · seen from ${thisNode()}`);
 }
 
@@ -86,7 +86,7 @@ function showLogin() {
   patch(header, brand());
   patch(footer, false);
   main.classList.remove('old');
-  askForLogin(main, hasToken() ? 'Your session has ended.' : '', () => {
+  askForLogin(main, hasToken() ? 'Your session has expired.' : '', () => {
     for (const feed of [user, health, metrics]) feed.reset();
     loggingIn = false;
     arrive();

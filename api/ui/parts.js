@@ -44,10 +44,10 @@ export const search = (label, value) => set(h('input'), {
  */
 export function from(feed, draw) {
   if (feed.value !== undefined) return draw(feed.value);
-  if (!feed.error) return empty('Asking…');
+  if (!feed.error) return empty('Loading…');
   if (feed.error.status !== 403) return empty(capital(feed.error.message));
-  return empty(tag('degraded', 'Not allowed'), ` ${feed.error.message}. `,
-    prose('An administrator allows it with `cpnode acl add NAME --allow describe --cluster`'));
+  return empty(tag('degraded', 'Access denied'), ` ${feed.error.message}. `,
+    prose('An administrator can grant access with `cpnode acl add NAME --allow describe --cluster`'));
 }
 
 /**

@@ -20,5 +20,5 @@ export const surveyed = (feed, draw) => from(feed, o => (o.surveyed_at < 0 ? emp
 export function aside({ value: o }, say) {
   if (!o || o.surveyed_at < 0) return false;
   const age = o.now_ms - o.surveyed_at;
-  return [say(o), age >= 5000 && ` · counted ${span(age)} ago`];
+  return [say(o), age >= 5000 && ` · updated ${span(age)} ago`];
 }

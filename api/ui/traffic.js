@@ -28,38 +28,38 @@ function past(values, show) {
 function written(o) {
   const rates = o.bytes_written.map(bytes => bytes / slotSeconds), last = rates.slice(-5);
   const records = o.window_ms ? `${perSecond(o.records_written, o.window_ms)} records/s over ${span(o.window_ms)}` : 'Counting records…';
-  return tile('topics', 'Written', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past(rates, flow));
+  return tile('topics', 'Bytes in', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past(rates, flow));
 }
 
 /** @param {Overview | undefined} o */
 const fetched = o => from(metrics, ({ now, history }) => {
   const show = servesKafka(now) ? flow : (/** @type {number} */ n) => (n >= 0 ? `${about(n)} lookups/s` : dash);
   const groups = o?.window_ms ? `All groups, whole cluster: ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…';
-  return tile('groups', 'Read', `${thisNode()} only`, show(reads(now)), groups, past(history.map(p => p.read), show));
+  return tile('groups', servesKafka(now) ? 'Bytes out' : 'Reads', `${thisNode()} only`, show(reads(now)), groups, past(history.map(p => p.read), show));
 });
 
 /** @param {Change} c */
 function howWritesGo(c) {
   const lost = c.rate('kafka_batches_not_committed_total'), most = c.mostWithin(...writes(c));
-  if (lost > 0) return tag('down', `Writes fail: ${count(Math.round(lost * c.seconds), 'batch', 'batches')}`);
-  if (c.mean(...writes(c)) >= 0) return ['On average', most >= 0 && `; 99% within ${latency(most)}`];
-  return c.seconds ? 'No write has ended here lately' : 'Measuring…';
+  if (lost > 0) return tag('down', `Writes failing: ${count(Math.round(lost * c.seconds), 'batch', 'batches')}`);
+  if (c.mean(...writes(c)) >= 0) return ['Average', most >= 0 && `; p99 ≤ ${latency(most)}`];
+  return c.seconds ? 'No recent writes on this node' : 'Measuring…';
 }
 
-const writeTime = () => from(metrics, ({ now, history }) => tile('traffic', 'A write takes', `${thisNode()} only`,
+const writeTime = () => from(metrics, ({ now, history }) => tile('traffic', 'Produce latency', `${thisNode()} only`,
   latency(now.mean(...writes(now))), howWritesGo(now), past(history.map(p => p.write), latency)));
 
 /** @param {Feed<Overview>} survey */
-export const trafficSection = survey => section('Right now', 'Large figures: the last 10 s',
+export const trafficSection = survey => section('Current traffic', 'Headline figures cover the last 10 s',
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
 /** @typedef {[title: string, histogram: string, labels?: Record<string, string>]} Timed */
 
 /** @type {Timed[]} */
 const steps = [
-  ['A producer’s request, with the wait for others', 'kafka_request_duration_seconds', { request: 'Produce' }],
-  ['Putting the object into the store', 'kafka_object_put_duration_seconds'],
-  ['Committing it on a majority', 'request_duration_seconds', { operation: 'commit-file' }],
+  ['Produce request, including batching delay', 'kafka_request_duration_seconds', { request: 'Produce' }],
+  ['Uploading to the object store', 'kafka_object_put_duration_seconds'],
+  ['Committing on a quorum', 'request_duration_seconds', { operation: 'commit-file' }],
   ['Writing to the raft log', 'raft_log_duration_seconds', { op: 'append' }],
   ['Applying entries to the state', 'apply_duration_seconds'],
 ];
@@ -67,12 +67,12 @@ const steps = [
 /** @param {Change} c @param {string} title @param {Timed[]} all */
 function times(c, title, all) {
   const rows = all.filter(([, name, labels]) => c.rate(`${name}_count`, labels) > 0);
-  if (rows.length === 0) return empty(c.seconds ? 'None lately.' : 'Measuring…');
+  if (rows.length === 0) return empty(c.seconds ? 'No recent requests.' : 'Measuring…');
   return table(rows, [
     [title, ([what]) => what],
     ['Per second', ([, name, labels]) => about(c.rate(`${name}_count`, labels)), 'num'],
     ['Average', ([, name, labels]) => latency(c.mean(name, labels)), 'num'],
-    ['99% within', ([, name, labels]) => latency(c.mostWithin(name, labels)), 'num.wide'],
+    ['p99 ≤', ([, name, labels]) => latency(c.mostWithin(name, labels)), 'num.wide'],
   ]);
 }
 
@@ -82,7 +82,7 @@ const each = (c, histogram, label) => c.select(`${histogram}_count`).map(s => [s
 /** @param {Change} c */
 function refusals(c) {
   const rows = c.select('requests_total').filter(s => s.value > 0 && s.labels.outcome !== 'OK');
-  return rows.length > 0 && section('Refused or failed', `${thisNode()} only`, table(rows, [
+  return rows.length > 0 && section('Rejected or failed requests', `${thisNode()} only`, table(rows, [
     ['Operation', s => `${s.labels.operation}: ${s.labels.outcome}`], ['Per second', s => about(s.value / c.seconds), 'num'],
   ]));
 }
@@ -94,10 +94,10 @@ export function trafficView() {
     heading('Traffic', ['Each node measures its own clients. ', otherNodes('See also ')]),
     trafficSection(survey),
     from(metrics, ({ now }) => [
-      section('Where the time of a write goes', `${thisNode()} only`, times(now, 'Step', steps)),
-      servesKafka(now) && section('Kafka’s clients', `${thisNode()} only; a Fetch waits for records`,
+      section('Produce latency breakdown', `${thisNode()} only`, times(now, 'Step', steps)),
+      servesKafka(now) && section('Kafka requests', `${thisNode()} only; Fetch includes the wait for records`,
         times(now, 'Request', each(now, 'kafka_request_duration_seconds', 'request'))),
-      section('Control plane', `${thisNode()} only; with this page’s questions`,
+      section('Control plane', `${thisNode()} only; includes requests from the web UI`,
         times(now, 'Operation', each(now, 'request_duration_seconds', 'operation'))),
       refusals(now),
     ]),

@@ -10,29 +10,29 @@ import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 const kinds = {
   purge: {
     title: 'To be purged', noun: 'topic', waitsFor: 'awaits a purger',
-    about: 'Deleted topics. Until one is due it is kept on purpose, and `cpnode topic undelete NAME` brings it back.',
-    cure: 'Run `cpnode worker run topic-purger`, which says what holds it up.',
+    about: 'Deleted topics. Each is retained until it is due; until then `cpnode topic undelete NAME` restores it.',
+    cure: 'Run `cpnode worker run topic-purger`, which reports what is blocking it.',
   },
   clean: {
-    title: 'To be cleaned', noun: 'object', waitsFor: 'no object store',
-    about: 'Objects that hold no batch any more. Readers may be at them until they are due.',
-    cure: 'Run `cpnode worker run file-cleaner`, which says what holds it up.',
+    title: 'To be deleted', noun: 'object', waitsFor: 'no object store',
+    about: 'Objects that no longer contain live batches. Consumers may still read them until they are due.',
+    cure: 'Run `cpnode worker run file-cleaner`, which reports what is blocking it.',
   },
   prune: {
     title: 'To be pruned', noun: 'topic', waitsFor: 'awaits tiering',
-    about: 'Batches that go once brokers report that tiered storage holds them.',
-    cure: 'Some partitions wait for an operator: `cpnode switch status` names them.',
+    about: 'Batches that are pruned once brokers report that they are in tiered storage.',
+    cure: 'Some partitions need operator action: `cpnode switch status` lists them.',
   },
   switch: {
     title: 'To be switched', noun: 'topic', waitsFor: 'awaits brokers',
-    about: 'Classic topics whose leaders have yet to seal and upload their logs. `cpnode switch status` has more.',
+    about: 'Classic topics whose leaders have yet to seal and upload their logs. `cpnode switch status` shows details.',
     cure: '',
   },
 };
 
 /** @param {Backlog} b @param {Item} item @param {number} now */
 function state(b, item, now) {
-  if (item.late) return tag('degraded', item.due_at < 0 ? 'blocked' : `${span(now - item.due_at)} late`);
+  if (item.late) return tag('degraded', item.due_at < 0 ? 'blocked' : `${span(now - item.due_at)} overdue`);
   if (item.due_at < 0) return tag('', kinds[b.kind].waitsFor);
   return tag('', item.due_at > now ? `due in ${span(item.due_at - now)}` : 'due now');
 }
@@ -46,7 +46,7 @@ function tile(b, now) {
   const { title, noun } = kinds[b.kind], [first] = b.items;
   const body = first
     ? [h('p.figure', count(b.count, noun)), h('div.head', h('p.note', 'for ', waited(b, first, now)), state(b, first, now))]
-    : h('p.figure.quiet', 'Nothing');
+    : h('p.figure.quiet', 'None');
   return set(h('a.card.tile', h('h3', title), body), { href: to('waiting', { kind: b.kind }) });
 }
 
@@ -54,16 +54,16 @@ function tile(b, now) {
 const tiles = o => h('div.cards.small', o.waiting.map(b => tile(b, o.now_ms)));
 
 /** @param {Feed<Overview>} survey */
-export const waitingSection = survey => section('Waiting',
-  aside(survey, o => (o.waiting.some(b => b.late) ? 'Something is late' : 'Nothing is late')), surveyed(survey, tiles));
+export const waitingSection = survey => section('Backlog',
+  aside(survey, o => (o.waiting.some(b => b.late) ? 'Some work is overdue' : 'Nothing is overdue')), surveyed(survey, tiles));
 
 /** @param {Backlog} b @param {number} now */
 function list(b, now) {
   const { title, noun, about, cure } = kinds[b.kind];
   return section(title, b.count > 0 && `${b.items.length} of ${count(b.count, noun)}`,
     h('p.note.lead', prose(about), b.late && [' ', prose(cure)]),
-    b.count === 0 ? empty('Nothing waits.') : table(b.items, [
-      ['Name', item => name(item.name)], ['Waited', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
+    b.count === 0 ? empty('Nothing is pending.') : table(b.items, [
+      ['Name', item => name(item.name)], ['Pending for', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
       ['Partitions', item => (item.partitions ? exact(item.partitions) : dash), 'num.wide'], ['Size', item => size(item.bytes), 'num.wide'],
     ], item => ['prune', 'switch'].includes(b.kind) && to('topic', { name: item.name })));
 }
@@ -71,9 +71,9 @@ function list(b, now) {
 /** @param {URLSearchParams} query @returns {View} */
 export function waitingView(query) {
   const kind = query.get('kind'), survey = surveyFeed({ limit: kind ? listRows : 10 });
-  const draw = () => [heading('Waiting', aside(survey, () => 'What the cluster has yet to clean up or finish')), surveyed(survey, o => [
-    h('section', h('h2.unseen', 'In short'), tiles(o)),
+  const draw = () => [heading('Backlog', aside(survey, () => 'Pending cleanup and background work')), surveyed(survey, o => [
+    h('section', h('h2.unseen', 'Summary'), tiles(o)),
     o.waiting.filter(b => (kind ? b.kind === kind : b.count > 0)).map(b => list(b, o.now_ms)),
   ])];
-  return { title: 'Waiting', feeds: [survey], draw };
+  return { title: 'Backlog', feeds: [survey], draw };
 }

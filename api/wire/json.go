@@ -115,10 +115,10 @@ func syntax(err error) error {
 		return problem("is empty")
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return problem("ends too early")
+		return problem("unexpected end of input")
 	}
 	if s, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return problem("bad JSON at byte %d: %v", s.ByteOffset, s.Err)
+		return problem("invalid JSON at byte %d: %v", s.ByteOffset, s.Err)
 	}
 	return problem("%v", err)
 }

@@ -67,14 +67,14 @@ type msgpackReader struct {
 
 func (r *msgpackReader) next() (kind, error) {
 	if len(r.data) == 0 {
-		return invalid, problem("ends too early")
+		return invalid, problem("unexpected end of input")
 	}
 	h := heads[r.data[0]]
 	if h.kind == invalid {
-		return invalid, problem("bad msgpack: 0x%x starts no value", r.data[0])
+		return invalid, problem("invalid msgpack: unexpected byte 0x%x", r.data[0])
 	}
 	if len(r.data) < 1+h.width {
-		return invalid, problem("ends too early")
+		return invalid, problem("unexpected end of input")
 	}
 	r.kind, r.number, r.tooBig = h.kind, h.number, false
 	if h.width > 0 {

@@ -124,8 +124,8 @@ func TestDecodeAnswerRefuses(t *testing.T) {
 		`{"tiny":128}`:             `tiny: does not fit in int8`,
 		`{"large":1.5}`:            `large: must be an integer, without fraction or exponent`,
 		`{"windows":[{"from":""}]`: `windows[0].from: must be an integer, got a string`,
-		`{"new":[}`:                `body: bad JSON at byte 8: invalid character '}' at start of value`,
-		`{"new":`:                  `body: ends too early`,
+		`{"new":[}`:                `body: invalid JSON at byte 8: invalid character '}' at start of value`,
+		`{"new":`:                  `body: unexpected end of input`,
 	} {
 		var v everything
 		require.EqualError(t, DecodeAnswer(JSON, []byte(body), &v), want, body)

@@ -89,7 +89,7 @@ func restored(t *testing.T, file string, made backedUp) {
 	require.Contains(t, mustRun(t, "check", dir), "clean")
 	r := cpnode(t, args...)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "name an empty or a new directory")
+	require.Contains(t, r.stderr, "specify an empty or new directory")
 	n := startDev(t, dir)
 	found, err := n.client.ListTopics(t.Context(), &ops.ListTopicsRequest{Limit: 10})
 	require.NoError(t, err)

@@ -206,7 +206,7 @@ func TestDataDirectoryOfARunningNode(t *testing.T) {
 	serve[2] = "other"
 	r := cpnode(t, serve...)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "data directory of another node")
+	require.Contains(t, r.stderr, "data directory belongs to another node")
 }
 
 // startDev starts `cpnode dev` as a child, without its Kafka port unless flags name one, and

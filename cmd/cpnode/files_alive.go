@@ -17,7 +17,7 @@ type aliveFiles struct {
 
 type aliveFile struct {
 	ops.FileInfo
-	AliveBytes int64 `json:"alive_bytes" doc:"Of the batches that live topics have in it."`
+	AliveBytes int64 `json:"alive_bytes" doc:"Size of the batches of live topics in it."`
 }
 
 // measureAlive goes through all batches, since a file knows how many refer to it, but not which.

@@ -62,7 +62,7 @@ func TestNoNodeAnswers(t *testing.T) {
 	defer other.Close()
 	r := cpnode(t, "cluster", "status", "--endpoints", other.URL)
 	require.Equal(t, exitFailed, r.code)
-	require.Equal(t, "cpnode: no answer: status 404 from "+strings.TrimPrefix(other.URL, "http://")+", which is no node (--endpoints names others)\n", r.stderr)
+	require.Equal(t, "cpnode: no answer: status 404 from "+strings.TrimPrefix(other.URL, "http://")+", which is not a cpnode server (--endpoints names others)\n", r.stderr)
 	r = cpnode(t, "purge", "run", "--endpoints", other.URL)
 	require.Contains(t, r.stderr, "OUTCOME_UNKNOWN: ", "what may have been done stays said")
 }
@@ -103,7 +103,7 @@ func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 		defer r.Body.Close()
 		body, err := io.ReadAll(r.Body)
 		said = string(body)
-		return strings.Contains(said, "b: is not reached at "+c.nodes[1].RaftAddr), err
+		return strings.Contains(said, "b: is unreachable at "+c.nodes[1].RaftAddr), err
 	}))
 	require.Contains(t, said, "not part of a cluster yet: ")
 	require.Contains(t, said, "start it there, or correct the peers")
@@ -119,7 +119,7 @@ func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 		return strings.Count(string(log), `"msg":"ready"`) == 1, err
 	}))
 	before, _, _ := strings.Cut(string(log), `"msg":"ready"`)
-	require.Contains(t, before, "part of the cluster")
+	require.Contains(t, before, "joined the cluster")
 	for line := range strings.Lines(string(log)) {
 		require.True(t, json.Valid([]byte(line)), line)
 	}

@@ -130,7 +130,7 @@ func refusedUpgrade(t *testing.T, binary string, c *cluster, old []*child) {
 	require.Error(t, err, "it was raised: %s", out)
 	require.Contains(t, string(out), "UNSUPPORTED_FEATURE_LEVEL")
 	for _, n := range old {
-		require.Contains(t, string(out), fmt.Sprintf("%s runs a release that supports level %d; upgrade that first", n.ID, ops.FeatureLevel))
+		require.Contains(t, string(out), fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", n.ID, ops.FeatureLevel))
 	}
 }
 
@@ -141,7 +141,8 @@ func goesBack(t *testing.T, c *cluster, before, after string) {
 	require.NoError(t, n.Stop())
 	n.Binary = before
 	require.NoError(t, n.Start())
-	require.ErrorContains(t, n.AwaitReady(t.Context()), fmt.Sprintf("the cluster is at feature level %d, this release supports %d: run a newer release on this node", ops.FeatureLevel+1, ops.FeatureLevel))
+	require.ErrorContains(t, n.AwaitReady(t.Context()), fmt.Sprintf("the cluster is at feature level %d, this version "+
+		"supports %d: run a newer version on this node", ops.FeatureLevel+1, ops.FeatureLevel))
 	n.Kill()
 	n.become(t, after)
 	_, err := c.Settle(t.Context())

@@ -1,10 +1,10 @@
-# The configuration of cpnode.service; a change takes a restart.
+# The configuration of cpnode.service; changes require a restart.
 #
 #   cpnode config validate --config /etc/cpnode/cpnode.yaml   checks this file
 #   cpnode config example                                     prints every key
 #   /usr/share/doc/cpnode/docs/deploy.md                      sets up three machines
 
-# The name of this node, for ever. The service does not start without one.
+# The permanent ID of this node. The service does not start without one.
 #node.id: cpnode-a
 
 # Another directory needs ReadWritePaths= in `systemctl edit cpnode`.
@@ -15,20 +15,20 @@ data.dir: /var/lib/cpnode
 #raft.addr: :7490
 #raft.advertise: cpnode-a:7490
 
-# How the nodes know each other. The group cpnode must be able to read the files.
+# How the nodes authenticate each other. The group cpnode must be able to read the files.
 #raft.tls.cert.file: /etc/cpnode/node.pem
 #raft.tls.key.file: /etc/cpnode/node.key
 #raft.tls.ca.file: /etc/cpnode/ca.pem
 #raft.tls.names: cpnode-node
 
-# The ports for clients, which ask for a user. Plain HTTP stays on 127.0.0.1:7480.
-# Make the first user with: cpnode user add NAME --admin --data-dir /var/lib/cpnode
+# Client listeners, which require authentication. Plaintext HTTP stays on 127.0.0.1:7480.
+# Create the first user with: cpnode user add NAME --admin --data-dir /var/lib/cpnode
 #https.addr: :7443
 #kafka.tls.listen.addr: :9093
 #tls.cert.file: /etc/cpnode/node.pem
 #tls.key.file: /etc/cpnode/node.key
 
-# Where records lie, the same for all nodes. Without a key, credentials are looked for where AWS's tools do.
+# Where records are stored; the same on all nodes. Without a key, the default AWS credential chain is used.
 #object.store.type: s3
 #object.store.endpoint: https://s3.example.org
 #object.store.bucket: records

@@ -9,95 +9,96 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: no node leads; no write and no linearizable read is answered"
+          summary: "{{ $labels.job }}: no leader; writes and linearizable reads are unavailable"
           action: >-
-            Look at /readyz of each node, which says what it waits for. Start the nodes that are down: a majority must run.
-            When the majority is lost for good, follow "The majority is lost" in docs/operating.md.
+            Check /readyz on each node for what it is waiting for. Start the nodes that are down: a quorum must be running. If the
+            quorum is permanently lost, follow "The majority is lost" in docs/operating.md.
 
       - alert: CpnodeNodeDown
         expr: up{job=~".*cpnode.*"} < 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: does not answer"
+          summary: "{{ $labels.instance }}: node is down"
           action: >-
-            Look whether the process runs. One that ended by itself says why in the last line of its log; "cpnode check" looks at its
-            directory. The others go on meanwhile, as long as they are a majority.
+            Check whether the process is running. If it exited, the last line of its log gives the reason; "cpnode check" verifies its
+            data directory. The other nodes keep serving as long as they form a quorum.
 
       - alert: CpnodeMemberUnreachable
         expr: cpnode_peer_up < 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the leader does not reach {{ $labels.peer }}"
+          summary: "{{ $labels.job }}: the leader cannot reach {{ $labels.peer }}"
           action: >-
-            Run "cpnode cluster status", which says why. When the node itself is up, look at the network between the raft ports.
-            A node that will not come back is replaced: "cpnode cluster remove", then "cpnode cluster join".
+            Run "cpnode cluster status" for the cause. If the node itself is up, check the network between the raft ports. Replace a
+            permanently lost node with "cpnode cluster remove", then "cpnode cluster join".
 
       - alert: CpnodeCertificateEnds
         expr: cpnode_raft_certificate_end_timestamp_seconds > 0 and cpnode_raft_certificate_end_timestamp_seconds < time() + 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: its certificate for the raft port ends within two weeks"
+          summary: "{{ $labels.instance }}: the raft certificate expires within two weeks"
           action: >-
-            Put a new certificate of the same authority in place of raft.tls.cert.file and raft.tls.key.file. The node reads
-            them again by itself.
+            Replace raft.tls.cert.file and raft.tls.key.file with a new certificate from the same CA. The node reloads them
+            automatically.
 
       - alert: CpnodeCertificateForClientsEnds
         expr: cpnode_tls_certificate_end_timestamp_seconds > 0 and cpnode_tls_certificate_end_timestamp_seconds < time() + 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the certificate that it shows to clients ends within two weeks"
+          summary: "{{ $labels.instance }}: the client-facing TLS certificate expires within two weeks"
           action: >-
-            Put a new certificate in place of tls.cert.file and tls.key.file. The node reads them again by itself.
+            Replace tls.cert.file and tls.key.file with a new certificate. The node reloads them automatically.
 
       - alert: CpnodeNoFailureTolerated
         expr: max by (job) (cpnode_failures_tolerated) < 1 and on (job) max by (job) (cpnode_members{role="voter"}) > 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: one more failure stops the cluster"
+          summary: "{{ $labels.job }}: one more failure will cause a loss of quorum"
           action: >-
-            Bring back the voters that "cpnode cluster status" names a problem of before doing anything else to the cluster:
-            no restart, no upgrade, no removal of a node that answers.
+            Restore the voters that "cpnode cluster status" reports as unhealthy before any other maintenance: do not restart, upgrade
+            or remove a reachable node.
 
       - alert: CpnodeFollowerLag
         expr: cpnode_peer_lag_entries > 5000
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.peer }} is {{ $value }} entries behind"
+          summary: "{{ $labels.job }}: {{ $labels.peer }} is lagging by {{ $value }} entries"
           action: >-
-            Look at the disk and the processor of that node. With cpnode_peer_log_margin_entries near 0 it will need a snapshot;
-            if it falls behind again and again, raise raft.trailing.logs.
+            Check the disk and CPU of that node. If cpnode_peer_log_margin_entries is near 0 it will need a snapshot; if it falls
+            behind repeatedly, raise raft.trailing.logs.
 
       - alert: CpnodeFollowerNotKeepingUp
         expr: cpnode_peer_lag_seconds > 30
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.peer }} has lacked committed entries for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: {{ $labels.peer }} has been missing committed entries for {{ $value | humanizeDuration }}"
           action: >-
-            It answers, but does not count as a voter that may take the place of a failed one: stop no other node before it has caught
-            up. Look at the bandwidth between it and the leader, and at its disk.
+            It is reachable, but does not count toward fault tolerance: do not stop another node until it has caught up. Check its
+            disk and its bandwidth to the leader.
 
       - alert: CpnodeStateDivergence
         expr: cpnode_state_divergence > 0 or cpnode_state_replaced_timestamp_seconds > time() - 3600
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: its state was damaged or differs from the others'"
+          summary: "{{ $labels.instance }}: its state was corrupt or has diverged from the other nodes"
           action: >-
-            The node replaces its state from another node by itself when it is started; /readyz says how far it is. Keep
-            state.db.damaged and the log for a report, run "cpnode check" on it, and look at the disk and the memory of the machine.
-            When all nodes have stopped, follow "Divided cluster" in docs/operating.md.
+            On restart the node fetches its state from another node automatically; /readyz shows the progress. Keep state.db.damaged
+            and the log for a bug report, run "cpnode check" on it, and check the machine's disk and memory. If all nodes have
+            stopped, follow "Divided cluster" in docs/operating.md.
 
       - alert: CpnodeSnapshotsFailing
         expr: increase(cpnode_snapshot_failures_total[1h]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: snapshots fail, and the raft log grows"
-          action: The node's log says why; most often the disk is full or slow.
+          summary: "{{ $labels.instance }}: snapshots are failing, and the raft log is growing"
+          action: >-
+            The node's log gives the reason; usually the disk is full or slow.
 
   - name: cpnode-clients
     rules:
@@ -107,28 +108,30 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: one commit in a hundred takes more than {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: p99 commit latency is {{ $value | humanizeDuration }}"
           action: >-
-            On the dashboard, compare the log writes of the nodes: one slow disk slows all down when it is the leader's
-            ("cpnode cluster transfer" moves leadership). Many entries in flight say that there is more load than a disk can take.
+            Compare the nodes' log write latency on the dashboard: a slow disk on the leader slows every commit ("cpnode cluster
+            transfer" moves leadership). Many entries in flight indicate more load than the disk can sustain.
 
       - alert: CpnodeRequestsFailing
         expr: sum by (job, outcome) (rate(cpnode_requests_total{outcome=~"INTERNAL|NODE_CORRUPT|OUTCOME_UNKNOWN|NO_LEADER|STORAGE_FULL|OVERLOADED"}[5m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanize }} requests a second end with {{ $labels.outcome }}"
-          action: Look the code up in docs/operations.md, and at the other alerts. INTERNAL and NODE_CORRUPT have a line in the log of the node.
+          summary: "{{ $labels.job }}: {{ $value | humanize }} requests per second fail with {{ $labels.outcome }}"
+          action: >-
+            Look up the code in docs/operations.md and check the other alerts. INTERNAL and NODE_CORRUPT errors are logged by the
+            node.
 
       - alert: CpnodeConnectionsFull
         expr: increase(cpnode_client_connections_full_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: has no connections left for new clients on its {{ $labels.port }} port"
+          summary: "{{ $labels.instance }}: connection limit reached on the {{ $labels.port }} listener"
           action: >-
-            Idle clients are disconnected to make room, and others wait. Raise the limit of open files (ulimit -n, LimitNOFILE) and
-            restart the node, or look for clients that open more connections than they use.
+            Idle clients are disconnected to admit new ones, and others wait. Raise the open file limit (ulimit -n, LimitNOFILE) and
+            restart the node, or look for clients that leak connections.
 
   - name: cpnode-disk
     rules:
@@ -137,37 +140,40 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize1024 }}B are left for the data directory"
+          summary: "{{ $labels.instance }}: {{ $value | humanize1024 }}B of disk space left for the data directory"
           action: >-
-            Make room or enlarge the volume before disk.min.free.bytes is reached, where writes are refused. "cpnode compact" gives the free
-            pages of a stopped node's files back: compare cpnode_store_free_bytes with cpnode_store_file_bytes.
+            Free space or enlarge the volume before disk.min.free.bytes is reached and writes are rejected. "cpnode compact" reclaims
+            the free pages of a stopped node's files: compare cpnode_store_free_bytes with cpnode_store_file_bytes.
 
       - alert: CpnodeStorageFull
         expr: cpnode_storage_full > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: has no space for clients' writes"
-          action: Free space on its volume, or raise state.max.bytes; no restart is needed. With a majority in this state, commits are refused.
+          summary: "{{ $labels.instance }}: no disk space for client writes"
+          action: >-
+            Free space on its volume, or raise state.max.bytes; no restart is needed. If a majority of the nodes is full, commits are
+            rejected.
 
       - alert: CpnodeStateClockAhead
         expr: (cpnode_state_clock_ahead_seconds > 10) and on (job, instance) (cpnode_raft_leader > 0)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: a clock was wrong: new records get a time that is {{ $value | humanizeDuration }} ahead"
+          summary: "{{ $labels.job }}: a clock was wrong: new records get timestamps {{ $value | humanizeDuration }} in the future"
           action: >-
-            Make sure that the clocks of all nodes are right now; the state's is then set back within a minute. Below feature level 3
-            it is not, and nothing is deleted by time until it is reached: run "cpnode cluster upgrade". See "Clocks" in docs/operating.md.
+            Make sure that all node clocks are now correct; the cluster clock is then reset within a minute. Below feature level 3 it
+            is not reset, and time-based retention is paused until real time catches up: run "cpnode cluster upgrade". See "Clocks" in
+            docs/operating.md.
 
       - alert: CpnodeDeletionByTimeWaits
         expr: (cpnode_clock_deletion_wait_seconds > 0) and on (job, instance) (cpnode_raft_leader > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: nothing is deleted by time, for {{ $value | humanizeDuration }} more"
+          summary: "{{ $labels.job }}: time-based retention is paused for another {{ $value | humanizeDuration }}"
           action: >-
-            "cpnode cluster status" says why. A clock that is set again and again needs its time service mended.
-            See "Clocks" in docs/operating.md.
+            "cpnode cluster status" gives the reason. If a clock jumps repeatedly, fix its time synchronization. See "Clocks" in
+            docs/operating.md.
 
   - name: cpnode-workers
     rules:
@@ -178,18 +184,19 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} logs of deleted topics wait, and none is purged"
+          summary: "{{ $labels.job }}: {{ $value }} logs of deleted topics await purging, with no progress"
           action: >-
-            Look at cpnode_topic_purger_errors_total and the log of the leader. "cpnode purge status" shows what waits,
-            "cpnode purge run" purges now and says why it cannot.
+            Check cpnode_topic_purger_errors_total and the leader's log. "cpnode purge status" shows the backlog; "cpnode purge run"
+            purges now and reports any error.
 
       - alert: CpnodePurgeBehind
         expr: max by (job) (cpnode_topic_purger_oldest_waiting_age_seconds) > 6 * 3600
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the oldest deleted log has waited for {{ $value | humanizeDuration }}"
-          action: The purger works and cannot keep up. Raise topic.purger.max.batches.per.cycle, or lower topic.purger.interval.ms.
+          summary: "{{ $labels.job }}: the oldest deleted log has awaited purging for {{ $value | humanizeDuration }}"
+          action: >-
+            The purger is running but cannot keep up. Raise topic.purger.max.batches.per.cycle, or lower topic.purger.interval.ms.
 
       - alert: CpnodeFileCleanerFailing
         expr: sum by (job) (increase(cpnode_file_cleaner_errors_total[15m])) >= 3
@@ -198,8 +205,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: objects cannot be deleted from the object store"
           action: >-
-            The log of the leader has the object store's answer; check its address and credentials (object.store.*). Nothing is lost:
-            files stay until the store confirms, and cost storage meanwhile.
+            The leader's log has the object store's response; check its address and credentials (object.store.*). No data is lost:
+            files are kept, and use storage, until the object store confirms their deletion.
 
       - alert: CpnodeWorkerFailing
         expr: >-
@@ -210,17 +217,18 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: a background worker fails again and again"
-          action: The log of the leader says which ("fails and goes on trying") and why; the dashboard shows the errors of each.
+          summary: "{{ $labels.job }}: a background worker is failing repeatedly"
+          action: >-
+            The leader's log shows which one ("worker failed; retrying") and why; the dashboard shows errors by worker.
 
       - alert: CpnodeRetentionBehind
         expr: max by (job) (cpnode_retention_enforcer_schedule_lag_seconds) > 900
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: a partition waits for retention since {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: retention of a partition is overdue by {{ $value | humanizeDuration }}"
           action: >-
-            Look for errors of the retention enforcer. Without any there is more to remove than it may: raise
+            Check for errors of the retention enforcer. If there are none, it is hitting its batch limit: raise
             retention.enforcement.max.batches.per.request.
 
   - name: cpnode-kafka
@@ -230,18 +238,18 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: a tenth of the objects with new records take {{ $value | humanizeDuration }} or more to store"
+          summary: "{{ $labels.job }}: p90 object upload latency is {{ $value | humanizeDuration }}"
           action: >-
-            Producers wait as long. Look at the object store and at the network to it; the log of the nodes names what fails.
+            This adds directly to produce latency. Check the object store and the network path to it; the node logs show any errors.
 
       - alert: CpnodeKafkaRecordsNotCommitted
         expr: sum by (job) (rate(cpnode_kafka_batches_not_committed_total[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: producers are told to send {{ $value | humanize }} batches a second again"
+          summary: "{{ $labels.job }}: {{ $value | humanize }} produced batches per second fail with retriable errors"
           action: >-
-            Look for "kafka:" in the logs of the nodes: the object store or the control plane does not take records in time.
+            Search the node logs for "kafka:": the object store or the control plane is not accepting records in time.
 
       - alert: CpnodeMergingBehind
         expr: max by (job) (cpnode_merger_lag_seconds) > 300
@@ -250,25 +258,26 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: small batches have waited {{ $value | humanizeDuration }} to be merged"
           action: >-
-            The state grows meanwhile. Look for errors of the merger in the logs of the nodes. Without any, raise or remove
+            The state grows in the meantime. Check the node logs for merger errors. If there are none, raise or remove
             merge.max.bytes.per.second, or add brokers.
 
       - alert: CpnodeMergingFindsDamage
         expr: sum by (job) (increase(cpnode_merger_batches_damaged_total[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: merging has found records that are damaged or missing in the object store"
+          summary: "{{ $labels.job }}: merging found corrupt or missing records in the object store"
           action: >-
-            Consumers cannot read them. The logs of the nodes name the object: put it back from the bucket's versions or a copy.
+            Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
       - alert: CpnodeInlineNotGathered
         expr: min by (job) (cpnode_inline_oldest_age_seconds) > 300
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: small writes have not reached the object store for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: inline records have not been flushed to the object store for {{ $value | humanizeDuration }}"
           action: >-
-            They are safe on the nodes. Run cpnode worker run gatherer, which says what fails: most likely the object store.
+            They are safely replicated on the nodes. Run "cpnode worker run gatherer" to see the error; the object store is the most
+            likely cause.
 
       - alert: CpnodeInlineFillsUp
         expr: >-
@@ -276,9 +285,9 @@ groups:
           and cpnode_inline_oldest_age_seconds > 120) < 1200
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: in {{ $value | humanizeDuration }} small writes will wait for the object store"
+          summary: "{{ $labels.job }}: inline storage will be full in {{ $value | humanizeDuration }}; small writes will then block on the object store"
           action: >-
-            Bring the object store back. To gain time, raise inline.max.bytes and restart one node after the other.
+            Restore the object store. To gain time, raise inline.max.bytes and do a rolling restart.
 
   - name: cpnode-access
     rules:
@@ -287,7 +296,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the {{ $labels.port }} port keeps refusing clients as {{ $labels.reason }}"
+          summary: "{{ $labels.job }}: the {{ $labels.port }} listener keeps rejecting clients as {{ $labels.reason }}"
           action: >-
-            The logs of the nodes name address and reason. An application has an old password or token, or lacks a
-            right (cpnode acl list USER); or somebody guesses passwords.
+            The node logs give the address and reason. An application has an outdated password or token or lacks a permission (cpnode
+            acl list USER), or someone is guessing passwords.

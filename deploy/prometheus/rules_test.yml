@@ -18,10 +18,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: bad, severity: critical}
             exp_annotations:
-              summary: "bad: no node leads; no write and no linearizable read is answered"
+              summary: "bad: no leader; writes and linearizable reads are unavailable"
               action: >-
-                Look at /readyz of each node, which says what it waits for. Start the nodes that are down: a majority must run.
-                When the majority is lost for good, follow "The majority is lost" in docs/operating.md.
+                Check /readyz on each node for what it is waiting for. Start the nodes that are down: a quorum must be running. If the
+                quorum is permanently lost, follow "The majority is lost" in docs/operating.md.
 
   - name: no leader since no node runs
     interval: 15s

@@ -60,7 +60,7 @@ func TestSwitch(t *testing.T) {
 
 func TestSwitchNeedsTheRemoteBytes(t *testing.T) {
 	_, err := runs(t, "--once", "--remote", "none")
-	require.ErrorContains(t, err, "remote segment is listed, and its bytes are not there")
+	require.ErrorContains(t, err, "remote segment is listed, but its data is missing")
 }
 
 func TestLeaderKilled(t *testing.T) {

@@ -18,7 +18,7 @@ const (
 )
 
 // ErrSpent is the refusal of a request for which there is no memory now.
-var ErrSpent = errors.New("other requests take all memory that there is for them")
+var ErrSpent = errors.New("request memory is exhausted by other requests")
 
 // Budget is the memory that all requests may take. Its methods may be called from any goroutine.
 type Budget struct {

@@ -37,11 +37,11 @@ func (e *Expiry) Look(now time.Time) {
 		return
 	}
 	e.said = now
-	when := " ends soon, and then no "
+	when := " expires soon, after which no "
 	if ends.Before(now) {
-		when = " has ended, so no "
+		when = " has expired, so no "
 	}
-	e.Logger.Warn("the certificate of this node for "+e.For+when+e.Peer+" speaks with it: put a new one in its place, no restart is needed",
+	e.Logger.Warn("this node's certificate for "+e.For+when+e.Peer+" can connect: replace the file; no restart is needed",
 		"ends", ends.UTC().Format(time.RFC3339))
 }
 
@@ -56,7 +56,7 @@ func (e *Expiry) Run(ctx context.Context) {
 // Metric is 0 without a certificate.
 func (e *Expiry) Metric(name string) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name,
-		Help: "When the certificate of this node for " + e.For + " ends, in Unix time; 0: it has none."}, func() float64 {
+		Help: "Expiry of this node's certificate for " + e.For + ", in Unix time; 0 if there is none."}, func() float64 {
 		return float64(max(0, e.Ends().Unix()))
 	})
 }

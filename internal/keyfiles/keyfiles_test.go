@@ -28,11 +28,11 @@ func TestOnlyWholeFilesReplaceKeys(t *testing.T) {
 		}
 	}
 	for says, contents := range map[string][][]byte{
-		"node.pem holds no certificate": {nil, key, both},
-		"node.pem ends in the middle":   {cert[:100], key, both},
-		"ca.pem ends in the middle":     {cert, key, both[:len(both)-100]},
-		"must hold the key of":          {cert, certs.Read(t, f.KeyFile), both},
-		"not now":                       {certs.Read(t, expired.CertFile), certs.Read(t, expired.KeyFile), both},
+		"node.pem contains no PEM certificate":                   {nil, key, both},
+		"node.pem contains a truncated":                   {cert[:100], key, both},
+		"ca.pem contains a truncated":                     {cert, key, both[:len(both)-100]},
+		"must contain the unencrypted PEM private key of": {cert, certs.Read(t, f.KeyFile), both},
+		"is only valid from":                              {certs.Read(t, expired.CertFile), certs.Read(t, expired.KeyFile), both},
 	} {
 		write(contents...)
 		require.Same(t, first, w.Current(), says)
@@ -58,7 +58,7 @@ func TestCertificateThatEndsIsSaidOnceADay(t *testing.T) {
 			continue
 		}
 		require.InDelta(t, time.Now().Add(time.Hour).Unix(), testutil.ToFloat64(e.Metric("end")), 100)
-		require.Equal(t, 14, strings.Count(log.String(), "for the port ends soon"))
-		require.Equal(t, 2, strings.Count(log.String(), "for the port has ended"))
+		require.Equal(t, 14, strings.Count(log.String(), "for the port expires soon"))
+		require.Equal(t, 2, strings.Count(log.String(), "for the port has expired"))
 	}
 }

@@ -72,10 +72,10 @@ func (f Files) pair(cert, key []byte, strict bool) (*TLS, error) {
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return nil, fmt.Errorf("%s must hold the key of %s, in PEM and without a password: %w", f.KeyFile, f.CertFile, err)
+		return nil, fmt.Errorf("%s must contain the unencrypted PEM private key of %s: %w", f.KeyFile, f.CertFile, err)
 	}
 	if leaf, now := chain[0], time.Now(); strict && (now.Before(leaf.NotBefore) || now.After(leaf.NotAfter)) {
-		return nil, fmt.Errorf("%s is valid from %s until %s, not now: get a new certificate, or set the clock",
+		return nil, fmt.Errorf("%s is only valid from %s until %s: renew the certificate or correct the clock",
 			f.CertFile, leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 	}
 	return &TLS{Certificates: []tls.Certificate{pair}, Chain: chain}, nil
@@ -91,9 +91,9 @@ func certificates(path string, data []byte, strict bool) (all []*x509.Certificat
 	}
 	switch {
 	case strict && bytes.Contains(rest, []byte("-----BEGIN")):
-		return nil, fmt.Errorf("%s ends in the middle of a certificate", path)
+		return nil, fmt.Errorf("%s contains a truncated certificate", path)
 	case len(all) == 0:
-		return nil, fmt.Errorf("%s holds no certificate in PEM", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
 	return all, nil
 }

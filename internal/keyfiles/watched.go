@@ -48,7 +48,7 @@ func (w *Watched[T]) Current() T {
 	defer w.mu.Unlock()
 	if err := w.refresh(); err != nil {
 		w.wrong.Say(err.Error(), func() {
-			w.logger.Warn(w.port+" goes on with its old keys: the new ones are of no use", "error", err)
+			w.logger.Warn(w.port+" keeps its previous keys: the new ones are invalid", "error", err)
 		})
 	}
 	return w.keys
@@ -65,7 +65,7 @@ func (w *Watched[T]) refresh() error {
 		return err
 	}
 	w.keys, w.contents = keys, contents
-	w.logger.Info(w.port + " has new keys")
+	w.logger.Info(w.port + " reloaded its keys")
 	return nil
 }
 

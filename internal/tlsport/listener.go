@@ -114,8 +114,8 @@ func (l *listener) shake(raw net.Conn) {
 }
 
 // useHTTPS is the answer to plain HTTP. api.Client knows it by its status.
-const useHTTPS = "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1\r\nConnection: Upgrade, close\r\nContent-Type: text/plain\r\n\r\n" +
-	"This port speaks TLS.\n"
+const useHTTPS = "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1\r\nConnection: Upgrade, close\r\n" +
+	"Content-Type: text/plain\r\n\r\nThis port requires TLS.\n"
 
 // refuse waits a moment for the client to go: bytes that nobody has read would reset the connection, and the client
 // would not learn why it was refused.

@@ -34,7 +34,7 @@ type plainConn struct {
 
 var (
 	handshakeRecord = []byte{0x16, 3} // its type and major version
-	errHandshake    = errors.New("the first bytes are those of a TLS handshake")
+	errHandshake    = errors.New("received a TLS handshake on a plaintext listener")
 )
 
 // Read implements net.Conn.

@@ -19,14 +19,16 @@ import (
 type reason struct{ label, text string }
 
 var (
-	unexpectedTLS = reason{"tls_on_plain", "it speaks TLS, this port does not; it needs the TLS port, or http:// or security.protocol=PLAINTEXT"}
-	missingTLS    = reason{"plain_on_tls", "this port speaks TLS, the client does not; it needs https:// or security.protocol=SSL"}
-	noCertificate = reason{"no_certificate", "it shows no certificate; it needs one from an authority in tls.client.ca.file"}
-	expired       = reason{"expired_certificate", "its certificate has expired, or is not valid yet"}
-	foreign       = reason{"foreign_certificate", "its certificate is from no authority in tls.client.ca.file"}
-	wrong         = reason{"wrong_certificate", "its certificate is not one for a client"}
-	brokenOff     = reason{"broken_off", "it broke off the handshake; most likely it does not trust tls.cert.file, or dialed a name that is not in it"}
-	other         = reason{"handshake", "the TLS handshake failed"}
+	unexpectedTLS = reason{"tls_on_plain", "the client uses TLS on a plaintext listener; use the TLS listener, or http:// or " +
+		"security.protocol=PLAINTEXT"}
+	missingTLS    = reason{"plain_on_tls", "the client uses plaintext on a TLS listener; use https:// or security.protocol=SSL"}
+	noCertificate = reason{"no_certificate", "no client certificate; one signed by a CA in tls.client.ca.file is required"}
+	expired       = reason{"expired_certificate", "the client certificate has expired or is not yet valid"}
+	foreign       = reason{"foreign_certificate", "the client certificate is not signed by a CA in tls.client.ca.file"}
+	wrong         = reason{"wrong_certificate", "the client certificate is not valid for client authentication"}
+	brokenOff     = reason{"broken_off", "the client aborted the handshake; it probably does not trust tls.cert.file, or used " +
+		"a host name that is not in it"}
+	other = reason{"handshake", "the TLS handshake failed"}
 
 	reasons = []reason{unexpectedTLS, missingTLS, noCertificate, expired, foreign, wrong, brokenOff, other}
 )
@@ -66,7 +68,7 @@ type Refusals struct {
 // NewRefusals registers the metric of a port.
 func NewRefusals(port string, logger *slog.Logger, r prometheus.Registerer) *Refusals {
 	counted := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_tls_refusals_total", ConstLabels: prometheus.Labels{"port": port},
-		Help: "Clients whose TLS handshake failed, or who began one at a plain port."}, []string{"reason"})
+		Help: "Failed client TLS handshakes, including those attempted on a plaintext listener."}, []string{"reason"})
 	for _, why := range reasons {
 		counted.WithLabelValues(why.label)
 	}
@@ -82,7 +84,7 @@ func (r *Refusals) note(conn net.Conn, why reason, err error) {
 			cert := failed.UnverifiedCertificates[0]
 			about = append(about, "subject", fmt.Sprintf("%.200s", cert.Subject), "issuer", fmt.Sprintf("%.200s", cert.Issuer))
 		}
-		r.logger.Warn("a client was refused: "+why.text, about...)
+		r.logger.Warn("client connection rejected: "+why.text, about...)
 	})
 	r.counted.WithLabelValues(why.label).Inc()
 }

@@ -17,7 +17,7 @@ func (t *tour) wipeOne(ctx context.Context) {
 	wipe(wiped)
 	t.say("   %s is down, %s has lost its data", down.ID, wiped.ID)
 	t.watchAlone(ctx, leader)
-	t.awaitReason(ctx, wiped, wiped.ID+" has lost its data and asks to be taken back")
+	t.awaitReason(ctx, wiped, wiped.ID+" has lost its data and requests to rejoin")
 	t.say("   %s is started", down.ID)
 	must.Do(down.Start())
 	t.awaitNew(ctx, before)

@@ -69,7 +69,7 @@ func (e *LogEntry) Entry() (*raft.Log, error) {
 			return &raft.Log{Index: e.Index, Term: e.Term, Type: logType, Data: e.Data}, nil
 		}
 	}
-	return nil, fmt.Errorf("entry %d: there is no type %q", e.Index, e.Type)
+	return nil, fmt.Errorf("entry %d: unknown type %q", e.Index, e.Type)
 }
 
 func describeEntry(entry *raft.Log) LogEntry {

@@ -31,11 +31,11 @@ var (
 	// ErrNotEmpty: something is in a directory that is to be made anew.
 	ErrNotEmpty = errors.New("directory is not empty")
 	// ErrOtherNode: the directory belongs to a node of another name.
-	ErrOtherNode = errors.New("data directory of another node")
+	ErrOtherNode = errors.New("data directory belongs to another node")
 	// ErrOtherCluster: the directory holds the state of another cluster than its own.
-	ErrOtherCluster = errors.New("state of another cluster")
+	ErrOtherCluster = errors.New("state belongs to another cluster")
 	// ErrNewerRelease: the directory was written by a release that knows more.
-	ErrNewerRelease = errors.New("written by a newer release")
+	ErrNewerRelease = errors.New("written by a newer version")
 )
 
 // Member is a peer and the data directory it had when the cluster was formed.
@@ -143,11 +143,11 @@ func Read(dir string) (id Identity, err error) {
 	}
 	switch {
 	case err != nil:
-		return id, fmt.Errorf("%w: %s: %w; correct it or begin with an empty directory", ErrNotDataDir, path, err)
+		return id, fmt.Errorf("%w: %s: %w; correct it or start with an empty directory", ErrNotDataDir, path, err)
 	case id.Format > identityFormat:
-		return id, fmt.Errorf("%w: %s has format %d, this release reads %d", ErrNewerRelease, path, id.Format, identityFormat)
+		return id, fmt.Errorf("%w: %s has format %d, this version supports %d", ErrNewerRelease, path, id.Format, identityFormat)
 	case id.Format != identityFormat:
-		return id, fmt.Errorf("%w: %s does not hold format %d; restore it or begin with an empty directory", ErrNotDataDir, path, identityFormat)
+		return id, fmt.Errorf("%w: %s is not in format %d; restore it or start with an empty directory", ErrNotDataDir, path, identityFormat)
 	}
 	return id, nil
 }
@@ -160,7 +160,7 @@ func newIdentity(dir, nodeID string) (Identity, error) {
 	for _, e := range entries {
 		// A fresh file system holds lost+found; a crash can leave the temporary file.
 		if e.Name() != "lost+found" && e.Name() != IdentityFile+".tmp" {
-			return Identity{}, fmt.Errorf("%w: %s holds %s and no %s; name an empty or a new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
+			return Identity{}, fmt.Errorf("%w: %s contains %s but no %s; specify an empty or new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
 		}
 	}
 	id := Identity{Format: identityFormat, NodeID: nodeID}
@@ -210,7 +210,7 @@ func LockDir(dir string) (*Lock, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if err := syscall.Flock(int(d.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		err = fmt.Errorf("%w: %s; stop that process or name another directory", raftlog.ErrLocked, dir)
+		err = fmt.Errorf("%w: %s; stop that process or specify another directory", raftlog.ErrLocked, dir)
 		return nil, errors.Join(err, d.Close())
 	}
 	return &Lock{d}, nil

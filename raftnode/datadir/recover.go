@@ -72,7 +72,8 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	case !id.Joined:
 		return r, fmt.Errorf("%w: %s was never part of a cluster; there is nothing to recover", ErrNotDataDir, dir)
 	case id.Corrupt != "": // the next start would replace the state, and there would be nobody to fetch it from
-		return r, fmt.Errorf("%w: the node was to replace its state, because: %s; if it is the one to go on from, see Divided cluster in docs/operating.md",
+		return r, fmt.Errorf("%w: the node was to replace its state, because: %s; to recover from this node anyway, see "+
+			"Divided cluster in docs/operating.md",
 			store.ErrCorrupt, id.Corrupt)
 	}
 	if r, err = examine(ctx, child, dir, &id); err != nil || dryRun {
@@ -178,7 +179,7 @@ func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identi
 		}
 	}
 	if len(peers) == 0 {
-		return next, nil, errors.New("peers: must be given: the node does not know where it was reached as a member")
+		return next, nil, errors.New("peers: is required: the node does not know its former raft address")
 	}
 	if err := peer.CheckList(peers, id.NodeID); err != nil {
 		return next, nil, fmt.Errorf("Peers: %w", err)

@@ -35,7 +35,7 @@ type RestoreReport struct {
 // raftlog.ErrLocked; store.ErrStream or store.ErrSchema of a backup that cannot be used.
 func Restore(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err error) {
 	if !peer.ValidNodeID(self.ID) {
-		return r, fmt.Errorf("%q is not a node id", self.ID)
+		return r, fmt.Errorf("%q is not a valid node ID", self.ID)
 	}
 	if err := peer.ValidAddr(self.Addr, false); err != nil {
 		return r, err
@@ -96,7 +96,7 @@ func restoreState(from io.Reader, path string, cluster peer.ClusterID, members r
 		return m, nil, err
 	}
 	if info.Index == 0 {
-		return m, nil, fmt.Errorf("%w: it is of a node that had nothing yet", store.ErrStream)
+		return m, nil, fmt.Errorf("%w: it was taken from a node with an empty state", store.ErrStream)
 	}
 	machine, err := fsm.New(s, fsm.Owner{Stopped: func(error) {}, NoSpace: func(error) bool { return false }})
 	if err != nil {
@@ -136,7 +136,7 @@ func mustBeEmpty(dir string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != "lost+found" {
-			return fmt.Errorf("%w: %s holds %s; name an empty or a new directory", ErrNotEmpty, dir, e.Name())
+			return fmt.Errorf("%w: %s contains %s; specify an empty or new directory", ErrNotEmpty, dir, e.Name())
 		}
 	}
 	return nil

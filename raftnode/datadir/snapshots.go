@@ -174,7 +174,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 }
 
 // ErrGivenUp is why a snapshot is not there that raft has received: see receive.
-var ErrGivenUp = errors.New("the snapshot was given up for another state that was received")
+var ErrGivenUp = errors.New("the snapshot was abandoned because another state was received")
 
 // Receive begins to receive a state. A received one that nobody has opened is given up:
 // raft waits to restore it while the state machine waits for a state that was missing.

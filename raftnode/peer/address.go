@@ -28,10 +28,10 @@ func ValidAddr(addr string, toListen bool) error {
 		return fmt.Errorf("%q is not host:port", addr)
 	}
 	if _, err := net.LookupPort("tcp", port); err != nil {
-		return fmt.Errorf("%q: port %q is not a port", addr, port)
+		return fmt.Errorf("%q: invalid port %q", addr, port)
 	}
 	if !toListen && (port == "0" || hostport.Wildcard(addr)) {
-		return fmt.Errorf("%q is not an address that others can dial", addr)
+		return fmt.Errorf("%q is not an address that other nodes can connect to", addr)
 	}
 	return nil
 }

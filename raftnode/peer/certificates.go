@@ -14,7 +14,7 @@ import (
 )
 
 // stepByStep is the cure where two nodes differ in TLS.
-const stepByStep = "a running cluster comes to TLS by raft.tls.mode accept, dial and require, each on all nodes before the next"
+const stepByStep = "to migrate a running cluster to TLS, set raft.tls.mode to accept, dial and then require, each on all nodes before the next"
 
 var (
 	errOtherIsPlain = errors.New("TLS: this node uses it, the other side does not; " + stepByStep)
@@ -55,7 +55,7 @@ func (s *Security) verify(chain []*x509.Certificate, authorities *x509.CertPool,
 	_, err := chain[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: keyfiles.PoolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		// Its own text has the time of day, so the log would not know that it repeats itself.
-		return fmt.Errorf("the certificate has expired or is not valid yet: it holds from %s until %s", invalid.Cert.NotBefore, invalid.Cert.NotAfter)
+		return fmt.Errorf("the certificate has expired or is not valid yet: it is valid from %s until %s", invalid.Cert.NotBefore, invalid.Cert.NotAfter)
 	}
 	if err != nil {
 		return err
@@ -70,13 +70,13 @@ func (s *Security) checkName(cert *x509.Certificate) error {
 	if len(s.config.Names) == 0 || slices.ContainsFunc(borne, listed) {
 		return nil
 	}
-	return fmt.Errorf("the certificate bears the names %.200q, and none of them is in raft.tls.names", strings.Join(borne, ","))
+	return fmt.Errorf("the certificate has the names %.200q, and none of them is in raft.tls.names", strings.Join(borne, ","))
 }
 
 // checkOwn looks at this node's files before they are used. Open connections would hide a mistake until the next restart.
 func (s *Security) checkOwn(keys *keyfiles.TLS) error {
 	if len(keys.Chain) == 0 || keys.Pool == nil {
-		return errors.New("certificate, key and authority go together")
+		return errors.New("certificate, key and CA must be set together")
 	}
 	if err := s.checkName(keys.Chain[0]); err != nil {
 		return fmt.Errorf("%s: %w", s.config.TLS.CertFile, err)
@@ -86,7 +86,8 @@ func (s *Security) checkOwn(keys *keyfiles.TLS) error {
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if err := s.verify(keys.Chain, keys.Pool, usage); err != nil { // the others may have other authorities
-			s.logger.Warn("nodes with the same raft.tls.ca.file refuse this node's certificate: it must be from one of those authorities, for server and client use", "error", err)
+			s.logger.Warn("nodes with the same raft.tls.ca.file will reject this node's certificate: it must be signed by one "+
+				"of those CAs and valid for server and client authentication", "error", err)
 			break
 		}
 	}
@@ -109,8 +110,8 @@ func (c SecurityConfig) CheckAuthorities() error {
 	for _, ours := range nodes.Authorities {
 		for _, theirs := range clients.Authorities {
 			if related(ours, theirs) {
-				return fmt.Errorf("the authority %q of the raft port signs clients too, so each of them could pass for a node: "+
-					"give raft.tls.names, the names that only the certificates of nodes bear", ours.Subject)
+				return fmt.Errorf("the CA %q of the raft port also signs client certificates, so any client could impersonate "+
+					"a node: set raft.tls.names to names that only node certificates have", ours.Subject)
 			}
 		}
 	}

@@ -28,11 +28,11 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	}
 	n := int(binary.BigEndian.Uint32(head[:]))
 	if n > limit {
-		return nil, fmt.Errorf("frame of %d bytes, at most %d are taken", n, limit)
+		return nil, fmt.Errorf("frame of %d bytes exceeds the limit of %d", n, limit)
 	}
 	payload := bytes.NewBuffer(make([]byte, 0, min(n, 64<<10)))
 	if _, err := io.CopyN(payload, r, int64(n)); err != nil {
-		return nil, fmt.Errorf("frame cut short: %w", err)
+		return nil, fmt.Errorf("truncated frame: %w", err)
 	}
 	return payload.Bytes(), nil
 }

@@ -17,7 +17,7 @@ func TestFrames(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "abc", string(got))
 	_, err = ReadFrame(bytes.NewReader(whole), 2)
-	require.ErrorContains(t, err, "at most 2")
+	require.ErrorContains(t, err, "exceeds the limit of 2")
 	for n := range whole {
 		_, err = ReadFrame(bytes.NewReader(whole[:n]), 3)
 		require.Error(t, err)

@@ -98,7 +98,7 @@ func writeGreeting(w io.Writer, head []byte, v any) ([]byte, error) {
 		return nil, err
 	}
 	if len(data) > greetingLimit {
-		return nil, fmt.Errorf("greeting of %d bytes, at most %d are taken", len(data), greetingLimit)
+		return nil, fmt.Errorf("handshake of %d bytes exceeds the limit of %d", len(data), greetingLimit)
 	}
 	frame := append(binary.BigEndian.AppendUint16(head, uint16(len(data))), data...)
 	_, err = w.Write(frame)
@@ -114,7 +114,7 @@ func readGreeting(r io.Reader, head []byte, v any) ([]byte, error) {
 	}
 	n := int(binary.BigEndian.Uint16(length[:]))
 	if n > greetingLimit {
-		return nil, fmt.Errorf("greeting of %d bytes, at most %d are taken", n, greetingLimit)
+		return nil, fmt.Errorf("handshake of %d bytes exceeds the limit of %d", n, greetingLimit)
 	}
 	frame := append(append(head, length[:]...), make([]byte, n)...)
 	if _, err := io.ReadFull(r, frame[len(frame)-n:]); err != nil {
@@ -129,7 +129,7 @@ func readGreeting(r io.Reader, head []byte, v any) ([]byte, error) {
 // check refuses what no node says.
 func (p *Party) check() error {
 	if !ValidNodeID(p.NodeID) {
-		return fmt.Errorf("%q is not a node id", p.NodeID)
+		return fmt.Errorf("%q is not a valid node ID", p.NodeID)
 	}
 	if err := ValidAddr(p.Addr, false); err != nil {
 		return fmt.Errorf("node %s: %w", p.NodeID, err)
@@ -172,7 +172,7 @@ func mac(secret []byte, who string, helloFrame, answerFrame []byte) []byte {
 func readMAC(r io.Reader, want []byte) error {
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(r, got); err != nil {
-		return fmt.Errorf("proof of the shared secret: %w", err)
+		return fmt.Errorf("shared secret authentication: %w", err)
 	}
 	if !hmac.Equal(got, want) {
 		return errors.New("the shared secrets differ")

@@ -19,13 +19,13 @@ func CheckList(peers []Peer, self string) error {
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for _, p := range peers {
 		if !ValidNodeID(p.ID) {
-			return fmt.Errorf("%q is not a node id", p.ID)
+			return fmt.Errorf("%q is not a valid node ID", p.ID)
 		}
 		if err := ValidAddr(p.Addr, false); err != nil {
 			return fmt.Errorf("%s: %w", p.ID, err)
 		}
 		if ids[p.ID] || addrs[p.Addr] {
-			return fmt.Errorf("%s=%s is there twice", p.ID, p.Addr)
+			return fmt.Errorf("%s=%s is listed twice", p.ID, p.Addr)
 		}
 		ids[p.ID], addrs[p.Addr] = true, true
 	}

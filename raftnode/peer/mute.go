@@ -7,7 +7,7 @@ import (
 )
 
 // errMuted is the error of dialing for raft while the node is mute.
-var errMuted = errors.New("this node sends nothing while it makes way for another leader")
+var errMuted = errors.New("this node has suspended raft traffic so that another leader is elected")
 
 // muter cuts raft's connections to others.
 type muter struct {

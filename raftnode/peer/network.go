@@ -104,7 +104,7 @@ func (nw *Network) accept() {
 		default:
 			conn.Close()
 			nw.refused.Say("greetings", func() {
-				nw.options.Logger.Warn("refused a connection on the raft port: too many have not said who they are", "from", conn.RemoteAddr().String())
+				nw.options.Logger.Warn("rejected a connection on the raft port: too many pending handshakes", "from", conn.RemoteAddr().String())
 			})
 			continue
 		}
@@ -142,7 +142,7 @@ func (nw *Network) serve(raw net.Conn) {
 		from := raw.RemoteAddr().String()
 		host, _, _ := net.SplitHostPort(from) // empty where there are no ports
 		nw.refused.Say(host+err.Error(), func() {
-			nw.options.Logger.Warn("refused a connection on the raft port", "from", from, "error", err)
+			nw.options.Logger.Warn("rejected a connection on the raft port", "from", from, "error", err)
 		})
 		return
 	}
@@ -210,7 +210,7 @@ func (nw *Network) answerHello(conn net.Conn, from *Hello, said answer, helloFra
 		out.Write(mac(secret, macAcceptor, helloFrame, answerFrame))
 	}
 	if _, err := conn.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("answer to hello: %w", err)
+		return fmt.Errorf("handshake response: %w", err)
 	}
 	if !proven {
 		return nil
@@ -283,9 +283,9 @@ func readAnswer(conn net.Conn, other *answer) ([]byte, error) {
 	frame, err := readGreeting(conn, nil, other)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("no answer to hello: %w", err)
+		return nil, fmt.Errorf("no handshake response: %w", err)
 	case other.Verdict == RefusedTLS:
-		return nil, fmt.Errorf("%w: it uses TLS, this node does not: give it a certificate too; %s", ErrRefused, stepByStep)
+		return nil, fmt.Errorf("%w: it uses TLS, this node does not: configure a certificate too; %s", ErrRefused, stepByStep)
 	}
 	return frame, other.check()
 }
@@ -319,22 +319,22 @@ func judgeAnswer(kind Kind, mine *Hello, other *answer) error {
 func refusal(v Verdict, by *Party, from *Hello) string {
 	switch v {
 	case RefusedVersion:
-		return fmt.Sprintf("it speaks version %d of the protocol, or another", networkVersion)
+		return fmt.Sprintf("it uses protocol version %d, or an unknown protocol", networkVersion)
 	case RefusedCluster:
 		return fmt.Sprintf("it belongs to cluster %s, node %s to cluster %s", by.Cluster, from.NodeID, from.Cluster)
 	case RefusedMember:
 		return fmt.Sprintf("node %s, with the data directory %s, is not a member of the cluster", from.NodeID, from.Instance)
 	case RefusedForming:
-		return "it is part of no cluster yet"
+		return "it has not joined a cluster yet"
 	case RefusedWant:
 		if NameOf(from.Want) == by.NodeID {
 			return fmt.Sprintf("it has the data directory %s, not %s", by.Instance, InstanceOf(from.Want))
 		}
 		return fmt.Sprintf("it is not node %s", NameOf(from.Want))
 	case RefusedSecret:
-		return "one of the two has a shared secret, the other has none"
+		return "only one of the two has a shared secret"
 	default:
-		return "it does not know this kind of connection"
+		return "it does not support this connection type"
 	}
 }
 

@@ -82,7 +82,7 @@ func (c SecurityConfig) Open(logger *slog.Logger) (s *Security, err error) {
 func (s *Security) parseSecret(contents [][]byte, _ bool) ([]byte, error) {
 	secret := bytes.TrimSpace(contents[0])
 	if len(secret) < minSecret {
-		return nil, fmt.Errorf("%s holds %d bytes, at least %d are needed", s.config.SecretFile, len(secret), minSecret)
+		return nil, fmt.Errorf("%s contains %d bytes, at least %d are required", s.config.SecretFile, len(secret), minSecret)
 	}
 	return secret, nil
 }

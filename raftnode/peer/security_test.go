@@ -138,7 +138,7 @@ func TestWrongKeysDoNotReplaceGoodOnes(t *testing.T) {
 	s, err := NewSecurity(TLSFiles{}, path, slog.New(slog.NewTextHandler(&log, nil)))
 	require.NoError(t, err)
 	for i, c := range []struct{ file, used, says string }{
-		{"short", certs.Secret, "at least 16 are needed"},
+		{"short", certs.Secret, "at least 16 are required"},
 		{"another long secret", "another long secret", ""},
 	} {
 		log.Reset()

@@ -162,7 +162,7 @@ func (c *logChecker) checkPromise(key, sealed []byte) error {
 	case err != nil:
 		c.problem("%v", err)
 	case !slices.Contains([]string{string(keyCurrentTerm), string(keyLastVoteTerm), keyLastVoteCand, string(keySegments)}, string(key)):
-		c.problem("unknown promise %q", key)
+		c.problem("unknown stable store key %q", key)
 	}
 	c.hash.Write(key)
 	c.hash.Write(value)
@@ -200,7 +200,7 @@ func (c *logChecker) checkTerms() error {
 	}
 	c.report.CurrentTerm = terms[0]
 	if terms[0] < c.lastEntryTerm || terms[0] < terms[1] {
-		return fmt.Errorf("%w: the present term is %d, that of the last vote %d, that of the last entry %d", ErrDamaged, terms[0], terms[1], c.lastEntryTerm)
+		return fmt.Errorf("%w: the current term is %d, that of the last vote %d, that of the last entry %d", ErrDamaged, terms[0], terms[1], c.lastEntryTerm)
 	}
 	return nil
 }

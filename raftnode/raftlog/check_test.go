@@ -94,19 +94,19 @@ func TestCheckLogNamesTheDamage(t *testing.T) {
 	for want, damage := range map[string]func(*testing.T, string){
 		"entry 151 follows entry 149":        raw(logBucket, func(b *bbolt.Bucket) error { return b.Delete(index(150)) }),
 		"key 01 of an entry is not an index": raw(logBucket, func(b *bbolt.Bucket) error { return b.Put([]byte{1}, []byte{1}) }),
-		"entry 90 does not decode":           raw(logBucket, func(b *bbolt.Bucket) error { return b.Put(index(90), []byte{0xc1}) }),
+		"cannot decode entry 90":             raw(logBucket, func(b *bbolt.Bucket) error { return b.Put(index(90), []byte{0xc1}) }),
 		"checksum mismatch in CurrentTerm":   raw(promiseBucket, func(b *bbolt.Bucket) error { return b.Put(keyCurrentTerm, index(9)) }),
-		`unknown promise "Other"`: sealed(func(s *Store) error {
+		`unknown stable store key "Other"`: sealed(func(s *Store) error {
 			return s.Set([]byte("Other"), nil)
 		}),
 		"a bucket is missing": raw(logBucket, func(b *bbolt.Bucket) error { return b.Tx().DeleteBucket([]byte(promiseBucket)) }),
 		"entry 211 is of term 3, the one before of 4": sealed(func(s *Store) error {
 			return s.StoreLog(&raft.Log{Index: 211, Term: 3})
 		}),
-		"the present term is 5, that of the last vote 4, that of the last entry 6": sealed(func(s *Store) error {
+		"the current term is 5, that of the last vote 4, that of the last entry 6": sealed(func(s *Store) error {
 			return s.StoreLog(&raft.Log{Index: 211, Term: 6})
 		}),
-		"the present term is 5, that of the last vote 6, that of the last entry 4": sealed(func(s *Store) error {
+		"the current term is 5, that of the last vote 6, that of the last entry 4": sealed(func(s *Store) error {
 			return s.SetUint64(keyLastVoteTerm, 6)
 		}),
 	} {

@@ -39,7 +39,7 @@ func Compact(ctx context.Context, child store.Child, path string) (before, after
 		return before, before, err
 	}
 	if is != was {
-		return before, before, fmt.Errorf("%w: compacted it is %+v, before it was %+v", ErrDamaged, is, was)
+		return before, before, fmt.Errorf("%w: it is %+v after compaction, but was %+v before", ErrDamaged, is, was)
 	}
 	if info, err = os.Stat(beside); err != nil {
 		return before, before, err

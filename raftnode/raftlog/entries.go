@@ -77,7 +77,7 @@ func (s *Store) openEntries(kind string, o wal.Options) error {
 	case errors.Is(err, wal.ErrDamaged):
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	case errors.Is(err, wal.ErrListLost):
-		err = fmt.Errorf("%w: %w; empty the directory and start the node again: it is taken back as a learner", ErrLost, err)
+		err = fmt.Errorf("%w: %w; empty the data directory and restart the node: it rejoins as a learner", ErrLost, err)
 	}
 	s.entries, s.kind = log, WAL
 	return err

@@ -22,9 +22,9 @@ import (
 // Errors of a log that this process must not use.
 var (
 	// ErrDamaged: the log holds what was not written, and the node must be rebuilt.
-	ErrDamaged = errors.New("raft log is damaged")
+	ErrDamaged = errors.New("raft log is corrupt")
 	// ErrLost: the log does not belong to the state beside it, or is gone.
-	ErrLost = errors.New("raft log is lost")
+	ErrLost = errors.New("raft log is missing")
 	// ErrLocked: another process has it open.
 	ErrLocked = errors.New("data directory is in use by another process")
 )
@@ -160,7 +160,7 @@ func (s *Store) GetLog(index uint64, entry *raft.Log) error {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bolterrors.ErrDatabaseNotOpen), errors.Is(err, wal.ErrClosed):
 		return err
 	case err != nil:
-		return s.fatal(fmt.Errorf("%w: entry %d does not decode: %w", ErrDamaged, index, err))
+		return s.fatal(fmt.Errorf("%w: cannot decode entry %d: %w", ErrDamaged, index, err))
 	}
 	if err := openEntry(index, entry); err != nil {
 		return s.fatal(err)
@@ -183,7 +183,7 @@ func (s *Store) fatal(err error) error {
 func openEntry(index uint64, entry *raft.Log) error {
 	n := len(entry.Extensions) - crcSize
 	if n < 0 || entry.Index != index {
-		return fmt.Errorf("%w: entry %d is not what its place says", ErrDamaged, index)
+		return fmt.Errorf("%w: entry %d does not match its position", ErrDamaged, index)
 	}
 	sum := entry.Extensions[n:]
 	if entry.Extensions = entry.Extensions[:n:n]; n == 0 {

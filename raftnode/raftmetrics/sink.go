@@ -51,7 +51,7 @@ type target struct {
 
 func newSink() *sink {
 	s := &sink{targets: map[string]*target{}, unknown: prometheus.NewCounter(prometheus.CounterOpts{
-		Name: prefix + "unknown_total", Help: "Measurements that are not in this release's table, and not shown."})}
+		Name: prefix + "unknown_total", Help: "Raft measurements dropped because this version does not export them."})}
 	s.vectors = append(s.vectors, s.unknown)
 	byName := map[string]*target{}
 	for _, l := range table {

@@ -149,7 +149,7 @@ func TestUnitsAndWhatIsUnknown(t *testing.T) {
 # HELP cpnode_hashicorp_raft_leader_oldest_entry_age_seconds Age of the oldest entry in the leader's log.
 # TYPE cpnode_hashicorp_raft_leader_oldest_entry_age_seconds gauge
 cpnode_hashicorp_raft_leader_oldest_entry_age_seconds 1.5
-# HELP cpnode_hashicorp_raft_unknown_total Measurements that are not in this release's table, and not shown.
+# HELP cpnode_hashicorp_raft_unknown_total Raft measurements dropped because this version does not export them.
 # TYPE cpnode_hashicorp_raft_unknown_total counter
 cpnode_hashicorp_raft_unknown_total 2
 `), prefix+"leader_oldest_entry_age_seconds", prefix+"unknown_total"))

@@ -29,24 +29,24 @@ const prefix = "cpnode_hashicorp_raft_"
 
 const (
 	helpState   = "Times that this node became a follower, candidate or leader."
-	helpTimeout = "Times that a follower gave up its leader (heartbeat), or a leader itself (leader_lease)."
-	helpFSM     = "Time of raft's calls of the state machine."
-	helpSnap    = "Time of the steps of a snapshot, and of cutting the log behind it."
-	helpRPC     = "Time to handle a message of another node."
-	helpNet     = "Time of the steps in which a message is taken off the network, by type of message."
-	helpReplica = "Time until another member has answered a message."
-	helpElect   = "Time of asking for votes."
-	helpWork    = "Share of the time that raft's goroutines are busy, measured once a second."
+	helpTimeout = "Timeouts after which a follower lost its leader (heartbeat) or a leader stepped down (leader_lease)."
+	helpFSM     = "Duration of raft's calls to the state machine."
+	helpSnap    = "Duration of the steps of a snapshot, and of the log truncation that follows."
+	helpRPC     = "Time to handle an RPC from another node."
+	helpNet     = "Duration of the steps of receiving an RPC, by RPC type."
+	helpReplica = "Round-trip time of RPCs to other members."
+	helpElect   = "Duration of vote requests."
+	helpWork    = "Fraction of time that raft's goroutines are busy, measured once a second."
 )
 
 // table is everything that raft measures. What it also measures under names that end
 // in a peer's name is switched off (NoLegacyTelemetry).
 var table = []line{
-	{key: "raft.apply", kind: counter, name: "applies_total", help: "Entries handed to raft."},
-	{key: "raft.barrier", kind: counter, name: "barriers_total", help: "Barriers asked of raft."},
-	{key: "raft.verify_leader", kind: counter, name: "verify_leader_total", help: "Leadership checks asked of raft."},
-	{key: "raft.restore", kind: counter, name: "user_restores_total", help: "Snapshots given to raft from outside."},
-	{key: "raft.restoreUserSnapshot", kind: timer, name: "user_restore_duration_seconds", help: "Time to take in a snapshot given from outside."},
+	{key: "raft.apply", kind: counter, name: "applies_total", help: "Entries submitted to raft."},
+	{key: "raft.barrier", kind: counter, name: "barriers_total", help: "Raft barriers requested."},
+	{key: "raft.verify_leader", kind: counter, name: "verify_leader_total", help: "Leadership verifications requested."},
+	{key: "raft.restore", kind: counter, name: "user_restores_total", help: "External snapshots restored into raft."},
+	{key: "raft.restoreUserSnapshot", kind: timer, name: "user_restore_duration_seconds", help: "Time to restore an external snapshot."},
 	{key: "raft.state.follower", kind: counter, name: "state_changes_total", help: helpState, label: "state", value: "follower"},
 	{key: "raft.state.candidate", kind: counter, name: "state_changes_total", help: helpState, label: "state", value: "candidate"},
 	{key: "raft.state.leader", kind: counter, name: "state_changes_total", help: helpState, label: "state", value: "leader"},
@@ -55,13 +55,14 @@ var table = []line{
 	{key: "raft.candidate.electSelf", kind: timer, name: "election_duration_seconds", help: helpElect, label: "kind", value: "vote"},
 	{key: "raft.candidate.preElectSelf", kind: timer, name: "election_duration_seconds", help: helpElect, label: "kind", value: "pre_vote"},
 
-	{key: "raft.peers", kind: gauge, name: "peers", help: "Members in the configuration, as the leader last noted them."},
-	{key: "raft.commitNumLogs", kind: gauge, name: "commit_entries", help: "Entries that were committed together last."},
-	{key: "raft.commitTime", kind: timer, name: "commit_duration_seconds", help: "Time from handing an entry to raft to its commit, on the leader."},
+	{key: "raft.peers", kind: gauge, name: "peers", help: "Members in the configuration, as last recorded by the leader."},
+	{key: "raft.commitNumLogs", kind: gauge, name: "commit_entries", help: "Entries in the last commit batch."},
+	{key: "raft.commitTime", kind: timer, name: "commit_duration_seconds", help: "Time from submitting an entry to raft to its commit, on the leader."},
 	{key: "raft.leader.dispatchLog", kind: timer, name: "leader_append_duration_seconds", help: "Time of a leader's write to its own log."},
-	{key: "raft.leader.dispatchNumLogs", kind: gauge, name: "leader_append_entries", help: "Entries that the leader wrote together last."},
+	{key: "raft.leader.dispatchNumLogs", kind: gauge, name: "leader_append_entries", help: "Entries in the leader's last log write."},
 	{key: "raft.leader.oldestLogAge", kind: gaugeMs, name: "leader_oldest_entry_age_seconds", help: "Age of the oldest entry in the leader's log."},
-	{key: "raft.leader.lastContact", kind: timer, name: "leader_last_contact_seconds", help: "Time since each follower was heard of, when the leader checked its lease."},
+	{key: "raft.leader.lastContact", kind: timer, name: "leader_last_contact_seconds", help: "Time since the last contact with each follower, " +
+		"at the leader's lease check."},
 
 	{key: "raft.fsm.enqueue", kind: timer, name: "fsm_duration_seconds", help: helpFSM, label: "call", value: "enqueue"},
 	{key: "raft.fsm.apply", kind: timer, name: "fsm_duration_seconds", help: helpFSM, label: "call", value: "apply"},
@@ -69,8 +70,8 @@ var table = []line{
 	{key: "raft.fsm.store_config", kind: timer, name: "fsm_duration_seconds", help: helpFSM, label: "call", value: "store_configuration"},
 	{key: "raft.fsm.snapshot", kind: timer, name: "fsm_duration_seconds", help: helpFSM, label: "call", value: "snapshot"},
 	{key: "raft.fsm.restore", kind: timer, name: "fsm_duration_seconds", help: helpFSM, label: "call", value: "restore"},
-	{key: "raft.fsm.lastRestoreDuration", kind: gaugeMs, name: "fsm_last_restore_duration_seconds", help: "Time that the last restore took."},
-	{key: "raft.fsm.applyBatchNum", kind: sample, name: "fsm_batch_entries", help: "Entries that the state machine was given together."},
+	{key: "raft.fsm.lastRestoreDuration", kind: gaugeMs, name: "fsm_last_restore_duration_seconds", help: "Duration of the last restore."},
+	{key: "raft.fsm.applyBatchNum", kind: sample, name: "fsm_batch_entries", help: "Entries per batch applied to the state machine."},
 	{key: "raft.thread.main.saturation", kind: sample, name: "thread_busy_ratio", help: helpWork, label: "thread", value: "main"},
 	{key: "raft.thread.fsm.saturation", kind: sample, name: "thread_busy_ratio", help: helpWork, label: "thread", value: "fsm"},
 

@@ -17,9 +17,9 @@ import (
 // Errors of a log.
 var (
 	// ErrDamaged: the files do not hold what was written and acknowledged.
-	ErrDamaged = errors.New("segments of the raft log are damaged")
+	ErrDamaged = errors.New("raft log segments are corrupt")
 	// ErrListLost: there are files with entries, and no list that has them, or an old one.
-	ErrListLost = errors.New("the list of the raft log's segments is lost")
+	ErrListLost = errors.New("the raft log's segment list is missing")
 	// ErrClosed: the log was closed.
 	ErrClosed = errors.New("raft log is closed")
 )
@@ -158,7 +158,7 @@ func (l *Log) openTail(s *segment) error {
 	s.file.written, s.file.synced = found.end, found.end
 	l.segments = append(l.segments, s)
 	if n := uint64(len(found.offsets)); n > 0 && s.end() != s.First+n-1 || n == 0 && s.end() != 0 {
-		return s.damaged("%d entries are whole, and the last is said to be %d", n, s.end())
+		return s.damaged("%d entries are intact, but the last is recorded as %d", n, s.end())
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (l *Log) others() ([]string, error) {
 	for _, name := range others {
 		later, err := l.later(name)
 		if err == nil && later {
-			err = fmt.Errorf("%w: an old one is there, without %s", ErrListLost, name)
+			err = fmt.Errorf("%w: an old one exists without %s", ErrListLost, name)
 		}
 		if err != nil {
 			return nil, err

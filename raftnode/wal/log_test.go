@@ -238,7 +238,7 @@ func TestLogIsNotWrittenToAfterAFailedSync(t *testing.T) {
 	require.NoError(t, tail.File.Close())
 	tail.File = good
 	for _, refused := range []error{l.StoreLogs(entriesOf(3, 4, 1)), l.DeleteNewest(2), l.DeleteOldest(1)} {
-		require.ErrorContains(t, refused, "not written to after sync ")
+		require.ErrorContains(t, refused, "writes are disabled after sync ")
 	}
 	requireSame(t, entriesOf(1, 2, 1), contents(t, l))
 	require.NoError(t, l.Close())

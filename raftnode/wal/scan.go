@@ -64,7 +64,7 @@ func frameAt(data []byte, at int) (f frame, ok bool) {
 // append, or if the list says that more was durable.
 func (s *segment) scan(data []byte) (r scanned, err error) {
 	if len(data) < int(s.Size) {
-		return r, s.damaged("it has %d bytes, and was made with %d", len(data), s.Size)
+		return r, s.damaged("it has %d bytes, and was created with %d", len(data), s.Size)
 	}
 	for next := fileHead; ; next = int(r.end) {
 		whole, ok := s.scanAppend(data, int(r.end), next, r.offsets)
@@ -81,13 +81,13 @@ func (s *segment) scan(data []byte) (r scanned, err error) {
 	next := s.First + uint64(len(r.offsets))
 	switch {
 	case r.end < s.Durable:
-		return r, s.damaged("%d bytes are whole, %d were", r.end, s.Durable)
+		return r, s.damaged("%d bytes are intact, expected %d", r.end, s.Durable)
 	case s.Last != 0 && (r.index != s.IndexStart || next <= s.Last):
 		return r, s.damaged("it ends before entry %d", s.Last)
 	case r.end > 0 && !bytes.Equal(data[:fileHead], s.head()):
-		return r, s.damaged("its head is another's")
+		return r, s.damaged("its header belongs to another segment")
 	case r.torn && followed(data[r.end:], next):
-		return r, s.damaged("an append that begins with entry %d is not whole, and others follow", next)
+		return r, s.damaged("an append that begins with entry %d is incomplete, and others follow", next)
 	}
 	return r, nil
 }

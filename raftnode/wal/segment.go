@@ -65,7 +65,7 @@ func (s *segment) get(index uint64, entry *raft.Log) error {
 		return err
 	}
 	if !ok || entry.Index != index {
-		return s.damaged("entry %d is not what its place says", index)
+		return s.damaged("entry %d does not match its position", index)
 	}
 	return nil
 }
@@ -83,11 +83,11 @@ func load(list List) (c catalog, err error) {
 		return c, fmt.Errorf("%w: the list of segments is empty", ErrDamaged)
 	}
 	if c.Format != catalogFormat {
-		return c, fmt.Errorf("the list of segments has format %d, this release reads %d", c.Format, catalogFormat)
+		return c, fmt.Errorf("the list of segments has format %d, this version supports %d", c.Format, catalogFormat)
 	}
 	for i, s := range c.Segments {
 		if (s.Last == 0) != (i == len(c.Segments)-1) || i > 0 && s.First != c.Segments[i-1].Last+1 {
-			return c, fmt.Errorf("%w: the list of segments has a hole", ErrDamaged)
+			return c, fmt.Errorf("%w: the list of segments has a gap", ErrDamaged)
 		}
 	}
 	return c, nil

@@ -62,7 +62,7 @@ func encode(entries []*raft.Log) ([]types.LogEntry, error) {
 // writable are the bounds of a log that can be changed.
 func (l *Log) writable() (first, last uint64, err error) {
 	if l.broken != nil {
-		return 0, 0, fmt.Errorf("raft log: not written to after %v", l.broken) //nolint:errorlint // is no want of space
+		return 0, 0, fmt.Errorf("raft log: writes are disabled after %v", l.broken) //nolint:errorlint // is no want of space
 	}
 	return l.bounds()
 }

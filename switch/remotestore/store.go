@@ -21,11 +21,11 @@ var (
 	// ErrNotListed: no segment that is listed holds the offset.
 	ErrNotListed = errors.New("offset is not in a listed remote segment")
 	// ErrLost: a segment is listed, and its bytes are not there.
-	ErrLost = errors.New("remote segment is listed, and its bytes are not there")
+	ErrLost = errors.New("remote segment is listed, but its data is missing")
 	// ErrDamaged: metadata cannot be read.
-	ErrDamaged = errors.New("remote metadata is damaged")
+	ErrDamaged = errors.New("remote metadata is corrupt")
 	// ErrConflict: the range was uploaded before, with other records.
-	ErrConflict = errors.New("range was uploaded with other records")
+	ErrConflict = errors.New("range was uploaded with different records")
 )
 
 // Store is a directory with a directory for each partition, and in it two files for each

@@ -70,7 +70,7 @@ func (l *Log) follow(batches []switchover.Batch) (epochs, error) {
 	for _, b := range batches {
 		err := checkBatch(b)
 		if err == nil && b.BaseOffset != next {
-			err = invalid("base offset %d where %d is next", b.BaseOffset, next)
+			err = invalid("base offset %d, expected %d", b.BaseOffset, next)
 		}
 		if err == nil {
 			grown, err = grown.put(b.LeaderEpoch, b.BaseOffset)

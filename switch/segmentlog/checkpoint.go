@@ -44,13 +44,13 @@ func encodeCheckpoint(c checkpoint) ([]byte, error) {
 func decodeCheckpoint(b []byte) (c checkpoint, why string) {
 	line, crc, _ := bytes.Cut(b, []byte{'\n'})
 	if fmt.Sprintf("%08x\n", crc32.Checksum(line, castagnoli)) != string(crc) {
-		return c, "checksum differs"
+		return c, "checksum mismatch"
 	}
 	if err := json.Unmarshal(line, &c); err != nil {
 		return c, err.Error()
 	}
 	if c.Version != checkpointVersion {
-		return c, fmt.Sprintf("version %d is not known", c.Version)
+		return c, fmt.Sprintf("unknown version %d", c.Version)
 	}
 	return c, ""
 }

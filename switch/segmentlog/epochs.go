@@ -13,7 +13,7 @@ func (e epochs) put(epoch int32, start int64) (epochs, error) {
 	case last >= 0 && e[last].Epoch == epoch:
 		return e, nil
 	case last >= 0 && e[last].Epoch > epoch:
-		return nil, invalid("leader epoch %d at offset %d, behind records of epoch %d", epoch, start, e[last].Epoch)
+		return nil, invalid("leader epoch %d at offset %d, after records of epoch %d", epoch, start, e[last].Epoch)
 	}
 	return append(e[:len(e):len(e)], switchover.EpochStart{Epoch: epoch, Start: start}), nil
 }

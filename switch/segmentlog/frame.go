@@ -53,7 +53,7 @@ type header struct {
 func decodeHeader(b []byte) (h header, why string) {
 	length := binary.BigEndian.Uint32(b[4:])
 	if b[8] != frameVersion {
-		return header{}, "not a batch of a known version"
+		return header{}, "unknown batch version"
 	}
 	if length > MaxPayload {
 		return header{}, "length is above the limit"

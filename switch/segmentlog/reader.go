@@ -98,7 +98,7 @@ func (r *Reader) payload(h header) (switchover.Batch, error) {
 	}
 	crc := crc32.Update(crc32.Checksum(r.bytes[crcSize:], castagnoli), castagnoli, h.batch.Payload)
 	if crc != h.crc {
-		return switchover.Batch{}, corrupt(r.name, r.position, "checksum of the batch differs")
+		return switchover.Batch{}, corrupt(r.name, r.position, "batch checksum mismatch")
 	}
 	r.passed(h)
 	return h.batch, nil

@@ -83,13 +83,13 @@ func TestDamageBelowTheFlushedPointIsAnError(t *testing.T) {
 		change func([]byte) []byte
 		says   string
 	}{
-		"a bit of a checksum":     {last, flip(2), "00000000000000000002.log at byte 0: corrupt: checksum of the batch differs"},
-		"a bit of a payload":      {last, flip(2*frame - 1), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: checksum", frame)},
+		"a bit of a checksum":     {last, flip(2), "00000000000000000002.log at byte 0: corrupt: batch checksum mismatch"},
+		"a bit of a payload":      {last, flip(2*frame - 1), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: batch checksum", frame)},
 		"a bit of a length":       {last, flip(frame + 4), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: ", frame)},
 		"a bit of an offset":      {last, flip(frame + 21), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: ", frame)},
 		"a cut batch":             {last, cutTo(2*frame - 1), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: the file ends within", frame)},
 		"a missing batch":         {last, cutTo(frame), fmt.Sprintf("00000000000000000002.log at byte %d: corrupt: the file ends before offset 4", frame)},
-		"a bit of the checkpoint": {"checkpoint", flip(15), "checkpoint at byte 0: corrupt: checksum differs"},
+		"a bit of the checkpoint": {"checkpoint", flip(15), "checkpoint at byte 0: corrupt: checksum mismatch"},
 		"an empty checkpoint":     {"checkpoint", cutTo(0), "checkpoint at byte 0: corrupt"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestDamageOfAnOlderSegment(t *testing.T) {
 		change func([]byte) []byte
 		says   string
 	}{
-		"a flipped bit":   {flip(2*frame - 1), "checksum of the batch differs"},
+		"a flipped bit":   {flip(2*frame - 1), "batch checksum mismatch"},
 		"a cut batch":     {cutTo(2*frame - 1), "the file ends within a batch"},
 		"a missing batch": {cutTo(frame), "the file ends before offset 2"},
 	} {

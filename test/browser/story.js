@@ -51,9 +51,9 @@ await tell({
   async 'an empty cluster is healthy'() {
     await page.goto(here.url);
     assert.equal(page.url(), `${here.url}/ui`);
-    await sees('.verdict', /Healthy.*survives 1 more failure/);
+    await sees('.verdict', /Healthy.*can tolerate 1 more failure/);
     await sees('.empty', 'No topics yet');
-    await sees('.tile', 'No write has ended here');
+    await sees('.tile', 'No recent writes');
     await picture('empty');
   },
 
@@ -62,10 +62,10 @@ await tell({
     cpnode('user add ada', password);
     cpnode('access on --yes');
     await logIn('ada', 'not her password');
-    await sees('[role=alert]', 'credentials are wrong');
+    await sees('[role=alert]', 'invalid or expired credentials');
     await picture('login');
     await logIn('ada');
-    await sees('.empty', /Not allowed.*ada lacks describe/i);
+    await sees('.empty', /Access denied.*ada lacks the permission describe/i);
     await picture('not-allowed');
     const token = await page.evaluate(() => sessionStorage.getItem('cpnode.token'));
     const session = async () => (await fetch(`${here.url}/session`, { headers: { Authorization: `Bearer ${token}` } })).status;
@@ -80,11 +80,11 @@ await tell({
   async 'clients write and read'() {
     await cue('work', shopPassword);
     await cue('abandon', 'nightly-export');
-    await sees('.tile', /Writtenwhole cluster[\d.]+ KiB\/s[1-9][\d,]* records/);
-    await sees('.tile', /Readnode n\d only[\d.]+ KiB\/s/);
-    await sees('.tile', /A write takesnode n\d only[\d.]+ ms/);
+    await sees('.tile', /Bytes inwhole cluster[\d.]+ KiB\/s[1-9][\d,]* records/);
+    await sees('.tile', /Bytes outnode n\d only[\d.]+ KiB\/s/);
+    await sees('.tile', /Produce latencynode n\d only[\d.]+ ms/);
     await sees('tbody tr:first-child', 'clicks');
-    await sees('tr', /shipping.*(keeps up|up to date)2 members/);
+    await sees('tr', /shipping.*(keeping up|up to date)2 members/);
     await sees('tr', /nightly-export.*growingno members/);
     await sees('tr', /billing.*growing1 member/);
   },
@@ -99,7 +99,7 @@ await tell({
     for (let i = 0; i < 2; i++) await page.waitForResponse(/get-overview/); // the focus outlasts new numbers
     await page.keyboard.press('Enter');
     await sees('h1', 'billing');
-    await sees('.head', 'Furthest behind: orders');
+    await sees('.head', 'Highest lag: orders');
     await picture('group');
     await page.locator('td.num').first().click();
     await sees('h1', 'orders');
@@ -111,7 +111,7 @@ await tell({
     for (const [name, tile, selector, text] of [
       ['waiting', 'To be purged', 'tr', /old-carts.*due in 24 h/],
       ['node', 'serves this page', '.pairs', new URL(here.url).host],
-      ['traffic', 'A write takes', 'tr', /Writing to the raft log.* ms/],
+      ['traffic', 'Produce latency', 'tr', /Writing to the raft log.* ms/],
     ]) {
       await go('Overview');
       await page.locator('a.card', { hasText: tile }).click();
@@ -126,7 +126,7 @@ await tell({
   async 'a name is text, whatever it looks like'() {
     await cue('abandon', oddName);
     await page.getByText(oddName).click();
-    await sees('.head', 'Furthest behind: payments');
+    await sees('.head', 'Highest lag: payments');
     assert.equal(await page.locator('h1').textContent(), oddName);
     await go('Overview');
   },
@@ -136,23 +136,23 @@ await tell({
     if (dead === here) await visit(nodes.find(n => n !== dead));
     await sees('.verdict', 'Healthy');
     await cue('kill', dead.id);
-    await sees('.verdict', new RegExp(`Node ${dead.id} does not answer.*no further failure.*cpnode cluster remove ${dead.id}`));
-    await sees(card(dead), /no answer|silent/);
+    await sees('.verdict', new RegExp(`Node ${dead.id} is unreachable.*no further failure.*cpnode cluster remove ${dead.id}`));
+    await sees(card(dead), /unreachable/);
     assert.notEqual(await leader(), dead);
     await picture('node-dead');
   },
 
   async 'the page opens and logs in without a leader'() {
     await cue('kill', nodes.find(n => n !== dead && n !== here).id);
-    await sees('.verdict', /No leader.*a majority of the voters.*start the nodes that are down/);
-    await sees('.tile', 'Writtenwhole cluster0 B/s');
+    await sees('.verdict', /No leader.*a quorum of the voters.*start the nodes that are down/);
+    await sees('.tile', 'Bytes inwhole cluster0 B/s');
     await picture('no-leader');
     await logOut();
     await logIn('ada');
     await sees('.verdict', 'No leader');
     await sees('tr', 'billing');
     await go('Topics');
-    await sees('.caveat', 'Its numbers may be old');
+    await sees('.caveat', 'Its data may be stale');
     await go('Overview');
   },
 
@@ -163,7 +163,7 @@ await tell({
     await sees('.verdict', new RegExp(`No contact with node ${here.id}.*Try node`));
     await picture('no-contact');
     await cue('start');
-    await sees('[role=alert]', 'Your session has ended');
+    await sees('[role=alert]', 'Your session has expired');
     await logIn('ada');
     await sees('.verdict', 'Healthy');
   },

@@ -23,24 +23,26 @@ type ErrorKind struct {
 // Errors is every code that answers a whole request.
 var Errors = map[ops.Code]ErrorKind{
 	ops.InvalidRequest:          {Status: http.StatusBadRequest, Meaning: "The request is malformed; the message names the field."},
-	ops.Unauthenticated:         {Status: http.StatusUnauthorized, Meaning: "The credentials are missing or wrong."},
+	ops.Unauthenticated:         {Status: http.StatusUnauthorized, Meaning: "The credentials are missing or invalid."},
 	ops.Unauthorized:            {Status: http.StatusForbidden, Meaning: "The credentials do not allow this operation."},
-	ops.UnknownOperation:        {Status: http.StatusNotFound, Meaning: "There is no such operation or page."},
-	ops.MethodNotAllowed:        {Status: http.StatusMethodNotAllowed, Meaning: "The path takes another method; see Allow."},
-	ops.ObjectKeyConflict:       {Status: http.StatusConflict, Meaning: "The object key was committed before, with other content or too long ago."},
-	ops.ObjectKeyFenced:         {Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or was forgotten."},
-	ops.InlineRefused:           {Status: http.StatusConflict, Meaning: "The bytes of a commit are not taken: put them into an object."},
+	ops.UnknownOperation:        {Status: http.StatusNotFound, Meaning: "There is no such operation or route."},
+	ops.MethodNotAllowed:        {Status: http.StatusMethodNotAllowed, Meaning: "The path does not support this method; see the Allow header."},
+	ops.ObjectKeyConflict:       {Status: http.StatusConflict, Meaning: "The object key was committed before, with different content or too long ago."},
+	ops.ObjectKeyFenced:         {Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or its file was deleted."},
+	ops.InlineRefused:           {Status: http.StatusConflict, Meaning: "Inline bytes are not accepted for this commit: upload them as an object."},
 	ops.RequestTooLarge:         {Status: http.StatusRequestEntityTooLarge, Meaning: "The body, its items or its log entry exceed a limit."},
-	ops.UnsupportedMediaType:    {Status: http.StatusUnsupportedMediaType, Meaning: "Bodies are application/json or application/msgpack."},
-	ops.Overloaded:              {Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too much is in flight; nothing was proposed."},
-	ops.Internal:                {Status: http.StatusInternalServerError, Meaning: "A fault of the node; its log says more."},
-	ops.UnsupportedFeatureLevel: {Status: http.StatusNotImplemented, Meaning: "The cluster's feature level does not have this yet."},
-	ops.NoLeader:                {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "No leader was reached; nothing was proposed."},
+	ops.UnsupportedMediaType:    {Status: http.StatusUnsupportedMediaType, Meaning: "The body must be application/json or application/msgpack."},
+	ops.Overloaded:              {Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too many requests are in flight; nothing was proposed."},
+	ops.Internal:                {Status: http.StatusInternalServerError, Meaning: "Internal error; see the node's log."},
+	ops.UnsupportedFeatureLevel: {Status: http.StatusNotImplemented, Meaning: "The cluster's feature level does not support this yet."},
+	ops.NoLeader:                {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "No leader was reachable; nothing was proposed."},
 	ops.ShuttingDown:            {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node is shutting down; nothing was proposed."},
 	ops.StorageFull:             {Status: http.StatusServiceUnavailable, Meaning: "The disk or the state file is full; nothing was proposed."},
-	ops.NodeCorrupt:             {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node has stopped and must be looked at; nothing was proposed."},
-	ops.OutcomeUnknown:          {Status: http.StatusGatewayTimeout, Meaning: "Proposed, without an answer in time: it may or may not take effect, or did in part."},
-	ops.NotCaughtUp:             {Status: http.StatusGatewayTimeout, Meaning: "The node's state was not as new as the read asked for, in time."},
+	ops.NodeCorrupt: {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node has stopped after a fatal error; nothing " +
+		"was proposed."},
+	ops.OutcomeUnknown: {Status: http.StatusGatewayTimeout, Meaning: "Proposed, but timed out: it may or may not take " +
+		"effect, or took effect in part."},
+	ops.NotCaughtUp: {Status: http.StatusGatewayTimeout, Meaning: "The node's state did not reach the requested freshness in time."},
 }
 
 // Status is the HTTP status that answers with an error code: 500 for one that this
@@ -60,8 +62,8 @@ type errorObject struct {
 }
 
 type errorBody struct {
-	Code    ops.Code `json:"code" doc:"What went wrong, for programs."`
-	Message string   `json:"message" doc:"What went wrong, for people."`
+	Code    ops.Code `json:"code" doc:"Machine-readable error code."`
+	Message string   `json:"message" doc:"Human-readable error message."`
 }
 
 // AppendError appends the body of an answer with that error.
@@ -100,9 +102,9 @@ func ErrorFor(err error) (e *ops.Error, ok bool) {
 	case errors.As(err, &e):
 		return e, true
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return ops.Errorf(ops.ShuttingDown, "the request ended before anything was done"), true
+		return ops.Errorf(ops.ShuttingDown, "the request was canceled before anything was done"), true
 	}
-	return ops.Errorf(ops.Internal, "a fault of this node; its log says more"), false
+	return ops.Errorf(ops.Internal, "internal error; see this node's log"), false
 }
 
 // CodeOf is the code of an error, empty for none.

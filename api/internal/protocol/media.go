@@ -70,7 +70,7 @@ func AnswerFormat(h http.Header, body wire.Format) (wire.Format, *ops.Error) {
 		}
 	}
 	if quality == 0 {
-		return body, ops.Errorf(ops.UnsupportedMediaType, "Accept: answers are %s or %s", MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
+		return body, ops.Errorf(ops.UnsupportedMediaType, "Accept: responses are %s or %s", MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
 	}
 	return best, nil
 }

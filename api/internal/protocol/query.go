@@ -35,10 +35,10 @@ func ParseQuery(query string, write bool) (o raftnode.ReadOptions, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if len(values[name]) > 1 {
-			return o, ops.Errorf(ops.InvalidRequest, "%s: is given twice", name)
+			return o, ops.Errorf(ops.InvalidRequest, "%s: is specified twice", name)
 		}
 		if write {
-			return o, ops.Errorf(ops.InvalidRequest, "%q: a write takes no query parameters", name)
+			return o, ops.Errorf(ops.InvalidRequest, "%q: a write accepts no query parameters", name)
 		}
 		if err := setParam(&o, name, values[name][0]); err != nil {
 			return o, err
@@ -79,7 +79,7 @@ func setParam(o *raftnode.ReadOptions, name, value string) error {
 func onlyStale(o raftnode.ReadOptions, values url.Values) error {
 	for _, name := range []string{ParamMaxStaleness, ParamMinIndex} {
 		if values.Has(name) && o.Level != raftnode.Stale {
-			return ops.Errorf(ops.InvalidRequest, "%s: is for %s=%s", name, ParamConsistency, Stale)
+			return ops.Errorf(ops.InvalidRequest, "%s: applies only to %s=%s", name, ParamConsistency, Stale)
 		}
 	}
 	return nil

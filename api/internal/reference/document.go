@@ -67,7 +67,7 @@ func (o *Operation) describe(components *wire.Components, recorded Example) obje
 	if o.Admin {
 		kind, options = "cluster", options[:min(1, len(options))]
 	}
-	responses := object{"200": object{"description": "Carried out, whatever single items answer.",
+	responses := object{"200": object{"description": "Executed; individual items may still report errors.",
 		"headers": headerRefs(headers...), "content": content(response, recorded.Response)}}
 	addRefusals(responses)
 	described := object{"operationId": o.Name, "summary": o.Summary, "tags": []string{kind},
@@ -97,19 +97,20 @@ func content(schema *wire.Schema, example json.RawMessage) object {
 func queryParameters() object {
 	return object{
 		protocol.ParamFromIndex: object{"name": protocol.ParamFromIndex, "in": "query",
-			"description": "Changes with an index above this one are wanted; where they are not kept the answer begins with a reset and the present rows.",
-			"schema":      object{"type": "integer", "minimum": 0, "default": 0}},
+			"description": "Return changes with an index above this one. If they are no longer retained, the response begins " +
+				"with a reset and the current rows.",
+			"schema": object{"type": "integer", "minimum": 0, "default": 0}},
 		protocol.HeaderLastEventID: object{"name": protocol.HeaderLastEventID, "in": "header",
-			"description": "The last id that was seen, from a client that comes back; wins over " + protocol.ParamFromIndex + ".",
+			"description": "The last event ID seen by a reconnecting client; takes precedence over " + protocol.ParamFromIndex + ".",
 			"schema":      object{"type": "integer", "minimum": 0}},
 		protocol.ParamConsistency: object{"name": protocol.ParamConsistency, "in": "query",
-			"description": "stale reads the state of the node that is asked, without asking the others.",
+			"description": "stale reads the local state of the node, without contacting other nodes.",
 			"schema":      object{"type": "string", "enum": []string{protocol.Linearizable, protocol.Stale}, "default": protocol.Linearizable}},
 		protocol.ParamMaxStaleness: object{"name": protocol.ParamMaxStaleness, "in": "query",
-			"description": "Makes a stale read wait, for 5 s at most, until the state is no older than this many milliseconds.",
+			"description": "Makes a stale read wait, up to 5 s, until the state is no older than this many milliseconds.",
 			"schema":      object{"type": "integer", "format": "int64", "minimum": 1, "maximum": int64(protocol.MaxStalenessMs)}},
 		protocol.ParamMinIndex: object{"name": protocol.ParamMinIndex, "in": "query",
-			"description": "Makes a stale read wait, for 5 s at most, until the state holds the entry at this index, such as a write's " + protocol.HeaderIndex + ".",
+			"description": "Makes a stale read wait, up to 5 s, until the state has applied the entry at this index, such as a write's " + protocol.HeaderIndex + ".",
 			"schema":      object{"type": "integer", "minimum": 0}},
 	}
 }
@@ -117,12 +118,12 @@ func queryParameters() object {
 // headerMeanings are the headers of answers; the integer ones are all but the two
 // that name nodes.
 var headerMeanings = map[string]string{
-	protocol.HeaderLeader:       "Id of the node that the answering one takes for the leader.",
-	protocol.HeaderNode:         "Id of the node that answered.",
+	protocol.HeaderLeader:       "ID of the leader, as known to the responding node.",
+	protocol.HeaderNode:         "ID of the responding node.",
 	protocol.HeaderFeatureLevel: "Feature level of the cluster.",
 	protocol.HeaderIndex:        "Index of the write's last log entry; absent when nothing was proposed.",
 	protocol.HeaderAppliedIndex: "Index of the state that was read.",
-	protocol.HeaderStaleness:    "How old that state was at most, in milliseconds; -1 when the node has not heard from a leader.",
+	protocol.HeaderStaleness:    "Maximum staleness of that state, in milliseconds; -1 if the node has had no contact with a leader.",
 }
 
 func answerHeaders() object {

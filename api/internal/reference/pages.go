@@ -30,14 +30,14 @@ func (p *Page) methods(components *wire.Components) object {
 }
 
 func (p *Page) describe(components *wire.Components) object {
-	body, description := object{}, "The page."
+	body, description := object{}, "Success."
 	if p.Item != nil {
 		body["schema"], description = components.Answer(p.Item), "A stream of events; the schema is that of the data of each."
 	}
 	answer := object{"description": description, "content": object{p.MediaType: body}}
 	responses := object{"200": answer}
 	if p.NotReady {
-		responses["503"] = object{"description": "Not now; the body says why.", "content": object{p.MediaType: object{}}}
+		responses["503"] = object{"description": "Unavailable; the body gives the reason.", "content": object{p.MediaType: object{}}}
 	}
 	if p.Refuses {
 		addRefusals(responses)

@@ -253,11 +253,11 @@ func TestValidateNamesTheKey(t *testing.T) {
 		{[]string{"--node-id=a", "--raft.heartbeat.timeout.ms=501"}, "raft.election.timeout.ms: must be at least raft.heartbeat.timeout.ms, 501"},
 		{[]string{"--node-id=a", "--raft.leader.lease.timeout.ms=501"}, "raft.leader.lease.timeout.ms: must be at most raft.heartbeat.timeout.ms, 500"},
 		{[]string{"--node-id=a", "--peers=b=127.0.0.1:1"}, "peers: this node (a) is missing"},
-		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1,a=127.0.0.1:2"}, "peers: a=127.0.0.1:2 is there twice"},
+		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1,a=127.0.0.1:2"}, "peers: a=127.0.0.1:2 is listed twice"},
 		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1", "--raft-advertise=127.0.0.1:2"}, "peers: a=127.0.0.1:1 is this node, and raft.advertise says 127.0.0.1:2"},
 		{[]string{"--node-id=a", "--raft-addr=0.0.0.0:7490"}, "raft.addr: 0.0.0.0:7490 is not a loopback address"},
 		{[]string{"--node-id=a", "--raft-addr=0.0.0.0:7490", "--insecure"}, "raft.advertise: must be given: raft.addr 0.0.0.0:7490"},
-		{[]string{"--node-id=a", "--raft.tls.cert.file=c"}, "raft.tls.*: certificate, key and authority go together"},
+		{[]string{"--node-id=a", "--raft.tls.cert.file=c"}, "raft.tls.*: certificate, key and CA must be set together"},
 		{[]string{"--node-id=a", "--raft.tls.cert.file=c", "--raft.tls.key.file=k", "--raft.tls.ca.file=a", "--raft.secret.file=s"}, "raft.secret.file: is not used with raft.tls.*"},
 		{[]string{"--node-id=a", "--http-addr=:7480"}, "http.addr: :7480 is not a loopback address"},
 		{[]string{"--node-id=a", "--http-addr=example.org:7480"}, "http.addr: example.org:7480 is not a loopback address"},
@@ -363,7 +363,7 @@ func TestFilesThatAreNamedAreLookedAt(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--raft.secret.file", short}, "raft.secret.file: shared secret: " + short + " holds 6 bytes"},
+		{[]string{"--raft.secret.file", short}, "raft.secret.file: shared secret: " + short + " contains 6 bytes"},
 		{[]string{"--raft.tls.cert.file=none", "--raft.tls.key.file=none", "--raft.tls.ca.file=none"}, "raft.tls.*: "},
 		{[]string{"--object.store.type=directory", "--object.store.directory", filepath.Join(dir, "none")}, "object.store.directory: "},
 		{[]string{"--object.store.type=s3", "--object.store.secret.key.file=none"}, "object.store.secret.key.file: "},

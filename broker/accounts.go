@@ -30,7 +30,7 @@ func (b *Broker) accounts(c *call) (Accounts, verdict) {
 	case !c.mayCluster():
 		return nil, verdict{clusterRefused, c.lacks()}
 	case !ok:
-		return nil, because(kerr.SecurityDisabled, "the control plane of this broker keeps no users and ACLs")
+		return nil, because(kerr.SecurityDisabled, "this broker's control plane does not support users and ACLs")
 	}
 	return accounts, verdict{}
 }
@@ -45,7 +45,7 @@ func (b *Broker) changed(answer interface{ Change() *ops.AccessChange }, err err
 		return verdict{errcode.Of(change.Error), &change.Message}
 	}
 	if len(change.Behind) > 0 {
-		b.logger.Warn("kafka: some nodes go by the old users and ACLs until they have caught up", "nodes", change.Behind)
+		b.logger.Warn("kafka: some nodes enforce the previous users and ACLs until they have caught up", "nodes", change.Behind)
 	}
 	return verdict{}
 }

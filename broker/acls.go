@@ -143,7 +143,7 @@ func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequ
 	var all []ops.ACL
 	for i := range r.Filters {
 		if len(all) > maxMatchedACLs {
-			v = because(kerr.InvalidRequest, "the filters before this one match too many ACLs: send it by itself")
+			v = because(kerr.InvalidRequest, "the preceding filters match too many ACLs: send this one in a separate request")
 		} else if accounts != nil {
 			found[i], v = findACLs(ctx, accounts, &r.Filters[i])
 		}

@@ -58,7 +58,7 @@ func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configCha
 	for i := range changes {
 		change := &changes[i]
 		if twice[change.configResource] {
-			verdicts[i] = because(kerr.InvalidRequest, "name each resource once")
+			verdicts[i] = because(kerr.InvalidRequest, "duplicate resource in the request")
 		} else if verdicts[i] = change.check(); verdicts[i].code == 0 {
 			verdicts[i] = b.changeConfig(ctx, c, change, validateOnly)
 		}
@@ -72,7 +72,7 @@ func (change *configChange) check() verdict {
 	for _, op := range change.ops {
 		switch {
 		case twice[op.Name]:
-			return because(kerr.InvalidRequest, op.Name+": name each key once")
+			return because(kerr.InvalidRequest, op.Name+": duplicate config key")
 		case op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete:
 			return because(kerr.InvalidRequest, op.Name+": the value is null")
 		case op.Op < kmsg.IncrementalAlterConfigOpSet || op.Op > kmsg.IncrementalAlterConfigOpSubtract:
@@ -84,15 +84,15 @@ func (change *configChange) check() verdict {
 
 func (change *configChange) checkForTopic() verdict {
 	if change.kind != kmsg.ConfigResourceTypeTopic {
-		return because(kerr.InvalidRequest, "only topics have configs that clients can change; those of a node are in its own configuration")
+		return because(kerr.InvalidRequest, "only topic configs can be altered; node settings are in the node's own configuration")
 	}
 	for _, op := range change.ops {
 		if op.Op >= kmsg.IncrementalAlterConfigOpAppend && topicKeys[op.Name].Kind != ops.ListConfig {
-			return because(kerr.InvalidConfig, op.Name+": only a list can be appended to or subtracted from")
+			return because(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT apply only to list values")
 		}
 	}
 	if change.name == "" {
-		return because(kerr.InvalidRequest, "name a topic: clients cannot change the defaults of all topics")
+		return because(kerr.InvalidRequest, "a topic name is required: default topic configs cannot be altered")
 	}
 	if err := ops.CheckTopicName(change.name); err != nil {
 		return because(kerr.InvalidTopicException, err.Message)
@@ -147,7 +147,7 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 		switch {
 		case topicKeys[key].Fixed:
 			if delete(set, key); (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
-				return nil, nil, because(kerr.InvalidConfig, key+" of an existing topic does not change")
+				return nil, nil, because(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
 			}
 		case !has || sets || !deleted[key] && !change.replaces:
 		case b.featureLevel() >= ops.KafkaLevel:

@@ -34,9 +34,9 @@ func (a *accepted) checkBatch(sent []byte, version int16, now time.Time) (record
 	case problem != nil:
 		return nil, problem
 	case b.IsZstd() && version < zstdVersion:
-		return nil, refuseBatch(kerr.UnsupportedCompressionType, "zstd needs version %d of Produce", zstdVersion)
+		return nil, refuseBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
 	case len(b) > a.maxBytes:
-		return nil, refuseBatch(kerr.MessageTooLarge, "the batch has %d bytes, and max.message.bytes is %d", len(b), a.maxBytes)
+		return nil, refuseBatch(kerr.MessageTooLarge, "the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
 	}
 	if problem = checkHeader(b); problem == nil {
 		problem = a.checkRecords(b, now)
@@ -51,13 +51,13 @@ func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
 	b, rest, ok := recordbatch.Cut(sent)
 	switch {
 	case recordbatch.OfNoFormat(sent):
-		return nil, refuseBatch(kerr.CorruptMessage, "the batch has a length or a magic that no format has")
+		return nil, refuseBatch(kerr.CorruptMessage, "the record batch has an invalid length or magic byte")
 	case recordbatch.OtherFormat(sent):
-		return nil, refuseBatch(kerr.InvalidRecord, "the batch must have magic 2")
+		return nil, refuseBatch(kerr.InvalidRecord, "the record batch must have magic 2")
 	case !ok:
-		return nil, refuseBatch(kerr.InvalidRecord, "the batch is missing or cut short")
+		return nil, refuseBatch(kerr.InvalidRecord, "the record batch is missing or truncated")
 	case len(rest) > 0:
-		return nil, refuseBatch(kerr.InvalidRecord, "a partition takes one batch in a request, and %d bytes follow it", len(rest))
+		return nil, refuseBatch(kerr.InvalidRecord, "only one record batch per partition is allowed in a request, but %d bytes follow it", len(rest))
 	}
 	return b, nil
 }
@@ -65,25 +65,25 @@ func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
 func checkHeader(b recordbatch.Batch) *batchError {
 	switch {
 	case !b.Intact():
-		return refuseBatch(kerr.CorruptMessage, "the checksum of the batch is wrong")
+		return refuseBatch(kerr.CorruptMessage, "the record batch failed its CRC check")
 	case b.BaseOffset() != 0:
 		return refuseBatch(kerr.InvalidRecord, "the base offset must be 0, not %d", b.BaseOffset())
 	case b.Count() < 1 || b.LastDelta() != b.Count()-1:
-		return refuseBatch(kerr.InvalidRecord, "the batch counts %d records, and its last offset delta is %d", b.Count(), b.LastDelta())
+		return refuseBatch(kerr.InvalidRecord, "the record batch has a record count of %d, but its last offset delta is %d", b.Count(), b.LastDelta())
 	case b.IsControl():
 		return refuseBatch(kerr.InvalidRecord, "clients cannot write control records")
 	case b.OfTransaction():
 		return refuseTransaction()
 	case b.ProducerID() >= 0 && b.Sequence() < 0:
-		return refuseBatch(kerr.InvalidRecord, "a batch with a producer id needs a base sequence >= 0, not %d", b.Sequence())
+		return refuseBatch(kerr.InvalidRecord, "a record batch with a producer ID requires a base sequence >= 0, not %d", b.Sequence())
 	case b.ProducerID() >= 0 && b.ProducerEpoch() < -1:
-		return refuseBatch(kerr.InvalidProducerEpoch, "the producer epoch is %d", b.ProducerEpoch())
+		return refuseBatch(kerr.InvalidProducerEpoch, "invalid producer epoch %d", b.ProducerEpoch())
 	}
 	return nil
 }
 
 func refuseTransaction() *batchError {
-	return refuseBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not served")
+	return refuseBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
 }
 
 func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError {

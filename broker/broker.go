@@ -70,7 +70,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		b.guard = guarded.Guard()
 	}
 	if b.guard == nil && config.Policy.AskBeyondLoopback {
-		return nil, errors.New("Policy: asks for users, so the control plane must implement broker.Guarded")
+		return nil, errors.New("Policy: requires authentication, so the control plane must implement broker.Guarded")
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer)
@@ -125,7 +125,7 @@ func (b *Broker) adopt(ctx context.Context) {
 			continue
 		}
 		if err := b.groups.Adopt(ctx, b.brokers.Alive); err != nil && ctx.Err() == nil {
-			b.logger.Warn("kafka: groups that nobody coordinates are not looked after for now", "error", err)
+			b.logger.Warn("kafka: cannot adopt consumer groups without a coordinator; retrying", "error", err)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func (b *Broker) follow(ctx context.Context) {
 		for event, err := range b.plane.Watch(ctx, 0) {
 			if err != nil {
 				if ctx.Err() == nil {
-					b.logger.Warn("kafka: changes are not followed for now", "error", err)
+					b.logger.Warn("kafka: cannot watch metadata changes; retrying", "error", err)
 				}
 				break
 			}
@@ -180,7 +180,7 @@ func (b *Broker) Serve(l net.Listener) error {
 			return ErrClosed
 		}
 		if !errors.Is(err, net.ErrClosed) && isTemporary(err) { // no file left, say: others may end
-			b.logger.Warn("kafka: no connection can be taken for now", "error", err)
+			b.logger.Warn("kafka: cannot accept connections; retrying", "error", err)
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}

@@ -112,7 +112,7 @@ func (c *Config) Validate() error {
 		}
 	}
 	if c.ClusterID == "" {
-		return fmt.Errorf("ClusterID: must be given")
+		return fmt.Errorf("ClusterID: is required")
 	}
 	return nil
 }

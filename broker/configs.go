@@ -105,7 +105,7 @@ func (b *Broker) existingTopic(ctx context.Context, c *call, name string) (*ops.
 	case err != nil:
 		return nil, unanswered(err)
 	case info == nil:
-		return nil, because(kerr.UnknownTopicOrPartition, "there is no such topic")
+		return nil, because(kerr.UnknownTopicOrPartition, "the topic does not exist")
 	}
 	return info, verdict{}
 }

@@ -151,7 +151,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
 	served, ok := apis[key]
 	if !ok {
-		return nil, strangef("request %d (%s) is not served", key, kmsg.NameForKey(key))
+		return nil, strangef("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
 	user, err := c.login.admit(&served)
 	if err != nil {
@@ -160,7 +160,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	request := kmsg.RequestForKey(key)
 	if version < served.min || version > served.max {
 		if key != apiVersionsKey {
-			return nil, strangef("version %d of %s is not served, %d to %d are", version, kmsg.NameForKey(key), served.min, served.max)
+			return nil, strangef("unsupported version %d of %s; supported versions are %d to %d", version, kmsg.NameForKey(key), served.min, served.max)
 		}
 		request.SetVersion(0) // a newer client asks again with what this answer lists
 		return &answer{request: request, id: id, response: now(unsupportedVersion())}, nil
@@ -174,7 +174,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		}
 	}
 	if !header.Ok() {
-		return nil, strangef("the header of a %s is cut short", kmsg.NameForKey(key))
+		return nil, strangef("truncated %s request header", kmsg.NameForKey(key))
 	}
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 	} else if out = appendAnswer(out, a, response); out != nil {
 		parts = net.Buffers{out}
 	} else {
-		c.broker.logger.Error("kafka: a response cannot be encoded, and its connection is closed", "request", kmsg.NameForKey(response.Key()))
+		c.broker.logger.Error("kafka: cannot encode a response; closing the connection", "request", kmsg.NameForKey(response.Key()))
 		c.close()
 	}
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))

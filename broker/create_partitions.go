@@ -17,7 +17,7 @@ func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePa
 	response, name := kmsg.NewPtrCreatePartitionsResponse(), func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
 	twice := repeated(r.Topics, name)
 	for _, asked := range distinct(r.Topics, name) {
-		v := because(kerr.InvalidRequest, "name each topic once")
+		v := because(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
 			v = b.addPartitions(ctx, c, &asked, r.ValidateOnly)
 		}
@@ -35,7 +35,7 @@ func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreateParti
 	case info == nil:
 		return v
 	case int64(r.Count) <= info.Partitions:
-		return because(kerr.InvalidPartitions, fmt.Sprintf("the topic has %d partitions already", info.Partitions))
+		return because(kerr.InvalidPartitions, fmt.Sprintf("the topic already has %d partitions", info.Partitions))
 	case len(r.Assignment) > 0 && int64(len(r.Assignment)) != int64(r.Count)-info.Partitions,
 		slices.ContainsFunc(r.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) bool { return len(a.Replicas) == 0 }):
 		return because(kerr.InvalidReplicaAssignment, "a replica assignment must have a replica for each new partition")

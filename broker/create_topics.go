@@ -25,7 +25,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
 	twice, replicas := repeated(r.Topics, name), int16(len(b.brokersFor(ctx, c)))
 	for _, asked := range distinct(r.Topics, name) {
-		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "name each topic once")
+		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
 			topic, v = b.checkNewTopic(ctx, c, &asked)
 		}
@@ -56,7 +56,7 @@ func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopic
 	case err != nil:
 		return t, unanswered(err)
 	case known != nil:
-		return t, because(kerr.TopicAlreadyExists, "there is a topic of that name")
+		return t, because(kerr.TopicAlreadyExists, "the topic already exists")
 	}
 	t.TopicName, t.Config = r.Topic, map[string]string{}
 	for _, config := range r.Configs {
@@ -84,11 +84,12 @@ func (b *Broker) askedPartitions(r *kmsg.CreateTopicsRequestTopic) (int32, verdi
 	case len(r.ReplicaAssignment) > 0:
 		return int32(len(r.ReplicaAssignment)), checkAssignment(r.ReplicaAssignment)
 	case r.ReplicationFactor == 0 || r.ReplicationFactor < -1:
-		return 0, because(kerr.InvalidReplicationFactor, "must be -1 or more than 0; any number will do, since the object store keeps the records")
+		return 0, because(kerr.InvalidReplicationFactor, "must be -1 or greater than 0; any such value is accepted, since the "+
+			"object store provides durability")
 	case r.NumPartitions == -1:
 		return b.config.Partitions, verdict{}
 	case r.NumPartitions < 1:
-		return 0, because(kerr.InvalidPartitions, "a topic has at least one partition")
+		return 0, because(kerr.InvalidPartitions, "the number of partitions must be at least 1")
 	}
 	return r.NumPartitions, verdict{}
 }
@@ -107,10 +108,10 @@ func checkAssignment(partitions []kmsg.CreateTopicsRequestTopicReplicaAssignment
 // allowPartitions lets a topic grow from one number of partitions to another, and counts that against the request.
 func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
 	if most := b.planeLimits().Partitions; int(to) > most {
-		return because(kerr.InvalidPartitions, fmt.Sprintf("a topic has at most %d partitions (topic.max.partitions)", most))
+		return because(kerr.InvalidPartitions, fmt.Sprintf("a topic can have at most %d partitions (topic.max.partitions)", most))
 	}
 	if c.created+to-from > maxCreatedPartitions {
-		return because(kerr.PolicyViolation, fmt.Sprintf("one request creates at most %d partitions; send the others in another", maxCreatedPartitions))
+		return because(kerr.PolicyViolation, fmt.Sprintf("one request can create at most %d partitions; send the rest in another request", maxCreatedPartitions))
 	}
 	c.created += to - from
 	return verdict{}
@@ -154,7 +155,7 @@ func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) verdi
 		return verdict{errcode.Of(a.Error), &a.Message}
 	}
 	if strings.Contains(t.Config["cleanup.policy"], "compact") && t.NumPartitions > 0 {
-		b.logger.Warn("kafka: topics are not compacted; this one keeps every record", "topic", t.TopicName)
+		b.logger.Warn("kafka: log compaction is not supported; this topic keeps every record", "topic", t.TopicName)
 	}
 	return verdict{}
 }

@@ -22,7 +22,7 @@ func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopics
 	for _, asked := range distinct(r.Topics, named) {
 		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID, ErrorCode: kerr.InvalidRequest.Code}
 		if twice[named(&asked)] || (asked.Topic == nil) == store.TopicID(asked.TopicID).IsZero() {
-			t.ErrorMessage = new("name each topic once, by its name or by its id")
+			t.ErrorMessage = new("specify each topic once, by name or by ID")
 		} else {
 			t = b.deleteTopic(ctx, c, &asked)
 		}

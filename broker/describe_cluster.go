@@ -18,7 +18,8 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	switch {
 	case r.Version == 0 || r.EndpointType == brokerEndpoints:
 	case r.EndpointType == controllerEndpoints:
-		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("this is a broker; there are no controllers that speak Kafka's protocol")
+		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("this endpoint is a broker; there are no "+
+			"controller endpoints for the Kafka protocol")
 		return response
 	default:
 		response.ErrorCode, response.ErrorMessage = kerr.UnsupportedEndpointType.Code, new("unknown endpoint type")

@@ -47,7 +47,7 @@ func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, 
 		rows += len(state.Responses[i].Entries)
 	}
 	if rows >= b.planeLimits().AnswerRows && len(logs) > 1 { // the control plane cuts its answer without an error
-		return ops.Errorf(ops.RequestTooLarge, "these partitions have more producers than one answer holds")
+		return ops.Errorf(ops.RequestTooLarge, "these partitions have too many producers for one response")
 	}
 	c.reserve(ctx, rows, 0)
 	for i := range state.Responses {

@@ -50,7 +50,7 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 func (b *Broker) quorumStatus(ctx context.Context) (*api.ClusterStatusResponse, verdict) {
 	plane, ok := b.plane.(quorumPlane)
 	if !ok {
-		return nil, because(kerr.InvalidRequest, "the control plane of this broker does not show its members")
+		return nil, because(kerr.InvalidRequest, "this broker's control plane does not expose its members")
 	}
 	status, err := plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	switch {

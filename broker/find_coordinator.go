@@ -31,17 +31,17 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 		all[i] = coordinator{Key: key, NodeID: -1, Port: -1}
 		switch {
 		case r.CoordinatorType != coordinatesGroups:
-			all[i].ErrorCode, all[i].ErrorMessage = kerr.TransactionalIDAuthorizationFailed.Code, new("neither transactions nor share groups are served")
+			all[i].ErrorCode, all[i].ErrorMessage = kerr.TransactionalIDAuthorizationFailed.Code, new("transactions and share groups are not supported")
 		case !c.mayGroup(key):
 			all[i].ErrorCode = groupRefused
 		case !group.ValidID(key):
-			all[i].ErrorCode, all[i].ErrorMessage = kerr.InvalidGroupID.Code, new("a group id is at most 1024 bytes of UTF-8")
+			all[i].ErrorCode, all[i].ErrorMessage = kerr.InvalidGroupID.Code, new("a group ID must be at most 1024 bytes of UTF-8")
 		default:
 			allowed = append(allowed, &all[i])
 		}
 	}
 	if r.CoordinatorType != coordinatesGroups && len(keys) > 0 {
-		b.logger.Warn("kafka: transactions and share groups are not served", "id", keys[0])
+		b.logger.Warn("kafka: transactions and share groups are not supported", "id", keys[0])
 	}
 	b.claimGroups(ctx, c, allowed)
 	if r.Version >= 4 {

@@ -120,11 +120,11 @@ func (c *connection) fillChunk(chunk []byte, in *bufio.Reader, pooled bool) erro
 func foreign(begin []byte, size int64, limit int) string {
 	switch {
 	case slices.Contains([]string{"GET ", "POST", "HEAD", "PUT "}, string(begin)):
-		return "it speaks HTTP; this port speaks Kafka's protocol"
+		return "the client sent HTTP to the Kafka listener"
 	case begin[0] == 0x16 && begin[1] == 3:
-		return "it speaks TLS; this port does not (security.protocol=PLAINTEXT)"
+		return "the client uses TLS on a plaintext listener (use security.protocol=PLAINTEXT)"
 	}
-	return fmt.Sprintf("a request of %d bytes, at most %d are taken (socket.request.max.bytes)", size, limit)
+	return fmt.Sprintf("request of %d bytes exceeds the limit of %d (socket.request.max.bytes)", size, limit)
 }
 
 // elementBytes is about what one topic, partition or other element takes: decoded, in its handler, in the
@@ -142,7 +142,7 @@ func decode(ctx context.Context, request kmsg.Request, body []byte, lease *memor
 		err = request.ReadFrom(body)
 	}
 	if err != nil {
-		return strangef("a %s, version %d, cannot be read: %v", kmsg.NameForKey(request.Key()), request.GetVersion(), err)
+		return strangef("cannot decode %s request, version %d: %v", kmsg.NameForKey(request.Key()), request.GetVersion(), err)
 	}
 	return nil
 }

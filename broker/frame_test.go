@@ -143,7 +143,7 @@ func TestClientsCannotFloodTheLog(t *testing.T) {
 	}
 	log, err := os.ReadFile(file.Name())
 	require.NoError(t, err)
-	require.Contains(t, string(log), "are not served")
+	require.Contains(t, string(log), "are not supported")
 	require.Less(t, len(log), 50_000)
 }
 

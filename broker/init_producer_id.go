@@ -17,7 +17,7 @@ func (b *Broker) initProducerID(_ context.Context, c *call, r *kmsg.InitProducer
 	response := kmsg.NewPtrInitProducerIDResponse()
 	if r.TransactionalID != nil {
 		b.produceErrors.Say("transactions", func() {
-			b.logger.Warn("kafka: transactions are not served", "transactional_id", fmt.Sprintf("%.200s", *r.TransactionalID))
+			b.logger.Warn("kafka: transactions are not supported", "transactional_id", fmt.Sprintf("%.200s", *r.TransactionalID))
 		})
 		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.TransactionalIDAuthorizationFailed.Code, -1, -1
 		return response

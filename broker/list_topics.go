@@ -20,7 +20,7 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 			continue
 		}
 		if err != nil {
-			b.logger.Warn("kafka: topics cannot be listed", "error", err)
+			b.logger.Warn("kafka: cannot list topics", "error", err)
 			return nil, err
 		}
 		c.reserve(ctx, len(page.Topics), 0)

@@ -44,7 +44,7 @@ type login struct {
 }
 
 // errNotLetIn ends a connection. The guard has logged why.
-var errNotLetIn = errors.New("broker: the client was not let in")
+var errNotLetIn = errors.New("broker: authentication failed")
 
 // meet learns what the connection says of its client.
 func (c *connection) meet(ctx context.Context) error {
@@ -83,7 +83,7 @@ func (l *login) admit(s *served) (*access.Identity, error) {
 	case l.guard == nil || s.needs.nothing:
 		return nil, nil
 	case l.begun.Load():
-		return nil, strangef("a %s came in the middle of a login", s.name)
+		return nil, strangef("unexpected %s request during SASL authentication", s.name)
 	}
 	user, err := l.guard.Unnamed(l.peer)
 	l.user.Store(user)
@@ -94,7 +94,7 @@ func (l *login) admit(s *served) (*access.Identity, error) {
 // and does not keep its place at a full port by sending slowly.
 func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
 	if c.login.requests++; size > maxLoginBytes || c.login.requests > maxLoginRequests {
-		return nil, strangef("it has not logged in, and sends more than a login takes: give it a user (SASL)")
+		return nil, strangef("request too large for an unauthenticated client: configure SASL credentials")
 	}
 	frame := make([]byte, size)
 	if err := c.fill(frame, in, nil); err != nil {
@@ -124,7 +124,7 @@ func (b *Broker) saslAuthenticate(ctx context.Context, c *call, r *kmsg.SASLAuth
 	response, l := kmsg.NewPtrSASLAuthenticateResponse(), &c.conn.login
 	var err error
 	if l.exchange == nil {
-		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, new("a login begins with SaslHandshake")
+		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, new("authentication must start with SaslHandshake")
 	} else if response.SASLAuthBytes, err = l.step(ctx, r.SASLAuthBytes); err != nil {
 		response.ErrorCode, response.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
 	}

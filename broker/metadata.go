@@ -106,7 +106,7 @@ func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.Top
 		c.audit(v.code, "create topic %q", name)
 	}
 	if v.code != 0 && v.code != kerr.TopicAlreadyExists.Code {
-		b.logger.Warn("kafka: a topic that a client asked for was not created", "topic", name, "reason", text(v.why))
+		b.logger.Warn("kafka: automatic topic creation failed", "topic", name, "reason", text(v.why))
 		return nil, kerr.ErrorForCode(v.code)
 	}
 	b.awaitWrites(ctx, c)

@@ -14,9 +14,9 @@ var latencies = prometheus.ExponentialBuckets(0.0005, 2, 17)
 // newMetrics registers them; a nil registerer keeps none.
 func newMetrics(r prometheus.Registerer) *metrics {
 	m := &metrics{
-		connections: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_connections", Help: "Connections of Kafka's clients."}),
+		connections: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_connections", Help: "Open Kafka client connections."}),
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_kafka_request_duration_seconds", Buckets: latencies,
-			Help: "Time from a request of a Kafka client to its answer; of a Fetch with the time that it was parked."}, []string{"request"}),
+			Help: "Kafka request latency; for Fetch, including the time spent waiting for records."}, []string{"request"}),
 	}
 	for _, served := range apis {
 		m.requests.WithLabelValues(served.name)

@@ -81,7 +81,7 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.Offset
 			g.failed = b.fillOffsets(ctx, c, g)
 		}
 		if g.failed != nil { // without an offset a consumer would begin anew, so it must ask again
-			b.logger.Warn("kafka: the offsets of a group cannot be read for now", "group", g.request.Group, "error", g.failed)
+			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
 			g.response.ErrorCode, g.response.Topics = kerr.CoordinatorLoadInProgress.Code, nil
 		}
 	}

@@ -103,7 +103,7 @@ func (p *produceCall) refuse(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 	}
 	p.explained++
 	result.ErrorMessage, result.ErrorRecords = &problem.reason, problem.records
-	p.warn("kafka: a batch was refused", topic.Topic, topic.TopicID, result)
+	p.warn("kafka: rejected a record batch", topic.Topic, topic.TopicID, result)
 }
 
 // respond waits for all results. A producer with acks=0 hears of an error only by the end of its connection,
@@ -117,7 +117,7 @@ func (p *produceCall) respond() kmsg.Response {
 		topic := &p.response.Topics[i]
 		for j := range topic.Partitions {
 			if topic.Partitions[j].ErrorCode != 0 {
-				p.warn("kafka: records with acks=0 were not stored, and their connection is closed", topic.Topic, topic.TopicID, &topic.Partitions[j])
+				p.warn("kafka: records with acks=0 were not stored; closing the connection", topic.Topic, topic.TopicID, &topic.Partitions[j])
 				p.call.conn.close()
 				return nil
 			}

@@ -94,7 +94,7 @@ func TestRefusalsAreExplainedWithinBounds(t *testing.T) {
 	transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
 	require.Equal(t, kerr.TransactionalIDAuthorizationFailed.Code, produced(l.ask(transactional))[999].ErrorCode)
 	require.NoError(t, b.Close())
-	require.Equal(t, 2, strings.Count(logged.String(), "a batch was refused"))
+	require.Equal(t, 2, strings.Count(logged.String(), "rejected a record batch"))
 	require.Less(t, logged.Len(), 2000)
 }
 

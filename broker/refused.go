@@ -18,7 +18,7 @@ func (c *call) refuse(why string) verdict {
 }
 
 func (b *Broker) alterClientQuotas(_ context.Context, c *call, r *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
-	response, v := kmsg.NewPtrAlterClientQuotasResponse(), c.refuse("cpnode has no client quotas")
+	response, v := kmsg.NewPtrAlterClientQuotasResponse(), c.refuse("client quotas are not supported")
 	for _, asked := range r.Entries {
 		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.why}
 		for _, e := range asked.Entity {

@@ -152,7 +152,7 @@ func (c *call) audit(code int16, format string, args ...any) {
 		return
 	}
 	if suppressed > 0 {
-		outcome += fmt.Sprintf(" (after %d more that are not in the log)", suppressed)
+		outcome += fmt.Sprintf(" (%d similar messages suppressed)", suppressed)
 	}
 	c.guard.Audit(c.user, verb, fmt.Sprintf(format, args...), outcome)
 }

@@ -67,9 +67,9 @@ func (b *Broker) describeUsers(ctx context.Context, c *call, r *kmsg.DescribeUse
 		switch {
 		case v.code != 0:
 		case asked[name] > 1:
-			v = because(kerr.DuplicateResource, "name each user once")
+			v = because(kerr.DuplicateResource, "duplicate user in the request")
 		case all[name] == nil:
-			v = because(kerr.ResourceNotFound, "there is no such user, or it has no password")
+			v = because(kerr.ResourceNotFound, "the user does not exist or has no password")
 		default:
 			result.CredentialInfos = all[name]
 		}
@@ -134,7 +134,7 @@ func (all userChanges) of(name string, number int8) (u *userChange, mechanism st
 	case mechanism == unknownWord:
 		u.wrong = because(kerr.UnsupportedSaslMechanism, "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
 	case slices.Contains(u.set, mechanism) || slices.Contains(u.request.DropMechanisms, mechanism):
-		u.wrong = because(kerr.DuplicateResource, "name each mechanism of a user once")
+		u.wrong = because(kerr.DuplicateResource, "duplicate mechanism for the same user")
 	}
 	return u, mechanism
 }

@@ -116,7 +116,7 @@ func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string
 		return nil
 	})
 	if err != nil {
-		c.config.Logger.Warn("kafka: it is not known for now which consumer groups exist", "error", err)
+		c.config.Logger.Warn("kafka: cannot look up which consumer groups exist", "error", err)
 	}
 	return have, err
 }

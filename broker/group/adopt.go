@@ -43,7 +43,7 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("look after consumer groups without a coordinator: %w", err)
+		return fmt.Errorf("adopt consumer groups without a coordinator: %w", err)
 	}
 	return nil
 }

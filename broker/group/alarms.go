@@ -134,14 +134,14 @@ func (g *group) expire(now time.Time) {
 		case !m.isNew && (m.join != nil || m.sync != nil): // it is others who keep it waiting
 			m.deadline = now.Add(m.session)
 		default:
-			g.log().Info("kafka: a member of a consumer group was silent and is dropped", "member", m.id, "session_timeout", m.session)
+			g.log().Info("kafka: removed a consumer group member whose session timed out", "member", m.id, "session_timeout", m.session)
 			g.term.metrics.silent.Inc()
 			g.remove(m)
 			silent++
 		}
 	}
 	if silent > 0 {
-		g.lost("members were silent")
+		g.lost("member sessions timed out")
 	}
 	g.tryEndJoin()
 	if due(g.joinBy, now) {

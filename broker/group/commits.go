@@ -288,7 +288,7 @@ func (t *term) send(batch []*part) (*ops.CommitOffsetsResponse, int16) {
 		if err == nil {
 			return answer, 0
 		}
-		t.config.Logger.Warn("kafka: offsets of consumer groups were not committed for now", "commits", len(batch), "error", err)
+		t.config.Logger.Warn("kafka: offset commit failed", "commits", len(batch), "error", err)
 		switch k := kindOf(err); {
 		case k == unknown:
 			return nil, kerr.RequestTimedOut.Code

@@ -58,7 +58,7 @@ var groupErrors = map[ops.Code]int16{
 
 // notDone is what clients are told when an administrator's write got no answer.
 func (c *Coordinator) notDone(what string, err error) int16 {
-	c.config.Logger.Warn("kafka: an administrator's request was not carried out, or nobody knows", "request", what, "error", err)
+	c.config.Logger.Warn("kafka: an admin request failed, or its outcome is unknown", "request", what, "error", err)
 	if k := kindOf(err); k != unknown {
 		return told(k)
 	}

@@ -101,14 +101,14 @@ func (g *group) join(j *joining) {
 	case !g.exists():
 		j.refuse(kerr.UnknownMemberID.Code)
 	case size > smallMemberBytes && g.term.bytes+size > maxTermBytes && g.members[j.MemberID] == nil:
-		g.log().Warn("kafka: a member must wait: the consumer groups of this broker take too much memory", "client", j.client.ID, "limit", maxTermBytes)
+		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit", "client", j.client.ID, "limit", maxTermBytes)
 		j.refuse(kerr.CoordinatorLoadInProgress.Code)
 	case !g.fits(j):
 		j.answer <- refusedJoin("", kerr.GroupMaxSizeReached.Code)
 		delete(g.pending, j.MemberID)
 		if m := g.members[j.MemberID]; m != nil {
 			g.remove(m)
-			g.lost("a member does not fit")
+			g.lost("no memory for a member")
 		}
 	case !g.supports(j.ProtocolType, j.protocols):
 		j.refuse(kerr.InconsistentGroupProtocol.Code)
@@ -150,12 +150,12 @@ func (g *group) fits(j *joining) bool {
 		size, outline = size-was, outline-wasOutline
 	}
 	if g.bytes+size > maxGroupBytes || g.outlineBytes+outline > g.term.maxStateBytes() {
-		g.log().Warn("kafka: a member is refused: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,
+		g.log().Warn("kafka: rejected a member: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,
 			"members", len(g.members), "bytes", g.bytes+size, "limit", maxGroupBytes, "name_bytes", g.outlineBytes+outline, "name_limit", g.term.maxStateBytes())
 		return false
 	}
 	if !g.hasPlace(m) {
-		g.log().Warn("kafka: a member is refused: its consumer group is full", "member", j.MemberID, "client", j.client.ID, "limit", g.term.config.MaxMembers)
+		g.log().Warn("kafka: rejected a member: its consumer group is full", "member", j.MemberID, "client", j.client.ID, "limit", g.term.config.MaxMembers)
 		return false
 	}
 	return true
@@ -198,7 +198,7 @@ func (g *group) add(id string, j *joining) {
 	g.by(m.deadline)
 	g.newcomer = true
 	g.parkJoin(m, j)
-	g.rebalanceOr("member " + id + " joins; client reason: " + j.reason())
+	g.rebalanceOr("member " + id + " joined; client reason: " + j.reason())
 }
 
 // rejoin takes a JoinGroup of a member. If nothing has changed for the member, it only gets the
@@ -215,7 +215,7 @@ func (g *group) rejoin(j *joining) {
 		return
 	}
 	g.update(m, j)
-	g.rebalanceOr("member " + m.id + " joins again; client reason: " + j.reason())
+	g.rebalanceOr("member " + m.id + " rejoined; client reason: " + j.reason())
 }
 
 // update takes over what a member says now.
@@ -247,7 +247,7 @@ func (g *group) joinStatic(j *joining) {
 	case g.phase == stable && g.vote() == g.protocol && g.storing.doubt != g.generation:
 		g.store(func(code int16) { g.answerStatic(m, j, led, code) })
 	default:
-		g.rebalance("static member " + *m.instance + " joins again; client reason: " + j.reason())
+		g.rebalance("static member " + *m.instance + " rejoined; client reason: " + j.reason())
 	}
 }
 

@@ -30,7 +30,7 @@ func (c *Coordinator) List(ctx context.Context, r *kmsg.ListGroupsRequest, alive
 		return err
 	})
 	if err != nil {
-		c.config.Logger.Warn("kafka: consumer groups cannot be listed for now", "error", err)
+		c.config.Logger.Warn("kafka: cannot list consumer groups", "error", err)
 		a.ErrorCode, a.Groups = kerr.CoordinatorNotAvailable.Code, nil
 	}
 	return a

@@ -71,7 +71,7 @@ func (t *term) loaded(g *group, row *ops.DescribedGroup) {
 func (t *term) notLoaded(groups []*group, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.config.Logger.Warn("kafka: consumer groups cannot be loaded for now", "groups", len(groups), "error", err)
+	t.config.Logger.Warn("kafka: cannot load consumer groups", "groups", len(groups), "error", err)
 	for _, g := range groups {
 		if !g.gone {
 			g.drop(kerr.CoordinatorNotAvailable.Code)
@@ -91,7 +91,7 @@ func (g *group) begin(d *ops.DescribedGroup) {
 		s, err := decodeState(d.State)
 		if err != nil {
 			// Its members join anew. Which generations they were given is not known: the next is far above.
-			g.log().Error("kafka: how a consumer group stood cannot be read, it begins anew", "error", err)
+			g.log().Error("kafka: cannot decode the stored state of a consumer group; starting it empty", "error", err)
 			g.given += 2 * ahead
 			g.storing.failed = true // it says that there are members; if none comes, that is corrected
 		} else {

@@ -58,7 +58,7 @@ func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 		}
 	}
 	if len(g.members) < before {
-		g.lost("members leave")
+		g.lost("members left")
 	}
 	g.tryEndJoin() // it may have waited for an id that was given out
 	return a
@@ -81,7 +81,7 @@ func (g *group) leaves(l kmsg.LeaveGroupRequestMember) int16 {
 	if l.Reason != nil {
 		reason = *l.Reason
 	}
-	g.log().Info("kafka: a member leaves its consumer group", "member", id, "reason", reason)
+	g.log().Info("kafka: a member left its consumer group", "member", id, "reason", reason)
 	g.remove(g.members[id])
 	return 0
 }

@@ -9,7 +9,7 @@ import (
 // rebalance asks all members to join again. It ends when all have, or after the longest rebalance
 // time-out among them, without the others.
 func (g *group) rebalance(reason string) {
-	g.log().Info("kafka: a consumer group rebalances", "generation", g.generation, "members", len(g.members), "reason", reason)
+	g.log().Info("kafka: consumer group is rebalancing", "generation", g.generation, "members", len(g.members), "reason", reason)
 	for _, m := range g.members {
 		g.release(m, refusedSync(kerr.RebalanceInProgress.Code))
 	}
@@ -79,7 +79,7 @@ func (g *group) endJoin() {
 	g.joinBy = time.Time{}
 	for _, m := range g.members {
 		if m.join == nil && (m.instance == nil || m.outlined) { // the leader could not assign to one without metadata
-			g.log().Info("kafka: a member of a consumer group did not join a rebalance in time and is dropped", "member", m.id)
+			g.log().Info("kafka: removed a consumer group member that did not rejoin within the rebalance timeout", "member", m.id)
 			g.remove(m)
 		}
 	}
@@ -158,12 +158,12 @@ func (g *group) syncTimedOut() {
 	missing := 0
 	for _, m := range g.members {
 		if !m.synced {
-			g.log().Info("kafka: a member of a consumer group did not ask for its assignment in time and is dropped", "member", m.id)
+			g.log().Info("kafka: removed a consumer group member that did not send SyncGroup in time", "member", m.id)
 			g.remove(m)
 			missing++
 		}
 	}
 	if missing > 0 {
-		g.lost("members did not ask for their assignment")
+		g.lost("members did not send SyncGroup")
 	}
 }

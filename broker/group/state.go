@@ -147,7 +147,7 @@ func decodeState(data []byte) (*storedGroup, error) {
 	}
 	s, version := new(storedGroup), 0
 	if err := decodeFields(msgpack.NewDecoder(bytes.NewReader(data)), []any{&version}); err != nil || version != stateVersion {
-		return nil, fmt.Errorf("state of version %d, this release knows %d", version, stateVersion)
+		return nil, fmt.Errorf("state of version %d, this version supports %d", version, stateVersion)
 	}
 	if err := msgpack.NewDecoder(bytes.NewReader(data)).Decode(s); err != nil {
 		return nil, fmt.Errorf("state of %d bytes: %w", len(data), err)

@@ -62,7 +62,7 @@ func (t *term) storeAll(g *group) {
 		}
 		var whole bool
 		if s.request.State, whole = t.pack(s.state); !whole { // not under the lock: it may be megabytes
-			g.log().Warn("kafka: a consumer group is too large to be stored whole, and will rebalance when its coordinator changes",
+			g.log().Warn("kafka: a consumer group is too large to be stored in full, and will rebalance when its coordinator changes",
 				"members", s.request.Members, "limit", t.maxStateBytes())
 		}
 		answer, err := t.plane.PutGroup(t.ctx, s.request)
@@ -99,7 +99,7 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 	case g.gone:
 		code = kerr.NotCoordinator.Code
 	case err != nil:
-		g.log().Warn("kafka: how a consumer group stands was not stored for now", "error", err)
+		g.log().Warn("kafka: cannot store the state of a consumer group", "error", err)
 		kind := kindOf(err)
 		if kind == unknown {
 			g.storing.doubt = s.request.Generation

@@ -65,11 +65,11 @@ func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, obje
 	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
 	return &Gatherer{
 		swapper: newSwapper(worker.New("gatherer", m, deps), plane, objects, prefix, "gathered"), config: config, keeper: plane, state: state,
-		written:  m.Counter("objects_total", "Objects written with records that lay inline."),
-		bytes:    m.Counter("bytes_total", "Size of these objects."),
+		written:  m.Counter("objects_total", "Objects written to flush inline records."),
+		bytes:    m.Counter("bytes_total", "Size of the objects written."),
 		replaced: m.Counter("batches_replaced_total", "Inline batches that were replaced."),
-		refused:  m.Counter("batches_refused_total", "Runs of batches that had changed meanwhile, and wait for the next round."),
-		damaged:  m.Counter("batches_damaged_total", "Inline batches of Kafka's clients that failed their check, and were stored unchanged."),
+		refused:  m.Counter("batches_refused_total", "Runs of batches that changed concurrently and are retried in the next round."),
+		damaged:  m.Counter("batches_damaged_total", "Inline batches from Kafka clients that failed validation and were stored unchanged."),
 	}
 }
 
@@ -89,7 +89,7 @@ func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, er
 		return errors.Join(g.gather(ctx, all, &totals), g.expire(ctx, &totals))
 	})
 	if totals.Replaced > 0 {
-		g.worker.Logger.Debug("gathered inline batches", "batches", totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)
+		g.worker.Logger.Debug("flushed inline batches to object storage", "batches", totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)
 	}
 	return totals, err
 }
@@ -138,7 +138,7 @@ func (g *Gatherer) swap(ctx context.Context, next *gathering, t *GatherTotals) (
 	if next.damage != nil {
 		g.damaged.Add(float64(next.damaged))
 		g.lines.Say("damage", func() {
-			g.worker.Logger.Warn("damaged inline batches are stored unchanged, each alone", "batches", next.damaged, "first", next.damage)
+			g.worker.Logger.Warn("corrupt inline batches are stored unchanged and unmerged", "batches", next.damaged, "first", next.damage)
 		})
 	}
 	if err := g.put(ctx, key, next.body); err != nil {
@@ -192,7 +192,7 @@ func (g *Gatherer) expire(ctx context.Context, t *GatherTotals) error {
 	}
 	answer, err := g.keeper.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
 	if err != nil {
-		return fmt.Errorf("forgetting gathered files: %w", err)
+		return fmt.Errorf("expiring flushed inline files: %w", err)
 	}
 	t.Forgotten = answer.Removed
 	return nil

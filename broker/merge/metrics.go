@@ -17,14 +17,15 @@ func newMetrics(m worker.Metrics, lag func() time.Duration) *metrics {
 	m.GaugeFunc("lag_seconds", "How long batches that are due have been waiting to be merged, as this broker last saw them.",
 		func() float64 { return lag().Seconds() })
 	return &metrics{
-		written:  m.Counter("objects_total", "Objects written with the records of older ones."),
-		bytes:    m.Counter("bytes_total", "Size of these objects."),
+		written:  m.Counter("objects_total", "Objects written by merging."),
+		bytes:    m.Counter("bytes_total", "Size of the objects written."),
 		replaced: m.Counter("batches_replaced_total", "Batches that were replaced."),
-		merged:   m.Counter("batches_total", "Batches that replaced them."),
-		refused:  m.Counter("batches_refused_total", "Merged batches that were refused, because those to be replaced had changed meanwhile."),
-		damaged:  m.Counter("batches_damaged_total", "Batches that were left in their objects as damaged, truncated, missing or unreadable; each up to three times."),
-		gets:     m.Counter("gets_total", "GET requests, including retries."),
-		read:     m.Counter("read_bytes_total", "Bytes that they asked for."),
+		merged:   m.Counter("batches_total", "Merged batches written."),
+		refused:  m.Counter("batches_refused_total", "Merged batches rejected because their source batches changed concurrently."),
+		damaged: m.Counter("batches_damaged_total", "Batches skipped as corrupt, truncated, missing or unreadable; each is "+
+			"counted up to three times."),
+		gets: m.Counter("gets_total", "GET requests, including retries."),
+		read: m.Counter("read_bytes_total", "Bytes requested by GET requests."),
 	}
 }
 

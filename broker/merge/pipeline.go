@@ -213,7 +213,7 @@ func (c *cycle) count(o *object, answer *ops.MergeBatchesResponse) (used bool) {
 		} else if damage := o.damage[i]; damage != nil {
 			t.Damaged++
 			m.lines.Say("damage", func() {
-				m.worker.Logger.Warn("a batch is damaged or missing; it stays where it is, and others are merged around it", "error", damage)
+				m.worker.Logger.Warn("a batch is corrupt or missing; it is left in place and the others are merged around it", "error", damage)
 			})
 		}
 	}

@@ -74,6 +74,6 @@ func (s *swapper) discard(ctx context.Context, key string) {
 		err = s.objects.Delete(ctx, []string{key})[0]
 	}
 	if err != nil {
-		s.worker.Logger.Warn("an object may be left that no file knows; cpnode check --objects finds it", "object", key, "error", err)
+		s.worker.Logger.Warn("an orphaned object may remain; cpnode check --objects finds it", "object", key, "error", err)
 	}
 }

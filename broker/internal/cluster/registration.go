@@ -55,7 +55,7 @@ func (r *Registry) run(ctx context.Context) {
 		}
 		if ctx.Err() == nil && logged != err.Error() {
 			logged = err.Error()
-			r.logger.Warn("kafka: this broker is not registered, and without that there are no consumer groups; trying again", "error", err)
+			r.logger.Warn("kafka: cannot register this broker, so consumer groups are unavailable; retrying", "error", err)
 		}
 		sleep.For(ctx, retryInterval)
 	}
@@ -77,9 +77,9 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 		cancel()
 		switch {
 		case err != nil:
-			r.logger.Debug("kafka: a heartbeat had no answer", "error", err)
+			r.logger.Debug("kafka: a broker heartbeat got no response", "error", err)
 		case response.Error != ops.None:
-			r.logger.Warn("kafka: this broker registers anew", "reason", response.Error)
+			r.logger.Warn("kafka: re-registering this broker", "reason", response.Error)
 			r.extend(self, sent)
 			return
 		default:
@@ -118,7 +118,7 @@ func (r *Registry) register(ctx context.Context, request *ops.RegisterNodeBroker
 	plain := *request
 	plain.TLSEndpoint = ""
 	if response, err = r.plane.RegisterNodeBroker(ctx, &plain); err == nil {
-		r.logger.Warn("kafka: clients that come over TLS are told of no other broker until the feature level is raised: run cpnode cluster upgrade")
+		r.logger.Warn("kafka: other brokers are not advertised to TLS clients until the feature level is raised: run cpnode cluster upgrade")
 	}
 	return response, request, err
 }

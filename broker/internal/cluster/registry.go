@@ -87,9 +87,9 @@ func (r *Registry) notify() {
 	}
 	r.epoch = self.Epoch
 	if r.in = in; in {
-		r.logger.Info("kafka: this broker is in service", "broker", self.ID)
+		r.logger.Info("kafka: this broker is unfenced", "broker", self.ID)
 	} else {
-		r.logger.Info("kafka: this broker is out of service: it takes no records and coordinates no groups", "broker", self.ID)
+		r.logger.Info("kafka: this broker is fenced: it accepts no records and coordinates no groups", "broker", self.ID)
 	}
 	r.changed(self, in)
 }
@@ -213,6 +213,6 @@ func (r *Registry) Leave(ctx context.Context) {
 		return
 	}
 	if _, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID}); err != nil {
-		r.logger.Info("kafka: others will notice only later that this broker has left", "error", err)
+		r.logger.Info("kafka: cannot deregister this broker; other brokers will notice when its session times out", "error", err)
 	}
 }

@@ -20,21 +20,21 @@ func newMetrics(registerer prometheus.Registerer, r *Reader) *metrics {
 	gauge := func(name, help string) prometheus.GaugeOpts {
 		return prometheus.GaugeOpts{Name: "cpnode_kafka_" + name, Help: help}
 	}
-	with.NewGaugeFunc(gauge("replaying_consumers", "Connections that read older records, and share the memory for read-ahead."),
+	with.NewGaugeFunc(gauge("replaying_consumers", "Connections that are reading older records and share the read-ahead memory."),
 		func() float64 { return float64(r.replays.Load()) })
 	return &metrics{
-		fetched:  counter("fetched_bytes_total", "Records that consumers were sent."),
-		hits:     counter("cache_hits_total", "Ranges of objects that were in memory, or being read already."),
-		misses:   counter("cache_misses_total", "Ranges of objects that were read from the object store."),
+		fetched:  counter("fetched_bytes_total", "Records sent to consumers."),
+		hits:     counter("cache_hits_total", "Object ranges served from the cache or from a read already in flight."),
+		misses:   counter("cache_misses_total", "Object ranges read from the object store."),
 		damaged:  counter("damaged_reads_total", "Reads that found an object missing, truncated, or with a wrong checksum."),
-		gets:     counter("object_gets_total", "GET requests for consumers, with retries and hedged requests."),
-		getBytes: counter("object_get_bytes_total", "Bytes that these requests returned."),
-		hedged:   counter("object_gets_hedged_total", "GET requests that were slow, and were sent a second time beside the first."),
+		gets:     counter("object_gets_total", "GET requests for consumers, including retries and hedged requests."),
+		getBytes: counter("object_get_bytes_total", "Bytes returned by GET requests for consumers."),
+		hedged:   counter("object_gets_hedged_total", "Slow GET requests that were hedged with a second request."),
 		getFails: counter("object_gets_failed_total", "GET requests that failed or timed out."),
 		// From a read of a local file to the longest time-out.
 		getTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_get_duration_seconds", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 17),
-			Help: "Time to read a range of an object, with all retries."}),
-		cached:   with.NewGauge(gauge("cache_bytes", "Objects in memory, with those that are being read.")),
+			Help: "Time to read an object range, including retries."}),
+		cached:   with.NewGauge(gauge("cache_bytes", "Objects in the cache, including reads in flight.")),
 		sessions: with.NewGauge(gauge("fetch_sessions", "Incremental fetch sessions.")),
 	}
 }

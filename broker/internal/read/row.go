@@ -7,7 +7,7 @@ import (
 )
 
 // errDamaged is about bytes that are not what was committed.
-var errDamaged = errors.New("a record batch is damaged: wrong checksum, length or offsets")
+var errDamaged = errors.New("corrupt record batch: wrong checksum, length or offsets")
 
 // placedBatch is a stored record batch with what the control plane knows of it.
 type placedBatch struct {

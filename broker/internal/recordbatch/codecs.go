@@ -55,7 +55,7 @@ func windowOf(codec int16, in []byte) (uint64, error) {
 		}
 		return header.FrameContentSize, nil
 	}
-	return 0, fmt.Errorf("codec %d is unknown", codec)
+	return 0, fmt.Errorf("unknown compression codec %d", codec)
 }
 
 // open starts on records that windowOf has accepted.

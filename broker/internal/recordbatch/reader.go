@@ -12,7 +12,7 @@ const MaxRecordsBytes = 256 << 20
 
 var (
 	// ErrUnreadable means that bytes are no batches, or that a batch does not hold the records that it announces.
-	ErrUnreadable = errors.New("records cannot be read")
+	ErrUnreadable = errors.New("cannot decode the records")
 	// ErrTooLarge means that a batch exceeds MaxRecordsBytes or MaxWindowBytes. It is also an ErrUnreadable.
 	ErrTooLarge = fmt.Errorf("%w within the limits", ErrUnreadable)
 )
@@ -67,7 +67,7 @@ func (r *reader) more() bool {
 	return r.at < len(r.chunk)
 }
 
-const cutShort = "the batch ends before its last record does"
+const cutShort = "the last record of the batch is truncated"
 
 func (r *reader) skip(n int64) {
 	if n <= int64(len(r.chunk)-r.at) {

@@ -30,7 +30,7 @@ func (r *reader) startRecord() (s recordStart) {
 	return s
 }
 
-const wrongLength = "a record's length differs from that of its fields"
+const wrongLength = "a record's length does not match its fields"
 
 // checkFields reads the rest of a record, which must end where its length says.
 func (r *reader) checkFields(end int64) {
@@ -157,7 +157,7 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) 
 				r.checkFields(record.end)
 			}
 			if record.offsetDelta != int64(i) {
-				r.malformed("the offset deltas of the records do not count up from 0")
+				r.malformed("record offset deltas are not consecutive from 0")
 			}
 			if r.err != nil {
 				return r.err
@@ -169,7 +169,7 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) 
 			}
 		}
 		if r.more() { // which also has the codec verify its checksum
-			r.malformed("bytes follow the last record that the header counts")
+			r.malformed("trailing bytes after the last record counted in the header")
 		}
 		return r.err
 	})

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrDamaged means that stored bytes are not the record batches that were committed.
-var ErrDamaged = errors.New("stored records are damaged")
+var ErrDamaged = errors.New("stored records are corrupt")
 
 // CheckRow verifies the stored bytes of one row of the state: they are whole record batches with
 // valid checksums, and cover exactly so many offsets. The error wraps ErrDamaged.
@@ -20,7 +20,7 @@ func CheckRow(content []byte, records int64) error {
 		b, next, ok := Cut(rest)
 		switch {
 		case !ok || OtherFormat(b):
-			return fmt.Errorf("%w: no whole record batch at byte %d of the row", ErrDamaged, at)
+			return fmt.Errorf("%w: no complete record batch at byte %d of the row", ErrDamaged, at)
 		case !b.Intact():
 			return fmt.Errorf("%w: wrong checksum in the record batch at byte %d of the row", ErrDamaged, at)
 		case b.LastDelta() < 0:

@@ -25,7 +25,7 @@ type Size struct {
 
 // The errors of Measure.
 var (
-	ErrTruncated  = errors.New("it is cut short")
+	ErrTruncated  = errors.New("it is truncated")
 	ErrTooMany    = fmt.Errorf("it has more than %d topics, partitions, groups or other elements", MaxElements)
 	ErrLongString = fmt.Errorf("it has a string of more than %d bytes", math.MaxInt16)
 )

@@ -74,7 +74,7 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		if f.bytes != nil && refusesBytes(err) {
 			return placed, err
 		}
-		c.writer.warn("kafka: records were not committed for now", "object", f.key, "error", err)
+		c.writer.warn("kafka: cannot commit records", "object", f.key, "error", err)
 		// Where nothing was committed, the next try may leave out who waits no more.
 		if !ops.RefusedForNow(err) {
 			c.giveUp(placed)

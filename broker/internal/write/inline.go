@@ -115,7 +115,9 @@ func (w *Writer) writeInline(o *object) {
 		return
 	}
 	w.metrics.inlineRefused.Inc()
-	w.inline.refusals.Say("", func() { w.logger.Warn("kafka: small writes go by the object store for now", "reason", refusal) })
+	w.inline.refusals.Say("", func() {
+		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", refusal)
+	})
 	w.mu.Lock()
 	w.inline.refused, o.key = time.Now(), w.nextKey() // the old one may be fenced
 	w.mu.Unlock()

@@ -20,14 +20,14 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		return with.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_" + name, Help: help})
 	}
 	return &metrics{
-		produced:     counter("produced_bytes_total", "Records that producers sent and that were committed."),
-		notCommitted: counter("batches_not_committed_total", "Batches of records that were taken and not committed; their producers were told so."),
-		hedged:       counter("object_puts_hedged_total", "Puts that took long, and were sent a second time beside the first."),
+		produced:     counter("produced_bytes_total", "Produced records that were committed."),
+		notCommitted: counter("batches_not_committed_total", "Record batches that were accepted but not committed; the producer received an error."),
+		hedged:       counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
 		putTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_put_duration_seconds", Buckets: latencies,
-			Help: "Time to put an object of records into the object store, with all tries."}),
+			Help: "Time to upload an object of records to the object store, including retries."}),
 		written: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_size_bytes", Buckets: prometheus.ExponentialBuckets(1<<10, 4, 8),
-			Help: "Sizes of those objects: small ones cost as much as large ones in most stores."}),
-		inline:        counter("inline_bytes_total", "Records that travelled in their commits, without a put."),
-		inlineRefused: counter("inline_refused_total", "Commits whose bytes were refused, and went by the object store."),
+			Help: "Size of uploaded objects. Most object stores charge per request, whatever the size."}),
+		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
+		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
 }

@@ -35,7 +35,7 @@ func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 		if err == nil {
 			return nil
 		}
-		p.logger.Debug("kafka: a put failed", "object", key, "error", err)
+		p.logger.Debug("kafka: an object upload failed", "object", key, "error", err)
 		if sleep.For(ctx, pause) != nil {
 			return err
 		}

@@ -210,7 +210,7 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	}
 	if err != nil {
 		if session.Err() == nil {
-			w.warn("kafka: records could not be put into the object store in time; their producers send them again", "object", o.key, "bytes", len(body), "error", err)
+			w.warn("kafka: uploading records to the object store timed out; producers will retry", "object", o.key, "bytes", len(body), "error", err)
 		}
 		w.committer.giveUp(placed)
 		return

@@ -70,7 +70,7 @@ func TestContractOfWorkers(t *testing.T) {
 		require.ErrorContains(t, err, "worker: is required")
 		_, err = admin.RunWorker(ctx, &RunWorkerRequest{Worker: "sweepr"})
 		requireCode(t, err, ops.InvalidRequest)
-		require.ErrorContains(t, err, `worker: "sweepr" is none of broken, failed, half, refused, sweeper`)
+		require.ErrorContains(t, err, `worker: "sweepr" is not one of broken, failed, half, refused, sweeper`)
 		_, err = admin.RunWorker(ctx, &RunWorkerRequest{Worker: "broken"})
 		requireCode(t, err, ops.Internal)
 		require.NotContains(t, err.Error(), "fire")

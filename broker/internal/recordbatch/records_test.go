@@ -67,8 +67,8 @@ func TestRecordsThatContradictTheirHeaderAreRefused(t *testing.T) {
 		reason  string
 	}{
 		"fewer than counted":      {3, one, cutShort},
-		"more than counted":       {1, three, "bytes follow"},
-		"a byte after the last":   {1, append(slices.Clone(one), 0), "bytes follow"},
+		"more than counted":       {1, three, "trailing bytes"},
+		"a byte after the last":   {1, append(slices.Clone(one), 0), "trailing bytes"},
 		"cut in a value":          {1, one[:len(one)-2], cutShort},
 		"noise":                   {1, bytes.Repeat([]byte{0xff}, 20), "too long"},
 		"a length of 33 bits":     {1, varints(1<<32+6, 0, 0, 0, -1, -1, 0), "too long"},

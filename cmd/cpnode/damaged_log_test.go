@@ -24,7 +24,7 @@ func TestDamagedLogSaysHowTheNodeComesBack(t *testing.T) {
 	require.Error(t, n.AwaitReady(t.Context()), "it has ended")
 	log, err := os.ReadFile(n.Log)
 	require.NoError(t, err)
-	require.Contains(t, string(log), "raft log is damaged")
+	require.Contains(t, string(log), "raft log is corrupt")
 	require.Contains(t, string(log), "then empty "+n.Dir+" and restart the node")
 
 	n.Kill() // which the harness wants of a node that ended, too

@@ -1,107 +1,47 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"io"
 	"os"
-	"runtime/pprof"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/cmd/cpnode/bench"
+	"github.com/cpnode/cpnode/bench/suite"
 )
 
-// benchFlags are the command line of bench.
-type benchFlags struct {
-	options    bench.Options
-	quick      bool
-	output     *outputFormat
-	markdown   string
-	cpuProfile string
-}
-
 func benchCommand() *cobra.Command {
-	f := benchFlags{options: bench.DefaultOptions()}
 	c := &cobra.Command{
-		Use: "bench [--quick]", Short: "Measure commits, reads and maintenance beside their floors",
-		Long: `Bench runs nodes in this process, on real files and loopback sockets, and prints
-what they do beside what bounds them in the same run: the disk, Raft with a state
-machine that does nothing, bare bbolt rows. It takes about a quarter of an hour and
-some GiB of disk; with --quick about a minute and a half.
+		Use: "bench [--quick]", Short: "Benchmark the control plane and the Kafka port",
+		Long: `The plane suite runs nodes in this process, on real files and loopback sockets. It
+measures commits, reads and maintenance against baselines from the same run: the disk,
+Raft with a no-op state machine, and plain bbolt. It takes about 15 minutes and a few
+GiB of disk, or 90 seconds with --quick. With --peer etcd, in a checkout, it compares
+three processes with three of etcd instead.
 
-With --peer etcd, in a checkout, it measures three processes beside three of etcd
-instead, in alternating turns, and then their memory and starts as the state grows.`,
-		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n  cpnode bench --markdown report.md\n  cpnode bench --peer etcd",
+The kafka suite runs three broker processes on a simulated bucket with S3's latency,
+and measures produce and fetch latency, throughput and requests to the bucket.`,
+		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n  cpnode bench --markdown report.md\n  cpnode bench --peer etcd\n  cpnode bench --suite kafka --only tail --quick",
 	}
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		if f.quick {
-			f.options.Scale = bench.QuickScale()
-			if !c.Flags().Changed("duration") {
-				f.options.Duration = bench.QuickDuration
-			}
+	b := suite.Benchmark{Default: suite.Plane}
+	b.AddFlags(c.Flags())
+	output := addOutputFlag(c)
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if b.Self, err = os.Executable(); err != nil {
+			return err
 		}
-		if f.options.Peer != "" && !c.Flags().Changed("work") {
-			f.options.Work = nil
+		if err := b.Resolve(args); err != nil {
+			return usagef("%v", err)
 		}
-		if err := f.options.Validate(); err != nil {
-			return usagef("--%v", err)
+		show := progressOn(c.ErrOrStderr())
+		report, err := b.Run(c.Context(), func(step string) { show(strings.TrimSpace(step)) })
+		switch {
+		case report == nil:
+			return err
+		case *output == outputJSON:
+			return errors.Join(err, indented(c.OutOrStdout()).Encode(report))
 		}
-		return f.profiled(func() error { return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr()) })
+		return errors.Join(err, report.WriteTable(c.OutOrStdout()))
 	}
-	flags := c.Flags()
-	flags.BoolVar(&f.quick, "quick", false, "small states and short points")
-	flags.StringSliceVar(&f.options.Work, "work", f.options.Work, "what to measure")
-	flags.StringVar(&f.options.Peer, "peer", "", "measure beside this system: etcd")
-	flags.IntSliceVar(&f.options.Nodes, "nodes", f.options.Nodes, "cluster sizes, of 1 and 3")
-	flags.StringVar(&f.options.Sync, "sync", f.options.Sync, "state.sync of the nodes: "+strings.Join(bench.SyncModes(), ", ")+" (interval, and always beside for commit)")
-	flags.DurationVar(&f.options.Duration, "duration", f.options.Duration, "length of a measured point")
-	flags.StringVar(&f.options.Dir, "dir", "", "where to keep state while it runs (default: the temporary directory)")
-	f.output = addOutputFlag(c)
-	flags.StringVar(&f.markdown, "markdown", "", "also write the report to this file, as a page")
-	flags.StringVar(&f.cpuProfile, "cpuprofile", "", "write a processor profile of the run to this file")
-	_ = flags.MarkHidden("cpuprofile") // fails only for a flag that is not there
 	return c
-}
-
-func (f *benchFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
-	show := progressOn(stderr)
-	f.options.Progress = func(step string) { show(strings.TrimSpace(step)) }
-	report, err := bench.Run(ctx, f.options)
-	show("")
-	if err != nil {
-		return err
-	}
-	if f.markdown != "" {
-		if err := writeFile(f.markdown, report.WriteMarkdown); err != nil {
-			return err
-		}
-	}
-	if *f.output == outputJSON {
-		return indented(stdout).Encode(report)
-	}
-	return report.WriteTable(stdout)
-}
-
-// profiled runs fn, under the profiler when a file for it is named.
-func (f *benchFlags) profiled(fn func() error) error {
-	if f.cpuProfile == "" {
-		return fn()
-	}
-	return writeFile(f.cpuProfile, func(w io.Writer) error {
-		if err := pprof.StartCPUProfile(w); err != nil {
-			return err
-		}
-		defer pprof.StopCPUProfile()
-		return fn()
-	})
-}
-
-func writeFile(path string, write func(io.Writer) error) error {
-	file, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(file), file.Close())
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/cmd/cpnode/bench"
+	"github.com/cpnode/cpnode/bench/plane"
 )
 
 func TestBenchWritesItsReport(t *testing.T) {
@@ -20,7 +20,7 @@ func TestBenchWritesItsReport(t *testing.T) {
 		"--dir", t.TempDir(), "-o", "json", "--markdown", page, "--cpuprofile", profile}, nil, &stdout, &stderr)
 	require.Equal(t, exitOK, code, stderr.String())
 	require.Empty(t, stderr.String(), "progress is for terminals")
-	var report bench.Report
+	var report plane.Report
 	require.NoError(t, json.Unmarshal(stdout.Bytes(), &report))
 	require.Equal(t, "quick", report.Scale.Name)
 	require.Equal(t, "disk", report.Lines[0].Work)

@@ -1,0 +1,139 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// consumer reads a stream from its beginning, in the background, and verifies it.
+type consumer struct {
+	stream     *stream
+	partitions int // it reads the first so many
+	close      func()
+	progress   chan struct{} // has a token after a poll
+
+	mu       sync.Mutex
+	received int64
+	ages     latencies // from sending to arrival, since the last takeAges
+	err      error
+}
+
+// consume reads all partitions, and those of other topics, which must stay empty.
+func (s *stream) consume(ctx context.Context, zone string, others ...string) (*consumer, error) {
+	return s.startConsumer(ctx, zone, s.partitions, kgo.ConsumeTopics(append(others, s.topic)...))
+}
+
+// consumeSome reads the first so many partitions.
+func (s *stream) consumeSome(ctx context.Context, zone string, partitions int) (*consumer, error) {
+	offsets := map[int32]kgo.Offset{}
+	for partition := range int32(partitions) {
+		offsets[partition] = kgo.NewOffset().AtStart()
+	}
+	return s.startConsumer(ctx, zone, partitions, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: offsets}))
+}
+
+func (s *stream) startConsumer(ctx context.Context, zone string, partitions int, assignment kgo.Opt) (*consumer, error) {
+	client, err := s.peer.client(zone, assignment)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var polling sync.WaitGroup
+	c := &consumer{stream: s, partitions: partitions, progress: make(chan struct{}, 1), close: func() {
+		cancel()
+		polling.Wait()
+		client.Close()
+	}}
+	polling.Go(func() { c.poll(ctx, client) })
+	s.peer.onClose(c.close)
+	return c, nil
+}
+
+func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
+	v := newVerifier(c.partitions, len(c.stream.producers))
+	for {
+		fetches := client.PollFetches(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		arrived := now()
+		c.mu.Lock()
+		c.err = cmp.Or(c.err, fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) {
+			s, err := v.check(r)
+			if c.received, c.ages = c.received+1, append(c.ages, arrived-s.sent); c.err == nil {
+				c.err = err
+			}
+		})
+		c.mu.Unlock()
+		select {
+		case c.progress <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// missing is how many of the records that were sent to its partitions it has not got.
+func (c *consumer) missing() (int64, error) {
+	sent, all, some := c.stream.sent, int64(c.stream.partitions), int64(c.partitions)
+	expected := sent/all*some + min(sent%all, some)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.err != nil:
+		return 0, fmt.Errorf("consuming: %w", c.err)
+	case c.received > expected:
+		return 0, fmt.Errorf("consumed %d records, but %d were sent", c.received, expected)
+	}
+	return expected - c.received, nil
+}
+
+// await waits until all that was sent has arrived, and returns how many records have not by the
+// deadline. Being slow is no error.
+func (c *consumer) await(ctx context.Context, deadline time.Time) (missing int64, err error) {
+	late := time.NewTimer(time.Until(deadline))
+	defer late.Stop()
+	for {
+		if missing, err = c.missing(); missing == 0 {
+			return 0, err
+		}
+		select {
+		case <-c.progress:
+		case <-late.C:
+			return c.missing()
+		case <-ctx.Done():
+			return missing, ctx.Err()
+		}
+	}
+}
+
+// awaitAll is await for works in which a record that is a minute late counts as lost.
+func (c *consumer) awaitAll(ctx context.Context) error {
+	missing, err := c.await(ctx, time.Now().Add(time.Minute))
+	if err == nil && missing > 0 {
+		err = fmt.Errorf("%d records did not arrive within a minute", missing)
+	}
+	return err
+}
+
+// verify reads the stream's first so many partitions.
+func (s *stream) verify(ctx context.Context, zone string, partitions int) error {
+	c, err := s.consumeSome(ctx, zone, partitions)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	return c.awaitAll(ctx)
+}
+
+func (c *consumer) takeAges() (ages latencies) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ages, c.ages = c.ages, nil
+	return ages
+}

@@ -1,0 +1,176 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
+)
+
+// memoryTarget is in MiB: the default bounds of the cache, requests, responses, fetch sessions and
+// merging, and 150 for the rest.
+const memoryTarget = 256 + 256 + 256 + 96 + 200 + 150
+
+// noMerging keeps records in the objects that they were written to.
+var noMerging = []string{"--merge.min.age.ms", "3600000"}
+
+// objectsDirectory prefers memory: on a disk, the bucket's writes would delay the nodes' fsyncs.
+// In this process's heap they would make the clients' garbage collection erratic.
+func objectsDirectory() string {
+	const sharedMemory, needed = "/dev/shm", 14e9
+	var fs syscall.Statfs_t
+	if syscall.Statfs(sharedMemory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= needed {
+		return sharedMemory
+	}
+	return os.TempDir()
+}
+
+// onCpnode measures a new cluster with these flags, on a new bucket.
+func (r *run) onCpnode(ctx context.Context, m measure, flags ...string) error {
+	p, err := r.newPeer("cpnode")
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	if err := p.startBucket(); err != nil {
+		return err
+	}
+	if err := p.prepareNodes(); err != nil {
+		return err
+	}
+	if err := p.restart(ctx, flags...); err != nil {
+		return err
+	}
+	return m(ctx, p)
+}
+
+func (p *peer) startBucket() error {
+	dir, err := os.MkdirTemp(p.run.objects, "cpnode-bench-objects-")
+	if err != nil {
+		return err
+	}
+	p.onClose(func() { os.RemoveAll(dir) })
+	if p.bucket, err = s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency(), Directory: dir}); err != nil {
+		return err
+	}
+	p.onClose(func() { _ = p.bucket.Close() }) // what it cannot remove goes with the directory
+	return nil
+}
+
+func (p *peer) prepareNodes() (err error) {
+	s3, secret := p.bucket.S3Config(), filepath.Join(p.dir, "s3.secret")
+	if err := os.WriteFile(secret, []byte(s3.SecretKey), 0o600); err != nil {
+		return err
+	}
+	if p.cluster, err = localcluster.New(p.run.binary, p.dir, zones...); err != nil {
+		return err
+	}
+	p.stopWatch = func() {}
+	p.onClose(func() {
+		p.stopWatch()
+		p.cluster.Close()
+		for _, n := range p.cluster.Nodes {
+			os.RemoveAll(n.Dir) // --keep is for logs
+		}
+	})
+	for _, n := range p.cluster.Nodes {
+		kafkaAddr, kafkaErr := loopback.FreeAddr()
+		pprofAddr, pprofErr := loopback.FreeAddr()
+		if err := errors.Join(kafkaErr, pprofErr); err != nil {
+			return err
+		}
+		n.KafkaAddr, p.pprofAddrs = kafkaAddr, append(p.pprofAddrs, pprofAddr)
+		n.Flags = append(n.Flags, "--broker.rack", n.ID, "--pprof.addr", pprofAddr,
+			"--object.store.type", "s3", "--object.store.endpoint", s3.Endpoint, "--object.store.bucket", s3.Bucket,
+			"--object.store.access.key", s3.AccessKey, "--object.store.secret.key.file", secret)
+	}
+	p.addrs = p.cluster.KafkaAddrs()
+	return nil
+}
+
+// restart gives the brokers these flags and empty caches.
+func (p *peer) restart(ctx context.Context, flags ...string) error {
+	p.stopWatch()
+	if err := p.cluster.Stop(); err != nil {
+		return err
+	}
+	p.cluster.Flags = slices.Concat(flags, p.run.flags)
+	if err := p.cluster.Start(ctx); err != nil {
+		return err
+	}
+	p.watchNodes()
+	return p.awaitMetadata(ctx)
+}
+
+// watchNodes takes in the nodes' processes, and samples their memory until stopWatch.
+func (p *peer) watchNodes() {
+	const interval = 100 * time.Millisecond
+	p.stopWatch()
+	var pids []int
+	for _, n := range p.cluster.Nodes {
+		pids = append(pids, n.PID())
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var watcher sync.WaitGroup
+	var peak int64
+	watcher.Go(func() {
+		for ; ctx.Err() == nil; sleep.For(ctx, interval) {
+			for _, pid := range pids {
+				used, _ := procstat.Of(pid) // zero of a node that is down
+				peak = max(peak, used.Own)
+			}
+		}
+	})
+	p.pids, p.stopWatch = pids, func() {
+		cancel()
+		watcher.Wait()
+		p.run.peakMemory = max(p.run.peakMemory, peak)
+	}
+}
+
+// withoutLatency speeds up a work's set-up.
+func (p *peer) withoutLatency(setUp func() error) error {
+	p.bucket.SetLatency(s3sim.Latency{})
+	defer p.bucket.SetLatency(s3sim.S3Latency())
+	return setUp()
+}
+
+// scrape adds up series over nodes.
+func scrape(ctx context.Context, nodes []*localcluster.Node, series ...string) (sum float64, err error) {
+	for _, n := range nodes {
+		metrics, err := n.Metrics(ctx)
+		if err != nil {
+			return 0, err
+		}
+		for _, name := range series {
+			value, ok := metrics[name]
+			if !ok {
+				return 0, fmt.Errorf("node %s does not export %s", n.ID, name)
+			}
+			sum += value
+		}
+	}
+	return sum, nil
+}
+
+// gauge is a figure of the replicated state, which every node has.
+func (p *peer) gauge(ctx context.Context, series string) (float64, error) {
+	return scrape(ctx, p.cluster.Nodes[:1], series)
+}
+
+// isMerged and isProduced tell objects by who wrote them.
+func isMerged(key string) bool { return strings.Contains(key, "/merged/") }
+
+func isProduced(key string) bool { return !isMerged(key) && !strings.Contains(key, "/gathered/") }

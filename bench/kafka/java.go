@@ -1,0 +1,109 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+const javaPartitions = 48
+
+var largeBatches = []string{"acks=all", "linger.ms=100", "batch.size=1048576", "max.request.size=16777216", "buffer.memory=268435456"}
+
+// javaResult is one run of Kafka's ProducerPerformance.
+type javaResult struct {
+	phase
+	rate       float64 // MB/s, by the tool's own clock
+	efficiency float64 // MB for a second of the brokers' CPU
+}
+
+func javaProducer(ctx context.Context, r *run) error {
+	r.describe("Java's producer with large batches, %d partitions", javaPartitions)
+	if r.kafka == "" {
+		r.report("not measured", "needs `--kafka`", target{})
+		return nil
+	}
+	r.setting("Kafka's ProducerPerformance with `" + strings.Join(largeBatches, " ") + "`, after a run that warms up the brokers")
+	var results []javaResult
+	err := r.onBoth(ctx, func(ctx context.Context, p *peer) error {
+		if _, err := p.producerPerformance(ctx, "warm-up", size(r, 400.0, 5), largeBatches); err != nil {
+			return err
+		}
+		result, err := p.producerPerformance(ctx, "large", size(r, 2000.0, 30), largeBatches)
+		if err != nil {
+			return err
+		}
+		if results = append(results, result); p.bucket != nil {
+			r.withRequests(result.phase)
+		}
+		r.note(p.name, result.rate, " MB/s")
+		r.note(p.name+", for a second of the brokers' CPU", result.efficiency, " MB")
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	r.atLeast("MB/s against Apache Kafka's", results[0].rate/results[1].rate, 2, " times")
+	r.atLeast("MB for a second of CPU against Apache Kafka's", results[0].efficiency/results[1].efficiency, 6, " times")
+	return nil
+}
+
+// javaSummary matches the tool's last line, the only one with percentiles.
+var javaSummary = regexp.MustCompile(`records sent, ([0-9.]+) records/sec .* 99th`)
+
+// producerPerformance writes so many MB to a new topic.
+func (p *peer) producerPerformance(ctx context.Context, phase string, total float64, properties []string) (result javaResult, err error) {
+	topic, err := p.createTopic(ctx, javaPartitions, true)
+	if err != nil {
+		return result, err
+	}
+	// With --record-size the tool spends its time on drawing random bytes.
+	payload, config, records := filepath.Join(p.dir, "payload"), filepath.Join(p.dir, "producer.config"), recordsIn(total)
+	err = errors.Join(os.WriteFile(payload, []byte(strings.Repeat("x", recordBytes)+"\n"), 0o600),
+		os.WriteFile(config, []byte("bootstrap.servers="+strings.Join(p.addrs, ",")+"\n"+strings.Join(properties, "\n")), 0o600))
+	if err != nil {
+		return result, err
+	}
+	var out string
+	result.phase, err = p.measure(ctx, phase, func() (err error) {
+		out, err = p.run.script(ctx, []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}, "tool", "org.apache.kafka.tools.ProducerPerformance",
+			"--topic", topic.Topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config)
+		return err
+	})
+	if err != nil {
+		return result, err
+	}
+	match := javaSummary.FindStringSubmatch(out)
+	if match == nil {
+		return result, fmt.Errorf("ProducerPerformance printed no summary: %s", out)
+	}
+	perSecond, err := strconv.ParseFloat(match[1], 64)
+	result.rate, result.efficiency = megabytes(int64(perSecond)), ratio(total, result.cpu.Seconds())
+	return result, errors.Join(err, p.verifyCount(ctx, topic.Topic, records))
+}
+
+// verifyCount is needed because the tool exits with 0 though records failed.
+func (p *peer) verifyCount(ctx context.Context, topic string, records int64) error {
+	c, err := p.client(anyZone)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return err
+	}
+	var stored int64
+	ends.Each(func(end kadm.ListedOffset) { stored += end.Offset })
+	if stored != records {
+		return fmt.Errorf("%s has %d records, but %d were sent", p.name, stored, records)
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+// Package kafka measures the Kafka port of three cpnode processes on a simulated bucket with S3's latency.
+//
+// Each workload gets a new cluster and a new bucket; works.go lists them. A missed target is a
+// result. A lost or misplaced record is an error.
+//
+// --kafka SCRIPT compares with Apache Kafka.
+// SCRIPT runs Apache Kafka. `SCRIPT start DIR PORT 3` takes six ports from PORT on, prints the
+// brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
+// `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs.
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
+)
+
+// Options select the workloads and say how to run them.
+type Options struct {
+	Script   string        // runs Apache Kafka; optional
+	Binary   string        // of cpnode; empty builds it from this module
+	Only     string        // comma-separated workloads; empty selects the default ones
+	Quick    bool          // small sizes, as a smoke test
+	Duration time.Duration // of a measured phase; 0 is the workload's default
+	Profiles string        // directory for profiles; optional
+	Objects  string        // directory for the bucket's objects
+	Keep     bool          // keep the brokers' logs
+	Serve    string        // space-separated extra flags of cpnode serve
+}
+
+// AddFlags binds all options but Quick to flags.
+func (o *Options) AddFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&o.Script, "kafka", "", "`script` that runs Apache Kafka and its tools")
+	flags.StringVar(&o.Binary, "cpnode", "", "`binary` of the brokers (default: this cpnode, or one built from the checkout)")
+	flags.StringVar(&o.Only, "only", "", "Kafka `workloads` to run, comma-separated\ndefault: "+workNames(false)+"\nothers: "+workNames(true))
+	flags.DurationVar(&o.Duration, "for", 0, "length of each timed phase, instead of the workload's default")
+	flags.StringVar(&o.Profiles, "profile", "", "`directory` for CPU and heap profiles of each broker in each measured phase")
+	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
+	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
+	flags.StringVar(&o.Serve, "serve", "", "extra `flags` of cpnode serve, space-separated")
+}
+
+// Validate names the first invalid flag.
+func (o Options) Validate() error {
+	_, err := o.resolve()
+	return err
+}
+
+func (o Options) resolve() (options, error) {
+	if o.Duration != 0 && o.Duration < time.Second {
+		return options{}, errors.New("--for must be at least 1s")
+	}
+	works, err := selectWorks(o.Only)
+	return options{
+		kafka: o.Script, binary: o.Binary, works: works, quick: o.Quick, duration: o.Duration,
+		profiles: o.Profiles, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
+	}, err
+}
+
+// options are Options with their lists parsed and their defaults filled in.
+type options struct {
+	kafka    string // script that runs Apache Kafka
+	binary   string // of cpnode
+	works    []work
+	quick    bool
+	duration time.Duration // of a measured phase; 0: the work's own
+	profiles string        // directory
+	objects  string        // directory
+	keep     bool
+	flags    []string // of cpnode serve
+}
+
+// Run measures the selected workloads and logs its progress to stderr. A failed workload does not stop
+// the others: then both the report and an error are returned.
+func Run(ctx context.Context, given Options) (*Report, error) {
+	o, err := given.resolve()
+	if err != nil {
+		return nil, err
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the clients share the machine with the brokers
+	dir, err := os.MkdirTemp("", "cpnode-bench-")
+	if err != nil {
+		return nil, err
+	}
+	if o.keep {
+		defer fmt.Fprintln(os.Stderr, "logs are in", dir)
+	} else {
+		defer os.RemoveAll(dir)
+	}
+	binary := filepath.Join(dir, "cpnode")
+	if err := localcluster.Provide(ctx, o.binary, binary); err != nil {
+		return nil, fmt.Errorf("providing cpnode: %w", err)
+	}
+	defer os.RemoveAll(binary)
+	o.binary = binary
+	results := &table{quick: o.quick}
+	for _, w := range o.works {
+		if ctx.Err() != nil {
+			break
+		}
+		r := &run{options: o, work: w, dir: filepath.Join(dir, w.name), table: results}
+		if failed := r.execute(ctx); failed != nil { // the other works are measured all the same
+			reason, _, _ := strings.Cut(failed.Error(), "\n")
+			r.report("failed", strings.ReplaceAll(reason, "|", "/"), target{missed: true})
+			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))
+		}
+	}
+	return results.report(), errors.Join(err, ctx.Err())
+}
+
+func selectWorks(only string) (selected []work, _ error) {
+	if only == "" {
+		return slices.DeleteFunc(slices.Clone(works), func(w work) bool { return w.extra }), nil
+	}
+	for name := range strings.SplitSeq(only, ",") {
+		i := slices.IndexFunc(works, func(w work) bool { return w.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("--only: unknown work %q; choose from %s, %s", name, workNames(false), workNames(true))
+		}
+		if slices.ContainsFunc(selected, func(w work) bool { return w.name == name }) {
+			return nil, fmt.Errorf("--only: %q is named twice", name)
+		}
+		selected = append(selected, works[i])
+	}
+	return selected, nil
+}
+
+func workNames(extra bool) string {
+	var names []string
+	for _, w := range works {
+		if w.extra == extra {
+			names = append(names, w.name)
+		}
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,134 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
+)
+
+// zones have one broker of cpnode each.
+var zones = []string{"a", "b", "c"}
+
+// anyZone is the zone of a client that names none: its partitions are spread over all brokers.
+const anyZone = ""
+
+// peer is three brokers, of cpnode or of Apache Kafka.
+type peer struct {
+	run    *run
+	name   string
+	dir    string
+	addrs  []string
+	pids   []int
+	topics int // created so far
+
+	// The rest is nil of Apache Kafka.
+	cluster    *localcluster.Cluster
+	bucket     *s3sim.Server
+	pprofAddrs []string
+	stopWatch  func()
+
+	cleanups []func()
+}
+
+func (r *run) newPeer(name string) (*peer, error) {
+	r.peers++
+	p := &peer{run: r, name: name, dir: filepath.Join(r.dir, fmt.Sprint(r.peers))}
+	return p, os.MkdirAll(p.dir, 0o700)
+}
+
+// onClose adds something that close does, before all that was added earlier.
+func (p *peer) onClose(cleanup func()) { p.cleanups = append(p.cleanups, cleanup) }
+
+// close ends the peer's clients, brokers and bucket.
+func (p *peer) close() {
+	for i := len(p.cleanups) - 1; i >= 0; i-- {
+		p.cleanups[i]()
+	}
+	p.cleanups = nil
+}
+
+// measure is a work's part that takes one peer.
+type measure func(context.Context, *peer) error
+
+// onBoth measures cpnode, and then Apache Kafka if there is a script for it.
+func (r *run) onBoth(ctx context.Context, m measure) error {
+	if err := r.onCpnode(ctx, m); err != nil || r.kafka == "" {
+		return err
+	}
+	return r.onKafka(ctx, m)
+}
+
+func clientID(zone string) string {
+	if zone == anyZone {
+		return "bench"
+	}
+	return "diskless_az=" + zone
+}
+
+// client lives until the peer is closed, at the latest. It waits for new topics, which the
+// brokers of Apache Kafka learn of one after the other.
+func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
+	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(p.addrs...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
+	if err == nil {
+		p.onClose(c.Close)
+	}
+	return c, err
+}
+
+// createTopic returns when every broker knows the topic. With bucketOnly, cpnode writes none of
+// its records inline.
+func (p *peer) createTopic(ctx context.Context, partitions int, bucketOnly bool) (kadm.CreateTopicResponse, error) {
+	configs := map[string]*string{}
+	if bucketOnly && p.cluster != nil {
+		configs["diskless.latency"] = new("bucket")
+		p.run.setting("`diskless.latency=bucket`")
+	}
+	c, err := p.client(anyZone)
+	if err != nil {
+		return kadm.CreateTopicResponse{}, err
+	}
+	defer c.Close()
+	p.topics++
+	topic, err := kadm.NewClient(c).CreateTopic(ctx, int32(partitions), -1, configs, fmt.Sprint("topic-", p.topics))
+	if err != nil {
+		return topic, fmt.Errorf("creating a topic of %d partitions: %w", partitions, err)
+	}
+	return topic, p.awaitMetadata(ctx, topic.Topic)
+}
+
+// awaitMetadata returns when each broker knows these topics and all brokers, so that clients are
+// sent to the broker of their zone.
+func (p *peer) awaitMetadata(ctx context.Context, topics ...string) (err error) {
+	for _, addr := range p.addrs {
+		err = errors.Join(err, p.awaitMetadataAt(ctx, addr, topics))
+	}
+	return err
+}
+
+func (p *peer) awaitMetadataAt(ctx context.Context, addr string, topics []string) error {
+	c, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return localcluster.Eventually(ctx, "metadata at "+addr, func() (bool, error) {
+		request := kmsg.NewPtrMetadataRequest()
+		request.Topics = []kmsg.MetadataRequestTopic{} // nil asks for all
+		for _, topic := range topics {
+			request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+		}
+		response, err := request.RequestWith(ctx, c.SeedBrokers()[0])
+		return err == nil && len(response.Brokers) == len(p.addrs) &&
+			!slices.ContainsFunc(response.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != 0 }), nil
+	})
+}

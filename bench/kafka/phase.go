@@ -1,0 +1,113 @@
+package kafka
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
+)
+
+// phase is what the brokers and the bucket did during one measurement.
+type phase struct {
+	s3sim.Stats
+	took      time.Duration
+	cpu       time.Duration // of all brokers
+	diskBytes int64         // written by all brokers
+}
+
+// cpuPercent is of one core.
+func (p phase) cpuPercent() float64 { return 100 * ratio(p.cpu, p.took) }
+
+// rate is the MB/s of so many records in this phase.
+func (p phase) rate(records int64) float64 { return megabytes(records) / p.took.Seconds() }
+
+// measure runs one phase. Its name goes into those of the profiles.
+func (p *peer) measure(ctx context.Context, name string, do func() error) (measured phase, _ error) {
+	saveProfiles, err := p.startProfiles(ctx, name)
+	if err != nil {
+		return measured, err
+	}
+	if p.bucket != nil {
+		p.bucket.Reset()
+	}
+	before, beforeErr := procstat.Of(p.pids...)
+	began := time.Now()
+	err = do()
+	measured.took = time.Since(began)
+	after, afterErr := procstat.Of(p.pids...)
+	measured.cpu, measured.diskBytes = after.CPU-before.CPU, after.Written-before.Written
+	if p.bucket != nil {
+		measured.Stats = p.bucket.Stats()
+	}
+	return measured, errors.Join(err, beforeErr, afterErr, saveProfiles())
+}
+
+// startProfiles starts a CPU profile on each node, if --profile asks for that. save ends them,
+// and writes DIR/WORK-PHASE-NODE.cpu and .heap.
+func (p *peer) startProfiles(ctx context.Context, phase string) (save func() error, err error) {
+	var profiles []*net.TCPConn
+	save = func() (err error) {
+		for i, cpu := range profiles {
+			path := filepath.Join(p.run.profiles, fmt.Sprintf("%s-%s-%s", p.run.work.name, phase, zones[i]))
+			// A half-close cancels the request: the node ends the profile early, and still sends it.
+			err = errors.Join(err, cpu.CloseWrite(), saveProfile(cpu, path+".cpu"))
+			heap, dialErr := requestProfile(ctx, p.pprofAddrs[i], "heap")
+			if err = errors.Join(err, dialErr); dialErr == nil {
+				err = errors.Join(err, saveProfile(heap, path+".heap"))
+			}
+		}
+		return err
+	}
+	if p.run.profiles == "" {
+		return save, nil
+	}
+	if err := os.MkdirAll(p.run.profiles, 0o755); err != nil {
+		return nil, err
+	}
+	for _, addr := range p.pprofAddrs {
+		conn, err := requestProfile(ctx, addr, "profile?seconds=86400")
+		if err != nil {
+			return nil, errors.Join(err, save())
+		}
+		profiles = append(profiles, conn)
+	}
+	return save, nil
+}
+
+func requestProfile(ctx context.Context, addr, profile string) (*net.TCPConn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := fmt.Fprintf(conn, "GET /debug/pprof/%s HTTP/1.1\r\nHost: %s\r\n\r\n", profile, addr); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn.(*net.TCPConn), nil
+}
+
+func saveProfile(conn net.Conn, path string) error {
+	defer conn.Close()
+	conn.SetReadDeadline(time.Now().Add(30 * time.Second))
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	defer response.Body.Close()
+	profile, err := io.ReadAll(response.Body)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s: %s", path, response.Status, profile)
+	}
+	return os.WriteFile(path, profile, 0o644)
+}

@@ -1,0 +1,43 @@
+package kafka
+
+import (
+	"context"
+	"time"
+)
+
+// work is one group of rows of the table.
+type work struct {
+	name    string
+	measure func(context.Context, *run) error
+	// limit is how long it may take before it fails; --for adds to it.
+	limit time.Duration
+	// extra works run only when they are named.
+	extra bool
+}
+
+// works are in the order of the table.
+var works = []work{
+	{name: "tail", measure: tail, limit: 2 * time.Minute},
+	{name: "tail-wide", measure: tailWide, limit: 3 * time.Minute},
+	{name: "tail-wide-sticky", measure: tailWideSticky, limit: 3 * time.Minute},
+	{name: "replay", measure: replayUnmerged, limit: 2 * time.Minute},
+	{name: "replay-merged", measure: replayMerged, limit: 4 * time.Minute},
+	{name: "replay-one", measure: replayOnePartition, limit: 2 * time.Minute},
+	{name: "tail-beside-replay", measure: tailBesideReplay, limit: 3 * time.Minute},
+	{name: "idle-consumers", measure: idleConsumers, limit: 2 * time.Minute},
+	{name: "wide-consumer", measure: wideConsumer, limit: 2 * time.Minute},
+	{name: "time-lookup", measure: timeLookup, limit: 2 * time.Minute},
+	{name: "merging", measure: merging, limit: 5 * time.Minute},
+	{name: "java", measure: javaProducer, limit: 8 * time.Minute},
+	{name: "cost", measure: cost, limit: 6 * time.Minute},
+	{name: "headline", measure: headline, limit: 4 * time.Minute},
+
+	{name: "small", measure: smallWrites, limit: 6 * time.Minute, extra: true},
+	{name: "small-beside-large", measure: smallBesideLarge, limit: 6 * time.Minute, extra: true},
+	{name: "traffic", measure: traffic, limit: 15 * time.Minute, extra: true},
+	{name: "ramp", measure: ramp, limit: 8 * time.Minute, extra: true},
+	{name: "outage", measure: outage, limit: 15 * time.Minute, extra: true},
+	{name: "group-commits", measure: groupCommits, limit: 5 * time.Minute, extra: true},
+	{name: "idle-connections", measure: idleConnections, limit: 4 * time.Minute, extra: true},
+	{name: "metadata", measure: metadata, limit: 3 * time.Minute, extra: true},
+}

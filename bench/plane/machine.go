@@ -1,0 +1,108 @@
+package plane
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
+)
+
+// Machine says where and on what a run was made. What cannot be found out is "unknown".
+type Machine struct {
+	CPU        string `json:"cpu"`
+	Cores      int    `json:"cores"`
+	Memory     string `json:"memory"`
+	Kernel     string `json:"kernel"`
+	FileSystem string `json:"file_system"` // of the directory that was measured in
+	Go         string `json:"go"`
+	Commit     string `json:"commit"`
+	Settings   string `json:"settings"`
+}
+
+const unknown = "unknown"
+
+func thisMachine(dir, settings string) Machine {
+	return Machine{
+		CPU: fieldOf("/proc/cpuinfo", "model name"), Cores: runtime.NumCPU(), Memory: memory(),
+		Kernel: kernel(), FileSystem: fileSystem(dir), Go: runtime.Version(), Commit: commit(), Settings: settings,
+	}
+}
+
+// fieldOf is the value of the first "name: value" line of a file.
+func fieldOf(path, name string) string {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return unknown
+	}
+	for line := range strings.Lines(string(text)) {
+		key, value, ok := strings.Cut(line, ":")
+		if ok && strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return unknown
+}
+
+func memory() string {
+	bytes, ok := bytesOf("/proc/meminfo", "MemTotal")
+	if !ok {
+		return unknown
+	}
+	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+}
+
+// bytesOf is the value of the first "name: n kB" line of a file, in bytes.
+func bytesOf(path, name string) (bytes int64, ok bool) {
+	kb, _, _ := strings.Cut(fieldOf(path, name), " ")
+	n, err := strconv.ParseInt(kb, 10, 64)
+	return n << 10, err == nil
+}
+
+func kernel() string {
+	var u unix.Utsname
+	if unix.Uname(&u) != nil {
+		return runtime.GOOS
+	}
+	return unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:])
+}
+
+// fileSystem is the type of the mount that holds dir: the one with the longest path.
+func fileSystem(dir string) string {
+	mounts, err := procfs.GetMounts()
+	if err != nil {
+		return unknown
+	}
+	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+		return unknown
+	}
+	kind, longest := unknown, -1
+	for _, m := range mounts {
+		if rel, err := filepath.Rel(m.MountPoint, dir); err == nil && filepath.IsLocal(rel) && len(m.MountPoint) >= longest {
+			kind, longest = m.FSType, len(m.MountPoint)
+		}
+	}
+	return kind
+}
+
+func commit() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return unknown
+	}
+	revision, dirty := unknown, ""
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision":
+			revision = s.Value
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = " with changes"
+		}
+	}
+	return revision + dirty
+}

@@ -1,0 +1,93 @@
+package plane
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	children "github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// processes are three nodes that run this program, and a client of theirs over HTTP.
+type processes struct {
+	*trial
+	*children.Cluster
+	client *api.Client
+}
+
+func (r *runner) withProcesses(fn func(*processes)) {
+	self, dir := try(r.trial, os.Executable), r.tempDir("processes-")
+	defer os.RemoveAll(dir)
+	c := try(r.trial, func() (*children.Cluster, error) { return children.New(self, dir, "n1", "n2", "n3") })
+	if r.failed() {
+		return
+	}
+	defer c.Close()
+	c.Flags = append(c.Flags, "--state.sync", r.options.stateSync())
+	r.check(c.Start(r.ctx))
+	r.withClient(c.URLs(), func(client *api.Client) { fn(&processes{r.trial, c, client}) })
+}
+
+func (p *processes) pids() (pids []int) {
+	for _, n := range p.Nodes {
+		pids = append(pids, n.PID())
+	}
+	return pids
+}
+
+func (p *processes) createTopic(partitions int) topic {
+	return p.createTopicBy(partitions, func(r *ops.CreateTopicsRequest) (*ops.CreateTopicsResponse, error) {
+		return p.client.CreateTopics(p.ctx, r)
+	})
+}
+
+// read asks for one log, linearizably.
+func (p *processes) read(t topic) call {
+	return func(ctx context.Context, _ int) error {
+		_, err := p.client.GetLogInfo(ctx, &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: t.id}}})
+		return err
+	}
+}
+
+func (p *processes) turn(clients int, fn call) turn {
+	return turn{p.pids(), func(d time.Duration) sample { return p.runFor(clients, d, fn) }}
+}
+
+// commits is the turn of so many clients with files of 10 batches.
+func (p *processes) commits(t topic, clients int) turn {
+	return p.turn(clients, newFiles(t, clients, 10, false).commit(p.client.CommitFile))
+}
+
+// turn is a load on some processes.
+type turn struct {
+	pids []int
+	run  func(time.Duration) sample
+}
+
+// aftermath is how long processes may go on to write what they were given, which counts as theirs.
+const aftermath = 1100 * time.Millisecond
+
+// take gives a sample whose usage is that of the processes, without their clients.
+func (t *trial) take(load turn, d time.Duration) sample {
+	used := func() (procstat.Usage, error) { return procstat.Of(load.pids...) }
+	before := try(t, used)
+	s := load.run(d)
+	sleep.For(t.ctx, aftermath)
+	after := try(t, used)
+	s.used = usage{cpu: after.CPU - before.CPU, written: after.Written - before.Written}
+	return s
+}
+
+// inTurns measures loads one after the other and then backwards, so that a drift of the machine favours none.
+func (r *runner) inTurns(turns ...turn) []sample {
+	samples := make([]sample, len(turns))
+	for step := 0; step < 2*len(turns) && !r.failed(); step++ {
+		i := min(step, 2*len(turns)-1-step)
+		samples[i] = join(samples[i], r.take(turns[i], r.options.Duration/2))
+	}
+	return samples
+}

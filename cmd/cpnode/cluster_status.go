@@ -187,3 +187,6 @@ func (s *noLeaderStatus) print(p *printer) {
 		}
 	}
 }
+
+// attemptTimeout is how long one node may take to respond.
+const attemptTimeout = 2 * time.Second

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/demo"
 )
 
 // An operator takes a topic through the switch by hand: begins it, looks, tries a seal,
@@ -13,8 +15,8 @@ func TestSwitchCommands(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, t.TempDir())
 	endpoint := "--endpoints=" + n.URL()
-	require.NoError(t, registerDemoBrokers(t.Context(), n.client))
-	require.NoError(t, registerDemoLedger(t.Context(), n.client))
+	require.NoError(t, demo.RegisterBrokers(t.Context(), n.client))
+	require.NoError(t, demo.RegisterLedger(t.Context(), n.client))
 
 	status := mustRun(t, "switch", "status", endpoint)
 	require.Regexp(t, `ledger-0 +CLASSIC +- +0 +0 +0,1,2 +0,1,2 +0,1,2\n`, status)

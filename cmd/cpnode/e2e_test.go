@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/demo"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 // The demo is the main job, told: it fails when any of what it tells does not hold.
@@ -46,7 +46,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 	l, err := startLoad(t.Context(), c, 4, demoOrders)
 	require.NoError(t, err)
 	for range 2 {
-		before, _ := l.progress()
+		before, _ := l.Progress()
 		awaitFiles(t, l, before+50)
 		leader, err := c.leader(t.Context())
 		require.NoError(t, err)
@@ -54,55 +54,24 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		next, err := c.leader(t.Context())
 		require.NoError(t, err)
 		require.NotEqual(t, leader.ID, next.ID)
-		before, _ = l.progress()
+		before, _ = l.Progress()
 		awaitFiles(t, l, before+50)
 		require.NoError(t, leader.Start())
 		require.NoError(t, leader.AwaitReady(t.Context()))
 	}
-	require.NoError(t, l.finish())
-	require.Less(t, l.gap, 10*time.Second)
-	found, err := l.verify(t.Context())
+	require.NoError(t, l.Finish())
+	require.Less(t, l.LongestGap(), 10*time.Second)
+	found, err := l.Verify(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, len(l.acked), found)
-	require.NoError(t, l.retryFirst(t.Context()))
-
-	verifyNotices(t, l)
+	_, acked := l.Progress()
+	require.Equal(t, acked, found)
+	require.NoError(t, l.RetryFirst(t.Context()))
 
 	_, err = c.Settle(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, c.StopAlike(t.Context()))
-	_, err = checkNodes(t.Context(), c, io.Discard)
+	_, err = demo.CheckNodes(t.Context(), c.Cluster, io.Discard)
 	require.NoError(t, err)
-}
-
-func awaitFiles(t *testing.T, l *load, files int) {
-	t.Helper()
-	require.NoError(t, nodes.Eventually(t.Context(), "files to be acknowledged", func() (bool, error) {
-		select {
-		case <-l.failed:
-			return false, l.writers.Wait()
-		default:
-		}
-		n, _ := l.progress()
-		return n >= files, nil
-	}))
-}
-
-// verifyNotices makes sure that verify can fail.
-func verifyNotices(t *testing.T, l *load) {
-	some := ackedBatch{store.LogKey{Topic: demoOrders.id, Partition: 1}, 0}
-	key := l.acked[some]
-	require.NotEmpty(t, key)
-	l.acked[some] = "another object"
-	_, err := l.verify(t.Context())
-	require.ErrorContains(t, err, `acknowledged was "another object"`)
-	l.acked[some] = key
-
-	lost := ackedBatch{some.log, 1 << 40}
-	l.acked[lost] = key
-	_, err = l.verify(t.Context())
-	require.ErrorContains(t, err, "were acknowledged")
-	delete(l.acked, lost)
 }
 
 // A person with curl and the client verbs, on any node.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/demo"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 )
 
@@ -38,8 +39,8 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	}
 	mustRun(t, "topic", "create", "orders", endpoint)
 	require.Equal(t, "topic orders has no registered partitions: there is nothing to switch\n", mustRun(t, "switch", "status", "orders", endpoint))
-	require.NoError(t, registerDemoBrokers(t.Context(), n.client))
-	require.NoError(t, registerDemoLedger(t.Context(), n.client))
+	require.NoError(t, demo.RegisterBrokers(t.Context(), n.client))
+	require.NoError(t, demo.RegisterLedger(t.Context(), n.client))
 	require.Contains(t, mustRun(t, "topic", "describe", "ledger", endpoint), "no diskless logs yet; `cpnode switch status ledger` shows its classic partitions\n")
 
 	for want, args := range map[string][]string{

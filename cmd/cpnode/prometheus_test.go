@@ -34,7 +34,7 @@ func testPrometheus(t *testing.T, c *cluster, kafka []string) {
 	stop := keepProducing(t, kafka)
 	p.requireData(t, withoutFallback(queries))
 	stop()
-	require.NoError(t, l.finish())
+	require.NoError(t, l.Finish())
 
 	text, err := os.ReadFile(rulesFile)
 	require.NoError(t, err)

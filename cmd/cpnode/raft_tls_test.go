@@ -37,7 +37,7 @@ func moveToTLS(t *testing.T, before ...string) {
 		require.NoError(t, n.Stop())
 		require.NoError(t, n.Start())
 		require.NoError(t, n.AwaitReady(t.Context()))
-		done, _ := l.progress()
+		done, _ := l.Progress()
 		awaitFiles(t, l, done+5)
 	}
 
@@ -62,9 +62,10 @@ func moveToTLS(t *testing.T, before ...string) {
 	require.NoError(t, os.WriteFile(f.CAFile, certs.Read(t, next.File), 0o600))
 	restart(c.nodes[0])
 
-	require.NoError(t, l.finish())
-	found, err := l.verify(t.Context())
+	require.NoError(t, l.Finish())
+	found, err := l.Verify(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, len(l.acked), found)
-	t.Logf("%d batches, longest wait %s", found, l.gap)
+	_, acked := l.Progress()
+	require.Equal(t, acked, found)
+	t.Logf("%d batches, longest wait %s", found, l.LongestGap())
 }

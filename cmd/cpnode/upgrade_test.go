@@ -105,9 +105,9 @@ func TestRollingUpgrade(t *testing.T) {
 			return status == http.StatusOK && header.Get("X-Cpnode-Feature-Level") == fmt.Sprint(ops.FeatureLevel+1), nil
 		}))
 	}
-	require.NoError(t, l.finish())
+	require.NoError(t, l.Finish())
 	goesBack(t, c, before, after)
-	_, err = l.verify(t.Context())
+	_, err = l.Verify(t.Context())
 	require.NoError(t, err)
 }
 

@@ -7,9 +7,8 @@ import (
 	"syscall"
 )
 
-// Provide puts the binary that is to run at target, so that a run can be judged and
-// repeated with it: a copy of given, or one that is built from this module with these
-// flags of go build when given is empty.
+// Provide puts a cpnode binary at target, so that a run can be repeated with it: a copy of given or, if given is
+// empty, a build of this module with the go build flags.
 func Provide(ctx context.Context, given, target string, flags ...string) error {
 	if given == "" {
 		args := append([]string{"build", "-o", target}, flags...)
@@ -24,8 +23,8 @@ func Provide(ctx context.Context, given, target string, flags ...string) error {
 	return writeProgram(target, data)
 }
 
-// writeProgram lets no process begin meanwhile: it would inherit the open file until
-// it runs a program of its own, and the kernel starts none that is open for writing.
+// writeProgram blocks forks while it writes. A child would inherit the open file until its exec, and running the
+// binary would then fail with ETXTBSY.
 func writeProgram(target string, code []byte) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()

@@ -8,22 +8,22 @@ import (
 	"os/exec"
 )
 
-// Checked is what `cpnode check` says of the files of a node.
+// Checked is the result of `cpnode check` for a node.
 type Checked struct {
 	Clean        bool
-	Digest       string // of the state; equal ones at the same index are equal states
+	Digest       string // equal digests at the same index mean equal states
 	AppliedIndex uint64
 	Batches      int
-	Answer       []byte // all of it, as JSON
+	Answer       []byte // the full JSON output
 }
 
-// Check checks the files of a node, which is down, and says what state they hold.
+// Check checks the data directory of a stopped node.
 func (c *Cluster) Check(ctx context.Context, n *Node) (Checked, error) {
 	return CheckDir(ctx, c.binary, n.Dir)
 }
 
-// CheckDir has a binary check a directory. Damage is no error; that nothing could be said of the
-// files is.
+// CheckDir runs `binary check` on a directory. Corruption is reported in the result; an error means that the check
+// could not run.
 func CheckDir(ctx context.Context, binary, dir string) (Checked, error) {
 	answer, exit := exec.CommandContext(ctx, binary, "check", dir, "-o", "json").Output()
 	var report struct {

@@ -1,5 +1,5 @@
-// Package localcluster runs cpnode as its users do: real processes of the built binary,
-// which can be killed, paused, started again with other flags, and ended.
+// Package localcluster runs cpnode processes on loopback for the demo, the benchmark and tests. Nodes can be
+// stopped, killed, paused and restarted with other flags.
 //
 // A node's methods are for one goroutine at a time; different nodes may be used
 // concurrently.
@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// Patience is how long anything may take that is waited for.
+	// Patience is the timeout of every wait in this package.
 	Patience = time.Minute
-	// pollInterval is how often it is looked at.
+	// pollInterval is how often a condition is polled.
 	pollInterval = 20 * time.Millisecond
-	// attemptTimeout is how long a node may take to say who leads.
+	// attemptTimeout is how long a node may take to respond to a probe.
 	attemptTimeout = 700 * time.Millisecond
 )
 
-// Cluster is nodes on loopback that share a list of peers.
+// Cluster is a set of nodes with a common peer list.
 type Cluster struct {
 	Nodes []*Node
 	Flags []string // of serve, for every node
@@ -58,8 +58,7 @@ type LogPipe interface {
 	Wait()
 }
 
-// New makes nodes with these ids under dir; none runs yet. Their --peers name all of
-// them.
+// New creates nodes with these IDs under dir, without starting them. Their --peers list all of them.
 func New(binary, dir string, ids ...string) (*Cluster, error) {
 	c := &Cluster{binary: binary, dir: dir}
 	for _, id := range ids {
@@ -73,13 +72,12 @@ func New(binary, dir string, ids ...string) (*Cluster, error) {
 	return c, nil
 }
 
-// Peers is nodes as --peers takes them.
+// Peers formats nodes as the value of --peers.
 func Peers(nodes ...*Node) string {
 	return strings.Join(each(nodes, func(n *Node) string { return n.ID + "=" + n.RaftAddr }), ",")
 }
 
-// Add makes one more node, with addresses of its own; it does not run yet. Flags
-// come after those that every node needs.
+// Add creates a node with free addresses, without starting it. flags follow the common flags.
 func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
 	dir := filepath.Join(c.dir, id)
 	n := &Node{ID: id, Dir: dir, Log: dir + ".log", Flags: flags, Env: map[string]string{}, Binary: c.binary, cluster: c}
@@ -93,14 +91,13 @@ func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
 	return n, nil
 }
 
-// Drop takes a node out of those that are started, waited for and stopped together.
-// It is left as it is, until Close.
+// Drop excludes a node from the cluster-wide methods, except Close.
 func (c *Cluster) Drop(n *Node) {
 	c.Nodes = c.Others(n)
 	c.dropped = append(c.dropped, n)
 }
 
-// Start starts what is down, and waits until all nodes are ready.
+// Start starts the stopped nodes and waits until all are ready.
 func (c *Cluster) Start(ctx context.Context) error {
 	for _, n := range c.Nodes {
 		if err := n.Start(); err != nil {
@@ -131,13 +128,12 @@ func (c *Cluster) Stop() error {
 	return nil
 }
 
-// stopTries is how often StopAlike stops the nodes; each time again is rare.
+// stopTries bounds the attempts of StopAlike. A retry is rare.
 const stopTries = 5
 
-// StopAlike ends all nodes with the same entries applied, when nobody but their workers
-// writes. The leader is the last to go: else the next one begins with its workers, and
-// who stopped before has not applied what they do. What comes between all the same has
-// the nodes started and stopped again.
+// StopAlike stops all nodes at the same applied index, provided that only their workers write. The leader stops
+// last: otherwise a new leader's workers would write entries that stopped nodes lack. If an entry slips in anyway,
+// the nodes are restarted and stopped again.
 func (c *Cluster) StopAlike(ctx context.Context) error {
 	for range stopTries {
 		if err := c.stopLeaderLast(ctx); err != nil {
@@ -167,7 +163,7 @@ func (c *Cluster) stopLeaderLast(ctx context.Context) error {
 	return errors.Join(err, leader.Stop())
 }
 
-// alike says whether all nodes, which are down, have applied the same entries.
+// alike reports whether the stopped nodes have the same applied index.
 func (c *Cluster) alike(ctx context.Context) (bool, error) {
 	at := map[uint64]bool{}
 	for _, n := range c.Nodes {
@@ -180,7 +176,7 @@ func (c *Cluster) alike(ctx context.Context) (bool, error) {
 	return len(at) == 1, nil
 }
 
-// Close leaves no process behind. It may be called at any time, also twice.
+// Close kills all processes. It is idempotent.
 func (c *Cluster) Close() {
 	for _, n := range slices.Concat(c.Nodes, c.dropped) {
 		n.Kill()
@@ -191,8 +187,7 @@ func (c *Cluster) Close() {
 	}
 }
 
-// Leader waits until a node leads, which a read that a majority confirmed says. Its error
-// may be a node that has ended by itself.
+// Leader waits for a leader, confirmed by a linearizable read. It fails if a node has exited unexpectedly.
 func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
 	return leader, Eventually(ctx, "a leader", func() (bool, error) {
 		for _, n := range c.Nodes {
@@ -209,19 +204,18 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
 	})
 }
 
-// Release has every node run another binary from its next start on, which it takes from
-// where it is.
+// Release moves binary over the cluster's binary. Each node runs it from its next start.
 func (c *Cluster) Release(binary string) error { return os.Rename(binary, c.binary) }
 
-// URLs are where the nodes answer.
+// URLs are the nodes' HTTP endpoints.
 func (c *Cluster) URLs() []string { return each(c.Nodes, (*Node).URL) }
 
-// KafkaAddrs are where they serve Kafka's clients.
+// KafkaAddrs are the nodes' Kafka listeners.
 func (c *Cluster) KafkaAddrs() []string {
 	return each(c.Nodes, func(n *Node) string { return n.KafkaAddr })
 }
 
-// IDs are those of nodes, in their order.
+// IDs returns the IDs of nodes, in order.
 func IDs(nodes []*Node) []string { return each(nodes, func(n *Node) string { return n.ID }) }
 
 func each(nodes []*Node, of func(*Node) string) (all []string) {
@@ -236,7 +230,7 @@ func (c *Cluster) Others(but *Node) []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == but })
 }
 
-// Client asks all nodes, and goes on to the next when one does not answer.
+// Client returns a client that fails over between all nodes.
 func (c *Cluster) Client() (*api.Client, error) {
 	return api.NewClient(api.DefaultClientConfig(c.URLs()...))
 }
@@ -251,18 +245,17 @@ func (c *Cluster) Node(id string) *Node {
 	return nil
 }
 
-// Settle waits until all nodes have applied the same entries, and returns the index
-// of the last one. It means something when nobody writes any more.
+// Settle waits until all nodes have the same applied index, and returns it. Writes must have stopped.
 func (c *Cluster) Settle(ctx context.Context) (index uint64, err error) {
 	return index, Eventually(ctx, "all nodes to apply the same entries", func() (bool, error) {
-		// What a leader had begun before is done once it confirms a read.
+		// A linearizable read waits for the leader's pending entries.
 		if _, err := c.Nodes[0].Ask(ctx); err != nil {
-			return false, nil //nolint:nilerr // it is asked again
+			return false, nil //nolint:nilerr // polled again
 		}
 		for i, n := range c.Nodes {
 			info, err := n.Ask(ctx, api.Stale())
 			if err != nil || i > 0 && info.AppliedIndex != index {
-				return false, nil //nolint:nilerr // it is asked again
+				return false, nil //nolint:nilerr // polled again
 			}
 			index = info.AppliedIndex
 		}
@@ -270,7 +263,7 @@ func (c *Cluster) Settle(ctx context.Context) (index uint64, err error) {
 	})
 }
 
-// Ask is a small read of one node, for what its answer says about the cluster.
+// Ask sends a small read to the node, for the cluster information in the response.
 func (n *Node) Ask(ctx context.Context, opts ...api.Option) (info api.Info, err error) {
 	if n.process == nil {
 		return info, n.down()
@@ -286,12 +279,12 @@ func (n *Node) Ask(ctx context.Context, opts ...api.Option) (info api.Info, err 
 	return info, err
 }
 
-// Eventually asks again and again until ok, an error, or Patience has passed.
+// Eventually polls until ok, an error, or the Patience timeout.
 func Eventually(ctx context.Context, what string, ok func() (bool, error)) error {
 	return Within(ctx, Patience, what, ok)
 }
 
-// Within is Eventually with a patience of its own.
+// Within is Eventually with the given timeout.
 func Within(ctx context.Context, patience time.Duration, what string, ok func() (bool, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("waited %s for %s", patience, what))
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/internal/ownersocket"
 )
 
-// CopyDir copies the directory of a node that does not run. One that was killed has left its socket, which is no data.
+// CopyDir copies the data directory of a stopped node, without the socket that a killed node leaves behind.
 func (n *Node) CopyDir(to string) error {
 	if err := os.RemoveAll(filepath.Join(n.Dir, ownersocket.Name)); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Metrics is what the node exports, by series as its page writes them: the name, and any labels in braces.
+// Metrics scrapes the node. Keys are series as in the exposition format: the name, and any labels in braces.
 func (n *Node) Metrics(ctx context.Context) (map[string]float64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL()+"/metrics", nil)
 	if err != nil {

@@ -19,15 +19,14 @@ import (
 	"github.com/cpnode/cpnode/internal/loopback"
 )
 
-// Node is one cpnode process, or the place of one that is down. What it is given is
-// taken in at the next Start.
+// Node is one cpnode process, running or stopped. Changes to its fields take effect at the next Start.
 type Node struct {
 	ID, Dir            string
-	Log                string // file that the node's log is added to
+	Log                string // file that the node's output is appended to
 	HTTPAddr, RaftAddr string
-	KafkaAddr          string            // where it serves Kafka's clients; empty: it does not
+	KafkaAddr          string            // Kafka listener; empty disables it
 	Binary             string            // of cpnode
-	Flags              []string          // further flags of serve, after those of its cluster
+	Flags              []string          // extra flags of serve, after the cluster's
 	Env                map[string]string // added to this process's environment
 
 	LogPipe LogPipe // of the latest process; nil without Cluster.PipeLog
@@ -35,10 +34,10 @@ type Node struct {
 	cluster *Cluster
 	process *os.Process // nil while it is down
 	exited  chan struct{}
-	err     error // how it ended, once exited is closed
+	err     error // exit error, set before exited is closed
 }
 
-// URL is where the node answers.
+// URL is the node's HTTP endpoint.
 func (n *Node) URL() string { return "http://" + n.HTTPAddr }
 
 // Start starts the node unless it runs; AwaitReady waits for it.
@@ -50,7 +49,7 @@ func (n *Node) Start() error {
 	return n.Run(slices.Concat(args, n.cluster.Flags, n.Flags)...)
 }
 
-// Run has the node run another command than serve, unless it runs.
+// Run starts the node with these arguments instead of serve, unless it is running.
 func (n *Node) Run(args ...string) error {
 	if n.process != nil {
 		return nil
@@ -87,10 +86,10 @@ func (n *Node) Run(args ...string) error {
 	return nil
 }
 
-// PID is the process of the node, which runs.
+// PID is the process ID of the running node.
 func (n *Node) PID() int { return n.process.Pid }
 
-// AwaitReady waits until the node says that it is ready.
+// AwaitReady waits until /readyz succeeds.
 func (n *Node) AwaitReady(ctx context.Context) error {
 	return Eventually(ctx, "node "+n.ID+" to be ready", func() (bool, error) {
 		reason, err := n.NotReady(ctx)
@@ -98,8 +97,7 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 	})
 }
 
-// NotReady is why the node is not ready, empty when it is. Its error is a node that
-// has ended, or was not started.
+// NotReady returns why the node is not ready, or "" if it is. It fails if the node has exited or was not started.
 func (n *Node) NotReady(ctx context.Context) (reason string, err error) {
 	if n.process == nil {
 		return "", n.down()
@@ -130,7 +128,7 @@ func (n *Node) NotReady(ctx context.Context) (reason string, err error) {
 	return strings.TrimSpace(string(body)), nil
 }
 
-// Move gives the node, which is down, other addresses.
+// Move assigns new addresses to the stopped node.
 func (n *Node) Move() (err error) {
 	if n.HTTPAddr, err = loopback.FreeAddr(); err != nil {
 		return err
@@ -139,7 +137,7 @@ func (n *Node) Move() (err error) {
 	return err
 }
 
-// endedByItself is the error of a node that was started, and has ended; nil of others.
+// endedByItself returns an error if the node was started and has exited.
 func (n *Node) endedByItself() error {
 	if n.process == nil {
 		return nil
@@ -152,7 +150,7 @@ func (n *Node) endedByItself() error {
 	}
 }
 
-// ended is the error of a node that ended by itself, with the end of its log.
+// ended describes an unexpected exit, with the tail of the log.
 func (n *Node) ended() error {
 	const keep = 2000
 	log, err := os.ReadFile(n.Log)
@@ -173,10 +171,10 @@ func (n *Node) Kill() {
 	n.process = nil
 }
 
-// Pause stops the process in its tracks. Its sockets stay open.
+// Pause sends SIGSTOP. The node's sockets stay open.
 func (n *Node) Pause() error { return n.signal(syscall.SIGSTOP) }
 
-// Resume lets a paused process go on, as if no time had passed.
+// Resume sends SIGCONT.
 func (n *Node) Resume() error { return n.signal(syscall.SIGCONT) }
 
 // Stop ends the node with SIGTERM, and waits until it has closed its files.
@@ -200,7 +198,7 @@ func (n *Node) Stop() error {
 	return nil
 }
 
-// Wipe removes all that the node, which is down, has kept.
+// Wipe removes the data directory of the stopped node.
 func (n *Node) Wipe() error {
 	if n.process != nil {
 		return fmt.Errorf("node %s is running", n.ID)
@@ -208,8 +206,8 @@ func (n *Node) Wipe() error {
 	return os.RemoveAll(n.Dir)
 }
 
-// Instance names the node's data directory, by which members tell a node from one that
-// came back without its data. It is there as soon as the node listens.
+// Instance is the ID of the node's data directory, by which members detect a node that lost its data. It exists as
+// soon as the node listens.
 func (n *Node) Instance() (string, error) {
 	data, err := os.ReadFile(filepath.Join(n.Dir, "node.json"))
 	if err != nil {

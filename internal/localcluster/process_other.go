@@ -4,5 +4,5 @@ package localcluster
 
 import "syscall"
 
-// DiesWithUs makes a process a group of its own, so that Ctrl-C does not reach it.
+// DiesWithUs puts a child in its own process group, so that Ctrl-C does not reach it.
 func DiesWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -11,12 +11,12 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// demoGreetings is a topic that Kafka's clients make by writing to it.
-const demoGreetings = "greetings"
+// greetingsTopic is auto-created by the Kafka producer.
+const greetingsTopic = "greetings"
 
-// throughKafka starts the nodes, which are down, as Kafka brokers that share a directory for
-// objects, writes a record to one, and reads it from another.
-func (s *story) throughKafka(ctx context.Context) error {
+// throughKafka restarts the stopped nodes as Kafka brokers on a shared object directory, produces a record to one,
+// and consumes it from another.
+func (s *runner) throughKafka(ctx context.Context) error {
 	objects := filepath.Join(filepath.Dir(s.cluster.nodes[0].Dir), "objects")
 	if err := os.Mkdir(objects, 0o700); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (s *story) throughKafka(ctx context.Context) error {
 	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
-	s.say("the nodes serve again, now as Kafka brokers too")
+	s.logf("the nodes are running again, now also as Kafka brokers")
 	if err := greet(ctx, s.brokers[0]); err != nil {
 		return err
 	}
@@ -41,13 +41,13 @@ func (s *story) throughKafka(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.say("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s", s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
+	s.logf("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s", s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
 		found.Topic, found.Partition, found.Offset, found.Value)
 	return nil
 }
 
 func greet(ctx context.Context, broker string) error {
-	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(demoGreetings))
+	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(greetingsTopic))
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func greet(ctx context.Context, broker string) error {
 }
 
 func firstGreeting(ctx context.Context, broker string) (*kgo.Record, error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeTopics(demoGreetings), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeTopics(greetingsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		return nil, err
 	}

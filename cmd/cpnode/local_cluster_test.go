@@ -4,17 +4,21 @@ import (
 	"context"
 	"os"
 	"slices"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/demo"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/store"
 )
 
 // cluster is three nodes on loopback, each a child process of this binary, and clients.
 type cluster struct {
 	*nodes.Cluster
 	nodes []*child
-	all   *api.Client // asks any of them, and again
 }
 
 // child is one node of a cluster.
@@ -23,13 +27,26 @@ type child struct {
 	client *api.Client // asks this node alone, once
 }
 
-const (
-	// attemptTimeout is how long one node may take to answer: less than the gap
-	// that a killed leader leaves, so that writers go on to the next node.
-	attemptTimeout = 2 * time.Second
-	// retryFor is how long a request to any of them is repeated.
-	retryFor = 30 * time.Second
+// loadTopic is a topic that tests write to.
+type loadTopic struct {
+	id         store.TopicID
+	name       string
+	partitions int32
+}
+
+var (
+	demoOrders = loadTopic{id: store.TopicID{0x0d, 6: 0x40, 8: 0x80, 15: 1}, name: "orders", partitions: 6}
+	demoAudit  = loadTopic{id: store.TopicID{0x0d, 6: 0x40, 8: 0x80, 15: 2}, name: "audit", partitions: 2}
 )
+
+func startLoad(ctx context.Context, c *cluster, writers int, t loadTopic) (*demo.Load, error) {
+	return demo.StartLoad(ctx, c.Cluster, writers, demo.Topic{ID: t.id, Name: t.name, Partitions: t.partitions})
+}
+
+func awaitFiles(t *testing.T, l *demo.Load, files int) {
+	t.Helper()
+	require.NoError(t, l.AwaitFiles(t.Context(), files))
+}
 
 // startCluster starts three nodes under dir and waits until all are ready.
 func startCluster(ctx context.Context, dir string) (*cluster, error) {
@@ -44,7 +61,7 @@ func startCluster(ctx context.Context, dir string) (*cluster, error) {
 	return c, nil
 }
 
-// newCluster prepares three nodes under dir. Whoever runs them purges.
+// newCluster prepares three nodes under dir. The purger is effectively off.
 func newCluster(dir string) (*cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -62,8 +79,7 @@ func newCluster(dir string) (*cluster, error) {
 		}
 		c.nodes = append(c.nodes, &child{n, client})
 	}
-	c.all, err = newClient(retryFor, c.URLs()...)
-	return c, err
+	return c, nil
 }
 
 func newClient(retryFor time.Duration, urls ...string) (*api.Client, error) {

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -12,13 +12,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// pageBatches is how many batches verify reads at a time.
+// pageBatches is the page size of Verify.
 const pageBatches = 5000
 
-// verify reads every log from every node, linearizably and stale, and returns how
-// many batches each of these reads found: all that was acknowledged, each at its
-// offset and in its object, and nothing else. The writers have finished.
-func (l *load) verify(ctx context.Context) (found int, err error) {
+// Verify reads every log from every node, with linearizable and stale reads, and returns the number of batches.
+// Each read must find exactly the acknowledged batches, at their offsets and in their objects. Call it after
+// Finish.
+func (l *Load) Verify(ctx context.Context) (found int, err error) {
 	if _, err := l.cluster.Settle(ctx); err != nil {
 		return 0, err
 	}
@@ -36,10 +36,10 @@ func (l *load) verify(ctx context.Context) (found int, err error) {
 	return found, nil
 }
 
-func (l *load) findAll(ctx context.Context, n *child, options []api.Option) (found int, err error) {
+func (l *Load) findAll(ctx context.Context, n *member, options []api.Option) (found int, err error) {
 	for _, t := range l.topics {
-		for p := range t.partitions {
-			count, err := l.findLog(ctx, n, store.LogKey{Topic: t.id, Partition: p}, options)
+		for p := range t.Partitions {
+			count, err := l.findLog(ctx, n, store.LogKey{Topic: t.ID, Partition: p}, options)
 			if err != nil {
 				return found, err
 			}
@@ -50,16 +50,16 @@ func (l *load) findAll(ctx context.Context, n *child, options []api.Option) (fou
 }
 
 // findLog reads one log from its start to its end.
-func (l *load) findLog(ctx context.Context, n *child, log store.LogKey, options []api.Option) (found int, err error) {
+func (l *Load) findLog(ctx context.Context, n *member, log store.LogKey, options []api.Option) (found int, err error) {
 	for offset := int64(0); ; {
-		answer, err := n.client.FindBatches(ctx, &ops.FindBatchesRequest{
+		response, err := n.client.FindBatches(ctx, &ops.FindBatchesRequest{
 			Requests:      []ops.FindBatches{{TopicID: log.Topic, Partition: log.Partition, StartingOffset: offset, MaxPartitionFetchBytes: math.MaxInt32}},
 			FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: pageBatches,
 		}, options...)
 		if err != nil {
 			return found, err
 		}
-		page := answer.Responses[0]
+		page := response.Responses[0]
 		if err := refused(fmt.Sprintf("partition %d", log.Partition), page.Error); err != nil {
 			return found, err
 		}
@@ -79,16 +79,16 @@ func (l *load) findLog(ctx context.Context, n *child, log store.LogKey, options 
 	}
 }
 
-// retryFirst sends the first file again: the answer must be the first one's.
-func (l *load) retryFirst(ctx context.Context) error {
+// RetryFirst repeats the first commit, which must return the original response.
+func (l *Load) RetryFirst(ctx context.Context) error {
 	again, err := l.cluster.all.CommitFile(ctx, l.first)
 	switch {
 	case err != nil:
 		return err
 	case !again.Replayed:
-		return errors.New("a file that is sent again was committed twice")
-	case !reflect.DeepEqual(again.Batches, l.answer.Batches):
-		return fmt.Errorf("a file that is sent again is answered otherwise: %+v, at first %+v", again.Batches, l.answer.Batches)
+		return errors.New("a retried file was committed twice")
+	case !reflect.DeepEqual(again.Batches, l.response.Batches):
+		return fmt.Errorf("a retried commit returned %+v, the original %+v", again.Batches, l.response.Batches)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (s *stream) consume(ctx context.Context, zone string, others ...string) (*c
 	return s.startConsumer(ctx, zone, s.partitions, kgo.ConsumeTopics(append(others, s.topic)...))
 }
 
-// consumeSome reads the first so many partitions.
+// consumeSome reads only the first partitions.
 func (s *stream) consumeSome(ctx context.Context, zone string, partitions int) (*consumer, error) {
 	offsets := map[int32]kgo.Offset{}
 	for partition := range int32(partitions) {
@@ -78,7 +78,7 @@ func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// missing is how many of the records that were sent to its partitions it has not got.
+// missing counts the records sent to its partitions that it has not received.
 func (c *consumer) missing() (int64, error) {
 	sent, all, some := c.stream.sent, int64(c.stream.partitions), int64(c.partitions)
 	expected := sent/all*some + min(sent%all, some)
@@ -121,7 +121,7 @@ func (c *consumer) awaitAll(ctx context.Context) error {
 	return err
 }
 
-// verify reads the stream's first so many partitions.
+// verify reads and verifies the first partitions of the stream.
 func (s *stream) verify(ctx context.Context, zone string, partitions int) error {
 	c, err := s.consumeSome(ctx, zone, partitions)
 	if err != nil {

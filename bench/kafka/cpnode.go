@@ -114,7 +114,7 @@ func (p *peer) restart(ctx context.Context, flags ...string) error {
 	return p.awaitMetadata(ctx)
 }
 
-// watchNodes takes in the nodes' processes, and samples their memory until stopWatch.
+// watchNodes samples the memory of the nodes' processes until stopWatch.
 func (p *peer) watchNodes() {
 	const interval = 100 * time.Millisecond
 	p.stopWatch()
@@ -170,7 +170,7 @@ func (p *peer) gauge(ctx context.Context, series string) (float64, error) {
 	return scrape(ctx, p.cluster.Nodes[:1], series)
 }
 
-// isMerged and isProduced tell objects by who wrote them.
+// isMerged and isProduced classify objects by their writer.
 func isMerged(key string) bool { return strings.Contains(key, "/merged/") }
 
 func isProduced(key string) bool { return !isMerged(key) && !strings.Contains(key, "/gathered/") }

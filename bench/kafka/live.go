@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// patience is how long live consumers get for what has been acknowledged.
+// patience is how long live consumers may take to receive acknowledged records.
 const patience = 10 * time.Second
 
 // live is a stream with consumers at its tail.
@@ -58,7 +58,7 @@ type flow struct {
 	offered, written  float64 // MB/s
 }
 
-// flow writes so many records a second.
+// flow produces at the given rate, in records per second.
 func (l *live) flow(ctx context.Context, name string, perSecond int64, length time.Duration) (f flow, err error) {
 	f.phase, err = l.peer.measure(ctx, name, func() (err error) {
 		f.offered, f.written = megabytes(perSecond), megabytes(l.write(ctx, perSecond, length))/length.Seconds()
@@ -82,7 +82,7 @@ func (f flow) deliveryP99() float64 {
 	return f.delivery.quantile(0.99)
 }
 
-// reportRate holds what was written against what was offered.
+// reportRate compares the achieved rate with the offered one.
 func (r *run) reportRate(written, offered float64) {
 	r.report("written", number(written)+" MB/s", target{number(offered) + " MB/s", written < sustainedShare*offered})
 }

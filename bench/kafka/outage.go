@@ -79,7 +79,7 @@ func (o outageSteps) begin(ctx context.Context) error {
 	}
 }
 
-// wipe has a node come back without its files.
+// wipe restarts a node with an empty data directory.
 func (o outageSteps) wipe(ctx context.Context) error {
 	c, began := o.peer.cluster, time.Now()
 	n := c.Nodes[len(c.Nodes)-1]
@@ -108,7 +108,7 @@ func (o outageSteps) overflow(ctx context.Context) error {
 	return errors.Join(err, scrapeErr)
 }
 
-// recover brings the bucket back, and reads all records at the node that was wiped.
+// recover makes the bucket available again, and reads all records from the wiped node.
 func (o outageSteps) recover(ctx context.Context) error {
 	back := time.Now()
 	close(o.available)

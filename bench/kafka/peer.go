@@ -31,7 +31,7 @@ type peer struct {
 	pids   []int
 	topics int // created so far
 
-	// The rest is nil of Apache Kafka.
+	// The remaining fields are nil for Apache Kafka.
 	cluster    *localcluster.Cluster
 	bucket     *s3sim.Server
 	pprofAddrs []string
@@ -46,7 +46,7 @@ func (r *run) newPeer(name string) (*peer, error) {
 	return p, os.MkdirAll(p.dir, 0o700)
 }
 
-// onClose adds something that close does, before all that was added earlier.
+// onClose registers a cleanup. Cleanups run in reverse order.
 func (p *peer) onClose(cleanup func()) { p.cleanups = append(p.cleanups, cleanup) }
 
 // close ends the peer's clients, brokers and bucket.
@@ -57,7 +57,7 @@ func (p *peer) close() {
 	p.cleanups = nil
 }
 
-// measure is a work's part that takes one peer.
+// measure is the part of a workload that runs against one peer.
 type measure func(context.Context, *peer) error
 
 // onBoth measures cpnode, and then Apache Kafka if there is a script for it.

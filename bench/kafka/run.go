@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// run is one execution of a work.
+// run is one execution of a workload.
 type run struct {
 	options
 	work  work

@@ -27,7 +27,7 @@ type streamConfig struct {
 	timestamp func(partition int32, n int64) time.Time
 }
 
-// clientSetting is an option of franz-go, with the words that the table has for it.
+// clientSetting is a franz-go option with its description for the report.
 type clientSetting struct {
 	text   string
 	option kgo.Opt
@@ -133,8 +133,8 @@ func (s *stream) acknowledged(r *kgo.Record, err error) {
 	}
 }
 
-// write sends so many records a second without waiting for acknowledgements. It returns how many
-// it has sent, which is fewer if the producers' buffers held it back.
+// write produces at the given rate without waiting for acknowledgements. It returns the number of records sent,
+// which is lower if full producer buffers blocked it.
 func (s *stream) write(ctx context.Context, perSecond int64, length time.Duration) (sent int64) {
 	const shortestSleep = 2 * time.Millisecond // waking for each record would cost more than sending it
 	began, interval := now(), time.Second/time.Duration(perSecond)
@@ -152,7 +152,7 @@ func (s *stream) write(ctx context.Context, perSecond int64, length time.Duratio
 	return sent
 }
 
-// fill writes so many records at full speed, and waits for their acknowledgements.
+// fill produces records at full speed, and waits for their acknowledgements.
 func (s *stream) fill(ctx context.Context, records int64) error {
 	for ; records > 0 && ctx.Err() == nil; records-- {
 		s.send(ctx)

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// work is one group of rows of the table.
+// work is a workload: one group of rows in the report.
 type work struct {
 	name    string
 	measure func(context.Context, *run) error
 	// limit is how long it may take before it fails; --for adds to it.
 	limit time.Duration
-	// extra works run only when they are named.
+	// extra workloads run only when they are named.
 	extra bool
 }
 

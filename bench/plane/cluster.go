@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// cluster is nodes in this process, on real files and loopback sockets.
+// cluster is a set of in-process nodes, on real files and loopback sockets.
 type cluster struct {
 	*trial
 	dir     string
@@ -24,8 +24,7 @@ type cluster struct {
 	leader  *raftnode.Node
 }
 
-// newCluster starts nodes under a directory that it makes and removes. sync is
-// their state.sync.
+// newCluster starts nodes in a temporary directory. sync is their state.sync.
 func (t *trial) newCluster(nodes int, sync string) *cluster {
 	c := &cluster{trial: t, dir: t.tempDir("cluster-")}
 	for _, config := range t.clusterConfigs(c.dir, nodes) {
@@ -102,7 +101,7 @@ func (c *cluster) remove() {
 	c.check(os.RemoveAll(c.dir))
 }
 
-// write carries out w on the leader. R is the operation's response.
+// write proposes w on the leader. R is the operation's response.
 func write[R any](ctx context.Context, c *cluster, w ops.Write) (*R, error) {
 	result, err := c.leader.Propose(ctx, w)
 	if err != nil {
@@ -111,7 +110,7 @@ func write[R any](ctx context.Context, c *cluster, w ops.Write) (*R, error) {
 	return result.Answer.(*R), nil
 }
 
-// read asks the leader at the given level. R is the operation's response.
+// read queries the leader at the given consistency level. R is the operation's response.
 func read[R any](ctx context.Context, c *cluster, level raftnode.Level, q ops.Query) (*R, error) {
 	var answer any
 	_, err := c.leader.View(ctx, raftnode.ReadOptions{Level: level}, func(tx *store.ReadTx) (err error) {
@@ -124,12 +123,12 @@ func read[R any](ctx context.Context, c *cluster, level raftnode.Level, q ops.Qu
 	return answer.(*R), nil
 }
 
-// change is write as a step of the trial. The answer is never nil.
+// change is write as a step of the trial. The response is never nil.
 func change[R any](c *cluster, w ops.Write) *R {
 	return cmp.Or(try(c.trial, func() (*R, error) { return write[R](c.ctx, c, w) }), new(R))
 }
 
-// ask is a linearizable read as a step of the trial. The answer is never nil.
+// ask is a linearizable read as a step of the trial. The response is never nil.
 func ask[R any](c *cluster, q ops.Query) *R {
 	return cmp.Or(try(c.trial, func() (*R, error) { return read[R](c.ctx, c, raftnode.Linearizable, q) }), new(R))
 }

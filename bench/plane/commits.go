@@ -21,16 +21,15 @@ const (
 	firstTimestamp  = 1_700_000_000_000
 )
 
-// files makes the commits of many clients over one topic. Batches of a file are
-// in partitions drawn at random, all distinct while there are enough, and never
-// touch, so that none are joined.
+// files generates the commits of many clients for one topic. A file's batches go to random partitions, distinct
+// while there are enough, and are never adjacent, so that none are coalesced.
 type files struct {
 	topic      topic
 	perFile    int
 	idempotent bool
 	randomKeys bool // else they rise with time, as those of brokers do
 	clients    []fileClient
-	batches    atomic.Int64 // made so far; their timestamps count on with it
+	batches    atomic.Int64 // generated so far; also drives their timestamps
 }
 
 type fileClient struct {
@@ -51,8 +50,7 @@ func newFiles(t topic, clients, perFile int, idempotent bool) *files {
 	return f
 }
 
-// next is the client's next commit. Clients may call it at the same time, each
-// for itself.
+// next returns the client's next commit. Different clients may call it concurrently.
 func (f *files) next(client int) *ops.CommitFileRequest {
 	c := &f.clients[client]
 	r := &ops.CommitFileRequest{
@@ -115,7 +113,7 @@ func (c *cluster) commitFile(ctx context.Context, r *ops.CommitFileRequest, _ ..
 	return write[ops.CommitFileResponse](ctx, c, r)
 }
 
-// commits is a call of so many clients that commits a usual file.
+// commits returns a call that commits a typical file, for the given number of clients.
 func (c *cluster) commits(t topic, clients int) call {
 	return newFiles(t, clients, storedPerFile, false).commit(c.commitFile)
 }

@@ -1,13 +1,11 @@
-// Package plane measures the control plane against what bounds it, in one run on one
-// machine: real nodes on real files and loopback sockets, beside the floor that
-// any such system pays (an fdatasync, a bbolt commit, Raft with a state machine
-// that does nothing, bare bbolt rows).
+// Package plane benchmarks the control plane on real files and loopback sockets. Each measurement is compared with
+// a baseline, its floor, from the same run: an fdatasync, a bbolt commit, Raft with a no-op state machine, or
+// plain bbolt rows.
 //
-// [Run] takes [Options] and returns a [Report] of lines, each with the floor's
-// figure and the targets of the contract. Floor and measured points are
-// interleaved, because a shared machine drifts: only ratios within one run mean
-// something.
+// [Run] takes [Options] and returns a [Report] with one line per measurement, its floor and its targets. Baselines
+// and measurements are interleaved, because the speed of a shared machine drifts: only ratios within one run are
+// meaningful.
 //
-// Caveats: clients, nodes and floor share the machine's cores. Latencies are
-// those of closed loops: a client asks again when it was answered.
+// Caveats: clients, nodes and baselines share the machine's cores. Clients are closed-loop: each sends its next
+// request when it has a response.
 package plane

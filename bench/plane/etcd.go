@@ -18,7 +18,7 @@ import (
 // etcdModule is where a checkout has etcd and its client.
 const etcdModule = "tools/etcdpeer"
 
-// etcd is three members as processes, with etcd's defaults but for the bound of their size.
+// etcd is three etcd processes with default settings, except for the size quota.
 type etcd struct {
 	*trial
 	binary  string
@@ -55,11 +55,11 @@ func (t *trial) startEtcd() *etcd {
 
 func (e *etcd) kill() {
 	for _, m := range e.members {
-		_, _ = m.Process.Kill(), m.Wait() // which say that it has ended
+		_, _ = m.Process.Kill(), m.Wait() // their errors only report the kill
 	}
 }
 
-// turn has so many clients repeat a work of etcdpeer.
+// turn runs an etcdpeer workload with the given number of clients.
 func (e *etcd) turn(work string, clients int) turn {
 	t := turn{run: func(d time.Duration) sample {
 		out, err := exec.CommandContext(e.ctx, e.binary, "load", "-endpoints", strings.Join(e.urls, ","),

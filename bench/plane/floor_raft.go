@@ -17,8 +17,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// floorNode is what Raft itself costs: the raft settings of our nodes, with
-// raft-boltdb, over loopback TCP, on a state machine that does nothing.
+// floorNode is the Raft baseline: cpnode's Raft settings with raft-boltdb, loopback TCP and a no-op state machine.
 type floorNode struct {
 	raft      *raft.Raft
 	transport *raft.NetworkTransport
@@ -30,7 +29,7 @@ const (
 	floorPool    = 3
 )
 
-// withFloor calls fn with the leader of so many floor nodes, which are removed after.
+// withFloor calls fn with the leader of a temporary baseline cluster.
 func (t *trial) withFloor(nodes int, fn func(leader *floorNode)) {
 	dir := t.tempDir("floor-")
 	configs := t.clusterConfigs(dir, nodes)

@@ -11,8 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// bareRows is what bbolt itself costs: one row a batch, 60 bytes under partition
-// and offset, in a file of its own.
+// bareRows is the bbolt baseline: one 60-byte row per batch, keyed by partition and offset, in its own file.
 type bareRows struct {
 	db         *bbolt.DB
 	partitions int
@@ -42,7 +41,7 @@ func (t *trial) withBolt(path string, fn func(*bbolt.DB)) {
 	}
 }
 
-// withBareRows calls fn with so many rows in each partition, which are removed after.
+// withBareRows calls fn with a temporary file of the given rows per partition.
 func (t *trial) withBareRows(partitions, rows int, fn func(*bareRows)) {
 	path := filepath.Join(t.dir, "rows.db")
 	t.withBolt(path, func(db *bbolt.DB) {
@@ -82,8 +81,7 @@ func (b *bareRows) put(from, to int) error {
 	})
 }
 
-// read gets rows by key: as many in a row, from a random one on, in each of a
-// number of random partitions.
+// read gets consecutive rows by key, from a random offset in each of several random partitions.
 func (b *bareRows) read(partitions, rows int) error {
 	return b.db.View(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket(bareBucket)

@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 )
 
-// overHTTP serves the leader on loopback while fn has a client of it.
+// overHTTP serves the leader's API on loopback and calls fn with a client.
 func (c *cluster) overHTTP(fn func(*api.Client)) {
 	l := try(c.trial, func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") })
 	if c.failed() {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Machine says where and on what a run was made. What cannot be found out is "unknown".
+// Machine describes the host of a run. Undetectable values are "unknown".
 type Machine struct {
 	CPU        string `json:"cpu"`
 	Cores      int    `json:"cores"`

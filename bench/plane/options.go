@@ -9,17 +9,17 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// Options say what to measure and at which size.
+// Options select the workloads and their size.
 type Options struct {
-	// Work names what to measure, of [WorkNames].
+	// Work lists the workloads, from [WorkNames].
 	Work []string
-	// Peer adds a measurement beside another system, [PeerEtcd], and others on nodes that are processes of this
-	// program. Work may be empty then.
+	// Peer adds a comparison with another system, [PeerEtcd], and workloads whose nodes are processes of this
+	// program. Work may then be empty.
 	Peer string
 	// Nodes are the cluster sizes to measure, of 1 and 3.
 	Nodes []int
-	// Sync is state.sync of the nodes, of [SyncModes]; "both" is interval, with the
-	// lines of "always" beside for commit.
+	// Sync is the nodes' state.sync, from [SyncModes]. "both" is interval, with additional commit measurements for
+	// "always".
 	Sync string
 	// Duration is the length of each measured point.
 	Duration time.Duration
@@ -28,11 +28,11 @@ type Options struct {
 	Dir string
 	// Scale is the size of the states that are measured.
 	Scale Scale
-	// Progress, when set, is told what is being done.
+	// Progress, if set, is called with each step.
 	Progress func(string)
 }
 
-// syncBoth is interval, and always too where it matters most.
+// syncBoth measures interval, and for commits also always.
 const syncBoth = "both"
 
 // SyncModes are what Options.Sync may be.
@@ -40,7 +40,7 @@ func SyncModes() []string {
 	return []string{raftnode.StateSyncInterval, raftnode.StateSyncAlways, syncBoth}
 }
 
-// stateSync is that of the nodes where nothing else is said.
+// stateSync is the nodes' default state.sync.
 func (o Options) stateSync() string {
 	if o.Sync == syncBoth {
 		return raftnode.StateSyncInterval
@@ -58,12 +58,11 @@ type Scale struct {
 	Drained int `json:"drained"`
 	// Clients are the numbers of concurrent clients of commit with three nodes.
 	Clients []int `json:"clients"`
-	// Wide adds what takes long: drains of files shared over 1,000 partitions
-	// and every number of clients with one node.
+	// Wide adds the slow cases: drains of files that span 1,000 partitions, and every client count with one node.
 	Wide bool `json:"wide"`
 }
 
-// FullScale is the size that the targets speak of.
+// FullScale is the size that the targets apply to.
 func FullScale() Scale {
 	return Scale{Name: "full", Batches: 1_000_000, Drained: 200_000, Clients: []int{1, 8, 64, 256}, Wide: true}
 }
@@ -90,7 +89,7 @@ const (
 	maxDuration = 10 * time.Minute
 )
 
-// Validate names the option that is wrong and what is allowed.
+// Validate names the first invalid option and its allowed values.
 func (o Options) Validate() error {
 	if o.Peer != "" && o.Peer != PeerEtcd {
 		return fmt.Errorf("peer: %q is not known; allowed is %s", o.Peer, PeerEtcd)

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// processes are three nodes that run this program, and a client of theirs over HTTP.
+// processes are three nodes that run this program, and an HTTP client for them.
 type processes struct {
 	*trial
 	*children.Cluster
@@ -57,7 +57,7 @@ func (p *processes) turn(clients int, fn call) turn {
 	return turn{p.pids(), func(d time.Duration) sample { return p.runFor(clients, d, fn) }}
 }
 
-// commits is the turn of so many clients with files of 10 batches.
+// commits is a load of the given number of clients that commit files of 10 batches.
 func (p *processes) commits(t topic, clients int) turn {
 	return p.turn(clients, newFiles(t, clients, 10, false).commit(p.client.CommitFile))
 }
@@ -68,10 +68,10 @@ type turn struct {
 	run  func(time.Duration) sample
 }
 
-// aftermath is how long processes may go on to write what they were given, which counts as theirs.
+// aftermath is how long after a load the processes' disk writes still count towards it.
 const aftermath = 1100 * time.Millisecond
 
-// take gives a sample whose usage is that of the processes, without their clients.
+// take returns a sample with the resource usage of the processes, without their clients.
 func (t *trial) take(load turn, d time.Duration) sample {
 	used := func() (procstat.Usage, error) { return procstat.Of(load.pids...) }
 	before := try(t, used)
@@ -82,7 +82,7 @@ func (t *trial) take(load turn, d time.Duration) sample {
 	return s
 }
 
-// inTurns measures loads one after the other and then backwards, so that a drift of the machine favours none.
+// inTurns measures the loads in order and then in reverse, to cancel out drift.
 func (r *runner) inTurns(turns ...turn) []sample {
 	samples := make([]sample, len(turns))
 	for step := 0; step < 2*len(turns) && !r.failed(); step++ {

@@ -10,7 +10,7 @@ import (
 
 var columns = []string{"setup", "rate", "p50", "p99", "p99.9", "max", "floor", "floor p50", "floor p99", "floor p99.9", "x rate", "x p50"}
 
-// WriteTable prints the report for a person at a terminal.
+// WriteTable prints the report for a terminal.
 func (r *Report) WriteTable(w io.Writer) error {
 	var b strings.Builder
 	for _, fact := range r.Facts() {
@@ -57,7 +57,7 @@ func writeRow(b *strings.Builder, widths []int, cells []string) {
 	b.WriteString(strings.TrimRight(row, " ") + "\n")
 }
 
-// WriteMarkdown prints the report as a page.
+// WriteMarkdown prints the report as Markdown.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# Benchmarks\n\nWritten by `cpnode bench --markdown FILE`. Clients, nodes and floor share the machine: only ratios within one run mean something.\n\n| | |\n| --- | --- |\n")
@@ -84,7 +84,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// section is the lines of one work.
+// section is the lines of one workload.
 type section struct {
 	work  string
 	lines []*Line
@@ -129,7 +129,7 @@ func (r *Report) score() string {
 	return fmt.Sprintf("%d of %d targets met.", met, all)
 }
 
-// Facts are the lines above the table: what ran where.
+// Facts describe the host and the settings, for the report's header.
 func (r *Report) Facts() [][2]string {
 	m := r.Machine
 	return [][2]string{

@@ -21,7 +21,7 @@ type Line struct {
 	Setup string `json:"setup"`
 	Figures
 	Unit string `json:"unit"` // of Rate
-	// Floor is what bounds this point, or what it is compared with, in the same run.
+	// Floor is the baseline for this measurement, from the same run.
 	Floor   *Floor   `json:"floor,omitempty"`
 	Targets []Target `json:"targets,omitempty"`
 	Note    string   `json:"note,omitempty"`
@@ -38,7 +38,7 @@ type Figures struct {
 	Max   float64 `json:"max_us,omitempty"`
 }
 
-// Floor is a figure to compare with.
+// Floor is a baseline measurement.
 type Floor struct {
 	Name string `json:"name"`
 	Figures
@@ -47,7 +47,7 @@ type Floor struct {
 	P50Ratio  float64 `json:"p50_ratio,omitempty"`
 }
 
-// Target is one demand of the contract and whether this run met it.
+// Target is a performance goal and whether this run met it.
 type Target struct {
 	Want string `json:"want"`
 	Got  string `json:"got"`
@@ -92,7 +92,7 @@ func (l *Line) target(want, got string, met bool) {
 	l.Targets = append(l.Targets, Target{Want: want, Got: got, Met: met})
 }
 
-// perSecond are the figures of total things done by the calls of s.
+// perSecond returns the figures of s, with the rate counted in items, of which there were total.
 func perSecond(s sample, total int) Figures {
 	f := s.figures()
 	f.Rate = float64(total) / s.took.Seconds()

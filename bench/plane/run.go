@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// work is one kind of measurement, selected by name.
+// work is one workload, selected by name.
 type work struct {
 	name string
 	run  func(*runner)
@@ -45,7 +45,7 @@ func WorkNames() []string {
 	return names
 }
 
-// chosen are the works of a run.
+// chosen returns the workloads of a run.
 func (o Options) chosen() []work {
 	chosen := slices.DeleteFunc(slices.Clone(works), func(w work) bool { return !slices.Contains(o.Work, w.name) })
 	if o.Peer == "" {
@@ -62,8 +62,7 @@ type runner struct {
 	stored  map[int]*stored // by nodes, once a work has asked for it
 }
 
-// Run measures what the options name and reports it. It removes what it made on
-// disk, also when it fails or ctx ends.
+// Run runs the selected workloads. It removes its files, also on failure or cancellation.
 func Run(ctx context.Context, options Options) (*Report, error) {
 	if err := options.Validate(); err != nil {
 		return nil, err
@@ -92,7 +91,7 @@ func Run(ctx context.Context, options Options) (*Report, error) {
 	return r.report, nil
 }
 
-// settings are those of the nodes that bear on speed.
+// settings describes the node settings that affect performance.
 func (o Options) settings() string {
 	c := raftnode.DefaultConfig()
 	return fmt.Sprintf("state.sync %s, raft.log.store %s, at most %d entries an append, %d rows an entry of a purge", o.Sync, c.RaftLogStore, c.MaxAppendEntries, c.Settings.PurgeRows)
@@ -121,7 +120,7 @@ func (r *runner) onClusters(sizes []int, fn func(*cluster)) {
 	}
 }
 
-// point measures ours between two halves of its floor, each by as many clients.
+// point measures ours between two halves of its baseline, all with the same number of clients.
 func (r *runner) point(clients int, ours, floor call) (s, bound sample) {
 	d := r.options.Duration
 	before := r.measure(clients, d/2, floor)

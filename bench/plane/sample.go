@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// sample is what one measured point saw: the sorted latencies of its calls.
+// sample holds the sorted latencies of one measurement.
 type sample struct {
 	took      time.Duration
 	used      usage
@@ -65,7 +65,7 @@ func runClients(ctx context.Context, n int, fn call, work func(context.Context))
 	for client := range n {
 		group.Go(func() error {
 			mine := make([]time.Duration, 0, 4096)
-			for len(mine) == 0 || !stopped.Load() { // once at least: what is measured may be over soon
+			for len(mine) == 0 || !stopped.Load() { // at least once: the measured operation may be short
 				began := time.Now()
 				if err := fn(ctx, client); err != nil {
 					return err

@@ -16,7 +16,7 @@ type stored struct {
 	ends    []int64 // high watermark of each partition when it was loaded
 }
 
-// storedPerFile batches a file is the contract's usual case.
+// storedPerFile is the typical number of batches per file.
 const storedPerFile = 10
 
 // newStored loads batches over partitions.
@@ -39,8 +39,8 @@ func (c *cluster) endsOf(t topic) (ends []int64) {
 	return ends
 }
 
-// many is the state of Scale.Batches in up to 1,000 partitions, loaded when it is
-// first asked for and shared by the works that need one.
+// many returns a state of Scale.Batches in up to 1,000 partitions. It is loaded on first use and shared between
+// workloads.
 func (r *runner) many(nodes int) *stored {
 	if r.stored[nodes] == nil {
 		batches := r.options.Scale.Batches
@@ -50,8 +50,7 @@ func (r *runner) many(nodes int) *stored {
 	return r.stored[nodes]
 }
 
-// storedPartitions is most, or what leaves each partition enough batches to find
-// ten in a row at random places.
+// storedPartitions is most, or fewer if a partition would have too few batches for random reads of ten.
 func storedPartitions(batches, most int) int { return max(10, min(most, batches/50)) }
 
 // fetch is a find-batches request of rows batches in each of a number of distinct
@@ -68,7 +67,7 @@ func (s *stored) fetch(partitions, rows int) *ops.FindBatchesRequest {
 	return q
 }
 
-// checkFetch makes sure that all that was asked for was found.
+// checkFetch verifies that all requested batches were found.
 func checkFetch(answer *ops.FindBatchesResponse, rows int) error {
 	for i := range answer.Responses {
 		if a := &answer.Responses[i]; a.Error != ops.None || len(a.Batches) != rows {

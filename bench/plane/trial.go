@@ -10,9 +10,9 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// trial is a row of steps, each of which needs those before it. It keeps their error, as a bufio.Writer does: after
-// one, steps do nothing and return zero values, but for those that clean up. It is for one goroutine, so the calls of
-// clients return their errors.
+// trial is a sequence of dependent steps with a sticky error, like bufio.Writer: after an error, all steps but
+// cleanups do nothing and return zero values. It is not safe for concurrent use, so client calls return their
+// errors instead.
 type trial struct {
 	ctx context.Context
 	dir string
@@ -21,7 +21,7 @@ type trial struct {
 
 func (t *trial) failed() bool { return t.err != nil }
 
-// check keeps the errors, and says whether the trial goes on.
+// check records errors, and reports whether there are none so far.
 func (t *trial) check(errs ...error) bool {
 	if err := errors.Join(errs...); err != nil {
 		t.err = errors.Join(t.err, err)
@@ -36,7 +36,7 @@ func (t *trial) expect(holds bool, format string, args ...any) {
 	}
 }
 
-// try makes a step of fn.
+// try runs fn as a step.
 func try[T any](t *trial, fn func() (T, error)) (result T) {
 	if t.failed() {
 		return result

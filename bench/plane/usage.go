@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// usage is what the whole process, clients included, has used. Unlike a rate it
-// hardly depends on what else the machine does.
+// usage is the resource usage of the whole process, clients included. Unlike a rate, it hardly depends on other
+// load.
 type usage struct {
 	cpu         time.Duration
 	allocations uint64 // of memory
@@ -18,7 +18,7 @@ type usage struct {
 
 const allocationsMetric = "/gc/heap/allocs:objects"
 
-// used is what was used so far; the time is 0 where the system does not tell.
+// used returns the usage so far; the CPU time is 0 if the system does not report it.
 func used() usage {
 	var r unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &r)

@@ -19,16 +19,16 @@ const stateFile = "state.db"
 
 const catchUpStall = 3.0 // p99 of commits over that before
 
-// catchUp wipes a follower of a cluster that holds many batches and whose log does
-// not reach back, and measures commits while it is refilled.
+// catchUp wipes a follower of a large cluster with a compacted log, and measures commits while it catches up from
+// a snapshot.
 func (r *runner) catchUp() {
 	if !slices.Contains(r.options.Nodes, 3) {
 		return
 	}
 	s := r.many(3)
 	for _, clients := range []int{1, manyClients} {
-		// Snapshots cut the log, which from then on grows: it must reach back to the
-		// state that is sent, when that is installed.
+		// Snapshots compact the log. It must then grow, to still reach back to the sent snapshot when that is
+		// installed.
 		s.underSnapshots(manyClients, minDuration, s.commitFile)
 		r.catchUpUnder(s, clients)
 	}
@@ -56,10 +56,10 @@ func megabytesPerSecond(bytes int64, took time.Duration) float64 {
 	return float64(bytes) / 1e6 / took.Seconds()
 }
 
-// refill is how a wiped follower came back, in times since it was started.
+// refill describes a follower's catch-up, in times since its start.
 type refill struct {
 	begun, installed, votes time.Duration
-	early                   bool   // it voted when its state had just come
+	early                   bool   // it became a voter as soon as the snapshot arrived
 	during                  sample // commits from its first byte until it was ready
 	path                    string // of its state file
 }
@@ -99,8 +99,7 @@ func (s *stored) refill(clients int, commit call) (f refill) {
 	return f
 }
 
-// someBytes of a state have come when there are as many: while a node starts, an
-// empty one is there for a moment.
+// someBytes tells a snapshot transfer from the empty state that a starting node creates.
 const someBytes = 256 << 10
 
 // voters is the directories of the members that vote, by their ids.
@@ -118,7 +117,7 @@ func (c *cluster) voters() (map[string]string, error) {
 	return voters, nil
 }
 
-// checkFiles closes the nodes, whose states must be whole and the same, and opens them again.
+// checkFiles closes the nodes, verifies that their states are intact and equal, and reopens them.
 func (s *stored) checkFiles() {
 	s.settle()
 	s.close()
@@ -140,7 +139,7 @@ type copied struct {
 	took  time.Duration
 }
 
-// copyTime copies a file as anybody would, and syncs it.
+// copyTime times a plain copy and sync of a file.
 func copyTime(from, to string) (c copied, err error) {
 	source, err := os.Open(from)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// commitPoint is one way to commit.
+// commitPoint is one configuration of the commit workload.
 type commitPoint struct {
 	clients    int
 	perFile    int // batches
@@ -29,8 +29,7 @@ func (p commitPoint) setup(nodes int) string {
 	return fmt.Sprintf("%s, %s, %d a file, %d partitions%s", nodesText(nodes), clientsText(p.clients), p.perFile, p.partitions, producer)
 }
 
-// The number of clients that most targets speak of, and where they must not have
-// become slower.
+// The client count of most targets, and the one that must not regress.
 const (
 	manyClients = 64
 	mostClients = 256
@@ -107,7 +106,7 @@ func (r *runner) commitOn(c *cluster, floor *floorNode) {
 	c.overHTTP(func(client *api.Client) { r.commitHTTP(c, client, topics[usualPartitions]) })
 }
 
-// usualPartitions are those that most targets speak of.
+// usualPartitions is the partition count of most targets.
 const usualPartitions = 100
 
 // commitHTTP measures commits over HTTP against the same in process.

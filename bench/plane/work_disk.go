@@ -10,7 +10,7 @@ import (
 
 const diskPageBytes = 4096
 
-// disk measures what everything durable waits for.
+// disk measures the latency of durable writes.
 func (r *runner) disk() {
 	r.step("disk")
 	r.diskSync()

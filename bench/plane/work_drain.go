@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Caps of one call, as the workers' defaults are.
+// Limits per call, equal to the workers' defaults.
 const (
 	purgeCap = 20_000
 	trimCap  = 2_000
@@ -44,8 +44,7 @@ const (
 	sharedPartitions = 1000
 )
 
-// drainRun is what one drain saw: its own calls, and a client that committed
-// beside it, before and during.
+// drainRun holds the latencies of a drain, and those of a concurrent committer before and during it.
 type drainRun struct {
 	calls        sample
 	deleted      int64
@@ -76,7 +75,7 @@ func (r *runner) drainOn(c *cluster, work string, d drain, partitions int) {
 	r.stallLine(work, run)
 }
 
-// stallLine says what a client that committed beside noticed.
+// stallLine reports the drain's effect on the concurrent committer.
 func (r *runner) stallLine(work string, run drainRun) {
 	line := r.add(work, "  a commit beside it", "files/s", run.during.figures()).against("idle", run.idle.figures())
 	line.atMost("p99 at most 2x idle", line.P99/line.Floor.P99, 2)
@@ -87,7 +86,7 @@ func (r *runner) stallLine(work string, run drainRun) {
 	}
 }
 
-// bareDrain is the same rows removed from bbolt by durable transactions of as many.
+// bareDrain deletes the same rows from plain bbolt, in durable transactions of the same size.
 func (r *runner) bareDrain(partitions int) (s sample) {
 	r.withBareRows(partitions, r.options.Scale.Drained/partitions, func(b *bareRows) {
 		r.timed(&s, func() { r.check(b.drain(int(ops.DefaultSettings().PurgeRows))) })

@@ -10,7 +10,7 @@ const PeerEtcd = "etcd"
 // aheadOfEtcd is the goal for the rate of commits over that of etcd's equal transactions, by clients.
 var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2, manyClients: 3, mostClients: 4}
 
-// besideEtcd gives three processes of each the same work in turn.
+// besideEtcd runs the same loads alternately on three processes of each system.
 func (r *runner) besideEtcd() {
 	r.step("etcd: building it")
 	peer := r.startEtcd()

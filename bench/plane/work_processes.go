@@ -29,7 +29,7 @@ func (r *runner) mixes() {
 	})
 }
 
-// beside is a turn during which others call so often.
+// beside is a load with concurrent background calls at a fixed rate.
 func (t *trial) beside(load turn, perSecond int, fn call) turn {
 	return turn{load.pids, func(d time.Duration) (s sample) {
 		tick := time.NewTicker(time.Second / time.Duration(perSecond))
@@ -60,7 +60,7 @@ func (r *runner) growth() {
 	})
 }
 
-// fill commits until there are so many batches, and returns the most memory that a node had meanwhile.
+// fill commits up to the given number of batches, and returns the peak memory of any node.
 func (p *processes) fill(f *files, batches int) (peak int64) {
 	p.during(len(f.clients), f.commit(p.client.CommitFile), func(ctx context.Context) {
 		for done := false; !done && !p.failed(); {

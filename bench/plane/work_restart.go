@@ -44,10 +44,8 @@ func (r *runner) restartClosed() {
 	})
 }
 
-// restartKilled is of three nodes that died at once, as if by kill -9: they are
-// opened on copies of the files that the running ones had, which no process has
-// closed. Commits stop just before, so that a copy is of one moment; what the last
-// sync point lacks is still to be read from the log.
+// restartKilled measures three nodes that crashed together, by opening copies of the running nodes' files. Commits
+// stop just before, so that each copy is consistent; entries after the last sync point are replayed from the log.
 func (r *runner) restartKilled() {
 	s := r.many(3)
 	r.step("restart: 3 nodes, %d batches, killed", s.batches)
@@ -93,7 +91,7 @@ func (s *stored) reviveOnce(dir string) (elected, ready time.Duration) {
 // killedAfter is for how long there are commits before the files are copied.
 const killedAfter = 300 * time.Millisecond
 
-// settle waits until what is logged is in the state of all nodes.
+// settle waits until all nodes have applied the whole log.
 func (c *cluster) settle() {
 	c.poll("all nodes to have applied all", func() bool {
 		last := c.leader.Status().AppliedIndex
@@ -127,10 +125,10 @@ func (c *cluster) reopen() (s sample) {
 	return s
 }
 
-// idleCores is how much of a core three nodes at rest may use.
+// idleCores is the share of a core that three idle nodes may use.
 const idleCores = 0.02
 
-// idle measures what nodes at rest use and log.
+// idle measures the CPU use and log growth of idle nodes.
 func (r *runner) idle() { r.onClusters(r.options.Nodes, r.idleOn) }
 
 func (r *runner) idleOn(c *cluster) {

@@ -115,8 +115,7 @@ func (r *runner) churn(s *stored) {
 
 const forgetStep = 1000
 
-// forgetFiles takes the files that hold nothing any more out of the state, as the
-// file cleaner does.
+// forgetFiles removes unreferenced files from the state, as the file cleaner does.
 func (c *cluster) forgetFiles() {
 	for {
 		gone := ask[ops.GetFilesToDeleteResponse](c, &ops.GetFilesToDeleteRequest{MarkedBefore: math.MaxInt64, Limit: forgetStep})

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Snapshots are taken again and again, and the log is cut behind each of them.
+// Snapshots are taken continuously, and the log is compacted after each.
 const (
 	snapshotInterval  = 100 * time.Millisecond // to twice as much
 	snapshotThreshold = 1                      // entries
@@ -28,9 +28,8 @@ const (
 // fewBatches are what the time of a snapshot is compared with.
 func (r *runner) fewBatches() int { return max(100, r.options.Scale.Batches/100) }
 
-// snapshot measures commits while snapshots are taken, against those without, and
-// the time of taking one of a small state and of a large one, with few commits
-// between two: what they change is synced too.
+// snapshot compares commits with and without concurrent snapshots. It also times snapshots of a small and a large
+// state, with few commits in between, since their changes are synced too.
 func (r *runner) snapshot() {
 	if !slices.Contains(r.options.Nodes, 3) {
 		return
@@ -71,8 +70,8 @@ func (r *runner) snapshotPoint(s *stored, clients int) {
 	line.Note = fmt.Sprintf("%.0f snapshots", taken.count)
 }
 
-// underSnapshots opens the cluster anew to take snapshots as fast as there is something for them, while clients commit
-// through send, and as it was after that.
+// underSnapshots reopens the cluster with continuous snapshots while clients commit through send, then restores
+// its settings.
 func (s *stored) underSnapshots(clients int, d time.Duration, send commitCall) (during sample, taken timings) {
 	was := slices.Clone(s.configs)
 	s.close()

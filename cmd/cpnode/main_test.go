@@ -87,7 +87,7 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"check", damaged, "-o", "xml"}, exitUsage, "not text or json"},
 		{[]string{"restore", damaged}, exitUsage, "--data-dir: must be given"},
 		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node-id: must be given"},
-		{[]string{"restore", damaged, "--data-dir", filepath.Join(t.TempDir(), "d"), "--node-id", "a"}, exitFailed, "it does not begin as one"},
+		{[]string{"restore", damaged, "--data-dir", filepath.Join(t.TempDir(), "d"), "--node-id", "a"}, exitFailed, "invalid header"},
 		{[]string{"backup"}, exitUsage, "takes 1 argument, not 0"},
 		{[]string{"dump", other, "--log", "--state"}, exitUsage, "give one of them"},
 		{[]string{"dump", other}, exitFailed, "not a cpnode data directory"},

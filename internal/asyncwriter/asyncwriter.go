@@ -1,4 +1,4 @@
-// Package asyncwriter lets a program speak to a reader that may stand still, or be gone.
+// Package asyncwriter writes log lines without blocking on a reader that is stalled or gone.
 package asyncwriter
 
 import (
@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// room is how much is kept for a reader that stands still.
-	room = 1 << 20
-	// grace is how long a line waits for its reader, so that it is out before the program does what it
-	// announces, or crashes. Once one has waited in vain, none does until the reader has caught up.
+	// bufferSize is how many bytes are buffered for a stalled reader.
+	bufferSize = 1 << 20
+	// grace is how long Write waits for the reader, so that a line is out before the program acts on it or
+	// crashes. After one timeout, Write does not wait until the reader has caught up.
 	grace = 10 * time.Millisecond
 )
 
-// Writer hands lines on to one reader, whole ones with each Write, which never fails. What the reader
-// does not take is kept, up to a bound; beyond it lines are dropped and counted.
+// Writer forwards whole lines to one reader. Write never fails: lines are buffered up to a limit, and beyond it
+// dropped and counted.
 type Writer struct {
 	to    io.Writer
 	note  func(to io.Writer, lost int) error
@@ -27,45 +27,45 @@ type Writer struct {
 	dropped atomic.Int64
 
 	mu      sync.Mutex
-	waiting []byte
-	behind  int           // lines dropped after what waits
-	slow    bool          // a line has waited in vain
-	written chan struct{} // closed when nothing waits any more; nil while that is so
+	pending []byte
+	behind  int           // lines dropped after the buffered ones
+	slow    bool          // a Write has timed out
+	written chan struct{} // closed when the buffer is drained; nil while it is empty
 
-	// For pass alone.
-	lost int  // lines that the reader was not told about
-	torn bool // it has a part of a line
+	// Only the drain goroutine uses these.
+	lost int  // dropped lines that were not reported yet
+	torn bool // the reader has received a partial line
 }
 
-// New makes a writer to a reader. note tells the reader where lines are missing and how many, and ended is called
-// whenever a line could not be written; both may be nil.
+// New returns a Writer. note formats the notice about dropped lines, and ended is called whenever a write fails;
+// both may be nil.
 func New(to io.Writer, note func(to io.Writer, lost int) error, ended func(error)) *Writer {
 	return &Writer{to: to, note: note, ended: ended}
 }
 
-// Dropped is how many lines the reader did not get.
+// Dropped is the number of dropped lines.
 func (w *Writer) Dropped() int64 { return w.dropped.Load() }
 
-// Write takes whole lines.
+// Write accepts whole lines.
 func (w *Writer) Write(p []byte) (int, error) {
-	if written := w.take(p); written != nil {
+	if written := w.enqueue(p); written != nil {
 		await(written, grace, w.fallBehind)
 	}
 	return len(p), nil
 }
 
-// Flush waits until all that was written is out, but no longer than patience.
-func (w *Writer) Flush(patience time.Duration) {
+// Flush waits until the buffer is drained, or for timeout.
+func (w *Writer) Flush(timeout time.Duration) {
 	w.mu.Lock()
 	written := w.written
 	w.mu.Unlock()
 	if written != nil {
-		await(written, patience, func() {})
+		await(written, timeout, func() {})
 	}
 }
 
-func await(written <-chan struct{}, patience time.Duration, inVain func()) {
-	timer := time.NewTimer(patience)
+func await(written <-chan struct{}, timeout time.Duration, inVain func()) {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-written:
@@ -74,19 +74,20 @@ func await(written <-chan struct{}, patience time.Duration, inVain func()) {
 	}
 }
 
-// take keeps a line for the reader. What it returns is closed once that has it; nil: it is not to be waited for.
-func (w *Writer) take(p []byte) <-chan struct{} {
+// enqueue buffers a line. It returns a channel that is closed once the line is written, or nil if the caller
+// should not wait.
+func (w *Writer) enqueue(p []byte) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.behind > 0 || len(w.waiting)+len(p) > room { // what is missing is missing in one place
+	if w.behind > 0 || len(w.pending)+len(p) > bufferSize { // keep the dropped lines contiguous
 		w.behind += lines(p)
 		w.dropped.Add(int64(lines(p)))
 		return nil
 	}
-	w.waiting = append(w.waiting, p...)
+	w.pending = append(w.pending, p...)
 	if w.written == nil {
 		w.written = make(chan struct{})
-		go w.pass()
+		go w.drain()
 	}
 	if w.slow {
 		return nil
@@ -100,58 +101,58 @@ func (w *Writer) fallBehind() {
 	w.slow = w.written != nil
 }
 
-// pass hands on what waits, until nothing does.
-func (w *Writer) pass() {
+// drain writes the buffer until it is empty.
+func (w *Writer) drain() {
 	for {
 		text, behind := w.next()
 		if text == nil {
 			return
 		}
-		if w.confess() {
-			w.say(text)
+		if w.reportDrops() {
+			w.write(text)
 		} else {
-			w.miss(text)
+			w.countDropped(text)
 		}
 		if behind > 0 {
 			w.lost += behind
-			w.confess()
+			w.reportDrops()
 		}
 	}
 }
 
-// next is what waits, and how many lines are missing behind it; nil when nothing waits.
+// next takes the buffered bytes, nil if there are none, and the number of lines dropped after them.
 func (w *Writer) next() (text []byte, behind int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.waiting) == 0 {
+	if len(w.pending) == 0 {
 		close(w.written)
 		w.written, w.slow = nil, false
 		return nil, 0
 	}
-	text, behind = w.waiting, w.behind
-	w.waiting, w.behind = nil, 0
+	text, behind = w.pending, w.behind
+	w.pending, w.behind = nil, 0
 	return text, behind
 }
 
-func (w *Writer) say(text []byte) {
+func (w *Writer) write(text []byte) {
 	n, err := w.to.Write(text)
 	if err == nil {
 		return
 	}
 	w.torn = n > 0 && text[n-1] != '\n'
-	w.miss(text[n:])
+	w.countDropped(text[n:])
 	if w.ended != nil {
 		w.ended(err)
 	}
 }
 
-func (w *Writer) miss(text []byte) {
+func (w *Writer) countDropped(text []byte) {
 	w.lost += lines(text)
 	w.dropped.Add(int64(lines(text)))
 }
 
-// confess tells the reader what it does not have. It is false while that cannot be told either.
-func (w *Writer) confess() bool {
+// reportDrops writes the notice about dropped lines. It returns false if that write fails too.
+func (w *Writer) reportDrops() bool {
 	if w.torn {
 		if _, err := w.to.Write([]byte("\n")); err != nil {
 			return false

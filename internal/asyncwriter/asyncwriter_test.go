@@ -47,17 +47,17 @@ func TestReaderStandsStill(t *testing.T) {
 	})
 }
 
-// fragile takes so many bytes, and then nothing until it gets more room.
+// fragile takes so many bytes, and then nothing until it gets more bufferSize.
 type fragile struct {
 	strings.Builder
-	room int
+	bufferSize int
 }
 
 func (f *fragile) Write(p []byte) (int, error) {
-	n, _ := f.Builder.Write(p[:min(len(p), f.room)])
-	f.room -= n
+	n, _ := f.Builder.Write(p[:min(len(p), f.bufferSize)])
+	f.bufferSize -= n
 	if n < len(p) {
-		return n, errors.New("no room")
+		return n, errors.New("no bufferSize")
 	}
 	return n, nil
 }
@@ -65,7 +65,7 @@ func (f *fragile) Write(p []byte) (int, error) {
 // Lines that could not be written are counted, and told of once the reader is back.
 func TestReaderWasGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		to, ended := &fragile{room: 8}, 0
+		to, ended := &fragile{bufferSize: 8}, 0
 		w := asyncwriter.New(to, note, func(error) { ended++ })
 		for _, line := range []string{"first\n", "second\n", "third\n"} {
 			_, err := io.WriteString(w, line)
@@ -73,7 +73,7 @@ func TestReaderWasGone(t *testing.T) {
 		}
 		require.EqualValues(t, 2, w.Dropped())
 		require.NotZero(t, ended)
-		to.room = 1000
+		to.bufferSize = 1000
 		_, err := io.WriteString(w, "fourth\n")
 		require.NoError(t, err)
 		require.Equal(t, "first\nse\n2 lines are missing\nfourth\n", to.String())

@@ -1,4 +1,4 @@
-// Package configerr names what is wrong in a configuration, also for those who know its fields by other names.
+// Package configerr reports invalid configuration fields, and translates their Go names to keys or flags.
 package configerr
 
 import (
@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// Name is that of a field, in Go.
+// Name is the Go name of a field.
 type Name string
 
-// Error is a field whose value will not do.
+// Error describes a field with an invalid value.
 type Error struct {
 	Field   Name
 	problem error
@@ -17,18 +17,18 @@ type Error struct {
 	args    []any
 }
 
-// Errorf says what is wrong with a field, in the manner of fmt.Errorf. Other fields among args are of type Name.
+// Errorf formats an Error like fmt.Errorf. Pass other fields in args as a Name.
 func Errorf(field Name, format string, args ...any) error {
 	return &Error{field, fmt.Errorf(format, args...), format, args}
 }
 
-// Error is the field and the problem.
+// Error returns the field's name and the problem.
 func (e *Error) Error() string { return fmt.Sprintf("%s: %v", e.Field, e.problem) }
 
-// Unwrap is the problem.
+// Unwrap returns the problem.
 func (e *Error) Unwrap() error { return e.problem }
 
-// Renamed is the error where the fields have other names. Without one for its own field it stays as it is.
+// Renamed returns the error with translated field names. It is unchanged if its own field has no translation.
 func (e *Error) Renamed(names map[Name]string) error {
 	own, ok := names[e.Field]
 	if !ok {

@@ -1,4 +1,4 @@
-// Package connlimit lets so many clients in at a port and no more, so that a process has files left for itself.
+// Package connlimit limits the connections of a listener, so that the process keeps file descriptors for itself.
 package connlimit
 
 import (
@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	// restful is how long a connection must have been idle before another client may take its place: those who come
-	// and go in turns would only push each other out.
-	restful = time.Second
-	// lookAgain is how soon a client who waits at the door finds a connection that has become idle for long enough.
-	lookAgain = 50 * time.Millisecond
+	// minIdle is how long a connection must be idle before it may be evicted. Without it, active clients would
+	// keep evicting each other.
+	minIdle = time.Second
+	// evictRetry is how often a waiting client looks for a connection to evict.
+	evictRetry = 50 * time.Millisecond
 )
 
-// Listener hands out at most so many open connections. A client who comes then takes the place of the one that has
-// been idle for longest; while none is idle, it waits. Connections other than TCP's are not counted.
+// Listener limits the number of open connections. At the limit, a new client evicts the longest idle connection,
+// or waits if none is idle. Only TCP connections are counted.
 type Listener struct {
 	net.Listener
 	most int
-	full func() // called for each client for whom there was no place
+	full func() // called for each client that arrives at the limit
 
-	left      chan struct{} // has an item after a connection was closed
+	left      chan struct{} // signaled when a connection is closed
 	closed    chan struct{}
 	closeOnce sync.Once
 
@@ -35,18 +35,18 @@ type Listener struct {
 	idle list.List // of *Conn, the longest idle first
 }
 
-// Conn is a connection that a Listener handed out. It is idle until Busy says otherwise.
+// Conn is a connection that a Listener accepted. It is idle until Busy says otherwise.
 type Conn struct {
 	*net.TCPConn
 	door *Listener
 
-	// With the lock of the Listener:
-	place *list.Element // among the idle ones; nil: it is busy, or gone
-	since time.Time     // it is idle
+	// Guarded by the Listener's lock:
+	place *list.Element // in the idle list; nil if busy or closed
+	since time.Time     // when it became idle
 	gone  bool
 }
 
-// New guards the port of l.
+// New limits the connections of l.
 func New(l net.Listener, most int, full func()) *Listener {
 	return &Listener{Listener: l, most: most, full: full, left: make(chan struct{}, 1), closed: make(chan struct{})}
 }
@@ -58,7 +58,7 @@ func (l *Listener) Open() int {
 	return l.open
 }
 
-// Accept implements net.Listener. It is for one goroutine at a time.
+// Accept implements net.Listener. It is not safe for concurrent use.
 func (l *Listener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	tcp, ok := conn.(*net.TCPConn)
@@ -73,7 +73,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	for !l.makeRoom() || !l.enter(c) {
 		select {
 		case <-l.left:
-		case <-time.After(lookAgain):
+		case <-time.After(evictRetry):
 		case <-l.closed:
 			_ = tcp.Close()
 			return nil, net.ErrClosed
@@ -82,7 +82,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// Close implements net.Listener. It leaves connections open that were handed out.
+// Close implements net.Listener. Accepted connections stay open.
 func (l *Listener) Close() error {
 	l.closeOnce.Do(func() { close(l.closed) })
 	return l.Listener.Close()
@@ -95,11 +95,11 @@ func (l *Listener) enter(c *Conn) bool {
 		return false
 	}
 	l.open++
-	c.rest()
+	c.markIdle()
 	return true
 }
 
-// makeRoom says whether there is a place, for which it closes the connection that has been idle for longest.
+// makeRoom reports whether a slot is free, evicting the longest idle connection if necessary.
 func (l *Listener) makeRoom() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,15 +111,15 @@ func (l *Listener) makeRoom() bool {
 		return false
 	}
 	c := first.Value.(*Conn)
-	if time.Since(c.since) < restful {
+	if time.Since(c.since) < minIdle {
 		return false
 	}
 	c.leave()
-	_ = c.TCPConn.Close() // whoever serves it notices
+	_ = c.TCPConn.Close() // its handler sees the error
 	return true
 }
 
-// Busy says whether a client waits for an answer at a connection. Those that no Listener handed out are left alone.
+// Busy marks whether a request is in flight on a connection. It ignores connections that no Listener accepted.
 func Busy(conn net.Conn, busy bool) {
 	c, ok := Bare(conn).(*Conn)
 	if !ok {
@@ -130,13 +130,13 @@ func Busy(conn net.Conn, busy bool) {
 	switch {
 	case c.gone:
 	case busy:
-		c.rise()
+		c.markBusy()
 	case c.place == nil:
-		c.rest()
+		c.markIdle()
 	}
 }
 
-// Bare is the connection below TLS, and below whatever else wraps one as a tls.Conn does.
+// Bare unwraps TLS, and any other wrapper with a NetConn method.
 func Bare(conn net.Conn) net.Conn {
 	for {
 		wrapper, ok := conn.(interface{ NetConn() net.Conn })
@@ -147,7 +147,7 @@ func Bare(conn net.Conn) net.Conn {
 	}
 }
 
-// HTTP is Busy as the ConnState of an http.Server.
+// HTTP is an http.Server.ConnState hook that calls Busy.
 func HTTP(conn net.Conn, state http.ConnState) { Busy(conn, state == http.StateActive) }
 
 // Close implements net.Conn.
@@ -158,10 +158,10 @@ func (c *Conn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// rest, rise and leave need the lock of the Listener.
-func (c *Conn) rest() { c.place, c.since = c.door.idle.PushBack(c), time.Now() }
+// markIdle, markBusy and leave require the Listener's lock.
+func (c *Conn) markIdle() { c.place, c.since = c.door.idle.PushBack(c), time.Now() }
 
-func (c *Conn) rise() {
+func (c *Conn) markBusy() {
 	if c.place != nil {
 		c.door.idle.Remove(c.place)
 		c.place = nil
@@ -173,7 +173,7 @@ func (c *Conn) leave() {
 		return
 	}
 	c.gone = true
-	c.rise()
+	c.markBusy()
 	c.door.open--
 	wake.One(c.door.left)
 }

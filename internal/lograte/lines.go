@@ -1,4 +1,4 @@
-// Package lograte keeps a log readable while something goes wrong again and again.
+// Package lograte limits the rate of repeated log lines.
 package lograte
 
 import (
@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// Lines lets each line through once in a while, however often it comes. Its zero value is ready.
+// Lines logs each distinct line at most once per interval. The zero value is ready to use.
 type Lines struct {
-	For time.Duration // that a line stays away; 0 is quietFor
+	For time.Duration // the interval; 0 means defaultInterval
 
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
 const (
-	quietFor   = 5 * time.Second
-	quietLines = 1000 // different ones remembered, so that strangers cannot fill memory
+	defaultInterval = 5 * time.Second
+	maxLines        = 1000 // distinct lines tracked, so that clients cannot exhaust memory
 )
 
-// Say calls log, unless it did for the same line lately.
+// Say calls log, unless it did for the same line within the interval.
 func (q *Lines) Say(line string, log func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := time.Now()
-	if now.Sub(q.last[line]) < cmp.Or(q.For, quietFor) {
+	if now.Sub(q.last[line]) < cmp.Or(q.For, defaultInterval) {
 		return
 	}
-	if q.last == nil || len(q.last) >= quietLines {
+	if q.last == nil || len(q.last) >= maxLines {
 		q.last = map[string]time.Time{}
 	}
 	q.last[line] = now

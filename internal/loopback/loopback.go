@@ -1,4 +1,4 @@
-// Package loopback gives addresses to the nodes of clusters that run on one machine.
+// Package loopback allocates addresses for clusters that run on one machine.
 package loopback
 
 import (
@@ -9,21 +9,19 @@ import (
 	"sync"
 )
 
-// Ports from below those that systems give to outgoing connections and to listeners that
-// ask for any: while a node is down, one of these could take its port, or even connect to
-// itself.
+// Ports lie below the ephemeral range. Otherwise an outgoing connection could take the port of a stopped node, or
+// even connect to itself.
 const firstPort, lastPort = 11000, 30000
 
-// claims are UDP sockets, one at each port that this process gave out. Nobody speaks UDP
-// here: binding one is how processes that run side by side, such as the tests of several
-// packages, agree on whose a TCP port is, also between its owner's stop and its restart.
+// claims holds a UDP socket on each allocated port. Binding it reserves the TCP port of the same number against
+// concurrent processes, such as other packages' tests, even while its node is stopped.
 var claims struct {
 	sync.Mutex
 	sockets []net.PacketConn
 }
 
-// FreeAddr is a loopback address, host:port, at which nobody listens. No other call gives
-// it out, here or in another process, until this process ends.
+// FreeAddr returns an unused loopback host:port. No other call, in any process, returns it until this process
+// exits.
 func FreeAddr() (string, error) {
 	const attempts = 100
 	var err error
@@ -46,7 +44,7 @@ func claim(addr string) error {
 		return errors.Join(err, socket.Close())
 	}
 	claims.Lock()
-	claims.sockets = append(claims.sockets, socket) // an unreachable one would be closed
+	claims.sockets = append(claims.sockets, socket) // keeps the finalizer from closing it
 	claims.Unlock()
 	return l.Close()
 }

@@ -1,4 +1,4 @@
-// Package procstat reads what other processes have used, for benchmarks.
+// Package procstat reads the resource usage of other processes, for benchmarks.
 package procstat
 
 import (
@@ -8,15 +8,15 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// Usage is that of some processes together.
+// Usage is the total usage of some processes.
 type Usage struct {
 	CPU      time.Duration
 	Written  int64 // bytes, to disks
 	Resident int64 // bytes of memory
-	Own      int64 // the same without mapped files, which are page cache
+	Own      int64 // resident bytes without mapped files
 }
 
-// Of sums up processes that run.
+// Of sums the usage of running processes.
 func Of(pids ...int) (u Usage, _ error) {
 	for _, pid := range pids {
 		p, err := procfs.NewProc(pid)

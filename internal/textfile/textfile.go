@@ -1,4 +1,4 @@
-// Package textfile reads what people save with editors of all systems.
+// Package textfile handles the byte-order marks that text editors write.
 package textfile
 
 import (
@@ -6,7 +6,7 @@ import (
 	"errors"
 )
 
-// ErrUTF16 is of text in an encoding that some editors of Windows call Unicode.
+// ErrUTF16 is returned for UTF-16 text, which some Windows editors call Unicode.
 var ErrUTF16 = errors.New("is UTF-16: save it as UTF-8")
 
 var (

@@ -1,5 +1,5 @@
-// Package s3server runs a real S3 server in a process of its own, for tests and trials:
-// versitygw, built from the module beside, on a directory of objects.
+// Package s3server runs versitygw, a real S3 server, as a child process for tests. It is built from the nested
+// module and stores objects in a directory.
 package s3server
 
 import (
@@ -23,21 +23,20 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// What a client signs its requests with.
+// The server's credentials.
 const (
 	AccessKey = "cpnode"
 	SecretKey = "a-secret-for-tests"
 	Region    = "us-east-1"
 )
 
-// patience is how long a server may take to answer.
+// patience is the timeout for the server's startup.
 const patience = 20 * time.Second
 
-// ErrOffline: the server's module is not on this machine, and cannot be had without
-// network.
+// ErrOffline: the server's module is not cached, and cannot be downloaded.
 var ErrOffline = errors.New("the S3 server's module cannot be had without network")
 
-// Server is one server. Its methods are for one goroutine at a time.
+// Server is one server process. It is not safe for concurrent use.
 type Server struct {
 	// Endpoint is its URL.
 	Endpoint string
@@ -48,8 +47,8 @@ type Server struct {
 	cmd                    *exec.Cmd // nil while it is down
 }
 
-// New builds the server, whose objects will lie under dir, which exists; it does not run
-// yet. The error is ErrOffline where it cannot be built.
+// New builds the server without starting it. Its objects are stored under dir, which must exist. It returns
+// ErrOffline if the module is unavailable.
 func New(dir string) (*Server, error) {
 	path, err := binary()
 	if err != nil {
@@ -64,8 +63,7 @@ func New(dir string) (*Server, error) {
 	return s, errors.Join(os.Mkdir(s.Directory, 0o700), os.Mkdir(s.metadata, 0o700))
 }
 
-// binary is built into Go's build cache, once a process; the cache keeps it and clears it
-// away in time.
+// binary builds the server into Go's build cache, once per process.
 var binary = sync.OnceValues(func() (string, error) {
 	_, self, _, _ := runtime.Caller(0)
 	module, err := os.Open(filepath.Join(filepath.Dir(self), "versitygw"))
@@ -73,7 +71,7 @@ var binary = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	defer module.Close() //nolint:errcheck // it was only locked
-	// The tests of several packages come here at once. Without the lock each compiles all of it, which is only slower.
+	// Several packages' tests get here concurrently. The lock only saves them from each compiling it.
 	_ = syscall.Flock(int(module.Fd()), syscall.LOCK_EX)
 	output, err := exec.Command("go", "tool", "-C", module.Name(), "-n", "versitygw").Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -118,8 +116,7 @@ func (s *Server) Start() error {
 	}
 }
 
-// Kill ends the server as a crash would, if it runs. Its error is a server that had ended
-// by itself.
+// Kill sends SIGKILL to a running server. It fails if the server had already exited.
 func (s *Server) Kill() error {
 	if s.cmd == nil {
 		return nil
@@ -133,7 +130,7 @@ func (s *Server) Kill() error {
 	return fmt.Errorf("the S3 server ended by itself: %w", err)
 }
 
-// MakeBucket makes a bucket, and says how to open it.
+// MakeBucket creates a bucket and returns its configuration.
 func (s *Server) MakeBucket(ctx context.Context, name string) (objectstore.S3Config, error) {
 	config := objectstore.S3Config{Endpoint: s.Endpoint, Bucket: name, Region: Region, AccessKey: AccessKey, SecretKey: SecretKey}
 	client, err := minio.New(s.addr, &minio.Options{Creds: credentials.NewStaticV4(AccessKey, SecretKey, ""), Region: Region})

@@ -1,4 +1,4 @@
-// Package s3test gives tests a real S3 server of their own, which ends with them.
+// Package s3test starts a real S3 server for the duration of a test.
 package s3test
 
 import (
@@ -15,9 +15,8 @@ type Server struct {
 	*s3server.Server
 }
 
-// Start builds and starts a server, which is stopped when the test ends. A machine that
-// can have neither the module nor the network skips the test; anything else that goes
-// wrong fails it.
+// Start builds and starts a server, and stops it when the test ends. It skips the test if the module is neither
+// cached nor downloadable; any other error fails it.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s, err := s3server.New(t.TempDir())
@@ -37,13 +36,13 @@ func (s *Server) Restart(t testing.TB) {
 	must(t, s.Server.Start())
 }
 
-// Stop ends the server as a crash would. It may be stopped already.
+// Stop kills the server. It is idempotent.
 func (s *Server) Stop(t testing.TB) {
 	t.Helper()
 	must(t, s.Kill())
 }
 
-// Bucket makes a bucket, and says how to open it.
+// Bucket creates a bucket and returns its configuration.
 func (s *Server) Bucket(t testing.TB, name string) objectstore.S3Config {
 	t.Helper()
 	config, err := s.MakeBucket(context.WithoutCancel(t.Context()), name)

@@ -1,8 +1,7 @@
 // Package arena allocates short-lived byte buffers from reusable chunks.
 package arena
 
-// Arena hands out the buffers that rows are encoded into. All of them are used again
-// after a transaction.
+// Arena allocates the buffers that rows are encoded into. They are reused after each transaction.
 type Arena struct {
 	chunks [][]byte
 	full   int // chunks before this one have no room
@@ -10,8 +9,7 @@ type Arena struct {
 
 const chunkSize = 64 << 10
 
-// Buf is an empty buffer with room for n bytes. Growing beyond that moves it to
-// memory of its own, which is correct but slower.
+// Buf returns an empty buffer with capacity n. Appending beyond that allocates, which is correct but slower.
 func (a *Arena) Buf(n int) []byte {
 	for {
 		if a.full == len(a.chunks) {

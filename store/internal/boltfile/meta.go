@@ -9,13 +9,13 @@ import (
 	"math/bits"
 )
 
-// MetaPages are both meta pages of a bbolt file, without the zeros that fill them.
+// MetaPages are both meta pages of a bbolt file, without their padding.
 type MetaPages [2][MetaPageSize]byte
 
 // MetaPageSize is the number of bytes that bbolt uses of a meta page.
 const MetaPageSize = boltHeaderSize + boltMetaSize
 
-// Meta is what a meta page says.
+// Meta is a decoded meta page.
 type Meta struct {
 	PageSize int64
 	Root     uint64
@@ -24,8 +24,7 @@ type Meta struct {
 	TxID     uint64
 }
 
-// LoadMetas reads both meta pages, which must both be whole: with one of them
-// damaged, the other may be an older state.
+// LoadMetas reads both meta pages. Both must be valid: if one is corrupt, the other may be an older state.
 func LoadMetas(f io.ReaderAt) (m MetaPages, problem string, err error) {
 	var first Meta
 	for i := range m {
@@ -54,7 +53,7 @@ func ReadMetas(f io.ReaderAt, pageSize int64) (m MetaPages, err error) {
 	return m, nil
 }
 
-// Newest decodes the newer meta page; both must be whole.
+// Newest decodes the newer meta page; both must be valid.
 func (m MetaPages) Newest() (newest Meta, problem string) {
 	var metas [2]Meta
 	for i := range m {
@@ -88,8 +87,8 @@ func ParseMetas(s string) (m MetaPages, err error) {
 	return m, nil
 }
 
-// Standalone is two whole meta pages that both lead to the newer state: the pages of
-// the older one are not part of a stream.
+// Standalone returns two full meta pages that both point to the newer state, since a snapshot lacks the pages of
+// the older one.
 func (m MetaPages) Standalone() (_ []byte, problem string) {
 	newest, problem := m.Newest()
 	if problem != "" {

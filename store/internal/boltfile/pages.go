@@ -10,9 +10,8 @@ import (
 	"slices"
 )
 
-// bbolt trusts its pages: damage makes it panic, loop or, with one meta page
-// broken, open an older state without a word. The pages are therefore read by
-// hand first. Integers are in the byte order of the machine:
+// bbolt trusts its pages: corruption makes it panic, loop or, with one bad meta page, silently open an older
+// state. This package therefore parses them first. Integers are in native byte order:
 //
 //	page   | page id 8 | flags 2 | count 2 | overflow 4 | elements ... | keys and values ... |
 //	meta   | magic 4 | version 4 | page size 4 | flags 4 | root page 8 | sequence 8 | free list 8
@@ -40,9 +39,8 @@ const (
 	maxTreeDepth = 32
 )
 
-// Check reads every page of a bbolt file that the newest meta page leads to
-// and returns what is wrong with the first bad one as a problem, "" when all is
-// well. The raft log is such a file too.
+// Check reads every page that is reachable from the newest meta page, and describes the first corrupt one. problem
+// is empty if there is none.
 func Check(path string) (problem string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -56,9 +54,8 @@ func Check(path string) (problem string, err error) {
 	return Walk(f, metas, nil)
 }
 
-// Walk reads every page that the newer of the meta pages leads to, and gives
-// each bucket (without a key) and each row to row, unless that is nil; what it
-// answers is a problem.
+// Walk reads every page that is reachable from the newer meta page. It calls row, unless nil, for each bucket
+// (with a nil key) and each row; a non-empty result ends the walk as its problem.
 func Walk(f *os.File, metas MetaPages, row func(bucket, key, value []byte) string) (problem string, err error) {
 	return new(pageWalk).run(f, metas, row)
 }
@@ -96,11 +93,11 @@ type pageWalk struct {
 	row  func(bucket, key, value []byte) string
 	err  error // reading failed
 
-	// levels are what is being looked at: a page, and those above it.
+	// levels are the current page and its ancestors.
 	levels [maxTreeDepth + 2]pageLevel
 }
 
-// pageLevel is room that the next page at the same depth uses again.
+// pageLevel holds buffers that pages at the same depth reuse.
 type pageLevel struct {
 	page     []byte
 	elements []pageElement

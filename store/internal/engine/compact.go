@@ -9,8 +9,8 @@ import (
 // Compact rewrites the file without its free pages and replaces it, once check has accepted the copy.
 // No transaction may run meanwhile, and nothing may be buffered.
 func (e *Engine) Compact(check func(path string) error) error {
-	beside := InstallPath(e.path)
-	if err := e.disk.remove(beside); err != nil {
+	temp := InstallPath(e.path)
+	if err := e.disk.remove(temp); err != nil {
 		return err
 	}
 	var head Head
@@ -18,13 +18,13 @@ func (e *Engine) Compact(check func(path string) error) error {
 		if head, err = e.schema.Head(btx); err != nil {
 			return err
 		}
-		return e.copyState(btx, beside)
+		return e.copyState(btx, temp)
 	})
 	if err == nil {
-		err = check(beside)
+		err = check(temp)
 	}
 	if err != nil {
-		return errors.Join(err, e.disk.remove(beside))
+		return errors.Join(err, e.disk.remove(temp))
 	}
 	e.committing.Lock()
 	defer e.committing.Unlock()
@@ -33,8 +33,7 @@ func (e *Engine) Compact(check func(path string) error) error {
 	return e.replace(Record{Index: head.Index, Term: head.Term, digest: head.Digest, Part: e.Record().Part})
 }
 
-// Rows of one transaction of copyState, and how full it leaves the pages of buckets
-// whose keys come in any order.
+// The rows per transaction of copyState, and the minimum fill of its pages.
 const (
 	compactRows = 10_000
 	compactFill = 0.9
@@ -44,7 +43,7 @@ const (
 func (e *Engine) copyState(from *bbolt.Tx, path string) error {
 	o := BoltOptions(e.options)
 	o.NoSync, o.NoGrowSync = true, true // grows by what it needs, and is synced at the end
-	o.MaxSize = 0                       // what is in the old file may be in the new one
+	o.MaxSize = 0                       // the copy must hold whatever the original does
 	db, err := bbolt.Open(path, 0o600, o)
 	if err != nil {
 		return err
@@ -60,7 +59,7 @@ func (e *Engine) copyState(from *bbolt.Tx, path string) error {
 	return errors.Join(err, db.Close())
 }
 
-// copyBucket copies one bucket, a number of rows a transaction.
+// copyBucket copies one bucket, in transactions of compactRows rows.
 func copyBucket(from *bbolt.Bucket, db *bbolt.DB, b Bucket) error {
 	cursor := from.Cursor()
 	for key, row := cursor.First(); ; {

@@ -8,15 +8,15 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine/memtable"
 )
 
-// Cursor walks the rows of one bucket as a transaction sees them: those of the file, under those in memory.
+// Cursor iterates over one bucket, merging the memtables with the file.
 type Cursor struct {
-	Key []byte // of the present row; nil at the end
+	Key []byte // of the current row; nil at the end
 
 	tx     *Tx
 	bucket int
-	value  []byte // of the present row where it is in memory, else nil
+	value  []byte // of the current row if it is in a memtable, else nil
 
-	// Each layer stands at its first row that is not before the present one.
+	// Each layer is positioned at its first row at or after the current one.
 	recent           [2]*memtable.Row
 	file             *bbolt.Cursor // nil where the file has no such bucket
 	fileKey, fileRow []byte
@@ -48,7 +48,7 @@ func (c *Cursor) Next() {
 	c.settle()
 }
 
-// pass moves every layer beyond the present key.
+// pass moves every layer past the current key.
 func (c *Cursor) pass() {
 	for i, r := range c.recent {
 		if r != nil && bytes.Equal(r.Key, c.Key) {
@@ -60,7 +60,7 @@ func (c *Cursor) pass() {
 	}
 }
 
-// settle makes the least key of all layers the present one, unless its row was deleted.
+// settle moves to the smallest key of all layers, skipping deleted rows.
 func (c *Cursor) settle() {
 	for ; ; c.pass() {
 		c.Key = c.fileKey
@@ -75,7 +75,7 @@ func (c *Cursor) settle() {
 	}
 }
 
-// exists goes by the newest layer that knows the present key.
+// exists consults the newest layer that has the current key.
 func (c *Cursor) exists() bool {
 	for _, r := range c.recent {
 		if r != nil && bytes.Equal(r.Key, c.Key) {
@@ -89,7 +89,7 @@ func (c *Cursor) exists() bool {
 	return bytes.Equal(c.fileKey, c.Key)
 }
 
-// Payload is that of the present row. Only rows of the file have a checksum.
+// Payload returns the current row. Only rows in the file have a checksum to verify.
 func (c *Cursor) Payload() ([]byte, error) {
 	if c.value != nil {
 		return c.value, nil
@@ -97,7 +97,7 @@ func (c *Cursor) Payload() ([]byte, error) {
 	return OpenRow(c.tx.buckets[c.bucket].Name, c.Key, c.fileRow)
 }
 
-// SeekFloor moves to the last row at or before key that begins with prefix. Without one it is seek.
+// SeekFloor moves to the last row at or before key that begins with prefix. If there is none, it acts as Seek.
 func (c *Cursor) SeekFloor(key, prefix []byte) {
 	floor := c.lastTouched(key, prefix)
 	if !bytes.HasPrefix(floor, prefix) {
@@ -107,7 +107,7 @@ func (c *Cursor) SeekFloor(key, prefix []byte) {
 	if c.Seek(floor); bytes.Equal(c.Key, floor) {
 		return
 	}
-	// That row was deleted. Rows go from the front, so hardly ever is one left before it.
+	// That row was deleted. Rows are deleted from the front, so an earlier one rarely exists.
 	floor = key
 	for c.Seek(prefix); c.Key != nil && bytes.Compare(c.Key, key) <= 0; c.Next() {
 		floor = c.Key

@@ -34,17 +34,14 @@ type SyncMode int
 const (
 	// SyncAlways syncs with every transaction.
 	SyncAlways SyncMode = iota
-	// SyncInterval syncs with every committed Point, to which the state goes back
-	// when the machine has crashed.
+	// SyncInterval syncs at every committed Point. After a machine crash the state is rolled back to it.
 	SyncInterval
-	// SyncNever keeps no records: a crash of the machine, not of the process, can
-	// tear the file. It is for states that can be made again.
+	// SyncNever keeps no sync records, so a machine crash can corrupt the file.
 	SyncNever
 )
 
-// NoSpace says whether err is for want of space, on the disk or under MaxBytes. The
-// transaction is then undone, and may be tried again. A sync that failed, for whatever
-// reason, is not tried again: what it was to write may be gone.
+// NoSpace reports whether err is due to a full disk or to MaxBytes, so that the transaction may be retried. A
+// failed sync never counts: its data may be lost.
 func NoSpace(err error) bool {
 	if errors.Is(err, ErrSync) {
 		return false
@@ -65,8 +62,7 @@ type Options struct {
 
 func (o *Options) lockTimeout() time.Duration { return cmp.Or(o.LockTimeout, DefaultLockTimeout) }
 
-// Engine is an open state file. View may be called from any goroutine; Update
-// calls are serialised.
+// Engine is an open state file. Read transactions run concurrently; write transactions are serialised.
 type Engine struct {
 	path     string
 	schema   *Schema
@@ -76,11 +72,11 @@ type Engine struct {
 	boot     string
 	records  *recordFile // nil with SyncNever
 
-	// committing is held by what writes records: commits of points, Install, Close.
+	// committing is held to write sync records: by Point.Commit, Install and Close.
 	committing sync.Mutex
-	pinned     *held     // of the newest record: keeps its pages
-	pinnedDB   *bbolt.DB // that the newest record is of
-	closed     bool      // after the farewell no record is written
+	pinned     *held     // protects the pages of the newest record
+	pinnedDB   *bbolt.DB // the database of the newest record
+	closed     bool      // no record is written after Close
 	committed  atomic.Uint64
 	record     atomic.Pointer[Record]
 
@@ -89,22 +85,22 @@ type Engine struct {
 	mu      sync.RWMutex
 	db      *bbolt.DB
 	file    *os.File        // of db
-	holders *sync.WaitGroup // of db: transactions that are held
+	holders *sync.WaitGroup // counts the held transactions of db
 
-	// writing is held by the one write transaction and by what must not see half of it.
+	// writing is held by the write transaction, and to exclude it.
 	writing  sync.Mutex
 	replaced bool // the file was replaced since the last write transaction began
 	recent   atomic.Pointer[recent]
 
-	// filing is held, after writing, by the one transaction that changes the file, and by what must not see half of it.
-	filing       sync.Mutex
+	// flushing is held to write the file, and to exclude that. Lock it after writing.
+	flushing     sync.Mutex
 	sealed       arena.Arena // rows with their checksums, which bbolt keeps until it commits
 	transactions atomic.Uint64
-	stuck        atomic.Bool  // the frozen table could not be written
-	lastRoom     atomic.Int64 // after the last table that was written to this file
+	flushFailed  atomic.Bool  // the last flush failed
+	lastRoom     atomic.Int64 // Room after the last flush to this file
 	broken       atomic.Pointer[error]
 
-	receiving atomic.Bool    // by the one Receiver there is
+	receiving atomic.Bool    // a Receiver is active
 	retired   sync.WaitGroup // files that Install replaced and snapshots still hold
 }
 
@@ -114,10 +110,8 @@ const (
 	defaultMmapBytes   = 64 << 30
 )
 
-// Open opens the state file at path, and makes an empty one (with its
-// directory's entry on disk) when there is none. A file that was not closed before
-// the machine went down is set back to the newest record that verifies; ErrCorrupt
-// says that there is none, or that the file is damaged in another way.
+// Open opens the state file at path, and durably creates an empty one if there is none. After a machine crash it
+// rolls the file back to the newest record that verifies, or returns ErrCorrupt.
 func Open(path string, schema *Schema, verifier Verifier, options Options) (*Engine, error) {
 	e := &Engine{path: path, schema: schema, verifier: verifier, options: options, disk: disk{options.Watch}}
 	e.recent.Store(e.emptyRecent())
@@ -125,7 +119,7 @@ func Open(path string, schema *Schema, verifier Verifier, options Options) (*Eng
 		return nil, errors.New("Buffer: needs SyncInterval")
 	}
 	if options.Sync == SyncNever {
-		if err := e.openAlone(); err != nil {
+		if err := e.openUnrecorded(); err != nil {
 			return nil, err
 		}
 		return e, nil
@@ -140,19 +134,19 @@ func Open(path string, schema *Schema, verifier Verifier, options Options) (*Eng
 	return e, nil
 }
 
-// openAlone opens a file without records.
-func (e *Engine) openAlone() error {
+// openUnrecorded opens a file without sync records.
+func (e *Engine) openUnrecorded() error {
 	if err := e.openFile(); err != nil {
 		return err
 	}
-	// Under the lock of the state file nobody else is writing this one.
+	// The lock on the state file also excludes other writers of this one.
 	if err := e.disk.remove(InstallPath(e.path)); err != nil {
 		return errors.Join(err, e.db.Close())
 	}
 	return nil
 }
 
-// openDB opens a state file, and the same file for reading.
+// openDB opens a state file, and also returns bbolt's file handle for reading pages.
 func openDB(path string, schema *Schema, options Options) (*bbolt.DB, *os.File, error) {
 	var file *os.File
 	o := BoltOptions(options)
@@ -180,8 +174,8 @@ func BoltOptions(o Options) *bbolt.Options {
 	b := *bbolt.DefaultOptions
 	b.Timeout = o.lockTimeout()
 	b.NoSync = o.Sync != SyncAlways
-	// Growing in steps would sync the file within a transaction. Without, each
-	// write at the end grows it, and the sync of a point makes its size durable.
+	// Growing in steps would sync the file within a transaction. Instead writes extend it, and each sync point
+	// makes its size durable.
 	b.NoGrowSync = o.Sync == SyncInterval
 	// The free list is rebuilt by a scan on open instead of being written with
 	// every commit; the hash map finds runs of pages in constant time.
@@ -190,8 +184,8 @@ func BoltOptions(o Options) *bbolt.Options {
 	b.InitialMmapSize = cmp.Or(o.InitialMmapBytes, defaultMmapBytes)
 	b.MaxSize = o.MaxBytes
 	if o.Sync == SyncInterval {
-		// To map the file anew bbolt waits for all readers, and the pinned one would
-		// wait for the transaction: the file must never outgrow the mapping.
+		// To remap the file bbolt waits for all readers, which would deadlock with the pinned one. The file must
+		// therefore never outgrow the mapping.
 		b.InitialMmapSize = max(b.InitialMmapSize, o.MaxBytes)
 		b.MaxSize = cmp.Or(b.MaxSize, b.InitialMmapSize)
 	}
@@ -204,8 +198,7 @@ func (e *Engine) Path() string { return e.path }
 // DB is the open bbolt database, for tests that inspect or corrupt it.
 func (e *Engine) DB() *bbolt.DB { return e.db }
 
-// Close waits for transactions, and for snapshots to be released, records that the
-// file is whole, and closes it. It is idempotent.
+// Close waits for transactions and snapshots, records a clean shutdown, and closes the file. It is idempotent.
 func (e *Engine) Close() error {
 	defer e.retired.Wait()
 	e.committing.Lock()
@@ -213,7 +206,7 @@ func (e *Engine) Close() error {
 	e.closed = true
 	var err error
 	if e.db != nil {
-		err = e.farewell()
+		err = e.recordShutdown()
 	}
 	e.Unpin()
 	last := Engine{db: e.db, records: e.records}
@@ -224,7 +217,7 @@ func (e *Engine) Close() error {
 	e.mu.Unlock()
 	e.committing.Unlock()
 	if last.db != nil {
-		holders.Wait() // who holds a snapshot may need what was locked
+		holders.Wait() // without the locks, which a snapshot's holder may need
 	}
 	return errors.Join(err, last.closeFiles())
 }
@@ -243,14 +236,14 @@ func (e *Engine) closeFiles() error {
 	return errors.Join(errs...)
 }
 
-// Stats are figures of the file for metrics.
+// Stats describe the file, for metrics.
 type Stats struct {
 	FileBytes int64
 	PageBytes int64
-	FreePages int64 // of the file, for use by later transactions
+	FreePages int64 // reusable by later transactions
 }
 
-// Stats is the present size of the file and what of it is free.
+// Stats reports the size of the file and its free pages.
 func (e *Engine) Stats() (Stats, error) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()

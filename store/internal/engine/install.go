@@ -13,23 +13,22 @@ import (
 	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
-// ErrReceiving says that another Receiver has the place where the file is made.
+// ErrReceiving: another Receiver is active.
 var ErrReceiving = errors.New("another state is being received")
 
-// Receiver takes a stream and writes the state file in it. It is used by one
-// goroutine.
+// Receiver writes the state file of a snapshot stream to disk. It is not safe for concurrent use.
 type Receiver struct {
 	schema *Schema
 	disk   disk
 	path   string
-	leave  func()   // the path is another one's from then on; nil once it was called
+	leave  func()   // releases path for the next Receiver; nil once called
 	file   *os.File // nil once it is finished or aborted
 	info   StreamInfo
 	hash   hash.Hash
-	state  [16]byte // of what was received, once it is checked
+	state  [16]byte // digest of the received state, once verified
 
 	head, tail []byte // as far as they were received
-	wrote      int64  // of the file
+	wrote      int64  // bytes of the file
 }
 
 func newReceiver(path string, schema *Schema, d disk, leave func()) (*Receiver, error) {
@@ -41,7 +40,7 @@ func newReceiver(path string, schema *Schema, d disk, leave func()) (*Receiver, 
 	return &Receiver{schema: schema, disk: d, path: path, leave: leave, file: f, hash: sha256.New()}, nil
 }
 
-// Write takes the next bytes of the stream.
+// Write consumes the next bytes of the stream.
 func (r *Receiver) Write(p []byte) (int, error) {
 	whole := len(p)
 	if missing := StreamHeaderSize - len(r.head); missing > 0 {
@@ -64,16 +63,14 @@ func (r *Receiver) Write(p []byte) (int, error) {
 		r.wrote, p = r.wrote+n, p[n:]
 	}
 	if len(r.tail)+len(p) > StreamTrailerSize {
-		return 0, fmt.Errorf("%w: it goes on after its end", ErrStream)
+		return 0, fmt.Errorf("%w: trailing data", ErrStream)
 	}
 	r.tail = append(r.tail, p...)
 	return whole, nil
 }
 
-// Finish checks the stream against its hash and the file against what the header
-// announced, page by page and row by row, and syncs the file and its directory. A
-// stream that is damaged, cut short or does not hold what it announces is refused
-// with ErrStream, and leaves no file.
+// Finish verifies the stream's hash and every page and row of the file, then syncs the file and its directory. A
+// stream that is corrupt, truncated or inconsistent with its header is ErrStream and leaves no file.
 func (r *Receiver) Finish() (StreamInfo, error) {
 	err := r.finish()
 	if err == nil {
@@ -91,9 +88,9 @@ func (r *Receiver) finish() error {
 		return streamError(io.ErrUnexpectedEOF)
 	}
 	if !bytes.Equal(r.tail, r.hash.Sum(binary.BigEndian.AppendUint64(nil, uint64(r.info.Size)))) {
-		return fmt.Errorf("%w: size or hash differ", ErrStream)
+		return fmt.Errorf("%w: size or hash mismatch", ErrStream)
 	}
-	// The sender may itself have been damaged.
+	// The sender's own file may be corrupt.
 	if err := r.verify(); err != nil {
 		return err
 	}
@@ -126,8 +123,8 @@ func (r *Receiver) verify() error {
 	return nil
 }
 
-// Abort gives up what was received. It is idempotent, and does nothing after Install:
-// the file at the path may be another one's by then.
+// Abort discards what was received. It is idempotent, and does nothing after Install, when the path may belong to
+// the next Receiver.
 func (r *Receiver) Abort() {
 	if r.leave == nil {
 		return
@@ -145,11 +142,10 @@ func (r *Receiver) left() {
 	r.leave = nil
 }
 
-// Info is what the header announced, once Finish has checked it.
+// Info is the stream's header. It is trustworthy after Finish.
 func (r *Receiver) Info() StreamInfo { return r.info }
 
-// Extract writes the state file of the stream that r holds to path, where no file
-// may be: see Receiver.Finish.
+// Extract writes the state file in the stream r to path, which must not exist. See Receiver.Finish.
 func Extract(r io.Reader, path string, schema *Schema) (StreamInfo, error) {
 	to, err := newReceiver(path, schema, disk{}, func() {})
 	if err != nil {
@@ -162,12 +158,11 @@ func Extract(r io.Reader, path string, schema *Schema) (StreamInfo, error) {
 	return to.Finish()
 }
 
-// InstallPath is where the file is made that takes the place of path.
+// InstallPath is the temporary file that will replace path.
 func InstallPath(path string) string { return path + ".install" }
 
-// Receive begins to receive a state that may then be installed. There is one Receiver
-// at a time, until it was installed or given up: before that, Receive answers
-// ErrReceiving. Any goroutine may call it.
+// Receive begins to receive a snapshot. It returns ErrReceiving until the previous Receiver is installed or
+// aborted. Any goroutine may call it.
 func (e *Engine) Receive() (*Receiver, error) {
 	if !e.receiving.CompareAndSwap(false, true) {
 		return nil, ErrReceiving
@@ -180,11 +175,9 @@ func (e *Engine) Receive() (*Receiver, error) {
 	return newReceiver(InstallPath(e.path), e.schema, e.disk, leave)
 }
 
-// Install replaces the state by the one that r has received and finished; part is
-// the owner's part of its record. A crash at any time leaves the old state with
-// its record, or the new state with its own. Snapshots taken before go on to show
-// the old state. After an error the store is closed (View answers ErrClosed) unless
-// nothing was changed.
+// Install replaces the state with the one that r has received and finished; part becomes Record.Part. A crash at
+// any time leaves either the old or the new state, with its record. Earlier snapshots keep showing the old state.
+// After an error the engine is closed, unless nothing was changed.
 func (e *Engine) Install(r *Receiver, part []byte) error {
 	e.committing.Lock()
 	defer e.committing.Unlock()
@@ -194,11 +187,11 @@ func (e *Engine) Install(r *Receiver, part []byte) error {
 		r.Abort()
 		return ErrClosed
 	}
-	if err := e.unsound(); err != nil {
+	if err := e.failure(); err != nil {
 		return err
 	}
 	if r.leave == nil {
-		return errors.New("the received state was installed or given up before")
+		return errors.New("the received state was already installed or aborted")
 	}
 	if err := e.replace(Record{Index: r.info.Index, Term: r.info.Term, Part: part, digest: r.state}); err != nil {
 		return err
@@ -207,7 +200,7 @@ func (e *Engine) Install(r *Receiver, part []byte) error {
 	return nil
 }
 
-// replace puts the file beside in place of the open one, whose last record stays.
+// replace renames the temporary file over the open one, whose last record is kept.
 func (e *Engine) replace(rec Record) (err error) {
 	if e.records == nil {
 		if err = e.disk.rename(InstallPath(e.path), e.path); err == nil {
@@ -216,17 +209,16 @@ func (e *Engine) replace(rec Record) (err error) {
 	} else {
 		rec, err = e.putInPlace(rec)
 	}
-	// The old file has lost its name, or may have. It is closed once its snapshots
-	// are released, which must not hold up the new one.
+	// The old file may be unlinked now. It is closed in the background, once its snapshots are released.
 	old, holders := e.db, e.holders
 	e.db, e.file = nil, nil
 	e.replaced = true
 	e.recent.Store(e.emptyRecent())
-	e.stuck.Store(false)
+	e.flushFailed.Store(false)
 	e.lastRoom.Store(0)
 	e.Unpin()
 	e.retired.Go(func() {
-		holders.Wait() // bbolt would wait with a mutex, in which no simulated time passes
+		holders.Wait() // bbolt would wait on a mutex, which stalls simulated time
 		_ = old.Close()
 	})
 	if err != nil {
@@ -238,7 +230,7 @@ func (e *Engine) replace(rec Record) (err error) {
 	return e.pinInstalled(rec)
 }
 
-// pinInstalled pins the state that its record was written for before the rename.
+// pinInstalled pins the installed state, whose record was written before the rename.
 func (e *Engine) pinInstalled(rec Record) error {
 	if e.records == nil {
 		return nil

@@ -11,13 +11,11 @@ import (
 	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
-// ErrSync is wrapped when the state could not be synced. What the kernel holds of
-// the file after that may not be what was written: nothing more is.
+// ErrSync wraps a failed fsync. The page cache cannot be trusted after it, so no more writes are accepted.
 var ErrSync = errors.New("the state file could not be synced")
 
-// Point is a state that can be made the one to recover from. It holds a read
-// transaction, so the pages that the state is made of are not written to, until it
-// is released or a later one is committed. It is used by one goroutine.
+// Point is a candidate recovery point. Its read transaction keeps bbolt from overwriting the state's pages until
+// it is released or a later Point is committed. It is not safe for concurrent use.
 type Point struct {
 	engine *Engine
 	db     *bbolt.DB
@@ -33,7 +31,7 @@ type held struct {
 	holders *sync.WaitGroup // of the file
 }
 
-// hold begins a transaction that is to be released. It needs mu.
+// hold begins a transaction that the caller must release. It requires mu.
 func (e *Engine) hold() (*held, error) {
 	tx, err := e.db.Begin(false)
 	if err != nil {
@@ -48,21 +46,20 @@ func (h *held) release() {
 	h.holders.Done()
 }
 
-// Point takes hold of the state in the file, between two transactions, and copies and
-// syncs nothing. at, unless nil, is called with the state's head before another
-// transaction can reach the file: what it notes goes with the point.
+// Point pins the state in the file between two transactions; it copies and syncs nothing. at, unless nil, is
+// called with that state before another transaction can reach the file.
 func (e *Engine) Point(at func(*bbolt.Tx) error) (*Point, error) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	if e.db == nil {
 		return nil, ErrClosed
 	}
-	e.filing.Lock()
-	defer e.filing.Unlock()
+	e.flushing.Lock()
+	defer e.flushing.Unlock()
 	return e.point(at)
 }
 
-// point needs mu and filing.
+// point requires mu and flushing.
 func (e *Engine) point(at func(*bbolt.Tx) error) (*Point, error) {
 	btx, err := e.hold()
 	if err != nil {
@@ -85,11 +82,9 @@ func (e *Engine) point(at func(*bbolt.Tx) error) (*Point, error) {
 // Index is that of the last log entry in the point's state.
 func (p *Point) Index() uint64 { return p.record.Index }
 
-// Commit makes the point the one that the state is recovered from: it syncs the
-// state file, then writes a record, then lets go of the point before. A point that
-// is older than the one committed last, or whose file was replaced, is let go of
-// instead. part makes the owner's part from that of the record before; nil keeps
-// it. After an error that wraps ErrSync the store takes no more transactions.
+// Commit makes p the recovery point: it syncs the state file, writes a sync record, and releases the previous
+// point. If p is older than that one, or its file was replaced, it is only released. part computes Record.Part
+// from the previous one; nil keeps it. After an ErrSync no more transactions are accepted.
 func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
 	e := p.engine
 	e.committing.Lock()
@@ -101,7 +96,7 @@ func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
 	if e.records == nil {
 		return errors.New("a store without sync has no points to recover from")
 	}
-	if err := e.unsound(); err != nil {
+	if err := e.failure(); err != nil {
 		return err
 	}
 	if p.db != e.pinnedDB && e.pinnedDB != nil || p.count < e.committed.Load() {
@@ -124,8 +119,7 @@ func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
 	return nil
 }
 
-// pin keeps the transaction of a committed point, in place of the one before.
-// Where every transaction is synced none is needed.
+// pin keeps the transaction of a committed point instead of the previous one. SyncAlways needs none.
 func (e *Engine) pin(p *Point, rec Record) {
 	e.Unpin()
 	e.record.Store(&rec)
@@ -145,7 +139,7 @@ func (e *Engine) Unpin() {
 	}
 }
 
-// Release lets go of a point, unless it is the one committed last. It is idempotent.
+// Release discards a point, unless it is the latest committed one. It is idempotent.
 func (p *Point) Release() {
 	if p.tx != nil {
 		p.tx.release()
@@ -153,8 +147,7 @@ func (p *Point) Release() {
 	}
 }
 
-// Record is the newest record on disk: the state is recovered from there, or from
-// later.
+// Record is the newest sync record on disk: recovery yields this state or a later one.
 func (e *Engine) Record() Record {
 	if r := e.record.Load(); r != nil {
 		return *r
@@ -165,34 +158,33 @@ func (e *Engine) Record() Record {
 // Unrecorded is how many transactions of the file came after the newest record.
 func (e *Engine) Unrecorded() uint64 { return e.transactions.Load() - e.committed.Load() }
 
-// failSync ends the store's writing. The kernel may have dropped what it could not
-// write, so the next process must not take the file for whole: a record without a
-// boot id says so, if that much can still be written.
+// failSync stops all writes. The kernel may have dropped dirty pages, so the next process must verify the file. A
+// record without a boot ID forces that, if it can still be written.
 func (e *Engine) failSync(err error) error {
 	err = fmt.Errorf("%w: %w", ErrSync, err)
 	e.broken.CompareAndSwap(nil, &err)
 	doubt := e.Record()
 	doubt.boot, doubt.clean = "", false
 	if e.options.Sync == SyncInterval && doubt.metas != (boltfile.MetaPages{}) {
-		_ = e.records.write(&doubt) // nothing is left to do about it
+		_ = e.records.write(&doubt) // best effort
 	}
 	return err
 }
 
-// unsound is why nothing more may be written, nil while all is well.
-func (e *Engine) unsound() error {
+// failure is the error that stopped writes, or nil.
+func (e *Engine) failure() error {
 	if err := e.broken.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// farewell records, with nobody else using the store, that the file is whole.
-func (e *Engine) farewell() error {
-	if e.records == nil || e.unsound() != nil || e.record.Load() == nil {
+// recordShutdown flushes and records a clean shutdown. It requires exclusive access.
+func (e *Engine) recordShutdown() error {
+	if e.records == nil || e.failure() != nil || e.record.Load() == nil {
 		return nil
 	}
-	if err := e.writeAll(); err != nil && !NoSpace(err) { // without them the file is older, and as whole
+	if err := e.writeAll(); err != nil && !NoSpace(err) { // without the flush the file is older, but consistent
 		return err
 	}
 	p, err := e.point(nil)

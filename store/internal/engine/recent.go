@@ -10,31 +10,31 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine/memtable"
 )
 
-// recent is what lies in memory above the file. A transaction of bbolt costs by the pages that it changes, and commits
-// change the same pages again and again, so the file gets many of them at once. A recent is replaced, never changed.
+// recent holds the memtables above the file. A bbolt transaction costs per changed page, and commits keep changing
+// the same pages, so many commits are flushed together. A recent is immutable.
 type recent struct {
-	tables [2]*memtable.Table // by active and frozen
+	tables [2]*memtable.Table // indexed by active and frozen
 	bytes  [2]int             // of each
 	seq    uint64             // of the last transaction that was committed
 	load   int                // of the active table
 }
 
 const (
-	active = 0 // takes what transactions write
-	frozen = 1 // is on its way into the file; nil where none is
+	active = 0 // receives writes
+	frozen = 1 // is being flushed; nil if none is
 )
 
 const (
 	// The bounds of loadLimit.
 	minLoad, MaxLoad = 256 << 10, 32 << 20
-	// roomPerLoad is what a byte of load may take in the file: each small row may lie on a page of its own.
+	// roomPerLoad is the worst-case file growth per byte of load: each small row may dirty its own page.
 	roomPerLoad = 32
-	// deletionLoad is what a deleted row counts beyond its bytes: every scan that comes by must step over it.
+	// deletionLoad is the extra load of a tombstone, which every scan must skip.
 	deletionLoad = 1 << 10
 )
 
-// loadLimit is when the next transaction writes the active table to the file; at half of it the table is due. The file
-// needs room for a copy of all pages that a table changes, or not even deletions would ever get in.
+// loadLimit is the load at which the next transaction flushes the active memtable; at half of it a flush is due.
+// It shrinks with free space: a flush copies every page that it changes, and must fit even if it only deletes.
 func (e *Engine) loadLimit() int {
 	if e.options.MaxBytes == 0 {
 		return MaxLoad
@@ -46,7 +46,7 @@ func (e *Engine) emptyRecent() *recent {
 	return &recent{tables: [2]*memtable.Table{active: memtable.New(len(e.schema.Buckets))}}
 }
 
-// changeRecent replaces it. The writer and whoever writes the file may both do so at once.
+// changeRecent atomically replaces recent. The writer and the flusher may call it concurrently.
 func (e *Engine) changeRecent(change func(*recent)) {
 	for {
 		before := e.recent.Load()
@@ -58,12 +58,12 @@ func (e *Engine) changeRecent(change func(*recent)) {
 	}
 }
 
-// look begins to read the file and what lies above it. It needs mu.
-func (e *Engine) look() (*bbolt.Tx, *recent, error) {
+// view returns a read transaction and the memtables that are consistent with it. It requires mu.
+func (e *Engine) view() (*bbolt.Tx, *recent, error) {
 	for {
 		r := e.recent.Load()
 		btx, err := e.db.Begin(false)
-		// While the active table stays, the file can only have gained the frozen one, which reads the same.
+		// If the active table is unchanged, the file can only have gained the frozen one, which reads the same.
 		if err != nil || e.recent.Load().tables[active] == r.tables[active] {
 			return btx, r, err
 		}
@@ -71,13 +71,13 @@ func (e *Engine) look() (*bbolt.Tx, *recent, error) {
 	}
 }
 
-// Buffered is about how many bytes of committed transactions the file lacks, and whether it is time to write them.
+// Buffered reports about how many committed bytes are not yet in the file, and whether a flush is due.
 func (e *Engine) Buffered() (bytes int, due bool) {
 	r := e.recent.Load()
 	return r.bytes[active] + r.bytes[frozen], r.load >= e.loadLimit()/2
 }
 
-// Freeze sets aside what was committed so far, for WriteFrozen, unless something is set aside already.
+// Freeze freezes the active memtable for WriteFrozen, unless one is frozen already.
 func (e *Engine) Freeze() {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -86,7 +86,7 @@ func (e *Engine) Freeze() {
 	e.freeze()
 }
 
-// freeze needs mu and writing.
+// freeze requires mu and writing.
 func (e *Engine) freeze() {
 	if r := e.recent.Load(); r.tables[frozen] == nil && r.load > 0 {
 		next := e.emptyRecent()
@@ -95,8 +95,8 @@ func (e *Engine) freeze() {
 	}
 }
 
-// WriteFrozen writes to the file what Freeze has set aside, while transactions and reads go on. After an error for
-// which NoSpace holds nothing is lost, and no transaction begins until there is room.
+// WriteFrozen flushes the frozen memtable, concurrently with transactions and reads. After an error that satisfies
+// NoSpace nothing is lost, and no write transaction begins until there is space.
 func (e *Engine) WriteFrozen() error {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -106,23 +106,23 @@ func (e *Engine) WriteFrozen() error {
 	return e.writeFrozen()
 }
 
-// writeFrozen needs mu.
+// writeFrozen requires mu.
 func (e *Engine) writeFrozen() error {
-	e.filing.Lock()
-	defer e.filing.Unlock()
+	e.flushing.Lock()
+	defer e.flushing.Unlock()
 	t := e.recent.Load().tables[frozen]
 	if t == nil {
 		return nil
 	}
 	err := e.writeTable(t)
-	if e.stuck.Store(err != nil); err == nil {
+	if e.flushFailed.Store(err != nil); err == nil {
 		e.changeRecent(func(r *recent) { r.tables[frozen], r.bytes[frozen] = nil, 0 })
 		e.lastRoom.Store(e.room())
 	}
 	return err
 }
 
-// WriteAll writes to the file all that was committed. It waits for the open transaction.
+// WriteAll flushes all committed transactions. It waits for the open write transaction.
 func (e *Engine) WriteAll() error {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -134,7 +134,7 @@ func (e *Engine) WriteAll() error {
 	return e.writeAll()
 }
 
-// writeAll needs mu and writing.
+// writeAll requires mu and writing.
 func (e *Engine) writeAll() error {
 	if err := e.writeFrozen(); err != nil {
 		return err
@@ -143,26 +143,26 @@ func (e *Engine) writeAll() error {
 	return e.writeFrozen()
 }
 
-// publish lets readers see the transaction with that number: from memory, or from the file where nothing is buffered.
+// publish makes transaction seq visible: in the memtable, or without Options.Buffer by flushing it.
 func (e *Engine) publish(t *memtable.Table, seq uint64) error {
 	if e.options.Buffer {
 		bytes, deletions := t.Size()
 		e.changeRecent(func(r *recent) { r.seq, r.bytes[active], r.load = seq, bytes, bytes+deletions*deletionLoad })
 		return nil
 	}
-	e.filing.Lock()
-	defer e.filing.Unlock()
+	e.flushing.Lock()
+	defer e.flushing.Unlock()
 	defer e.recent.Store(e.emptyRecent())
 	return e.writeTable(t)
 }
 
-// writeTable is the one transaction that changes the file. It needs mu and filing.
+// writeTable writes a memtable to the file in one bbolt transaction. It requires mu and flushing.
 func (e *Engine) writeTable(t *memtable.Table) (err error) {
-	if err := e.unsound(); err != nil {
+	if err := e.failure(); err != nil {
 		return err
 	}
 	defer func() {
-		if fault := recover(); fault != nil { // as bbolt does at some kinds of damage
+		if fault := recover(); fault != nil { // bbolt panics on some corruption
 			err = fmt.Errorf("%w: %v", ErrCorrupt, fault)
 		}
 	}()

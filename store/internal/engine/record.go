@@ -16,9 +16,8 @@ import (
 	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
-// Beside the state file lies a file of records, each of which says from where the
-// state file can be recovered. It has two slots, which are written in turn; an
-// unused slot is zeros:
+// The sync file beside the state file holds the records that recovery starts from. Its two slots are written
+// alternately; an unused slot is zeros:
 //
 //	slot   | "cpnsync1" 8 | sequence 8 | flags 1 | index 8 | term 8 | digest 16 | meta page 0 80 | meta page 1 80
 //	       | length 1, boot id | length 4, the owner's part | CRC-32C of all that 4 | up to 64 KiB
@@ -35,20 +34,20 @@ const (
 	recordSynced = 1 << 1
 )
 
-// MaxPart is the most bytes that the owner's part of a record may have.
+// MaxPart is the largest size of Record.Part, in bytes.
 const MaxPart = recordSlotSize - recordFixedSize - recordBootSize
 
-// Record says how much of the state is safe on disk.
+// Record identifies a state that is durable.
 type Record struct {
 	Index uint64 // of the last log entry in the state
 	Term  uint64 // of that entry
-	Part  []byte // what the owner keeps with it
+	Part  []byte // the caller's data
 
 	digest   [16]byte // of the state
 	sequence uint64   // of records, from 1 on
-	clean    bool     // the file was closed, and not changed since
-	synced   bool     // every transaction after it is synced by itself
-	boot     string   // of the machine when it was written; empty: not known
+	clean    bool     // written by a clean shutdown
+	synced   bool     // every later transaction is synced too
+	boot     string   // boot ID at the time of writing; empty if unknown
 	metas    boltfile.MetaPages
 }
 
@@ -72,7 +71,7 @@ func bitIf(set bool, bit byte) byte {
 	return 0
 }
 
-// decodeRecord reads a slot; one that was not written whole is not ok.
+// decodeRecord decodes a slot. ok is false for a torn or unused one.
 func decodeRecord(b []byte) (r Record, ok bool) {
 	be := binary.BigEndian
 	if len(b) < recordFixedSize || string(b[:8]) != recordMagic {
@@ -97,11 +96,10 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 	return r, be.Uint32(b[n:]) == crc32.Checksum(b[:n], castagnoli)
 }
 
-// RecordPath is where the records of the state file at path are: state.sync
-// beside state.db.
+// RecordPath is the sync file of the state file at path: state.sync for state.db.
 func RecordPath(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".sync" }
 
-// recordFile is an open file of records.
+// recordFile is an open sync file.
 type recordFile struct {
 	disk disk
 	file *os.File
@@ -109,8 +107,7 @@ type recordFile struct {
 	seq  uint64
 }
 
-// openRecords locks the records of the state file at path, and makes an empty file
-// for them when there is none. The records found come newest first.
+// openRecords opens or creates the sync file and locks it. It returns the records newest first.
 func openRecords(path string, timeout time.Duration, d disk) (*recordFile, []Record, error) {
 	path = RecordPath(path)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -137,7 +134,7 @@ func (r *recordFile) load(timeout time.Duration) ([]Record, error) {
 		return nil, err
 	}
 	if info.Size() < 2*recordSlotSize {
-		// Its room is taken at once, so that writing a record moves nothing else.
+		// Preallocate, so that writing a record changes no file metadata.
 		room := make([]byte, 2*recordSlotSize-info.Size())
 		if err := errors.Join(r.disk.writeAt(r.file, room, info.Size()), r.disk.sync(r.file), r.disk.syncDir(r.file.Name())); err != nil {
 			return nil, err
@@ -150,7 +147,7 @@ func (r *recordFile) load(timeout time.Duration) ([]Record, error) {
 	return r.order(slots), nil
 }
 
-// order is the records, newest first; the next one goes where the older is.
+// order returns the records newest first, and selects the older slot for the next write.
 func (r *recordFile) order(slots [2]*Record) (records []Record) {
 	newest := 0
 	if slots[0] == nil || slots[1] != nil && slots[1].sequence > slots[0].sequence {
@@ -166,8 +163,7 @@ func (r *recordFile) order(slots [2]*Record) (records []Record) {
 	return records
 }
 
-// keep makes the next record leave this one in place: a slot is never written to while
-// the other one holds nothing that belongs to the state file.
+// keep protects rec from the next write, so that one slot always holds a record of the current state file.
 func (r *recordFile) keep(rec Record) {
 	if newest := r.seq == rec.sequence; !newest {
 		r.next = 1 - r.next
@@ -189,8 +185,7 @@ func readSlots(f io.ReaderAt) (slots [2]*Record, err error) {
 	return slots, nil
 }
 
-// write makes rec the newest record, and numbers it; it is durable when there is no
-// error.
+// write assigns rec the next sequence number and durably writes it.
 func (r *recordFile) write(rec *Record) error {
 	if len(rec.Part) > MaxPart {
 		return fmt.Errorf("a record's part has %d bytes, at most %d fit", len(rec.Part), MaxPart)
@@ -206,8 +201,8 @@ func (r *recordFile) write(rec *Record) error {
 	return nil
 }
 
-// Close gives the state back, at once: a child that this process is just starting has
-// the file too until it runs, and closing it would not end the lock.
+// Close unlocks explicitly: a child between fork and exec shares the descriptor, so closing alone would not
+// release the lock.
 func (r *recordFile) Close() error {
 	return errors.Join(syscall.Flock(int(r.file.Fd()), syscall.LOCK_UN), r.file.Close())
 }
@@ -215,7 +210,7 @@ func (r *recordFile) Close() error {
 // lockRetry is the pause between two attempts to lock.
 const lockRetry = 50 * time.Millisecond
 
-// lockFile takes the file for this process, until it is closed.
+// lockFile takes an exclusive lock on f.
 func lockFile(f *os.File, timeout time.Duration) error {
 	for ; ; timeout -= lockRetry {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
@@ -229,9 +224,8 @@ func lockFile(f *os.File, timeout time.Duration) error {
 	}
 }
 
-// NewestRecord reads the newest record of the state file at path that belongs to
-// a state at the given index; ok says whether there is one. It changes nothing
-// and takes no lock.
+// NewestRecord reads the newest record of the state file at path whose index is at most index; ok reports whether
+// there is one. It changes nothing and takes no lock.
 func NewestRecord(path string, index uint64) (rec Record, ok bool, err error) {
 	f, err := os.Open(RecordPath(path))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -11,11 +11,10 @@ import (
 	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
-// bootIDPath names a number that the kernel makes at each boot.
+// bootIDPath holds the ID that the kernel generates at each boot.
 const bootIDPath = "/proc/sys/kernel/random/boot_id"
 
-// BootID is the number of the present boot of this machine, empty when it cannot
-// be told.
+// BootID is the ID of the current boot, or empty if it is unknown.
 func BootID() string {
 	b, err := os.ReadFile(bootIDPath)
 	if err != nil {
@@ -25,12 +24,12 @@ func BootID() string {
 	return id[:min(len(id), recordBootSize)]
 }
 
-// openRecorded opens the state file by what its records say about it, and takes a
-// sync point: the one on disk is not pinned any more.
+// openRecorded recovers and opens the state file, then takes a sync point, since the one on disk is no longer
+// pinned.
 func (e *Engine) openRecorded() (err error) {
 	var records []Record
 	if e.records, records, err = openRecords(e.path, e.options.lockTimeout(), e.disk); err != nil {
-		return fmt.Errorf("records of the state: %w", err)
+		return fmt.Errorf("sync records: %w", err)
 	}
 	if err := e.disk.remove(InstallPath(e.path)); err != nil {
 		return err
@@ -38,7 +37,7 @@ func (e *Engine) openRecorded() (err error) {
 	_, err = os.Stat(e.path)
 	switch {
 	case err == nil:
-		err = e.settle(records)
+		err = e.recoverFile(records)
 	case errors.Is(err, fs.ErrNotExist):
 		records, err = e.create(records)
 	}
@@ -51,14 +50,14 @@ func (e *Engine) openRecorded() (err error) {
 	return e.firstPoint(records)
 }
 
-// create makes an empty state, which appears under its name only when it is whole.
+// create atomically creates an empty state.
 func (e *Engine) create(records []Record) ([]Record, error) {
 	for _, r := range records {
 		if r.Index > 0 {
 			return nil, fmt.Errorf("%w: %s is missing, and held the state of index %d", ErrCorrupt, e.path, r.Index)
 		}
 	}
-	if err := e.disk.saw(Change{Op: OpCreate, Path: InstallPath(e.path)}); err != nil {
+	if err := e.disk.notify(Change{Op: OpCreate, Path: InstallPath(e.path)}); err != nil {
 		return nil, err
 	}
 	db, _, err := openDB(InstallPath(e.path), e.schema, e.options)
@@ -72,12 +71,11 @@ func (e *Engine) create(records []Record) ([]Record, error) {
 	return []Record{rec}, err
 }
 
-// putInPlace makes the file beside the state file. rec is completed and
-// made durable first: it belongs to the new file, and the one before it, which
-// stays, to the old.
+// putInPlace renames the temporary file to the state file. It first completes and writes rec for the new file; the
+// other slot keeps the old file's record.
 func (e *Engine) putInPlace(rec Record) (Record, error) {
-	beside := InstallPath(e.path)
-	f, err := os.Open(beside)
+	temp := InstallPath(e.path)
+	f, err := os.Open(temp)
 	if err != nil {
 		return rec, err
 	}
@@ -86,24 +84,23 @@ func (e *Engine) putInPlace(rec Record) (Record, error) {
 		return rec, err
 	}
 	if problem != "" {
-		return rec, fmt.Errorf("%w: %s: %s", ErrCorrupt, beside, problem)
+		return rec, fmt.Errorf("%w: %s: %s", ErrCorrupt, temp, problem)
 	}
 	rec.metas, rec.boot, rec.synced = metas, e.boot, e.options.Sync == SyncAlways
 	if err := e.records.write(&rec); err != nil {
 		return rec, err
 	}
-	if err := e.disk.rename(beside, e.path); err != nil {
+	if err := e.disk.rename(temp, e.path); err != nil {
 		return rec, err
 	}
 	return rec, e.disk.syncDir(e.path)
 }
 
-// settle makes the state file one that bbolt can open: as it is, when its records
-// say that nothing can have been lost; verified; or set back to a record that
-// verifies.
-func (e *Engine) settle(records []Record) error {
+// recoverFile makes the state file safe for bbolt to open. Depending on the records it only checks the pages,
+// verifies all rows, or rolls back.
+func (e *Engine) recoverFile(records []Record) error {
 	if len(records) == 0 {
-		return e.verifyPresent("it has no record")
+		return e.verifyPresent("it has no sync record")
 	}
 	newest := records[0]
 	switch {
@@ -111,15 +108,15 @@ func (e *Engine) settle(records []Record) error {
 		if e.present(newest.metas) {
 			return e.checkPresent()
 		}
-		return e.verifyPresent("it is not the one that was closed")
+		return e.verifyPresent("it changed after the clean shutdown")
 	case newest.synced, newest.boot != "" && newest.boot == e.boot:
 		return e.checkPresent()
 	}
-	return e.setBack(records)
+	return e.rollBack(records)
 }
 
-// checkPresent reads the pages of a file from which no write is lost: what a bad
-// disk did to them would end the process within bbolt.
+// checkPresent checks the pages of a file that lost no writes: disk corruption would crash the process inside
+// bbolt.
 func (e *Engine) checkPresent() error {
 	problem, err := boltfile.Check(e.path)
 	if err == nil && problem != "" {
@@ -128,7 +125,7 @@ func (e *Engine) checkPresent() error {
 	return err
 }
 
-// present says whether the file's meta pages are these.
+// present reports whether the file has these meta pages.
 func (e *Engine) present(metas boltfile.MetaPages) bool {
 	f, err := os.Open(e.path)
 	if err != nil {
@@ -147,11 +144,10 @@ func (e *Engine) verifyPresent(why string) error {
 	return err
 }
 
-// setBack puts the meta pages of the newest record that verifies back into the
-// file, which is not touched before. What the digest does not cover, indexes and
-// events, is recounted then: a disk that has lost what it said was durable can have
-// left an earlier state of those alone.
-func (e *Engine) setBack(records []Record) error {
+// rollBack restores the meta pages of the newest record that verifies; the file is untouched until then. It then
+// checks indexes and events, which the digest does not cover: a disk that lost synced writes can leave only those
+// stale.
+func (e *Engine) rollBack(records []Record) error {
 	var problems []string
 	for _, r := range records {
 		v, err := e.verifier.Verify(e.path, r.metas.String())
@@ -159,7 +155,7 @@ func (e *Engine) setBack(records []Record) error {
 			return err
 		}
 		if v.Problem == "" && (v.Index != r.Index || v.Term != r.Term || v.Digest != r.digest) {
-			v.Problem = fmt.Sprintf("another state is there, of index %d", v.Index)
+			v.Problem = fmt.Sprintf("the file holds a different state, of index %d", v.Index)
 		}
 		if v.Problem == "" {
 			if v.Problem, err = e.putAndRecount(r.metas); err != nil || v.Problem == "" {
@@ -197,15 +193,14 @@ func (e *Engine) putMetas(metas boltfile.MetaPages) error {
 	return errors.Join(e.disk.sync(f), f.Close())
 }
 
-// firstPoint finds the record that belongs to the open file, and takes a sync point
-// that goes on from it, before any transaction.
+// firstPoint finds the open file's record and takes the next sync point, before any transaction.
 func (e *Engine) firstPoint(records []Record) error {
 	p, err := e.Point(nil)
 	if err != nil {
 		return err
 	}
 	defer p.Release()
-	rec, err := belonging(records, p)
+	rec, err := matchingRecord(records, p)
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrCorrupt, e.path, err)
 	}
@@ -214,9 +209,8 @@ func (e *Engine) firstPoint(records []Record) error {
 	return p.Commit(nil)
 }
 
-// belonging is the newest record that the file has reached. A record of an install
-// that did not come to its end is of a state that is not there.
-func belonging(records []Record, p *Point) (Record, error) {
+// matchingRecord is the newest record that the file has reached. It skips the record of an interrupted install.
+func matchingRecord(records []Record, p *Point) (Record, error) {
 	present, problem := p.record.metas.Newest()
 	if problem != "" {
 		return Record{}, errors.New(problem)
@@ -234,12 +228,12 @@ func belonging(records []Record, p *Point) (Record, error) {
 	return Record{}, nil
 }
 
-// openFile opens the state file, whose pages nothing is wrong with.
+// openFile opens the state file, whose pages are known to be valid.
 func (e *Engine) openFile() (err error) {
 	e.holders = new(sync.WaitGroup)
 	e.db, e.file, err = openDB(e.path, e.schema, e.options)
 	if err != nil {
 		return err
 	}
-	return e.disk.saw(Change{Op: OpOpenDB, Path: e.path, DB: e.db})
+	return e.disk.notify(Change{Op: OpOpenDB, Path: e.path, DB: e.db})
 }

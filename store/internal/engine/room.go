@@ -2,19 +2,18 @@ package engine
 
 import "math"
 
-// boltAllocStep is by how much bbolt lets its files grow, at least.
+// boltAllocStep is the minimum step by which bbolt grows a file.
 const boltAllocStep = 16 << 20
 
-// Room is how many bytes the state may still take before the file reaches
-// Options.MaxBytes: what is free within it, and what it may grow by. It can be
-// negative, and is near the largest number when there is no bound or no file.
+// Room is how many more bytes the state may take before the file reaches Options.MaxBytes, free pages included. It
+// can be negative, and is very large when there is no limit or no file.
 func (e *Engine) Room() int64 {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return e.room()
 }
 
-// room needs mu.
+// room requires mu.
 func (e *Engine) room() int64 {
 	if e.db == nil || e.options.MaxBytes == 0 {
 		return math.MaxInt64 / 2

@@ -21,7 +21,7 @@ func rowCRC(key, payload []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, payload)
 }
 
-// SealRow completes a row: payload grows in place when it has room.
+// SealRow appends the checksum to payload, in place if it has capacity.
 func SealRow(key, payload []byte) []byte {
 	return binary.BigEndian.AppendUint32(payload, rowCRC(key, payload))
 }

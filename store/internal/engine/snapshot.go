@@ -12,10 +12,8 @@ import (
 	"sync"
 )
 
-// Snapshot is one state as a stream, held by a read transaction until it is
-// released or detached. What is applied meanwhile does not show in it, and pages
-// freed meanwhile are not used again. It is read by one goroutine at a time;
-// Detach and Release may be called by others.
+// Snapshot streams one state, which a read transaction pins until Release or Detach. Pages freed meanwhile are not
+// reused. One goroutine may read it; others may call Detach and Release.
 type Snapshot struct {
 	info StreamInfo
 	dir  string
@@ -30,8 +28,8 @@ type Snapshot struct {
 	end   *bytes.Reader // trailer, once all before it was read
 }
 
-// Snapshot takes hold of the present state, without what is buffered and finds no space. It
-// copies nothing; the caller must release it, and before that Close does not return.
+// Snapshot pins the current state, except for buffered transactions that do not fit the disk. It copies nothing.
+// The caller must release it; until then Close blocks.
 func (e *Engine) Snapshot() (*Snapshot, error) {
 	if err := e.WriteAll(); err != nil && !NoSpace(err) {
 		return nil, err
@@ -89,13 +87,13 @@ func (s *Snapshot) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// WriteTo writes what was not read yet of the stream.
+// WriteTo writes the unread rest of the stream.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	return io.Copy(w, struct{ io.Reader }{s}) // without this method
+	return io.Copy(w, struct{ io.Reader }{s}) // hides this method from io.Copy
 }
 
-// Detach copies what was not read yet to a file without a name beside the state,
-// and lets go of the state: a slow reader then holds up no page.
+// Detach copies the unread rest to an unlinked file beside the state and ends the read transaction, so that a slow
+// reader pins no pages.
 func (s *Snapshot) Detach() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,7 +104,7 @@ func (s *Snapshot) Detach() error {
 	if err != nil {
 		return err
 	}
-	// The name goes first: a process that is killed while it copies leaves no file.
+	// Unlink first, so that a process killed while copying leaves no file.
 	if err := os.Remove(f.Name()); err != nil {
 		return errors.Join(err, f.Close())
 	}
@@ -115,22 +113,22 @@ func (s *Snapshot) Detach() error {
 		return errors.Join(err, f.Close())
 	}
 	s.spill, s.pages = f, io.NewSectionReader(f, 0, size)
-	s.letGo()
+	s.unpin()
 	return nil
 }
 
-func (s *Snapshot) letGo() {
+func (s *Snapshot) unpin() {
 	if s.tx != nil {
 		s.tx.release()
 		s.tx = nil
 	}
 }
 
-// Release lets go of the state. It is idempotent.
+// Release frees the snapshot. It is idempotent.
 func (s *Snapshot) Release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.letGo()
+	s.unpin()
 	if s.spill != nil {
 		_ = s.spill.Close() // it has no name and was only read
 		s.spill = nil

@@ -10,14 +10,13 @@ import (
 	"io"
 )
 
-// A state travels to other nodes and into backups as one stream:
+// A snapshot is sent to other nodes and into backups as one stream:
 //
 //	header  | "cpnstate" 8 | version 4 | index 8 | term 8 | size of the file 8 | CRC-32C of the header 4 |
 //	file    | the bytes of the state file |
 //	trailer | size of the file 8 | SHA-256 of header and file 32 |
 //
-// Integers are big-endian. The end repeats the size, so that a stream that was
-// cut short is never taken for a whole one.
+// Integers are big-endian. The trailer repeats the size, to detect truncation.
 const (
 	streamMagic       = "cpnstate"
 	streamVersion     = 1
@@ -25,10 +24,10 @@ const (
 	StreamTrailerSize = 8 + sha256.Size
 )
 
-// ErrStream: what was read is not a state stream, or is damaged or cut short.
+// ErrStream: the input is not a snapshot stream, or is corrupt or truncated.
 var ErrStream = errors.New("state stream is damaged or cut short")
 
-// StreamInfo is what the header of a stream announces.
+// StreamInfo is the header of a stream.
 type StreamInfo struct {
 	Index uint64 // of the last log entry applied to the state
 	Term  uint64 // of that entry
@@ -49,17 +48,16 @@ func decodeStreamHeader(b []byte) (i StreamInfo, err error) {
 	be := binary.BigEndian
 	switch {
 	case len(b) != StreamHeaderSize || string(b[:8]) != streamMagic:
-		return i, fmt.Errorf("%w: it does not begin as one", ErrStream)
+		return i, fmt.Errorf("%w: invalid header", ErrStream)
 	case be.Uint32(b[8:]) != streamVersion:
 		return i, fmt.Errorf("%w: version %d, this release reads %d", ErrStream, be.Uint32(b[8:]), streamVersion)
 	case be.Uint32(b[36:]) != crc32.Checksum(b[:36], castagnoli):
-		return i, fmt.Errorf("%w: checksum of the header", ErrStream)
+		return i, fmt.Errorf("%w: header checksum mismatch", ErrStream)
 	}
 	return StreamInfo{Index: be.Uint64(b[12:]), Term: be.Uint64(b[20:]), Size: int64(be.Uint64(b[28:]))}, nil
 }
 
-// PeekStream reads what the stream that r is at the beginning of announces, and
-// leaves r there.
+// PeekStream decodes the header of the stream in r without consuming it.
 func PeekStream(r *bufio.Reader) (StreamInfo, error) {
 	header, err := r.Peek(StreamHeaderSize)
 	if err != nil {

@@ -8,10 +8,8 @@ import (
 	"io"
 )
 
-// CopyStream copies a stream as it is to w, and checks on the way what can be
-// checked without the file in it: the header, the announced size, the count and hash
-// at the end, and that the end is the end. An error, ErrStream for a stream that is
-// damaged or cut short, leaves w with a part that must not be used.
+// CopyStream copies a stream to w and verifies its header, size, hash and end, but not the state in it. A corrupt
+// or truncated stream is ErrStream. After an error the output must not be used.
 func CopyStream(w io.Writer, r io.Reader) (StreamInfo, error) {
 	hash := sha256.New()
 	both := io.MultiWriter(w, hash)
@@ -32,13 +30,13 @@ func CopyStream(w io.Writer, r io.Reader) (StreamInfo, error) {
 		return info, streamError(err)
 	}
 	if !bytes.Equal(trailer[:], want) {
-		return info, fmt.Errorf("%w: size or hash differ", ErrStream)
+		return info, fmt.Errorf("%w: size or hash mismatch", ErrStream)
 	}
 	if n, err := io.ReadFull(r, make([]byte, 1)); n > 0 || err != io.EOF {
-		return info, fmt.Errorf("%w: it goes on after its end", ErrStream)
+		return info, fmt.Errorf("%w: trailing data", ErrStream)
 	}
 	return info, nil
 }
 
-// IsStream says whether what a file begins with is a stream's.
+// IsStream reports whether head is the beginning of a stream.
 func IsStream(head []byte) bool { return bytes.HasPrefix(head, []byte(streamMagic)) }

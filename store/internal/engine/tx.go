@@ -43,7 +43,7 @@ func (tx *Tx) EndRead() {
 
 // begin requires mu.
 func (e *Engine) begin(tx *Tx) error {
-	btx, recent, err := e.look()
+	btx, recent, err := e.view()
 	if err == nil {
 		tx.engine, tx.buckets, tx.btx, tx.recent = e, e.schema.Buckets, btx, *recent
 	}
@@ -73,10 +73,10 @@ func (e *Engine) prepareWrite() error {
 	if e.db == nil {
 		return ErrClosed
 	}
-	if err := e.unsound(); err != nil {
+	if err := e.failure(); err != nil {
 		return err
 	}
-	if e.stuck.Load() || e.recent.Load().load >= e.loadLimit() {
+	if e.flushFailed.Load() || e.recent.Load().load >= e.loadLimit() {
 		return e.writeAll()
 	}
 	return nil

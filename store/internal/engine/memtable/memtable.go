@@ -1,8 +1,8 @@
 // Package memtable holds recent changes of sorted buckets in memory, for one writer and any number of readers.
 //
-// Each bucket is a skip list, and each of its rows a chain of versions. A version bears the number of the transaction
-// that wrote it. A reader looks at those up to its own number, so it takes no lock and never holds up the writer.
-// Nothing is freed until the whole table is dropped.
+// Each bucket is a skip list, and each row a chain of versions tagged with their transaction number (MVCC). A
+// reader sees the versions up to its own number, so it takes no lock and never blocks the writer. Nothing is freed
+// until the whole table is dropped.
 package memtable
 
 import (
@@ -15,7 +15,7 @@ import (
 // maxHeight suits a million rows: each level has a quarter of the rows of the one below.
 const maxHeight = 10
 
-// Table is the changes of all buckets. Put, Extend, Delete, Keep and Undo are the writer's; the rest is for anybody.
+// Table holds the changes of all buckets. Only the writer may call Put, Extend, Delete, Keep and Undo.
 type Table struct {
 	id      uint32
 	lists   []list
@@ -50,12 +50,12 @@ type version struct {
 	older *version
 }
 
-// Hint saves the search for a row that is written again. It keeps no table alive, and its zero value will do.
+// Hint saves the search for a row that is written again. It keeps no table alive, and its zero value is valid.
 type Hint struct{ table, row uint32 }
 
 var tables atomic.Uint32
 
-// New is an empty table of so many buckets.
+// New returns an empty table with the given number of buckets.
 func New(buckets int) *Table {
 	t := &Table{id: tables.Add(2) | 1, lists: make([]list, buckets)} // never that of the zero Hint
 	links := make([]atomic.Pointer[Row], buckets*maxHeight)
@@ -69,7 +69,7 @@ func New(buckets int) *Table {
 	return t
 }
 
-// Size is the memory that the table holds, and how many rows were deleted. It is the writer's.
+// Size returns the table's memory use and its number of tombstones. Only the writer may call it.
 func (t *Table) Size() (bytes, deletions int) { return t.bytes, t.deletions }
 
 // Put writes a copy of the value. hint may be nil.
@@ -86,16 +86,16 @@ func (t *Table) Extend(bucket int, key, value []byte, seq uint64, hint *Hint) {
 	t.push(r, value[:len(value):len(value)], seq)
 }
 
-// Delete notes that the row is gone, wherever else it may be.
+// Delete writes a tombstone.
 func (t *Table) Delete(bucket int, key []byte, seq uint64) {
 	t.deletions++
 	t.push(t.row(bucket, key, nil), nil, seq)
 }
 
-// Keep puts what was written so far beyond Undo.
+// Keep commits the writes so far, so that Undo leaves them.
 func (t *Table) Keep() { t.touched = t.touched[:0] }
 
-// Undo takes back what was written since Keep. No reader must have been given its number.
+// Undo discards the writes since Keep. No reader may have been given their transaction number.
 func (t *Table) Undo() {
 	for _, r := range t.touched {
 		r.newest.Store(r.newest.Load().older)

@@ -156,14 +156,14 @@ func (c *checker) checkMeta() bool {
 	})
 	switch {
 	case !ok || rows != 1:
-		c.problem("bucket meta has no state, or more than that")
+		c.problem("bucket meta must have exactly one row")
 		return false
 	case c.meta.SchemaVersion != SchemaVersion:
 		c.problem("layout version %d, this release reads %d", c.meta.SchemaVersion, SchemaVersion)
 		return false
 	}
 	if d := c.meta.Doubt; d.Index > c.meta.AppliedIndex {
-		c.problem("the state is at index %d, and was set back at %d", c.meta.AppliedIndex, d.Index)
+		c.problem("the state is at index %d, and was restored at %d", c.meta.AppliedIndex, d.Index)
 	}
 	c.report.AppliedIndex, c.report.AppliedTerm = c.meta.AppliedIndex, c.meta.AppliedTerm
 	c.report.LastClockMs, c.report.Totals = c.meta.LastClockMs, c.meta.Totals

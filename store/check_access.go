@@ -11,7 +11,7 @@ func (c *checker) checkAccess() {
 		users++
 		u, err := decodeUser(key, payload)
 		if err == nil && (u.Created == 0 || max(u.Created, u.PasswordSet) > stored.Version) {
-			c.problem("user %q: made at version %d and changed at %d, of %d", key, u.Created, u.PasswordSet, stored.Version)
+			c.problem("user %q: created at version %d and changed at %d, of %d", key, u.Created, u.PasswordSet, stored.Version)
 		}
 		return err
 	})

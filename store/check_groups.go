@@ -12,7 +12,7 @@ func (c *checker) checkGroups() {
 		}
 		c.totals.Groups++
 		if epochs[g.Epoch] || groups[g.ID] || g.ID < 1 || int64(g.ID) > g.Epoch || uint64(g.Epoch) > c.meta.LastEpoch {
-			c.problem("group %q: id %d or epoch %d is used twice or was never given", decodeGroupKey(key), g.ID, g.Epoch)
+			c.problem("group %q: id %d or epoch %d is used twice or was never assigned", decodeGroupKey(key), g.ID, g.Epoch)
 		}
 		if (g.Members > 0) != (g.EmptySince == Absent) {
 			c.problem("group %q: %d members, and empty since %d", decodeGroupKey(key), g.Members, g.EmptySince)

@@ -32,7 +32,7 @@ func (c *checker) checkLogs() {
 			c.problem("log %s-%d: log_start_offset %d, high_watermark %d", k.Topic, k.Partition, l.LogStartOffset, l.HighWatermark)
 		}
 		if l.RemoteCleaned > c.meta.Doubt.Index+1 {
-			c.problem("log %s-%d: remote storage was vouched for after index %d, the state was set back at %d", k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
+			c.problem("log %s-%d: remote storage was confirmed after index %d, the state was restored at %d", k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
 		}
 		c.checkLogOfTopic(k, &l)
 	})
@@ -46,7 +46,7 @@ func (c *checker) checkLogs() {
 // checkList begins the recount of one list of batches.
 func (c *checker) checkList(k LogKey, l Log) *logCheck {
 	if other := c.lists[l.ID]; other != nil || l.ID == 0 || l.ID > c.meta.LastLogID {
-		c.problem("log %s-%d: id %d is used twice or was never given", k.Topic, k.Partition, l.ID)
+		c.problem("log %s-%d: id %d is used twice or was never assigned", k.Topic, k.Partition, l.ID)
 	}
 	if l.FirstRow > l.NextRow {
 		c.problem("log %s-%d: first row %d, next row %d", k.Topic, k.Partition, l.FirstRow, l.NextRow)
@@ -86,7 +86,7 @@ func (c *checker) checkBatches() {
 		r := newBlockReader(key, payload)
 		first := l.row == l.FirstRow // block of the log, whose front may be cut
 		if !first && l.row%blockRows != 0 {
-			return corrupt(bucketBatches, key, "the block before is not full")
+			return corrupt(bucketBatches, key, "the previous block is not full")
 		}
 		n := 0
 		for ; r.next(); n++ {
@@ -94,7 +94,7 @@ func (c *checker) checkBatches() {
 				return corrupt(bucketBatches, key, "the key is not the block's first offset")
 			}
 			if n > 0 && l.row%blockRows == 0 {
-				return corrupt(bucketBatches, key, "the block reaches into the next one")
+				return corrupt(bucketBatches, key, "the block overlaps the next one")
 			}
 			c.checkBatch(l, &r.batch)
 		}
@@ -121,7 +121,7 @@ func (c *checker) checkBatch(l *logCheck, b *Batch) {
 		bad("does not follow the one before")
 	}
 	if b.ID <= l.lastID || b.ID > c.meta.LastBatchID {
-		bad("has an id out of order or never given")
+		bad("has an id that is out of order or was never assigned")
 	}
 	c.checkInlineBatch(l, b, bad)
 	c.digest.add(batchHash(l.ID, b))
@@ -218,6 +218,6 @@ func (c *checker) checkLists(l *logCheck) {
 		bad("ends before log_start_offset")
 	}
 	if oldest.first.Timestamp() != l.EarliestBatchTimestamp {
-		bad("has not the log's earliest timestamp")
+		bad("does not have the log's earliest timestamp")
 	}
 }

@@ -30,7 +30,7 @@ func (c *checker) checkTopics() {
 func (c *checker) checkFiles() {
 	scanDecoded(c, bucketFiles, fileKeySize, decodeFile, func(key []byte, f File) {
 		if f.ID > c.meta.LastFileID {
-			c.problem("file %d: id is above the last one given, %d", f.ID, c.meta.LastFileID)
+			c.problem("file %d: id is above the last one assigned, %d", f.ID, c.meta.LastFileID)
 		}
 		if refs := c.refs[f.ID]; refs != f.BatchCount {
 			c.problem("file %d: batch_count is %d, counted %d", f.ID, f.BatchCount, refs)

@@ -11,7 +11,7 @@ func (c *checker) checkBrokers() {
 		c.totals.Brokers++
 		id := decodeBrokerKey(key)
 		if _, twice := epochs[b.Epoch]; twice || b.Epoch < 1 || uint64(b.Epoch) > c.meta.LastEpoch {
-			c.problem("broker %d: epoch %d is used twice or was never given", id, b.Epoch)
+			c.problem("broker %d: epoch %d is used twice or was never assigned", id, b.Epoch)
 		}
 		epochs[b.Epoch] = id
 		if b.Fenced == (b.Walk.Kind == WalkUnfence) && b.Walk.Kind != WalkNone {
@@ -65,10 +65,10 @@ func (c *checker) checkMembers(k LogKey, r *Registration) {
 	replicas := slices.Clone(r.Replicas)
 	slices.Sort(replicas)
 	if len(replicas) == 0 || len(slices.Compact(replicas)) != len(r.Replicas) {
-		bad("no replicas, or one twice")
+		bad("the replica list is empty or has duplicates")
 	}
 	if members := slices.DeleteFunc(slices.Clone(r.Replicas), func(id int32) bool { return !r.InISR(id) }); !slices.Equal(members, r.ISR) {
-		bad("the ISR is not some of the replicas in their order")
+		bad("the ISR is not an ordered subset of the replicas")
 	}
 	if r.Leader != NoLeader && !r.InISR(r.Leader) {
 		bad("the leader is not in the ISR")
@@ -88,7 +88,7 @@ func (c *checker) checkSeal(k LogKey, r *Registration) {
 	}
 	switch l := c.logByKey[k]; {
 	case t.Origin == OriginDiskless && (sealed || r.ClassicToDisklessStartOffset == SwitchPending):
-		c.problem("registration %s-%d: a topic born diskless is switched", k.Topic, k.Partition)
+		c.problem("registration %s-%d: a topic that was created diskless is switched", k.Topic, k.Partition)
 	case (l != nil) != (sealed || t.Origin == OriginDiskless):
 		c.problem("registration %s-%d: the seal is %d, and the log's existence %t", k.Topic, k.Partition, r.ClassicToDisklessStartOffset, l != nil)
 	case sealed && l.DisklessStartOffset != r.ClassicToDisklessStartOffset:

@@ -120,7 +120,7 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	}
 	var answer childAnswer
 	if err := json.Unmarshal(stdout.Bytes(), &answer); err != nil {
-		return nil, fmt.Errorf("%w: its answer does not decode: %w", ErrChildDied, err)
+		return nil, fmt.Errorf("%w: its response does not decode: %w", ErrChildDied, err)
 	}
 	if answer.Error != "" {
 		return nil, errors.New(answer.Error)

@@ -143,7 +143,7 @@ func fenceTimeOfKey(k []byte) values {
 // noValues is for indexes whose keys say it all.
 func noValues(key, payload []byte) (values, error) {
 	if len(payload) > 0 {
-		return nil, fmt.Errorf("%w: key %x: a row of an index has a payload", ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: key %x: an index row has a payload", ErrCorrupt, key)
 	}
 	return values{}, nil
 }

@@ -102,7 +102,7 @@ func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) 
 		return false, err
 	}
 	if !s.exists || s.value.BatchCount <= 0 {
-		return false, corrupt(bucketFiles, appendID(nil, id), "file of a batch is missing or counts none")
+		return false, corrupt(bucketFiles, appendID(nil, id), "file of a batch is missing or has a batch count of 0")
 	}
 	tx.files.touch(id, s)
 	if s.value.BatchCount--; s.value.BatchCount > 0 {

@@ -114,7 +114,7 @@ func TestCheckOfRegistrations(t *testing.T) {
 		}, "the leader is not in the ISR"},
 		"ISR out of order": {func(t *testing.T, tx *WriteTx) {
 			alter(t, tx, k, func(r *Registration) { r.ISR = []int32{300, 3} })
-		}, "the ISR is not some of the replicas"},
+		}, "the ISR is not an ordered subset"},
 		"seal apart from the log": {func(t *testing.T, tx *WriteTx) {
 			alter(t, tx, k, func(r *Registration) { r.ClassicToDisklessStartOffset = 39 })
 		}, "the seal is 39, the log's first diskless offset 40"},

@@ -61,7 +61,7 @@ func verifyState(f *os.File, metas boltfile.MetaPages) (v verified, err error) {
 		}
 	}
 	if c.meta == nil {
-		return verified{Problem: "the head of the state is missing"}, nil
+		return verified{Problem: "the meta row is missing"}, nil
 	}
 	m := c.meta
 	if m.Digest != c.digest {
@@ -141,7 +141,7 @@ func (c Child) verify(path, metas string) (v verified, err error) {
 	case errors.Is(err, ErrChildDied):
 		return verified{Problem: err.Error()}, nil
 	case errors.Is(err, ErrNoChild):
-		return v, fmt.Errorf("%w: %s was not closed and the machine may have lost writes to it since: it cannot be verified without a child process: %w", ErrCorrupt, path, err)
+		return v, fmt.Errorf("%w: %s was not closed cleanly and may have lost writes: it cannot be verified without a child process: %w", ErrCorrupt, path, err)
 	}
 	return v, err
 }

@@ -77,11 +77,11 @@ func TestCheckOfGroups(t *testing.T) {
 		damage func(tx *WriteTx) error
 		want   string
 	}{
-		"epoch given twice":  {func(tx *WriteTx) error { return tx.PutGroup("other", Group{ID: 4, Epoch: 5}) }, "used twice"},
-		"epoch never assigned":  {func(tx *WriteTx) error { return tx.PutGroup("other", Group{ID: 7, Epoch: 99}) }, "never assigned"},
-		"empty with members": {func(tx *WriteTx) error { return tx.PutGroup("", Group{ID: 6, Epoch: 6, Members: 1}) }, "1 members, and empty since 0"},
-		"state of no group":  {func(tx *WriteTx) error { return tx.PutGroupState(99, []byte("s")) }, "state of group 99"},
-		"offset of no group": {func(tx *WriteTx) error { return tx.PutGroupOffset(99, LogKey{}, GroupOffset{GroupEpoch: 99}) }, "offset of group 99"},
+		"epoch given twice":    {func(tx *WriteTx) error { return tx.PutGroup("other", Group{ID: 4, Epoch: 5}) }, "used twice"},
+		"epoch never assigned": {func(tx *WriteTx) error { return tx.PutGroup("other", Group{ID: 7, Epoch: 99}) }, "never assigned"},
+		"empty with members":   {func(tx *WriteTx) error { return tx.PutGroup("", Group{ID: 6, Epoch: 6, Members: 1}) }, "1 members, and empty since 0"},
+		"state of no group":    {func(tx *WriteTx) error { return tx.PutGroupState(99, []byte("s")) }, "state of group 99"},
+		"offset of no group":   {func(tx *WriteTx) error { return tx.PutGroupOffset(99, LogKey{}, GroupOffset{GroupEpoch: 99}) }, "offset of group 99"},
 		"two brokers of a node": {func(tx *WriteTx) error {
 			return tx.PutBroker(1_000_002, Broker{Epoch: tx.NextBrokerEpoch(), NodeID: "a"})
 		}, "the node is broker 1000001 too"},

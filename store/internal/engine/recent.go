@@ -25,8 +25,10 @@ const (
 )
 
 const (
-	// The bounds of loadLimit.
-	minLoad, MaxLoad = 256 << 10, 32 << 20
+	// minLoad is the lower bound of loadLimit.
+	minLoad = 256 << 10
+	// MaxLoad is the size of the active memtable at which writes wait for a flush.
+	MaxLoad = 32 << 20
 	// roomPerLoad is the worst-case file growth per byte of load: each small row may dirty its own page.
 	roomPerLoad = 32
 	// deletionLoad is the extra load of a tombstone, which every scan must skip.

@@ -9,9 +9,10 @@ import (
 
 var accessKeys = []Key{
 	{"super.users", false, func(c *Config) value { return principals(&c.SuperUsers) },
-		"Users and subjects of certificates who may do everything, whatever the ACLs say. Give all nodes the same."},
+		"Users and certificate subjects that have all permissions, regardless of ACLs. Use the same value on all nodes."},
 	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
-		"Names by which http.addr on loopback may be called, as through a proxy; * is any. Addresses, localhost and this machine's name need no entry."},
+		"Host names accepted by a loopback http.addr, for example behind a proxy; * allows any. IP addresses, localhost and " +
+			"this machine's name are always allowed."},
 }
 
 // principals are written as in Kafka, with semicolons between them: the subjects of certificates have commas.
@@ -19,7 +20,7 @@ func principals(to *string) value {
 	return bind(to, "list", "User:NAME;...", asWritten, func(text string) (string, error) {
 		for _, principal := range (&server.Config{SuperUsers: text}).SuperPrincipals() {
 			if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
-				return "", fmt.Errorf("%q is not User:NAME, several separated by semicolons", principal)
+				return "", fmt.Errorf("%q is not User:NAME; separate multiple values with semicolons", principal)
 			}
 		}
 		return text, nil

@@ -101,16 +101,16 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 		want    string
 	}{
 		{name: "unknown key in file", file: "raft.traling.logs: 1", want: "line 1: raft.traling.logs: unknown key (did you mean raft.trailing.logs?)"},
-		{name: "key twice", file: "node.id: a\nnode.id: b", want: "line 2: node.id: was given on line 1 before"},
+		{name: "key twice", file: "node.id: a\nnode.id: b", want: "line 2: node.id: is already set on line 1"},
 		{name: "not a mapping", file: "- a", want: "key: value"},
 		{name: "nested", file: "node:\n  id: a\n  dir: x", want: "line 3: node.dir: unknown key"},
-		{name: "nested twice", file: "node:\n  id: a\nnode.id: b", want: "line 3: node.id: was given on line 2 before"},
+		{name: "nested twice", file: "node:\n  id: a\nnode.id: b", want: "line 3: node.id: is already set on line 2"},
 		{name: "list", file: "peers: [a, b]", want: `"a" is not id=host:port`},
-		{name: "list of one value", file: "node.id: [a]", want: "node.id: must have one plain value"},
-		{name: "second document", file: "node.id: a\n---\nnode.id: b", want: "line 3: a second document begins after `---`"},
-		{name: "tab", file: "node:\n\tid: a", want: "line 2: begins with a tab"},
-		{name: "null", file: "node.id:", want: "node.id: must have one plain value"},
-		{name: "bad value in file", file: "entry.max.bytes: 1k", want: `cpnode.yaml:1: entry.max.bytes: "1k" is not a whole number from 1024 to 66060288`},
+		{name: "list of one value", file: "node.id: [a]", want: "node.id: must have a single scalar value"},
+		{name: "second document", file: "node.id: a\n---\nnode.id: b", want: "line 3: a second YAML document starts after `---`"},
+		{name: "tab", file: "node:\n\tid: a", want: "line 2: starts with a tab"},
+		{name: "null", file: "node.id:", want: "node.id: must have a single scalar value"},
+		{name: "bad value in file", file: "entry.max.bytes: 1k", want: `cpnode.yaml:1: entry.max.bytes: "1k" is not an integer from 1024 to 66060288`},
 		{name: "not yaml", file: "a: b: c", want: "yaml"},
 		{name: "unknown variable", environ: []string{"CPNODE_ENTRY_MAX_BYTE=1"}, want: "did you mean CPNODE_ENTRY_MAX_BYTES?"},
 		{name: "bad variable", environ: []string{"CPNODE_LOG_LEVEL=loud"}, want: `CPNODE_LOG_LEVEL: log.level: "loud" is not debug, info, warn or error`},
@@ -119,9 +119,9 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 		{name: "bad peers", args: []string{"--peers=a"}, want: `"a" is not id=host:port`},
 		{name: "bad word", args: []string{"--log-format=xml"}, want: "text or json"},
 		{name: "bad bool", args: []string{"--insecure=maybe"}, want: "true or false"},
-		{name: "groups of digits", args: []string{"--request.max.bytes=8,388,608"}, want: "not a whole number from 1024 to 1073741824 bytes, nor that in KiB"},
-		{name: "part of a unit", args: []string{"--raft.commit.timeout.ms=1.5ms"}, want: "not a whole number from 1 to 60000 milliseconds"},
-		{name: "years", args: []string{"--offsets.retention.minutes=11y"}, want: "minutes, nor that in m, h or d"},
+		{name: "groups of digits", args: []string{"--request.max.bytes=8,388,608"}, want: "not an integer from 1024 to 1073741824 bytes, or the equivalent in KiB"},
+		{name: "part of a unit", args: []string{"--raft.commit.timeout.ms=1.5ms"}, want: "not an integer from 1 to 60000 milliseconds"},
+		{name: "years", args: []string{"--offsets.retention.minutes=11y"}, want: "minutes, or the equivalent in m, h or d"},
 		{name: "port", environ: []string{"CPNODE_HTTP_PORT=7480"}, want: "CPNODE_HTTP_PORT: unknown key"},
 		{name: "no file", args: []string{"--config=/nonexistent/x"}, want: "no such file"},
 	} {
@@ -210,7 +210,7 @@ func TestTildeIsHome(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("HOME", "/home/of/operator")
 	_, err := load(t, "raft.tls.ca.file: ~", nil)
-	require.ErrorContains(t, err, "raft.tls.ca.file: must have one plain value", "YAML's null")
+	require.ErrorContains(t, err, "raft.tls.ca.file: must have a single scalar value", "YAML's null")
 	l, err := load(t, "data.dir: ~/data\nraft.tls.key.file: ~other/key", nil)
 	require.NoError(t, err)
 	require.Equal(t, "/home/of/operator/data", l.Node.DataDir)

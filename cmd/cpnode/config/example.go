@@ -14,8 +14,8 @@ func Example() string {
 	defaults := Default()
 	defaults.Node.NodeID = "a"
 	var b strings.Builder
-	b.WriteString("# What a node of cpnode is started with: cpnode serve --config FILE\n" +
-		"# Each line that is commented out shows the default. Numbers may have units: 5s, 7d, 8MiB.\n")
+	b.WriteString("# cpnode configuration. Use it with: cpnode serve --config FILE\n" +
+		"# Commented-out lines show the defaults. Numbers accept units: 5s, 7d, 8MiB.\n")
 	for _, g := range groups {
 		fmt.Fprintf(&b, "\n# == %s\n", g.title)
 		for _, k := range g.keys {

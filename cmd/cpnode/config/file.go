@@ -58,7 +58,7 @@ func onlyDocument(data []byte) (root *yaml.Node, err error) {
 		switch found := doc.Content[0]; {
 		case found.Tag == "!!null":
 		case root != nil:
-			return nil, fmt.Errorf("line %d: a second document begins after `---`; put all keys into one", found.Line)
+			return nil, fmt.Errorf("line %d: a second YAML document starts after `---`; put all keys in one", found.Line)
 		default:
 			root = found
 		}
@@ -69,7 +69,7 @@ func onlyDocument(data []byte) (root *yaml.Node, err error) {
 func explainYAML(data []byte, err error) error {
 	for i, line := range strings.Split(string(data), "\n") {
 		if indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]; strings.Contains(indent, "\t") {
-			return fmt.Errorf("line %d: begins with a tab; YAML takes spaces only", i+1)
+			return fmt.Errorf("line %d: starts with a tab; YAML allows only spaces for indentation", i+1)
 		}
 	}
 	return err
@@ -103,9 +103,9 @@ func (r *fileReader) mapping(prefix string, node *yaml.Node) error {
 		text, ok := plainValue(k, value)
 		switch {
 		case r.lines[name] > 0:
-			return fmt.Errorf("line %d: %s: was given on line %d before", line, name, r.lines[name])
+			return fmt.Errorf("line %d: %s: is already set on line %d", line, name, r.lines[name])
 		case !ok:
-			return fmt.Errorf("line %d: %s: must have one plain value", line, name)
+			return fmt.Errorf("line %d: %s: must have a single scalar value", line, name)
 		}
 		r.lines[name] = line
 		r.settings = append(r.settings, setting{k, text, line})

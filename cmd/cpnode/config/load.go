@@ -60,7 +60,7 @@ func addFlags(flags *pflag.FlagSet, base Config, keys []Key) {
 			f.NoOptDefVal = "true"
 		}
 	}
-	flags.String(FileFlag, "", "YAML file of keys and values")
+	flags.String(FileFlag, "", "YAML configuration file")
 }
 
 // Load lays a file, the environment (in the form of os.Environ) and flags over

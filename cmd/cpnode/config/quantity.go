@@ -40,7 +40,7 @@ func InUnitOf(key, text string) string {
 func ParseDuration(text string) (time.Duration, error) {
 	ns, err := parseTime(text, time.Nanosecond)
 	if err != nil || ns <= 0 || plain.MatchString(text) {
-		return 0, fmt.Errorf("%q is not a time with its unit, such as 12h or 90d", text)
+		return 0, fmt.Errorf("%q is not a duration with a unit, such as 12h or 90d", text)
 	}
 	return time.Duration(ns), nil
 }

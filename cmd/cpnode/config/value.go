@@ -62,7 +62,7 @@ func number[N integer](to *N, least, most int64, scale N, u unit) value {
 	return bind(to, u.name, allowed, format, func(text string) (N, error) {
 		n, err := u.parse(strings.TrimSpace(text))
 		if err != nil || n < least || n > most {
-			return 0, fmt.Errorf("%q is not a whole number from %s%s", text, allowed, u.hint)
+			return 0, fmt.Errorf("%q is not an integer from %s%s", text, allowed, u.hint)
 		}
 		return N(n) * scale, nil
 	})
@@ -73,7 +73,7 @@ func count[N integer](to *N, least, most int64) value {
 }
 
 func bytes[N integer](to *N, least, most int64) value {
-	return number(to, least, most, 1, unit{"bytes", " bytes, nor that in KiB, MiB, GiB, kB, MB or GB", parseBytes})
+	return number(to, least, most, 1, unit{"bytes", " bytes, or the equivalent in KiB, MiB, GiB, kB, MB or GB", parseBytes})
 }
 
 // millis is a time in whole milliseconds. The field counts milliseconds, unless
@@ -84,13 +84,13 @@ func millis[N ~int64](to *N, least, most int64) value {
 		scale = N(time.Millisecond)
 	}
 	parse := func(text string) (int64, error) { return parseTime(text, time.Millisecond) }
-	return number(to, least, most, scale, unit{"ms", " milliseconds, nor that in ms, s, m, h or d", parse})
+	return number(to, least, most, scale, unit{"ms", " milliseconds, or the equivalent in ms, s, m, h or d", parse})
 }
 
 // minutes is a time that Kafka counts in minutes.
 func minutes(to *time.Duration, least, most int64) value {
 	parse := func(text string) (int64, error) { return parseTime(text, time.Minute) }
-	return number(to, least, most, time.Minute, unit{"min", " minutes, nor that in m, h or d", parse})
+	return number(to, least, most, time.Minute, unit{"min", " minutes, or the equivalent in m, h or d", parse})
 }
 
 // byWord reads one of some words, in any case. expected is how a message names them.
@@ -146,7 +146,7 @@ func peers(to *[]raftnode.Peer) value {
 	return bind(to, "list", "id=host:port,...", peer.FormatList, func(text string) ([]raftnode.Peer, error) {
 		list, err := ParsePeers(text)
 		if err != nil {
-			return nil, fmt.Errorf("%w, several separated by commas", err)
+			return nil, fmt.Errorf("%w; separate multiple values with commas", err)
 		}
 		return list, nil
 	})

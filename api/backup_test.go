@@ -72,7 +72,7 @@ func TestBackupsAreBounded(t *testing.T) {
 	r := s.send(t, http.MethodGet, protocol.BackupPath, nil)
 	r.requireCode(t, http.StatusTooManyRequests, ops.Overloaded, "2 backups are already in progress")
 	r = s.send(t, http.MethodPost, protocol.BackupPath, nil)
-	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "takes GET")
+	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "accepts only GET")
 }
 
 // A reader that has gone lets go of the state.

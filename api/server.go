@@ -135,7 +135,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
 		w.Header().Set("Allow", strings.Join(rt.methods, ", "))
-		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s takes %s", r.URL.Path, strings.Join(rt.methods, " or ")))
+		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s accepts only %s", r.URL.Path, strings.Join(rt.methods, " or ")))
 	case s.sites.Check(r) != nil:
 		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Origin: cross-origin requests are not allowed: %s", r.Header.Get("Origin")))
 	default:

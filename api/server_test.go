@@ -75,7 +75,7 @@ func TestErrorsOfTheWay(t *testing.T) {
 	r.requireCode(t, http.StatusNotFound, ops.UnknownOperation, "/")
 
 	r = s.send(t, http.MethodGet, "/v1/commit-file", nil)
-	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "/v1/commit-file takes POST")
+	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "/v1/commit-file accepts only POST")
 	require.Equal(t, "POST", r.header.Get("Allow"))
 	r = s.send(t, http.MethodDelete, "/readyz", nil)
 	r.requireCode(t, http.StatusMethodNotAllowed, ops.MethodNotAllowed, "")

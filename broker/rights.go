@@ -81,7 +81,7 @@ var (
 
 // lacks says which right was just refused. It names the resource, so it is not for topics that were asked for by id.
 func (c *call) lacks() *string {
-	return message(fmt.Sprintf("%s lacks %s", c.user.Principal(), c.lastAsked))
+	return message(fmt.Sprintf("%s lacks the permission %s", c.user.Principal(), c.lastAsked))
 }
 
 // configRefusal is zero where the client may see or change the config of a resource.

@@ -24,7 +24,7 @@ func TestCreateTopics(t *testing.T) {
 		create(a+`"num_partitions": 0, "config": {"retention.ms": "5"}`, `"topic_id": "@a", "error": "NONE", "partitions_created": 0`, 0),
 		create(a+`"num_partitions": 9, "config": {"diskless.enable": "true"}`, refused("@a", "INVALID_REQUEST", "diskless.enable of an existing topic cannot be changed"), 0),
 		create(`"topic_id": "@a", "topic_name": "b", "num_partitions": 9`, refused("@a", "INVALID_REQUEST", "the topic's name is a"), 0),
-		create(`"topic_id": "@b", "topic_name": "a", "num_partitions": 9`, refused("@b", "TOPIC_ALREADY_EXISTS", "the name is that of topic @a"), 0),
+		create(`"topic_id": "@b", "topic_name": "a", "num_partitions": 9`, refused("@b", "TOPIC_ALREADY_EXISTS", "the name is already used by topic @a"), 0),
 		create(`"topic_id": "@b", "topic_name": "a/b", "num_partitions": 9`, refused("@b", "INVALID_REQUEST", "the name must be 1 to 249 letters, digits, '.', '_' and '-', and not . or .."), 0),
 		create(`"topic_id": "@b", "topic_name": "b", "first_partition": 2, "num_partitions": 1`, refused("@b", "INVALID_REQUEST", "first_partition must be 0 to num_partitions"), 0),
 		create(`"topic_id": "@b", "topic_name": "b", "num_partitions": 10001`, refused("@b", "INVALID_REQUEST", "num_partitions must be at most 10000"), 0),
@@ -41,7 +41,7 @@ func TestCreateTopics(t *testing.T) {
 func TestCreateTopicsInTurn(t *testing.T) {
 	play(t, ops.DefaultSettings(), step{"create-topics",
 		`{"topics": [{"topic_id": "@a", "topic_name": "a", "num_partitions": 1}, {"topic_id": "@b", "topic_name": "a", "num_partitions": 1}, {"topic_id": "@c", "topic_name": "c", "num_partitions": 1}]}`,
-		`{"topics": [{"topic_id": "@a", "error": "NONE", "partitions_created": 1}, {"topic_id": "@b", "error": "TOPIC_ALREADY_EXISTS", "partitions_created": -1, "message": "the name is that of topic @a"}, {"topic_id": "@c", "error": "NONE", "partitions_created": 1}]}`, 2})
+		`{"topics": [{"topic_id": "@a", "error": "NONE", "partitions_created": 1}, {"topic_id": "@b", "error": "TOPIC_ALREADY_EXISTS", "partitions_created": -1, "message": "the name is already used by topic @a"}, {"topic_id": "@c", "error": "NONE", "partitions_created": 1}]}`, 2})
 }
 
 func TestConfigKeysAreUnset(t *testing.T) {

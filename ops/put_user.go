@@ -148,7 +148,7 @@ func (r *PutUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*PutUserR
 func (r *PutUserRequest) answer(u *store.User, exists bool, users int64) AccessChange {
 	switch {
 	case exists && r.MustBeNew:
-		return accessRefused(DuplicateResource, "user %q exists", r.Name)
+		return accessRefused(DuplicateResource, "user %q already exists", r.Name)
 	case !exists && r.MustExist:
 		return noSuchUser(r.Name)
 	case !exists && users >= maxUsers:

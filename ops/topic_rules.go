@@ -35,7 +35,7 @@ func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (refused *Er
 	if err != nil || !taken {
 		return nil, err
 	}
-	return Errorf(TopicAlreadyExists, "the name is that of topic %s", other), nil
+	return Errorf(TopicAlreadyExists, "the name is already used by topic %s", other), nil
 }
 
 // checkKnownTopic says why a topic that has a row cannot be made, or given partitions,

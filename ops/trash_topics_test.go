@@ -80,7 +80,7 @@ func TestPurgeCapBoundsWhatLeavesTheTrash(t *testing.T) {
 func TestUndeleteUnderAnotherName(t *testing.T) {
 	withTopicA(t).play(trashedMs, trashA,
 		step{"create-topics", `{"topics": [{"topic_id": "@b", "topic_name": "a", "num_partitions": 1}]}`, "", 1},
-		undelete("", `"error": "TOPIC_ALREADY_EXISTS", "logs_restored": 0, "message": "the name is that of topic @b"`, 0),
+		undelete("", `"error": "TOPIC_ALREADY_EXISTS", "logs_restored": 0, "message": "the name is already used by topic @b"`, 0),
 		undelete("old", `"error": "NONE", "logs_restored": 2`, 1),
 		undelete("other", `"error": "INVALID_REQUEST", "logs_restored": 0, "message": "the topic is not deleted, and its name is old"`, 0))
 }

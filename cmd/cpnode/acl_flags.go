@@ -21,11 +21,11 @@ type aclFlags struct {
 func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 	f := &aclFlags{}
 	c.Flags().StringSliceVar(&f.allow, "allow", nil, "operations: "+spelled(operationsOn[""]))
-	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations, as for --allow")
+	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations to deny; same values as --allow")
 	c.Flags().StringSliceVar(&f.topics, "topic", nil, "topics: NAME, PREFIX* or *")
-	c.Flags().StringArrayVar(&f.groups, "group", nil, "a consumer group: NAME, PREFIX* or *")
-	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster itself")
-	c.Flags().StringVar(&f.host, "host", "", "only for clients at this IP address, or in this network")
+	c.Flags().StringArrayVar(&f.groups, "group", nil, "consumer group: NAME, PREFIX* or *")
+	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster resource")
+	c.Flags().StringVar(&f.host, "host", "", "only for clients with this IP address or in this network")
 	client.completeFlag(c, "topic", liveTopicNames)
 	client.completeFlag(c, "group", groupNames)
 	return f
@@ -53,7 +53,7 @@ func operationOf(word, resourceType string) (string, error) {
 			return string(o), nil
 		}
 	}
-	return "", usagef("--allow, --deny: %q is no operation on a %s: %s", word, cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
+	return "", usagef("--allow, --deny: %q is not a valid operation on a %s: %s", word, cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
 }
 
 func principalOf(user string) string { return "User:" + strings.TrimPrefix(user, "User:") }
@@ -108,7 +108,7 @@ func (f *aclFlags) whole(user string) ([]ops.ACL, error) {
 	var acls []ops.ACL
 	for _, r := range filters {
 		if r.ResourceType == "" || r.Operation == "" {
-			return nil, usagef("give --allow or --deny, and --topic, --group or --cluster")
+			return nil, usagef("specify --allow or --deny, and --topic, --group or --cluster")
 		}
 		r.Host = cmp.Or(r.Host, ops.Wildcard)
 		acls = append(acls, ops.ACL(r))

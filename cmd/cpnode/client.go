@@ -43,7 +43,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	if list := os.Getenv(config.EndpointsEnv); list != "" {
 		endpoints = strings.Split(list, ",")
 	}
-	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of nodes, any of the cluster; or in "+config.EndpointsEnv)
+	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of any nodes of the cluster; env "+config.EndpointsEnv)
 	f.tls.add(c)
 	f.login.add(c)
 	c.ValidArgsFunction = f.completeArgument
@@ -79,7 +79,9 @@ func refused(what string, code ops.Code) error {
 	return fmt.Errorf("%s: %s", what, code)
 }
 
-func addYesFlag(c *cobra.Command) *bool { return c.Flags().BoolP("yes", "y", false, "do not ask") }
+func addYesFlag(c *cobra.Command) *bool {
+	return c.Flags().BoolP("yes", "y", false, "skip the confirmation prompt")
+}
 
 // confirmed asks the person at the terminal, unless --yes has said it.
 func confirmed(cmd *cobra.Command, yes bool, question string) error {
@@ -88,7 +90,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	}
 	question = printable(question)
 	if f, ok := cmd.InOrStdin().(*os.File); ok && !isTerminal(f) {
-		return usagef("%s Nobody can be asked here: give --yes", question)
+		return usagef("%s Cannot prompt for confirmation without a terminal: use --yes", question)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
 	answer, err := awaitInput(cmd.Context(), func() (string, error) { return bufio.NewReader(cmd.InOrStdin()).ReadString('\n') })
@@ -97,7 +99,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 		return err
 	}
 	if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
-		return fmt.Errorf("nothing was done")
+		return fmt.Errorf("aborted; nothing was changed")
 	}
 	return nil
 }

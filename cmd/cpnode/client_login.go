@@ -25,10 +25,11 @@ type loginFlags struct {
 
 func (l *loginFlags) add(c *cobra.Command) {
 	l.command = c
-	c.Flags().StringVarP(&l.user, "user", "u", os.Getenv(config.UserEnv), "log in as this user; or in "+config.UserEnv)
-	c.Flags().StringVar(&l.passwordFile, "password-file", os.Getenv(config.PasswordFileEnv), "file with the password of --user, which is asked for otherwise; or in "+config.PasswordFileEnv)
-	c.Flags().StringVar(&l.tokenFile, "token-file", os.Getenv(config.TokenFileEnv), "log in with the token in this file; or in "+config.TokenFileEnv)
-	c.Flags().StringVar(&l.dataDir, "data-dir", "", "ask the node that runs in this directory, as its owner, who may do everything")
+	c.Flags().StringVarP(&l.user, "user", "u", os.Getenv(config.UserEnv), "log in as this user; env "+config.UserEnv)
+	c.Flags().StringVar(&l.passwordFile, "password-file", os.Getenv(config.PasswordFileEnv), "file with the password of --user, instead of a prompt; env "+
+		config.PasswordFileEnv)
+	c.Flags().StringVar(&l.tokenFile, "token-file", os.Getenv(config.TokenFileEnv), "log in with the token in this file; env "+config.TokenFileEnv)
+	c.Flags().StringVar(&l.dataDir, "data-dir", "", "connect to the node running in this data directory as its owner, with all permissions")
 }
 
 // configure has a client log in. A flag goes before what the environment says.
@@ -36,9 +37,9 @@ func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
 	flags := l.command.Flags()
 	switch {
 	case l.dataDir != "" && flags.Changed("endpoints"):
-		return usagef("--data-dir, --endpoints: give one of them")
+		return usagef("--data-dir, --endpoints: use only one of them")
 	case flags.Changed("user") && flags.Changed("token-file"):
-		return usagef("--user, --token-file: give one of them")
+		return usagef("--user, --token-file: use only one of them")
 	case l.dataDir != "":
 		return l.asOwner(c)
 	case l.tokenFile != "" && !flags.Changed("user"):
@@ -49,7 +50,7 @@ func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
 		}
 		c.User, c.Password = l.user, l.password
 	case flags.Changed("password-file"):
-		return usagef("--password-file: is the password to log in with, and needs --user; a new password comes on standard input")
+		return usagef("--password-file: is the login password and requires --user; a new password is read from standard input")
 	}
 	return err
 }
@@ -59,9 +60,9 @@ func (l *loginFlags) readPassword() (string, error) {
 		return secretInFile("--password-file", l.passwordFile)
 	}
 	if terminal := terminalOf(l.command); terminal != nil {
-		return askSecret(l.command, terminal, "Password of "+l.user)
+		return askSecret(l.command, terminal, "Password for "+l.user)
 	}
-	return "", usagef("--user: nobody can be asked for the password here: give --password-file")
+	return "", usagef("--user: cannot prompt for the password without a terminal: use --password-file")
 }
 
 func (l *loginFlags) asOwner(c *api.ClientConfig) error {
@@ -71,7 +72,7 @@ func (l *loginFlags) asOwner(c *api.ClientConfig) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("--data-dir: only the owner of %s may do this: use sudo", l.dataDir)
 	case err != nil:
-		return fmt.Errorf("--data-dir: no node runs in %s: start it first (%w)", l.dataDir, err)
+		return fmt.Errorf("--data-dir: no node is running in %s: start it first (%w)", l.dataDir, err)
 	}
 	c.Endpoints, c.TLS, c.HTTP = []string{"http://localhost"}, nil, &http.Client{Transport: &http.Transport{DialContext: dial}}
 	return conn.Close()

@@ -14,14 +14,14 @@ import (
 type tlsFlags struct{ ca, cert, key string }
 
 func (f *tlsFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.ca, "ca-file", os.Getenv(config.CAFileEnv), "authorities to trust instead of the system's; or in "+config.CAFileEnv)
-	c.Flags().StringVar(&f.cert, "cert-file", os.Getenv(config.CertFileEnv), "certificate to show to nodes; or in "+config.CertFileEnv)
-	c.Flags().StringVar(&f.key, "key-file", os.Getenv(config.KeyFileEnv), "key of --cert-file; or in "+config.KeyFileEnv)
+	c.Flags().StringVar(&f.ca, "ca-file", os.Getenv(config.CAFileEnv), "CA certificates to trust instead of the system's; env "+config.CAFileEnv)
+	c.Flags().StringVar(&f.cert, "cert-file", os.Getenv(config.CertFileEnv), "client certificate; env "+config.CertFileEnv)
+	c.Flags().StringVar(&f.key, "key-file", os.Getenv(config.KeyFileEnv), "private key of --cert-file; env "+config.KeyFileEnv)
 }
 
 func (f *tlsFlags) config() (*tls.Config, error) {
 	if (f.cert == "") != (f.key == "") {
-		return nil, usagef("--cert-file and --key-file go together (%s, %s)", config.CertFileEnv, config.KeyFileEnv)
+		return nil, usagef("--cert-file and --key-file must be used together (%s, %s)", config.CertFileEnv, config.KeyFileEnv)
 	}
 	trusted, err := keyfiles.Files{CAFile: f.ca}.Read()
 	if err != nil {

@@ -24,9 +24,9 @@ func clusterStatusCommand() *cobra.Command {
 		Use: "status",
 
 		SuggestFor: []string{"status", "members", "nodes", "health"},
-		Short:      "Show the cluster's nodes and how they are",
-		Long: `Asks the leader, which asks all members. When there is no leader, asks each of the
-endpoints for what it knows itself, says so, and exits 1.`,
+		Short:      "Show the status of the cluster's nodes",
+		Long: `Queries the leader, which polls all members. If there is no leader, it shows the
+local view of each endpoint instead and exits 1.`,
 		Example: `  cpnode cluster status
   cpnode cluster status --endpoints http://10.0.0.1:7480,http://10.0.0.2:7480 -o json`,
 	}
@@ -52,7 +52,7 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 	for _, m := range s.Members {
 		memberRow(p, m, end)
 	}
-	p.table("NAME", "ROLE", "ANSWERS", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL")
+	p.table("NAME", "ROLE", "UP", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL")
 	for _, f := range s.Findings() {
 		if f.NodeID != "" {
 			p.line(f.NodeID + ": " + f.Cause)
@@ -144,7 +144,7 @@ func (s *noLeaderStatus) silence(reason error) error {
 	if len(s.Nodes) < 2 {
 		return reason
 	}
-	problems := []error{fmt.Errorf("none of the %d endpoints answers", len(s.Nodes))}
+	problems := []error{fmt.Errorf("none of the %d endpoints is reachable", len(s.Nodes))}
 	for _, n := range s.Nodes {
 		problems = append(problems, fmt.Errorf("  %s: %s", n.Endpoint, n.Error))
 	}
@@ -163,7 +163,7 @@ func (f *clientFlags) ownStatus(ctx context.Context, endpoint string) (*api.Clus
 }
 
 func (s *noLeaderStatus) print(p *printer) {
-	p.line("NO LEADER. What each node that answers knows of itself; the others may be down, or not among --endpoints:")
+	p.line("NO LEADER. Local view of each reachable node; the others may be down or not listed in --endpoints:")
 	var findings []api.Finding
 	for _, n := range s.Nodes {
 		if n.Status == nil {

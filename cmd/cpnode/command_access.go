@@ -14,13 +14,13 @@ import (
 )
 
 func accessCommand() *cobra.Command {
-	return family("access", "Have every port ask for a user", accessStatusCommand(), accessOnCommand(), accessOffCommand())
+	return family("access", "Require authentication on all listeners", accessStatusCommand(), accessOnCommand(), accessOffCommand())
 }
 
 func accessStatusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "status",
-		Short:   "Show who comes without a user, and what access on would refuse them",
+		Short:   "Show unauthenticated clients, and what access on would deny them",
 		Example: "  cpnode access status",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
@@ -36,8 +36,8 @@ func accessStatusCommand() *cobra.Command {
 }
 
 var accessIs = map[bool]string{
-	true:  "access is on: every port asks for a user",
-	false: "access is off: on loopback and with --insecure, anybody may do everything",
+	true:  "access is on: all listeners require authentication",
+	false: "access is off: on loopback and with --insecure, unauthenticated clients have full access",
 }
 
 func printStrangers(p *printer, status *api.AccessStatusResponse) {
@@ -45,22 +45,22 @@ func printStrangers(p *printer, status *api.AccessStatusResponse) {
 		ago := max(0, time.Since(time.UnixMilli(s.LastSeenAt))).Round(time.Second)
 		p.row(s.Address, s.Port, ago.String()+" ago", s.Right)
 	}
-	p.tableOr("nobody has come without a user since the nodes started", "WITHOUT A USER", "PORT", "LAST SEEN", "WOULD BE REFUSED")
+	p.tableOr("no unauthenticated clients since the nodes started", "UNAUTHENTICATED", "LISTENER", "LAST SEEN", "WOULD BE DENIED")
 	if status.More {
-		p.line("there are more than the nodes remember")
+		p.line("the list is incomplete: there are more clients than the nodes track")
 	}
 	if len(status.Silent) > 0 {
-		p.line("not known: the clients of " + strings.Join(status.Silent, ", "))
+		p.line("unknown: the clients of " + strings.Join(status.Silent, ", "))
 	}
 }
 
 func accessOnCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "on",
-		Short: "Refuse everybody who comes without a user, on all nodes",
-		Long: `Has every port of every node ask for a user, on loopback and with --insecure too.
-Connections without one end. The owner of a node's directory always gets in,
-with --data-dir.`,
+		Short: "Reject unauthenticated clients on all nodes",
+		Long: `Requires authentication on every listener of every node, including loopback and
+--insecure. Unauthenticated connections are closed. The owner of a node's data
+directory can always connect with --data-dir.`,
 		Example: "  cpnode access status && cpnode access on",
 	}
 	yes := addYesFlag(c)
@@ -69,9 +69,9 @@ with --data-dir.`,
 		if err != nil {
 			return err
 		}
-		question := "Refuse everybody who comes without a user?"
+		question := "Reject all unauthenticated clients?"
 		if status.Users == 0 {
-			question = "There is no user yet. " + question
+			question = "There are no users yet. " + question
 		}
 		if !*yes && !status.On {
 			printStrangers(&printer{w: s.cmd.ErrOrStderr()}, status)
@@ -84,10 +84,10 @@ with --data-dir.`,
 }
 
 func accessOffCommand() *cobra.Command {
-	c := &cobra.Command{Use: "off", Short: "Let anybody in again, on loopback and with --insecure", Example: "  cpnode access off"}
+	c := &cobra.Command{Use: "off", Short: "Allow unauthenticated clients again, on loopback and with --insecure", Example: "  cpnode access off"}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		if err := confirmed(s.cmd, *yes, "Let anybody do everything, on loopback and with --insecure?"); err != nil {
+		if err := confirmed(s.cmd, *yes, "Give unauthenticated clients full access, on loopback and with --insecure?"); err != nil {
 			return err
 		}
 		return s.setAccess(ctx, false)
@@ -109,7 +109,7 @@ func (s *session) printChange(answer interface{ Change() *ops.AccessChange }, do
 		return errors.New(change.Message)
 	}
 	if len(change.Behind) > 0 {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "not confirmed by %s: the old rules hold there until the node has caught up\n", strings.Join(change.Behind, ", "))
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "not confirmed by %s: the previous rules apply there until the node has caught up\n", strings.Join(change.Behind, ", "))
 	}
 	return s.print(answer, func(p *printer) { p.line(done) })
 }

@@ -48,7 +48,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitOK, "till\n", "user add shop" + ada, ""},
 		{exitFailed, "other\n", "user add shop" + ada, "exists, and was not changed"},
 		{exitFailed, "", "topic describe orders" + shop, `User:shop lacks the permission DESCRIBE on TOPIC "orders"`},
-		{exitUsage, "", "acl add shop --allow write --group g" + ada, "no operation on a group"},
+		{exitUsage, "", "acl add shop --allow write --group g" + ada, "not a valid operation on a group"},
 		{exitUsage, "", "acl add shop --allow write" + ada, "--topic, --group or --cluster"},
 		{exitOK, "", "acl add User:shop --allow Write,Create,delete,DescribeConfigs --topic ord*" + ada, "added: 4"},
 		{exitOK, "", "acl list --topic orders" + ada, `shop +topic ord\* +allow write`},
@@ -56,7 +56,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitOK, "", "topic create ordinary" + shop, ""},
 		{exitOK, "", "topic delete ordinary --yes" + shop, ""},
 		{exitFailed, "", "backup " + filepath.Join(t.TempDir(), "backup") + " --stale" + shop, "UNAUTHORIZED"},
-		{exitFailed, "", "acl delete shop --topic orders --yes" + ada, "no such ACL"},
+		{exitFailed, "", "acl delete shop --topic orders --yes" + ada, "no matching ACL"},
 		{exitOK, "", "acl delete shop --allow write --yes" + ada, "deleted: 1"},
 		{exitFailed, "", "backup " + filepath.Join(t.TempDir(), "backup") + shop, "UNAUTHORIZED[^;]*$"},
 		{exitOK, "", "acl add shop --allow create --topic new" + ada, ""},
@@ -74,7 +74,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 	typing(t, exitFailed, "", "token list"+bearer)
 
 	require.NoError(t, n.Stop())
-	require.Contains(t, typing(t, exitFailed, "", "user list"+owner), "no node runs in")
+	require.Contains(t, typing(t, exitFailed, "", "user list"+owner), "no node is running in")
 	mustRun(t, "check", dir)
 	dumpsHideSecrets(t, dir)
 }

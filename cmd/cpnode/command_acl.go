@@ -15,16 +15,16 @@ import (
 )
 
 func aclCommand() *cobra.Command {
-	return family("acl", "Say what users may do, with Kafka's ACLs", aclAddCommand(), aclListCommand(), aclDeleteCommand())
+	return family("acl", "Manage user permissions with Kafka ACLs", aclAddCommand(), aclListCommand(), aclDeleteCommand())
 }
 
 func aclAddCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add USER",
-		Short: "Allow or deny a user something",
-		Long: `Adds an ACL for each operation on each resource. USER is a name, the subject of a
-certificate, or * for all. A name that ends in * is a prefix. A denial goes
-before all that allows. kafka-acls sees and changes the same ACLs.`,
+		Short: "Add ACLs that allow or deny operations for a user",
+		Long: `Adds an ACL for each operation on each resource. USER is a user name, a certificate
+subject, or * for all users. A resource name that ends in * is a prefix. Deny takes
+precedence over allow. kafka-acls manages the same ACLs.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
   cpnode acl add prometheus --allow describe --cluster`,
@@ -40,7 +40,7 @@ before all that allows. kafka-acls sees and changes the same ACLs.`,
 		if err != nil {
 			return err
 		}
-		return s.printChange(answer, fmt.Sprintf("ACLs added: %d, there before: %d", answer.Created, int64(len(acls))-answer.Created))
+		return s.printChange(answer, fmt.Sprintf("ACLs added: %d, already present: %d", answer.Created, int64(len(acls))-answer.Created))
 	})
 }
 
@@ -48,7 +48,7 @@ func aclListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [USER]",
 		Short:   "List ACLs",
-		Long:    "Lists ACLs. With --topic or --group: all that apply to it, by a prefix too.",
+		Long:    "Lists ACLs. With --topic or --group, lists all that apply to it, including prefixed ones.",
 		Example: "  cpnode acl list shop\n  cpnode acl list --topic orders",
 	}
 	f := addClientFlags(c)
@@ -71,7 +71,7 @@ func aclDeleteCommand() *cobra.Command {
 		Use:     "delete USER",
 		Aliases: []string{"remove"},
 		Short:   "Delete ACLs of a user",
-		Long:    "Deletes the ACLs that acl add makes of the same words. What is left out is any.",
+		Long:    "Deletes the ACLs that acl add creates from the same arguments. An omitted flag\nmatches any value.",
 		Example: "  cpnode acl delete shop --allow write --topic orders\n  cpnode acl delete shop",
 	}
 	f := addClientFlags(c)
@@ -84,10 +84,10 @@ func aclDeleteCommand() *cobra.Command {
 		}
 		acls, err := findACLs(ctx, s.Client, filters)
 		if err != nil || len(acls) == 0 {
-			return cmp.Or(err, errors.New("there is no such ACL; see "+program+" acl list"))
+			return cmp.Or(err, errors.New("no matching ACL; see "+program+" acl list"))
 		}
 		printACLs(&printer{w: s.cmd.ErrOrStderr()}, acls)
-		if err := confirmed(s.cmd, *yes, "Delete these?"); err != nil {
+		if err := confirmed(s.cmd, *yes, "Delete these ACLs?"); err != nil {
 			return err
 		}
 		answer, err := deleteACLs(ctx, s.Client, acls)
@@ -135,5 +135,5 @@ func printACLs(p *printer, acls []ops.ACL) {
 		p.row(strings.TrimPrefix(a.Principal, "User:"), resource, strings.ToLower(a.Permission+" "+a.Operation), a.Host)
 	}
 	slices.SortFunc(p.rows, slices.Compare)
-	p.tableOr("no ACLs; add one with "+program+" acl add", "USER", "RESOURCE", "RIGHT", "FROM")
+	p.tableOr("no ACLs; add one with "+program+" acl add", "USER", "RESOURCE", "PERMISSION", "HOST")
 }

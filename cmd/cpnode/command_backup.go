@@ -20,16 +20,17 @@ import (
 func backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Copy the state of a running node into a file",
-		Long: `Copies the state of the first endpoint that answers, while the node goes on. It
-holds every write that was answered before; with --stale, what that node has. The
-copy is checked and synced before it gets its name; - is the standard output.
-cpnode check FILE looks into it, cpnode restore makes a new cluster of it.`,
+		Short: "Back up the state of a running node to a file",
+		Long: `Copies the state of the first reachable endpoint while the node keeps serving. The
+backup contains every write acknowledged before it started; with --stale, whatever
+that node has. It is verified and synced before it is renamed to FILE; - writes to
+standard output. cpnode check FILE verifies a backup, and cpnode restore creates a
+new cluster from it.`,
 		Example: `  cpnode backup state.cpnode
   cpnode backup backups/$(date +%F).cpnode --endpoints http://10.0.0.2:7480`,
 	}
-	yes := c.Flags().BoolP("yes", "y", false, "replace FILE if it exists, without asking")
-	stale := c.Flags().Bool("stale", false, "do not ask the cluster what the last write is: also without a leader")
+	yes := c.Flags().BoolP("yes", "y", false, "overwrite FILE without confirmation if it exists")
+	stale := c.Flags().Bool("stale", false, "back up the node's local state, which may be stale; works without a leader")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) (err error) {
 		var index uint64
 		if !*stale {
@@ -44,7 +45,7 @@ cpnode check FILE looks into it, cpnode restore makes a new cluster of it.`,
 			if !there.Mode().IsRegular() {
 				return usagef("FILE: %s is not a regular file, and would be replaced by one", args[0])
 			}
-			if err := confirmed(s.cmd, *yes, args[0]+" exists. Replace it?"); err != nil {
+			if err := confirmed(s.cmd, *yes, args[0]+" exists. Overwrite it?"); err != nil {
 				return err
 			}
 		}
@@ -74,7 +75,7 @@ func lastWrite(ctx context.Context, client *api.Client) (uint64, error) {
 		if refused || explainUnreached(err) != nil { // --stale is no cure for that
 			return 0, err
 		}
-		return 0, fmt.Errorf("%w; --stale copies what a node has", explainNoAnswer(err))
+		return 0, fmt.Errorf("%w; --stale backs up a node's local state", explainNoAnswer(err))
 	}
 	return seen.AppliedIndex, nil
 }
@@ -100,7 +101,7 @@ func backup(ctx context.Context, s *session, index uint64, path string) (made ba
 // backupThrough writes a backup for a program that reads it. Whether it was whole, the exit code says.
 func backupThrough(ctx context.Context, s *session, index uint64) error {
 	if isTerminal(s.cmd.OutOrStdout()) {
-		return usagef("-: a backup is nothing to read; name a file, or a program: | gzip > state.cpnode.gz")
+		return usagef("-: not writing a binary backup to a terminal; specify a file, or use a pipe: | gzip > state.cpnode.gz")
 	}
 	info, err := download(ctx, s, index, s.cmd.OutOrStdout())
 	if err == nil {
@@ -166,7 +167,7 @@ func checkBackup(ctx context.Context, path string) (r store.Report, err error) {
 		return r, err
 	}
 	if n, err := from.Read(make([]byte, 1)); n > 0 || err != io.EOF {
-		r.Problems = []string{"the file goes on after the end of the backup"}
+		r.Problems = []string{"trailing data after the end of the backup"}
 		return r, nil
 	}
 	return store.CheckInChild(ctx, state)

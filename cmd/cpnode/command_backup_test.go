@@ -34,7 +34,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 
 	r := cpnode(t, "backup", file, endpoint)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "state.cpnode exists. Replace it? [y/N]")
+	require.Contains(t, r.stderr, "state.cpnode exists. Overwrite it? [y/N]")
 	require.Contains(t, mustRun(t, "backup", file, endpoint, "--yes"), "everything up to index")
 
 	through := cpnode(t, "backup", "-", endpoint)
@@ -45,7 +45,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	require.Contains(t, mustRun(t, "check", streamed), "clean")
 	r = cpnode(t, "dump", streamed)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "is a backup; dump takes the directory that")
+	require.Contains(t, r.stderr, "is a backup; dump needs a data directory, which")
 	for _, path := range []string{os.DevNull, t.TempDir()} {
 		r = cpnode(t, "backup", path, endpoint, "--yes")
 		require.Equal(t, exitUsage, r.code)
@@ -59,7 +59,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	require.NoError(t, err)
 	r = cpnode(t, "backup", file, endpoint, "--yes")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "nothing listens at")
+	require.Contains(t, r.stderr, "nothing is listening at")
 	after, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, before, after)
@@ -72,7 +72,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, damaged, 0o600))
 		r := cpnode(t, "check", path)
 		require.Equal(t, exitFailed, r.code, name)
-		require.Contains(t, r.stdout, "DAMAGED")
+		require.Contains(t, r.stdout, "CORRUPT")
 		dir := filepath.Join(t.TempDir(), "restored")
 		r = cpnode(t, "restore", path, "--data-dir", dir, "--node-id", "dev")
 		require.Equal(t, exitFailed, r.code, name)
@@ -85,7 +85,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 func restored(t *testing.T, file string, made backedUp) {
 	dir := filepath.Join(t.TempDir(), "restored")
 	args := []string{"restore", file, "--data-dir", dir, "--node-id", "dev"}
-	require.Contains(t, mustRun(t, args...), fmt.Sprintf("holds everything up to index %d", made.Index))
+	require.Contains(t, mustRun(t, args...), fmt.Sprintf("contains everything up to index %d", made.Index))
 	require.Contains(t, mustRun(t, "check", dir), "clean")
 	r := cpnode(t, args...)
 	require.Equal(t, exitFailed, r.code)

@@ -18,18 +18,19 @@ import (
 func checkCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check DIR|FILE, or check --objects",
-		Short: "Recount every invariant of a stopped node's files or of a backup, or look for orphaned objects",
-		Long: `Reads the state file and the raft log of a data directory, or one such file, in
-processes of their own, and changes nothing. Prints the digest: nodes at the same
-applied index with equal digests hold equal states. Exits 1 when anything is damaged.
-A file is taken for what it begins as: a backup; else for a raft log when its name
-begins with raft, or for a state.
+		Short: "Verify a stopped node's files or a backup, or find orphaned objects",
+		Long: `Verifies the state file and the raft log of a data directory, or one such file, in
+child processes, without changing anything. Prints the digest: nodes with the same
+applied index and digest have identical states. Exits 1 if anything is corrupt.
+A file that starts with a backup header is read as a backup; otherwise as a raft log
+if its name starts with raft, or else as a state file.
 
-With --objects it compares the object store with the files of a running cluster, whose
-nodes --endpoints names: objects that no file knows (orphans), objects of files that are
-missing, and sizes that differ. The store is named as for serve, by flags, environment or
---config. Objects whose keys name another cluster are spared, unless --former-cluster names
-it; all else below the prefix counts. Exits 1 when anything is found that --delete did not mend.`,
+With --objects it compares the object store with the files of the running cluster at
+--endpoints, and reports orphaned objects, missing objects and size mismatches.
+Configure the object store as for serve, with flags, environment or --config. Objects
+whose keys belong to another cluster are skipped, unless --former-cluster names it;
+everything else under the prefix is checked. Exits 1 if it finds anything that
+--delete did not fix.`,
 		Example: `  cpnode check cpnode-data
   cpnode check state.cpnode -o json
   cpnode check --objects --config cpnode.yaml --endpoints http://10.0.0.1:7480
@@ -99,7 +100,7 @@ func checkState(ctx context.Context, path string) (store.Report, error) {
 // explainCheck adds what to do to errors that do not say it themselves.
 func explainCheck(err error) error {
 	if errors.Is(err, raftnode.ErrNotDataDir) {
-		return fmt.Errorf("%w; name a node's data directory, or one of its files", err)
+		return fmt.Errorf("%w; specify a node's data directory, or one of its files", err)
 	}
 	return err
 }
@@ -124,14 +125,14 @@ func (c checked) print(p *printer) {
 	problemRows(p, c.Dir, state, log)
 	result := "clean"
 	if !c.Clean {
-		result = "DAMAGED"
+		result = "CORRUPT"
 	}
 	p.table(c.Path, result)
 }
 
 func stateRows(p *printer, r *store.Report) {
 	if r.Digest == "" {
-		p.row("state", "not readable")
+		p.row("state", "unreadable")
 		return
 	}
 	t := r.Totals

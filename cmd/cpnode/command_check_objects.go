@@ -28,11 +28,11 @@ type objectsFlags struct {
 func addObjectsFlags(c *cobra.Command) *objectsFlags {
 	f := &objectsFlags{}
 	c.Flags().BoolVar(&f.wanted, "objects", false, "compare the object store with the files of a running cluster")
-	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge, "with --objects: spare younger objects, whose commit may be on its way")
-	c.Flags().BoolVar(&f.remove, "delete", false, "with --objects: delete orphans, each behind a fence that refuses a late commit of it")
-	c.Flags().StringSliceVar(&f.formerClusters, "former-cluster", nil, "with --objects: id of a cluster that is gone, whose objects can be orphans too")
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "with --delete: do not ask")
-	c.Flags().IntVar(&f.limit, "limit", pageRows, "with --objects: list at most so many findings, and count them all; 0 = all")
+	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge, "with --objects: skip newer objects, whose commit may still be in flight")
+	c.Flags().BoolVar(&f.remove, "delete", false, "with --objects: delete orphaned objects, fencing each key against a late commit")
+	c.Flags().StringSliceVar(&f.formerClusters, "former-cluster", nil, "with --objects: ID of a former cluster, whose objects can also be orphans")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "with --delete: skip the confirmation prompt")
+	c.Flags().IntVar(&f.limit, "limit", pageRows, "with --objects: maximum findings to list (all are counted); 0 = no limit")
 	config.AddObjectStoreFlags(c.Flags())
 	return f
 }
@@ -43,7 +43,7 @@ func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case len(args) > 0:
-		return usagef("--objects looks at a running cluster and takes no %s", args[0])
+		return usagef("--objects checks a running cluster and does not accept %s", args[0])
 	case f.olderThan < 0:
 		return usagef("--older-than: must be >= 0")
 	case f.limit < 0:
@@ -51,7 +51,7 @@ func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	}
 	for _, id := range f.formerClusters {
 		if !clusterIDText.MatchString(id) {
-			return usagef("--former-cluster: %q is no cluster id, which has 32 lower-case hexadecimal digits", id)
+			return usagef("--former-cluster: %q is not a cluster ID (32 lower-case hexadecimal digits)", id)
 		}
 	}
 	return nil
@@ -87,7 +87,8 @@ func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
 		return nil, usageError{err}
 	}
 	if t := l.ObjectStore.Type; t == server.NoObjectStore || t == objectstore.TypeMemory {
-		return nil, usagef("object.store.type: %q holds no objects to look at; name the store as for serve, by flags, environment or --config", t)
+		return nil, usagef("object.store.type: %q has no objects to check; configure the object store as for serve, with "+
+			"flags, environment or --config", t)
 	}
 	objects, err := l.LazyObjectStore()
 	if err != nil {
@@ -144,19 +145,19 @@ func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 		for _, o := range found.Findings { // with exact sizes: they may differ by one
 			p.row(string(o.Kind), o.ObjectKey, known(o.Size), known(o.FileSize), at(o.ModifiedAt), outcome(o))
 		}
-		p.table("FOUND", "OBJECT KEY", "SIZE", "FILE SAYS", "MODIFIED", "DONE")
+		p.table("FINDING", "OBJECT KEY", "SIZE", "EXPECTED SIZE", "MODIFIED", "ACTION")
 	}
 	if found.More > 0 {
 		p.linef("and %d more: --limit 0 lists all", found.More)
 	}
 	t := found.Totals
-	p.linef("objects: %d looked at, %d of them younger than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
+	p.linef("objects: %d checked, %d of them newer than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
 		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted)
 	if t.OtherClusterObjects > 0 {
-		p.linef("spared: %s of other clusters (%s); --former-cluster ID includes those of one that is gone",
+		p.linef("skipped: %s of other clusters (%s); --former-cluster ID includes those of a former cluster",
 			counted(t.OtherClusterObjects, "object"), strings.Join(found.OtherClusters, ", "))
 	}
-	p.linef("files: %d looked at; %s missing, %d of another size", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
+	p.linef("files: %d checked; %s missing, %d with a size mismatch", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
 	if t.Missing > 0 && t.Missing == t.Files {
 		p.line(objectcheck.ErrOtherStore.Error())
 	}

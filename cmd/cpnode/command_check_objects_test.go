@@ -122,7 +122,7 @@ func TestCheckObjects(t *testing.T) {
 	require.Equal(t, exitOK, r.code, r.stdout)
 	require.Equal(t, []string{"fine", "gone", "short"}, w.keys())
 
-	require.Equal(t, "orders-0 begins at offset 2\n", mustRun(t, "topic", "delete-records", "orders", "--before=0=2", "--yes", "--endpoints="+w.URL()))
+	require.Equal(t, "orders-0 starts at offset 2\n", mustRun(t, "topic", "delete-records", "orders", "--before=0=2", "--yes", "--endpoints="+w.URL()))
 	r = cpnode(t, "topic", "delete-records", "orders", "--before=0=9,7=1", "--yes", "--endpoints="+w.URL())
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "orders-0: OFFSET_OUT_OF_RANGE\norders-7: UNKNOWN_TOPIC_OR_PARTITION\n")
@@ -139,11 +139,11 @@ func TestCheckObjectsSaysWhatItNeeds(t *testing.T) {
 		code int
 		says string
 	}{
-		{nil, exitUsage, `object.store.type: "none" holds no objects`},
+		{nil, exitUsage, `object.store.type: "none" has no objects`},
 		{[]string{"--object.store.type=directory"}, exitUsage, "object.store.directory: must be given"},
 		{[]string{"--object.store.type=directory", "--object.store.directory=" + filepath.Join(t.TempDir(), "none")}, exitFailed, "no such file or directory: mount or create the directory"},
-		{[]string{"--object.store.type=directory", "--object.store.directory=" + t.TempDir(), "--endpoints", "http://127.0.0.1:1"}, exitFailed, "nothing listens at"},
-		{[]string{"dir"}, exitUsage, "takes no dir"},
+		{[]string{"--object.store.type=directory", "--object.store.directory=" + t.TempDir(), "--endpoints", "http://127.0.0.1:1"}, exitFailed, "nothing is listening at"},
+		{[]string{"dir"}, exitUsage, "does not accept dir"},
 		{[]string{"--older-than=-1h"}, exitUsage, "--older-than"},
 		{[]string{"--limit=-1"}, exitUsage, "--limit"},
 	} {
@@ -167,7 +167,7 @@ func TestObjectsOfOtherClustersAreNoOrphans(t *testing.T) {
 
 	r := w.check("", "--delete", "--yes")
 	require.Equal(t, exitOK, r.code, r.stderr)
-	require.Contains(t, r.stdout, "spared: 5 objects of other clusters ("+other+", "+former+", "+own+")")
+	require.Contains(t, r.stdout, "skipped: 5 objects of other clusters ("+other+", "+former+", "+own+")")
 	require.NoFileExists(t, filepath.Join(w.dir, own, "1"))
 	require.FileExists(t, filepath.Join(w.dir, former, "1"))
 

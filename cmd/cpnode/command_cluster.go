@@ -13,7 +13,7 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return family("cluster", "Look at the cluster's nodes and change which they are",
+	return family("cluster", "Inspect the cluster and manage its membership",
 		clusterStatusCommand(), clusterJoinCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterUpgradeCommand())
 }
 
@@ -21,9 +21,9 @@ func clusterJoinCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join NAME=ADDR",
 		Short: "Add a node to the cluster",
-		Long: `Adds a node that runs with an empty directory and with --peers that name the
-cluster's nodes and itself. ADDR is its raft address. It learns until it has caught
-up, and is then made a voter. Adding a member again changes nothing.`,
+		Long: `Adds a node that is running with an empty data directory and with --peers listing
+the cluster's nodes and itself. ADDR is its raft address. It joins as a learner and
+is promoted to voter once it has caught up. Adding an existing member has no effect.`,
 		Example: "  cpnode cluster join n4=10.0.0.4:7490",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
@@ -33,7 +33,7 @@ up, and is then made a voter. Adding a member again changes nothing.`,
 		}
 		answer, err := s.ClusterJoin(ctx, &api.ClusterJoinRequest{NodeID: name, RaftAddr: addr})
 		return s.report(answer, err, func(p *printer) {
-			p.linef("%s is a member (directory %s); a new one is made a voter once it has caught up: %s cluster status", name, answer.Instance, program)
+			p.linef("%s is a member (directory %s); a new member is promoted to voter once it has caught up: %s cluster status", name, answer.Instance, program)
 		})
 	})
 }
@@ -41,35 +41,35 @@ up, and is then made a voter. Adding a member again changes nothing.`,
 func clusterRemoveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove a node from the cluster for good",
-		Long: `Removes a node; its directory cannot come back, an empty one can join again. A
-leader hands over first. It is refused when the voters left that answer would be no
-majority: start those first, or --force it.`,
+		Short: "Remove a node from the cluster permanently",
+		Long: `Removes a node. It can rejoin only with an empty data directory. A leader transfers
+leadership first. The removal is rejected if the remaining reachable voters would
+not be a quorum: start the others first, or use --force.`,
 		Example: "  cpnode cluster remove n3",
 	}
 	yes := addYesFlag(c)
-	force := c.Flags().Bool("force", false, "also when the voters left that answer are no majority")
+	force := c.Flags().Bool("force", false, "remove even if the remaining reachable voters are not a quorum")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Remove %s from the cluster? Its directory cannot come back.", args[0])); err != nil {
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
 			return err
 		}
 		answer, err := s.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})
-		return s.report(answer, err, func(p *printer) { p.line(args[0] + " is removed; its process can be stopped") })
+		return s.report(answer, err, func(p *printer) { p.line(args[0] + " was removed; its process can be stopped") })
 	})
 }
 
 func clusterTransferCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "transfer [NAME]",
-		Short:   "Hand leadership to another node",
-		Long:    "Hands leadership to the named node, or to any voter that is up to date. Writes pause for a moment.",
+		Short:   "Transfer leadership to another node",
+		Long:    "Transfers leadership to the named node, or to any up-to-date voter. Writes pause briefly.",
 		Example: "  cpnode cluster transfer n2",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &api.ClusterTransferRequest{NodeID: strings.Join(args, "")}
 		answer, err := s.ClusterTransfer(ctx, r)
 		return s.report(answer, err, func(p *printer) {
-			p.line("leadership was handed over to " + cmp.Or(answer.LeaderID, r.NodeID, "a node that is not known yet"))
+			p.line("leadership was transferred to " + cmp.Or(answer.LeaderID, r.NodeID, "a node that is not known yet"))
 		})
 	})
 }
@@ -77,11 +77,11 @@ func clusterTransferCommand() *cobra.Command {
 func clusterUpgradeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Raise the feature level to that of this release",
-		Long: `Turns on what this release can do, once it runs on every node. Until then the
-cluster goes on as before and every node can go back to the old release; afterwards
-none can. It is refused, with the node's name, while a member does not answer or runs
-an older release. What changes for topics that you have is said before.`,
+		Short: "Raise the feature level to the highest that this version supports",
+		Long: `Enables the features of this version once it runs on every node. Until then the
+cluster behaves as before and any node can be downgraded; afterwards none can. The
+upgrade is rejected, naming the node, while a member is unreachable or runs an older
+version. Any effects on existing topics are shown before the confirmation prompt.`,
 		Example: "  cpnode cluster upgrade",
 	}
 	yes := addYesFlag(c)
@@ -95,13 +95,14 @@ an older release. What changes for topics that you have is said before.`,
 			return err
 		}
 		fmt.Fprint(s.cmd.ErrOrStderr(), effects)
-		if err := confirmed(s.cmd, *yes || status.FeatureLevel >= ops.FeatureLevel, "Raise the feature level? No node can go back to an older release."); err != nil {
+		if err := confirmed(s.cmd, *yes || status.FeatureLevel >= ops.FeatureLevel, "Raise the feature level? Nodes cannot be "+
+			"downgraded afterwards."); err != nil {
 			return err
 		}
 		answer, err := s.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
 		return s.report(answer, err, func(p *printer) {
 			if answer.From == answer.To {
-				p.linef("the cluster is at feature level %d already; this release supports %d", answer.To, ops.FeatureLevel)
+				p.linef("the cluster is already at feature level %d; this version supports %d", answer.To, ops.FeatureLevel)
 				return
 			}
 			p.linef("feature level %d -> %d", answer.From, answer.To)

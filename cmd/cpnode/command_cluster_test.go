@@ -29,7 +29,7 @@ func TestClusterVerbs(t *testing.T) {
 		out = mustRun(t, "cluster", "status", endpoints)
 		return strings.Contains(out, "tolerates 1 more"), nil
 	}))
-	require.Regexp(t, fmt.Sprintf(`^cluster [0-9a-f]{32}, term \d+\nfeature level %d, tolerates 1 more failure\nNAME +ROLE +ANSWERS`, ops.FeatureLevel), out)
+	require.Regexp(t, fmt.Sprintf(`^cluster [0-9a-f]{32}, term \d+\nfeature level %d, tolerates 1 more failure\nNAME +ROLE +UP`, ops.FeatureLevel), out)
 	require.Equal(t, 3, voters(out))
 	require.Equal(t, 1, strings.Count(out, " leader "))
 	for line := range strings.Lines(out) {
@@ -42,7 +42,7 @@ func TestClusterVerbs(t *testing.T) {
 	if other == leader {
 		other = c.nodes[1]
 	}
-	require.Contains(t, mustRun(t, "cluster", "transfer", other.ID, endpoints), "leadership was handed over to")
+	require.Contains(t, mustRun(t, "cluster", "transfer", other.ID, endpoints), "leadership was transferred to")
 	require.NoError(t, nodes.Eventually(t.Context(), "it to lead", func() (bool, error) { return leads(t, endpoints) == other.ID, nil }))
 
 	fourth, err := c.Add("d")
@@ -59,8 +59,8 @@ func TestClusterVerbs(t *testing.T) {
 
 	r := cpnode(t, "cluster", "remove", "d", endpoints) // the answer is empty
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "Remove d from the cluster? Its directory cannot come back. [y/N]")
-	require.Contains(t, mustRun(t, "cluster", "remove", "d", "--yes", endpoints), "d is removed")
+	require.Contains(t, r.stderr, "Remove d from the cluster? It can rejoin only with an empty data directory. [y/N]")
+	require.Contains(t, mustRun(t, "cluster", "remove", "d", "--yes", endpoints), "d was removed")
 	require.Equal(t, 3, voters(mustRun(t, "cluster", "status", endpoints)))
 	require.NoError(t, nodes.Eventually(t.Context(), "the node to say that it was removed", func() (bool, error) {
 		said := cpnode(t, "cluster", "status", "--endpoints="+fourth.URL())
@@ -77,7 +77,7 @@ func TestClusterVerbs(t *testing.T) {
 		return r.code == exitFailed && json.Unmarshal([]byte(r.stdout), &status) == nil, nil
 	}))
 	require.Len(t, status.Nodes, 3)
-	require.Contains(t, status.Nodes[0].Error, "nothing listens at")
+	require.Contains(t, status.Nodes[0].Error, "nothing is listening at")
 	require.Equal(t, "c", own(status.Nodes[2].Status).NodeID)
 	r = cpnode(t, "cluster", "status", endpoints)
 	require.Equal(t, exitFailed, r.code)

@@ -10,11 +10,11 @@ import (
 func compactCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compact DIR",
-		Short: "Give a stopped node's free file space back to the disk",
-		Long: `Writes the state file and the raft log anew without the pages that are free in them.
-Nothing they hold changes. Segments of a raft log (raft.log.store: wal) have none and
-stay as they are. It needs as much free space as they will take; a crash
-leaves each file as it was or compacted.`,
+		Short: "Reclaim free space in a stopped node's files",
+		Long: `Rewrites the state file and the raft log without their free pages. Their contents do
+not change. Raft log segments (raft.log.store: wal) have no free pages and are left
+as they are. Needs enough free disk space for the compacted files. After a crash,
+each file is either unchanged or fully compacted.`,
 		Example: "  cpnode compact cpnode-data",
 	}
 	output := addOutputFlag(c)

@@ -10,7 +10,7 @@ import (
 )
 
 func configCommand() *cobra.Command {
-	return family("config", "Show and check the configuration", configPrintCommand(), configValidateCommand(), configExampleCommand(), configReferenceCommand())
+	return family("config", "Show and validate the configuration", configPrintCommand(), configValidateCommand(), configExampleCommand(), configReferenceCommand())
 }
 
 // loadConfig is the configuration that a command was given, checked.
@@ -38,7 +38,7 @@ type keyValue struct {
 func configPrintCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "print",
-		Short:   "Print every key, its value and where that came from",
+		Short:   "Print every key with its value and source",
 		Example: "  cpnode config print --config cpnode.yaml --node-id a",
 	}
 	config.AddFlags(c.Flags(), config.Default())
@@ -56,7 +56,7 @@ func configPrintCommand() *cobra.Command {
 			for _, v := range values {
 				p.row(v.Key, v.Value, v.Origin)
 			}
-			p.table("KEY", "VALUE", "FROM")
+			p.table("KEY", "VALUE", "HOST")
 		})
 	}
 	return c
@@ -65,7 +65,7 @@ func configPrintCommand() *cobra.Command {
 func configValidateCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "validate",
-		Short:   "Check the configuration as serve would, and the files that it names",
+		Short:   "Validate the configuration and the files it refers to, as serve would",
 		Example: "  cpnode config validate --config cpnode.yaml",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := loadConfig(cmd, config.Default())
@@ -89,7 +89,7 @@ func configValidateCommand() *cobra.Command {
 func configExampleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "example",
-		Short:   "Print a configuration file with every key, its default and meaning",
+		Short:   "Print a configuration file with every key, its default and description",
 		Example: "  cpnode config example > cpnode.yaml",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprint(cmd.OutOrStdout(), config.Example())

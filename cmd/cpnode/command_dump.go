@@ -23,24 +23,24 @@ func dumpCommand() *cobra.Command {
 	var output, file string
 	c := &cobra.Command{
 		Use:   "dump DIR [--state | --log]",
-		Short: "Write a stopped node's state or raft log as JSON lines",
-		Long: `Writes one JSON object a line, the first one saying what follows: with --state (the
-default) every row of the state, decoded; with --log every entry of the raft log,
-decoded and as the bytes that were logged. Changes nothing. cpnode replay takes a
-dumped log. The hashes of passwords and tokens, and the records in a log, are left
-out unless --with-secrets asks. Of a state, records are never shown.`,
+		Short: "Dump a stopped node's state or raft log as JSON lines",
+		Long: `Writes one JSON object per line, starting with a header. With --state (the default)
+it dumps every row of the state, decoded; with --log, every raft log entry, both
+decoded and as raw bytes. It changes nothing. cpnode replay accepts a dumped log.
+Password and token hashes, and the records in a log, are omitted unless
+--with-secrets is set. A state dump never includes records.`,
 		Example: `  cpnode dump cpnode-data > state.jsonl
   cpnode dump cpnode-data --log --with-secrets --file log.jsonl && cpnode replay log.jsonl`,
 	}
-	c.Flags().BoolVar(&state, "state", false, "write the state")
-	c.Flags().BoolVar(&log, "log", false, "write the raft log")
-	c.Flags().BoolVar(&secrets, "with-secrets", false, "keep the hashes of passwords and tokens, and the records in a log")
-	c.Flags().StringVarP(&output, "output", "o", "", "json, one object a line, or text, for people; any other name is that of --file")
-	c.Flags().StringVar(&file, "file", "", "write to this new file instead of the standard output")
+	c.Flags().BoolVar(&state, "state", false, "dump the state")
+	c.Flags().BoolVar(&log, "log", false, "dump the raft log")
+	c.Flags().BoolVar(&secrets, "with-secrets", false, "include password and token hashes, and the records in a log")
+	c.Flags().StringVarP(&output, "output", "o", "", "json (one object per line) or text; any other value is treated as --file")
+	c.Flags().StringVar(&file, "file", "", "write to this new file instead of standard output")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		d := dumpState
 		if log && state {
-			return usagef("--state, --log: give one of them")
+			return usagef("--state, --log: use only one of them")
 		}
 		if log {
 			d = dumpLog
@@ -52,7 +52,8 @@ out unless --with-secrets asks. Of a state, records are never shown.`,
 			file = output
 		}
 		if backup, err := isBackup(args[0]); err == nil && backup {
-			return fmt.Errorf("%s is a backup; dump takes the directory that `%s restore %[1]s --data-dir DIR --node-id NAME` makes of it", args[0], program)
+			return fmt.Errorf("%s is a backup; dump needs a data directory, which `%s restore %[1]s --data-dir DIR --node-id "+
+				"NAME` creates from it", args[0], program)
 		}
 		run := func(w io.Writer) error {
 			lines := newDumpWriter(w, cmd.ErrOrStderr())
@@ -81,7 +82,7 @@ func explainDump(err error) error {
 func writeNewFile(path string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists: name another file, or remove it", path)
+		return fmt.Errorf("%s exists: choose another file, or remove it", path)
 	}
 	if err != nil {
 		return err

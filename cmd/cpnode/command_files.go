@@ -10,24 +10,24 @@ import (
 )
 
 func filesCommand() *cobra.Command {
-	return family("files", "Look at the objects that hold batches", filesListCommand())
+	return family("files", "Inspect the objects that contain batches", filesListCommand())
 }
 
 func filesListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List objects, oldest commit first",
-		Long: `An object stays until its last batch is gone. --alive shows how much of each
-belongs to live topics; for that it goes through all of their batches.
-Small writes have no object until they are gathered: --state inline lists them.`,
+		Long: `An object is kept until its last batch is removed. --alive shows how much of each
+belongs to live topics, which requires scanning all of their batches. Inline writes
+have no object until they are flushed to object storage: --state inline lists them.`,
 		Example: `  cpnode files list --state deleting
   cpnode files list --alive
   cpnode files list --limit 0 -o json`,
 	}
-	state := c.Flags().String("state", "", "only files that are uploaded or deleting; or those without an object: inline, gathered")
-	limit := c.Flags().Int("limit", pageRows, "at most so many; 0 = all")
-	after := c.Flags().String("after", "", "begin behind this file id")
-	alive := c.Flags().Bool("alive", false, "show how much of each can still be read")
+	state := c.Flags().String("state", "", "only files in this state: uploaded, deleting, or (without an object) inline, gathered")
+	limit := c.Flags().Int("limit", pageRows, "maximum number to list; 0 = no limit")
+	after := c.Flags().String("after", "", "start after this file ID")
+	alive := c.Flags().Bool("alive", false, "show how much of each object is still live")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--limit: must be >= 0")
@@ -48,12 +48,12 @@ func noFiles(state, after string) string {
 		none += " in state " + state
 	}
 	if after != "" {
-		return none + " behind " + after
+		return none + " after " + after
 	}
 	if state == "" {
 		return "no files with an object; --state inline lists small writes that have none yet"
 	}
-	return none + "; brokers make them with commit-file"
+	return none + "; brokers create them with commit-file"
 }
 
 // printFiles prints none when there are none.
@@ -75,6 +75,6 @@ func fileRow(f *ops.FileInfo) []any {
 
 func printNext(p *printer, next string) {
 	if next != "" {
-		p.line("there are more: --after " + next)
+		p.line("more results: --after " + next)
 	}
 }

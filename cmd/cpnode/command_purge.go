@@ -15,13 +15,13 @@ import (
 )
 
 func purgeCommand() *cobra.Command {
-	return family("purge", "Remove what deleted topics held", purgeStatusCommand(), purgeRunCommand())
+	return family("purge", "Purge the data of deleted topics", purgeStatusCommand(), purgeRunCommand())
 }
 
 func purgeStatusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "status",
-		Short:   "Show what waits to be purged, and which objects wait to be deleted",
+		Short:   "Show the topics awaiting purge and the objects awaiting deletion",
 		Example: "  cpnode purge status",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
@@ -53,7 +53,7 @@ func purgeState(ctx context.Context, client *api.Client) (*purgeStatus, error) {
 }
 
 func printPurge(p *printer, s *purgeStatus) {
-	printDeletedTopics(p, s.Topics, "no deleted topic waits to be purged")
+	printDeletedTopics(p, s.Topics, "no deleted topics are awaiting purge")
 	var bytes int64
 	for _, f := range s.Files {
 		bytes += f.Size
@@ -72,20 +72,20 @@ const purgeCycle = 2000
 func purgeRunCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run",
-		Short: "Purge deleted topics until nothing is left of them",
-		Long: `Purges in small log entries, so commits go on meanwhile. Objects that lost their
-last batch are marked, to be deleted from the object store later. Topics that
-can still be brought back stay; cpnode topic delete --now gives one up.`,
+		Short: "Purge deleted topics completely",
+		Long: `Purges in small log entries, so commits are not blocked. Objects that lose their
+last batch are marked for later deletion from the object store. Topics that can
+still be restored are kept; cpnode topic delete --now deletes one permanently.`,
 		Example: "  cpnode purge run\n  cpnode purge run --max-batches 100000",
 	}
-	limit := c.Flags().Int64("max-batches", 0, "stop after so many batches; 0 = when nothing is left")
+	limit := c.Flags().Int64("max-batches", 0, "stop after this many batches; 0 = no limit")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--max-batches: must be >= 0")
 		}
 		total, err := purge(ctx, s.Client, *limit, s.cmd.ErrOrStderr())
 		if err != nil && total.BatchesDeleted+total.LogsPurged > 0 {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s before it failed; running it again goes on\n", purgedText(total))
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s before it failed; run it again to continue\n", purgedText(total))
 		}
 		return s.report(total, err, func(p *printer) {
 			p.linef("%s, %s marked", purgedText(total), counted(total.FilesMarked, "file"))
@@ -108,7 +108,7 @@ func printSpared(ctx context.Context, p *printer, client *api.Client) {
 		return
 	}
 	if kept := len(inTrash(all.Topics)); kept > 0 {
-		p.linef("%s can still be brought back (`%s purge status`); `%[2]s topic delete ID --now` gives one up", counted(kept, "deleted topic"), program)
+		p.linef("%s can still be restored (`%s purge status`); `%[2]s topic delete ID --now` deletes one permanently", counted(kept, "deleted topic"), program)
 	}
 }
 

@@ -27,27 +27,28 @@ func recoverCommand() *cobra.Command {
 	var f recoverFlags
 	c := &cobra.Command{
 		Use:   "recover DIR [DIR...] [--dry-run]",
-		Short: "Go on from one directory after the majority was lost for good",
-		Long: `Makes the directory of a stopped node the whole of its cluster, under a new cluster
-id: old members that come back after all are refused. What the lost nodes had
-committed and this directory does not have is lost; nothing here can tell how much.
+		Short: "Recover a cluster from one data directory after permanent loss of quorum",
+		Long: `Turns the data directory of a stopped node into a new cluster with a new cluster ID,
+so old members that return are rejected. Writes that the lost nodes committed and
+this directory lacks are lost; how many cannot be determined from here.
 
-With --dry-run it changes nothing and may be given the directories of all nodes that
-are left: it says how far each has come and which to recover from.`,
+With --dry-run it changes nothing and accepts the directories of all surviving
+nodes: it shows how far each one's log goes and which to recover from.`,
 		Example: `  cpnode recover --dry-run data-n1 data-n2
   cpnode recover data-n2 --peers n2=10.0.0.2:7490,n4=10.0.0.4:7490`,
 	}
 	f.output = addOutputFlag(c)
-	c.Flags().StringVar(&f.peers, "peers", "", "members from now on, id=host:port,...: this node votes, the others are taken in when they start with empty directories; empty: this node alone")
-	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only say what each directory holds and what can be lost")
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
+	c.Flags().StringVar(&f.peers, "peers", "", "new membership, id=host:port,...: this node is a voter, and the others join "+
+		"when they start with empty data directories; empty: this node alone")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show what each directory contains and what may be lost")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
 	c.RunE = f.run
 	return c
 }
 
 func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	if len(dirs) > 1 && !f.dryRun {
-		return usagef("one directory is recovered from; --dry-run compares several")
+		return usagef("specify one directory to recover from; --dry-run compares several")
 	}
 	peers, err := config.ParsePeers(f.peers)
 	if err != nil {
@@ -59,14 +60,14 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	}
 	for _, r := range found[1:] {
 		if r.ClusterID != found[0].ClusterID {
-			return fmt.Errorf("%s is of cluster %s, %s of %s: how far they have come cannot be compared", found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
+			return fmt.Errorf("%s belongs to cluster %s, %s to %s: their logs cannot be compared", found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
 		}
 	}
 	if f.dryRun {
 		return f.output.print(cmd, found, func(p *printer) { printRecoverable(p, found) })
 	}
 	printRecoverable(&printer{w: cmd.ErrOrStderr()}, found)
-	if err := confirmed(cmd, f.yes, "Make "+dirs[0]+" the whole of a new cluster?"); err != nil {
+	if err := confirmed(cmd, f.yes, "Create a new cluster from "+dirs[0]+"?"); err != nil {
 		return err
 	}
 	done, err := raftnode.RecoverDir(cmd.Context(), store.Child{}, dirs[0], peers, false)
@@ -118,20 +119,21 @@ func printRecoverable(p *printer, found []recoverable) {
 	p.table("DIRECTORY", "NODE", "LAST INDEX", "LAST TERM", "APPLIED", "UNCERTAIN", "MEMBERS")
 	for _, r := range found {
 		if r.Removed {
-			p.linef("%s was removed from its cluster, which has gone on without it", r.Dir)
+			p.linef("%s was removed from its cluster, which has continued without it", r.Dir)
 		}
 	}
 	best := furthest(found)
 	switch {
 	case len(found) > 1:
-		p.linef("recover from %s: no other of these has come further", best.Dir)
+		p.linef("recover from %s: it is the most up to date of these", best.Dir)
 	case len(best.Members) > 1:
-		p.line("another node that is left may have come further, with acknowledged writes that this one does not have: compare all that are left with --dry-run")
+		p.line("another surviving node may be more up to date, with acknowledged writes that this one lacks: compare all " +
+			"surviving nodes with --dry-run")
 	}
 	if best.Uncertain > 0 {
 		p.linef("%d entries after the applied ones may never have been committed; they become part of the state", best.Uncertain)
 	}
-	p.linef("what the lost nodes committed after index %d is lost; nothing here can tell how much that is", best.LastIndex)
+	p.linef("anything the lost nodes committed after index %d is lost; how much cannot be determined from here", best.LastIndex)
 }
 
 // furthest is the directory that an election would prefer: by last term, then by

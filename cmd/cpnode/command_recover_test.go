@@ -21,12 +21,12 @@ func TestRecover(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "recover", dir, "--dry-run", "-o=json")), &found))
 	require.Equal(t, "dev", found[0].NodeID)
 	require.NotZero(t, found[0].LastIndex)
-	require.Contains(t, mustRun(t, "recover", dir, "--dry-run"), "nothing here can tell how much that is")
+	require.Contains(t, mustRun(t, "recover", dir, "--dry-run"), "how much cannot be determined from here")
 	require.Equal(t, before, mustRun(t, "check", dir))
 
 	r := cpnode(t, "recover", dir) // the answer is empty
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "Make "+dir+" the whole of a new cluster? [y/N] cpnode: nothing was done")
+	require.Contains(t, r.stderr, "Create a new cluster from "+dir+"? [y/N] cpnode: aborted; nothing was changed")
 	require.Equal(t, before, mustRun(t, "check", dir))
 
 	require.Contains(t, mustRun(t, "recover", dir, "--yes"), "is node dev of the new cluster")
@@ -43,7 +43,7 @@ func TestRecoverComparesOneClusterOnly(t *testing.T) {
 	a, b := stoppedDev(t), stoppedDev(t)
 	r := cpnode(t, "recover", a, b, "--dry-run")
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "how far they have come cannot be compared")
+	require.Contains(t, r.stderr, "their logs cannot be compared")
 	require.Contains(t, mustRun(t, "recover", a, a, "--dry-run"), "recover from "+a)
 }
 
@@ -58,7 +58,7 @@ func TestRecoverSaysThatANodeWasRemoved(t *testing.T) {
 // From the first directory at hand, what another one has would be lost.
 func TestRecoverSaysToCompareTheOthers(t *testing.T) {
 	t.Parallel()
-	const advice = "compare all that are left with --dry-run"
+	const advice = "compare all surviving nodes with --dry-run"
 	printed := func(found ...recoverable) string {
 		var out strings.Builder
 		printRecoverable(&printer{w: &out}, found)

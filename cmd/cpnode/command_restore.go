@@ -17,28 +17,28 @@ func restoreCommand() *cobra.Command {
 	var self raftnode.Peer
 	c := &cobra.Command{
 		Use:   "restore FILE --data-dir DIR --node-id NAME",
-		Short: "Make a new cluster of one node out of a backup",
-		Long: `Makes the data directory of a node that is a cluster of its own, with a new cluster
-id, and holds what the backup holds. The directory must be empty. Nodes of the
-cluster that the backup is of have nothing to do with it. Others join it with
-empty directories: cpnode cluster join.
+		Short: "Create a new single-node cluster from a backup",
+		Long: `Creates the data directory of a single-node cluster with a new cluster ID and the
+contents of the backup. The directory must be empty. The new cluster is independent
+of the one that the backup came from. Add nodes with empty data directories using
+cpnode cluster join.
 
-Objects are not part of a backup. Name their store as for serve, and it looks
-whether they are still there. If a store that flags or --config name lacks one,
-the directory is made all the same, and the exit code is 1.`,
+A backup does not include objects. If the object store is configured as for serve,
+restore checks that they still exist. If one is missing from a store set by flags or
+--config, the directory is still created, and the exit code is 1.`,
 		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490",
 	}
-	c.Flags().StringVar(&dir, "data-dir", "", "directory to make, or an empty one")
-	c.Flags().StringVar(&self.ID, "node-id", "", "name of the node")
-	c.Flags().StringVar(&self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "where other nodes will reach it, host:port")
+	c.Flags().StringVar(&dir, "data-dir", "", "data directory to create; may exist if empty")
+	c.Flags().StringVar(&self.ID, "node-id", "", "ID of the node")
+	c.Flags().StringVar(&self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "raft address advertised to other nodes, host:port")
 	config.AddObjectStoreFlags(c.Flags())
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case dir == "":
-			return usagef("--data-dir: must be given")
+			return usagef("--data-dir: is required")
 		case self.ID == "":
-			return usagef("--node-id: must be given")
+			return usagef("--node-id: is required")
 		}
 		return runRestore(cmd, output, args[0], dir, self)
 	}
@@ -68,7 +68,7 @@ func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self
 	}
 	found := restore.CheckObjects(cmd.Context(), dir, objects, unopened)
 	err = output.print(cmd, restoreResult{made, found}, func(p *printer) {
-		p.linef("%s holds everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID)
+		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID)
 		printRestoredObjects(p, found)
 		p.line("next: " + serveLine(cmd.Flags(), dir, self))
 	})

@@ -19,7 +19,7 @@ func serveCommand() *cobra.Command {
 		SuggestFor: []string{"run", "start", "server"},
 		Short:      "Run a node of a cluster",
 		Long: `Runs a node until SIGTERM or Ctrl-C. The nodes of a cluster may be started in any
-order; the first time, it forms once all of them have seen each other.`,
+order; on first start, the cluster forms once all of them can reach each other.`,
 		Example: `  P=a=127.0.0.1:7491,b=127.0.0.1:7492,c=127.0.0.1:7493
   cpnode serve --node-id a --data-dir data-a --peers $P \
     --http-addr 127.0.0.1:7481 --raft-addr 127.0.0.1:7491`,
@@ -49,12 +49,12 @@ func devConfig() config.Config {
 func devCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "Run one node to develop against",
+		Short: "Run a single node for development",
 		Example: `  cpnode dev               keeps its data in ./cpnode-data
-  cpnode dev --ephemeral   forgets it at the end`,
+  cpnode dev --ephemeral   deletes it on exit`,
 	}
 	config.AddFlags(c.Flags(), devConfig())
-	ephemeral := c.Flags().Bool("ephemeral", false, "keep the data in a temporary directory, and remove it at the end")
+	ephemeral := c.Flags().Bool("ephemeral", false, "keep the data in a temporary directory that is removed on exit")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		ctx, end := untilUnattended(cmd.Context())
 		defer end()

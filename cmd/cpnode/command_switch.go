@@ -16,17 +16,17 @@ import (
 )
 
 func switchCommand() *cobra.Command {
-	return family("switch", "Turn classic topics into diskless ones",
+	return family("switch", "Switch classic topics to diskless",
 		switchBeginCommand(), switchStatusCommand(), switchOverrideCommand(), switchWatchCommand())
 }
 
 func switchBeginCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "begin TOPIC",
-		Short: "Begin the switch of a topic",
-		Long: `Puts all partitions of a classic topic into the switch. Their leaders then seal their
-logs, upload what is below the seal, and give it up on the local disks once it is in
-remote storage; cpnode switch status shows how far they are.`,
+		Short: "Start switching a topic to diskless",
+		Long: `Starts the switch for all partitions of a classic topic. Their leaders then seal their
+logs, upload the records below the seal, and delete them from local disks once they
+are in remote storage. cpnode switch status shows the progress.`,
 		Example: "  cpnode switch begin orders",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
@@ -42,7 +42,7 @@ remote storage; cpnode switch status shows how far they are.`,
 			return fmt.Errorf("topic %s: %s: %s", topic.TopicName, answer.Error, answer.Message)
 		}
 		return s.print(answer, func(p *printer) {
-			p.linef("topic %s is in the switch; `%s switch status %s` shows how far", topic.TopicName, program, topic.TopicName)
+			p.linef("topic %s is switching; `%s switch status %s` shows the progress", topic.TopicName, program, topic.TopicName)
 		})
 	})
 }
@@ -50,7 +50,7 @@ remote storage; cpnode switch status shows how far they are.`,
 func switchStatusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "status [TOPIC]",
-		Short:   "Show where the classic records of partitions are, and what is not pruned",
+		Short:   "Show where each partition's classic records are, and where pruning is blocked",
 		Example: "  cpnode switch status\n  cpnode switch status orders -o json",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {

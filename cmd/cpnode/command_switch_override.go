@@ -23,27 +23,28 @@ type overrideFlags struct {
 
 func (o *overrideFlags) add(f *pflag.FlagSet) {
 	f.Int64Var(&o.seal, "seal", -1, "seal the partition at this offset")
-	f.BoolVar(&o.abort, "abort", false, "take the partition out of the switch")
-	f.BoolVar(&o.arm, "arm", false, "put the partition into the switch, or have its leader seal it again")
-	f.Int64Var(&o.logStart, "log-start-offset", -1, "log start of the leader's local log, which bounds --seal")
-	f.Int64Var(&o.logEnd, "log-end-offset", -1, "end of the leader's local log, which bounds --seal")
-	f.BoolVar(&o.clearProducers, "clear-producer-states", false, "forget the producers that an earlier seal came with")
-	f.BoolVar(&o.remoteCleaned, "remote-cleaned", false, "remote storage was cleaned of what is not in the diskless log: prune the partition again")
-	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would happen")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	f.BoolVar(&o.abort, "abort", false, "abort the switch of the partition")
+	f.BoolVar(&o.arm, "arm", false, "start the switch of the partition, or have its leader seal it again")
+	f.Int64Var(&o.logStart, "log-start-offset", -1, "log start offset of the leader's local log, the lower bound for --seal")
+	f.Int64Var(&o.logEnd, "log-end-offset", -1, "log end offset of the leader's local log, the upper bound for --seal")
+	f.BoolVar(&o.clearProducers, "clear-producer-states", false, "clear the producer states recorded by an earlier seal")
+	f.BoolVar(&o.remoteCleaned, "remote-cleaned", false, "confirm that records not in the diskless log were removed from "+
+		"remote storage, and resume pruning")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only show what would happen")
+	f.BoolVarP(&o.yes, "yes", "y", false, "skip the confirmation prompt")
 }
 
 // offset is the seal to set, or what stands for an abort or a new beginning.
 func (o *overrideFlags) offset(sealed bool) (int64, error) {
 	switch {
 	case o.remoteCleaned && (sealed || o.abort || o.arm || o.clearProducers):
-		return 0, usagef("--remote-cleaned: goes alone; the seal stays where it is")
+		return 0, usagef("--remote-cleaned: cannot be combined with other actions; it does not change the seal")
 	case o.remoteCleaned:
 		return store.NoSwitch, nil
 	case sealed && !o.abort && !o.arm && o.seal < 0:
 		return 0, usagef("--seal: must be >= 0")
 	case sealed && !o.abort && !o.arm && (o.logStart < 0 || o.logEnd < 0):
-		return 0, usagef("--seal: needs --log-start-offset and --log-end-offset, of the leader's local log")
+		return 0, usagef("--seal: requires --log-start-offset and --log-end-offset of the leader's local log")
 	case sealed && !o.abort && !o.arm:
 		return o.seal, nil
 	case o.abort && !o.arm && !sealed:
@@ -51,25 +52,26 @@ func (o *overrideFlags) offset(sealed bool) (int64, error) {
 	case o.arm && !o.abort && !sealed:
 		return store.SwitchPending, nil
 	}
-	return 0, usagef("give one of --seal, --abort and --arm, or --remote-cleaned")
+	return 0, usagef("specify one of --seal, --abort and --arm, or --remote-cleaned")
 }
 
 func switchOverrideCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "override TOPIC PARTITION",
-		Short: "Set by hand where a partition stands in its switch",
-		Long: `For a partition whose leader cannot finish the switch. It asks no leader: whoever gives
-a seal answers for it. It is tried first without changing anything, and what becomes
-unreadable is shown before it is asked for.
+		Short: "Manually override the switch state of a partition",
+		Long: `For a partition whose leader cannot finish the switch. The leader is not consulted, so
+you are responsible for the seal offset. The command does a dry run first and shows
+which records would become unreadable before asking for confirmation.
 
-A seal belongs where a batch begins: brokers cut whole batches, and one whose log then ends
-below the seal does not serve the partition until the seal is moved down to that end.
+A seal must be on a batch boundary: brokers truncate whole batches, and a broker whose log
+then ends below the seal does not serve the partition until the seal is lowered to that end.
 
-What remote storage holds of the classic log above the seal must be deleted from it. Until
-you say so with --remote-cleaned, nothing of the partition is pruned from diskless storage:
-no offset tells what is left over there from records of the diskless log. The same holds for
-all partitions after a restore or recover, also of topics that were born diskless: there,
-what is newer than the backup must go. cpnode switch status shows which wait.`,
+Classic records above the seal must be deleted from remote storage. Until you confirm this
+with --remote-cleaned, the partition is not pruned from diskless storage, because offsets
+cannot distinguish those leftovers from records of the diskless log. The same applies to
+all partitions after a restore or recover, including topics created as diskless: there,
+everything newer than the backup must be deleted. cpnode switch status lists the partitions
+that need this.`,
 		Example: `  cpnode switch override orders 3 --seal 1200 --log-start-offset 0 --log-end-offset 1300 --dry-run
   cpnode switch override orders 3 --abort
   cpnode switch override orders 3 --remote-cleaned`,
@@ -79,7 +81,7 @@ what is newer than the backup must go. cpnode switch status shows which wait.`,
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		partition, err := strconv.ParseInt(args[1], 10, 32)
 		if err != nil || partition < 0 {
-			return usagef("PARTITION: %q is not a number of a partition", args[1])
+			return usagef("PARTITION: %q is not a partition number", args[1])
 		}
 		r := &ops.OverrideSwitchRequest{Partition: int32(partition), LogStartOffset: o.logStart, LogEndOffset: o.logEnd, ClearProducerStates: o.clearProducers, RemoteCleaned: o.remoteCleaned}
 		if r.SealOffset, err = o.offset(s.cmd.Flags().Changed("seal")); err != nil {
@@ -103,12 +105,12 @@ func (o *overrideFlags) run(ctx context.Context, s *session, what string, r *ops
 	}
 	effect := overrideEffect(what, r.SealOffset, answer)
 	if o.remoteCleaned {
-		effect = what + " is pruned again by what remote storage lists"
+		effect = what + " resumes pruning based on what remote storage lists"
 	}
 	if o.dryRun {
-		return s.print(answer, func(p *printer) { p.line("would: " + effect) })
+		return s.print(answer, func(p *printer) { p.line("dry run: " + effect) })
 	}
-	if err := confirmed(s.cmd, o.yes, effect+". Go on?"); err != nil {
+	if err := confirmed(s.cmd, o.yes, effect+". Continue?"); err != nil {
 		return err
 	}
 	r.DryRun = false

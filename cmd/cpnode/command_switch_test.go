@@ -20,16 +20,16 @@ func TestSwitchCommands(t *testing.T) {
 
 	status := mustRun(t, "switch", "status", endpoint)
 	require.Regexp(t, `ledger-0 +CLASSIC +- +0 +0 +0,1,2 +0,1,2 +0,1,2\n`, status)
-	require.Contains(t, mustRun(t, "switch", "begin", "ledger", endpoint), "topic ledger is in the switch")
+	require.Contains(t, mustRun(t, "switch", "begin", "ledger", endpoint), "topic ledger is switching")
 	require.Contains(t, mustRun(t, "switch", "status", "ledger", "-o=json", endpoint), `"state": "SWITCH_PENDING"`)
 	r := cpnode(t, "switch", "begin", "none", endpoint)
 	require.Equal(t, exitFailed, r.code)
 
 	override := []string{"switch", "override", "ledger", "0", "--seal=70", "--log-start-offset=0", "--log-end-offset=100", endpoint}
-	require.Contains(t, mustRun(t, append(override, "--dry-run")...), "would: ledger-0 is sealed at 70; the classic records 70 to 99 become unreadable")
+	require.Contains(t, mustRun(t, append(override, "--dry-run")...), "dry run: ledger-0 is sealed at 70; the classic records 70 to 99 become unreadable")
 	r = cpnode(t, override...) // nobody says yes
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "records 70 to 99 become unreadable. Go on? [y/N]")
+	require.Contains(t, r.stderr, "records 70 to 99 become unreadable. Continue? [y/N]")
 	require.Contains(t, mustRun(t, "switch", "status", endpoint), "SWITCH_PENDING")
 	require.Contains(t, mustRun(t, append(override, "--yes")...), "done: ledger-0 is sealed at 70")
 	require.Regexp(t, `ledger-0 +PREFIX_WAITING_FOR_UPLOAD +70 `, mustRun(t, "switch", "status", endpoint))

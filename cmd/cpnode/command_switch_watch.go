@@ -19,13 +19,13 @@ import (
 func switchWatchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "watch",
-		Short: "Follow what becomes of topics, brokers and partitions",
+		Short: "Watch changes to topics, brokers and partitions",
 		Long: `Prints a line for each topic, broker and partition that changes, until Ctrl-C. With
 -o json each event is a line, as the API sends it.`,
 		Example: "  cpnode switch watch\n  cpnode switch watch --from-index 0 -o json",
 	}
-	from := c.Flags().Uint64("from-index", 0, "also what changed after this log entry; default: from now on")
-	limit := c.Flags().Int("events", 0, "end after so many events; 0 = go on")
+	from := c.Flags().Uint64("from-index", 0, "also show changes after this log index; default: only new changes")
+	limit := c.Flags().Int("events", 0, "exit after this many events; 0 = no limit")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if *limit < 0 {
 			return usagef("--events: must be >= 0")
@@ -104,9 +104,9 @@ func (w *watch) print(e *ops.WatchEvent) error {
 func (w *watch) lines(e *ops.WatchEvent) (lines []string) {
 	switch e.Kind {
 	case ops.WatchReset:
-		lines = append(lines, "changes up to here are not kept any more; what there is now:")
+		lines = append(lines, "changes up to this index are no longer retained; current state:")
 	case ops.WatchResetEnd:
-		lines = append(lines, "that is all; what changes from here on:")
+		lines = append(lines, "end of the current state; changes follow:")
 	}
 	for _, id := range e.DeletedTopics {
 		lines = append(lines, "topic "+w.name(id)+" deleted")

@@ -26,12 +26,12 @@ type createdToken struct {
 func tokenCreateCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create USER",
-		Short: "Create a token with the rights of a user",
+		Short: "Create a token with the permissions of a user",
 		Long: `Prints a new token, for "Authorization: Bearer" or --token-file. It cannot be
-shown again: the cluster keeps only its hash.`,
+shown again: the cluster stores only its hash.`,
 		Example: "  cpnode token create prometheus --for 365d > prometheus.token",
 	}
-	lasts := c.Flags().String("for", "30d", "how long it is good, such as 12h or 90d")
+	lasts := c.Flags().String("for", "30d", "how long the token is valid, such as 12h or 90d")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		lifetime, err := config.ParseDuration(*lasts)
 		if err != nil {
@@ -43,7 +43,7 @@ shown again: the cluster keeps only its hash.`,
 			return err
 		}
 		if answer.Error == ops.None {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "token %s of %s is good until %s\n", r.TokenID, r.User, at(r.ExpiresAt))
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "token %s of %s is valid until %s\n", r.TokenID, r.User, at(r.ExpiresAt))
 		}
 		return s.printChange(&createdToken{answer.AccessChange, ops.TokenInfo{TokenID: r.TokenID, ExpiresAt: r.ExpiresAt}, secret}, secret)
 	})
@@ -63,7 +63,7 @@ func tokenListCommand() *cobra.Command {
 					p.row(u.Name, t.TokenID, until)
 				}
 			}
-			p.tableOr("no tokens; make one with "+program+" token create USER", "USER", "ID", "GOOD UNTIL")
+			p.tableOr("no tokens; create one with "+program+" token create USER", "USER", "ID", "EXPIRES")
 		})
 	})
 }
@@ -75,6 +75,6 @@ func tokenRevokeCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.printChange(answer, "token "+args[1]+" is revoked")
+		return s.printChange(answer, "token "+args[1]+" was revoked")
 	})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func topicCommand() *cobra.Command {
-	return family("topic", "Create, look at, change and delete topics",
+	return family("topic", "Create, describe, alter and delete topics",
 		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(), topicDeleteRecordsCommand())
 }
 
@@ -26,13 +26,14 @@ func topicCreateCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a topic, or add partitions to it",
-		Long: `Creates a topic with so many partitions, or adds those that a topic lacks. Where it
-exists with another configuration, nothing is changed: see cpnode topic alter.`,
+		Long: `Creates a topic with the given number of partitions, or adds partitions to an existing
+topic. If it exists with a different configuration, nothing is changed: see
+cpnode topic alter.`,
 		Example: `  cpnode topic create orders --partitions 3
   cpnode topic create orders --partitions 6 --config retention.ms=86400000`,
 	}
-	partitions := c.Flags().Int32("partitions", 1, "how many partitions the topic is to have")
-	id := c.Flags().String("id", "", "topic id to use; default: that of the topic, or a new one")
+	partitions := c.Flags().Int32("partitions", 1, "total number of partitions")
+	id := c.Flags().String("id", "", "topic ID to use; default: the existing topic's ID, or a new one")
 	settings := c.Flags().StringToString("config", nil, "config keys to set, key=value")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if *partitions < 1 {
@@ -57,7 +58,7 @@ exists with another configuration, nothing is changed: see cpnode topic alter.`,
 			created := answer.Topics[0]
 			text := fmt.Sprintf("topic %s  %s  partitions created: %d", args[0], created.TopicID, created.PartitionsCreated)
 			if present != nil {
-				text += fmt.Sprintf(", there were %d", len(present.Logs))
+				text += fmt.Sprintf(", previously %d", len(present.Logs))
 			}
 			p.line(text)
 		})
@@ -125,7 +126,7 @@ func sameConfig(t *ops.DescribeTopicResponse, config map[string]string) error {
 	if len(change) > 0 {
 		advice = fmt.Sprintf("; to change it: %s topic alter %s %s", program, t.TopicName, strings.Join(change, " "))
 	}
-	return fmt.Errorf("topic %s exists, and nothing was changed: %s%s", t.TopicName, strings.Join(differ, ", "), advice)
+	return fmt.Errorf("topic %s already exists, and nothing was changed: %s%s", t.TopicName, strings.Join(differ, ", "), advice)
 }
 
 func topicListCommand() *cobra.Command {
@@ -133,10 +134,10 @@ func topicListCommand() *cobra.Command {
 		Use: "list",
 
 		SuggestFor: []string{"topics"},
-		Short:      "List all topics, deleted ones until they are purged",
+		Short:      "List topics, including deleted ones not yet purged",
 		Example:    "  cpnode topic list -o json",
 	}
-	deleted := c.Flags().Bool("deleted", false, "only deleted ones that can be brought back")
+	deleted := c.Flags().Bool("deleted", false, "only deleted topics that can be restored")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		all, err := listing.Topics(ctx, s.Client)
 		if err != nil {
@@ -144,14 +145,14 @@ func topicListCommand() *cobra.Command {
 		}
 		if *deleted {
 			all.Topics = inTrash(all.Topics)
-			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topic can be brought back") })
+			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topics can be restored") })
 		}
 		return s.print(all, func(p *printer) {
 			slices.SortStableFunc(all.Topics, func(a, b ops.TopicInfo) int { return strings.Compare(a.TopicName, b.TopicName) })
 			for _, t := range all.Topics {
 				p.row(t.TopicName, t.TopicID.String(), t.Partitions, t.Origin, at(t.DeletedAt))
 			}
-			p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` makes one", program), "NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED")
+			p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` creates one", program), "NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED")
 		})
 	})
 }
@@ -185,7 +186,7 @@ func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*o
 		return nil, err
 	}
 	if topic.Error == ops.UnknownTopicOrPartition {
-		return nil, fmt.Errorf("topic %s: %w; `%s topic list` shows those there are", nameOrID, errNoTopic, program)
+		return nil, fmt.Errorf("topic %s: %w; `%s topic list` lists the topics", nameOrID, errNoTopic, program)
 	}
 	return topic, refused("topic "+nameOrID, topic.Error)
 }
@@ -193,7 +194,7 @@ func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*o
 func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 	p.linef("topic %s  %s  %s", t.TopicName, t.TopicID, t.Origin)
 	if t.PurgeAt != 0 {
-		p.line("deleted at " + at(t.DeletedAt) + ", can be brought back until " + at(t.PurgeAt))
+		p.line("deleted at " + at(t.DeletedAt) + ", can be restored until " + at(t.PurgeAt))
 	} else if t.DeletedAt >= 0 {
 		p.line("deleted at " + at(t.DeletedAt) + ", not purged yet")
 	}

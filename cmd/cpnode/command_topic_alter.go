@@ -21,13 +21,13 @@ func topicAlterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alter NAME|ID",
 		Short: "Change a topic's configuration",
-		Long: `Sets keys of a topic's configuration, or sets them back to their defaults. When
-retention would then delete records, it says how many and asks first.`,
+		Long: `Sets config keys of a topic, or resets them to their defaults. If the change would
+make retention delete records, it shows how many and asks for confirmation.`,
 		Example: `  cpnode topic alter orders --config retention.ms=86400000
   cpnode topic alter orders --unset retention.ms`,
 	}
 	set := c.Flags().StringToString("config", nil, "config keys to set, key=value")
-	unset := c.Flags().StringSlice("unset", nil, "config keys to set back to their defaults")
+	unset := c.Flags().StringSlice("unset", nil, "config keys to reset to their defaults")
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		config, err := alteredConfig(*set, *unset)
@@ -47,14 +47,14 @@ retention would then delete records, it says how many and asks first.`,
 			return err
 		}
 		if after > before {
-			question := fmt.Sprintf("With this, retention deletes about %s of topic %s for good. Change it?", counted(after, "record"), topic.TopicName)
+			question := fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s. Continue?", counted(after, "record"), topic.TopicName)
 			if err := confirmed(s.cmd, *yes, question); err != nil {
 				return err
 			}
 		}
 		answer, err := alterTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config}, *unset)
 		return s.report(answer, err, func(p *printer) {
-			p.line("topic " + topic.TopicName + " is changed")
+			p.line("topic " + topic.TopicName + " was updated")
 			for _, key := range slices.Sorted(maps.Keys(config)) {
 				p.line("  " + key + "=" + config[key])
 			}
@@ -83,7 +83,7 @@ func alterTopic(ctx context.Context, client *api.Client, topic ops.CreateTopic, 
 // alteredConfig is what keys are to be: a key that is unset is given its default.
 func alteredConfig(set map[string]string, unset []string) (map[string]string, error) {
 	if len(set) == 0 && len(unset) == 0 {
-		return nil, usagef("give --config KEY=VALUE or --unset KEY")
+		return nil, usagef("specify --config KEY=VALUE or --unset KEY")
 	}
 	config, known := topicConfig(set), ops.TopicConfigKeys()
 	if config == nil {
@@ -92,7 +92,7 @@ func alteredConfig(set map[string]string, unset []string) (map[string]string, er
 	for _, name := range unset {
 		key, ok := known[name]
 		if !ok {
-			return nil, usagef("--unset: %s is no config key%s", name, spelling.Suggest(name, slices.Collect(maps.Keys(known))))
+			return nil, usagef("--unset: %s is not a config key%s", name, spelling.Suggest(name, slices.Collect(maps.Keys(known))))
 		}
 		if _, both := set[name]; both {
 			return nil, usagef("--config, --unset: %s is in both", name)

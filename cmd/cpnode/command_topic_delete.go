@@ -16,16 +16,16 @@ func topicDeleteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete NAME|ID",
 		Short: "Delete a topic",
-		Long: `Deletes a topic at once, whatever its size: its logs vanish for every reader,
-its name is free. For topic.undelete.window.ms (a day) it keeps its records, and
-cpnode topic undelete brings it back. Then it is purged; see cpnode purge.
+		Long: `Deletes a topic immediately, whatever its size: clients can no longer read it, and
+its name can be reused. Its records are kept for topic.undelete.window.ms (one day),
+during which cpnode topic undelete restores it. Then it is purged; see cpnode purge.
 
-A deletion is final with --now, for a topic whose partitions are registered with
-brokers, and below feature level 5. The question says so.`,
+Deletion is permanent with --now, for a topic whose partitions are registered with
+brokers, and below feature level 5. The confirmation prompt says when it is.`,
 		Example: "  cpnode topic delete orders\n  cpnode topic delete orders --now --yes",
 	}
 	yes := addYesFlag(c)
-	now := c.Flags().Bool("now", false, "for good, to free the space; also one deleted before")
+	now := c.Flags().Bool("now", false, "delete permanently to free the space; also works on an already deleted topic")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		topic, err := topicToDelete(ctx, s.Client, args[0], *now)
 		if err != nil {
@@ -76,7 +76,7 @@ func deletionOutlook(ctx context.Context, client *api.Client, id store.TopicID, 
 	case answer.Topics[0].PurgeAt == 0:
 		return final, nil
 	}
-	return "It can be brought back until " + at(answer.Topics[0].PurgeAt) + ".", nil
+	return "It can be restored until " + at(answer.Topics[0].PurgeAt) + ".", nil
 }
 
 // deleteTopic deletes for good where the cluster has no trash.
@@ -111,8 +111,8 @@ func deleteQuestion(t *ops.DescribeTopicResponse) string {
 func printDeleted(p *printer, t *ops.DescribeTopicResponse, purgeAt int64) {
 	done := fmt.Sprintf("topic %s deleted (%s)", t.TopicName, counted(len(t.Logs), "log"))
 	if purgeAt == 0 {
-		p.linef("%s, which is final; `%s purge run` removes what it held", done, program)
+		p.linef("%s, permanently; `%s purge run` removes its data", done, program)
 		return
 	}
-	p.linef("%s; `%s topic undelete %s` brings it back until %s", done, program, t.TopicName, at(purgeAt))
+	p.linef("%s; `%s topic undelete %s` restores it until %s", done, program, t.TopicName, at(purgeAt))
 }

@@ -17,15 +17,15 @@ func topicDeleteRecordsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete-records NAME|ID --before PARTITION=OFFSET",
 		Short: "Delete the oldest records of a topic",
-		Long: `Lets partitions begin at an offset, and deletes what lies before it. -1 is the end: all
-records that are there now.`,
+		Long: `Advances the log start offset of partitions and deletes the records before it.
+-1 means the high watermark: all current records.`,
 		Example: "  cpnode topic delete-records orders --before 0=1500,1=-1",
 	}
 	before := c.Flags().StringToInt64("before", nil, "first offset to keep, by partition")
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if len(*before) == 0 {
-			return usagef("--before: must be given, such as 0=1500")
+			return usagef("--before: is required, such as 0=1500")
 		}
 		topic, err := describeTopic(ctx, s.Client, args[0])
 		if err != nil {
@@ -49,7 +49,7 @@ records that are there now.`,
 		err = s.print(answer, func(p *printer) {
 			for _, a := range answer.Responses {
 				if a.Error == ops.None {
-					p.linef("%s-%d begins at offset %d", topic.TopicName, a.Partition, a.LogStartOffset)
+					p.linef("%s-%d starts at offset %d", topic.TopicName, a.Partition, a.LogStartOffset)
 				}
 			}
 		})

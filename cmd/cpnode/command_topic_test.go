@@ -26,7 +26,7 @@ func TestCreateLeavesAConfigurationAlone(t *testing.T) {
 
 	again := topic("create", "orders", "--partitions=4", "--config=retention.ms=5")
 	require.Equal(t, exitFailed, again.code)
-	require.Contains(t, again.stderr, `topic orders exists, and nothing was changed: retention.ms is "86400000", not "5"; to change it: `)
+	require.Contains(t, again.stderr, `topic orders already exists, and nothing was changed: retention.ms is "86400000", not "5"; to change it: `)
 	require.Contains(t, again.stderr, " topic alter orders --config retention.ms=5\n")
 	shown := topic("describe", "orders").stdout
 	for _, line := range []string{"retention.ms=86400000\n", "preallocate=true\n", "cleanup.policy=compact,delete\n"} {
@@ -57,11 +57,11 @@ func TestAlterSaysWhatRetentionWillDelete(t *testing.T) {
 	week := alter("--config=retention.ms=604800000")
 	require.Equal(t, exitOK, week.code, "nothing is as old: %s", week.stderr)
 	for want, args := range map[string][]string{
-		"deletes about 10 records of topic orders for good. Change it? [y/N] cpnode: nothing was done": {"--config=retention.ms=86400000"},
+		"permanently deletes about 10 records of topic orders. Continue? [y/N] cpnode: aborted; nothing was changed": {"--config=retention.ms=86400000"},
 		"deletes about 20 records":                                     {"--config=retention.ms=5"},
 		"deletes about 15 records":                                     {"--config=retention.bytes=500"},
-		"give --config KEY=VALUE or --unset KEY":                       {},
-		"--unset: retention.msec is no config key (did you mean":       {"--unset=retention.msec"},
+		"specify --config KEY=VALUE or --unset KEY":                       {},
+		"--unset: retention.msec is not a config key (did you mean":       {"--unset=retention.msec"},
 		"--config, --unset: retention.ms is in both":                   {"--unset=retention.ms", "--config=retention.ms=5"},
 		"topics[0].config[\"retention.ms\"]: must be an integer >= -1": {"--config=retention.ms=x"},
 	} {

@@ -20,12 +20,12 @@ func topicUndeleteCommand() *cobra.Command {
 		Use: "undelete NAME|ID",
 
 		SuggestFor: []string{"restore", "undo"},
-		Short:      "Bring a deleted topic back",
-		Long: `Brings back a deleted topic with its id, records, configuration, producers and
-group offsets. cpnode topic list --deleted shows which can be, and until when.`,
+		Short:      "Restore a deleted topic",
+		Long: `Restores a deleted topic with its ID, records, configuration, producers and group
+offsets. cpnode topic list --deleted shows which topics can be restored, and until when.`,
 		Example: "  cpnode topic undelete orders\n  cpnode topic undelete orders --name orders-old",
 	}
-	newName := c.Flags().String("name", "", "name that it is to have; default: the one it had")
+	newName := c.Flags().String("name", "", "name to restore it under; default: its previous name")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		topic, err := topicInTrash(ctx, s.Client, args[0])
 		if err != nil {
@@ -37,12 +37,12 @@ group offsets. cpnode topic list --deleted shows which can be, and until when.`,
 		case err != nil:
 			return err
 		case answer.Error == ops.TopicAlreadyExists:
-			return fmt.Errorf("another topic is called %s: delete that one first, or give this one a free name with --name", name)
+			return fmt.Errorf("another topic is named %s: delete that one first, or restore this one under another name with --name", name)
 		case answer.Error != ops.None:
 			return fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
 		}
 		return s.print(answer, func(p *printer) {
-			p.linef("topic %s  %s  is back with %s", name, topic.TopicID, counted(topic.Partitions, "partition"))
+			p.linef("topic %s  %s  restored with %s", name, topic.TopicID, counted(topic.Partitions, "partition"))
 		})
 	})
 }
@@ -63,13 +63,13 @@ func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*op
 		for _, t := range found {
 			fmt.Fprintf(&list, "\n  %s  deleted at %s, %s", t.TopicID, at(t.DeletedAt), counted(t.Partitions, "partition"))
 		}
-		return nil, fmt.Errorf("%d deleted topics were called %s; name one by its id:%s", len(found), nameOrID, &list)
+		return nil, fmt.Errorf("%d deleted topics were named %s; specify one by its ID:%s", len(found), nameOrID, &list)
 	case slices.ContainsFunc(named, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 }):
-		return nil, fmt.Errorf("topic %s: its deletion is final, and it is being purged", nameOrID)
+		return nil, fmt.Errorf("topic %s: is permanently deleted and is being purged", nameOrID)
 	case len(named) > 0:
 		return nil, fmt.Errorf("topic %s is not deleted", nameOrID)
 	}
-	return nil, fmt.Errorf("there is no topic %s, or it was purged; `%s topic list --deleted` shows those that are kept", nameOrID, program)
+	return nil, fmt.Errorf("topic %s does not exist, or was purged; `%s topic list --deleted` shows those that can be restored", nameOrID, program)
 }
 
 // inTrash is those of the topics that can be brought back, oldest deletion first.
@@ -84,5 +84,5 @@ func printDeletedTopics(p *printer, topics []ops.TopicInfo, none string) {
 	for _, t := range topics {
 		p.row(t.TopicName, t.TopicID.String(), t.Partitions, at(t.DeletedAt), at(cmp.Or(t.PurgeAt, -1)))
 	}
-	p.tableOr(none, "NAME", "ID", "LOGS LEFT", "DELETED", "KEPT UNTIL")
+	p.tableOr(none, "NAME", "ID", "LOGS LEFT", "DELETED", "RESTORABLE UNTIL")
 }

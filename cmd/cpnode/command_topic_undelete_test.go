@@ -58,16 +58,16 @@ func TestUndeleteWhatAKafkaClientDeleted(t *testing.T) {
 
 	_, err = admin.DeleteTopic(t.Context(), "orders")
 	require.NoError(t, err)
-	require.Contains(t, mustRun(t, "purge", "run", e), "0 logs purged, 0 files marked\n1 deleted topic can still be brought back")
+	require.Contains(t, mustRun(t, "purge", "run", e), "0 logs purged, 0 files marked\n1 deleted topic can still be restored")
 	for _, worker := range []string{"topic-purger", "file-cleaner", "offset-expirer", "producer-expirer"} {
 		mustRun(t, "worker", "run", worker, e)
 	}
-	require.Regexp(t, `KEPT UNTIL\norders +\S+ +1 +\d\S+ +\d\S+\n`, mustRun(t, "topic", "list", "--deleted", e))
+	require.Regexp(t, `RESTORABLE UNTIL\norders +\S+ +1 +\d\S+ +\d\S+\n`, mustRun(t, "topic", "list", "--deleted", e))
 	for _, line := range []string{`cpnode_logs{state="trash"} 1`, `cpnode_logs{state="deleted"} 0`, "cpnode_topic_purger_work_remains 0", "cpnode_producer_states 1"} {
 		require.Contains(t, metricsPage(t, n), line+"\n")
 	}
 
-	require.Contains(t, mustRun(t, "topic", "undelete", "orders", "--name", "saved", e), "is back with 1 partition\n")
+	require.Contains(t, mustRun(t, "topic", "undelete", "orders", "--name", "saved", e), "restored with 1 partition\n")
 	require.Contains(t, mustRun(t, "topic", "describe", "saved", e), "retention.ms=777777777")
 	consumer := kafkaClient(t, addr, kgo.ConsumeTopics("saved"))
 	fetches := consumer.PollFetches(t.Context())
@@ -85,19 +85,19 @@ func TestUndeleteAmongTopicsOfOneName(t *testing.T) {
 	t.Parallel()
 	_, e := startWithTrash(t)
 	first, second := demoOrders.id.String(), demoAudit.id.String()
-	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "there is no topic orders")
+	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "topic orders does not exist")
 	mustRun(t, "topic", "create", "orders", "--id", first, e)
 	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "is not deleted")
-	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "1 partition, 0 B? It can be brought back until ")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "topic undelete orders` brings it back until ")
+	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "1 partition, 0 B? It can be restored until ")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "topic undelete orders` restores it until ")
 	mustRun(t, "topic", "create", "orders", "--id", second, e)
 	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "with --name")
 	require.Contains(t, refusal(t, "topic", "undelete", "orders", "--name", "old orders", e), "the name must be")
 	mustRun(t, "topic", "delete", "orders", "-y", e)
-	require.Regexp(t, `by its id:\n  `+first+`.*\n  `+second, refusal(t, "topic", "undelete", "orders", e))
-	require.Contains(t, refusal(t, "topic", "delete", "orders", "--now", "-y", e), "by its id")
+	require.Regexp(t, `by its ID:\n  `+first+`.*\n  `+second, refusal(t, "topic", "undelete", "orders", e))
+	require.Contains(t, refusal(t, "topic", "delete", "orders", "--now", "-y", e), "by its ID")
 	mustRun(t, "topic", "undelete", first, "--name", "first", e)
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "-y", e), "which is final")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "-y", e), ", permanently")
 	require.Contains(t, refusal(t, "topic", "undelete", second, e), "purged")
 	mustRun(t, "purge", "run", e)
 	require.Regexp(t, `DELETED\nfirst +`+first+` .*-\n$`, mustRun(t, "topic", "list", e))
@@ -109,7 +109,7 @@ func TestTopicIsPurgedAfterItsWindow(t *testing.T) {
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", "-o=json", e), "purge_at")
 	require.NoError(t, nodes.Eventually(t.Context(), "the purge", func() (bool, error) {
-		return mustRun(t, "purge", "status", e) == "no deleted topic waits to be purged\nobjects to be deleted: 0, 0 B\n", nil
+		return mustRun(t, "purge", "status", e) == "no deleted topics are awaiting purge\nobjects to be deleted: 0, 0 B\n", nil
 	}))
 }
 
@@ -125,7 +125,7 @@ func TestDeletionOfARegisteredTopicIsFinal(t *testing.T) {
 	require.NoError(t, err)
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "? This cannot be undone. [y/N]")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "(1 log), which is final")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "(1 log), permanently")
 }
 
 // The proxy stands for a node of a release that does not know the operation.
@@ -142,6 +142,6 @@ func TestDeletionWithoutATrashIsFinal(t *testing.T) {
 	e := "--endpoints=" + older.URL
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "below feature level 5. This cannot be undone.")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "which is final")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), ", permanently")
 	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "purged")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func userCommand() *cobra.Command {
-	return family("user", "Add, change and delete users",
+	return family("user", "Manage users",
 		userAddCommand(), userPasswordCommand(), userRoleCommand(), userListCommand(), userDeleteCommand())
 }
 
@@ -20,19 +20,19 @@ func userAddCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Add a user",
-		Long: `Adds a user for Kafka's clients, HTTP and the page. The password is asked for, or
-read from the standard input; only its hash leaves this process. A new user may
-do nothing until cpnode acl add allows it.
+		Long: `Adds a user for Kafka clients, HTTP and the web UI. The password is read from a
+prompt or from standard input; only its hash leaves this process. A new user has no
+permissions until cpnode acl add grants them.
 
-With --admin --data-dir it also gives a user who exists a new password.`,
+With --admin --data-dir it also resets the password of an existing user.`,
 		Example: `  sudo cpnode user add ada --admin --data-dir /var/lib/cpnode
   cpnode user add shop --user ada < shop.password`,
 	}
-	admin := c.Flags().Bool("admin", false, "the user may do everything")
-	without := c.Flags().Bool("no-password", false, "the user logs in with tokens only")
+	admin := c.Flags().Bool("admin", false, "give the user all permissions")
+	without := c.Flags().Bool("no-password", false, "no password: the user authenticates with tokens only")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &ops.PutUserRequest{Name: args[0], MustBeNew: !*admin || s.flags.login.dataDir == ""}
-		done := fmt.Sprintf("%s is a user; give it rights with %s acl add", r.Name, program)
+		done := fmt.Sprintf("added user %s; grant permissions with %s acl add", r.Name, program)
 		if *admin {
 			r.Role, done = ops.RoleAdmin, r.Name+" is an administrator"
 		}
@@ -44,18 +44,18 @@ func userPasswordCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "password NAME",
 		Aliases: []string{"passwd"},
-		Short:   "Give a user a new password",
-		Long: `Replaces a password, and ends the user's sessions of the page. Tokens stay, and
-so do Kafka's connections that have logged in; deleting the user ends those.`,
+		Short:   "Change a user's password",
+		Long: `Changes a password and ends the user's web UI sessions. Tokens and authenticated
+Kafka connections stay valid; deleting the user ends those.`,
 		Example: "  cpnode user password shop",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		return s.putUser(ctx, &ops.PutUserRequest{Name: args[0], MustExist: true}, true, args[0]+" has a new password")
+		return s.putUser(ctx, &ops.PutUserRequest{Name: args[0], MustExist: true}, true, "changed the password of "+args[0])
 	})
 }
 
 func userRoleCommand() *cobra.Command {
-	c := &cobra.Command{Use: "role NAME admin|user", Short: "Make a user an administrator, or no longer", Example: "  cpnode user role ada admin"}
+	c := &cobra.Command{Use: "role NAME admin|user", Short: "Grant or revoke the administrator role", Example: "  cpnode user role ada admin"}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &ops.PutUserRequest{Name: args[0], MustExist: true, Role: strings.ToLower(args[1])}
 		return s.putUser(ctx, r, false, fmt.Sprintf("%s has the role %s", r.Name, r.Role))
@@ -106,20 +106,20 @@ func userDeleteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user",
-		Long: `Deletes a user with password and tokens; its connections and sessions end. What
-it was allowed goes too, so that a later user of the name inherits nothing.`,
+		Long: `Deletes a user with its password and tokens, and closes its connections and sessions.
+Its allow ACLs are deleted too, so a later user with the same name inherits nothing.`,
 		Example: "  cpnode user delete shop",
 	}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the user %s with its rights?", args[0])); err != nil {
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the user %s and its permissions?", args[0])); err != nil {
 			return err
 		}
 		answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: args[0]})
 		if err != nil {
 			return err
 		}
-		if err := s.printChange(answer, args[0]+" is deleted"); err != nil {
+		if err := s.printChange(answer, args[0]+" was deleted"); err != nil {
 			return err
 		}
 		rights, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principalOf(args[0]), Permission: ops.Allow})
@@ -127,7 +127,7 @@ it was allowed goes too, so that a later user of the name inherits nothing.`,
 			_, err = deleteACLs(ctx, s.Client, rights.ACLs)
 		}
 		if err != nil {
-			return fmt.Errorf("its ACLs are left, which %s acl delete %s removes: %w", program, args[0], explainNoAnswer(err))
+			return fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w", program, args[0], explainNoAnswer(err))
 		}
 		return nil
 	})

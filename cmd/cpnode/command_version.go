@@ -47,7 +47,7 @@ type versions struct {
 func versionCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "version",
-		Short:   "Say which release this is",
+		Short:   "Print the version",
 		Example: "  cpnode version -o json",
 	}
 	output := addOutputFlag(c)

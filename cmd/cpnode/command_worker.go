@@ -12,7 +12,7 @@ import (
 )
 
 func workerCommand() *cobra.Command {
-	return family("worker", "Have the leader's background workers do their work now", workerRunCommand())
+	return family("worker", "Run the leader's background workers on demand", workerRunCommand())
 }
 
 // cyclePatience is how long a cycle is waited for: less than the two minutes that a node
@@ -22,13 +22,13 @@ const cyclePatience = 110 * time.Second
 func workerRunCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run NAME",
-		Short: "Carry out one cycle of a worker of the leader now",
-		Long: `Waits for a cycle that is under way, carries out one more and prints what it did.
-NAME is topic-purger, file-cleaner, gatherer or orphan-scanner (where there is
-an object store), merger (where Kafka's clients are served),
-consolidation-pruner, cross-tier-reporter, retention-enforcer, producer-expirer,
-offset-expirer, fence-expirer or replay-expirer. Exits 1 when the cycle failed, also after it did
-something. One that takes longer than two minutes is broken off; what it did stands.`,
+		Short: "Run one cycle of a background worker now",
+		Long: `Waits for any cycle in progress, runs one more on the leader and prints the result.
+NAME is topic-purger, file-cleaner, gatherer or orphan-scanner (with an object store),
+merger (with a Kafka listener), consolidation-pruner, cross-tier-reporter,
+retention-enforcer, producer-expirer, offset-expirer, fence-expirer or replay-expirer.
+Exits 1 if the cycle failed, even after partial progress. A cycle that takes longer
+than two minutes is canceled; its completed work is kept.`,
 		Example: `  cpnode worker run topic-purger
   cpnode worker run file-cleaner -o json`,
 	}
@@ -40,7 +40,7 @@ something. One that takes longer than two minutes is broken off; what it did sta
 			return err
 		}
 		if answer.Error != ops.None {
-			return fmt.Errorf("%s has failed half-way: %s", args[0], answer.Message)
+			return fmt.Errorf("%s failed partway: %s", args[0], answer.Message)
 		}
 		return nil
 	})

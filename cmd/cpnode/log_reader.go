@@ -54,7 +54,7 @@ func sayThrough(cmd *cobra.Command, missing func(io.Writer, int) error, ended fu
 // linesMissing says in the log where lines are missing.
 func linesMissing(c config.Config) func(io.Writer, int) error {
 	return func(to io.Writer, lost int) error {
-		line := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines are missing here: their reader stood still, or was gone", 0)
+		line := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines were dropped: the log reader was blocked or closed", 0)
 		line.Add("lines", lost)
 		return newLogger(to, c).Handler().Handle(context.Background(), line)
 	}
@@ -62,7 +62,7 @@ func linesMissing(c config.Config) func(io.Writer, int) error {
 
 func countMissing(log *asyncwriter.Writer) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "cpnode_log_lines_dropped_total",
-		Help: "Log lines that were dropped because their reader stood still, or was gone."}, func() float64 { return float64(log.Dropped()) })
+		Help: "Log lines dropped because the log reader was blocked or closed."}, func() float64 { return float64(log.Dropped()) })
 }
 
 // lastWordsTime is how long a command waits at its end for a reader to take what it has said.

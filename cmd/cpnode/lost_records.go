@@ -14,7 +14,7 @@ func printLost(p *printer, lost []objectcheck.LostRecords) {
 	if len(lost) == 0 {
 		return
 	}
-	p.linef("\nThe missing objects held these records, at which readers stop:")
+	p.linef("\nThe missing objects contained these records, at which consumers will stop:")
 	past := map[string]map[int32]int64{}
 	for _, l := range lost {
 		p.row(l.TopicName, l.Partition, fmt.Sprintf("%d to %d", l.FirstOffset, l.LastOffset))
@@ -24,7 +24,7 @@ func printLost(p *printer, lost []objectcheck.LostRecords) {
 		past[l.TopicName][l.Partition] = l.LastOffset + 1
 	}
 	p.table("TOPIC", "PARTITION", "OFFSETS")
-	p.line("Put the objects back, or let readers begin behind them. That deletes what lies before, too:")
+	p.line("Restore the objects, or advance the log start offset past them, which also deletes all earlier records:")
 	for _, topic := range slices.Sorted(maps.Keys(past)) {
 		var before []string
 		for _, partition := range slices.Sorted(maps.Keys(past[topic])) {

@@ -72,7 +72,7 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"status"}, exitUsage, "cluster status?)"},
 		{[]string{"topics"}, exitUsage, "topic list?)"},
 		{[]string{"serve", "--nod-id", "a"}, exitUsage, "did you mean --node-id?"},
-		{[]string{"serve", "extra"}, exitUsage, "takes 0 arguments, not 1"},
+		{[]string{"serve", "extra"}, exitUsage, "expects 0 arguments, got 1"},
 		{serve("--http-addr", "0.0.0.0:0"), exitUsage, "--http.insecure"},
 		{serve("--raft-addr", "0.0.0.0:0"), exitUsage, "--raft.insecure"},
 		{serve("--peers", "a"), exitUsage, "id=host:port"},
@@ -81,12 +81,12 @@ func TestBadCommandLines(t *testing.T) {
 		{serve("--http-addr", busy), exitFailed, "http.addr: " + busy + " is in use by another process; stop it or choose another port"},
 		{serve("--raft-addr", busy), exitFailed, "raft.addr: " + busy + " is in use by another process; stop it or choose another port"},
 		{serve("--data-dir", other), exitFailed, "not a cpnode data directory"},
-		{[]string{"check"}, exitUsage, "takes 1 argument, not 0"},
+		{[]string{"check"}, exitUsage, "expects 1 argument, got 0"},
 		{[]string{"check", filepath.Join(other, "none")}, exitFailed, "no such file"},
 		{[]string{"check", other}, exitFailed, "not a cpnode data directory"},
 		{[]string{"check", damaged, "-o", "xml"}, exitUsage, "not text or json"},
-		{[]string{"restore", damaged}, exitUsage, "--data-dir: must be given"},
-		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node-id: must be given"},
+		{[]string{"restore", damaged}, exitUsage, "--data-dir: is required"},
+		{[]string{"restore", damaged, "--data-dir", "d"}, exitUsage, "--node-id: is required"},
 		{[]string{"restore", damaged, "--data-dir", filepath.Join(t.TempDir(), "d"), "--node-id", "a"}, exitFailed, "invalid header"},
 		{[]string{"backup"}, exitUsage, "takes 1 argument, not 0"},
 		{[]string{"dump", other, "--log", "--state"}, exitUsage, "give one of them"},
@@ -95,18 +95,18 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"recover", other, other}, exitUsage, "--dry-run compares several"},
 		{[]string{"recover", other, "--peers", "x"}, exitUsage, "--peers: "},
 		{[]string{"cluster", "join", "n4"}, exitUsage, "is not NAME=ADDR"},
-		{[]string{"cluster", "transfer", "a", "b"}, exitUsage, "takes at most one argument"},
-		{[]string{"replay"}, exitUsage, "takes at least one argument"},
+		{[]string{"cluster", "transfer", "a", "b"}, exitUsage, "accepts at most one argument"},
+		{[]string{"replay"}, exitUsage, "requires at least one argument"},
 		{[]string{"replay", filepath.Join(other, "none")}, exitFailed, "no such file"},
 		{[]string{"replay", filepath.Join(other, "photo.jpg"), "--data-dir", other}, exitFailed, "not a cpnode data directory"},
 		{[]string{"topic", "list", "--endpoints", "localhost"}, exitUsage, `--endpoints or CPNODE_ENDPOINTS: "localhost" is not http://host:port`},
 		{[]string{"topic", "create", "x", "--id", "y"}, exitUsage, "--id: "},
 		{[]string{"files", "list", "--limit", "-1"}, exitUsage, "--limit: must be >= 0"},
 		{[]string{"purge", "run", "--max-batches", "-1"}, exitUsage, "--max-batches: must be >= 0"},
-		{[]string{"switch", "override", "x", "y"}, exitUsage, "is not a number of a partition"},
-		{[]string{"switch", "override", "x", "0"}, exitUsage, "give one of --seal, --abort and --arm"},
-		{[]string{"switch", "override", "x", "0", "--arm", "--abort"}, exitUsage, "give one of --seal, --abort and --arm"},
-		{[]string{"switch", "override", "x", "0", "--seal", "3"}, exitUsage, "--seal: needs --log-start-offset"},
+		{[]string{"switch", "override", "x", "y"}, exitUsage, "is not a partition number"},
+		{[]string{"switch", "override", "x", "0"}, exitUsage, "specify one of --seal, --abort and --arm"},
+		{[]string{"switch", "override", "x", "0", "--arm", "--abort"}, exitUsage, "specify one of --seal, --abort and --arm"},
+		{[]string{"switch", "override", "x", "0", "--seal", "3"}, exitUsage, "--seal: requires --log-start-offset"},
 		{[]string{"switch", "watch", "--events", "-1"}, exitUsage, "--events: must be >= 0"},
 	} {
 		r := cpnode(t, c.args...)
@@ -116,7 +116,7 @@ func TestBadCommandLines(t *testing.T) {
 	}
 	r := cpnode(t, "check", damaged)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stdout, "DAMAGED")
+	require.Contains(t, r.stdout, "CORRUPT")
 }
 
 func TestHelpHasExamples(t *testing.T) {
@@ -155,8 +155,8 @@ func TestNothingListens(t *testing.T) {
 	require.NoError(t, err)
 	r := cpnode(t, "topic", "list", "--endpoints", "http://"+addr)
 	require.Equal(t, exitFailed, r.code)
-	require.Equal(t, "cpnode: nothing listens at "+addr+": is the node running? (--endpoints names others)\n", r.stderr)
-	require.Contains(t, cpnode(t, "topic", "list", "--endpoints", "http://none.invalid:1").stderr, "no node was reached: lookup none.invalid")
+	require.Equal(t, "cpnode: nothing is listening at "+addr+": is the node running? (use --endpoints for other nodes)\n", r.stderr)
+	require.Contains(t, cpnode(t, "topic", "list", "--endpoints", "http://none.invalid:1").stderr, "no node is reachable: lookup none.invalid")
 }
 
 // What is printed to be pasted begins as this program was called.

@@ -28,12 +28,12 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	endpoint := "--endpoints=" + n.URL()
 	for want, args := range map[string][]string{
-		"no topics yet; `cpnode topic create NAME --partitions 3` makes one\n":            {"topic", "list"},
+		"no topics yet; `cpnode topic create NAME --partitions 3` creates one\n":            {"topic", "list"},
 		"no files with an object; --state inline lists small writes that have none yet\n": {"files", "list"},
-		"no files in state deleting; brokers make them with commit-file\n":                {"files", "list", "--state=deleting"},
-		"no files behind 7\n": {"files", "list", "--after=7"},
+		"no files in state deleting; brokers create them with commit-file\n":                {"files", "list", "--state=deleting"},
+		"no files after 7\n": {"files", "list", "--after=7"},
 		"no classic topics; brokers register them with register-partitions\n":  {"switch", "status"},
-		"no deleted topic waits to be purged\nobjects to be deleted: 0, 0 B\n": {"purge", "status"},
+		"no deleted topics are awaiting purge\nobjects to be deleted: 0, 0 B\n": {"purge", "status"},
 	} {
 		require.Equal(t, want, mustRun(t, append(args, endpoint)...), args)
 	}
@@ -45,9 +45,9 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 
 	for want, args := range map[string][]string{
 		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters":                              {"a/b"},
-		"topic orders: TOPIC_ALREADY_EXISTS: the name is that of topic ":                             {"orders", "--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
+		"topic orders: TOPIC_ALREADY_EXISTS: the name is already used by topic ":                             {"orders", "--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
 		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000":                        {"orders", "--partitions=10001"},
-		"topic orders exists, and nothing was changed: diskless.enable is \"false\", not \"true\"\n": {"orders", "--config=diskless.enable=true"},
+		"topic orders already exists, and nothing was changed: diskless.enable is \"false\", not \"true\"\n": {"orders", "--config=diskless.enable=true"},
 		"topic ledger: INVALID_REQUEST: the topic":                                                   {"ledger", "--partitions=3"},
 	} {
 		r := cpnode(t, append([]string{"topic", "create", endpoint}, args...)...)
@@ -63,7 +63,7 @@ func TestNoNodeAnswers(t *testing.T) {
 	defer other.Close()
 	r := cpnode(t, "cluster", "status", "--endpoints", other.URL)
 	require.Equal(t, exitFailed, r.code)
-	require.Equal(t, "cpnode: no answer: status 404 from "+strings.TrimPrefix(other.URL, "http://")+", which is not a cpnode server (--endpoints names others)\n", r.stderr)
+	require.Equal(t, "cpnode: no response: status 404 from "+strings.TrimPrefix(other.URL, "http://")+", which is not a cpnode server (use --endpoints for other nodes)\n", r.stderr)
 	r = cpnode(t, "purge", "run", "--endpoints", other.URL)
 	require.Contains(t, r.stderr, "OUTCOME_UNKNOWN: ", "what may have been done stays said")
 }
@@ -78,11 +78,11 @@ func TestBackupTellsOfEachEndpoint(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "state.cpnode")
 	r := cpnode(t, "backup", file, "--stale", "--endpoints", dropping.URL+","+other.URL)
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, `cpnode: no answer: Get "`+dropping.URL)
+	require.Contains(t, r.stderr, `cpnode: no response: Get "`+dropping.URL)
 	require.Contains(t, r.stderr, "status 404")
 	r = cpnode(t, "backup", file, "--endpoints", other.URL)
-	require.Contains(t, r.stderr, "cpnode: no answer: status 404")
-	require.Contains(t, r.stderr, "--stale copies what a node has")
+	require.Contains(t, r.stderr, "cpnode: no response: status 404")
+	require.Contains(t, r.stderr, "--stale backs up a node's local state")
 	require.NoFileExists(t, file)
 }
 
@@ -151,7 +151,7 @@ func TestStatusNamesEveryEndpointThatDoesNotAnswer(t *testing.T) {
 	a, b := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
 	defer a.Close()
 	defer b.Close()
-	require.Regexp(t, "none of the 2 endpoints answers\n  "+a.URL+": .*\n  "+b.URL+": ", refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
+	require.Regexp(t, "none of the 2 endpoints is reachable\n  "+a.URL+": .*\n  "+b.URL+": ", refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
 }
 
 func TestGuessedVerbsLeadToTheRightOne(t *testing.T) {

@@ -23,7 +23,7 @@ func explainNoAnswer(err error) error {
 	if why := explainUnreached(silent.Cause); why != nil {
 		return why
 	}
-	return fmt.Errorf("no answer: %w (--endpoints names others)", silent.Cause)
+	return fmt.Errorf("no response: %w (use --endpoints for other nodes)", silent.Cause)
 }
 
 // explainEach is explainNoAnswer for each part of an error that errors.Join made.
@@ -49,11 +49,11 @@ func explainUnreached(err error) error {
 	case !ok || dial.Op != "dial":
 		return nil
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing listens at %s: is the node running? (--endpoints names others)", dial.Addr)
+		return fmt.Errorf("nothing is listening at %s: is the node running? (use --endpoints for other nodes)", dial.Addr)
 	case dial.Addr == nil:
-		return fmt.Errorf("no node was reached: %w (--endpoints names others)", dial.Err)
+		return fmt.Errorf("no node is reachable: %w (use --endpoints for other nodes)", dial.Err)
 	}
-	return fmt.Errorf("%s was not reached: %w (--endpoints names others)", dial.Addr, dial.Err)
+	return fmt.Errorf("%s is unreachable: %w (use --endpoints for other nodes)", dial.Addr, dial.Err)
 }
 
 // tlsCure is what to do where a node and this client did not agree on TLS; empty for other errors.
@@ -62,13 +62,13 @@ func tlsCure(err error) string {
 	case errors.Is(err, api.ErrScheme):
 		return "change --endpoints"
 	case errors.Is(err, api.ErrClientCertificate):
-		return "give --cert-file and --key-file from an authority in the node's tls.client.ca.file"
+		return "use --cert-file and --key-file with a certificate signed by a CA in the node's tls.client.ca.file"
 	case !errors.Is(err, api.ErrNodeCertificate):
 		return ""
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "give its authority with --ca-file or " + config.CAFileEnv
+		return "specify its CA with --ca-file or " + config.CAFileEnv
 	case errors.As(err, new(x509.HostnameError)):
-		return "use a name in --endpoints that the certificate bears, or give the node one with this name"
+		return "use a host name from the certificate in --endpoints, or issue the node a certificate for this name"
 	}
-	return "replace the node's tls.cert.file, or set this machine's clock"
+	return "replace the node's tls.cert.file, or correct this machine's clock"
 }

@@ -31,6 +31,6 @@ func notify(logger *slog.Logger, state string) {
 		_, err = conn.Write([]byte(state))
 	}
 	if err != nil {
-		logger.Warn("the service manager at NOTIFY_SOCKET was not reached", "reason", err)
+		logger.Warn("cannot notify the service manager at NOTIFY_SOCKET", "reason", err)
 	}
 }

@@ -27,7 +27,7 @@ const (
 
 func addOutputFlag(c *cobra.Command) *outputFormat {
 	o := outputText
-	c.Flags().VarP(&o, "output", "o", "text, or json for scripts")
+	c.Flags().VarP(&o, "output", "o", "output format: text or json")
 	return &o
 }
 

@@ -29,17 +29,16 @@ func printRestoredObjects(p *printer, o restore.Objects) {
 	case !o.Checked:
 		p.linef("objects: %d needed, NOT CHECKED: %s", o.Needed, o.Problem)
 	default:
-		p.linef("objects: %d needed, %d MISSING or of another size, such as:", o.Needed, o.Missing)
+		p.linef("objects: %d needed, %d MISSING or with a size mismatch, such as:", o.Needed, o.Missing)
 		for _, key := range o.MissingKeys {
 			p.line("  " + key)
 		}
 	}
 	if o.Missing == o.Needed {
-		p.line("None is there: is it the right store?")
+		p.line("All are missing: is this the right object store?")
 	}
 	age := max(0, time.Since(time.UnixMilli(o.LastWriteAt))).Round(time.Second)
-	p.linef(`Once the node runs, `+"`%s check --objects`"+` names the records that are lost.
-A backup stays whole for file.cleaner.retention.period.ms (default: %s); the
-last write in this one is %s old. Set that above the time between two backups
-plus the time until a restore: 2d for daily backups.`, program, purger.DefaultFileCleanerConfig().Retention, age)
+	p.linef("Once the node is running, `%s check --objects` lists the lost records.\n"+
+		"A backup stays complete for file.cleaner.retention.period.ms (default: %s); the\n"+
+		"last write in this one is %s old. Set that above the backup interval plus the\ntime until a restore: 2d for daily backups.", program, purger.DefaultFileCleanerConfig().Retention, age)
 }

@@ -16,10 +16,10 @@ func rootCommand() *cobra.Command {
 		Use:     "cpnode",
 		Version: release(),
 		Short:   "The control plane of a diskless Kafka, without a database",
-		Long: `cpnode gives record batches their offsets, remembers in which object each lies,
-and decides when an object may go: three nodes, one raft log, no database.`,
-		Example: `  cpnode demo                              a cluster, a killed leader, nothing lost
-  cpnode dev                               one node to develop against
+		Long: `cpnode assigns offsets to record batches, tracks which object contains each batch,
+and decides when an object can be deleted: three nodes, one raft log, no database.`,
+		Example: `  cpnode demo                              run a cluster and kill its leader under load
+  cpnode dev                               run a single node for development
   cpnode topic create orders --partitions 3`,
 		Args:          unknownCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -30,9 +30,9 @@ and decides when an object may go: three nodes, one raft log, no database.`,
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Run a node:", serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Talk to a cluster:", clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand())
-	addCommands(root, "Say who may do what:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
-	addCommands(root, "Look into what is stored:", checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
+	addCommands(root, "Manage a cluster:", clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand())
+	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
+	addCommands(root, "Inspect stored data:", checkCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())
 	return root
 }
@@ -90,16 +90,16 @@ func argumentsOfUse(cmd *cobra.Command, args []string) error {
 	case !several && !optional:
 		return exactly(len(strings.Fields(named))-1, cmd, args)
 	case several && len(args) == 0:
-		return usagef("takes at least one argument: %s", cmd.UseLine())
+		return usagef("requires at least one argument: %s", cmd.UseLine())
 	case !several && len(args) > 1:
-		return usagef("takes at most one argument, not %d: %s", len(args), cmd.UseLine())
+		return usagef("accepts at most one argument, got %d: %s", len(args), cmd.UseLine())
 	}
 	return nil
 }
 
 func exactly(n int, cmd *cobra.Command, args []string) error {
 	if len(args) != n {
-		return usagef("takes %s, not %d: %s", counted(n, "argument"), len(args), cmd.UseLine())
+		return usagef("expects %s, got %d: %s", counted(n, "argument"), len(args), cmd.UseLine())
 	}
 	return nil
 }

@@ -79,13 +79,13 @@ func newPassword(cmd *cobra.Command, user string) (string, error) {
 		}
 		return password, nil
 	}
-	password, err := askSecret(cmd, terminal, "New password of "+user)
+	password, err := askSecret(cmd, terminal, "New password for "+user)
 	if err != nil {
 		return "", err
 	}
-	again, err := askSecret(cmd, terminal, "Once more")
+	again, err := askSecret(cmd, terminal, "Repeat the password")
 	if err == nil && again != password {
-		err = errors.New("the passwords differ: nothing was changed")
+		err = errors.New("the passwords do not match: nothing was changed")
 	}
 	return password, err
 }

@@ -85,9 +85,9 @@ func (n *tlsNode) testCommandLine(t *testing.T) {
 		flags []string
 		cure  string
 	}{
-		"no_certificate":      {n.flags(certs.Files{}), "give --cert-file"},
-		"foreign_certificate": {n.flags(other.Issue(t.TempDir())), "give --cert-file"},
-		"wrong_certificate":   {n.flags(n.ca.Issue(t.TempDir(), forServers)), "give --cert-file"},
+		"no_certificate":      {n.flags(certs.Files{}), "use --cert-file"},
+		"foreign_certificate": {n.flags(other.Issue(t.TempDir())), "use --cert-file"},
+		"wrong_certificate":   {n.flags(n.ca.Issue(t.TempDir(), forServers)), "use --cert-file"},
 		"broken_off":          {n.flags(n.user, "--ca-file="+other.File), "with --ca-file"},
 		"plain_on_tls":        {[]string{"--endpoints=" + strings.Replace(n.https, "https", "http", 1)}, "use https://"},
 		"tls_on_plain":        {[]string{"--endpoints=https://" + n.HTTPAddr}, "use http://"},

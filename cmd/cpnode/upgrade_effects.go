@@ -28,7 +28,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 const retentionKeepsAtLeast = `A partition will keep at least retention.bytes, as in Kafka: up to one batch more than now.
 `
 
-const recordsOnDisks = `Small writes of Kafka's clients will lie on the nodes' disks and in backups, and cross the raft port,
+const recordsOnDisks = `Small writes from Kafka clients will be stored on the nodes' disks and in backups, and cross the raft port,
 unless inline.max.bytes is 0 or their topic has diskless.latency=bucket.
 `
 
@@ -52,8 +52,8 @@ func leftToLeaders(ctx context.Context, client *api.Client, level int64) (string
 	if len(names) > shown {
 		more = fmt.Sprintf(" and %d more", len(names)-shown)
 	}
-	return fmt.Sprintf(`These topics have logs whose older records lie in another tier: %s%s.
-Their retention is enforced by cpnode now, and by the leaders of their partitions alone afterwards.
+	return fmt.Sprintf(`These topics have logs whose older records are in another tier: %s%s.
+Their retention is enforced by cpnode now, and only by their partition leaders afterwards.
 `, strings.Join(names[:min(shown, len(names))], ", "), more), nil
 }
 

@@ -98,7 +98,7 @@ func TestRollingUpgrade(t *testing.T) {
 	last.Binary = after
 	require.NoError(t, last.Start()) // and is waited for
 	require.Contains(t, upgrade(t, after, c), fmt.Sprintf("feature level %d -> %d\n", ops.FeatureLevel, ops.FeatureLevel+1))
-	require.Contains(t, upgrade(t, after, c), fmt.Sprintf("at feature level %d already", ops.FeatureLevel+1))
+	require.Contains(t, upgrade(t, after, c), fmt.Sprintf("already at feature level %d", ops.FeatureLevel+1))
 	for _, n := range c.nodes {
 		require.NoError(t, nodes.Eventually(t.Context(), "the operation to be there", func() (bool, error) {
 			status, _, header := post(t, n, "fence-object", `{"object_key": "k"}`)

@@ -121,7 +121,7 @@ func readGreeting(r io.Reader, head []byte, v any) ([]byte, error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(frame[len(frame)-n:], v); err != nil {
-		return nil, fmt.Errorf("greeting: %w", err)
+		return nil, fmt.Errorf("handshake: %w", err)
 	}
 	return frame, nil
 }

@@ -113,8 +113,8 @@ func TestAttendedCommandsEnd(t *testing.T) {
 	}{
 		"dev, its reader":    {dev, "node dev", closeReader, exitOK},
 		"dev, its terminal":  {dev, "Ready. Try:", hangUp, exitOK},
-		"demo, its reader":   {[]string{"demo"}, "starting three nodes", closeReader, exitFailed},
-		"demo, its terminal": {[]string{"demo"}, "starting three nodes", hangUp, exitFailed},
+		"demo, its reader":   {[]string{"demo"}, "starting three node processes", closeReader, exitFailed},
+		"demo, its terminal": {[]string{"demo"}, "starting three node processes", hangUp, exitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

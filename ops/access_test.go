@@ -83,7 +83,7 @@ func TestBadUsersAndACLs(t *testing.T) {
 		"each mechanism at most once": &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA256, 32)}, DropMechanisms: []string{ops.ScramSHA256}},
 		"must be User:NAME":           acl("TOPIC", "t", "ada", "*"),
 		"host names are not resolved": acl("TOPIC", "t", "User:ada", "example.org"),
-		"is named kafka-cluster":     acl("CLUSTER", "mine", "User:ada", "*"),
+		"is named kafka-cluster":      acl("CLUSTER", "mine", "User:ada", "*"),
 	} {
 		require.ErrorContains(t, r.Validate(ops.Limits{}), says)
 	}

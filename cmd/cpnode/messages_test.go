@@ -28,11 +28,11 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	endpoint := "--endpoints=" + n.URL()
 	for want, args := range map[string][]string{
-		"no topics yet; `cpnode topic create NAME --partitions 3` creates one\n":            {"topic", "list"},
+		"no topics yet; `cpnode topic create NAME --partitions 3` creates one\n":          {"topic", "list"},
 		"no files with an object; --state inline lists small writes that have none yet\n": {"files", "list"},
-		"no files in state deleting; brokers create them with commit-file\n":                {"files", "list", "--state=deleting"},
+		"no files in state deleting; brokers create them with commit-file\n":              {"files", "list", "--state=deleting"},
 		"no files after 7\n": {"files", "list", "--after=7"},
-		"no classic topics; brokers register them with register-partitions\n":  {"switch", "status"},
+		"no classic topics; brokers register them with register-partitions\n":   {"switch", "status"},
 		"no deleted topics are awaiting purge\nobjects to be deleted: 0, 0 B\n": {"purge", "status"},
 	} {
 		require.Equal(t, want, mustRun(t, append(args, endpoint)...), args)
@@ -44,11 +44,11 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	require.Contains(t, mustRun(t, "topic", "describe", "ledger", endpoint), "no diskless logs yet; `cpnode switch status ledger` shows its classic partitions\n")
 
 	for want, args := range map[string][]string{
-		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters":                              {"a/b"},
+		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters":                                      {"a/b"},
 		"topic orders: TOPIC_ALREADY_EXISTS: the name is already used by topic ":                             {"orders", "--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
-		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000":                        {"orders", "--partitions=10001"},
+		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000":                                {"orders", "--partitions=10001"},
 		"topic orders already exists, and nothing was changed: diskless.enable is \"false\", not \"true\"\n": {"orders", "--config=diskless.enable=true"},
-		"topic ledger: INVALID_REQUEST: the topic":                                                   {"ledger", "--partitions=3"},
+		"topic ledger: INVALID_REQUEST: the topic":                                                           {"ledger", "--partitions=3"},
 	} {
 		r := cpnode(t, append([]string{"topic", "create", endpoint}, args...)...)
 		require.Equal(t, exitFailed, r.code, args)

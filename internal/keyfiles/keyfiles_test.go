@@ -28,7 +28,7 @@ func TestOnlyWholeFilesReplaceKeys(t *testing.T) {
 		}
 	}
 	for says, contents := range map[string][][]byte{
-		"node.pem contains no PEM certificate":                   {nil, key, both},
+		"node.pem contains no PEM certificate":            {nil, key, both},
 		"node.pem contains a truncated":                   {cert[:100], key, both},
 		"ca.pem contains a truncated":                     {cert, key, both[:len(both)-100]},
 		"must contain the unencrypted PEM private key of": {cert, certs.Read(t, f.KeyFile), both},

@@ -79,6 +79,8 @@ type FSM struct {
 	shown   atomic.Uint64 // number of the last event that readers see
 	access  atomic.Uint64 // version of the users and rights that readers see
 
+	lineage atomic.Pointer[store.Lineage] // that readers see
+
 	moved   wake.All // when an index moves or the FSM stops
 	changes changes
 }
@@ -110,6 +112,11 @@ func (f *FSM) load() error {
 		if err != nil {
 			return err
 		}
+		lineage, err := tx.Lineage()
+		if err != nil {
+			return err
+		}
+		f.lineage.Store(&lineage)
 		f.access.Store(access.Version)
 		f.level.Store(tx.Meta().FeatureLevel)
 		f.clock.Store(tx.Meta().LastClockMs)
@@ -294,6 +301,10 @@ func (f *FSM) commit() error {
 	if err != nil {
 		return err
 	}
+	lineage, err := h.tx.Lineage()
+	if err != nil {
+		return err
+	}
 	tx := h.tx
 	h.tx = nil
 	events := tx.Meta().LastEventSeq
@@ -301,7 +312,12 @@ func (f *FSM) commit() error {
 		return fmt.Errorf("entries %d to %d: %w", h.entries[0].Index, h.entries[len(h.entries)-1].Index, err)
 	}
 	// A node that is killed and comes back alone must not let in whom it had shut out, nor open for an older release.
-	if f.access.Swap(access.Version) != access.Version || tx.Meta().FeatureLevel != h.level {
+	// Nor must it go on after its cluster has ended.
+	newLineage := lineage != f.Lineage()
+	if newLineage {
+		f.lineage.Store(new(lineage))
+	}
+	if f.access.Swap(access.Version) != access.Version || newLineage && lineage.Archive == store.ArchiveEnded || tx.Meta().FeatureLevel != h.level {
 		if err := f.store.WriteAll(); err != nil && !store.NoSpace(err) {
 			return err
 		}
@@ -329,6 +345,7 @@ func applyOne(tx *store.WriteTx, entry *raft.Log) (Result, error) {
 		return r, nil
 	}
 	var err error
+	tx.BeginEntry(entry.Index)
 	if r.Value, err = carryOutOne(tx, entry); err == nil {
 		err = tx.SetApplied(entry.Index, entry.Term)
 	}
@@ -393,6 +410,9 @@ func (f *FSM) FeatureLevel() uint64 { return f.level.Load() }
 
 // AccessVersion is store.Access.Version as readers see it. It moves before Applied does.
 func (f *FSM) AccessVersion() uint64 { return f.access.Load() }
+
+// Lineage is the state's lineage row as readers see it.
+func (f *FSM) Lineage() store.Lineage { return *f.lineage.Load() }
 
 // ClockMs is the state's clock, Unix ms.
 func (f *FSM) ClockMs() int64 { return f.clock.Load() }

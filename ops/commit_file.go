@@ -58,7 +58,7 @@ type CommittedBatch struct {
 
 // Validate refuses what would make the request wrong as a whole.
 func (r *CommitFileRequest) Validate(lim Limits) error {
-	if err := cmp.Or(checkObjectKey("object_key", r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
+	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {

@@ -58,7 +58,18 @@ func Encode(cmd Command, nowMs int64) ([]byte, error) {
 }
 
 // Decode reads a log entry. The result shares no memory with data.
-func Decode(data []byte) (Entry, error) {
+func Decode(data []byte) (Entry, error) { return decode(data, true) }
+
+// Peek returns the operation and the time of a log entry, without decoding its command.
+func Peek(data []byte) (op string, nowMs int64, err error) {
+	e, err := decode(data, false)
+	if err != nil {
+		return "", 0, err
+	}
+	return e.Command.Op(), e.NowMs, nil
+}
+
+func decode(data []byte, fields bool) (Entry, error) {
 	switch {
 	case len(data) < entryHeader:
 		return Entry{}, fmt.Errorf("%w: %d bytes", ErrEntry, len(data))
@@ -72,11 +83,11 @@ func Decode(data []byte) (Entry, error) {
 	defer msgpack.PutDecoder(dec)
 	dec.Reset(in)
 	r := logReader{dec: dec, in: in}
-	e, err := r.entry()
+	e, err := r.entry(fields)
 	switch {
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
-	case err == nil && in.Len() > 0:
+	case err == nil && fields && in.Len() > 0:
 		err = errors.New("trailing bytes")
 	}
 	if err != nil {
@@ -92,7 +103,7 @@ func (w logWriter) entry(cmd Command, nowMs int64) error {
 	return w.fields(cmd.fields())
 }
 
-func (r *logReader) entry() (e Entry, err error) {
+func (r *logReader) entry(fields bool) (e Entry, err error) {
 	if _, err := r.fieldCount(entryFields, entryFields); err != nil {
 		return e, err
 	}
@@ -114,7 +125,9 @@ func (r *logReader) entry() (e Entry, err error) {
 	if !ok || !op.IsWrite() {
 		return e, fmt.Errorf("unknown operation %q", name)
 	}
-	e.Command = op.NewCommand()
+	if e.Command = op.NewCommand(); !fields {
+		return e, nil
+	}
 	return e, r.fields(e.Command.fields())
 }
 

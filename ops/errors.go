@@ -64,6 +64,7 @@ const (
 	NoLeader                Code = "NO_LEADER"
 	ShuttingDown            Code = "SHUTTING_DOWN"
 	StorageFull             Code = "STORAGE_FULL"
+	ClusterReadOnly         Code = "CLUSTER_READ_ONLY"
 	NodeCorrupt             Code = "NODE_CORRUPT"
 	OutcomeUnknown          Code = "OUTCOME_UNKNOWN"
 	NotCaughtUp             Code = "NOT_CAUGHT_UP"

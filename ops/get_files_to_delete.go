@@ -23,11 +23,15 @@ type FileToDelete struct {
 // Validate has nothing to add to the tags: the limit is cut to what an answer holds.
 func (*GetFilesToDeleteRequest) Validate(Limits) error { return nil }
 
-// Query is one forward scan of what it returns.
+// Query is one forward scan of what it returns. It ends at the first file that was marked after the archive's floor.
 func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	files := firstRows[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
-	err := tx.DeletingFiles(r.MarkedBefore, func(f *store.File) bool {
-		return files.add(FileToDelete{f.ObjectKey, f.MarkedForDeletionAt, f.Size})
+	lineage, err := tx.Lineage()
+	if err != nil {
+		return nil, err
+	}
+	err = tx.DeletingFiles(r.MarkedBefore, func(f *store.File) bool {
+		return mayDelete(&lineage, f) && files.add(FileToDelete{f.ObjectKey, f.MarkedForDeletionAt, f.Size})
 	})
 	return &GetFilesToDeleteResponse{Files: orEmpty(files.rows)}, err
 }

@@ -25,7 +25,29 @@ func (r *IsSafeToDeleteFileRequest) Validate(lim Limits) error {
 
 // Begin logs an entry only for a fence.
 func (r *IsSafeToDeleteFileRequest) Begin(s Settings) Steps {
-	return &once[*IsSafeToDeleteFileResponse]{command: &fenceFile{key: r.ObjectKey, fence: r.Fence, fenceMs: s.ObjectFenceRetentionMs}}
+	fence := &once[*IsSafeToDeleteFileResponse]{command: &fenceFile{key: r.ObjectKey, fence: r.Fence, fenceMs: s.ObjectFenceRetentionMs}}
+	return &unlessSpared{Steps: fence, key: r.ObjectKey}
+}
+
+// unlessSpared answers false, without an entry, for an object that the archive needs.
+type unlessSpared struct {
+	Steps
+	key    string
+	spared bool
+}
+
+func (s *unlessSpared) Next(tx *store.ReadTx, nowMs int64) (_ Command, err error) {
+	if s.spared, err = spared(tx, s.key); s.spared || err != nil {
+		return nil, err
+	}
+	return s.Steps.Next(tx, nowMs)
+}
+
+func (s *unlessSpared) Answer() any {
+	if s.spared {
+		return &IsSafeToDeleteFileResponse{}
+	}
+	return s.Steps.Answer()
 }
 
 // fenceFile is the logged command.

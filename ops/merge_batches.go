@@ -52,7 +52,7 @@ type MergedBatch struct {
 
 // Validate refuses what would make the request wrong as a whole.
 func (r *MergeBatchesRequest) Validate(lim Limits) error {
-	if err := cmp.Or(checkObjectKey("object_key", r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
+	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {

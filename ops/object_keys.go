@@ -1,6 +1,11 @@
 package ops
 
-import "regexp"
+import (
+	"encoding/hex"
+	"regexp"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // brokerKey is the shape of the keys that cpnode's brokers, merger and gatherer give their objects:
 //
@@ -10,3 +15,16 @@ var brokerKey = regexp.MustCompile(`^[0-9a-f]{32}/(merged/|gathered/)?[0-9]{13}-
 // IsBrokerKey reports whether cpnode's Kafka port wrote the object, in this cluster or in one from
 // which it was restored. Such objects hold Kafka record batches.
 func IsBrokerKey(objectKey string) bool { return brokerKey.MatchString(objectKey) }
+
+// ClusterOfKey returns the id of the cluster that wrote an object, if IsBrokerKey holds.
+func ClusterOfKey(objectKey string) (clusterID string, ok bool) {
+	if !IsBrokerKey(objectKey) {
+		return "", false
+	}
+	return objectKey[:32], true
+}
+
+func clusterID(tx *store.ReadTx) string {
+	id := tx.Meta().ClusterID
+	return hex.EncodeToString(id[:])
+}

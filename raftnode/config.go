@@ -138,6 +138,11 @@ type Config struct {
 	// Registerer takes the metrics; nil keeps none. Nodes that share a process
 	// need one each, or labels (prometheus.WrapRegistererWith).
 	Registerer prometheus.Registerer
+	// MayForm, if set, is called before empty nodes form a new cluster. While it returns an error they wait, and Ready
+	// reports that error. Joining an existing cluster does not call it.
+	MayForm func(context.Context) error
+	// AwaitOwner keeps a restored node from being ready until an archiver has looked for the owner of its object store.
+	AwaitOwner bool
 	// Now is the wall clock that stamps entries.
 	Now func() time.Time
 

@@ -105,6 +105,11 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 	case len(waiting) > 0:
 		return false, waiting, nil
 	}
+	if mayForm := m.config.MayForm; mayForm != nil {
+		if err := mayForm(ctx); err != nil {
+			return false, []string{err.Error()}, nil
+		}
+	}
 	id := *m.identity.Load()
 	id.Form(members)
 	return true, nil, m.become(id)

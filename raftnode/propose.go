@@ -175,6 +175,9 @@ func (n *Node) encode(op *ops.Operation, cmd ops.Command, later bool) ([]byte, e
 	if level := n.fsm.FeatureLevel(); op.FeatureLevel > level {
 		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d", op.Name, op.FeatureLevel, level)
 	}
+	if err := ops.WriteRefusal(n.Lineage(), op); err != nil {
+		return nil, err
+	}
 	if err := n.clocks.refuses(); err != nil {
 		return nil, err
 	}

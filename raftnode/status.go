@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Status is what a node knows of itself and its cluster.
@@ -78,7 +79,11 @@ func (n *Node) Ready() error {
 		return err
 	}
 	leader := n.LeaderID()
-	switch {
+	switch lineage := n.Lineage(); {
+	case lineage.Archive == store.ArchiveEnded:
+		return ops.NotOwner(lineage)
+	case lineage.Archive == store.ArchiveRestored && n.config.AwaitOwner && leader != "":
+		return errors.New("this restored cluster is looking for the owner of its object store prefix; if this lasts, the object store is unavailable")
 	case n.health.diskHangs(time.Now()):
 		return errors.New("a write to this node's raft log hangs: check its disk")
 	case n.transport.IsMute():

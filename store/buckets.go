@@ -34,7 +34,8 @@ const (
 	bucketInlineFiles   bucket = 26 // file id -> the logs that got batches in it
 	bucketInlineBytes   bucket = 27 // file id, number -> a chunk of its content
 	bucketGatheredFiles bucket = 28 // when it lost its last batch, file id -> nothing
-	bucketCount                = 29
+	bucketLineage       bucket = 29 // metaKey -> Lineage
+	bucketCount                = 30
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -82,9 +83,10 @@ var bucketTable = [bucketCount]struct {
 	bucketInlineFiles:   {name: "inline_files", logical: true, fill: 1, late: true},
 	bucketInlineBytes:   {name: "inline_bytes", logical: true, fill: 1, late: true},
 	bucketGatheredFiles: {name: "gathered_files", fill: 1, late: true},
+	bucketLineage:       {name: "lineage", logical: true, late: true},
 }
 
-// metaKey is the one key of bucketMeta, and of bucketAccess.
+// metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.
 var metaKey = []byte("state")
 
 func (b bucket) String() string { return bucketTable[b].name }

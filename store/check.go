@@ -111,6 +111,7 @@ func (c *checker) run() {
 	c.checkSealProducers()
 	c.checkGroups()
 	c.checkAccess()
+	c.checkLineage()
 	c.checkEvents()
 	c.checkIndexes()
 	if c.totals != c.meta.Totals {

@@ -42,6 +42,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleAccess(t, tx)
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
+		sampleLineage(t, tx)
 		require.NoError(t, tx.DropReplay(2))
 		require.NoError(t, tx.SetApplied(77, 3))
 		tx.SetClock(w.now)

@@ -78,6 +78,7 @@ var dumpTable = [bucketCount]struct {
 	bucketGroupStates:   {groupStateKeySize, groupStateOfKey, groupStateValues},
 	bucketGroupOffsets:  {groupOffsetKeySize, groupOffsetOfKey, groupOffsetValues},
 	bucketAccess:        {0, func([]byte) values { return values{} }, accessValues},
+	bucketLineage:       {0, func([]byte) values { return values{} }, lineageValues},
 	bucketUsers:         {0, func(k []byte) values { return values{"name": string(k)} }, userValues},
 	bucketACLs:          {0, aclOfKey, noValues},
 	bucketInlineFiles:   {fileKeySize, fileOfKey, inlineFileValues},
@@ -226,6 +227,9 @@ func fileValues(key, payload []byte) (values, error) {
 	}
 	if f.State == FileDeleting || f.State == FileGathered {
 		v["marked_for_deletion_at"] = f.MarkedForDeletionAt
+	}
+	if f.MarkedAtIndex > 0 {
+		v["marked_at_index"] = f.MarkedAtIndex
 	}
 	return v, err
 }

@@ -168,7 +168,8 @@ type File struct {
 	CommittedAt         int64
 	MarkedForDeletionAt int64 // when State is FileDeleting or FileGathered
 	Size                int64
-	BatchCount          int64 // batch rows that refer to it
+	BatchCount          int64  // batch rows that refer to it
+	MarkedAtIndex       uint64 // of the log entry that marked it for deletion, if the cluster had an archive
 }
 
 // ReplayPartition is what a commit assigned in one distinct partition.

@@ -63,7 +63,9 @@ func (tx *WriteTx) CreateFile(f File, p Replay) error {
 	f.State = FileUploaded
 	tx.meta.Totals.FilesUploaded++
 	if f.BatchCount == 0 {
-		tx.markFile(&f, f.CommittedAt)
+		if err := tx.markFile(&f, f.CommittedAt); err != nil {
+			return err
+		}
 	}
 	tx.putFile(&f, &p)
 	return nil
@@ -111,15 +113,22 @@ func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) 
 	if s.value.State == FileInline {
 		return false, tx.dropInline(&s.value, nowMs)
 	}
-	tx.markFile(&s.value, nowMs)
-	return true, nil
+	return true, tx.markFile(&s.value, nowMs)
 }
 
-func (tx *WriteTx) markFile(f *File, nowMs int64) {
+func (tx *WriteTx) markFile(f *File, nowMs int64) error {
+	lineage, err := tx.Lineage()
+	if err != nil {
+		return err
+	}
+	if lineage.Archive == ArchiveOwned {
+		f.MarkedAtIndex = tx.entryIndex()
+	}
 	f.State, f.MarkedForDeletionAt = FileDeleting, nowMs
 	tx.meta.Totals.FilesUploaded--
 	tx.meta.Totals.FilesDeleting++
 	tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
+	return nil
 }
 
 // DeletingFiles calls fn for each file marked for deletion before ms, oldest

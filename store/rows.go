@@ -191,7 +191,11 @@ func appendFile(b []byte, f *File) []byte {
 	b = binary.AppendVarint(b, f.CommittedAt)
 	b = binary.AppendVarint(b, f.MarkedForDeletionAt)
 	b = binary.AppendVarint(b, f.Size)
-	return binary.AppendVarint(b, f.BatchCount)
+	b = binary.AppendVarint(b, f.BatchCount)
+	if f.MarkedAtIndex == 0 {
+		return b
+	}
+	return binary.AppendUvarint(b, f.MarkedAtIndex)
 }
 
 func decodeFile(key, payload []byte) (File, error) {
@@ -199,6 +203,9 @@ func decodeFile(key, payload []byte) (File, error) {
 	f := File{
 		ID: decodeID(key), ObjectKey: r.string(), Format: r.int(), Reason: FileReason(r.byte()), State: FileState(r.byte()),
 		UploaderBrokerID: int32(r.int()), CommittedAt: r.int(), MarkedForDeletionAt: r.int(), Size: r.int(), BatchCount: r.int(),
+	}
+	if len(r.buf) > 0 {
+		f.MarkedAtIndex = r.uint()
 	}
 	return f, r.done(bucketFiles, key)
 }

@@ -64,6 +64,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleAccess(t, tx)
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
+		sampleLineage(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})
 }

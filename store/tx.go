@@ -34,6 +34,7 @@ type WriteTx struct {
 	arena       *arena.Arena
 	cache       *cache
 	changes     uint64
+	entry       uint64   // see BeginEntry
 	changedRows []rowRef // by the present entry
 	changedLogs []LogKey
 }

@@ -98,6 +98,7 @@ func recordLevel(t *testing.T) {
 	proposeTrash(t, nodes, clock)
 	proposeInline(t, nodes, clock)
 	proposeRetention(t, nodes)
+	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them

@@ -204,7 +204,13 @@ func rewriteMembers(child store.Child, dir string, r *RecoverReport, cluster pee
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
-	if err := state.Update(func(tx *store.WriteTx) error { tx.SetClusterID(cluster); return nil }); err != nil {
+	var recovered peer.ClusterID
+	err = state.Update(func(tx *store.WriteTx) error {
+		recovered = tx.Meta().ClusterID
+		tx.SetClusterID(cluster)
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	machine, err := fsm.New(state, fsm.Owner{Stopped: func(error) {}, NoSpace: func(error) bool { return false }})
@@ -220,6 +226,12 @@ func rewriteMembers(child store.Child, dir string, r *RecoverReport, cluster pee
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger = servers[0].ID, hclog.NewNullLogger()
 	if err := r.goOn(config, machine, log, snapshots, raft.Configuration{Servers: servers}); err != nil {
+		return nil, err
+	}
+	if err := beginLineage(state, nil, recovered.String()); err != nil {
+		return nil, err
+	}
+	if err := machine.Sync(); err != nil {
 		return nil, err
 	}
 	err = state.View(func(tx *store.ReadTx) (err error) {
@@ -246,7 +258,7 @@ func (r *RecoverReport) goOn(config *raft.Config, machine *fsm.FSM, log *raftlog
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	return machine.Sync()
+	return nil
 }
 
 // leaveLog empties the log, and then makes the state's own position that of its record:

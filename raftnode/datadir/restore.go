@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -33,9 +34,35 @@ type RestoreReport struct {
 // then join with empty directories. The directory is made, or must be empty; after
 // an error it is as it was. Errors: ErrNotEmpty when something is in it,
 // raftlog.ErrLocked; store.ErrStream or store.ErrSchema of a backup that cannot be used.
-func Restore(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err error) {
+func Restore(from io.Reader, dir string, self peer.Peer) (RestoreReport, error) {
+	return RestoreFrom(backup{from}, dir, self)
+}
+
+// Origin supplies the state that RestoreFrom restores.
+type Origin interface {
+	// Stream calls install with a backup stream, and with the lineage of the new cluster or nil for the default.
+	// workDir is an empty directory on the same file system, which is removed afterwards.
+	Stream(clusterID, workDir string, install func(io.Reader, *store.Lineage) error) error
+	// Installed is given the new cluster's first state, before the directory becomes usable.
+	Installed(state *Sending) error
+}
+
+// backup is the Origin of a backup file.
+type backup struct{ io.Reader }
+
+func (b backup) Stream(_, _ string, install func(io.Reader, *store.Lineage) error) error {
+	return install(b.Reader, nil)
+}
+
+func (backup) Installed(*Sending) error { return nil }
+
+// workDir exists while a restore runs. A directory that has it and no identity is what a killed restore left.
+const workDir = "restoring"
+
+// RestoreFrom is Restore for a state of any origin.
+func RestoreFrom(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
 	if !peer.ValidNodeID(self.ID) {
-		return r, fmt.Errorf("%q is not a valid node ID", self.ID)
+		return r, fmt.Errorf("%q is not a valid node id", self.ID)
 	}
 	if err := peer.ValidAddr(self.Addr, false); err != nil {
 		return r, err
@@ -45,76 +72,108 @@ func Restore(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err e
 		return r, err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := removeKilledRestore(dir); err != nil {
+		return r, err
+	}
 	if err := mustBeEmpty(dir); err != nil {
 		return r, err
 	}
-	if r, err = restoreInto(from, dir, self); err != nil {
+	if r, err = restoreInto(origin, dir, self); err != nil {
 		return r, errors.Join(err, empty(dir))
 	}
 	return r, nil
 }
 
-// restoreInto writes what makes a data directory, the identity last: without it
-// nothing takes the directory for one.
-func restoreInto(from io.Reader, dir string, self peer.Peer) (r RestoreReport, err error) {
+func removeKilledRestore(dir string) (err error) {
+	_, noWorkDir := os.Stat(filepath.Join(dir, workDir))
+	if _, noIdentity := os.Stat(filepath.Join(dir, IdentityFile)); noWorkDir != nil || !errors.Is(noIdentity, fs.ErrNotExist) {
+		return nil
+	}
+	for _, name := range []string{StateFile, StateFile + ".install", RecordsFile, LogFile, workDir} {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+	}
+	return err
+}
+
+// restoreInto writes the identity last: without it, nothing takes the directory for a data directory.
+func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
 	id := Identity{Format: identityFormat, NodeID: self.ID, Joined: true}
 	rand.Read(id.Instance[:]) // never fails
 	id.Form([]Member{{self, id.Instance}})
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id.ServerID(), Address: raft.ServerAddress(self.Addr)}}}
-	m, doubt, err := restoreState(from, filepath.Join(dir, StateFile), id.Cluster, alone)
+	work := filepath.Join(dir, workDir)
+	if err := os.Mkdir(work, 0o700); err != nil {
+		return r, err
+	}
+	m, err := restoreState(origin, dir, &id, self.Addr)
 	if err != nil {
 		return r, err
 	}
-	id.Doubt = doubt
 	if err := beginLogAfter(filepath.Join(dir, LogFile), m.AppliedTerm); err != nil {
 		return r, err
 	}
 	return RestoreReport{
 		NodeID: self.ID, ClusterID: id.Cluster.String(), Index: m.AppliedIndex, Term: m.AppliedTerm,
 		Digest: m.Digest.String(), FeatureLevel: m.FeatureLevel,
-	}, id.Save(dir)
+	}, errors.Join(id.Save(dir), os.RemoveAll(work))
 }
 
-// restoreState installs the stream as another node's snapshot would be, with the cluster
-// and the configuration as of its index.
-func restoreState(from io.Reader, path string, cluster peer.ClusterID, members raft.Configuration) (m store.Meta, doubt *store.TierDoubt, err error) {
-	s, err := store.Open(path, store.Options{})
+// restoreState creates the new cluster's state file. m is the head of the state as it came.
+func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, err error) {
+	s, err := store.Open(filepath.Join(dir, StateFile), store.Options{})
 	if err != nil {
-		return m, nil, err
+		return m, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id.ServerID(), Address: raft.ServerAddress(addr)}}}
+	err = origin.Stream(id.Cluster.String(), filepath.Join(dir, workDir), func(from io.Reader, lineage *store.Lineage) error {
+		if err := install(from, s, alone); err != nil {
+			return err
+		}
+		err := s.Update(func(tx *store.WriteTx) (err error) {
+			tx.SetClusterID(id.Cluster)
+			m = tx.Meta()
+			id.Doubt, err = doubtOf(&tx.ReadTx)
+			return errors.Join(err, ops.Supported(m.FeatureLevel))
+		})
+		if err != nil {
+			return err
+		}
+		return beginLineage(s, lineage, "")
+	})
+	if err != nil {
+		return m, err
+	}
+	snapshot, err := s.Snapshot()
+	if err != nil {
+		return m, err
+	}
+	first := NewSending(snapshot)
+	return m, errors.Join(origin.Installed(first), first.Close())
+}
+
+// install installs the stream like another node's snapshot, with members as the configuration at its index.
+func install(from io.Reader, s *store.Store, members raft.Configuration) error {
 	received, err := s.Receive()
 	if err != nil {
-		return m, nil, err
+		return err
 	}
 	defer received.Abort()
 	if _, err := io.Copy(received, from); err != nil {
-		return m, nil, err
+		return err
 	}
 	info, err := received.Finish()
 	if err != nil {
-		return m, nil, err
+		return err
 	}
 	if info.Index == 0 {
-		return m, nil, fmt.Errorf("%w: it was taken from a node with an empty state", store.ErrStream)
+		return fmt.Errorf("%w: it was taken from a node with an empty state", store.ErrStream)
 	}
 	machine, err := fsm.New(s, fsm.Owner{Stopped: func(error) {}, NoSpace: func(error) bool { return false }})
 	if err != nil {
-		return m, nil, err
+		return err
 	}
 	at := fsm.Position{Index: info.Index, Term: info.Term, Configuration: members, ConfigurationIndex: info.Index}
-	if err := machine.Restore(&fsm.Received{Receiver: received, At: at}); err != nil {
-		return m, nil, err
-	}
-	err = s.Update(func(tx *store.WriteTx) (err error) {
-		tx.SetClusterID(cluster)
-		m = tx.Meta()
-		if doubt, err = doubtOf(&tx.ReadTx); err != nil {
-			return err
-		}
-		return ops.Supported(m.FeatureLevel)
-	})
-	return m, doubt, err
+	return machine.Restore(&fsm.Received{Receiver: received, At: at})
 }
 
 // beginLogAfter makes an empty raft log that promises not to vote in terms that the

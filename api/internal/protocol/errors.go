@@ -30,6 +30,7 @@ var Errors = map[ops.Code]ErrorKind{
 	ops.ObjectKeyConflict:       {Status: http.StatusConflict, Meaning: "The object key was committed before, with different content or too long ago."},
 	ops.ObjectKeyFenced:         {Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or its file was deleted."},
 	ops.InlineRefused:           {Status: http.StatusConflict, Meaning: "Inline bytes are not accepted for this commit: upload them as an object."},
+	ops.ClusterReadOnly:         {Status: http.StatusConflict, Meaning: "Another cluster owns the object store prefix; nothing was proposed."},
 	ops.RequestTooLarge:         {Status: http.StatusRequestEntityTooLarge, Meaning: "The body, its items or its log entry exceed a limit."},
 	ops.UnsupportedMediaType:    {Status: http.StatusUnsupportedMediaType, Meaning: "The body must be application/json or application/msgpack."},
 	ops.Overloaded:              {Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too many requests are in flight; nothing was proposed."},

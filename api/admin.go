@@ -23,6 +23,7 @@ type ClusterStatusResponse struct {
 	DeletionWaitsFor   string         `json:"deletion_waits_for" doc:"Why time-based retention is paused; empty if it is not."`
 	Members            []MemberStatus `json:"members"`
 	MergeLagMs         int64          `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
+	Archive            ArchiveStatus  `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
 }
 
 // MemberStatus is one member. Numbers that are not known are -1.

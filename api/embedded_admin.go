@@ -35,6 +35,8 @@ var adminVerbs = []*verb{
 		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 	}),
 	looking("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
+	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true, archiveClaim),
+	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
 	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
 	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
 	direct("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
@@ -72,6 +74,9 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	}
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = w.MergeLag().Milliseconds()
+	}
+	if w := e.workers.Load(); w != nil && w.Archive.Status != nil {
+		answer.Archive = w.Archive.Status()
 	}
 	for i, m := range s.Members {
 		answer.Members[i] = MemberStatus{
@@ -126,6 +131,8 @@ type Workers struct {
 	ReportLogStarts func([]ops.AdvanceLogStart) (complete bool)
 	// MergeLag is how far merging is behind, for the cluster's status; nil where nothing merges.
 	MergeLag func() time.Duration
+	// Archive is the node's archiver.
+	Archive ArchiveHooks
 }
 
 // SetWorkers makes the node's workers known, whose calls this is for. Before, and

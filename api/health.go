@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -35,7 +36,7 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	if !s.Complete {
 		return []Finding{s.withoutLeader()}
 	}
-	found := []Finding{}
+	found := append([]Finding{}, s.Archive.findings()...)
 	for _, m := range s.Members {
 		if !m.Reachable || m.Problem != "" {
 			found = append(found, m.finding())
@@ -51,6 +52,8 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 		found = append(found, Finding{Healthy, "", fmt.Sprintf("time-based retention starts in %s", wait), s.DeletionWaitsFor,
 			"It starts automatically. If the clocks are wrong, correct them before then."})
 	}
+	rank := map[Severity]int{Down: 0, Degraded: 1, Healthy: 2}
+	slices.SortStableFunc(found, func(a, b Finding) int { return rank[a.Severity] - rank[b.Severity] })
 	return found
 }
 

@@ -430,6 +430,18 @@ func (o Operations) AccessStatus(ctx context.Context, r *AccessStatusRequest, op
 	return do[AccessStatusResponse](ctx, o.by, "access-status", r, opts)
 }
 
+// ArchiveAbandon gives the archive up. Objects are then deleted without waiting for it, and the cluster can no
+// longer be restored from its object store.
+func (o Operations) ArchiveAbandon(ctx context.Context, r *ArchiveAbandonRequest, opts ...Option) (*ArchiveAbandonResponse, error) {
+	return do[ArchiveAbandonResponse](ctx, o.by, "archive-abandon", r, opts)
+}
+
+// ArchiveClaim makes this cluster the owner of its object store prefix, and of the objects of the clusters that
+// it was restored from. Every other owner of the prefix ends.
+func (o Operations) ArchiveClaim(ctx context.Context, r *ArchiveClaimRequest, opts ...Option) (*ArchiveClaimResponse, error) {
+	return do[ArchiveClaimResponse](ctx, o.by, "archive-claim", r, opts)
+}
+
 // ClusterHealth asks whether the cluster is healthy, and if not, why and what to do. With
 // [Stale] the node that is asked answers also when no leader does.
 func (o Operations) ClusterHealth(ctx context.Context, r *ClusterHealthRequest, opts ...Option) (*ClusterHealthResponse, error) {

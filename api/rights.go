@@ -46,7 +46,7 @@ var needs = []struct {
 	{forOperators, false, []string{"purge-deleted-logs"}},
 	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic"}},
 	{forAdministrators, true, []string{
-		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker",
+		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",
 	}},
 }

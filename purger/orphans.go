@@ -155,6 +155,9 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 		return failed == nil
 	}
 	err := f.objects.List(ctx, "", "", func(o objectstore.Object) bool {
+		if ops.IsArchiveKey(o.Key) {
+			return true
+		}
 		f.totals.Objects++
 		var owner string
 		switch owner, failed = f.otherOwner(ctx, o.Key); {

@@ -4,11 +4,13 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/objectstore"
@@ -63,6 +65,12 @@ type Config struct {
 	// InlineBytes is Node.Settings.InlineBytes. It applies only if the gatherer runs.
 	InlineBytes int64
 
+	// Archive configures the archive of the state in the object store. A store in memory gets none.
+	Archive archive.Config
+	// ArchiveWindow replaces a shorter FileCleaner.Retention while the cluster has an archive. It is how far back the
+	// cluster can be restored.
+	ArchiveWindow time.Duration
+
 	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge and Gather configure the background workers.
 	TopicPurger   purger.TopicPurgerConfig
 	FileCleaner   purger.FileCleanerConfig
@@ -96,6 +104,7 @@ func DefaultConfig() Config {
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
 		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
 		ObjectStore: objectstore.Config{Type: NoObjectStore}, InlineBytes: ops.DefaultInlineBytes,
+		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
 		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),
 		Merge: merge.DefaultConfig(), Gather: merge.DefaultGatherConfig(),

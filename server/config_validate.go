@@ -52,6 +52,9 @@ func (c *Config) validateWorkers() error {
 			return fmt.Errorf("DisabledWorkers: %q is not one of %s", name, strings.Join(workerNames, ", "))
 		}
 	}
+	if err := c.Archive.Validate(); err != nil {
+		return fmt.Errorf("Archive.%w", err)
+	}
 	return withKeyNames(c.Merge.Validate())
 }
 

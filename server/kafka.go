@@ -12,7 +12,6 @@ import (
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
 // CloseKafka closes the Kafka listeners and leaves the node running. It commits and acknowledges the records that
@@ -39,14 +38,14 @@ func (s *Server) serveKafka(ctx context.Context, all []*listener) error {
 	var waiting errgroup.Group
 	for i, l := range all {
 		waiting.Go(func() (err error) {
-			ready[i], err = l.awaitReady(ctx, s.node, len(s.config.Node.Peers) > 1)
+			ready[i], err = l.awaitReady(ctx, s.Ready, len(s.config.Node.Peers) > 1)
 			return err
 		})
 	}
 	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the node may stop before it was ready
 		return err
 	}
-	b, err := broker.New(brokerPlane(s.plane), s.objects, s.brokerConfig())
+	b, err := broker.New(brokerPlane(s.plane), s.guarded, s.brokerConfig())
 	if err != nil {
 		return err
 	}
@@ -78,8 +77,8 @@ func (s *Server) brokerConfig() broker.Config {
 
 // awaitReady returns the socket once the node is ready. Until then clients wait in the backlog, unless there are
 // other brokers: then their connections are reset, so that they try those.
-func (l *listener) awaitReady(ctx context.Context, node *raftnode.Node, otherBrokers bool) (net.Listener, error) {
-	for node.Ready() != nil && ctx.Err() == nil {
+func (l *listener) awaitReady(ctx context.Context, ready func() error, otherBrokers bool) (net.Listener, error) {
+	for ready() != nil && ctx.Err() == nil {
 		if !otherBrokers {
 			sleep.For(ctx, readyInterval)
 			continue
@@ -92,7 +91,7 @@ func (l *listener) awaitReady(ctx context.Context, node *raftnode.Node, otherBro
 		case errors.Is(err, os.ErrDeadlineExceeded):
 		case err != nil:
 			return nil, err
-		case node.Ready() == nil: // the client may have seen the node become ready
+		case ready() == nil: // the client may have seen the node become ready
 			return &primedListener{l.tcp, conn}, l.tcp.SetDeadline(time.Time{})
 		default:
 			broker.Refuse(conn)

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -33,8 +34,10 @@ type Server struct {
 	registry  *prometheus.Registry
 	listeners *listeners
 	objects   *objectstore.Lazy // nil without an object store
+	guarded   objectstore.Store // objects, for all but the archiver
 	node      *raftnode.Node
 	plane     *api.Embedded
+	archiver  *archive.Archiver // nil without a durable object store
 
 	running   context.Context // ends with the reason that Err reports
 	fail      context.CancelCauseFunc
@@ -58,7 +61,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	}
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
-	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.startWorkers, s.startHTTP, s.startKafka} {
+	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.startWorkers, s.startHTTP, s.startKafka, s.closeKafkaOnEnd} {
 		if err := start(); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -157,6 +160,13 @@ func (s *Server) openNode() (err error) {
 	}
 	if s.objects != nil && c.runs(gatherer) { // nothing else moves inline batches out of the state
 		c.Node.Settings.InlineBytes = c.InlineBytes
+	}
+	if s.objects != nil {
+		s.guarded = objectstore.Intercept(s.objects, s.guardStore)
+	}
+	c.Node.AwaitOwner = c.durableStore()
+	if c.archives() {
+		c.Node.MayForm = archive.MayForm(s.objects, s.logger)
 	}
 	if s.node, err = raftnode.Open(c.Node); err != nil {
 		return explainOpen(err, c.Node)

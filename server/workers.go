@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jonboulle/clockwork"
@@ -12,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
@@ -34,11 +34,12 @@ const (
 	orphanScanner       = "orphan-scanner"
 	gatherer            = "gatherer"
 	merger              = "merger"
+	archiver            = "archiver"
 )
 
 var workerNames = []string{
 	topicPurger, consolidationPruner, retentionEnforcer, producerExpirer, offsetExpirer, fenceExpirer, replayExpirer,
-	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger,
+	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, archiver,
 }
 
 func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWorkers, worker) }
@@ -46,8 +47,9 @@ func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWo
 // workerSet collects a server's workers while they are started.
 type workerSet struct {
 	*Server
-	deps  worker.Deps
-	hooks api.Workers
+	deps    worker.Deps
+	hooks   api.Workers
+	cleanup *cleanup
 }
 
 // startWorkers starts the background workers, and makes them available to the API. All but the merger run only while
@@ -56,12 +58,13 @@ func (s *Server) startWorkers() error {
 	c := &s.config
 	c.FileCleaner, c.Pruner = c.FileCleaner.Within(c.Node.Settings.Limits), c.Pruner.Within(c.Node.Settings.Limits)
 	w := &workerSet{
-		Server: s,
-		deps:   worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: s.node.KnowsAge, Logger: s.logger, Registerer: s.registry},
-		hooks:  api.Workers{RunOnce: map[string]func(context.Context) ([]api.WorkerTotal, error){}},
+		Server: s, cleanup: &cleanup{Embedded: s.plane, server: s, lines: lograte.Lines{For: time.Hour}},
+		deps:  worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: s.node.KnowsAge, Logger: s.logger, Registerer: s.registry},
+		hooks: api.Workers{RunOnce: map[string]func(context.Context) ([]api.WorkerTotal, error){}},
 	}
 	w.startStateWorkers()
 	w.startTierWorkers()
+	w.startArchiver()
 	w.startObjectWorkers()
 	w.startMerger()
 	for _, name := range c.DisabledWorkers {
@@ -108,14 +111,10 @@ func (w *workerSet) startObjectWorkers() {
 		return
 	}
 	c := &w.config
-	var files purger.FileForgetter = w.plane
-	if c.PrivateObjects {
-		files = ownFiles{w.plane, w.objectPrefix}
-	}
 	w.node.WhileLeading(w.warnIfStoreUnavailable)
-	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, files, w.objects, w.deps), cleanTotals)
-	onLeader(w, orphanScanner, purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.objects, w.deps), scanTotals)
-	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.objects, w.objectPrefix, w.deps), gatherTotals)
+	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, w.cleanup, w.guarded, w.deps), cleanTotals)
+	onLeader(w, orphanScanner, purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.guarded, w.deps), scanTotals)
+	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.guarded, w.objectPrefix, w.deps), gatherTotals)
 }
 
 // startMerger runs this broker's share of the merging, on followers too.
@@ -125,7 +124,7 @@ func (w *workerSet) startMerger() {
 		w.unavailable(merger, "merges the records of Kafka clients; set kafka.listen.addr on all nodes and restart them")
 		return
 	}
-	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.objects, w.objectPrefix, w.deps)
+	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.guarded, w.objectPrefix, w.deps)
 	onRequest(w, merger, m, mergeTotals)
 	w.hooks.MergeLag = m.Lag
 	w.background(func(ctx context.Context) {
@@ -176,6 +175,9 @@ func (s *Server) cleanupSchedule() survey.Schedule {
 	schedule := survey.Schedule{Purge: survey.Pace{Interval: c.TopicPurger.Interval}}
 	if s.objects != nil && c.runs(fileCleaner) {
 		schedule.Clean = survey.Pace{Grace: c.FileCleaner.Retention, Interval: c.FileCleaner.Interval}
+		if c.archives() {
+			schedule.Clean.Grace = max(c.FileCleaner.Retention, c.ArchiveWindow)
+		}
 	}
 	return schedule
 }
@@ -196,23 +198,3 @@ type nodeClock struct {
 func (c nodeClock) Now() time.Time                  { return c.now() }
 func (c nodeClock) Since(t time.Time) time.Duration { return c.now().Sub(t) }
 func (c nodeClock) Until(t time.Time) time.Duration { return t.Sub(c.now()) }
-
-// ownFiles shows the file cleaner only the files of this cluster's Kafka listeners: see Config.PrivateObjects.
-type ownFiles struct {
-	*api.Embedded
-	prefix func() string
-}
-
-// GetFilesToDelete implements purger.FileForgetter.
-func (o ownFiles) GetFilesToDelete(ctx context.Context, r *ops.GetFilesToDeleteRequest, opts ...api.Option) (*ops.GetFilesToDeleteResponse, error) {
-	response, err := o.Embedded.GetFilesToDelete(ctx, &ops.GetFilesToDeleteRequest{MarkedBefore: r.MarkedBefore}, opts...)
-	if err != nil {
-		return nil, err
-	}
-	prefix := o.prefix()
-	response.Files = slices.DeleteFunc(response.Files, func(f ops.FileToDelete) bool { return !strings.HasPrefix(f.ObjectKey, prefix) })
-	if r.Limit > 0 {
-		response.Files = response.Files[:min(int64(len(response.Files)), r.Limit)]
-	}
-	return response, nil
-}

@@ -53,6 +53,9 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 		memberRow(p, m, end)
 	}
 	p.table("NAME", "ROLE", "UP", "LAG", "RAFT ADDRESS", "HTTP", "CLOCK", "DISK FREE", "LEVEL")
+	if s.Archive.State != "" {
+		printArchiveStatus(p, s.Archive)
+	}
 	for _, f := range s.Findings() {
 		if f.NodeID != "" {
 			p.line(f.NodeID + ": " + f.Cause)

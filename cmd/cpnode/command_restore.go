@@ -1,78 +1,143 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
+// restoreFlags are the command line of restore.
+type restoreFlags struct {
+	dir                  string
+	self                 raftnode.Peer
+	fromBucket, readOnly bool
+	source               *sourceFlags
+	yes                  *bool
+	output               *outputFormat
+}
+
 func restoreCommand() *cobra.Command {
-	var dir string
-	var self raftnode.Peer
+	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "restore FILE --data-dir DIR --node-id NAME",
-		Short: "Create a new single-node cluster from a backup",
-		Long: `Creates the data directory of a single-node cluster with a new cluster ID and the
-contents of the backup. The directory must be empty. The new cluster is independent
-of the one that the backup came from. Add nodes with empty data directories using
-cpnode cluster join.
+		Short: "Create a new single-node cluster from a backup file, or from the object store",
+		Long: `Creates the data directory of the first node of a new cluster, with a new cluster ID. The
+directory must be empty. Other nodes join with empty directories: cpnode cluster join.
 
-A backup does not include objects. If the object store is configured as for serve,
-restore checks that they still exist. If one is missing from a store set by flags or
---config, the directory is still created, and the exit code is 1.`,
-		Example: "  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490",
+With --from-bucket instead of FILE, the state comes from the archive in the object store,
+which is configured as for serve. The command shows the time that it has reached, and asks. Then
+it takes the prefix over, which ends the previous cluster: stop its nodes first.
+
+A backup file does not include objects. If the object store is configured, restore checks
+that they still exist. If one is missing from a store set by flags or --config,
+the directory is still created, and the exit code is 1.`,
+		Example: `  cpnode restore --from-bucket --config cpnode.yaml --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490
+  cpnode restore --from-bucket --to -15m --read-only --config cpnode.yaml --data-dir drill --node-id drill
+  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490`,
+		Args: f.checkArgs,
 	}
-	c.Flags().StringVar(&dir, "data-dir", "", "data directory to create; may exist if empty")
-	c.Flags().StringVar(&self.ID, "node-id", "", "ID of the node")
-	c.Flags().StringVar(&self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "raft address advertised to other nodes, host:port")
+	c.Flags().StringVar(&f.dir, "data-dir", "", "data directory to create; may exist if empty")
+	c.Flags().StringVar(&f.self.ID, "node-id", "", "ID of the node")
+	c.Flags().StringVar(&f.self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "raft address advertised to other nodes, host:port")
+	c.Flags().BoolVar(&f.fromBucket, "from-bucket", false, "restore from the archive in the object store")
+	c.Flags().BoolVar(&f.readOnly, "read-only", false, "with --from-bucket: leave the store and its owner alone; the new cluster serves only consumers")
+	f.source, f.yes = addSourceFlags(c, "with --from-bucket: "), addYesFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
-	output := addOutputFlag(c)
+	f.output = addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case dir == "":
+		case f.dir == "":
 			return usagef("--data-dir: is required")
-		case self.ID == "":
+		case f.self.ID == "":
 			return usagef("--node-id: is required")
+		case f.fromBucket:
+			return f.runFromBucket(cmd)
 		}
-		return runRestore(cmd, output, args[0], dir, self)
+		return f.runFromFile(cmd, args[0])
 	}
 	return c
+}
+
+func (f *restoreFlags) checkArgs(cmd *cobra.Command, args []string) error {
+	switch {
+	case f.fromBucket && len(args) > 0:
+		return usagef("--from-bucket takes no backup file, but %q was given", args[0])
+	case f.fromBucket:
+		return nil
+	case f.readOnly || *f.source != sourceFlags{}:
+		return usagef("--to, --cluster and --read-only need --from-bucket")
+	}
+	return exactly(1, cmd, args)
 }
 
 // restoreResult is the output of `cpnode restore -o json`.
 type restoreResult struct {
 	raftnode.RestoreReport
 	Objects restore.Objects `json:"objects"`
+	From    *archive.Point  `json:"from,omitempty"`
 }
 
-// runRestore fails for the sake of objects only where the command line asks about them: a store that the environment
-// names for serve must not stop a script that restores.
-func runRestore(cmd *cobra.Command, output *outputFormat, file, dir string, self raftnode.Peer) error {
-	asked := namesObjectStore(cmd.Flags())
-	objects, unopened := openObjects(cmd)
+// runFromFile fails over objects only if the command line names their store: one that the environment names for serve
+// must not stop a script that restores.
+func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
+	named := namesObjectStore(cmd.Flags())
+	objects, openErr := openObjects(cmd)
 	if objects != nil {
 		defer objects.Close() //nolint:errcheck // only read
 	}
-	if asked && unopened != nil {
-		return unopened
+	if named && openErr != nil {
+		return openErr
 	}
-	made, err := restore.FromFile(file, dir, self, showBytes(cmd.ErrOrStderr()))
+	report, err := restore.FromFile(file, f.dir, f.self, showBytes(cmd.ErrOrStderr()))
 	if err != nil {
 		return err
 	}
-	found := restore.CheckObjects(cmd.Context(), dir, objects, unopened)
-	err = output.print(cmd, restoreResult{made, found}, func(p *printer) {
-		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s", dir, made.Index, made.Digest, made.NodeID, made.ClusterID)
-		printRestoredObjects(p, found)
-		p.line("next: " + serveLine(cmd.Flags(), dir, self))
+	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
+	return verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found}))
+}
+
+func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
+	source, err := f.source.source()
+	if err != nil {
+		return err
+	}
+	objects, err := openObjects(cmd)
+	if err != nil {
+		return err
+	}
+	defer objects.Close() //nolint:errcheck // every put was confirmed
+	source.Objects = objects
+	report, point, err := archive.Restore(cmd.Context(), archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Confirm: func(p archive.Point) error {
+		fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
+		return confirmed(cmd, *f.yes || f.readOnly, "Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost.")
+	}}, f.dir, f.self)
+	if err != nil {
+		return err
+	}
+	found := restore.CheckObjects(cmd.Context(), f.dir, objects, nil)
+	return verdict(found.Complete(), f.print(cmd, restoreResult{report, found, &point}))
+}
+
+func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
+	return f.output.print(cmd, r, func(p *printer) {
+		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s", f.dir, r.Index, r.Digest, r.NodeID, r.ClusterID)
+		printMissingObjects(p, r.Objects)
+		if r.Objects.Needed > 0 && !r.Objects.Complete() {
+			p.linef("Once the node is running, `%s check --objects` lists the lost records.", program)
+			if r.From == nil {
+				printBackupAge(p, r.Objects.LastWriteAt)
+			}
+		}
+		p.line("next: " + serveLine(cmd.Flags(), f.dir, f.self))
 	})
-	return verdict(!asked || found.Complete(), err)
 }
 
 // serveLine starts the restored node on the same object store. It leaves out --config, which names the old peers.

@@ -9,6 +9,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/server"
 )
 
 // namesObjectStore says whether the command line does, and not the environment alone.
@@ -19,7 +20,7 @@ func namesObjectStore(flags *pflag.FlagSet) (named bool) {
 	return named
 }
 
-func printRestoredObjects(p *printer, o restore.Objects) {
+func printMissingObjects(p *printer, o restore.Objects) {
 	switch {
 	case o.Needed == 0:
 		return
@@ -37,8 +38,11 @@ func printRestoredObjects(p *printer, o restore.Objects) {
 	if o.Missing == o.Needed {
 		p.line("All are missing: is this the right object store?")
 	}
-	age := max(0, time.Since(time.UnixMilli(o.LastWriteAt))).Round(time.Second)
-	p.linef("Once the node is running, `%s check --objects` lists the lost records.\n"+
-		"A backup stays complete for file.cleaner.retention.period.ms (default: %s); the\n"+
-		"last write in this one is %s old. Set that above the backup interval plus the\ntime until a restore: 2d for daily backups.", program, purger.DefaultFileCleanerConfig().Retention, age)
+}
+
+func printBackupAge(p *printer, lastWriteAt int64) {
+	p.linef(`A backup stays complete for file.cleaner.retention.period.ms (default: %s, or %s with an archive); the
+last write in this one is %s old. Use restore --from-bucket, or set that key above the time between
+two backups plus the time until a restore: 2d for daily backups.`,
+		purger.DefaultFileCleanerConfig().Retention, server.DefaultArchiveWindow, max(0, time.Since(time.UnixMilli(lastWriteAt))).Round(time.Second))
 }

@@ -22,8 +22,14 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast, err
+	return effects + retentionKeepsAtLeast + archiveBegins, err
 }
+
+const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
+store, password hashes and inline records included. That needs permission to put, get, list and delete,
+and costs about $3 a month on S3. Objects will be deleted an hour after their records, unless
+file.cleaner.retention.period.ms is set.
+`
 
 const retentionKeepsAtLeast = `A partition will keep at least retention.bytes, as in Kafka: up to one batch more than now.
 `

@@ -3,12 +3,15 @@
 package objectcheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -64,8 +67,16 @@ func (c *Check) Compare(ctx context.Context) (*Report, error) { return c.run(ctx
 // DeleteOrphans runs the check and deletes the orphans. Call SafeToDelete first.
 func (c *Check) DeleteOrphans(ctx context.Context) (*Report, error) { return c.run(ctx, true) }
 
-// SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together.
+// SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together. It also fails
+// if the cluster has ended, which the cluster itself may not know yet.
 func (c *Check) SafeToDelete(ctx context.Context) error {
+	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if err != nil {
+		return err
+	}
+	if by, err := archive.EndedBy(ctx, c.Objects, status.ClusterID); by != "" || err != nil {
+		return cmp.Or(err, fmt.Errorf("this cluster has ended: run the check against cluster %s, which owns the prefix", by))
+	}
 	page, err := listing.Files(ctx, c.Client, "", "", 1)
 	if err != nil {
 		return err
@@ -103,9 +114,13 @@ func (c *Check) Count(ctx context.Context) (n int64, err error) {
 }
 
 func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err error) {
+	former, err := c.formerClusters(ctx)
+	if err != nil {
+		return nil, err
+	}
 	r, missing := &Report{Findings: []Finding{}}, map[string]bool{}
 	r.Totals, err = purger.FindOrphans(ctx, c.Objects, c.Client, purger.OrphanOptions{
-		ModifiedBefore: c.ModifiedBefore, Delete: deleteOrphans, FormerClusters: c.FormerClusters, Spared: r.addOtherCluster,
+		ModifiedBefore: c.ModifiedBefore, Delete: deleteOrphans, FormerClusters: former, Spared: r.addOtherCluster,
 		Found: func(f purger.Finding) {
 			if f.Kind == purger.Missing {
 				missing[f.ObjectKey] = true
@@ -124,6 +139,30 @@ func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err err
 		r.Lost, err = findLost(ctx, c.Client, missing)
 	}
 	return r, err
+}
+
+// formerClusters adds the clusters that the current owner has ended. What they wrote after the restored entry is
+// orphaned.
+func (c *Check) formerClusters(ctx context.Context) ([]string, error) {
+	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if err != nil || status.Archive.State != "owner" {
+		return c.FormerClusters, err
+	}
+	owners, err := archive.Owners(ctx, c.Objects)
+	if err != nil || len(owners) == 0 || owners[len(owners)-1].ClusterID != status.ClusterID {
+		return c.FormerClusters, err
+	}
+	former := slices.Clone(c.FormerClusters)
+	for _, o := range owners[:len(owners)-1] {
+		by, err := archive.EndedBy(ctx, c.Objects, o.ClusterID)
+		if err != nil {
+			return nil, err
+		}
+		if by != "" {
+			former = append(former, o.ClusterID)
+		}
+	}
+	return former, nil
 }
 
 func (r *Report) add(f purger.Finding, limit int) {

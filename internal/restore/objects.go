@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	concurrentStats = 16
+	concurrentStats = 64
 	maxMissingKeys  = 10
 )
 

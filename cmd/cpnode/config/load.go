@@ -95,6 +95,9 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 			}
 		}
 	}
+	if l.Origins["file.cleaner.retention.period.ms"] != "default" {
+		l.ArchiveWindow = 0 // the key is the window
+	}
 	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
 	return l, nil
 }

@@ -10,9 +10,15 @@ var workerKeys = []Key{
 			"of this after a cycle that reached its limit."},
 	{"file.cleaner.retention.period.ms", false, func(c *Config) value { return millis(&c.FileCleaner.Retention, 0, year) },
 		"Grace period between a file losing its last batch and the deletion of its object. Consumers may still be reading it, " +
-			"and a backup stays complete for this long."},
+			"and a backup stays complete for this long. With an archive it is also how far back the cluster can be restored, " +
+			"and it is one hour unless set explicitly."},
 	{"file.cleaner.max.files.per.cycle", false, func(c *Config) value { return count(&c.FileCleaner.MaxFilesPerCycle, 0, unbounded) },
 		"Maximum objects deleted per cycle; 0 means no limit."},
+	{"archive.enable", false, func(c *Config) value { return boolean(&c.Archive.Enable) },
+		"Archive the state in the object store, so that the cluster can be restored from there alone. Requires feature level 7 " +
+			"and a store other than memory."},
+	{"archive.interval.ms", false, func(c *Config) value { return millis(&c.Archive.Interval, 10, day) },
+		"Maximum time from a change to its upload to the archive: the recovery point objective. Each upload is a billed request."},
 	{"orphan.scanner.interval.ms", false, func(c *Config) value { return millis(&c.OrphanScanner.Interval, 0, year) },
 		"How often the leader scans for orphaned objects; a tenth of this before the first cycle and after one that reached " +
 			"its limit. 0 disables the scan."},

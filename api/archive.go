@@ -1,0 +1,116 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// ArchiveStatus is the archive of the state in the object store, as the leader sees it.
+type ArchiveStatus struct {
+	State               string `json:"state" doc:"none, owner, abandoned, restored, read-only or ended."`
+	Owner               string `json:"owner" doc:"With read-only and ended: the cluster that owns the object store prefix."`
+	FloorIndex          int64  `json:"floor_index" doc:"The oldest log index that can be restored; 0 until objects are first deleted."`
+	ArchivedIndex       int64  `json:"archived_index" doc:"The newest log index that can be restored; 0 if none."`
+	LagMs               int64  `json:"lag_ms" doc:"The age of the oldest change that cannot be restored yet."`
+	Problem             string `json:"problem" doc:"Why the archive is not being written; empty if it is."`
+	KeepsEarlierObjects bool   `json:"keeps_earlier_objects" doc:"Objects of an earlier cluster id are due for deletion, and wait for archive-claim."`
+}
+
+// ArchiveHooks connect the API to a node's archiver. The zero value means that the node has none.
+type ArchiveHooks struct {
+	Status         func() ArchiveStatus
+	Claim, Abandon func(context.Context) error
+}
+
+// ArchiveClaimRequest makes this cluster the owner of its object store prefix, and of the objects of the clusters that
+// it was restored from. Every other owner of the prefix ends.
+type ArchiveClaimRequest struct{}
+
+// ArchiveClaimResponse is the status afterwards.
+type ArchiveClaimResponse struct {
+	Archive ArchiveStatus `json:"archive"`
+}
+
+// ArchiveAbandonRequest gives the archive up. Objects are then deleted without waiting for it, and the cluster can no
+// longer be restored from its object store.
+type ArchiveAbandonRequest struct{}
+
+// ArchiveAbandonResponse is the status afterwards.
+type ArchiveAbandonResponse struct {
+	Archive ArchiveStatus `json:"archive"`
+}
+
+// Validate has nothing to check.
+func (*ArchiveClaimRequest) Validate(ops.Limits) error { return nil }
+
+// Validate has nothing to check.
+func (*ArchiveAbandonRequest) Validate(ops.Limits) error { return nil }
+
+func archiveClaim(ctx context.Context, e *Embedded, _ *ArchiveClaimRequest) (*ArchiveClaimResponse, error) {
+	hooks, err := e.archiveHooks()
+	if err != nil {
+		return nil, err
+	}
+	err = hooks.Claim(ctx)
+	return &ArchiveClaimResponse{hooks.Status()}, err
+}
+
+func archiveAbandon(ctx context.Context, e *Embedded, _ *ArchiveAbandonRequest) (*ArchiveAbandonResponse, error) {
+	hooks, err := e.archiveHooks()
+	if err != nil {
+		return nil, err
+	}
+	err = hooks.Abandon(ctx)
+	return &ArchiveAbandonResponse{hooks.Status()}, err
+}
+
+func (e *Embedded) archiveHooks() (*ArchiveHooks, error) {
+	w, err := e.ownWorkers()
+	if err != nil {
+		return nil, err
+	}
+	if w.Archive.Status == nil {
+		return nil, ops.Errorf(ops.InvalidRequest, "the leader, %s, has no durable object store: set one on all nodes and restart them", e.id)
+	}
+	return &w.Archive, nil
+}
+
+// ReadOnly returns why this cluster accepts no records, or nil if it does. It reads no state, so a broker can ask
+// before each upload.
+func (e *Embedded) ReadOnly() error {
+	if node, ok := e.node.(interface{ Lineage() store.Lineage }); ok {
+		return ops.NotOwner(node.Lineage())
+	}
+	return nil
+}
+
+// archiveLagLimit is twelve default intervals, and the threshold of the alert.
+const archiveLagLimit = time.Minute
+
+func (a *ArchiveStatus) findings() (found []Finding) {
+	switch lag := time.Duration(a.LagMs) * time.Millisecond; {
+	case a.State == "ended":
+		found = append(found, Finding{Down, "", "this cluster has ended", "cluster " + a.Owner + " has taken over its object store prefix",
+			"Stop its nodes, and point the clients at the other cluster."})
+	case a.State == "read-only":
+		found = append(found, Finding{Degraded, "", "this restored cluster is read-only", "cluster " + a.Owner + " owns its object store prefix",
+			"After a drill, stop it. To replace the other cluster, which then ends, run `cpnode archive claim`."})
+	case lag >= archiveLagLimit || a.Problem != "":
+		cause := cmp.Or(a.Problem, "a base is still being uploaded")
+		if lag > 0 {
+			cause += fmt.Sprintf("; changes of the last %s cannot be restored from the object store", lag.Round(time.Second))
+		}
+		found = append(found, Finding{Degraded, "", "the archive is not up to date", cause,
+			"Check the object store and the leader's log. An owner deletes no objects until its archive has caught up."})
+	}
+	if a.KeepsEarlierObjects {
+		found = append(found, Finding{Healthy, "", "objects of an earlier cluster are not deleted", "the cluster that this one was restored from may still be running",
+			"Once it is gone, run `cpnode archive claim` (feature level 7)."})
+	}
+	return found
+}

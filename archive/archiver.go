@@ -1,0 +1,210 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Config configures an Archiver.
+type Config struct {
+	// Enable makes the leader claim the prefix and write the archive. Without it the archiver still looks for the
+	// end of a cluster that has a claim, and for the owner of a restored one.
+	Enable bool
+	// Interval is the longest time from a change to the put of its segment.
+	Interval time.Duration
+	// A base is due once the segments after the last one are larger than it and than BaseBytes, or number
+	// BaseSegments.
+	BaseBytes    int64
+	BaseSegments int
+}
+
+// DefaultConfig returns the defaults of docs/configuration.md.
+func DefaultConfig() Config {
+	return Config{Enable: true, Interval: 5 * time.Second, BaseBytes: 64 << 20, BaseSegments: 10_000}
+}
+
+// Validate names the first invalid field.
+func (c *Config) Validate() error {
+	return cmp.Or(configerr.AtLeast("Interval", c.Interval, time.Millisecond), configerr.AtLeast("BaseBytes", c.BaseBytes, 1), configerr.AtLeast("BaseSegments", c.BaseSegments, 1))
+}
+
+const (
+	// pollInterval is how often the log is read: under load Raft keeps entries for a few seconds only.
+	pollInterval = 100 * time.Millisecond
+	retryPause   = time.Second
+	// finalTimeout bounds the last put of a leader that steps down.
+	finalTimeout = 3 * time.Second
+	// turnTimeout bounds a caller's wait for the archiver, which may not be running.
+	turnTimeout = time.Minute
+)
+
+// Archiver writes the archive while its node is the leader. Its methods are safe for concurrent use.
+type Archiver struct {
+	config  Config
+	node    *raftnode.Node
+	bucket  bucket
+	logger  *slog.Logger
+	metrics *metrics
+	health  health
+
+	// terms holds the current term while Run is running and nobody uses it.
+	terms chan *term
+}
+
+// term is the archiver's state during one leadership.
+type term struct {
+	*Archiver
+	ctx      context.Context // ends with the leadership
+	at       location
+	writer   *writer   // nil until the archive has been listed
+	claimAt  time.Time // when a first claim is tried again
+	claimErr error
+	lookedAt time.Time // for the end of this cluster
+	lookErr  error
+	cleared  bool // an abandoned archive has been removed
+}
+
+// NewArchiver returns an archiver that does nothing until it runs. config must be valid; r may be nil.
+func NewArchiver(config Config, node *raftnode.Node, objects objectstore.Store, logger *slog.Logger, r prometheus.Registerer) *Archiver {
+	a := &Archiver{config: config, node: node, bucket: bucket{objects}, logger: logger.With("worker", "archiver"), terms: make(chan *term, 1)}
+	a.metrics = newMetrics(a, r)
+	return a
+}
+
+// Run archives until ctx ends, and then uploads what it has collected. Pass it to Node.WhileLeading.
+func (a *Archiver) Run(ctx context.Context) {
+	t := &term{Archiver: a, ctx: ctx, at: location(a.node.Status().ClusterID)}
+	for ctx.Err() == nil {
+		pause := min(pollInterval, a.config.Interval/2)
+		if err := t.step(ctx, false); err != nil {
+			pause = min(retryPause, a.config.Interval)
+		} else if t.writer != nil && t.writer.backlog {
+			pause = 0
+		}
+		a.terms <- t
+		sleep.For(ctx, pause)
+		<-a.terms
+	}
+	if w := t.writer; w != nil {
+		final, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalTimeout)
+		defer cancel()
+		w.close(final)
+	}
+	a.health.reset()
+}
+
+// RunOnce returns once every change that was committed before the call can be restored. It returns the newest
+// index that can.
+func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
+	committed, err := a.node.Committed(ctx)
+	for done := false; err == nil && !done; {
+		var baseDone <-chan struct{}
+		err = a.inTerm(ctx, func(t *term) error {
+			if err := t.step(ctx, true); err != nil {
+				return err
+			}
+			if t.writer == nil {
+				return t.whyNoArchive()
+			}
+			index, done, baseDone = t.writer.end, t.writer.holds(committed.AppliedIndex), t.writer.awaitedBase()
+			return nil
+		})
+		if baseDone != nil && !done {
+			err = wake.Wait(ctx, baseDone)
+		}
+	}
+	return index, err
+}
+
+// Flush uploads the committed entries that the archive lacks, if this node is writing one. It waits for no base.
+func (a *Archiver) Flush(ctx context.Context) error {
+	if _, err := a.node.Committed(ctx); err != nil || a.node.Lineage().Archive != store.ArchiveOwned {
+		return nil
+	}
+	return a.inTerm(ctx, func(t *term) error {
+		if t.writer == nil {
+			return nil
+		}
+		return t.writer.upload(ctx, true)
+	})
+}
+
+// inTerm calls fn between two steps of Run.
+func (a *Archiver) inTerm(ctx context.Context, fn func(*term) error) error {
+	timeout := time.NewTimer(turnTimeout)
+	defer timeout.Stop()
+	select {
+	case t := <-a.terms:
+		defer func() { a.terms <- t }()
+		return fn(t)
+	case <-timeout.C:
+		return ops.Errorf(ops.NoLeader, "the archiver is busy, or this node is no longer the leader")
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// step does what is due in the cluster's state. With now it does not wait for intervals.
+func (t *term) step(ctx context.Context, now bool) error {
+	err := t.settleOwnership(ctx, now)
+	lineage := t.node.Lineage()
+	switch {
+	case err != nil:
+	case lineage.Archive == store.ArchiveOwned && t.config.Enable:
+		err = t.write(ctx, lineage, now)
+	case lineage.Archive == store.ArchiveOwned:
+		err = errDisabled
+	case lineage.Archive == store.ArchiveAbandoned:
+		err = t.clearAbandoned(ctx)
+	}
+	if lineage.Claim > 0 && lineage.Archive != store.ArchiveEnded && (now || time.Since(t.lookedAt) >= t.config.Interval) {
+		t.lookErr = t.lookForEnd(ctx)
+	}
+	if t.node.Lineage().Archive != store.ArchiveOwned {
+		t.stopWriting()
+	}
+	err = cmp.Or(err, t.lookErr)
+	if ctx.Err() == nil && !errors.Is(err, raftnode.ErrNotLeader) {
+		t.report(err)
+	}
+	return err
+}
+
+func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err error) {
+	if t.writer == nil {
+		t.health.fallBehind()
+		if t.writer, err = newWriter(ctx, t, Owner{lineage.Claim, string(t.at)}); err != nil {
+			return err
+		}
+	}
+	return t.writer.step(ctx, now)
+}
+
+func (t *term) stopWriting() {
+	if t.writer != nil {
+		t.writer.cancelBase()
+		t.writer = nil
+	}
+}
+
+// update commits a change of the lineage, and waits until this node's state shows it.
+func (t *term) update(ctx context.Context, u ops.UpdateArchive) error {
+	result, err := t.node.Propose(ctx, &u)
+	if err == nil {
+		_, err = t.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: result.Index}, func(*store.ReadTx) error { return nil })
+	}
+	return err
+}

@@ -1,0 +1,121 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+const (
+	// requestTimeout bounds a request, with one more second for each timeoutBytes of its body.
+	requestTimeout = 10 * time.Second
+	timeoutBytes   = 256 << 10
+	// listTimeout bounds a whole listing, which may have hundreds of pages.
+	listTimeout = 2 * time.Minute
+	// maxNoteBytes bounds the small JSON objects: claims, manifests and ended.
+	maxNoteBytes = 4 << 10
+	deleteBatch  = 1000
+)
+
+// bucket is an object store whose requests are bounded, and whose errors name the key.
+type bucket struct{ objects objectstore.Store }
+
+func withTimeout(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, requestTimeout+time.Duration(size/timeoutBytes)*time.Second)
+}
+
+func (b bucket) put(ctx context.Context, key string, content []byte) error {
+	ctx, cancel := withTimeout(ctx, int64(len(content)))
+	defer cancel()
+	if err := b.objects.Put(ctx, key, bytes.NewReader(content), int64(len(content))); err != nil {
+		return fmt.Errorf("put %s: %w", key, err)
+	}
+	return nil
+}
+
+// get reads an object of at most limit bytes.
+func (b bucket) get(ctx context.Context, key string, limit int64) ([]byte, error) {
+	ctx, cancel := withTimeout(ctx, limit)
+	defer cancel()
+	body, err := b.objects.Get(ctx, key)
+	if err != nil {
+		return nil, fmt.Errorf("get %s: %w", key, err)
+	}
+	defer body.Close()
+	content := bytes.NewBuffer(make([]byte, 0, limit+bytes.MinRead))
+	switch n, err := content.ReadFrom(io.LimitReader(body, limit+1)); {
+	case err != nil:
+		return nil, fmt.Errorf("get %s: %w", key, err)
+	case n > limit:
+		return nil, fmt.Errorf("%s %w: it is larger than %d bytes", key, errDamaged, limit)
+	}
+	return content.Bytes(), nil
+}
+
+// getWithRetries is for a restore, which one failed request among thousands must not end.
+func (b bucket) getWithRetries(ctx context.Context, key string, limit int64) (content []byte, err error) {
+	const attempts = 4
+	for attempt := 1; ; attempt++ {
+		content, err = b.get(ctx, key, limit)
+		if err == nil || attempt == attempts || ctx.Err() != nil || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, errDamaged) {
+			return content, err
+		}
+		sleep.For(ctx, time.Duration(attempt)*100*time.Millisecond)
+	}
+}
+
+func (b bucket) putJSON(ctx context.Context, key string, value any) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return b.put(ctx, key, append(content, '\n'))
+}
+
+func (b bucket) getJSON(ctx context.Context, key string, value any) error {
+	content, err := b.get(ctx, key, maxNoteBytes)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, value); err != nil {
+		return fmt.Errorf("%s %w: %w", key, errDamaged, err)
+	}
+	return nil
+}
+
+// list calls fn with each object below prefix, and the rest of its key.
+func (b bucket) list(ctx context.Context, prefix string, timeout time.Duration, fn func(name string, o objectstore.Object)) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := b.objects.List(ctx, prefix, "", func(o objectstore.Object) bool {
+		if name, ok := strings.CutPrefix(o.Key, prefix); ok {
+			fn(name, o)
+		}
+		return true
+	})
+	if err != nil {
+		return fmt.Errorf("list %s: %w", prefix, err)
+	}
+	return nil
+}
+
+func (b bucket) delete(ctx context.Context, keys ...string) error {
+	for batch := range slices.Chunk(keys, deleteBatch) {
+		bounded, cancel := context.WithTimeout(ctx, time.Minute)
+		errs := b.objects.Delete(bounded, batch)
+		cancel()
+		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+			return fmt.Errorf("delete %s: %w", batch[i], errs[i])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,23 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+)
+
+var (
+	// ErrNoArchive: the prefix holds nothing to restore.
+	ErrNoArchive = errors.New("no archive")
+	// ErrOwned: another cluster has claimed the prefix.
+	ErrOwned = errors.New("another cluster owns this object store prefix")
+
+	errDamaged  = errors.New("is damaged")
+	errDisabled = errors.New("archive.enable is false on the leader, so nothing is archived and no object is deleted: set it to true, or run cpnode archive abandon")
+)
+
+func checkFormat(key string, version int) error {
+	if version > format {
+		return fmt.Errorf("%s has format %d, but this release reads format %d: use a newer release", key, version, format)
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// maxDueFiles bounds the scan for the floor. Files beyond it wait for the next call.
+const maxDueFiles = 100_000
+
+// RaiseFloor lets go of the states from before windowStart, in Unix ms, so that get-files-to-delete lists the files
+// that were marked before it. It also deletes the bases and segments that only those states needed. In a cluster
+// without an archive it does nothing.
+func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
+	lineage := a.node.Lineage()
+	windowStart = a.node.MarkedBefore(windowStart)
+	// A new owner deletes nothing for one window, so that a wrong restore can be undone.
+	if lineage.Archive != store.ArchiveOwned || lineage.Inherits && lineage.Floor == 0 && lineage.ClaimedAt >= windowStart {
+		return nil
+	}
+	wanted, err := a.lastMark(ctx, windowStart)
+	if err == nil && wanted > lineage.Floor {
+		_, err = a.RunOnce(ctx)
+	}
+	if err == nil {
+		err = a.inTerm(ctx, func(t *term) error {
+			if t.writer == nil {
+				return nil
+			}
+			return t.writer.raiseFloor(ctx, wanted, windowStart)
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("objects are not deleted while the archive fails: %w", err)
+	}
+	return nil
+}
+
+// lastMark is the floor that the files marked before a time need, or 0 if there are none.
+func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, err error) {
+	files := 0
+	_, err = a.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) error {
+		return tx.DeletingFiles(before, func(f *store.File) bool {
+			index, files = max(index, f.MarkedAtIndex, 1), files+1 // a mark from before the claim has no index
+			return files < maxDueFiles
+		})
+	})
+	return index, err
+}
+
+func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int64) error {
+	old, _ := w.catalog.newestBase(func(b base) bool { return b.timeMs < windowStart })
+	floor := w.firstRestorable(max(wanted, old.index))
+	if max(wanted, old.index) <= w.node.Lineage().Floor || floor == 0 {
+		return nil
+	}
+	// A restore puts ended and then reads the floor. With the opposite order here, it sees this floor, or this
+	// cluster sees its end before anything is deleted.
+	if err := w.bucket.put(ctx, w.at.floor(floor), []byte("\n")); err != nil {
+		return err
+	}
+	w.catalog.floors = append(w.catalog.floors, floor)
+	if err := w.lookForEnd(ctx); err != nil {
+		return err
+	}
+	if err := w.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: w.owner.Number, Floor: floor}); err != nil {
+		return err
+	}
+	lineage := w.node.Lineage()
+	if lineage.Archive != store.ArchiveOwned {
+		return ops.NotOwner(lineage)
+	}
+	if err := w.removeObsolete(ctx, lineage.Floor); err != nil { // the next listing finds what is left
+		w.logger.Warn("old parts of the archive were not deleted", "error", err)
+	}
+	return nil
+}
+
+// firstRestorable is the lowest index from the given one on that can be restored, or 0 if there is none.
+func (w *writer) firstRestorable(index uint64) uint64 {
+	for _, r := range w.catalog.ranges() {
+		if r.Last >= index {
+			return max(index, r.First)
+		}
+	}
+	return 0
+}
+
+// removeObsolete deletes what lies below a committed floor, and once in a term the archives of earlier owners.
+func (w *writer) removeObsolete(ctx context.Context, floor uint64) error {
+	if err := w.bucket.delete(ctx, w.catalog.dropBelow(floor)...); err != nil || w.removedEnded {
+		return err
+	}
+	owners, err := w.bucket.owners(ctx)
+	if err != nil {
+		return err
+	}
+	for _, o := range othersThan(owners, w.owner.ClusterID) {
+		if o.key() > w.owner.key() {
+			break
+		}
+		c, err := w.bucket.catalog(ctx, o.ClusterID)
+		if err == nil && c.ended {
+			err = w.bucket.delete(ctx, c.dropAll()...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	w.removedEnded = true
+	return nil
+}

@@ -1,0 +1,47 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// formRecheck spaces the listings of empty nodes that wait.
+const formRecheck = 2 * time.Second
+
+// MayForm returns a raftnode.Config.MayForm that keeps empty nodes from forming a cluster on a prefix that has an
+// owner: they have most likely lost their disks, and would run beside data that they know nothing of.
+func MayForm(objects objectstore.Store, logger *slog.Logger) func(context.Context) error {
+	var refusal error
+	var checked time.Time
+	return func(ctx context.Context) error {
+		if refusal == nil || time.Since(checked) >= formRecheck {
+			refusal, checked = mayForm(ctx, objects, logger), time.Now()
+		}
+		return refusal
+	}
+}
+
+func mayForm(ctx context.Context, objects objectstore.Store, logger *slog.Logger) error {
+	owners, err := Owners(ctx, objects)
+	if err != nil {
+		return fmt.Errorf("a new cluster forms only once the object store shows that its prefix has no owner: %w", err)
+	}
+	if len(owners) > 0 {
+		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: bring that cluster back with cpnode restore --from-bucket, or set another object.store.prefix for a new one",
+			owners[len(owners)-1].ClusterID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	_ = objects.List(ctx, "", "", func(o objectstore.Object) bool { // only a warning depends on it
+		if !ops.IsArchiveKey(o.Key) {
+			logger.Warn("forming a new cluster on an object store prefix that already holds objects; they are not part of it", "example", o.Key)
+		}
+		return ops.IsArchiveKey(o.Key)
+	})
+	return nil
+}

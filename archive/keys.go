@@ -1,0 +1,59 @@
+package archive
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Keys, below cpnode-archive/. Numbers have a fixed width, so listings are in order, and a listing alone tells what
+// can be restored.
+//
+//	owners/NUMBER-CLUSTER                      a claim
+//	CLUSTER/ended                              another cluster has taken the prefix over
+//	CLUSTER/abandoned                          the operator has given the archive up
+//	CLUSTER/floors/INDEX
+//	CLUSTER/bases/INDEX-TIME-NONCE/PART        and complete-PARTS, which is put last
+//	CLUSTER/segments/FIRST-LAST-TIME           TIME is that of the last entry, in Unix ms
+const ownersPrefix = ops.ArchivePrefix + "owners/"
+
+// format is the version of claims, bases and segments.
+const format = 1
+
+var (
+	clusterIDText = regexp.MustCompile(`^[0-9a-f]{32}$`)
+	ownerName     = regexp.MustCompile(`^(\d{10})-([0-9a-f]{32})$`)
+	floorName     = regexp.MustCompile(`^floors/(\d{19})$`)
+	baseName      = regexp.MustCompile(`^bases/(\d{19})-(\d{15})-([0-9a-f]{16})/(complete-)?(\d{6})$`)
+	segmentName   = regexp.MustCompile(`^segments/(\d{19})-(\d{19})-(\d{15})$`)
+)
+
+func (o Owner) key() string { return fmt.Sprintf("%s%010d-%s", ownersPrefix, o.Number, o.ClusterID) }
+
+// location is the id of a cluster, for the keys of its archive.
+type location string
+
+func (l location) prefix() string    { return ops.ArchivePrefix + string(l) + "/" }
+func (l location) ended() string     { return l.prefix() + "ended" }
+func (l location) abandoned() string { return l.prefix() + "abandoned" }
+
+func (l location) floor(index uint64) string { return fmt.Sprintf("%sfloors/%019d", l.prefix(), index) }
+
+func (l location) base(b base) string {
+	return fmt.Sprintf("%sbases/%019d-%015d-%s/", l.prefix(), b.index, b.timeMs, b.nonce)
+}
+
+func (l location) part(b base, n int) string { return fmt.Sprintf("%s%06d", l.base(b), n) }
+func (l location) manifest(b base) string    { return fmt.Sprintf("%scomplete-%06d", l.base(b), b.parts) }
+
+func (l location) segment(s segment) string {
+	return fmt.Sprintf("%ssegments/%019d-%019d-%015d", l.prefix(), s.first, s.last, s.timeMs)
+}
+
+// number parses digits that a pattern above has matched; none of them can overflow.
+func number(digits string) uint64 {
+	n, _ := strconv.ParseUint(digits, 10, 64)
+	return n
+}

@@ -1,0 +1,184 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// claimRetry is the mean pause after a first claim has found another owner. Two clusters that both withdrew must not
+// meet again.
+const claimRetry = time.Minute
+
+// Claim makes this cluster the owner of its prefix, and of the objects of the clusters that it was restored from. All
+// other owners end. With the archive disabled, the cluster becomes an owner without one.
+func (a *Archiver) Claim(ctx context.Context) error {
+	if level := a.node.FeatureLevel(); level < ops.ArchiveLevel {
+		return errLevel(level)
+	}
+	return a.inTerm(ctx, func(t *term) error { return t.takeOver(ctx) })
+}
+
+// Abandon gives the archive up, so that deletion no longer waits for it. Its bases and segments are removed.
+func (a *Archiver) Abandon(ctx context.Context) error {
+	return a.inTerm(ctx, func(t *term) error {
+		if state := a.node.Lineage().Archive; state != store.ArchiveOwned && state != store.ArchiveAbandoned {
+			return ops.Errorf(ops.InvalidRequest, "this cluster has no archive to abandon: its state is %s", state)
+		}
+		return t.abandon(ctx)
+	})
+}
+
+func errLevel(level uint64) error {
+	return ops.Errorf(ops.UnsupportedFeatureLevel, "the archive needs feature level %d, and the cluster is at %d: run cpnode cluster upgrade", ops.ArchiveLevel, level)
+}
+
+// whyNoArchive explains a step that succeeded without writing.
+func (t *term) whyNoArchive() error {
+	lineage := t.node.Lineage()
+	switch level := t.node.FeatureLevel(); {
+	case ops.NotOwner(lineage) != nil:
+		return ops.NotOwner(lineage)
+	case lineage.Archive == store.ArchiveAbandoned:
+		return ops.Errorf(ops.InvalidRequest, "the archive was abandoned: cpnode archive claim starts a new one")
+	case level < ops.ArchiveLevel:
+		return errLevel(level)
+	}
+	return ops.Errorf(ops.InvalidRequest, "archive.enable is false on the leader")
+}
+
+// settleOwnership decides what a cluster without a claim becomes.
+func (t *term) settleOwnership(ctx context.Context, now bool) error {
+	if lineage := t.node.Lineage(); lineage.Archive == store.ArchiveRestored {
+		if err := t.findOwner(ctx, lineage); err != nil {
+			return err
+		}
+	}
+	if t.node.Lineage().Archive != store.ArchiveNone || !t.config.Enable || t.node.FeatureLevel() < ops.ArchiveLevel {
+		return nil
+	}
+	t.health.fallBehind()
+	if !now && time.Now().Before(t.claimAt) {
+		return t.claimErr
+	}
+	owner, err := t.bucket.claimFirst(ctx, string(t.at), t.newClaim())
+	if errors.Is(err, ErrOwned) {
+		t.claimAt = time.Now().Add(claimRetry/2 + rand.N(claimRetry))
+		t.claimErr = fmt.Errorf("%w; this cluster has no archive until it has a prefix of its own, or cpnode archive claim ends the other", err)
+		return t.claimErr
+	}
+	if err != nil {
+		return err
+	}
+	t.logger.Info("claimed the object store prefix")
+	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: owner.Number})
+}
+
+func (t *term) newClaim() claim {
+	return claim{format, t.node.Now().UnixMilli(), t.node.Lineage().LeaderEpoch}
+}
+
+// findOwner decides for a restored or recovered cluster. Only the recovery of the newest owner takes over by itself:
+// a restore may be a drill, which must not end production.
+func (t *term) findOwner(ctx context.Context, lineage store.Lineage) error {
+	owners, err := t.bucket.owners(ctx)
+	if err != nil {
+		return err
+	}
+	others := othersThan(owners, string(t.at)) // a takeover may have been interrupted
+	switch {
+	case len(others) == 0:
+		return t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone})
+	case others[len(others)-1].ClusterID == lineage.Other:
+		return t.takeOver(ctx)
+	}
+	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveReadOnly, Other: others[len(others)-1].ClusterID}); err != nil {
+		return err
+	}
+	t.logger.Warn("Produce requests are refused", "reason", ops.NotOwner(t.node.Lineage()))
+	return nil
+}
+
+func (t *term) takeOver(ctx context.Context) error {
+	if err := t.lookForEnd(ctx); err != nil {
+		return err
+	}
+	lineage := t.node.Lineage()
+	if lineage.Archive == store.ArchiveEnded {
+		return ops.NotOwner(lineage)
+	}
+	owners, err := t.bucket.owners(ctx)
+	if err != nil {
+		return err
+	}
+	own := Owner{lineage.Claim, string(t.at)}
+	if lineage.Archive != store.ArchiveOwned || len(owners) == 0 || owners[len(owners)-1] != own {
+		own = nextOwner(owners, own.ClusterID, lineage.Claim)
+		t.stopWriting()
+		if err := t.claimAs(ctx, own, lineage); err != nil {
+			return err
+		}
+	}
+	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil || t.config.Enable {
+		return err
+	}
+	return t.abandon(ctx)
+}
+
+func (t *term) claimAs(ctx context.Context, own Owner, lineage store.Lineage) error {
+	if lineage.Archive == store.ArchiveAbandoned { // what is left of it may lack objects
+		t.cleared = false
+		if err := t.clearAbandoned(ctx); err != nil {
+			return err
+		}
+		t.cleared = false
+		if err := t.bucket.delete(ctx, t.at.abandoned()); err != nil {
+			return err
+		}
+	}
+	if err := t.bucket.takeOver(ctx, own, t.newClaim()); err != nil {
+		return err
+	}
+	t.logger.Info("took the object store prefix over", "claim", own.Number)
+	return nil
+}
+
+// abandon must work while the archive cannot be written, so its marker may follow later.
+func (t *term) abandon(ctx context.Context) error {
+	t.stopWriting()
+	t.cleared = false
+	if err := t.bucket.put(ctx, t.at.abandoned(), []byte("\n")); err != nil {
+		t.logger.Warn("the archive is not yet marked as abandoned", "error", err)
+	}
+	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveAbandoned})
+}
+
+func (t *term) clearAbandoned(ctx context.Context) error {
+	if t.cleared {
+		return nil
+	}
+	c, err := t.bucket.catalog(ctx, string(t.at))
+	if err == nil && !c.abandoned {
+		err = t.bucket.put(ctx, t.at.abandoned(), []byte("\n"))
+	}
+	if err == nil {
+		err = t.bucket.delete(ctx, c.dropAll()...)
+	}
+	t.cleared = err == nil
+	return err
+}
+
+// lookForEnd commits the end of this cluster if another one has taken the prefix over.
+func (t *term) lookForEnd(ctx context.Context) error {
+	t.lookedAt = time.Now()
+	by, err := EndedBy(ctx, t.bucket.objects, string(t.at))
+	if by == "" {
+		return err
+	}
+	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveEnded, Other: by})
+}

@@ -1,0 +1,142 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/store"
+)
+
+// RestoreOptions say what Restore restores, and how.
+type RestoreOptions struct {
+	Source
+	// ReadOnly claims nothing and writes nothing to the store. The new cluster serves consumers only.
+	ReadOnly bool
+	// Confirm, if set, is shown the replayed state before anything is claimed. An error cancels the restore.
+	Confirm func(Point) error
+}
+
+// Restore creates in dir the only node of a new cluster, with a state from the archive. Unless it is read-only, the
+// new cluster takes the prefix over, and all earlier owners end. After an error dir is empty, and the restore can be
+// repeated.
+func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Peer) (raftnode.RestoreReport, Point, error) {
+	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: bucket{o.Objects}}
+	report, err := datadir.RestoreFrom(r, dir, self)
+	if err != nil && r.claimed {
+		err = fmt.Errorf("%w; the prefix is claimed already, so the previous cluster may have ended: run the restore again", err)
+	}
+	return report, r.point, err
+}
+
+// restorer implements datadir.Origin.
+type restorer struct {
+	RestoreOptions
+	ctx     context.Context
+	bucket  bucket
+	cluster string // the new one
+	claimed bool
+	point   Point
+}
+
+// Stream replays the archive, claims the prefix, and passes the state to install.
+func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *store.Lineage) error) error {
+	r.cluster = cluster
+	path := filepath.Join(workDir, datadir.StateFile)
+	c, err := r.catalog(r.ctx)
+	if err != nil {
+		return err
+	}
+	replay, err := startReplay(r.ctx, r.Source, c, path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = replay.state.Close() }() // the file is removed
+	if r.Confirm != nil {
+		if err := r.Confirm(replay.point); err != nil {
+			return err
+		}
+	}
+	lineage, err := r.claim(replay.machine.Lineage())
+	if err == nil && !r.ReadOnly {
+		err = r.catchUp(replay, path)
+	}
+	if err != nil {
+		return err
+	}
+	r.point = replay.point
+	snapshot, err := replay.state.Snapshot()
+	if err != nil {
+		return err
+	}
+	stream := datadir.NewSending(snapshot)
+	return errors.Join(install(stream, &lineage), stream.Close())
+}
+
+// claim takes the prefix over, unless the restore is read-only, and returns the new cluster's lineage.
+func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
+	owners, err := r.bucket.owners(r.ctx)
+	if err != nil || len(owners) == 0 {
+		return store.Lineage{}, cmp.Or(err, ErrNoArchive)
+	}
+	used, err := r.bucket.highestEpoch(r.ctx, owners)
+	if err != nil {
+		return store.Lineage{}, err
+	}
+	now := time.Now()
+	lineage := store.Lineage{LeaderEpoch: datadir.NextLeaderEpoch(max(used, replayed.LeaderEpoch), now)}
+	if r.ReadOnly {
+		lineage.Archive, lineage.Other = store.ArchiveReadOnly, owners[len(owners)-1].ClusterID
+		return lineage, nil
+	}
+	own := nextOwner(owners, r.cluster, 0)
+	lineage.Archive, lineage.Claim, lineage.ClaimedAt, lineage.Inherits = store.ArchiveOwned, own.Number, now.UnixMilli(), true
+	err = r.bucket.takeOver(r.ctx, own, claim{format, lineage.ClaimedAt, lineage.LeaderEpoch})
+	r.claimed = !errors.Is(err, ErrOwned)
+	return lineage, err
+}
+
+// catchUp reads the archive again. Until it found that it has ended, the previous owner may have added segments, or
+// raised the floor and deleted objects.
+func (r *restorer) catchUp(replay *replayer, path string) error {
+	c, err := r.bucket.catalog(r.ctx, replay.point.ClusterID)
+	if err != nil {
+		return err
+	}
+	if c.abandoned {
+		return fmt.Errorf("%w: it was abandoned during the restore", ErrNoArchive)
+	}
+	if replay.advance(r.ctx, c) == nil {
+		return nil
+	}
+	if err := replay.state.Close(); err != nil { // a newer base may have replaced the segments that follow
+		return err
+	}
+	again, err := startReplay(r.ctx, r.Source, c, path)
+	if err == nil {
+		*replay = *again
+	}
+	return err
+}
+
+// Installed writes the new cluster's first base, so that it can be restored before it has ever started.
+func (r *restorer) Installed(state *datadir.Sending) error {
+	if r.ReadOnly {
+		return nil
+	}
+	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), state.Index(), max(time.Now().UnixMilli(), r.point.TimeMs), state); err != nil {
+		return err
+	}
+	by, err := EndedBy(r.ctx, r.Objects, r.cluster)
+	if by != "" {
+		r.claimed = false
+		return fmt.Errorf("%w: %s claimed it during this restore", ErrOwned, by)
+	}
+	return err
+}

@@ -1,0 +1,139 @@
+package archive
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"sync"
+
+	"github.com/hashicorp/raft"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// A segment's object:
+//
+//	| segmentHeader | zstd frame of entries | CRC-32C 4 over all before it |
+//	entry: | type 1 | term uvarint | length uvarint | data |
+type segmentHeader struct {
+	Magic       [7]byte
+	Format      uint8
+	Cluster     [32]byte
+	First, Last uint64
+	// Digest, in hexadecimal, is that of the leader's state at DigestIndex; 0 means none.
+	DigestIndex uint64
+	Digest      [32]byte
+}
+
+const (
+	// segmentBytes of entries are uploaded without waiting for the interval.
+	segmentBytes = 16 << 20
+	// maxSegmentBytes allows for one more entry of the largest size.
+	maxSegmentBytes = segmentBytes + 65<<20
+	// compressionWindow bounds the memory of zstd, on both sides.
+	compressionWindow = 1 << 20
+)
+
+var (
+	segmentMagic = [7]byte{'c', 'p', 'n', 'o', 'd', 'e', 'S'}
+	castagnoli   = crc32.MakeTable(crc32.Castagnoli)
+
+	encoderOptions = []zstd.EOption{zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(compressionWindow), zstd.WithSingleSegment(false)}
+	// The options are constant, so these cannot fail.
+	segmentEncoder = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, encoderOptions...)
+		return e
+	})
+	segmentDecoder = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxSegmentBytes))
+		return d
+	})
+)
+
+// pendingSegment collects committed entries until they are uploaded.
+type pendingSegment struct {
+	segment
+	entries     []byte
+	changes     bool // an entry is worth a put
+	digestIndex uint64
+	digest      store.Digest
+}
+
+func (p *pendingSegment) full() bool { return len(p.entries) >= segmentBytes }
+
+// add appends the next entry.
+func (p *pendingSegment) add(entry *raft.Log) error {
+	if entry.Type == raft.LogCommand {
+		op, timeMs, err := ops.Peek(entry.Data)
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", entry.Index, err)
+		}
+		p.changes, p.timeMs = p.changes || ops.Restorable(op), max(p.timeMs, timeMs)
+	}
+	if p.first == 0 {
+		p.first = entry.Index
+	}
+	p.last = entry.Index
+	p.entries = binary.AppendUvarint(append(p.entries, byte(entry.Type)), entry.Term)
+	p.entries = append(binary.AppendUvarint(p.entries, uint64(len(entry.Data))), entry.Data...)
+	return nil
+}
+
+func (p *pendingSegment) encode(at location) []byte {
+	h := segmentHeader{Magic: segmentMagic, Format: format, First: p.first, Last: p.last, DigestIndex: p.digestIndex}
+	copy(h.Cluster[:], at)
+	copy(h.Digest[:], p.digest.String())
+	content, _ := binary.Append(nil, binary.BigEndian, h) // h has a fixed size
+	content = segmentEncoder().EncodeAll(p.entries, content)
+	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
+}
+
+// decodeSegment verifies the object of s, and returns its entries.
+func decodeSegment(at location, s segment, content []byte) (h segmentHeader, entries []*raft.Log, _ error) {
+	damaged := func(why string) error { return fmt.Errorf("%s %w: %s", at.segment(s), errDamaged, why) }
+	end := len(content) - crc32.Size
+	n, err := binary.Decode(content[:max(end, 0)], binary.BigEndian, &h)
+	switch {
+	case err != nil || h.Magic != segmentMagic:
+		return h, nil, damaged("it has no segment header")
+	case crc32.Checksum(content[:end], castagnoli) != binary.BigEndian.Uint32(content[end:]):
+		return h, nil, damaged("checksum mismatch")
+	case h.Format > format:
+		return h, nil, checkFormat(at.segment(s), int(h.Format))
+	case !bytes.Equal(h.Cluster[:], []byte(at)) || h.First != s.first || h.Last != s.last:
+		return h, nil, damaged(fmt.Sprintf("it holds entries %d to %d of cluster %q", h.First, h.Last, h.Cluster))
+	}
+	raw, err := segmentDecoder().DecodeAll(content[n:end], nil)
+	if err != nil {
+		return h, nil, damaged(err.Error())
+	}
+	for index := h.First; len(raw) > 0 && index <= h.Last; index++ {
+		entry := &raft.Log{Index: index}
+		if raw = cutEntry(raw, entry); raw == nil {
+			return h, nil, damaged("an entry is truncated")
+		}
+		entries = append(entries, entry)
+	}
+	if len(raw) > 0 || uint64(len(entries)) != h.Last-h.First+1 {
+		return h, nil, damaged("it has the wrong number of entries")
+	}
+	return h, entries, nil
+}
+
+// cutEntry decodes the first entry of raw, and returns the rest, or nil if the entry is truncated.
+func cutEntry(raw []byte, entry *raft.Log) (rest []byte) {
+	term, n := binary.Uvarint(raw[1:])
+	if n <= 0 {
+		return nil
+	}
+	size, m := binary.Uvarint(raw[1+n:])
+	if m <= 0 || size > uint64(len(raw)-1-n-m) {
+		return nil
+	}
+	rest = raw[1+n+m:]
+	entry.Type, entry.Term, entry.Data = raft.LogType(raw[0]), term, rest[:size]
+	return rest[size:]
+}

@@ -1,0 +1,111 @@
+package archive
+
+import (
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// Status is the archive as the leader sees it. On other nodes it is zero.
+type Status struct {
+	// Index is the newest log entry that can be restored.
+	Index uint64
+	// Lag is the age of the oldest change that cannot be restored yet.
+	Lag time.Duration
+	// Problem is why the last step failed, or empty.
+	Problem string
+}
+
+// Status returns the current status.
+func (a *Archiver) Status() Status {
+	h := &a.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := Status{Index: h.index, Problem: h.problem}
+	if !h.behindSince.IsZero() {
+		s.Lag = time.Since(h.behindSince)
+	}
+	return s
+}
+
+// health is what Status reads while a step is running.
+type health struct {
+	mu          sync.Mutex
+	index       uint64
+	behindSince time.Time
+	problem     string
+	loggedAt    time.Time
+}
+
+func (h *health) change(fn func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	fn()
+}
+
+func (h *health) fallBehind() {
+	h.change(func() {
+		if h.behindSince.IsZero() {
+			h.behindSince = time.Now()
+		}
+	})
+}
+
+func (h *health) catchUp()              { h.change(func() { h.behindSince = time.Time{} }) }
+func (h *health) archived(index uint64) { h.change(func() { h.index = index }) }
+
+func (h *health) reset() {
+	h.change(func() { h.index, h.behindSince, h.problem = 0, time.Time{}, "" })
+}
+
+// logInterval spaces the log lines of an archive that keeps failing.
+const logInterval = time.Minute
+
+// report records the outcome of a step.
+func (t *term) report(err error) {
+	h := &t.health
+	switch state := t.node.Lineage().Archive; {
+	case state == store.ArchiveOwned && !t.config.Enable:
+		h.fallBehind()
+	case state == store.ArchiveAbandoned || ops.NotOwner(store.Lineage{Archive: state}) != nil:
+		h.change(func() { h.index, h.behindSince = 0, time.Time{} })
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case err != nil:
+		t.metrics.errors.Inc()
+		if h.problem = err.Error(); time.Since(h.loggedAt) >= logInterval {
+			h.loggedAt = time.Now()
+			t.logger.Warn("the archive is not being written", "error", err)
+		}
+	case h.problem != "" && h.behindSince.IsZero():
+		h.problem = ""
+		t.logger.Info("the archive is up to date again")
+	}
+}
+
+type metrics struct {
+	segments, bases, bytes, errors prometheus.Counter
+}
+
+func newMetrics(a *Archiver, r prometheus.Registerer) *metrics {
+	m := worker.Metrics{Prefix: "archive", Registerer: r}
+	m.GaugeFunc("lag_seconds", "On the leader, the age of the oldest change that cannot yet be restored from the object store.",
+		func() float64 { return a.Status().Lag.Seconds() })
+	m.GaugeFunc("state", "The cluster's relation to its object store prefix: 0 no archive, 1 owner, 2 abandoned, 3 restored, 4 read-only, 5 ended.",
+		func() float64 { return float64(a.node.Lineage().Archive) })
+	m.GaugeFunc("floor_index", "The oldest log index that can be restored; 0 until objects are first deleted.",
+		func() float64 { return float64(a.node.Lineage().Floor) })
+	return &metrics{
+		segments: m.Counter("segments_total", "Segments uploaded."),
+		bases:    m.Counter("bases_total", "Bases uploaded."),
+		bytes:    m.Counter("uploaded_bytes_total", "Bytes of segments and bases uploaded."),
+		errors:   m.Counter("errors_total", "Steps of the archiver that failed."),
+	}
+}

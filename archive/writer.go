@@ -1,0 +1,265 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+const (
+	// relistInterval is how often the archive is listed again, to find what others have deleted from it.
+	relistInterval = time.Hour
+	// maxBasePause bounds the pause after a failed base, which doubles: each attempt reads the whole state.
+	maxBasePause = 5 * time.Minute
+)
+
+// writer uploads segments and bases for the owner of the prefix.
+type writer struct {
+	*term
+	owner    Owner
+	catalog  *catalog
+	listedAt time.Time
+	end      uint64 // catalog.end()
+
+	removedEnded bool // the archives of earlier owners are gone
+
+	next    uint64 // the index to read next
+	pending pendingSegment
+	putBy   time.Time // when pending is due, if it has changes
+	backlog bool      // more is committed than fitted into pending
+
+	baseDue   bool
+	base      *baseUpload // in progress, or nil
+	baseErr   error       // of the last attempt
+	baseAfter time.Time
+	basePause time.Duration
+}
+
+// baseUpload is a base that is written in the background.
+type baseUpload struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+	base   base
+	err    error
+}
+
+// newWriter goes on where the archive ends, or at the committed index if it is empty.
+func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
+	w := &writer{term: t, owner: owner}
+	if err := w.list(ctx); err != nil {
+		return nil, err
+	}
+	committed, err := t.node.Committed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tail := w.catalog.tail()
+	if tail > committed.AppliedIndex {
+		return nil, fmt.Errorf("the archive ends at entry %d, after this cluster's log (%d): if data directories were put back from a copy, stop the nodes and run cpnode restore --from-bucket", tail, committed.AppliedIndex)
+	}
+	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
+	w.review()
+	return w, w.upload(ctx, true) // what the previous leader left may be overdue
+}
+
+// list reads the catalog. A leader whose store lacks the cluster's claim must not write there: the floor would rise
+// on the strength of an archive that no restore finds.
+func (w *writer) list(ctx context.Context) error {
+	owners, err := w.bucket.owners(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(owners, w.owner) {
+		return fmt.Errorf("the leader's object store lacks this cluster's claim, %s: check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.key())
+	}
+	c, err := w.bucket.catalog(ctx, w.owner.ClusterID)
+	if err != nil {
+		return err
+	}
+	w.catalog, w.listedAt = c, time.Now()
+	return nil
+}
+
+func (w *writer) step(ctx context.Context, now bool) error {
+	var listErr error
+	if time.Since(w.listedAt) >= relistInterval {
+		listErr = w.list(ctx)
+		w.review()
+	}
+	w.finishBase()
+	err := w.upload(ctx, now)
+	if w.baseDue && w.base == nil && err == nil && time.Now().After(w.baseAfter) {
+		w.startBase()
+	}
+	if w.holds(w.next-1) && !w.backlog {
+		w.health.catchUp()
+	}
+	if w.base != nil {
+		return cmp.Or(err, listErr)
+	}
+	return cmp.Or(err, listErr, w.baseErr)
+}
+
+// uploaded is the last entry that was read and is not pending.
+func (w *writer) uploaded() uint64 { return cmp.Or(w.pending.first, w.next) - 1 }
+
+// holds reports whether all changes up to an index can be restored.
+func (w *writer) holds(index uint64) bool {
+	return w.end > 0 && (w.end >= index || w.end >= w.uploaded() && w.next > index && !w.pending.changes)
+}
+
+// review derives from the catalog how far it can be restored, and whether a base is due.
+func (w *writer) review() {
+	w.end = w.catalog.end()
+	newest, _ := w.catalog.newestBase(func(base) bool { return true })
+	since, size := w.catalog.chain(newest.index), int64(0)
+	for _, s := range since {
+		size += s.size
+	}
+	hole := w.end == 0 || w.end < w.uploaded()
+	w.baseDue = hole || size > max(newest.size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
+	if hole {
+		w.health.fallBehind()
+	}
+	w.health.archived(w.end)
+}
+
+// upload collects committed entries, and puts them if they are due.
+func (w *writer) upload(ctx context.Context, now bool) error {
+	readErr := w.collect(ctx)
+	due := w.pending.full() || w.pending.changes && (now || !time.Now().Before(w.putBy))
+	if due {
+		if err := w.putPending(ctx); err != nil {
+			return err
+		}
+	}
+	return readErr
+}
+
+func (w *writer) collect(ctx context.Context) error {
+	committed, err := w.node.Committed(ctx)
+	if err != nil {
+		return err
+	}
+	hadChanges := w.pending.changes
+	var entry raft.Log
+	for ; w.next <= committed.AppliedIndex && !w.pending.full(); w.next++ {
+		if err = w.node.Entry(w.next, &entry); err == nil {
+			err = w.pending.add(&entry)
+		}
+		if err != nil {
+			break
+		}
+	}
+	if w.pending.last == committed.AppliedIndex {
+		w.pending.digestIndex, w.pending.digest = committed.AppliedIndex, committed.Digest
+	}
+	if w.pending.changes && !hadChanges {
+		w.putBy = time.Now().Add(w.config.Interval - 2*pollInterval) // it may have waited for one poll, and may for another
+		w.health.fallBehind()
+	}
+	w.backlog = w.next <= committed.AppliedIndex
+	if errors.Is(err, raftnode.ErrCompacted) {
+		return w.skipTo(ctx, committed.AppliedIndex)
+	}
+	return err
+}
+
+// skipTo leaves a hole where Raft has dropped entries that the archive lacks. The next base closes it.
+func (w *writer) skipTo(ctx context.Context, index uint64) error {
+	if w.pending.first > 0 {
+		if err := w.putPending(ctx); err != nil {
+			return err
+		}
+	}
+	w.logger.Warn("Raft has dropped entries that were not archived; a new base is needed", "first", w.next, "last", index)
+	w.next, w.backlog = index+1, false
+	w.review()
+	return nil
+}
+
+func (w *writer) putPending(ctx context.Context) error {
+	content, s := w.pending.encode(w.at), w.pending.segment
+	if err := w.bucket.put(ctx, w.at.segment(s), content); err != nil {
+		return err
+	}
+	s.size = int64(len(content))
+	w.metrics.segments.Inc()
+	w.metrics.bytes.Add(float64(s.size))
+	w.catalog.addSegment(s)
+	w.pending = pendingSegment{}
+	w.review()
+	return nil
+}
+
+func (w *writer) startBase() {
+	ctx, cancel := context.WithCancel(w.ctx)
+	u := &baseUpload{cancel: cancel, done: make(chan struct{})}
+	w.base = u
+	go func() {
+		defer close(u.done)
+		defer cancel()
+		backup, err := w.node.Backup()
+		if u.err = err; err != nil {
+			return
+		}
+		defer backup.Release()
+		u.base, u.err = w.bucket.writeBase(ctx, w.at, backup.Index(), w.node.Now().UnixMilli(), backup)
+	}()
+}
+
+// finishBase takes the result of a base whose upload has ended.
+func (w *writer) finishBase() {
+	u := w.base
+	if u == nil {
+		return
+	}
+	select {
+	case <-u.done:
+	default:
+		return
+	}
+	if w.base, w.baseErr = nil, u.err; u.base.nonce != "" {
+		w.catalog.addBase(u.base) // the parts of a failed one are removed with the other old ones
+	}
+	if u.err != nil {
+		w.basePause = min(max(2*w.basePause, retryPause), maxBasePause)
+		w.baseAfter = time.Now().Add(w.basePause)
+		return
+	}
+	w.basePause = 0
+	w.metrics.bases.Inc()
+	w.metrics.bytes.Add(float64(u.base.size))
+	w.logger.Info("archived a base", "index", u.base.index, "bytes", u.base.size)
+	w.review()
+}
+
+// awaitedBase is closed when the base in progress ends, if the archive cannot be restored up to its tail without it.
+func (w *writer) awaitedBase() <-chan struct{} {
+	if w.base == nil || w.end >= max(w.uploaded(), 1) {
+		return nil
+	}
+	return w.base.done
+}
+
+func (w *writer) cancelBase() {
+	if w.base != nil {
+		w.base.cancel()
+		<-w.base.done
+	}
+}
+
+// close uploads what the leader has collected, so that it does not wait for the next one.
+func (w *writer) close(ctx context.Context) {
+	w.cancelBase()
+	if err := w.upload(ctx, true); err != nil && w.pending.changes {
+		w.logger.Warn("the last changes were not archived before stepping down; the next leader does it", "error", err)
+	}
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/restore"
+)
+
+func archiveCommand() *cobra.Command {
+	return family("archive", "Inspect and manage the archive of the state in the object store",
+		archiveStatusCommand(), archiveVerifyCommand(), archiveClaimCommand(), archiveAbandonCommand())
+}
+
+func archiveStatusCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "Show the owners of the prefix, and what can be restored",
+		Long: `Lists the archive in the object store, which is configured as for serve. It needs no running
+cluster and changes nothing. The last owner listed is the current one.`,
+		Example: "  cpnode archive status --config cpnode.yaml",
+	}
+	config.AddObjectStoreFlags(c.Flags())
+	output := addOutputFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		objects, err := openObjects(cmd)
+		if err != nil {
+			return err
+		}
+		defer objects.Close() //nolint:errcheck // only read
+		owners, err := archive.Inspect(cmd.Context(), objects)
+		if err != nil {
+			return err
+		}
+		return output.print(cmd, struct {
+			Owners []archive.Summary `json:"owners"`
+		}{owners}, func(p *printer) { printOwners(p, owners) })
+	}
+	return c
+}
+
+func printOwners(p *printer, owners []archive.Summary) {
+	if len(owners) == 0 {
+		p.line("this prefix has no owner and no archive")
+	}
+	for _, o := range owners {
+		state := "owner"
+		switch {
+		case o.Ended:
+			state = "ended"
+		case o.Abandoned:
+			state = "owner, archive abandoned"
+		}
+		p.linef("claim %d: cluster %s (%s)", o.Number, o.ClusterID, state)
+		p.linef("  %s and %s, %s; floor %d, newest entry %d", counted(o.Bases, "base"), counted(o.Segments, "segment"), size(o.Bytes), o.Floor, o.Tail)
+		for _, r := range o.Ranges {
+			p.line("  restorable: " + r.String())
+		}
+		if n := len(o.Ranges); n == 0 {
+			p.line("  nothing can be restored")
+		} else if o.Ranges[n-1].Last < o.Tail {
+			p.linef("  entries after %d cannot be restored: a segment is missing, and no newer base is complete", o.Ranges[n-1].Last)
+		}
+	}
+}
+
+// sourceFlags select a state in the archive.
+type sourceFlags struct{ to, cluster string }
+
+func addSourceFlags(c *cobra.Command, when string) *sourceFlags {
+	f := &sourceFlags{}
+	c.Flags().StringVar(&f.to, "to", "", when+"stop at this log index, RFC 3339 time, or time ago such as -10m (default: the newest entry)")
+	c.Flags().StringVar(&f.cluster, "cluster", "", when+"read the archive of this cluster ID (default: the newest owner that has one)")
+	return f
+}
+
+// source lacks the object store.
+func (f *sourceFlags) source() (s archive.Source, _ error) {
+	if s.ClusterID = f.cluster; f.cluster != "" && !clusterIDText.MatchString(f.cluster) {
+		return s, usagef("--cluster: %q is not a cluster ID, which has 32 lower-case hexadecimal digits", f.cluster)
+	}
+	if f.to == "" {
+		return s, nil
+	}
+	if index, err := strconv.ParseUint(f.to, 10, 64); err == nil && index > 0 {
+		s.ToIndex = index
+	} else if t, err := time.Parse(time.RFC3339Nano, f.to); err == nil && !t.IsZero() {
+		s.ToTime = t
+	} else if ago, err := config.ParseDuration(f.to[1:]); err == nil && f.to[0] == '-' {
+		s.ToTime = time.Now().Add(-ago)
+	} else {
+		return s, usagef("--to: %q is not a log index, a time such as 2026-03-01T14:30:00Z, or a time ago such as -10m", f.to)
+	}
+	return s, nil
+}
+
+func describePoint(p archive.Point) string {
+	return fmt.Sprintf("cluster %s at index %d, last changed %s (%s ago)", p.ClusterID, p.Index, at(p.TimeMs), max(0, time.Since(time.UnixMilli(p.TimeMs))).Round(time.Second))
+}
+
+func archiveVerifyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "verify",
+		Short: "Check that the cluster can be restored from the object store",
+		Long: `Replays the archive in a temporary directory, checks the resulting state as cpnode check
+does, and looks up every object that it refers to. It needs no running cluster and changes
+nothing in the store. Exits 1 on any finding.`,
+		Example: "  cpnode archive verify --config cpnode.yaml\n  cpnode archive verify --config cpnode.yaml --to -30m",
+	}
+	config.AddObjectStoreFlags(c.Flags())
+	flags, output := addSourceFlags(c, ""), addOutputFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		source, err := flags.source()
+		if err != nil {
+			return err
+		}
+		objects, err := openObjects(cmd)
+		if err != nil {
+			return err
+		}
+		defer objects.Close() //nolint:errcheck // only read
+		source.Objects = objects
+		found, err := restore.Verify(cmd.Context(), source)
+		if err != nil {
+			return err
+		}
+		return verdict(found.Clean, output.print(cmd, found, func(p *printer) { printVerified(p, found) }))
+	}
+	return c
+}
+
+func printVerified(p *printer, v restore.Verification) {
+	p.line(describePoint(v.Point))
+	p.linef("replayed %s onto the base at index %d; digest %s", counted(v.Point.Segments, "segment"), v.Point.BaseIndex, v.Point.Digest)
+	for _, problem := range v.State.Problems {
+		p.line("problem: " + problem)
+	}
+	printMissingObjects(p, v.Objects)
+	if v.Clean {
+		p.line("the archive is intact")
+	} else {
+		p.line("the archive is DAMAGED")
+	}
+}
+
+func archiveClaimCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "claim",
+		Short: "Make a running cluster the owner of its object store prefix",
+		Long: `Takes the prefix over. Any other cluster that owns it ends: it closes its Kafka listeners
+and refuses all writes, for good. A read-only cluster starts to accept records, an abandoned
+archive is started anew, and objects of the clusters that this one was restored from are
+deleted once their records are gone.`,
+		Example: "  cpnode archive claim --endpoints http://10.0.0.1:7480",
+	}
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+		if err != nil {
+			return err
+		}
+		other := "Any other cluster on it"
+		if status.Archive.State == "read-only" {
+			other = "Cluster " + status.Archive.Owner
+		}
+		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Make cluster %s the owner of its prefix? %s ends, and its objects may be deleted.", status.ClusterID, other)); err != nil {
+			return err
+		}
+		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{})
+		return s.report(response, err, func(p *printer) { p.linef("cluster %s owns its object store prefix", status.ClusterID) })
+	})
+}
+
+func archiveAbandonCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "abandon",
+		Short: "Give the archive up, so that deletion no longer waits for it",
+		Long: `Stops archiving and deletes the archive. The cluster can then be restored only from a
+backup file. cpnode archive claim starts a new archive.`,
+		Example: "  cpnode archive abandon --endpoints http://10.0.0.1:7480",
+	}
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		if err := confirmed(s.cmd, *yes, "Delete the archive? The cluster can no longer be restored from its object store."); err != nil {
+			return err
+		}
+		response, err := s.ArchiveAbandon(ctx, &api.ArchiveAbandonRequest{})
+		return s.report(response, err, func(p *printer) { p.line("the archive is abandoned") })
+	})
+}
+
+// printArchiveStatus adds the archive's line to cluster status.
+func printArchiveStatus(p *printer, a api.ArchiveStatus) {
+	switch {
+	case a.State != "owner":
+		p.line("archive: " + cmp.Or(a.State, "none"))
+	case a.LagMs == 0:
+		p.linef("archive: up to date at index %d", a.ArchivedIndex)
+	default:
+		p.linef("archive: at index %d, oldest unarchived change %s ago", a.ArchivedIndex, (time.Duration(a.LagMs) * time.Millisecond).Round(100*time.Millisecond))
+	}
+}

@@ -1,0 +1,68 @@
+package objectstore
+
+import (
+	"cmp"
+	"context"
+	"io"
+)
+
+// Request is a kind of request to a store.
+type Request string
+
+// The kinds of request. Stat and ranged reads count as RequestGet.
+const (
+	RequestPut    Request = "put"
+	RequestGet    Request = "get"
+	RequestList   Request = "list"
+	RequestDelete Request = "delete"
+)
+
+// Interceptor runs around each request. It calls do and returns its error, or refuses the request with another.
+type Interceptor func(ctx context.Context, kind Request, do func() error) error
+
+// Intercept returns s with an interceptor. Unlike a type that embeds s, it keeps ranged reads efficient.
+func Intercept(s Store, around Interceptor) Store { return &intercepted{s, around} }
+
+type intercepted struct {
+	Store
+	around Interceptor
+}
+
+func (i *intercepted) List(ctx context.Context, prefix, after string, fn func(Object) bool) error {
+	return i.around(ctx, RequestList, func() error { return i.Store.List(ctx, prefix, after, fn) })
+}
+
+func (i *intercepted) Stat(ctx context.Context, key string) (o Object, _ error) {
+	err := i.around(ctx, RequestGet, func() (err error) {
+		o, err = i.Store.Stat(ctx, key)
+		return err
+	})
+	return o, err
+}
+
+func (i *intercepted) Get(ctx context.Context, key string) (body io.ReadCloser, _ error) {
+	err := i.around(ctx, RequestGet, func() (err error) {
+		body, err = i.Store.Get(ctx, key)
+		return err
+	})
+	return body, err
+}
+
+func (i *intercepted) readRange(ctx context.Context, key string, from int64, into []byte) error {
+	return i.around(ctx, RequestGet, func() error { return ReadRange(ctx, i.Store, key, from, into) })
+}
+
+func (i *intercepted) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	return i.around(ctx, RequestPut, func() error { return i.Store.Put(ctx, key, body, size) })
+}
+
+func (i *intercepted) Delete(ctx context.Context, keys []string) (errs []error) {
+	err := i.around(ctx, RequestDelete, func() error {
+		errs = i.Store.Delete(ctx, keys)
+		return cmp.Or(errs...)
+	})
+	if errs == nil {
+		return failAll(len(keys), err)
+	}
+	return errs
+}

@@ -1,0 +1,126 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// DefaultArchiveWindow is how long a cluster with an archive keeps the objects of deleted records, and so how far
+// back it can be restored.
+const DefaultArchiveWindow = time.Hour
+
+const (
+	// flushTimeout bounds the upload of the last changes on Close.
+	flushTimeout = 5 * time.Second
+	// endInterval is how often a node looks in its state for the end of its cluster.
+	endInterval = 100 * time.Millisecond
+)
+
+// durableStore reports whether the node has a store that can hold an archive.
+func (c *Config) durableStore() bool {
+	_, inMemory := c.Objects.(*objectstore.Memory)
+	return c.hasObjectStore() && !inMemory && (c.Objects != nil || c.ObjectStore.Type != objectstore.TypeMemory)
+}
+
+func (c *Config) archives() bool { return c.Archive.Enable && c.durableStore() && c.runs(archiver) }
+
+// startArchiver runs the archiver wherever there is a durable store: even a disabled one must notice an owner or the
+// cluster's end.
+func (w *workerSet) startArchiver() {
+	if !w.config.durableStore() {
+		w.unavailable(archiver, "needs a durable object store; set one on all nodes and restart them")
+		return
+	}
+	config := w.config.Archive
+	config.Enable = w.config.archives()
+	a := archive.NewArchiver(config, w.node, w.objects, w.logger, w.registry)
+	w.archiver = a
+	w.node.WhileLeading(a.Run)
+	if !w.config.runs(fileCleaner) {
+		w.node.WhileLeading(w.raiseFloorForOthers)
+	}
+	w.hooks.RunOnce[archiver] = func(ctx context.Context) ([]api.WorkerTotal, error) {
+		index, err := a.RunOnce(ctx)
+		if err != nil {
+			return nil, archiveError(err)
+		}
+		return []api.WorkerTotal{{Name: "archived_index", Value: int64(index)}}, nil
+	}
+	w.hooks.Archive = api.ArchiveHooks{
+		Status: func() api.ArchiveStatus {
+			l, s := w.node.Lineage(), a.Status()
+			return api.ArchiveStatus{
+				State: l.Archive.String(), Owner: l.Other, FloorIndex: int64(l.Floor), ArchivedIndex: int64(s.Index), LagMs: s.Lag.Milliseconds(),
+				Problem: s.Problem, KeepsEarlierObjects: w.cleanup.sparing.Load(),
+			}
+		},
+		Claim:   func(ctx context.Context) error { return archiveError(a.Claim(ctx)) },
+		Abandon: func(ctx context.Context) error { return archiveError(a.Abandon(ctx)) },
+	}
+	w.onClose(func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
+		defer cancel()
+		if err := a.Flush(ctx); err != nil {
+			w.logger.Warn("the last changes were not archived", "error", err)
+		}
+		return nil
+	})
+}
+
+// archiveError passes the store's error on to the operator who asked, which the API does only for an *ops.Error.
+func archiveError(err error) error {
+	if _, known := errors.AsType[*ops.Error](err); err == nil || known || errors.Is(err, raftnode.ErrNotLeader) {
+		return err
+	}
+	return ops.Errorf(ops.Internal, "archive: %v", err)
+}
+
+// guardStore keeps a cluster that does not own its prefix from changing it.
+func (s *Server) guardStore(_ context.Context, kind objectstore.Request, do func() error) error {
+	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
+		if err := ops.NotOwner(s.node.Lineage()); err != nil {
+			return err
+		}
+	}
+	return do()
+}
+
+// window is how long the objects of deleted records are kept.
+func (s *Server) window() time.Duration {
+	if s.node.Lineage().Archive == store.ArchiveOwned {
+		return max(s.config.FileCleaner.Retention, s.config.ArchiveWindow)
+	}
+	return s.config.FileCleaner.Retention
+}
+
+// raiseFloorForOthers does the file cleaner's part where another process deletes the objects.
+func (s *Server) raiseFloorForOthers(ctx context.Context) {
+	for sleep.For(ctx, s.config.FileCleaner.Interval) == nil {
+		if err := s.archiver.RaiseFloor(ctx, s.node.Now().Add(-s.window()).UnixMilli()); err != nil && ctx.Err() == nil {
+			s.logger.Warn("the archive's floor was not raised", "error", err)
+		}
+	}
+}
+
+// closeKafkaOnEnd sends the clients of an ended cluster away, so that they find the one that has replaced it.
+func (s *Server) closeKafkaOnEnd() error {
+	s.background(func(ctx context.Context) {
+		for s.node.Lineage().Archive != store.ArchiveEnded {
+			if sleep.For(ctx, endInterval) != nil {
+				return
+			}
+		}
+		s.logger.Error("closing the Kafka listeners and refusing all writes", "reason", ops.NotOwner(s.node.Lineage()))
+		s.CloseKafka()
+	})
+	return nil
+}

@@ -259,7 +259,7 @@ func TestOneStateIsReceivedAtATime(t *testing.T) {
 	_, err := to.s.Receive()
 	require.ErrorIs(t, err, ErrReceiving)
 	first.Abort()
-	require.ErrorContains(t, to.s.Install(first, nil), "given up")
+	require.ErrorContains(t, to.s.Install(first, nil), "installed or aborted")
 	require.Equal(t, before, metaOf(t, to.s))
 
 	installed := whole()

@@ -33,7 +33,7 @@ var tierMutations = []mutation.Row{
 	{"entry prunes what its proposer did not know of", "ops/prune_diskless_logs.go",
 		"if !knowsTiers(&tx.ReadTx) {", "if knowsTiers(&tx.ReadTx) {", test("./ops", "TestPruneUnderWayStops")},
 	{"restored state trusts remote storage", "raftnode/datadir/restore.go",
-		"id.Doubt = doubt", "_ = doubt", test("./raftnode", "TestNothingIsPrunedAfterARestore")},
+		"id.Doubt, err = doubtOf(&tx.ReadTx)", "_, err = doubtOf(&tx.ReadTx)", test("./raftnode", "TestNothingIsPrunedAfterARestore")},
 	{"cleaned remote storage still keeps a log from being pruned", "ops/override_switch.go",
 		"l.RemoteCleaned = tx.Meta().Doubt.Index + 1", "l.RemoteCleaned = tx.Meta().Doubt.Index",
 		test("./ops", "TestNothingIsPrunedAboveAnOperatorsSeal")},

@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )
@@ -40,7 +41,7 @@ type clientFlags struct {
 func addClientFlags(c *cobra.Command) *clientFlags {
 	f := &clientFlags{output: addOutputFlag(c), patience: patience}
 	endpoints := []string{defaultEndpoint}
-	if list := os.Getenv(config.EndpointsEnv); list != "" {
+	if list := textfile.Getenv(config.EndpointsEnv); list != "" {
 		endpoints = strings.Split(list, ",")
 	}
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of any nodes of the cluster; env "+config.EndpointsEnv)

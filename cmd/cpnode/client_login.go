@@ -14,6 +14,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // loginFlags say who gives a command. No flag takes a secret itself, since every process could read it.
@@ -25,10 +27,10 @@ type loginFlags struct {
 
 func (l *loginFlags) add(c *cobra.Command) {
 	l.command = c
-	c.Flags().StringVarP(&l.user, "user", "u", os.Getenv(config.UserEnv), "log in as this user; env "+config.UserEnv)
-	c.Flags().StringVar(&l.passwordFile, "password-file", os.Getenv(config.PasswordFileEnv), "file with the password of --user, instead of a prompt; env "+
+	c.Flags().StringVarP(&l.user, "user", "u", textfile.Getenv(config.UserEnv), "log in as this user; env "+config.UserEnv)
+	c.Flags().StringVar(&l.passwordFile, "password-file", textfile.Path(os.Getenv(config.PasswordFileEnv)), "file with the password of --user, instead of a prompt; env "+
 		config.PasswordFileEnv)
-	c.Flags().StringVar(&l.tokenFile, "token-file", os.Getenv(config.TokenFileEnv), "log in with the token in this file; env "+config.TokenFileEnv)
+	c.Flags().StringVar(&l.tokenFile, "token-file", textfile.Path(os.Getenv(config.TokenFileEnv)), "log in with the token in this file; env "+config.TokenFileEnv)
 	c.Flags().StringVar(&l.dataDir, "data-dir", "", "connect to the node running in this data directory as its owner, with all permissions")
 }
 
@@ -44,9 +46,12 @@ func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
 		return l.asOwner(c)
 	case l.tokenFile != "" && !flags.Changed("user"):
 		c.Token, err = secretInFile("--token-file", l.tokenFile)
+		c.Token = textfile.Value(c.Token)
 	case l.user != "":
 		if l.password == "" {
-			l.password, err = l.readPassword()
+			if l.password, err = l.readPassword(); err == nil && l.passwordFile != "" {
+				l.settlePassword(*c)
+			}
 		}
 		c.User, c.Password = l.user, l.password
 	case flags.Changed("password-file"):
@@ -63,6 +68,24 @@ func (l *loginFlags) readPassword() (string, error) {
 		return askSecret(l.command, terminal, "Password for "+l.user)
 	}
 	return "", usagef("--user: cannot prompt for the password without a terminal: use --password-file")
+}
+
+// settlePassword trims the password from a file, unless the cluster accepts it with its spaces, as earlier
+// releases sent it.
+func (l *loginFlags) settlePassword(c api.ClientConfig) {
+	trimmed := textfile.Value(l.password)
+	if trimmed == l.password || trimmed == "" {
+		return
+	}
+	c.User, c.Password = l.user, l.password
+	client, err := api.NewClient(c)
+	if err != nil {
+		return // the command reports it
+	}
+	defer client.Close()
+	if _, err := client.ListUsers(l.command.Context(), &ops.ListUsersRequest{}); ops.HasCode(err, ops.Unauthenticated) {
+		l.password = trimmed
+	}
 }
 
 func (l *loginFlags) asOwner(c *api.ClientConfig) error {

@@ -53,6 +53,11 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitOK, "", "acl add User:shop --allow Write,Create,delete,DescribeConfigs --topic ord*" + ada, "added: 4"},
 		{exitOK, "", "acl list --topic orders" + ada, `shop +topic ord\* +allow write`},
 		{exitOK, "", "topic describe orders" + shop, "orders"},
+		{exitOK, "", "topic describe orders --user shop --password-file " + secretFile(t, " till \r\n") + nobody, "orders"},
+		{exitOK, "", "topic describe orders --user shop --password-file " + secretFile(t, "\r\ntill\r\n \r\n") + nobody, "orders"},
+		{exitOK, "spaced \n", "user add eve --admin" + ada, "spaces around the password are part of it"},
+		{exitOK, "", "topic list --user eve --password-file " + secretFile(t, "spaced \n") + nobody, "orders"},
+		{exitOK, "", "user delete eve --yes" + ada, ""},
 		{exitOK, "", "topic create ordinary" + shop, ""},
 		{exitOK, "", "topic delete ordinary --yes" + shop, ""},
 		{exitFailed, "", "backup " + filepath.Join(t.TempDir(), "backup") + " --stale" + shop, "UNAUTHORIZED"},
@@ -69,7 +74,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		require.Regexp(t, c.says, typing(t, c.code, c.input, c.line), c.line)
 	}
 	token := mustRun(t, strings.Fields("token create ada --for 1d"+ada)...)
-	bearer := nobody + " --token-file " + secretFile(t, token)
+	bearer := nobody + " --token-file " + secretFile(t, " "+token+" \r\n")
 	typing(t, exitOK, "", "token revoke ada "+strings.Split(token, "_")[1]+bearer)
 	typing(t, exitFailed, "", "token list"+bearer)
 

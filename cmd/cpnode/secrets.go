@@ -14,22 +14,20 @@ import (
 	"github.com/cpnode/cpnode/internal/textfile"
 )
 
-// secretIn is the one line of a file or a pipe, however it was saved. Spaces count.
+// secretIn is the one line of a file or a pipe, however it was saved. It keeps the spaces around that line, because
+// a password may have them: see loginFlags.settlePassword.
 func secretIn(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, 2*access.MaxPasswordBytes))
 	if err == nil {
 		data, err = textfile.Text(data)
 	}
-	secret := strings.TrimRight(string(data), "\r\n")
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case secret == "":
-		return "", errors.New("is empty")
-	case strings.ContainsAny(secret, "\r\n"):
-		return "", errors.New("has more than one line")
 	}
-	return secret, nil
+	if line := strings.TrimRight(string(data), "\r\n"); line != "" && !strings.ContainsAny(line, "\r\n") {
+		return line, nil
+	}
+	return textfile.Secret(data)
 }
 
 func secretInFile(flag, path string) (string, error) {
@@ -76,6 +74,9 @@ func newPassword(cmd *cobra.Command, user string) (string, error) {
 		password, err := awaitInput(cmd.Context(), func() (string, error) { return secretIn(cmd.InOrStdin()) })
 		if err != nil {
 			return "", fmt.Errorf("the password on standard input %w", err)
+		}
+		if textfile.Value(password) != password {
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: the spaces around the password are part of it")
 		}
 		return password, nil
 	}

@@ -77,6 +77,9 @@ type Hello struct {
 	// Want is whom it means to talk to; empty for whoever answers, which only
 	// connections of KindControl may leave open.
 	Want raft.ServerID `json:"want,omitempty"`
+	// TrimsSecret asks for the shared secret without its file's byte-order mark. Earlier releases count the mark as
+	// part of the secret and ignore this field, so the dialer accepts a MAC of either form.
+	TrimsSecret bool `json:"trims_secret,omitempty"`
 }
 
 // answer is what the other side says to a hello.
@@ -168,14 +171,16 @@ func mac(secret []byte, who string, helloFrame, answerFrame []byte) []byte {
 	return h.Sum(nil)
 }
 
-// readMAC reads and checks a MAC.
-func readMAC(r io.Reader, want []byte) error {
-	got := make([]byte, len(want))
+// readMAC reads a MAC and returns the one of secrets that made it.
+func readMAC(r io.Reader, who string, helloFrame, answerFrame []byte, secrets ...[]byte) ([]byte, error) {
+	got := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(r, got); err != nil {
-		return fmt.Errorf("shared secret authentication: %w", err)
+		return nil, fmt.Errorf("shared secret authentication: %w", err)
 	}
-	if !hmac.Equal(got, want) {
-		return errors.New("the shared secrets differ")
+	for _, secret := range secrets {
+		if hmac.Equal(got, mac(secret, who, helloFrame, answerFrame)) {
+			return secret, nil
+		}
 	}
-	return nil
+	return nil, errors.New("the shared secrets differ")
 }

@@ -11,7 +11,7 @@ import (
 func TestJudgeAnswer(t *testing.T) {
 	t.Parallel()
 	wanted := Party{Cluster: ClusterID{1}, NodeID: "n2", Instance: InstanceID{2}}
-	mine := &Hello{Party{Cluster: ClusterID{1}, NodeID: "n1"}, wanted.ServerID()}
+	mine := &Hello{Party: Party{Cluster: ClusterID{1}, NodeID: "n1"}, Want: wanted.ServerID()}
 	require.NoError(t, judgeAnswer(KindRaft, mine, &answer{wanted, Accepted}))
 	for _, change := range []func(*answer){
 		func(a *answer) { a.Instance[0]++ },

@@ -171,6 +171,9 @@ func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
 		return fail(fmt.Errorf("hello: %w", err))
 	}
 	secret := nw.options.Security.sharedSecret(conn)
+	if secret != nil && from.TrimsSecret {
+		secret = trimmed(secret)
+	}
 	said := answer{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret)}
 	if err := nw.answerHello(conn, from, said, helloFrame, secret); err != nil {
 		return fail(err)
@@ -215,7 +218,7 @@ func (nw *Network) answerHello(conn net.Conn, from *Hello, said answer, helloFra
 	if !proven {
 		return nil
 	}
-	if err := readMAC(conn, mac(secret, macDialer, helloFrame, answerFrame)); err != nil {
+	if _, err := readMAC(conn, macDialer, helloFrame, answerFrame, secret); err != nil {
 		return fmt.Errorf("node %q: %w", from.NodeID, err)
 	}
 	return nil
@@ -254,7 +257,7 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 	secret := nw.options.Security.sharedSecret(conn)
 	mine := &Hello{Party: nw.options.Self(), Want: want}
 	if secret != nil {
-		mine.Nonce = newNonce()
+		mine.Nonce, mine.TrimsSecret = newNonce(), true
 	}
 	helloFrame, err := writeGreeting(conn, []byte{byte(kind), networkVersion}, mine)
 	if err != nil {
@@ -269,7 +272,7 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 		return fail(err)
 	}
 	if secret != nil {
-		if err := readMAC(conn, mac(secret, macAcceptor, helloFrame, answerFrame)); err != nil {
+		if secret, err = readMAC(conn, macAcceptor, helloFrame, answerFrame, trimmed(secret), secret); err != nil {
 			return fail(err)
 		}
 		if _, err := conn.Write(mac(secret, macDialer, helloFrame, answerFrame)); err != nil {

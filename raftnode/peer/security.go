@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/textfile"
 )
 
 // TLSFiles names PEM files. They are read again when they change.
@@ -80,12 +81,18 @@ func (c SecurityConfig) Open(logger *slog.Logger) (s *Security, err error) {
 }
 
 func (s *Security) parseSecret(contents [][]byte, _ bool) ([]byte, error) {
-	secret := bytes.TrimSpace(contents[0])
+	secret := bytes.TrimSpace(contents[0]) // a byte-order mark stays, for peers of earlier releases: see trimmed
+	if len(trimmed(secret)) == 0 {
+		return nil, fmt.Errorf("%s %w: at least %d bytes are required", s.config.SecretFile, textfile.ErrEmpty, minSecret)
+	}
 	if len(secret) < minSecret {
 		return nil, fmt.Errorf("%s contains %d bytes, at least %d are required", s.config.SecretFile, len(secret), minSecret)
 	}
 	return secret, nil
 }
+
+// trimmed is the secret that two nodes use if both trim it: see Hello.TrimsSecret.
+func trimmed(secret []byte) []byte { return []byte(textfile.Value(string(secret))) }
 
 // TakesPlain says whether connections without TLS are taken.
 func (c SecurityConfig) TakesPlain() bool {

@@ -183,3 +183,28 @@ func TestSlowStrangers(t *testing.T) {
 	_, err = readGreeting(first, nil, new(answer))
 	require.ErrorContains(t, err, "EOF")
 }
+
+func TestSecretFileWithByteOrderMark(t *testing.T) {
+	t.Parallel()
+	const marked = "\ufeff" + certs.Secret
+	clean := openPort(t, "clean", TLSFiles{}, certs.SecretFile(t, certs.Secret))
+	saved := openPort(t, "saved", TLSFiles{}, certs.SecretFile(t, marked+"\r\n"))
+	dial := func(from *Network, to string) {
+		conn, _, err := from.Dial(t.Context(), to, KindControl, "")
+		require.NoError(t, err)
+		defer conn.Close()
+		require.NoError(t, WriteFrame(conn, []byte("echo")))
+		_, err = ReadFrame(conn, 1024)
+		require.NoError(t, err)
+	}
+	dial(clean, saved.Addr())
+	dial(saved, clean.Addr())
+
+	// Earlier releases count the mark, and do not ask for trimming.
+	earlier := greetAs(t, saved, newNonce())
+	_, err := readMAC(earlier, macAcceptor, earlier.helloFrame, earlier.answerFrame, []byte(marked))
+	require.NoError(t, err)
+
+	_, err = NewSecurity(TLSFiles{}, certs.SecretFile(t, "\ufeff\r\n"), slog.New(slog.DiscardHandler))
+	require.ErrorContains(t, err, "is empty")
+}

@@ -1,10 +1,9 @@
 package objectstore
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/configerr"
@@ -15,33 +14,74 @@ const (
 	TypeDirectory = "directory"
 	TypeS3        = "s3"
 	TypeMemory    = "memory"
+	TypeGCS       = "gcs"   // needs package objectstore/gcs to be linked
+	TypeAzure     = "azure" // needs package objectstore/azure to be linked
 )
 
 // Config selects and configures an object store.
 type Config struct {
+	// URL names the store: s3://bucket/prefix, gs://bucket/prefix, azblob://container/prefix or file:///directory.
+	// Fields that it implies may be empty, and must not contradict it.
+	URL       string
 	Type      string // one of the Type constants
 	Directory string // root path, for TypeDirectory
-	S3        S3Config
+	// S3 locates the bucket, also for TypeGCS and TypeAzure. On Azure the keys are the account's name and key.
+	S3 S3Config
 	// Prefix is prepended verbatim to every object key, so a path prefix must end in a slash.
 	Prefix string
+	// UntrimmedPrefix, if set, is Prefix with the white space that the environment had around it. Earlier releases
+	// wrote under it, so Open uses it instead of Prefix if it holds objects.
+	UntrimmedPrefix string
 	// Logger receives warnings about the store's configuration when it is opened. It may be nil.
 	Logger *slog.Logger
 }
 
 // Validate returns an error that names the first invalid field.
 func (c *Config) Validate() error {
+	r, err := c.Resolve()
+	if err != nil {
+		return err
+	}
+	switch r.Type {
+	case TypeS3, TypeGCS, TypeAzure:
+		return r.validateBucket()
+	case TypeDirectory, TypeMemory:
+	default:
+		return configerr.Errorf("Type", "%q must be %q, %q, %q, %q or %q", r.Type, TypeDirectory, TypeS3, TypeGCS, TypeAzure, TypeMemory)
+	}
 	switch {
-	case c.Type != TypeDirectory && c.Type != TypeS3 && c.Type != TypeMemory:
-		return configerr.Errorf("Type", "%q must be %q, %q or %q", c.Type, TypeDirectory, TypeS3, TypeMemory)
-	case c.Type == TypeDirectory && c.Directory == "":
+	case r.Type == TypeDirectory && r.Directory == "":
 		return configerr.Errorf("Directory", "must be given")
-	case c.Type == TypeS3 && c.S3.Endpoint == "":
-		return configerr.Errorf("S3.Endpoint", "must be given")
-	case c.Type == TypeS3 && c.S3.Bucket == "":
+	case r.S3.KMSKey != "":
+		return configerr.Errorf("S3.KMSKey", "a store of type %s does not encrypt: remove it", r.Type)
+	}
+	return r.validateKeyPair()
+}
+
+func (c *Config) validateBucket() error {
+	switch b := c.S3; {
+	case b.Bucket == "":
 		return configerr.Errorf("S3.Bucket", "must be given")
-	case c.Type == TypeS3 && !isURL(c.S3.Endpoint):
-		return configerr.Errorf("S3.Endpoint", "%q must be a URL of http or https", c.S3.Endpoint)
-	case (c.S3.AccessKey == "") != (c.S3.SecretKey == ""):
+	case strings.Contains(b.Bucket, "://"):
+		return configerr.Errorf("S3.Bucket", "%q is a URL, not a name: set %s to it instead", b.Bucket, configerr.Name("URL"))
+	case strings.ContainsAny(b.Bucket, "/ \t\r\n\"'"):
+		return configerr.Errorf("S3.Bucket", "%q must be the bucket's name alone; a path belongs in %s", b.Bucket, configerr.Name("Prefix"))
+	case b.Endpoint != "" && !isURL(b.Endpoint):
+		return configerr.Errorf("S3.Endpoint", "%q must be a URL of http or https", b.Endpoint)
+	case !slices.Contains([]string{"", ChecksumAuto, ChecksumMD5, ChecksumNone}, b.Checksum):
+		return configerr.Errorf("S3.Checksum", "%q must be %q, %q or %q", b.Checksum, ChecksumAuto, ChecksumMD5, ChecksumNone)
+	case c.Type == TypeGCS && b.AccessKey+b.SecretKey != "":
+		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "gs:// uses Application Default Credentials: remove both, or use HMAC keys with s3:// and the endpoint https://storage.googleapis.com")
+	case c.Type == TypeAzure && b.KMSKey != "":
+		return configerr.Errorf("S3.KMSKey", "on Azure, set the key on the storage account instead")
+	case c.Type == TypeAzure && b.SecretKey == "": // the account's name alone selects Microsoft Entra ID
+		return nil
+	}
+	return c.validateKeyPair()
+}
+
+func (c *Config) validateKeyPair() error {
+	if (c.S3.AccessKey == "") != (c.S3.SecretKey == "") {
 		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "give both or neither")
 	}
 	return nil
@@ -50,40 +90,4 @@ func (c *Config) Validate() error {
 func isURL(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
-}
-
-// openBucket opens the bucket and warns about settings that are valid but surprising.
-func openBucket(ctx context.Context, c *Config) (Store, error) {
-	s, err := OpenS3(ctx, c.S3)
-	if err != nil || c.Logger == nil {
-		return s, err
-	}
-	if u, err := url.Parse(c.S3.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
-		c.Logger.Warn("object store: the path of the endpoint is not used; name the bucket and the prefix by their own keys", "endpoint", c.S3.Endpoint, "path", u.Path)
-	}
-	if s.KeepsVersions(ctx) {
-		c.Logger.Warn("object store: the bucket keeps versions, so a deleted object still takes room; give it a lifecycle rule with NoncurrentVersionExpiration", "bucket", c.S3.Bucket)
-	}
-	return s, nil
-}
-
-// Open opens the configured store. The directory or bucket must exist.
-func Open(ctx context.Context, c Config) (Store, error) {
-	if err := c.Validate(); err != nil {
-		return nil, fmt.Errorf("object store: %w", err)
-	}
-	var s Store
-	var err error
-	switch c.Type {
-	case TypeDirectory:
-		s, err = OpenDirectory(c.Directory)
-	case TypeS3:
-		s, err = openBucket(ctx, &c)
-	case TypeMemory:
-		s = NewMemory(nil)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return WithPrefix(s, c.Prefix), nil
 }

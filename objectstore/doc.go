@@ -2,7 +2,8 @@
 //
 // It has three implementations: [Directory], [S3] for any S3-compatible service, and [Memory]. [Open] opens the
 // one that a [Config] selects, [Lazy] defers that to the first use, and [WithPrefix] restricts a store to a key
-// prefix. All are safe for concurrent use.
+// prefix. Packages gcs and azure add two more. All are safe for concurrent use. [Explain] and [CauseOf]
+// classify their errors.
 //
 // A key is the object_key of commit-file. Valid keys differ by store: a directory accepts slash-separated paths
 // without empty, "." or ".." elements, and no key that is the parent of another ("a" and "a/b"). Every operation
@@ -11,18 +12,19 @@ package objectstore
 
 import (
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"time"
+
+	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
 // ErrNotFound is returned by Stat and Get for a key that has no object.
-var ErrNotFound = errors.New("no such object")
+var ErrNotFound = remote.ErrNotFound
 
 // ErrShort: the object provably ends before the requested range does. An interrupted transfer is a different
 // error.
-var ErrShort = errors.New("the object ends before the range does")
+var ErrShort = remote.ErrShort
 
 // Object is the metadata of an object.
 type Object struct {

@@ -3,7 +3,6 @@ package objectstore
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
 // Memory is an in-memory store, for tests and evaluation.
@@ -27,9 +28,6 @@ type memoryObject struct {
 }
 
 var _ Store = (*Memory)(nil)
-
-// errEmptyKey rejects the one key that is invalid in every store.
-var errEmptyKey = errors.New("an object key must not be empty")
 
 // NewMemory returns an empty store. now supplies modification times; nil means time.Now.
 func NewMemory(now func() time.Time) *Memory {
@@ -94,7 +92,7 @@ func (m *Memory) object(ctx context.Context, key string) (memoryObject, error) {
 // Put implements Store.
 func (m *Memory) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if key == "" {
-		return errEmptyKey
+		return remote.ErrEmptyKey
 	}
 	var content bytes.Buffer
 	content.Grow(int(max(size, 0)) + bytes.MinRead)
@@ -127,7 +125,7 @@ func (m *Memory) Delete(ctx context.Context, keys []string) []error {
 	errs := make([]error, len(keys))
 	for i, key := range keys {
 		if key == "" {
-			errs[i] = errEmptyKey
+			errs[i] = remote.ErrEmptyKey
 		}
 		delete(m.objects, key)
 	}

@@ -1,6 +1,7 @@
 package objectstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,30 +9,40 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
 // S3Config locates a bucket.
 type S3Config struct {
-	Endpoint string // URL: scheme, host and port
+	Endpoint string // URL: scheme, host and port; empty: AWS
 	Bucket   string
 	Region   string // empty: discovered from the endpoint
 	// AccessKey and SecretKey sign requests. If both are empty, the AWS credential chain applies: environment,
 	// shared credentials file, instance role.
 	AccessKey, SecretKey string
+	// KMSKey is the key with which the service encrypts new objects; empty: the bucket's default.
+	KMSKey string
+	// Checksum is one of the Checksum constants; empty: ChecksumAuto.
+	Checksum string
 }
 
 // S3 is a store in a bucket of an S3-compatible service. In a versioned bucket, Delete leaves the old versions.
 type S3 struct {
-	client    *minio.Client
-	transport *http.Transport
-	bucket    string
-	single    atomic.Bool // the service has no multi-object delete
+	client     *minio.Client
+	transport  *http.Transport
+	bucket     string
+	encryption encrypt.ServerSide // nil: the bucket's default
+	checksums  bool
+	md5        atomic.Bool // checksums are MD5, not CRC32C
+	single     atomic.Bool // the service has no multi-object delete
 }
 
 var _ Store = (*S3)(nil)
@@ -41,9 +52,6 @@ const (
 	s3Attempts = 3
 	// s3DeleteKeys is the protocol's limit on keys per delete request.
 	s3DeleteKeys = 1000
-	// s3SinglePutBytes is the largest object uploaded in one PUT. A multipart upload is billed per part and takes
-	// two more round trips.
-	s3SinglePutBytes = 256 << 20
 )
 
 // errUnanswered is for keys that a delete response omits.
@@ -52,32 +60,58 @@ var errUnanswered = errors.New("the object store's delete response omits the obj
 // OpenS3 connects to a bucket, which must exist. If the credentials are scoped to a prefix, existence cannot be
 // checked, and a missing bucket shows at first use.
 func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
-	endpoint, err := url.Parse(config.Endpoint)
+	return openS3(ctx, &Config{S3: config})
+}
+
+func openS3(ctx context.Context, c *Config) (*S3, error) {
+	s, err := newS3(c)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	secure := endpoint.Scheme == "https"
-	transport, err := newS3Transport(secure)
-	if err != nil {
-		return nil, fmt.Errorf("object store: %w", err)
-	}
-	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds: s3Credentials(config), Secure: secure, Region: config.Region, MaxRetries: s3Attempts, Transport: failFast{transport},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("object store: %w", err)
-	}
-	exists, err := client.BucketExists(ctx, config.Bucket)
+	exists, err := s.client.BucketExists(ctx, s.bucket)
 	if err == nil && !exists {
-		err = errors.New("the bucket does not exist")
+		err = minio.ErrorResponse{Code: minio.NoSuchBucket, Message: "the bucket does not exist"}
 	}
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden {
-		transport.CloseIdleConnections()
-		return nil, fmt.Errorf("object store: bucket %q: %w", config.Bucket, err)
+		s.transport.CloseIdleConnections()
+		return nil, fmt.Errorf("object store: bucket %q: %w", s.bucket, classifyS3(err))
 	}
-	s := &S3{client: client, transport: transport, bucket: config.Bucket}
-	s.single.Store(s3utils.IsGoogleEndpoint(*endpoint))
 	return s, nil
+}
+
+func newS3(c *Config) (*S3, error) {
+	endpoint, err := url.Parse(c.S3.endpoint())
+	if err != nil {
+		return nil, err
+	}
+	secure := endpoint.Scheme == "https"
+	s := &S3{bucket: c.S3.Bucket, checksums: c.S3.Checksum != ChecksumNone}
+	if s.transport, err = remote.NewTransport(secure); err != nil {
+		return nil, err
+	}
+	if c.S3.KMSKey != "" {
+		if s.encryption, err = encrypt.NewSSEKMS(c.S3.KMSKey, nil); err != nil {
+			return nil, err
+		}
+	}
+	google := s3utils.IsGoogleEndpoint(*endpoint)
+	s.single.Store(google)
+	s.md5.Store(google || c.S3.Checksum == ChecksumMD5)
+	s.client, err = minio.New(endpoint.Host, &minio.Options{
+		Creds: s3Credentials(c), Secure: secure, Region: c.S3.Region, MaxRetries: s3Attempts, Transport: failFast{s.transport},
+	})
+	return s, err
+}
+
+// endpoint defaults to the variables of AWS's tools, then to AWS.
+func (c *S3Config) endpoint() string {
+	aws := "https://s3.amazonaws.com"
+	if strings.HasPrefix(c.Region, "cn-") {
+		aws = "https://s3." + c.Region + ".amazonaws.com.cn"
+	} else if c.Region != "" {
+		aws = "https://s3." + c.Region + ".amazonaws.com"
+	}
+	return cmp.Or(c.Endpoint, textfile.Getenv("AWS_ENDPOINT_URL_S3"), textfile.Getenv("AWS_ENDPOINT_URL"), aws)
 }
 
 // KeepsVersions reports whether the bucket is versioned, so that deletes free no space. It is false if the
@@ -87,21 +121,12 @@ func (s *S3) KeepsVersions(ctx context.Context) bool {
 	return err == nil && versions.Enabled()
 }
 
-func s3Credentials(config S3Config) *credentials.Credentials {
-	if config.AccessKey != "" || config.SecretKey != "" {
-		return credentials.NewStaticV4(config.AccessKey, config.SecretKey, "")
-	}
-	return credentials.NewChainCredentials([]credentials.Provider{
-		&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-	})
-}
-
 // List implements Store.
 func (s *S3) List(ctx context.Context, prefix, after string, fn func(Object) bool) error {
 	options := minio.ListObjectsOptions{Prefix: prefix, StartAfter: after, Recursive: true}
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if o.Err != nil {
-			return o.Err
+			return classifyS3(o.Err)
 		}
 		if !fn(Object{Key: o.Key, Size: o.Size, ModifiedAt: o.LastModified}) {
 			return nil
@@ -114,41 +139,18 @@ func (s *S3) List(ctx context.Context, prefix, after string, fn func(Object) boo
 func (s *S3) Stat(ctx context.Context, key string) (Object, error) {
 	o, err := s.client.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{})
 	if err != nil {
-		return Object{}, s3Error(key, err)
+		return Object{}, s.readError(ctx, key, err)
 	}
 	return Object{Key: key, Size: o.Size, ModifiedAt: o.LastModified}, nil
 }
 
 // Get implements Store.
 func (s *S3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	o, err := s.client.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{})
+	body, _, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, s3Error(key, err)
+		return nil, s.readError(ctx, key, err)
 	}
-	if _, err := o.Stat(); err != nil { // the request is made here
-		return nil, errors.Join(s3Error(key, err), o.Close())
-	}
-	return o, nil
-}
-
-// Put implements Store. The payload is not signed, which would take a pass of SHA-256 without
-// TLS, and has no x-amz-checksum header, which several services refuse. TLS protects it in transit.
-func (s *S3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	_, err := s.client.PutObject(ctx, s.bucket, key, body, size, minio.PutObjectOptions{
-		DisableContentSha256: true, DisableMultipart: size >= 0 && size <= s3SinglePutBytes,
-	})
-	return s3Error(key, err)
-}
-
-// s3Error adds the key to err, and maps a missing object to ErrNotFound.
-func s3Error(key string, err error) error {
-	if err == nil {
-		return nil
-	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		err = ErrNotFound
-	}
-	return fmt.Errorf("%q: %w", key, err)
+	return body, nil
 }
 
 // Delete implements Store. It uses multi-object deletes of up to 1,000 keys if the service supports them. Only
@@ -177,21 +179,9 @@ func notImplemented(err error) bool {
 
 // deleteEach sends one request per key, several concurrently.
 func (s *S3) deleteEach(ctx context.Context, keys []string) []error {
-	const atOnce = 32
-	errs := make([]error, len(keys))
-	var requests errgroup.Group
-	requests.SetLimit(atOnce)
-	for i, key := range keys {
-		requests.Go(func() error {
-			errs[i] = s3Error(key, s.client.RemoveObject(ctx, s.bucket, key, minio.RemoveObjectOptions{}))
-			if errors.Is(errs[i], ErrNotFound) { // Google Cloud Storage reports absent objects
-				errs[i] = nil
-			}
-			return nil
-		})
-	}
-	_ = requests.Wait() // each key has its own error
-	return errs
+	return remote.DeleteEach(keys, func(key string) error {
+		return s3Error(key, s.client.RemoveObject(ctx, s.bucket, key, minio.RemoveObjectOptions{}))
+	})
 }
 
 func (s *S3) deleteSome(ctx context.Context, keys []string) []error {

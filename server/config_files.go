@@ -21,8 +21,11 @@ func (c *Config) CheckFiles(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	if c.ObjectStore.Type == objectstore.TypeDirectory {
+	if c.namedStore().Type == objectstore.TypeDirectory {
 		if err := store.Ready(ctx); err != nil {
+			if c.ObjectStore.URL != "" {
+				return fmt.Errorf("object.store.url: %w", err)
+			}
 			return fmt.Errorf("object.store.directory: %w", err)
 		}
 	}

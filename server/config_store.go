@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/textfile"
@@ -19,7 +18,27 @@ const NoObjectStore = "none"
 const openTimeout = 30 * time.Second
 
 func (c *Config) hasObjectStore() bool {
-	return c.Objects != nil || c.ObjectStore.Type != NoObjectStore
+	return c.Objects != nil || c.namedStore().Type != NoObjectStore
+}
+
+// namedStore is ObjectStore with the fields that its URL implies. The default type, NoObjectStore, yields to a URL.
+// An invalid URL is left to Validate.
+func (c *Config) namedStore() objectstore.Config {
+	store := c.ObjectStore
+	if store.URL != "" && store.Type == NoObjectStore {
+		store.Type = ""
+	}
+	if resolved, err := store.Resolve(); err == nil {
+		return resolved
+	}
+	return store
+}
+
+// ResolveObjectStore sets the fields of ObjectStore that its URL implies, such as Type. Start calls it.
+func (c *Config) ResolveObjectStore() {
+	if store := c.namedStore(); store.Type != "" {
+		c.ObjectStore = store
+	}
 }
 
 // ValidateObjectStore is the part of Validate that concerns the object store.
@@ -33,7 +52,7 @@ func (c *Config) ValidateObjectStore() error {
 	if c.Objects != nil {
 		return nil
 	}
-	store := c.ObjectStore
+	store := c.namedStore()
 	store.S3.SecretKey = cmp.Or(store.S3.SecretKey, c.ObjectSecretFile) // only its presence is checked
 	return withKeyNames(store.Validate())
 }
@@ -41,24 +60,32 @@ func (c *Config) ValidateObjectStore() error {
 // LazyObjectStore returns the store that ObjectStore names, which is opened on first use, or nil if there is none. It fails if
 // the secret file cannot be read. The caller closes the store.
 func (c *Config) LazyObjectStore() (*objectstore.Lazy, error) {
-	if c.ObjectStore.Type == NoObjectStore {
+	config := c.namedStore()
+	if config.Type == NoObjectStore {
 		return nil, nil
 	}
-	config := c.ObjectStore
 	config.Logger = cmp.Or(config.Logger, c.Logger)
 	if c.ObjectSecretFile != "" {
-		secret, err := os.ReadFile(c.ObjectSecretFile)
-		if err == nil {
-			secret, err = textfile.Text(secret)
-		}
-		if err != nil {
+		var err error
+		if config.S3.SecretKey, err = readSecret(c.ObjectSecretFile); err != nil {
 			return nil, fmt.Errorf("object.store.secret.key.file: %w", err)
 		}
-		config.S3.SecretKey = strings.TrimSpace(string(secret))
 	}
 	return objectstore.NewLazy(func(ctx context.Context) (objectstore.Store, error) {
 		ctx, cancel := context.WithTimeout(ctx, openTimeout)
 		defer cancel()
 		return objectstore.Open(ctx, config)
 	}), nil
+}
+
+func readSecret(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	secret, err := textfile.Secret(data)
+	if err != nil {
+		return "", fmt.Errorf("%s %w", path, err)
+	}
+	return secret, nil
 }

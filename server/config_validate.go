@@ -63,9 +63,9 @@ func (c *Config) validateKafka() error {
 	case !c.ServesKafka():
 		return nil
 	case !c.hasObjectStore() && c.KafkaAddr == "":
-		return errors.New("kafka.tls.listen.addr: records are kept in an object store: set object.store.type")
+		return errors.New("kafka.tls.listen.addr: records are kept in an object store: set object.store.type or object.store.url")
 	case !c.hasObjectStore():
-		return errors.New("kafka.listen.addr: records are kept in an object store: set object.store.type")
+		return errors.New("kafka.listen.addr: records are kept in an object store: set object.store.type or object.store.url")
 	case c.Kafka.MaxSessionTimeout < c.Kafka.MinSessionTimeout:
 		return errors.New("group.max.session.timeout.ms: must be at least group.min.session.timeout.ms")
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
@@ -86,6 +86,8 @@ var keyNames = map[configerr.Name]string{
 	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
+	"URL": "object.store.url", "Type": "object.store.type", "Prefix": "object.store.prefix", "S3.Region": "object.store.region",
+	"S3.KMSKey": "object.store.kms.key", "S3.AccessKey": "object.store.access.key",
 	"S3.AccessKey, S3.SecretKey": "object.store.access.key, object.store.secret.key.file",
 }
 

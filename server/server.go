@@ -52,6 +52,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	if err := cmp.Or(ctx.Err(), config.Validate()); err != nil {
 		return nil, err
 	}
+	config.ResolveObjectStore()
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	s := &Server{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
 	s.running, s.fail = context.WithCancelCause(context.Background())

@@ -72,6 +72,9 @@ func configValidateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, warning := range l.InputWarnings {
+				fmt.Fprintln(cmd.ErrOrStderr(), warning)
+			}
 			if err := l.CheckFiles(cmd.Context()); err != nil {
 				return usageError{err}
 			}

@@ -82,7 +82,7 @@ func devCommand() *cobra.Command {
 
 // devObjects keeps Kafka's records beside the state, unless an object store is named.
 func devObjects(c *config.Config) {
-	if c.ServesKafka() && c.ObjectStore.Type == server.NoObjectStore {
+	if c.ServesKafka() && c.ObjectStore.Type == server.NoObjectStore && c.ObjectStore.URL == "" {
 		c.ObjectStore.Type, c.ObjectStore.Directory = objectstore.TypeDirectory, filepath.Join(c.Node.DataDir, "objects")
 	}
 }

@@ -27,6 +27,9 @@ func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone f
 	defer runtime.KeepAlive(make([]byte, heapFloor))
 	log := sayThrough(cmd, linesMissing(c), readerGone)
 	c.Logger, c.Version = newLogger(log, c), release()
+	for _, warning := range c.InputWarnings {
+		c.Logger.Warn(warning)
+	}
 	if c.Registry, err = newRegistry(log); err != nil {
 		return err
 	}

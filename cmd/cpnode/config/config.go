@@ -21,6 +21,8 @@ type Config struct {
 	LogLevel slog.Level
 	// LogFormat is LogText or LogJSON.
 	LogFormat string
+	// InputWarnings name values that Load took literally, although they were probably meant otherwise.
+	InputWarnings []string
 }
 
 // The log formats.
@@ -51,7 +53,11 @@ func (c *Config) Validate() error {
 	if c.PprofAddr != "" && !hostport.Loopback(c.PprofAddr) {
 		return fmt.Errorf("pprof.addr: %s is not a loopback address, and profiles expose memory contents; use 127.0.0.1 and a tunnel", c.PprofAddr)
 	}
-	return c.Config.Validate()
+	err := c.Config.Validate()
+	if err != nil && len(c.InputWarnings) > 0 {
+		return fmt.Errorf("%w (%s)", err, strings.Join(c.InputWarnings, "; "))
+	}
+	return err
 }
 
 // ParsePeers parses id=host:port,...; an empty text is no peers.

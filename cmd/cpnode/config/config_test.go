@@ -68,6 +68,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = "always"
 		case "raft.log.store":
 			sample = "boltdb"
+		case "object.store.checksum":
+			sample = "md5"
 		case "object.store.type":
 			sample = "memory"
 		}
@@ -264,7 +266,7 @@ func TestValidateNamesTheKey(t *testing.T) {
 		{[]string{"--node-id=a", "--insecure", "--pprof.addr=0.0.0.0:6060"}, "pprof.addr: 0.0.0.0:6060 is not a loopback address"},
 		{[]string{"--node-id=a", "--proposals.max.bytes=2000"}, "proposals.max.bytes: "},
 		{[]string{"--node-id=a", "--object.store.type=directory"}, "object.store.directory: must be given"},
-		{[]string{"--node-id=a", "--object.store.type=s3"}, "object.store.endpoint: must be given"},
+		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.bucket=s3://records"}, `object.store.bucket: "s3://records" is a URL, not a name: set object.store.url to it`},
 		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x"}, "object.store.bucket: must be given"},
 		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=x:9000", "--object.store.bucket=b"}, `object.store.endpoint: "x:9000" must be a URL`},
 		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x", "--object.store.bucket=b", "--object.store.access.key=k"}, "object.store.access.key, object.store.secret.key.file: give both or neither"},

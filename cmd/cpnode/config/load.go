@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/textfile"
 )
 
 const (
@@ -74,7 +75,7 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 	if err != nil {
 		return nil, err
 	}
-	path := env[FileEnv]
+	path := textfile.Path(env[FileEnv])
 	if f := flags.Lookup(FileFlag); f.Changed {
 		path = f.Value.String()
 	}
@@ -85,7 +86,7 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 	}
 	for _, k := range Keys {
 		if text, ok := env[k.Env()]; ok {
-			if err := l.set(k, text, k.Env()); err != nil {
+			if err := l.setFromEnv(k, text); err != nil {
 				return nil, err
 			}
 		}
@@ -99,6 +100,9 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 		l.ArchiveWindow = 0 // the key is the window
 	}
 	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
+	if err := l.resolveObjectStore(); err != nil {
+		return nil, err
+	}
 	return l, nil
 }
 
@@ -107,6 +111,9 @@ func (l *Loaded) set(k Key, text, origin string) error {
 		return fmt.Errorf("%s: %s: %w", origin, k.Name, err)
 	}
 	l.Origins[k.Name] = origin
+	if k.Name == prefixKey {
+		l.ObjectStore.UntrimmedPrefix = ""
+	}
 	return nil
 }
 
@@ -125,7 +132,7 @@ func (l *Loaded) loadFile(path string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	for _, s := range settings {
-		if err := l.set(s.key, s.text, fmt.Sprintf("%s:%d", path, s.line)); err != nil {
+		if err := l.setFromFile(s.key, s.text, fmt.Sprintf("%s:%d", path, s.line)); err != nil {
 			return err
 		}
 	}
@@ -142,6 +149,7 @@ func parseEnviron(environ []string) (map[string]string, error) {
 	env := map[string]string{}
 	for _, item := range environ {
 		name, text, _ := strings.Cut(item, "=")
+		name = textfile.Value(name) // the first line of an .env file may begin with a byte-order mark
 		switch {
 		case slices.Contains(names, name) || name == FileEnv:
 			env[name] = text

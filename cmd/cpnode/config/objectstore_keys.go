@@ -1,27 +1,61 @@
 package config
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
 )
 
+const (
+	urlKey    = "object.store.url"
+	prefixKey = "object.store.prefix"
+)
+
 var objectStoreKeys = []Key{
+	{urlKey, false, func(c *Config) value { return text(&c.ObjectStore.URL, "URL") },
+		"The object store: s3://bucket/prefix, gs://bucket/prefix, azblob://container/prefix or file:///directory. It sets type, bucket, prefix and directory."},
 	{"object.store.type", false, func(c *Config) value {
-		return oneOf(&c.ObjectStore.Type, server.NoObjectStore, objectstore.TypeDirectory, objectstore.TypeS3, objectstore.TypeMemory)
+		return oneOf(&c.ObjectStore.Type, server.NoObjectStore, objectstore.TypeDirectory, objectstore.TypeS3, objectstore.TypeGCS, objectstore.TypeAzure, objectstore.TypeMemory)
 	},
 		"Type of the object store. none: objects are deleted by another system. memory: not persisted, for tests."},
 	{"object.store.directory", false, func(c *Config) value { return path(&c.ObjectStore.Directory) },
 		"For type directory: the directory, which must exist."},
 	{"object.store.endpoint", false, func(c *Config) value { return text(&c.ObjectStore.S3.Endpoint, "URL") },
-		"For type s3: the endpoint URL (scheme, host and port)."},
+		"Scheme, host and port of the service; empty: AWS, Google Cloud or Azure itself."},
 	{"object.store.bucket", false, func(c *Config) value { return text(&c.ObjectStore.S3.Bucket, "") },
-		"For type s3: the bucket, which must exist."},
+		"The bucket or Azure container, which must exist."},
 	{"object.store.region", false, func(c *Config) value { return text(&c.ObjectStore.S3.Region, "") },
-		"For type s3: the region; empty detects it from the endpoint."},
+		"The S3 bucket's region; empty: discovered from the endpoint."},
 	{"object.store.access.key", false, func(c *Config) value { return text(&c.ObjectStore.S3.AccessKey, "") },
-		"Access key ID; empty uses the default AWS credential chain."},
+		"S3 access key ID, or Azure storage account; empty: the cloud's usual credentials."},
 	{"object.store.secret.key.file", false, func(c *Config) value { return path(&c.ObjectSecretFile) },
-		"File that contains only the secret access key."},
-	{"object.store.prefix", false, func(c *Config) value { return text(&c.ObjectStore.Prefix, "") },
+		"File that contains only the secret access key, or the Azure account key."},
+	{prefixKey, false, func(c *Config) value { return text(&c.ObjectStore.Prefix, "") },
 		"Prefix prepended verbatim to every object key; end a path with a slash."},
+	{"object.store.kms.key", false, func(c *Config) value { return text(&c.ObjectStore.S3.KMSKey, "") },
+		"KMS key with which S3 or Google Cloud Storage encrypts new objects; empty: the bucket's default."},
+	{"object.store.checksum", false, func(c *Config) value {
+		v := oneOf(&c.ObjectStore.S3.Checksum, objectstore.ChecksumAuto, objectstore.ChecksumMD5, objectstore.ChecksumNone)
+		v.get = func() string { return cmp.Or(c.ObjectStore.S3.Checksum, objectstore.ChecksumAuto) }
+		return v
+	},
+		"Checksum of S3 uploads. auto: CRC32C, or MD5 if the service rejects that."},
+}
+
+// resolveObjectStore sets the keys that object.store.url implies. Validate reports other conflicts.
+func (l *Loaded) resolveObjectStore() error {
+	const typeKey = "object.store.type"
+	if l.ObjectStore.URL != "" && l.ObjectStore.Type == server.NoObjectStore && l.Origins[typeKey] != "default" {
+		return fmt.Errorf("%s: %s: %s contradicts %s: remove one of them", l.Origins[typeKey], typeKey, server.NoObjectStore, urlKey)
+	}
+	before := l.Config
+	l.ResolveObjectStore()
+	for _, k := range objectStoreKeys {
+		if k.Value(&l.Config) != k.Value(&before) {
+			l.Origins[k.Name] = l.Origins[urlKey]
+		}
+	}
+	return nil
 }

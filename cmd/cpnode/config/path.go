@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
+// pathAllowed is the Allowed of every key that names a file or directory.
+const pathAllowed = "path"
+
 // path is the name of a file or directory.
-func path(to *string) value { return bind(to, "string", "path", asWritten, atHome) }
+func path(to *string) value { return bind(to, "string", pathAllowed, asWritten, atHome) }
 
 // atHome puts the home directory for a ~ at the beginning, which only a shell would do. What lies in a directory
 // that is called ~ is found there, as releases that knew no home left it.

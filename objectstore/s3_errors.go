@@ -1,0 +1,71 @@
+package objectstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+)
+
+var s3Causes = map[string]Cause{
+	"NoSuchBucket": CauseNoBucket, "InvalidBucketName": CauseNoBucket,
+	"AccessDenied": CauseDenied, "AllAccessDisabled": CauseDenied,
+	"InvalidAccessKeyId": CauseBadCredentials, "SignatureDoesNotMatch": CauseBadCredentials,
+	"ExpiredToken": CauseBadCredentials, "InvalidToken": CauseBadCredentials,
+	"AuthorizationHeaderMalformed": CauseWrongRegion, "PermanentRedirect": CauseWrongRegion, "InvalidRegion": CauseWrongRegion,
+	"RequestTimeTooSkewed": CauseClockSkew, "RequestTimeout": CauseTimeout,
+	"SlowDown": CauseThrottled, "SlowDownRead": CauseThrottled, "SlowDownWrite": CauseThrottled,
+	"KMS.ThrottlingException": CauseThrottled, "ThrottlingException": CauseThrottled,
+	"InternalError": CauseUnavailable, "QuotaExceeded": CauseFull,
+}
+
+// classifyS3 gives an error response its cause.
+func classifyS3(err error) error {
+	response, ok := errors.AsType[minio.ErrorResponse](err)
+	if !ok {
+		return err
+	}
+	cause := cmp.Or(s3Causes[response.Code], CauseOfStatus(response.StatusCode))
+	if cause != CauseThrottled && (strings.HasPrefix(response.Code, "KMS.") || strings.Contains(response.Message, "kms:")) {
+		cause = CauseEncryption
+	}
+	return &Error{Cause: cause, Err: err}
+}
+
+// s3Error adds the key and the cause to err, and maps a missing object to ErrNotFound.
+func s3Error(key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		err = ErrNotFound
+	}
+	return fmt.Errorf("%q: %w", key, classifyS3(err))
+}
+
+// readError is s3Error for a GET or HEAD. S3 responds 403 instead of 404 to callers that may not list the whole
+// bucket, so a listing of the key decides. A 403 alone never proves that the object is absent.
+func (s *S3) readError(ctx context.Context, key string, err error) error {
+	if err = s3Error(key, err); CauseOf(err) != CauseDenied {
+		return err
+	}
+	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: key, Recursive: true, MaxKeys: 1}) {
+		switch failed := s3Error(key, o.Err); {
+		case CauseOf(failed) == CauseDenied:
+			return &Error{Cause: CauseDenied, Check: "the permissions s3:GetObject and s3:ListBucket",
+				Err: fmt.Errorf("%w (without the permission to list, S3 also denies access to a missing object)", err)}
+		case CauseOf(failed) == CauseBadCredentials || CauseOf(failed) == CauseClockSkew: // a HEAD response has no error code
+			return failed
+		case failed != nil || o.Key == key:
+			return err
+		}
+		break // the key would have come first
+	}
+	if ctx.Err() != nil { // the listing may have ended early
+		return err
+	}
+	return fmt.Errorf("%q: %w", key, ErrNotFound)
+}

@@ -1,0 +1,86 @@
+package objectstore
+
+import (
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/cpnode/cpnode/objectstore/internal/remote"
+)
+
+// The values of S3Config.Checksum.
+const (
+	ChecksumAuto = "auto" // CRC32C, which processors compute in hardware; MD5 if the service rejects that
+	ChecksumMD5  = "md5"
+	ChecksumNone = "none" // a bucket with Object Lock rejects such uploads
+)
+
+const (
+	// s3SinglePutBytes is S3's limit for one PUT. Below it there is no multipart upload, whose parts a killed
+	// process would leave behind, unlisted but billed.
+	s3SinglePutBytes = 5_000_000_000
+)
+
+// Put implements Store. The payload is not signed, which would take a pass of SHA-256; the service verifies a
+// checksum instead.
+func (s *S3) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	if size < 0 || size > s3SinglePutBytes {
+		return s3Error(key, s.putParts(ctx, key, r, size))
+	}
+	body, err := remote.NewBody(r, size)
+	if err != nil {
+		return s3Error(key, err)
+	}
+	defer body.Close()
+	useMD5 := s.md5.Load()
+	err = s.putWhole(ctx, key, body, useMD5)
+	if s.checksums && !useMD5 && rejectsCRC(err) {
+		if err = s.putWhole(ctx, key, body, true); err == nil {
+			s.md5.Store(true)
+		}
+	}
+	return s3Error(key, err)
+}
+
+func (s *S3) putWhole(ctx context.Context, key string, body *remote.Body, useMD5 bool) (err error) {
+	options := minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption}
+	var md5Sum, crc []byte
+	switch {
+	case !s.checksums:
+	case useMD5:
+		md5Sum, err = body.Sum(md5.New())
+	default:
+		// A header, not a trailer: fewer services support aws-chunked bodies.
+		crc, err = body.Sum(crc32.New(crc32.MakeTable(crc32.Castagnoli)))
+		options.UserMetadata = map[string]string{"X-Amz-Checksum-Crc32c": base64.StdEncoding.EncodeToString(crc)}
+	}
+	if err != nil {
+		return err
+	}
+	content := body.Reader()
+	_, err = minio.Core{Client: s.client}.PutObject(ctx, s.bucket, key, content, content.Size(), base64.StdEncoding.EncodeToString(md5Sum), "", options)
+	return err
+}
+
+// rejectsCRC reports whether a service may not know the CRC32C header, or demands Content-MD5. Services word that
+// differently, so any complaint about the request counts, except that the checksum does not match.
+func rejectsCRC(err error) bool {
+	response := minio.ToErrorResponse(err)
+	mismatch := response.Code == "BadDigest" || strings.HasSuffix(response.Code, "Mismatch")
+	invalid := response.StatusCode == http.StatusBadRequest && CauseOf(classifyS3(err)) == CauseUnknown
+	return invalid && !mismatch || response.StatusCode == http.StatusNotImplemented
+}
+
+// putParts aborts its upload on failure, also once ctx has ended.
+func (s *S3) putParts(ctx context.Context, key string, r io.Reader, size int64) error {
+	_, err := s.client.PutObject(ctx, s.bucket, key, r, size, minio.PutObjectOptions{
+		DisableContentSha256: true, SendContentMd5: s.checksums, ServerSideEncryption: s.encryption,
+	})
+	return err
+}

@@ -269,7 +269,7 @@ func TestOneStateIsReceivedAtATime(t *testing.T) {
 	installed.Abort() // the file is no longer its own
 	first.Abort()
 	require.FileExists(t, engine.InstallPath(to.s.Path()))
-	require.ErrorContains(t, to.s.Install(installed, nil), "installed or given up")
+	require.ErrorContains(t, to.s.Install(installed, nil), "installed or aborted")
 	require.NoError(t, to.s.Install(next, nil))
 }
 

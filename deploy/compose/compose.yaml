@@ -1,4 +1,4 @@
-# Three brokers for clients on this machine, without users or TLS: docs/containers.md.
+# Three brokers for clients on this machine, without authentication or TLS. See docs/containers.md.
 name: cpnode
 
 x-node: &node

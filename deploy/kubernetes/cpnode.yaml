@@ -1,4 +1,4 @@
-# Three nodes. Set the image and the object store, and make the secrets cpnode-tls and cpnode-s3: docs/containers.md.
+# Three nodes. Set the image and the object store, and create the secrets cpnode-tls and cpnode-s3: docs/containers.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -21,7 +21,7 @@ data:
     tls.key.file: /etc/cpnode/tls.key
     log.format: json
 ---
-# The names of the pods. No pod is ready before it has found the others, so the names must not wait for that.
+# Headless service for pod DNS names. Pods need these names to become ready, so unready addresses are published.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +33,7 @@ spec:
   ports:
     - {name: raft, port: 7490}
 ---
-# Where clients begin: any pod that is ready.
+# Bootstrap service for clients: routes to any ready pod.
 apiVersion: v1
 kind: Service
 metadata:
@@ -60,7 +60,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: cpnode-nodes
-  # The cluster forms when all three run. Upgrades still take one pod at a time.
+  # The cluster forms only once all three pods are running. Upgrades still restart one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
@@ -109,7 +109,7 @@ spec:
             - {name: raft, containerPort: 7490}
             - {name: https, containerPort: 7443}
             - {name: kafka, containerPort: 9093}
-          # Probes show no certificate: with tls.client.auth, take requested instead of required.
+          # Probes present no client certificate, so set tls.client.auth to requested, not required.
           startupProbe:
             httpGet: {scheme: HTTPS, port: https, path: /livez}
             periodSeconds: 3

@@ -1,4 +1,4 @@
-# One job is one cluster: the rules and the dashboard put the nodes of a job together.
+# Use one job per cluster: the rules and the dashboard aggregate nodes by job.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -8,7 +8,7 @@ rule_files:
 
 scrape_configs:
   - job_name: cpnode
-    # docs/deploy.md makes both files. A plain port that asks for no user needs none of these three lines.
+    # docs/deploy.md creates both files. Omit these three lines for a plaintext listener without authentication.
     scheme: https
     tls_config: {ca_file: ca.pem}
     authorization: {credentials_file: prometheus.token}

@@ -1,5 +1,5 @@
 # Alerts of a cpnode cluster. All targets of one job are the nodes of one cluster.
-# docs/metrics.md says what each metric is. The tests are in rules_test.yml.
+# docs/metrics.md describes each metric. The tests are in rules_test.yml.
 groups:
   - name: cpnode-cluster
     rules:
@@ -12,7 +12,7 @@ groups:
           summary: "{{ $labels.job }}: no leader; writes and linearizable reads are unavailable"
           action: >-
             Check /readyz on each node for what it is waiting for. Start the nodes that are down: a quorum must be running. If the
-            quorum is permanently lost, follow "The majority is lost" in docs/operating.md.
+            quorum is permanently lost, follow "Recover from quorum loss" in docs/operating.md.
 
       - alert: CpnodeNodeDown
         expr: up{job=~".*cpnode.*"} < 1
@@ -89,7 +89,7 @@ groups:
           action: >-
             On restart the node fetches its state from another node automatically; /readyz shows the progress. Keep state.db.damaged
             and the log for a bug report, run "cpnode check" on it, and check the machine's disk and memory. If all nodes have
-            stopped, follow "Divided cluster" in docs/operating.md.
+            stopped, follow "Diverged cluster" in docs/operating.md.
 
       - alert: CpnodeSnapshotsFailing
         expr: increase(cpnode_snapshot_failures_total[1h]) > 0

@@ -73,7 +73,7 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 		return r, fmt.Errorf("%w: %s was never part of a cluster; there is nothing to recover", ErrNotDataDir, dir)
 	case id.Corrupt != "": // the next start would replace the state, and there would be nobody to fetch it from
 		return r, fmt.Errorf("%w: the node was to replace its state, because: %s; to recover from this node anyway, see "+
-			"Divided cluster in docs/operating.md",
+			"Diverged cluster in docs/operating.md",
 			store.ErrCorrupt, id.Corrupt)
 	}
 	if r, err = examine(ctx, child, dir, &id); err != nil || dryRun {

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients stores page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long clients stores page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -99,6 +99,10 @@ jepsen-long:
 clients: build
 	test/clients/run "$(ADDR)"
 	$(if $(ADDR),,test/differential/run)
+
+# The object stores' acceptance suite, and a node, on SeaweedFS, Azurite and fake-gcs-server.
+stores: build
+	test/stores/run
 
 # Checks the types of the page, and has Chromium use it on three nodes. It needs npm and chromium,
 # and leaves its pictures in bin/page.

@@ -105,6 +105,8 @@ func TestStores(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := open(t)
 			t.Run("put, get, stat", func(t *testing.T) { putGetStat(t, s) })
+			t.Run("read after write", func(t *testing.T) { readAfterWrite(t, s) })
+			t.Run("large stream", func(t *testing.T) { putLargeStream(t, s) })
 			t.Run("ranges", func(t *testing.T) { getRanges(t, s) })
 			t.Run("list", func(t *testing.T) { listInOrder(t, s) })
 			t.Run("list pages", func(t *testing.T) { listPages(t, s) })
@@ -113,6 +115,10 @@ func TestStores(t *testing.T) {
 		})
 	}
 }
+
+// isFileTree is true of the one service that shows its directories: it responds to a directory's name as to an
+// object, lists "a/b" before "a.b", and omits it after "a". docs/object-stores.md says so.
+func isFileTree(t *testing.T) bool { return strings.Contains(t.Name(), "/seaweedfs/") }
 
 func putGetStat(t *testing.T, s objectstore.Store) {
 	began := time.Now().Add(-2 * time.Second) // S3 has whole seconds
@@ -129,7 +135,11 @@ func putGetStat(t *testing.T, s objectstore.Store) {
 	require.EqualValues(t, 7, o.Size)
 	require.True(t, o.ModifiedAt.After(began) && o.ModifiedAt.Before(time.Now().Add(2*time.Second)), o.ModifiedAt)
 
-	for _, key := range []string{"psg/none", "none/at/all", "psg"} {
+	absent := []string{"psg/none", "none/at/all"}
+	if !isFileTree(t) {
+		absent = append(absent, "psg")
+	}
+	for _, key := range absent {
 		_, err = s.Stat(t.Context(), key)
 		require.ErrorIs(t, err, objectstore.ErrNotFound, key)
 		_, err = s.Get(t.Context(), key)
@@ -140,14 +150,55 @@ func putGetStat(t *testing.T, s objectstore.Store) {
 	require.ErrorIs(t, err, objectstore.ErrNotFound, "an object is whole or not there")
 }
 
+// readAfterWrite: a finished put, overwrite or delete shows in the very next Get and List.
+func readAfterWrite(t *testing.T, s objectstore.Store) {
+	sizes := func() map[string]int64 {
+		listed := map[string]int64{}
+		require.NoError(t, s.List(t.Context(), "raw/log/", "", func(o objectstore.Object) bool {
+			listed[o.Key] = o.Size
+			return true
+		}))
+		return listed
+	}
+	want := map[string]int64{}
+	for i := range 9 {
+		key, content := fmt.Sprintf("raw/log/%d/%020d", i%2, i%6), strings.Repeat("x", i+1)
+		put(t, s, key, content)
+		want[key] = int64(len(content))
+		require.Equal(t, content, get(t, s, key))
+		require.Equal(t, want, sizes())
+	}
+	for key := range want {
+		require.NoError(t, s.Delete(t.Context(), []string{key})[0])
+		delete(want, key)
+		_, err := s.Get(t.Context(), key)
+		require.ErrorIs(t, err, objectstore.ErrNotFound)
+		require.Equal(t, want, sizes())
+	}
+}
+
+// putLargeStream: a body without random access, too large to be buffered in memory.
+func putLargeStream(t *testing.T, s objectstore.Store) {
+	content := strings.Repeat("0123456789abcdefg", 1<<20)
+	require.NoError(t, s.Put(t.Context(), "big/a", io.MultiReader(strings.NewReader(content)), int64(len(content))))
+	end, err := objectstore.GetRange(t.Context(), s, "big/a", int64(len(content))-5, 5)
+	require.NoError(t, err)
+	require.Equal(t, "cdefg", string(end))
+	require.NoError(t, s.Delete(t.Context(), []string{"big/a"})[0])
+}
+
 func listInOrder(t *testing.T, s objectstore.Store) {
 	keys := []string{"lst/a-", "lst/a.b", "lst/a/b", "lst/a/c/d", "lst/a0", "lst/b", "lst/ä"}
+	firstA, between := 0, "lst/a.c"
+	if isFileTree(t) {
+		keys[0], keys[1], firstA, between = "lst/0-", "lst/0.b", 2, "lst/1"
+	}
 	for _, key := range []int{3, 0, 6, 1, 5, 2, 4} {
 		put(t, s, keys[key], keys[key])
 	}
 	require.Equal(t, keys, list(t, s, "lst/", "", 100))
 	require.Equal(t, keys[2:4], list(t, s, "lst/a/", "", 100))
-	require.Equal(t, keys[:5], list(t, s, "lst/a", "", 100))
+	require.Equal(t, keys[firstA:5], list(t, s, "lst/a", "", 100))
 	require.Equal(t, keys[2:3], list(t, s, "lst/a/b", "", 100))
 	require.Empty(t, list(t, s, "lst/a/b/", "", 100))
 	require.Empty(t, list(t, s, "nothing", "", 100))
@@ -155,8 +206,10 @@ func listInOrder(t *testing.T, s objectstore.Store) {
 	for i, after := range keys {
 		require.Equal(t, keys[i+1:], list(t, s, "lst/", after, 100), "after %s", after)
 	}
-	require.Equal(t, keys[2:], list(t, s, "lst/", "lst/a.c", 100))
-	require.Equal(t, keys[3:], list(t, s, "lst/", "lst/a/c", 100))
+	require.Equal(t, keys[2:], list(t, s, "lst/", between, 100))
+	if !isFileTree(t) {
+		require.Equal(t, keys[3:], list(t, s, "lst/", "lst/a/c", 100))
+	}
 	require.Empty(t, list(t, s, "lst/", "lsu", 100))
 	require.Equal(t, keys, list(t, s, "lst/", "lss", 100))
 

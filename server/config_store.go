@@ -9,6 +9,8 @@ import (
 
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
+	_ "github.com/cpnode/cpnode/objectstore/azure" // azblob://
+	_ "github.com/cpnode/cpnode/objectstore/gcs"   // gs://
 )
 
 // NoObjectStore is the ObjectStore.Type of a node without a store: another process deletes the objects.

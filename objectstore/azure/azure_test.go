@@ -1,0 +1,116 @@
+package azure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+type noIdentity struct{}
+
+func (noIdentity) GetToken(context.Context, policy.TokenRequestOptions) (azcore.AccessToken, error) {
+	return azcore.AccessToken{}, errors.New("no identity\nis assigned")
+}
+
+func init() { entraID = func() (azcore.TokenCredential, error) { return noIdentity{}, nil } }
+
+// mock opens a store with a shared access signature. handler gets all requests but the one that opens it.
+func mock(t *testing.T, handler http.HandlerFunc) (objectstore.Store, *httptest.Server) {
+	t.Setenv("AZURE_STORAGE_KEY", "")
+	t.Setenv("AZURE_STORAGE_SAS_TOKEN", "?sig=hunter2\r")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "hunter2", r.URL.Query().Get("sig"))
+		if r.URL.Query().Get("maxresults") == "1" {
+			fmt.Fprint(w, "<EnumerationResults><Blobs/></EnumerationResults>")
+			return
+		}
+		handler(w, r)
+	}))
+	t.Cleanup(server.Close)
+	s, err := objectstore.Open(t.Context(), objectstore.Config{URL: "azblob://records?endpoint=" + server.URL})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
+	return s, server
+}
+
+func TestNoCredentials(t *testing.T) {
+	for _, name := range []string{"ACCOUNT", "KEY", "SAS_TOKEN", "CONNECTION_STRING"} {
+		t.Setenv("AZURE_STORAGE_"+name, "")
+	}
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	for url, want := range map[string]string{"azblob://records": "?account=NAME", "azblob://records?endpoint=" + server.URL: "no identity is assigned"} {
+		_, err := objectstore.Open(t.Context(), objectstore.Config{URL: url})
+		require.ErrorContains(t, err, want)
+		require.Equal(t, objectstore.CauseNoCredentials, objectstore.CauseOf(err))
+	}
+}
+
+func TestErrorsHideTheSignature(t *testing.T) {
+	s, server := mock(t, nil)
+	server.Close()
+	_, err := objectstore.GetRange(t.Context(), s, "a", 0, 1)
+	require.Equal(t, objectstore.CauseUnreachable, objectstore.CauseOf(err))
+	require.NotContains(t, err.Error(), "hunter2")
+}
+
+func TestPutHasAChecksum(t *testing.T) {
+	s, _ := mock(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "iJh5CoYUi64=", r.Header.Get("X-Ms-Content-Crc64")) // the polynomial's check value, little-endian
+		w.WriteHeader(http.StatusCreated)
+	})
+	require.NoError(t, s.Put(t.Context(), "a", strings.NewReader("123456789"), 9))
+}
+
+func TestListingOutOfOrder(t *testing.T) {
+	s, _ := mock(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "a", r.URL.Query().Get("startFrom"))
+		const item = "<Blob><Name>%s</Name><Properties><Content-Length>1</Content-Length><Last-Modified>Mon, 02 Jan 2006 15:04:05 GMT</Last-Modified></Properties></Blob>"
+		fmt.Fprintf(w, "<EnumerationResults><Blobs>"+item+item+"</Blobs></EnumerationResults>", "a/b", "a.b")
+	})
+	require.ErrorContains(t, s.List(t.Context(), "", "a", func(objectstore.Object) bool { return true }), "hierarchical namespace")
+}
+
+func TestRangeResponses(t *testing.T) {
+	for _, c := range []struct {
+		status                         int
+		code, contentRange, body, want string
+	}{
+		{206, "", "bytes 4-7/10", "4567", ""},
+		{200, "", "", "0123456789", ""},
+		{206, "", "bytes 0-3/10", "0123", "another range"},
+		{206, "", "", "45678901", "without Content-Range"},
+		{416, "InvalidRange", "", "", objectstore.ErrShort.Error()},
+		{404, "BlobNotFound", "", "", "the object does not exist"},
+		{404, "ContainerNotFound", "", "", "the bucket or directory does not exist"},
+		{403, "AuthorizationPermissionMismatch", "", "", "Storage Blob Data Contributor"},
+		{503, "ServerBusy", "", "", "throttles"},
+	} {
+		var requests atomic.Int64
+		s, _ := mock(t, func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			w.Header().Set("Content-Range", c.contentRange)
+			w.Header().Set("X-Ms-Error-Code", c.code)
+			w.WriteHeader(c.status)
+			fmt.Fprint(w, c.body)
+		})
+		got, err := objectstore.GetRange(t.Context(), s, "a", 4, 4)
+		require.EqualValues(t, 1, requests.Load())
+		require.Contains(t, objectstore.Explain(err), c.want)
+		if c.want == "" {
+			require.Equal(t, "4567", string(got), err)
+		}
+	}
+}

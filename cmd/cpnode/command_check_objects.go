@@ -81,6 +81,7 @@ func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error
 func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
 	l, err := config.Load(config.Default(), cmd.Flags(), os.Environ())
 	if err == nil {
+		printWarnings(cmd, l.InputWarnings)
 		err = l.ValidateObjectStore()
 	}
 	if err != nil {

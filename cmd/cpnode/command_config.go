@@ -48,6 +48,7 @@ func configPrintCommand() *cobra.Command {
 		if err != nil {
 			return usageError{err}
 		}
+		printWarnings(cmd, l.InputWarnings)
 		var values []keyValue
 		for _, k := range config.Keys {
 			values = append(values, keyValue{k.Name, k.Value(&l.Config), l.Origins[k.Name]})
@@ -62,6 +63,12 @@ func configPrintCommand() *cobra.Command {
 	return c
 }
 
+func printWarnings(cmd *cobra.Command, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), warning)
+	}
+}
+
 func configValidateCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "validate",
@@ -72,15 +79,11 @@ func configValidateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, warning := range l.InputWarnings {
-				fmt.Fprintln(cmd.ErrOrStderr(), warning)
-			}
+			printWarnings(cmd, l.InputWarnings)
 			if err := l.CheckFiles(cmd.Context()); err != nil {
 				return usageError{err}
 			}
-			for _, warning := range l.Warnings() {
-				fmt.Fprintln(cmd.ErrOrStderr(), warning)
-			}
+			printWarnings(cmd, l.Warnings())
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 			return err
 		},

@@ -111,6 +111,8 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 		{name: "list of one value", file: "node.id: [a]", want: "node.id: must have a single scalar value"},
 		{name: "second document", file: "node.id: a\n---\nnode.id: b", want: "line 3: a second YAML document starts after `---`"},
 		{name: "tab", file: "node:\n\tid: a", want: "line 2: starts with a tab"},
+		{name: "no-break space", file: "node.id:\u00a0a\ndata.dir: d", want: "line 1: has a no-break space"},
+		{name: "fence", file: "```yaml\nnode.id: a\n```", want: "line 1: is a Markdown code fence"},
 		{name: "null", file: "node.id:", want: "node.id: must have a single scalar value"},
 		{name: "bad value in file", file: "entry.max.bytes: 1k", want: `cpnode.yaml:1: entry.max.bytes: "1k" is not an integer from 1024 to 66060288`},
 		{name: "not yaml", file: "a: b: c", want: "yaml"},

@@ -65,9 +65,15 @@ func onlyDocument(data []byte) (root *yaml.Node, err error) {
 	}
 }
 
-// explainYAML names a tab, which nobody sees, as the reason if one is there.
+// explainYAML names the usual causes of a syntax error: a tab, or what copying from a web page leaves behind.
 func explainYAML(data []byte, err error) error {
 	for i, line := range strings.Split(string(data), "\n") {
+		if strings.Contains(line, ":\u00a0") || strings.HasPrefix(line, "\u00a0") {
+			return fmt.Errorf("line %d: has a no-break space; replace it with a plain space", i+1)
+		}
+		if strings.HasPrefix(line, "```") {
+			return fmt.Errorf("line %d: is a Markdown code fence; remove it", i+1)
+		}
 		if indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]; strings.Contains(indent, "\t") {
 			return fmt.Errorf("line %d: starts with a tab; YAML allows only spaces for indentation", i+1)
 		}

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/cpnode/cpnode/internal/textfile"
 )
@@ -29,6 +30,8 @@ func (l *Loaded) setFromEnv(k Key, raw string) error {
 	switch {
 	case k.Allowed() == pathAllowed && textfile.Path(raw) != text:
 		text, doubt = raw, fmt.Sprintf("%q exists and is used untrimmed; rename it to %q", raw, text)
+	case strings.ContainsAny(text, "\r\n"):
+		doubt = fmt.Sprintf("%q has more than one line; save the .env file with LF line endings", text)
 	case shellSyntax.MatchString(text):
 		doubt = fmt.Sprintf("the quotes or the comment in %q are part of the value; remove them", text)
 	}

@@ -33,6 +33,9 @@ func TestLiteralValuesAreNamed(t *testing.T) {
 	require.Contains(t, l.InputWarnings[0], "cpnode.yaml:1: object.store.prefix: ${STAGE} is taken literally")
 	require.Contains(t, l.InputWarnings[2], "quotes")
 	require.ErrorContains(t, l.Validate(), "set CPNODE_NODE_ID instead")
+	l, err = load(t, "", []string{"CPNODE_BROKER_RACK=east\rCPNODE_NODE_ID=a\r"})
+	require.NoError(t, err)
+	require.Contains(t, l.InputWarnings[0], "more than one line")
 	_, err = load(t, "entry.max.bytes: ${MAX}\n", nil)
 	require.ErrorContains(t, err, "${MAX} is taken literally")
 }

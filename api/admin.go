@@ -44,6 +44,7 @@ type MemberStatus struct {
 	FeatureLevel  int64  `json:"feature_level" doc:"Highest feature level that its version supports."`
 	DiskFreeBytes int64  `json:"disk_free_bytes"`
 	Problem       string `json:"problem" doc:"The member's problem; empty if it is healthy."`
+	StoreProblem  string `json:"object_store_problem,omitzero" doc:"Which of its requests to the object store fail and why, or that its store is not that of the other nodes."`
 }
 
 // ClusterJoinRequest adds a node, started with an empty directory and with peers of

@@ -83,6 +83,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr, HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
 			LastContactMs: protocol.Millis(m.LastContact), LastIndex: int64(m.LastIndex), CommitIndex: int64(m.CommitIndex), AppliedIndex: int64(m.AppliedIndex),
 			ClockOffsetMs: m.ClockOffset.Milliseconds(), FeatureLevel: int64(m.FeatureLevel), DiskFreeBytes: m.DiskFreeBytes, Problem: m.Problem,
+			StoreProblem: m.Store.Problem,
 		}
 	}
 	return answer, nil

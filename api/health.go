@@ -36,7 +36,7 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	if !s.Complete {
 		return []Finding{s.withoutLeader()}
 	}
-	found := append([]Finding{}, s.Archive.findings()...)
+	found := append([]Finding{}, append(s.storeFindings(), s.Archive.findings()...)...)
 	for _, m := range s.Members {
 		if !m.Reachable || m.Problem != "" {
 			found = append(found, m.finding())
@@ -54,6 +54,25 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	}
 	rank := map[Severity]int{Down: 0, Degraded: 1, Healthy: 2}
 	slices.SortStableFunc(found, func(a, b Finding) int { return rank[a.Severity] - rank[b.Severity] })
+	return found
+}
+
+// storeFindings is one finding for the cluster if the object store fails on every node, and else one for each node.
+func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
+	const cure = "Run `cpnode store check` with that node's settings, and compare them with those of the other nodes."
+	reachable := 0
+	for _, m := range s.Members {
+		if m.Reachable {
+			reachable++
+		}
+		if m.Reachable && m.StoreProblem != "" {
+			found = append(found, Finding{Degraded, m.NodeID, "node " + m.NodeID + " cannot use the object store", m.StoreProblem, cure})
+		}
+	}
+	if len(found) > 0 && len(found) == reachable {
+		return []Finding{{Degraded, "", "the object store is failing", found[0].Cause,
+			"Run `cpnode store check` with the nodes' settings. Meanwhile only small writes, which are stored inline, and cached reads succeed."}}
+	}
 	return found
 }
 

@@ -31,6 +31,7 @@ type MemberStatus struct {
 	FeatureLevel                         uint64        // that it supports
 	DiskFreeBytes                        int64         // -1 when unknown
 	Problem                              string        // why it does not answer, has stopped, does not keep up or is not fit to lead
+	Store                                StoreReport   // as it last answered
 }
 
 // ClusterStatus is the cluster as its leader knows it.
@@ -88,6 +89,7 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 
 func (m *MemberStatus) fill(r *nodeReport) {
 	m.HTTPAddr, m.HTTPSAddr, m.Problem, m.FeatureLevel, m.DiskFreeBytes = r.HTTPAddr, r.HTTPSAddr, r.Problem, r.FeatureLevel, r.DiskFree
+	m.Store = r.Store
 	m.LastIndex, m.CommitIndex, m.AppliedIndex = r.LastIndex, r.CommitIndex, r.AppliedIndex
 	if m.Problem == "" && r.Unfit != "" {
 		m.Problem = "not fit to lead: " + string(r.Unfit)

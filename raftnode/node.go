@@ -35,15 +35,16 @@ type Node struct {
 	divergence *divergence
 	forwarding *forwarding
 
-	lock       *datadir.Lock
-	drains     drains
-	trail      trail
-	confirmer  *confirmer
-	backups    atomic.Int32 // that are being read
-	note       atomic.Pointer[func() json.RawMessage]
-	flusher    flusher
-	syncedFrom atomic.Uint64 // the applied index when the last sync point began
-	due        chan struct{} // many transactions were made since the last sync point
+	lock        *datadir.Lock
+	drains      drains
+	trail       trail
+	confirmer   *confirmer
+	backups     atomic.Int32 // that are being read
+	note        atomic.Pointer[func() json.RawMessage]
+	storeReport atomic.Pointer[StoreReport]
+	flusher     flusher
+	syncedFrom  atomic.Uint64 // the applied index when the last sync point began
+	due         chan struct{} // many transactions were made since the last sync point
 
 	raftEnded  chan struct{} // closed when nothing of raft's runs any more
 	raftError  error         // of its end

@@ -31,6 +31,8 @@ type nodeReport struct {
 	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not lead
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // the latest
 
+	Store StoreReport `json:"object_store,omitzero"`
+
 	Peers []Peer `json:"peers,omitempty"` // what it was started with
 	// Servers is raft's committed configuration, or the latest while the node does
 	// not know what is committed. A node that joined by one that is undone again
@@ -84,7 +86,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(), Leader: leader,
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),
-		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt,
+		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(),
 	}
 	if reason := n.health.hostUnfit(time.Now()); reason != nil {
 		r.Unfit = reason.kind

@@ -82,6 +82,8 @@ func (n *Node) Ready() error {
 	switch lineage := n.Lineage(); {
 	case lineage.Archive == store.ArchiveEnded:
 		return ops.NotOwner(lineage)
+	case n.StoreReport().Mismatch:
+		return errors.New(n.StoreReport().Problem)
 	case lineage.Archive == store.ArchiveRestored && n.config.AwaitOwner && leader != "":
 		return errors.New("this restored cluster is looking for the owner of its object store prefix; if this lasts, the object store is unavailable")
 	case n.health.diskHangs(time.Now()):

@@ -18,12 +18,8 @@ import (
 // back it can be restored.
 const DefaultArchiveWindow = time.Hour
 
-const (
-	// flushTimeout bounds the upload of the last changes on Close.
-	flushTimeout = 5 * time.Second
-	// endInterval is how often a node looks in its state for the end of its cluster.
-	endInterval = 100 * time.Millisecond
-)
+// flushTimeout bounds the upload of the last changes on Close.
+const flushTimeout = 5 * time.Second
 
 // durableStore reports whether the node has a store that can hold an archive.
 func (c *Config) durableStore() bool {
@@ -42,7 +38,7 @@ func (w *workerSet) startArchiver() {
 	}
 	config := w.config.Archive
 	config.Enable = w.config.archives()
-	a := archive.NewArchiver(config, w.node, w.objects, w.logger, w.registry)
+	a := archive.NewArchiver(config, w.node, w.observed, w.logger, w.registry)
 	w.archiver = a
 	w.node.WhileLeading(a.Run)
 	if !w.config.runs(fileCleaner) {
@@ -84,16 +80,6 @@ func archiveError(err error) error {
 	return ops.Errorf(ops.Internal, "archive: %v", err)
 }
 
-// guardStore keeps a cluster that does not own its prefix from changing it.
-func (s *Server) guardStore(_ context.Context, kind objectstore.Request, do func() error) error {
-	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
-		if err := ops.NotOwner(s.node.Lineage()); err != nil {
-			return err
-		}
-	}
-	return do()
-}
-
 // window is how long the objects of deleted records are kept.
 func (s *Server) window() time.Duration {
 	if s.node.Lineage().Archive == store.ArchiveOwned {
@@ -109,18 +95,4 @@ func (s *Server) raiseFloorForOthers(ctx context.Context) {
 			s.logger.Warn("the archive's floor was not raised", "error", err)
 		}
 	}
-}
-
-// closeKafkaOnEnd sends the clients of an ended cluster away, so that they find the one that has replaced it.
-func (s *Server) closeKafkaOnEnd() error {
-	s.background(func(ctx context.Context) {
-		for s.node.Lineage().Archive != store.ArchiveEnded {
-			if sleep.For(ctx, endInterval) != nil {
-				return
-			}
-		}
-		s.logger.Error("closing the Kafka listeners and refusing all writes", "reason", ops.NotOwner(s.node.Lineage()))
-		s.CloseKafka()
-	})
-	return nil
 }

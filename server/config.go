@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
@@ -62,6 +63,8 @@ type Config struct {
 	// PrivateObjects declares that the directory store holds only what this cluster's Kafka listeners write. Start
 	// creates the directory, and files committed through the API are left to whoever committed them.
 	PrivateObjects bool
+	// StoreProbeInterval is the time between two checks of the object store. Each is one GET while the store works.
+	StoreProbeInterval time.Duration
 	// InlineBytes is Node.Settings.InlineBytes. It applies only if the gatherer runs.
 	InlineBytes int64
 
@@ -103,7 +106,7 @@ func DefaultConfig() Config {
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
 		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
-		ObjectStore: objectstore.Config{Type: NoObjectStore}, InlineBytes: ops.DefaultInlineBytes,
+		ObjectStore: objectstore.Config{Type: NoObjectStore}, InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval,
 		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
 		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/hostport"
@@ -55,7 +56,7 @@ func (c *Config) validateWorkers() error {
 	if err := c.Archive.Validate(); err != nil {
 		return fmt.Errorf("Archive.%w", err)
 	}
-	return withKeyNames(c.Merge.Validate())
+	return cmp.Or(configerr.AtLeast("StoreProbeInterval", c.StoreProbeInterval, time.Millisecond), withKeyNames(c.Merge.Validate()))
 }
 
 func (c *Config) validateKafka() error {

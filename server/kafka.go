@@ -12,6 +12,8 @@ import (
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // CloseKafka closes the Kafka listeners and leaves the node running. It commits and acknowledges the records that
@@ -28,6 +30,26 @@ func (s *Server) startKafka() error {
 		defer closeListeners(all)
 		if err := s.serveKafka(ctx, all); err != nil {
 			s.logger.Error("the Kafka listener has stopped", "error", err)
+		}
+	})
+	return nil
+}
+
+// withdrawInterval is how often a node checks whether it may still serve.
+const withdrawInterval = 100 * time.Millisecond
+
+// withdrawKafka closes the Kafka listeners once the cluster has ended, or a node that was serving turns out to have
+// the wrong object store. Its clients then look for another broker.
+func (s *Server) withdrawKafka() error {
+	s.background(func(ctx context.Context) {
+		for served := false; sleep.For(ctx, withdrawInterval) == nil; served = served || s.Ready() == nil {
+			if s.node.Lineage().Archive == store.ArchiveEnded {
+				s.logger.Error("closing the Kafka listeners and rejecting all writes", "reason", ops.NotOwner(s.node.Lineage()))
+			} else if !served || !s.node.StoreReport().Mismatch {
+				continue
+			}
+			s.CloseKafka()
+			return
 		}
 	})
 	return nil

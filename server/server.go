@@ -17,6 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -33,8 +34,10 @@ type Server struct {
 	logger    *slog.Logger
 	registry  *prometheus.Registry
 	listeners *listeners
-	objects   *objectstore.Lazy // nil without an object store
-	guarded   objectstore.Store // objects, for all but the archiver
+	objects   *objectstore.Lazy    // nil without an object store
+	observed  objectstore.Store    // objects behind the monitor, for the archiver
+	guarded   objectstore.Store    // observed behind the check of ownership, for all others
+	monitor   *storehealth.Monitor // nil for a private store, or one in memory
 	node      *raftnode.Node
 	plane     *api.Embedded
 	archiver  *archive.Archiver // nil without a durable object store
@@ -62,7 +65,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	}
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
-	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.startWorkers, s.startHTTP, s.startKafka, s.closeKafkaOnEnd} {
+	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.watchObjects, s.startWorkers, s.startHTTP, s.startKafka, s.withdrawKafka} {
 		if err := start(); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -81,7 +84,13 @@ func (s *Server) Ready() error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	return s.node.Ready()
+	if err := s.node.Ready(); err != nil {
+		return err
+	}
+	if s.monitor != nil && !s.monitor.Compared() {
+		return errComparingStores
+	}
+	return nil
 }
 
 // WaitReady blocks until Ready returns nil, the server stops, or ctx ends.
@@ -140,17 +149,6 @@ func (s *Server) background(work func(context.Context)) (stop func()) {
 	return stop
 }
 
-func (s *Server) openObjects() (err error) {
-	if given := s.config.Objects; given != nil {
-		s.objects = objectstore.NewLazy(func(context.Context) (objectstore.Store, error) { return given, nil })
-		return nil
-	}
-	if s.objects, err = s.config.LazyObjectStore(); s.objects != nil {
-		s.onClose(s.objects.Close)
-	}
-	return err
-}
-
 func (s *Server) openNode() (err error) {
 	c := &s.config
 	c.Node = c.raftConfig()
@@ -161,9 +159,6 @@ func (s *Server) openNode() (err error) {
 	}
 	if s.objects != nil && c.runs(gatherer) { // nothing else moves inline batches out of the state
 		c.Node.Settings.InlineBytes = c.InlineBytes
-	}
-	if s.objects != nil {
-		s.guarded = objectstore.Intercept(s.objects, s.guardStore)
 	}
 	c.Node.AwaitOwner = c.durableStore()
 	if c.archives() {

@@ -111,7 +111,7 @@ func (w *workerSet) startObjectWorkers() {
 		return
 	}
 	c := &w.config
-	w.node.WhileLeading(w.warnIfStoreUnavailable)
+	w.node.WhileLeading(w.stepDownOnMismatch)
 	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, w.cleanup, w.guarded, w.deps), cleanTotals)
 	onLeader(w, orphanScanner, purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.guarded, w.deps), scanTotals)
 	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.guarded, w.objectPrefix, w.deps), gatherTotals)
@@ -180,13 +180,6 @@ func (s *Server) cleanupSchedule() survey.Schedule {
 		}
 	}
 	return schedule
-}
-
-// warnIfStoreUnavailable reports a misconfigured store before there is an object to delete.
-func (s *Server) warnIfStoreUnavailable(ctx context.Context) {
-	if err := s.objects.Ready(ctx); err != nil && ctx.Err() == nil {
-		s.logger.Warn("the object store cannot be opened; it is retried on next use", "error", err)
-	}
 }
 
 // nodeClock gives workers the node's time, which stamped the rows whose age they judge.

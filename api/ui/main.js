@@ -1,9 +1,10 @@
 // @ts-check
 // Shows the view that the address names, and keeps its feeds fresh while the tab is seen.
-/** @import {View} from './types.js' */
+/** @import {Status, View} from './types.js' */
 import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
 import { h, patch, set } from './dom.js';
 import { Feed } from './feed.js';
+import { span } from './format.js';
 import { groupsSection, groupsView, groupView } from './groups.js';
 import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
 import { askForLogin } from './login.js';
@@ -56,6 +57,13 @@ function bar() {
   ];
 }
 
+/** The state of the archive, for the footer. @param {Status} s */
+function archived({ archive }) {
+  if (!archive) return '';
+  if (archive.state !== 'owner') return ` · archive: ${archive.state}`;
+  return archive.lag_ms > 0 ? ` · archive lag ${span(archive.lag_ms)}` : ' · archive up to date';
+}
+
 function draw() {
   if (loggingIn) return;
   const v = verdict(), s = health.value?.status;
@@ -63,7 +71,7 @@ function draw() {
   main.classList.toggle('old', silent());
   patch(header, bar());
   patch(main, [h('div', paused ? h('p.caveat', 'Paused: the page does not update until you resume.') : caveat(shown.home)), shown.draw()]);
-  patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level} · seen from ${thisNode()}`);
+  patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level}${archived(s)} · seen from ${thisNode()}`);
 }
 
 function refresh() {

@@ -147,7 +147,7 @@ func printVerified(p *printer, v restore.Verification) {
 	if v.Clean {
 		p.line("the archive is intact")
 	} else {
-		p.line("the archive is DAMAGED")
+		p.line("the archive is CORRUPT")
 	}
 }
 

@@ -289,6 +289,35 @@ groups:
           action: >-
             Restore the object store. To gain time, raise inline.max.bytes and do a rolling restart.
 
+  - name: cpnode-object-store
+    interval: 5s
+    rules:
+      - alert: CpnodeObjectStoreFailing
+        expr: cpnode_object_store_failing == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store"
+          action: >-
+            "cpnode cluster status" says which requests fail and why, or that the node has another store than the others. Small writes
+            still succeed until inline storage is full.
+
+      - alert: CpnodeArchiveBehind
+        expr: max by (job) (cpnode_archive_lag_seconds) > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the changes of the last {{ $value | humanizeDuration }} cannot be restored from the object store"
+          action: >-
+            "cpnode cluster status" gives the reason: the store fails, another cluster owns the prefix, or archive.enable is false on the
+            leader. The owner of a prefix deletes no objects until its archive has caught up.
+
+      - alert: CpnodeClusterEnded
+        expr: max by (job) (cpnode_archive_state) == 5
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: another cluster has taken over the object store prefix"
+          action: >-
+            This cluster rejects all writes. Stop its nodes and point the clients at the new one, which "cpnode archive status" names.
+
   - name: cpnode-access
     rules:
       - alert: CpnodeClientsRefused

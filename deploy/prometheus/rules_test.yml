@@ -291,6 +291,33 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMergingBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
+  - name: the object store fails
+    interval: 5s
+    input_series:
+      - {series: 'cpnode_object_store_failing{job="bad", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_object_store_failing{job="good", instance="a"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45s, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeObjectStoreFailing", alertstate="firing", job="bad", instance="a", severity="critical"}', value: 1}]}
+
+  - name: the archive falls behind; its interval is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_archive_lag_seconds{job="bad", instance="a"}', values: '3x10 63+60x30'}
+      - {series: 'cpnode_archive_lag_seconds{job="good", instance="a"}', values: '5x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeArchiveBehind", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
+
+  - name: the cluster ends; a read-only one is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_archive_state{job="bad", instance="a"}', values: '1x10 5x30'}
+      - {series: 'cpnode_archive_state{job="good", instance="a"}', values: '4x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeClusterEnded", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
+
   - name: merging finds damage
     interval: 1m
     input_series:

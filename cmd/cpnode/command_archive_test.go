@@ -1,0 +1,96 @@
+package main
+
+import (
+	"encoding/json"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
+)
+
+// archivedCluster leaves a stopped cluster's archive in a directory, with a topic and one object.
+func archivedCluster(t *testing.T) (objects string, storeFlags []string) {
+	objects = t.TempDir()
+	c := server.DefaultConfig()
+	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.HTTPAddr = "a", t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
+	c.ObjectStore, c.Logger = objectstore.Config{Type: objectstore.TypeDirectory, Directory: objects}, slog.New(slog.DiscardHandler)
+	s, err := server.Start(t.Context(), c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	require.NoError(t, s.WaitReady(t.Context()))
+	endpoint, topic := "--endpoints=http://"+s.Addresses().HTTP.Advertised, store.TopicID{7}
+	_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "orders", NumPartitions: 1}}})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(objects, "one"), []byte("record"), 0o600))
+	_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "one", Format: 1, FileSize: 6, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 1).At(0, 6)}})
+	require.NoError(t, err)
+
+	storeFlags = []string{"--object.store.url", "file://" + objects}
+	require.Contains(t, mustRun(t, "worker", "run", "archiver", endpoint), "archived")
+	require.Contains(t, mustRun(t, "cluster", "status", endpoint), "archive: up to date at index")
+	require.Contains(t, mustRun(t, slices.Concat([]string{"check", "--objects", "--older-than=0", "--delete", "--yes", endpoint}, storeFlags)...), "objects: 1 ")
+	return objects, storeFlags
+}
+
+func TestRestoreFromBucket(t *testing.T) {
+	t.Parallel()
+	objects, storeFlags := archivedCluster(t)
+	run := func(args ...string) result { return cpnode(t, slices.Concat(args, storeFlags)...) }
+	require.Regexp(t, `claim 1: cluster \w+ \(owner\)\n.*\n  restorable: index \d+ to \d+`, run("archive", "status").stdout)
+	require.Contains(t, run("archive", "verify").stdout, "objects: 1 needed, none missing\nthe archive is intact")
+
+	dir := filepath.Join(t.TempDir(), "restored")
+	restore := func(args ...string) result {
+		return run(append([]string{"restore", "--data-dir", dir, "--node-id", "a"}, args...)...)
+	}
+	for want, args := range map[string][]string{
+		`--to: "yesterday" is not a log index`: {"--from-bucket", "--to", "yesterday"},
+		"--to lies before the oldest base":     {"--from-bucket", "--to", "-1d"},
+		"is not a cluster ID":                  {"--from-bucket", "--cluster", "../owners"},
+		"takes no backup file":                 {"--from-bucket", "state.cpnode"},
+		"need --from-bucket":                   {"state.cpnode", "--read-only"},
+		"The previous cluster ends":            {"--from-bucket"},
+	} {
+		r := restore(args...)
+		require.NotEqual(t, exitOK, r.code, want)
+		require.Contains(t, r.stderr, want)
+	}
+	require.NotContains(t, run("archive", "status").stdout, "claim 2", "nothing was claimed without a yes")
+
+	r := restore("--from-bucket", "--yes", "-o", "json")
+	require.Equal(t, exitOK, r.code, r.stderr)
+	var restored restoreResult
+	require.NoError(t, json.Unmarshal([]byte(r.stdout), &restored))
+	require.Equal(t, restored.From.Digest, restored.Digest)
+	mustRun(t, "check", dir)
+	require.Regexp(t, `(?s)\(ended\).*claim 2: cluster `+restored.ClusterID, run("archive", "status").stdout)
+
+	require.NoError(t, os.Remove(filepath.Join(objects, "one")))
+	r = run("archive", "verify")
+	require.Equal(t, exitFailed, r.code)
+	require.Contains(t, r.stdout, "1 MISSING")
+}
+
+func TestStoreCheck(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	require.Regexp(t, `(?s)PUT +\S+ +ok\nGET .*LIST .*DELETE +\S+ +ok\nthe object store works`, mustRun(t, "store", "check", "--object.store.url", "file://"+dir))
+
+	r := cpnode(t, "store", "check", "--object.store.url", "file://"+filepath.Join(dir, "missing"))
+	require.Equal(t, exitFailed, r.code)
+	require.Contains(t, r.stderr, "does not exist")
+
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "cpnode-archive")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cpnode-archive"), nil, 0o600)) // nothing can be put below a file
+	r = cpnode(t, "store", "check", "--object.store.url", "file://"+dir)
+	require.Equal(t, exitFailed, r.code)
+	require.Regexp(t, `\nPUT.* failed: .*: check `, r.stdout)
+}

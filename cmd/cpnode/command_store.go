@@ -1,0 +1,67 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/storehealth"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+func storeCommand() *cobra.Command {
+	return family("store", "Check the object store", storeCheckCommand())
+}
+
+// storeChecked is the output of `cpnode store check -o json`.
+type storeChecked struct {
+	OK       bool           `json:"ok"`
+	Requests []storeRequest `json:"requests"`
+}
+
+type storeRequest struct {
+	Request   objectstore.Request `json:"request"`
+	LatencyMs float64             `json:"latency_ms"`
+	Cause     objectstore.Cause   `json:"cause,omitempty"`
+	Problem   string              `json:"problem,omitempty"`
+}
+
+func storeCheckCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "check",
+		Short: "Put, get, list and delete a small object, and print the latencies",
+		Long: `Tries the requests that a node needs on the object store, which is configured as for serve.
+It needs no running cluster. If a request fails, it says why and what to check, and exits 1.`,
+		Example: "  cpnode store check --config cpnode.yaml\n  cpnode store check --object.store.url s3://records/prod/",
+	}
+	config.AddObjectStoreFlags(c.Flags())
+	output := addOutputFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		objects, err := openObjects(cmd)
+		if objects == nil {
+			return err
+		}
+		defer objects.Close() //nolint:errcheck // the results are in
+		if err != nil {
+			return errors.New("the object store cannot be opened: " + objectstore.Explain(err))
+		}
+		results := storehealth.Probe(cmd.Context(), objects)
+		problem := storehealth.Problem(results)
+		checked := storeChecked{OK: problem == ""}
+		for _, r := range results {
+			checked.Requests = append(checked.Requests, storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
+		}
+		return verdict(checked.OK, output.print(cmd, checked, func(p *printer) {
+			for _, r := range results {
+				p.row(strings.ToUpper(string(r.Request)), r.Took.Round(10*time.Microsecond), cmp.Or(string(objectstore.CauseOf(r.Err)), "ok"))
+			}
+			p.table("REQUEST", "LATENCY", "RESULT")
+			p.line(cmp.Or(problem, "the object store works"))
+		}))
+	}
+	return c
+}

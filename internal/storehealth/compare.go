@@ -1,0 +1,122 @@
+package storehealth
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// Each node puts a marker with a random token, and then reports the token to the others. A node that cannot find a
+// reported token in its own store provably uses another one. Of two such nodes, the one that ranks lower is wrong.
+
+const (
+	// confirmations is how many rounds in a row must find a difference. A node may restart between its report and the
+	// read of its marker, and the ranks take a round to spread.
+	confirmations = 3
+	confirmPause  = 250 * time.Millisecond
+	memberPoll    = 10 * time.Millisecond
+	// compareTimeout bounds a round, which the Kafka listener waits for.
+	compareTimeout = 3 * time.Second
+)
+
+// comparison is the state of compareStores.
+type comparison struct {
+	*Monitor
+	seen map[string]bool // tokens that were found; they need not be read again
+}
+
+func (m *Monitor) compareStores(ctx context.Context) {
+	c := comparison{Monitor: m}
+	done := sync.OnceFunc(func() { close(m.compared) })
+	for m.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
+	}
+	accepted, differing := false, 0
+	for ctx.Err() == nil {
+		differs, outrankedBy := c.round(ctx)
+		if differing++; !differs {
+			differing = 0
+		}
+		if differs && differing < confirmations {
+			sleep.For(ctx, confirmPause)
+			continue
+		}
+		m.update(func() {
+			if m.report.Mismatch = outrankedBy != ""; m.report.Mismatch {
+				m.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
+			}
+		})
+		done()
+		if accepted && outrankedBy != "" { // its Kafka listeners are closed for good
+			return
+		}
+		accepted = outrankedBy == ""
+		sleep.For(ctx, m.interval)
+	}
+}
+
+// round reads the markers of the other nodes. A node or a store that does not respond proves nothing.
+func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy string) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	seen, agreeing := map[string]bool{}, 0
+	var others []raftnode.MemberStore
+	for _, member := range c.node.MemberStores(ctx) {
+		if member.Token == "" {
+			continue
+		}
+		token, err := member.Token, error(nil)
+		if !c.seen[token] {
+			token, err = read(ctx, c.objects, markerPrefix+member.Instance)
+		}
+		switch {
+		case err == nil && token == member.Token:
+			if seen[token] = true; !member.Mismatch {
+				agreeing++
+			}
+		case err == nil || errors.Is(err, objectstore.ErrNotFound):
+			others = append(others, member)
+		}
+	}
+	c.seen = seen
+	own := raftnode.MemberStore{Instance: c.node.Instance(), StoreReport: c.node.StoreReport()}
+	own.Agreeing = agreeing
+	if len(others) > 0 {
+		var known bool
+		if own.HasClaim, known = c.hasClaim(ctx); !known {
+			return false, ""
+		}
+	}
+	c.update(func() { c.report.Agreeing, c.report.HasClaim = own.Agreeing, own.HasClaim })
+	for _, other := range others {
+		// A node that is wrong stays so, however many others are given its settings.
+		if !other.Mismatch && (own.Mismatch || outranks(other, own)) {
+			return true, other.ID
+		}
+	}
+	return len(others) > 0, ""
+}
+
+// hasClaim looks in this node's store for the cluster's claim on its prefix.
+func (c *comparison) hasClaim(ctx context.Context) (has, known bool) {
+	owners, err := archive.Owners(ctx, c.objects)
+	cluster := c.node.Status().ClusterID
+	return slices.ContainsFunc(owners, func(o archive.Owner) bool { return o.ClusterID == cluster }), err == nil
+}
+
+// outranks decides between two nodes with different stores: that which holds the cluster's claim is right, else that
+// which more nodes share, else that of the node which has been running for longer.
+func outranks(a, b raftnode.MemberStore) bool {
+	if a.HasClaim != b.HasClaim {
+		return a.HasClaim
+	}
+	return cmp.Or(cmp.Compare(a.Agreeing, b.Agreeing), cmp.Compare(b.StartedMs, a.StartedMs), cmp.Compare(a.Instance, b.Instance)) > 0
+}

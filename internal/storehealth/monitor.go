@@ -1,0 +1,213 @@
+package storehealth
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// DefaultInterval is the time between two probes. With the request timeout, a failure shows within 30 s.
+const DefaultInterval = 10 * time.Second
+
+const (
+	// failuresInARow of the node's own requests are a problem even if probes pass: a policy may deny only some keys.
+	failuresInARow = 3
+	// failuresLast is how many intervals they stay one, if no further request of their kind is made.
+	failuresLast = 6
+	// probeSpacing divides the interval into the shortest time between two probes, however many requests fail.
+	probeSpacing = 10
+)
+
+// Monitor watches a node's object store, and publishes what it finds in the node's report.
+type Monitor struct {
+	node     *raftnode.Node
+	objects  objectstore.Store
+	interval time.Duration
+	logger   *slog.Logger
+	errors   *prometheus.CounterVec
+	failed   chan struct{} // a request has failed
+	compared chan struct{} // closed once the first comparison with the other nodes has ended
+
+	mu       sync.Mutex
+	report   raftnode.StoreReport
+	probed   string // the problem that the last probe found
+	failures map[objectstore.Request]*failures
+}
+
+// failures are those since the last success of a kind of request.
+type failures struct {
+	count int
+	last  error
+	at    time.Time
+}
+
+// NewMonitor returns a monitor that does nothing until it runs.
+func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *Monitor {
+	m := &Monitor{
+		node: node, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
+		report: raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, failures: map[objectstore.Request]*failures{},
+	}
+	m.errors = promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
+		Help: "Failed requests to the object store, by kind: put, get, list or delete. Probes are not counted."}, []string{"request"})
+	for _, kind := range []objectstore.Request{objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete} {
+		m.errors.WithLabelValues(string(kind))
+		m.failures[kind] = &failures{}
+	}
+	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_object_store_failing",
+		Help: "1 while this node's requests to the object store fail, or its store is not that of the other nodes."}, func() float64 {
+		if node.StoreReport().Problem != "" {
+			return 1
+		}
+		return 0
+	})
+	return m
+}
+
+// Run watches until ctx ends.
+func (m *Monitor) Run(ctx context.Context) {
+	var comparing sync.WaitGroup
+	defer comparing.Wait()
+	comparing.Go(func() { m.compareStores(ctx) })
+	for full := true; ; {
+		writes := m.mayWrite()
+		var problem string
+		if full && writes {
+			problem = m.probeAll(ctx)
+		} else {
+			problem = m.probeGet(ctx)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		m.update(func() { m.probed = problem })
+		full = m.pause(ctx) || problem != "" || full && !writes || m.node.StoreReport().Token == ""
+	}
+}
+
+// pause waits for the next probe, and reports whether a request has failed meanwhile.
+func (m *Monitor) pause(ctx context.Context) (failed bool) {
+	sleep.For(ctx, m.interval/probeSpacing)
+	rest, cancel := context.WithTimeout(ctx, m.interval-m.interval/probeSpacing)
+	defer cancel()
+	return wake.Wait(rest, m.failed) == nil
+}
+
+// mayWrite is false in a cluster that does not own its prefix, or does not know yet.
+func (m *Monitor) mayWrite() bool {
+	lineage := m.node.Lineage()
+	return lineage.Archive != store.ArchiveRestored && ops.NotOwner(lineage) == nil
+}
+
+func (m *Monitor) probeAll(ctx context.Context) (problem string) {
+	if m.node.StoreReport().Token == "" { // first, because the other nodes may be waiting for it
+		token := rand.Text()
+		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+		err := m.objects.Put(bounded, markerPrefix+m.node.Instance(), strings.NewReader(token), int64(len(token)))
+		cancel()
+		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
+			return Problem([]Result{{Request: objectstore.RequestPut, Err: err}})
+		}
+		if err == nil {
+			m.update(func() { m.report.Token = token })
+		}
+	}
+	return Problem(Probe(ctx, m.objects))
+}
+
+// probeGet is the probe of a healthy node: a GET costs a twelfth of a PUT.
+func (m *Monitor) probeGet(ctx context.Context) (problem string) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	_, err := read(ctx, m.objects, markerPrefix+m.node.Instance())
+	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
+		m.update(func() { m.report.Token = "" })
+		return ""
+	}
+	return Problem([]Result{{Request: objectstore.RequestGet, Err: err}})
+}
+
+// Observe is an objectstore.Interceptor for the node's own requests. A failure starts a probe at once. It refuses
+// puts and deletes unless the store may be that of the other nodes.
+func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func() error) error {
+	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
+		if err := wake.Wait(ctx, m.compared); err != nil {
+			return err
+		}
+		if report := m.node.StoreReport(); report.Mismatch {
+			return errors.New(report.Problem)
+		}
+	}
+	err := do()
+	failed := err != nil && !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrShort)
+	if failed && errors.Is(ctx.Err(), context.Canceled) { // the loser of a hedged request, or a node that stops
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch f := m.failures[kind]; {
+	case failed:
+		f.count, f.last, f.at = f.count+1, err, time.Now()
+		m.errors.WithLabelValues(string(kind)).Inc()
+		wake.One(m.failed)
+	case f.count > 0:
+		*f = failures{}
+	}
+	return err
+}
+
+// Compared reports whether the node knows if its store is that of the others, or has found that it cannot tell.
+func (m *Monitor) Compared() bool {
+	select {
+	case <-m.compared:
+		return true
+	default:
+		return false
+	}
+}
+
+// update changes the monitor's state, and publishes the result.
+func (m *Monitor) update(change func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	change()
+	before, after := m.node.StoreReport(), m.report
+	if !after.Mismatch {
+		after.Problem = cmp.Or(m.probed, m.repeatedFailures())
+	}
+	m.node.SetStoreReport(after)
+	switch {
+	case after.Mismatch && !before.Mismatch:
+		m.logger.Error("this node accepts no records", "reason", after.Problem)
+	case after.Problem != "" && before.Problem == "":
+		m.logger.Warn("the object store is failing", "reason", after.Problem)
+	case after.Problem == "" && before.Problem != "":
+		m.logger.Info("the object store works again")
+	}
+}
+
+func (m *Monitor) repeatedFailures() string {
+	var results []Result
+	for _, kind := range slices.Sorted(maps.Keys(m.failures)) {
+		if f := m.failures[kind]; f.count >= failuresInARow && time.Since(f.at) < failuresLast*m.interval {
+			results = append(results, Result{Request: kind, Err: f.last})
+		}
+	}
+	return Problem(results)
+}

@@ -1,0 +1,59 @@
+package raftnode
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/raftnode/peer"
+)
+
+// StoreReport is what a node's owner has found out about its object store. The node only carries it to the others.
+type StoreReport struct {
+	// Problem is one line for operators; empty if the store works.
+	Problem string `json:"problem,omitempty"`
+	// Mismatch says that the store is not that of the other nodes. The node is then not ready.
+	Mismatch bool `json:"mismatch,omitempty"`
+	// Token is the content of the node's marker in the store; empty until that has been put.
+	Token string `json:"token,omitempty"`
+	// HasClaim, Agreeing and StartedMs decide which of two different stores is the right one: whether it holds the
+	// cluster's claim, how many other nodes use it, and when this node started.
+	HasClaim  bool  `json:"has_claim,omitempty"`
+	Agreeing  int   `json:"agreeing,omitempty"`
+	StartedMs int64 `json:"started_ms,omitempty"`
+}
+
+// MemberStore is the StoreReport of a member.
+type MemberStore struct {
+	ID, Instance string
+	StoreReport
+}
+
+// SetStoreReport replaces this node's report.
+func (n *Node) SetStoreReport(r StoreReport) { n.storeReport.Store(&r) }
+
+// StoreReport returns this node's report.
+func (n *Node) StoreReport() StoreReport {
+	if r := n.storeReport.Load(); r != nil {
+		return *r
+	}
+	return StoreReport{}
+}
+
+// Instance identifies this node's data directory, in 32 hexadecimal digits.
+func (n *Node) Instance() string { return n.identity.Load().Instance.String() }
+
+// MemberStores asks the other members for their reports. Those that do not respond are left out.
+func (n *Node) MemberStores(ctx context.Context) []MemberStore {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	members := atOnce(n.others(n.servers()), func(s raft.Server) MemberStore {
+		response, err := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport})
+		if err != nil {
+			return MemberStore{}
+		}
+		return MemberStore{peer.NameOf(s.ID), peer.InstanceOf(s.ID), response.Report.Store}
+	})
+	return slices.DeleteFunc(members, func(m MemberStore) bool { return m.ID == "" })
+}

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storehealth"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// errComparingStores keeps a node from serving before it knows that its object store is that of the others.
+var errComparingStores = errors.New("this node is comparing its object store with that of the other nodes")
+
+func (s *Server) openObjects() (err error) {
+	if given := s.config.Objects; given != nil {
+		s.objects = objectstore.NewLazy(func(context.Context) (objectstore.Store, error) { return given, nil })
+		return nil
+	}
+	if s.objects, err = s.config.LazyObjectStore(); s.objects != nil {
+		s.onClose(s.objects.Close)
+	}
+	return err
+}
+
+// watchObjects starts the monitor, and puts it and the check of ownership in front of the store.
+func (s *Server) watchObjects() error {
+	if s.objects == nil {
+		return nil
+	}
+	s.observed = s.objects
+	if s.config.durableStore() && !s.config.PrivateObjects {
+		s.monitor = storehealth.NewMonitor(s.node, s.objects, s.config.StoreProbeInterval, s.logger, s.registry)
+		s.observed = objectstore.Intercept(s.objects, s.monitor.Observe)
+		s.background(s.monitor.Run)
+	}
+	s.guarded = objectstore.Intercept(s.observed, s.requireOwner)
+	return nil
+}
+
+// requireOwner keeps a cluster that does not own its prefix from changing it.
+func (s *Server) requireOwner(_ context.Context, kind objectstore.Request, do func() error) error {
+	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
+		if err := ops.NotOwner(s.node.Lineage()); err != nil {
+			return err
+		}
+	}
+	return do()
+}
+
+// stepDownOnMismatch hands leadership on while this node has the wrong store: the leader archives and deletes.
+func (s *Server) stepDownOnMismatch(ctx context.Context) {
+	for sleep.For(ctx, withdrawInterval) == nil {
+		if s.node.StoreReport().Mismatch && s.node.Transfer(ctx, "") != nil {
+			sleep.For(ctx, s.config.StoreProbeInterval)
+		}
+	}
+}

@@ -123,6 +123,9 @@ func (s *S3) KeepsVersions(ctx context.Context) bool {
 
 // List implements Store.
 func (s *S3) List(ctx context.Context, prefix, after string, fn func(Object) bool) error {
+	if after < prefix { // it excludes nothing, but SeaweedFS would list nothing
+		after = ""
+	}
 	options := minio.ListObjectsOptions{Prefix: prefix, StartAfter: after, Recursive: true}
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if o.Err != nil {

@@ -73,11 +73,11 @@ func TestS3AbortsCanceledMultipartUpload(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var aborts atomic.Int64
 	s := mustOpenS3(t, intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
-		switch {
-		case r.Method == http.MethodPut:
+		switch r.Method {
+		case http.MethodPut:
 			cancel()
 			return refuse(w, http.StatusInternalServerError, "InternalError")
-		case r.Method == http.MethodDelete:
+		case http.MethodDelete:
 			aborts.Add(1)
 		}
 		return false

@@ -15,7 +15,8 @@ func demoCommand() *cobra.Command {
 batches through all nodes, the leader is killed with SIGKILL and restarted. Every
 acknowledged batch is then verified on every node. The demo also deletes and purges a
 topic, switches a classic topic to diskless, checks the nodes' files, and produces and
-consumes a record with a Kafka client. The nodes then keep running until Ctrl-C.
+consumes a record with a Kafka client. Finally it deletes all three data directories and
+restores the cluster from the object store. The nodes then keep running until Ctrl-C.
 Exits 1 if any check fails.`,
 		Example: "  cpnode demo\n  cpnode demo --once",
 	}

@@ -1,5 +1,5 @@
-// Package demo is `cpnode demo`: it runs three local nodes, kills the leader under load, and verifies
-// that nothing acknowledged is lost. End-to-end tests reuse its [Load] and [CheckNodes].
+// Package demo is `cpnode demo`: it runs three local nodes, kills the leader under load, deletes all disks, and
+// verifies that nothing acknowledged is lost. End-to-end tests reuse its [Load] and [CheckNodes].
 package demo
 
 import (
@@ -57,6 +57,7 @@ type runner struct {
 	Options
 	began   time.Time
 	cluster *cluster
+	objects string   // the directory of the object store, once they have one
 	brokers []string // the nodes' Kafka addresses, once they listen
 }
 
@@ -75,7 +76,7 @@ func (s *runner) run(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	s.logf("they formed a cluster; node %s leads", leader.ID)
-	for _, step := range []func(context.Context) error{s.underLoad, s.drain, s.turnDiskless, s.check, s.throughKafka} {
+	for _, step := range []func(context.Context) error{s.underLoad, s.drain, s.turnDiskless, s.check, s.throughKafka, s.loseAllDisks} {
 		if err := step(ctx); err != nil {
 			return err
 		}

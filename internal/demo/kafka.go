@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -17,11 +18,11 @@ const greetingsTopic = "greetings"
 // throughKafka restarts the stopped nodes as Kafka brokers on a shared object directory, produces a record to one,
 // and consumes it from another.
 func (s *runner) throughKafka(ctx context.Context) error {
-	objects := filepath.Join(filepath.Dir(s.cluster.nodes[0].Dir), "objects")
-	if err := os.Mkdir(objects, 0o700); err != nil {
+	s.objects = filepath.Join(filepath.Dir(s.cluster.nodes[0].Dir), "objects")
+	if err := os.Mkdir(s.objects, 0o700); err != nil {
 		return err
 	}
-	s.cluster.Flags = append(s.cluster.Flags, "--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects, "--auto.create.topics.enable")
+	s.cluster.Flags = slices.Concat(s.cluster.Flags, s.storeFlags(), []string{"--auto.create.topics.enable"})
 	for _, n := range s.cluster.nodes {
 		addr, err := loopback.FreeAddr()
 		if err != nil {
@@ -31,6 +32,9 @@ func (s *runner) throughKafka(ctx context.Context) error {
 		s.brokers = append(s.brokers, addr)
 	}
 	if err := s.cluster.Start(ctx); err != nil {
+		return err
+	}
+	if err := s.createObjects(ctx); err != nil {
 		return err
 	}
 	s.logf("the nodes are running again, now also as Kafka brokers")
@@ -44,6 +48,10 @@ func (s *runner) throughKafka(ctx context.Context) error {
 	s.logf("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s", s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
 		found.Topic, found.Partition, found.Offset, found.Value)
 	return nil
+}
+
+func (s *runner) storeFlags() []string {
+	return []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", s.objects}
 }
 
 func greet(ctx context.Context, broker string) error {

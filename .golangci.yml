@@ -105,6 +105,11 @@ linters:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: raftnode is in between}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: github.com/spf13, desc: flags and commands belong to cmd}
+        archive:
+          files: ["${base-path}/archive/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/broker, desc: the archive holds log entries and knows nothing of Kafka}
+            - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
         objectstore:
           files: ["${base-path}/objectstore/*.go", "!$test"]
           list-mode: lax

@@ -81,6 +81,6 @@ func TestRowsLevelOff(t *testing.T) {
 }
 
 func TestMonthlyCost(t *testing.T) {
-	measured := phase{Stats: s3sim.Stats{Puts: 4, Gets: 10}, took: time.Second}
+	measured := phase{billed: s3sim.Stats{Puts: 4, Gets: 10}, took: time.Second}
 	require.InDelta(t, 51.84+10.368, measured.monthlyCost(), 1e-6)
 }

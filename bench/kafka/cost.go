@@ -14,7 +14,7 @@ const (
 
 // monthlyCost is that of the phase's requests, if they went on.
 func (p phase) monthlyCost() float64 {
-	return (float64(p.Puts+p.Lists)*putPrice + float64(p.Gets+p.Heads)*getPrice) * ratio(month, p.took)
+	return (float64(p.billed.Puts+p.billed.Lists)*putPrice + float64(p.billed.Gets+p.billed.Heads)*getPrice) * ratio(month, p.took)
 }
 
 // cost counts requests once merging is under way, which a lower age brings about sooner.

@@ -14,14 +14,16 @@ import (
 
 	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // phase is what the brokers and the bucket did during one measurement.
 type phase struct {
-	s3sim.Stats
-	took      time.Duration
-	cpu       time.Duration // of all brokers
-	diskBytes int64         // written by all brokers
+	s3sim.Stats             // of records
+	billed      s3sim.Stats // with the archive and the probes
+	took        time.Duration
+	cpu         time.Duration // of all brokers
+	diskBytes   int64         // written by all brokers
 }
 
 // cpuPercent is of one core.
@@ -46,7 +48,8 @@ func (p *peer) measure(ctx context.Context, name string, do func() error) (measu
 	after, afterErr := procstat.Of(p.pids...)
 	measured.cpu, measured.diskBytes = after.CPU-before.CPU, after.Written-before.Written
 	if p.bucket != nil {
-		measured.Stats = p.bucket.Stats()
+		measured.billed = p.bucket.Stats()
+		measured.Stats = measured.billed.Matching(func(key string) bool { return !ops.IsArchiveKey(key) })
 	}
 	return measured, errors.Join(err, beforeErr, afterErr, saveProfiles())
 }

@@ -46,10 +46,11 @@ func (r *running) openBucket(ctx context.Context) {
 	config, secret := r.bucket.S3Config(), filepath.Join(r.dir, "bucket-secret")
 	must.Do(os.WriteFile(secret, []byte(config.SecretKey), 0o600))
 	r.store = must.Get(objectstore.OpenS3(ctx, config))
-	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace, []string{
+	r.storeFlags = []string{
 		"--object.store.type", objectstore.TypeS3, "--object.store.endpoint", config.Endpoint, "--object.store.bucket", config.Bucket,
 		"--object.store.region", config.Region, "--object.store.access.key", config.AccessKey, "--object.store.secret.key.file", secret,
-	})
+	}
+	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace, r.storeFlags)
 }
 
 // closeBucket leaves the objects in the run's directory, for the checker.

@@ -64,8 +64,8 @@ func (r *running) openStore() {
 	dir := filepath.Join(r.dir, checker.ObjectsDir)
 	must.Do(os.Mkdir(dir, 0o700))
 	r.store = must.Get(objectstore.OpenDirectory(dir))
-	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace,
-		[]string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", dir})
+	r.storeFlags = []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", dir}
+	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace, r.storeFlags)
 }
 
 // equip gives the cluster, which has not run yet, what its faults and clients need. What

@@ -53,6 +53,8 @@ type running struct {
 	clients  *kafka.Load       // nil without any
 	prefix   string            // of the keys of brokers' objects
 	done     int               // faults
+
+	storeFlags []string // name the store to cpnode
 }
 
 // record runs cluster, clients and faults, from the first start of the nodes until
@@ -76,8 +78,9 @@ func (r *running) record(ctx context.Context) (err error) {
 	r.recorder = must.Get(history.Create(filepath.Join(r.dir, checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
 	r.work(ctx)
+	archived := must.Try(func() { r.checkArchive(ctx) }) // the other checks need the nodes stopped
 	r.closePorts(ctx)
-	return r.cluster.StopAlike(ctx)
+	return errors.Join(archived, r.cluster.StopAlike(ctx))
 }
 
 // extent is how much will be done, in words.

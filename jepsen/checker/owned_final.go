@@ -74,7 +74,7 @@ func (o *owned) checkStore(dir string) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(there)) {
-		if !referred[key] {
+		if !referred[key] && !ops.IsArchiveKey(key) {
 			o.v.fail(CheckLeftovers, nil, "object %s is still there, and nothing refers to it", key)
 		}
 	}

@@ -28,6 +28,9 @@ type Storage struct {
 	Prefix  string // of the keys of the brokers' objects
 }
 
+// FragileFolder, below Storage.Prefix, holds the objects that may be damaged before their commit.
+const FragileFolder = "fragile/"
+
 const (
 	fragileWriter     = "fragile"
 	fragilePartitions = 2
@@ -168,7 +171,7 @@ func (d *damager) write(ctx context.Context) error {
 
 func (d *damager) newObject() (*object, *ops.CommitFileRequest) {
 	d.objects++
-	o := &object{key: fmt.Sprintf("%sfragile/%010d", d.Prefix, d.objects)}
+	o := &object{key: fmt.Sprintf("%s%s%010d", d.Prefix, FragileFolder, d.objects)}
 	request := &ops.CommitFileRequest{ObjectKey: o.key, Format: 1}
 	for _, l := range d.logs {
 		records := make([]kmsg.Record, 1+rand.IntN(3))

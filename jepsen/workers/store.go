@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3server"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -56,11 +57,13 @@ func openBucket(ctx context.Context, dir string) *objects {
 // close ends the server, if there is one.
 func (o *objects) close() error { return errors.Join(o.Store.Close(), o.end()) }
 
-// keys are those of all objects.
+// keys are those of all objects but the archive's.
 func (o *objects) keys(ctx context.Context) (map[string]bool, error) {
 	keys := map[string]bool{}
 	return keys, o.List(ctx, "", "", func(o objectstore.Object) bool {
-		keys[o.Key] = true
+		if !ops.IsArchiveKey(o.Key) {
+			keys[o.Key] = true
+		}
 		return true
 	})
 }

@@ -98,6 +98,7 @@ jepsen-long:
 # a node's responses are then compared with those of Apache Kafka.
 clients: build
 	test/clients/run "$(ADDR)"
+	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/differential/run)
 
 # The object stores' acceptance suite, and a node, on SeaweedFS, Azurite and fake-gcs-server.

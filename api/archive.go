@@ -89,6 +89,15 @@ func (e *Embedded) ReadOnly() error {
 	return nil
 }
 
+// LeaderEpoch returns the leader epoch that the latest restore or recovery began in all partitions, or 0. It reads no
+// state.
+func (e *Embedded) LeaderEpoch() int32 {
+	if node, ok := e.node.(interface{ Lineage() store.Lineage }); ok {
+		return node.Lineage().LeaderEpoch
+	}
+	return 0
+}
+
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.
 const archiveLagLimit = time.Minute
 

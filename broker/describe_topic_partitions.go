@@ -20,7 +20,7 @@ const maxDescribedPartitions = 2000
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
 func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), left: maxDescribedPartitions}
+	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), epoch: b.leaderEpoch(), left: maxDescribedPartitions}
 	if r.ResponsePartitionLimit > 0 {
 		page.left = min(page.left, int(r.ResponsePartitionLimit))
 	}
@@ -66,12 +66,13 @@ type describedPage struct {
 	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
 	leaders  cluster.Leaders
-	left     int // partitions
+	epoch    int32 // leader epoch
+	left     int   // partitions
 }
 
 // add adds a topic's partitions, and says whether there may be room for more.
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
-	known := topicMetadata(d.leaders, info)
+	known := topicMetadata(d.leaders, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	t.Topic, t.TopicID = known.Topic, known.TopicID
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -44,3 +45,7 @@ func (f fetchClient) AccessVersion() uint64 {
 }
 
 func (f fetchClient) InTheWay() bool { return f.call.lease.Pooled() && f.broker.memory.Contended() }
+
+func (f fetchClient) Leaders(ctx context.Context) cluster.Leaders {
+	return cluster.LeadersFor(f.broker.brokersFor(ctx, f.call), f.call.clientID)
+}

@@ -25,7 +25,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
 	var lookups []*read.Lookup
 	var answers []*kmsg.ListOffsetsResponseTopicPartition
-	repeated := repeatedPartitions(r)
+	repeated, epoch := repeatedPartitions(r), b.leaderEpoch()
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
 		topic.Topic, topic.Partitions = asked.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
@@ -51,6 +51,8 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 				answer.ErrorCode = code
 			case p.Partition < 0 || int64(p.Partition) >= info.Partitions:
 				answer.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case read.Fence(p.CurrentLeaderEpoch, epoch) != 0:
+				answer.ErrorCode = read.Fence(p.CurrentLeaderEpoch, epoch)
 			case p.Timestamp != earliestPendingUpload:
 				lookups = append(lookups, &read.Lookup{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Time: p.Timestamp})
 				answers = append(answers, answer)
@@ -61,7 +63,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
 		if answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code; l.Offset >= 0 {
-			answers[i].LeaderEpoch = 0
+			answers[i].LeaderEpoch = l.LeaderEpoch
 		}
 	}
 	return response

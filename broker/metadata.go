@@ -25,7 +25,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, info := range b.seenTopics(ctx, c) {
 			c.reserve(ctx, int(info.Partitions), 0)
-			response.Topics = append(response.Topics, topicMetadata(leaders, &info))
+			response.Topics = append(response.Topics, topicMetadata(leaders, b.leaderEpoch(), &info))
 		}
 	}
 	r.Topics = distinct(r.Topics, topicNamed)
@@ -95,7 +95,7 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 		return missing(r, kerr.UnknownTopicOrPartition.Code)
 	}
 	c.reserve(ctx, int(t.Partitions), 0)
-	return topicMetadata(l, t)
+	return topicMetadata(l, b.leaderEpoch(), t)
 }
 
 // autoCreate creates a topic that a client asks for. After an error the client asks again.
@@ -120,14 +120,14 @@ func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopi
 }
 
 // topicMetadata is a topic with its partitions. Every broker serves every partition, so all are in-sync replicas.
-func topicMetadata(l cluster.Leaders, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
+func topicMetadata(l cluster.Leaders, leaderEpoch int32, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
 	replicas := l.Replicas()
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.Of(info.TopicID, int32(i)), 0
+		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.Of(info.TopicID, int32(i)), leaderEpoch
 		if p.Leader < 0 {
 			p.ErrorCode = kerr.LeaderNotAvailable.Code
 		} else {

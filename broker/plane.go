@@ -65,3 +65,20 @@ func (b *Broker) featureLevel() uint64 {
 	}
 	return 0
 }
+
+// leaderEpoch is the current epoch of all partitions. Only a restore or a recovery raises it: a change of leader moves
+// no records.
+func (b *Broker) leaderEpoch() int32 {
+	if plane, ok := b.plane.(interface{ LeaderEpoch() int32 }); ok {
+		return plane.LeaderEpoch()
+	}
+	return 0
+}
+
+// readOnly is why the cluster accepts no records, or nil.
+func (b *Broker) readOnly() error {
+	if plane, ok := b.plane.(interface{ ReadOnly() error }); ok {
+		return plane.ReadOnly()
+	}
+	return nil
+}

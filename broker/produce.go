@@ -74,6 +74,9 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if info == nil {
 		return nil, &batchError{code: code}
 	}
+	if err := b.readOnly(); err != nil {
+		return nil, refuseBatch(kerr.PolicyViolation, "%v", err)
+	}
 	if acks := p.request.Acks; acks < -1 || acks > 1 {
 		return nil, refuseBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}

@@ -35,7 +35,7 @@ type CommitBatch struct {
 	ProducerEpoch     int16         `json:"producer_epoch" default:"-1"`
 	BaseSequence      int32         `json:"base_sequence" default:"-1"`
 	LastSequence      int32         `json:"last_sequence" default:"-1"`
-	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence."`
+	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence. After a restore it also lets a known producer skip the batches that were lost, once."`
 }
 
 // CommitFileResponse answers a commit, batch by batch in the order of the request.

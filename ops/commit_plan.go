@@ -154,14 +154,14 @@ func (p *commitPlan) judge(tx *store.WriteTx, part *commitPart, b *CommitBatch) 
 	case pr.known && b.ProducerEpoch < s.Epoch:
 		return outcomeInvalidEpoch, nil, nil
 	case fresh:
-		if b.BaseSequence != 0 && (pr.known || !b.BeginsProducer) {
+		if b.BaseSequence != 0 && (pr.known && !part.restoredSince(s) || !b.BeginsProducer) {
 			return outcomeOutOfOrder, nil, nil
 		}
 	default:
 		if e := remembered(s, b); e != nil {
 			return outcomeDuplicate, e, nil
 		}
-		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {
+		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {
 			return outcomeOutOfOrder, nil, nil
 		}
 	}
@@ -175,6 +175,20 @@ func (p *commitPlan) judge(tx *store.WriteTx, part *commitPart, b *CommitBatch) 
 	s.UpdatedAt = p.nowMs
 	pr.known, pr.dirty = true, true
 	return outcomeAccepted, nil, nil
+}
+
+// restoredSince reports whether a restore came after the producer's latest batch, so that later ones may be lost. An
+// epoch at the diskless start began with the log, whose producers a seal brought.
+func (part *commitPart) restoredSince(s *store.Producer) bool {
+	start := part.log.LeaderEpochs().Latest().StartOffset
+	return s.Count > 0 && s.Entries[s.Count-1].AssignedOffset < start && start > part.log.DisklessStartOffset
+}
+
+// skipsLostBatches reports whether b is a producer's first batch after a restore, beyond a gap. One that lies behind
+// repeats a batch that is no longer remembered. Sequences wrap around, so ahead is the nearer half.
+func (part *commitPart) skipsLostBatches(s *store.Producer, b *CommitBatch) bool {
+	ahead := (b.BaseSequence - s.Entries[s.Count-1].LastSequence) & math.MaxInt32
+	return b.BeginsProducer && part.restoredSince(s) && ahead > 0 && ahead <= math.MaxInt32/2
 }
 
 // rememberedTime is what a duplicate of an accepted batch will be told.

@@ -37,6 +37,8 @@ type FoundBatches struct {
 	LogStartOffset int64         `json:"log_start_offset"`
 	HighWatermark  int64         `json:"high_watermark"`
 	Batches        []FoundBatch  `json:"batches"`
+
+	LeaderEpochs store.LeaderEpochs `json:"leader_epochs,omitzero" doc:"Only in a restored or recovered cluster: where each leader epoch began, oldest first. Earlier records are of epoch 0."`
 }
 
 // FoundBatch says where one batch lies.
@@ -110,7 +112,7 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 		a.Error = UnknownTopicOrPartition
 		return err
 	}
-	a.LogStartOffset, a.HighWatermark = l.LogStartOffset, l.HighWatermark
+	a.LogStartOffset, a.HighWatermark, a.LeaderEpochs = l.LogStartOffset, l.HighWatermark, l.LeaderEpochs()
 	if r.StartingOffset < l.LogStartOffset || r.StartingOffset > l.HighWatermark {
 		a.Error = OffsetOutOfRange
 		return nil

@@ -26,6 +26,8 @@ type ListedOffset struct {
 	Error     Code          `json:"error"`
 	Timestamp int64         `json:"timestamp"`
 	Offset    int64         `json:"offset"`
+
+	LeaderEpoch int32 `json:"leader_epoch,omitzero" doc:"Only in a restored or recovered cluster: the leader epoch at offset."`
 }
 
 // Kafka's special timestamps.
@@ -73,5 +75,6 @@ func (r *ListOffset) find(tx *store.ReadTx) (ListedOffset, error) {
 			a.Timestamp, a.Offset = b.Timestamp(), max(b.BaseOffset, l.LogStartOffset)
 		}
 	}
+	a.LeaderEpoch = l.LeaderEpochs().At(a.Offset)
 	return a, err
 }

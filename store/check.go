@@ -73,6 +73,8 @@ type checker struct {
 	digest Digest
 	totals Totals
 
+	leaderEpoch int32 // of the lineage
+
 	topics   map[TopicID]*topicCheck
 	lists    map[uint64]*logCheck // logs, and lists of merged batches, by internal id
 	logByKey map[LogKey]*logCheck
@@ -99,6 +101,7 @@ func (c *checker) run() {
 		return
 	}
 	c.checkTopics()
+	c.checkLineage()
 	c.checkLogs()
 	c.checkInline()
 	c.checkBatches()
@@ -111,7 +114,6 @@ func (c *checker) run() {
 	c.checkSealProducers()
 	c.checkGroups()
 	c.checkAccess()
-	c.checkLineage()
 	c.checkEvents()
 	c.checkIndexes()
 	if c.totals != c.meta.Totals {

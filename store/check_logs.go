@@ -35,6 +35,7 @@ func (c *checker) checkLogs() {
 			c.problem("log %s-%d: remote storage was confirmed after index %d, the state was restored at %d", k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
 		}
 		c.checkLogOfTopic(k, &l)
+		c.checkLeaderEpochs(k, &l)
 	})
 	for _, id := range slices.SortedFunc(maps.Keys(c.topics), TopicID.Compare) {
 		if t := c.topics[id]; t.counted != t.Logs || t.Deleted && t.Logs == 0 {

@@ -194,6 +194,9 @@ func logValues(key, payload []byte) (values, error) {
 	if merged := mergedValues(&l); len(merged) > 0 {
 		v["merged"] = merged
 	}
+	if epochs := l.LeaderEpochs(); len(epochs) > 0 {
+		v["leader_epochs"] = epochs
+	}
 	if l.Batches() > 0 {
 		v["earliest_batch_timestamp"] = l.EarliestBatchTimestamp
 	}

@@ -76,6 +76,8 @@ type Log struct {
 	open [groupLevels]timeGroup
 	// merged is the older batches, which were merged; nil without. Never changed in place.
 	merged *[MergeLevels]mergedList
+	// epochs is nil unless the cluster was restored. Never changed in place.
+	epochs *LeaderEpochs
 }
 
 // Batches is how many batches the log retains.

@@ -92,6 +92,26 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 	return tx.putEvent(index, slices.Compact(refs))
 }
 
+// AmendLastEntry records the transaction's changes as part of the entry that was applied last, for watchers that
+// replay the events. It is for changes outside the log, to a state that no node has served yet.
+func (tx *WriteTx) AmendLastEntry() error {
+	index := tx.meta.AppliedIndex
+	if len(tx.changedRows) == 0 || index <= tx.meta.EventsFrom { // watchers begin with the rows then
+		return nil
+	}
+	last, ok, err := getRow(&tx.ReadTx, bucketEvents, appendID(nil, index), decodeEvent)
+	if err != nil {
+		return err
+	}
+	if ok {
+		tx.meta.LastEventSeq-- // its event is replaced
+	}
+	for _, c := range last.Changes {
+		tx.changed(rowRef{kind: c.Kind, log: LogKey{c.Topic, c.Partition}, broker: c.BrokerID})
+	}
+	return tx.SetApplied(index, tx.meta.AppliedTerm)
+}
+
 func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 	tx.meta.LastEventSeq++
 	b := binary.AppendUvarint(tx.arena.Buf(64+128*len(refs)), tx.meta.LastEventSeq)

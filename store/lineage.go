@@ -91,6 +91,7 @@ func lineageValues(key, payload []byte) (values, error) {
 func (c *checker) checkLineage() {
 	c.scan(bucketLineage, len(metaKey), func(key, payload []byte) error {
 		l, err := decodeLineage(key, payload)
+		c.leaderEpoch = l.LeaderEpoch
 		if err == nil && l.Floor > c.meta.AppliedIndex {
 			c.problem("the archive's floor is %d, but the state is at index %d", l.Floor, c.meta.AppliedIndex)
 		}

@@ -42,6 +42,11 @@ func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
 	if err := tx.topics.write(tx, k.Topic, t); err != nil {
 		return err
 	}
+	lineage, err := tx.Lineage()
+	if err != nil {
+		return err
+	}
+	l.beginEpoch(lineage.LeaderEpoch) // a client may know the partition from the part of the log that a restore lost
 	tx.meta.LastLogID++
 	l.ID = tx.meta.LastLogID
 	tx.meta.Totals.LiveLogs++

@@ -112,6 +112,9 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 // appendMerged writes the lists as they come in a log's row, with their number, so that
 // another release may have more.
 func appendMerged(b []byte, lists *[MergeLevels]mergedList) []byte {
+	if lists == nil {
+		return append(b, 0)
+	}
 	b = append(b, MergeLevels)
 	for i := range lists {
 		m := &lists[i]
@@ -131,8 +134,8 @@ func appendMerged(b []byte, lists *[MergeLevels]mergedList) []byte {
 func readMerged(r *rowReader) *[MergeLevels]mergedList {
 	var lists [MergeLevels]mergedList
 	n := int(r.byte())
-	if n > MergeLevels {
-		r.bad = true
+	if n == 0 || n > MergeLevels {
+		r.bad = r.bad || n > 0
 		return nil
 	}
 	for i := range lists[:n] {

@@ -155,11 +155,14 @@ func appendLog(b []byte, l *Log) []byte {
 	for _, g := range l.open {
 		b = appendTimeGroup(b, g)
 	}
-	if l.RemoteCleaned != 0 || l.merged != nil { // a row without is what earlier releases wrote
+	if l.RemoteCleaned != 0 || l.merged != nil || l.epochs != nil { // a row without is what earlier releases wrote
 		b = binary.AppendUvarint(b, l.RemoteCleaned)
 	}
-	if l.merged != nil {
+	if l.merged != nil || l.epochs != nil {
 		b = appendMerged(b, l.merged)
+	}
+	if l.epochs != nil {
+		b = appendLeaderEpochs(b, *l.epochs)
 	}
 	return b
 }
@@ -179,6 +182,9 @@ func decodeLog(key, payload []byte) (Log, error) {
 	}
 	if len(r.buf) > 0 {
 		l.merged = readMerged(&r)
+	}
+	if len(r.buf) > 0 {
+		l.epochs = readLeaderEpochs(&r)
 	}
 	return l, r.done(bucketLogs, key)
 }

@@ -22,8 +22,8 @@ var bugs = []mutation.Row{
 		`		if e := remembered(s, b); e != nil {
 			return outcomeDuplicate, e, nil
 		}
-		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
-		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
+		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
+		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
 		faults(20, checker.CheckRetries)},
 	{"producer's batch forgotten", "ops/commit_plan.go",
 		"if e := remembered(s, b); e != nil {", "if e := remembered(s, b); e != nil && e.BaseSequence < 0 {",
@@ -72,8 +72,8 @@ var bugs = []mutation.Row{
 		`		if e := remembered(s, b); e != nil {
 			return outcomeDuplicate, e, nil
 		}
-		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
-		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) {`,
+		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
+		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
 		kafka(30, checker.CheckOnce)},
 	{"merged batches change places", "broker/merge/object.go",
 		"for _, one := range r.rows {\n\t\to.body.starts", "for _, one := range slices.Backward(r.rows) {\n\t\to.body.starts",

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -21,20 +22,95 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 // empty and receive this state. lineage is nil unless the caller has settled who owns the object store prefix;
 // recovered is the id of the cluster that is being recovered, if any.
 func beginLineage(s *store.Store, lineage *store.Lineage, recovered string) error {
-	return s.Update(func(tx *store.WriteTx) error {
-		if tx.Meta().FeatureLevel < ops.ArchiveLevel {
-			return nil
+	var level uint64
+	err := s.Update(func(tx *store.WriteTx) error {
+		if level = tx.Meta().FeatureLevel; level >= ops.ArchiveLevel {
+			if err := setLineage(tx, lineage, recovered); err != nil {
+				return err
+			}
 		}
-		if lineage != nil {
-			return tx.SetLineage(*lineage)
-		}
-		before, err := tx.Lineage()
-		if err != nil {
-			return err
-		}
-		if recovered != "" && before.Archive == store.ArchiveRestored { // a recovery that is repeated
-			recovered = before.Other
-		}
-		return tx.SetLineage(store.Lineage{LeaderEpoch: NextLeaderEpoch(before.LeaderEpoch, time.Now()), Archive: store.ArchiveRestored, Other: recovered})
+		return fenceNodeBrokers(tx)
 	})
+	if err != nil || level < ops.ArchiveLevel {
+		return err
+	}
+	if err := inSteps(s, func(tx *store.WriteTx, from store.LogKey) (*store.LogKey, error) {
+		return tx.BeginLeaderEpoch(from, rowsPerStep)
+	}); err != nil {
+		return err
+	}
+	return inSteps(s, emptyGroups)
+}
+
+// rowsPerStep bounds the memory of a transaction.
+const rowsPerStep = 10_000
+
+// inSteps runs step in one transaction after the other, from the zero key on, until it returns no next key.
+func inSteps[K any](s *store.Store, step func(tx *store.WriteTx, from K) (next *K, err error)) (err error) {
+	for next := new(K); next != nil && err == nil; {
+		from := *next
+		err = s.Update(func(tx *store.WriteTx) (err error) {
+			next, err = step(tx, from)
+			return err
+		})
+	}
+	return err
+}
+
+func setLineage(tx *store.WriteTx, lineage *store.Lineage, recovered string) error {
+	if lineage != nil {
+		return tx.SetLineage(*lineage)
+	}
+	before, err := tx.Lineage()
+	if err != nil {
+		return err
+	}
+	if recovered != "" && before.Archive == store.ArchiveRestored { // a recovery that is repeated
+		recovered = before.Other
+	}
+	return tx.SetLineage(store.Lineage{LeaderEpoch: NextLeaderEpoch(before.LeaderEpoch, time.Now()), Archive: store.ArchiveRestored, Other: recovered})
+}
+
+// fenceNodeBrokers keeps clients from being sent to the former cluster's brokers, which may still run, until their
+// sessions time out. They have no replicas, so no partition changes.
+func fenceNodeBrokers(tx *store.WriteTx) error {
+	var ids []int32
+	var rows []store.Broker
+	err := tx.Brokers(func(id int32, b *store.Broker) bool {
+		if b.NodeID != "" && !b.Fenced {
+			ids, rows = append(ids, id), append(rows, *b)
+		}
+		return true
+	})
+	for i := 0; i < len(ids) && err == nil; i++ {
+		rows[i].Fenced = true
+		err = tx.PutBroker(ids[i], rows[i])
+	}
+	if err != nil {
+		return err
+	}
+	return tx.AmendLastEntry()
+}
+
+// emptyGroups removes the members of groups. A member that went on would commit positions from the lost part of the
+// log; one that joins again starts at the restored offsets. These expire from now on, however old the state is.
+func emptyGroups(tx *store.WriteTx, from string) (next *string, err error) {
+	var ids []string
+	var rows []store.Group
+	err = tx.Groups(from, func(id string, g *store.Group) (bool, error) {
+		if len(ids) == rowsPerStep {
+			next = &id
+			return false, nil
+		}
+		ids, rows = append(ids, id), append(rows, *g)
+		return true, nil
+	})
+	now := max(time.Now().UnixMilli(), tx.Meta().LastClockMs)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		if g := rows[i]; g.Members > 0 {
+			g.Members, g.EmptySince = 0, now
+			err = errors.Join(tx.PutGroupState(g.ID, nil), tx.PutGroup(ids[i], g))
+		}
+	}
+	return next, err
 }

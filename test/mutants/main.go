@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
-var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, accessMutations, inlineMutations, portMutations, readMutations,
+var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, epochMutations, accessMutations, inlineMutations, portMutations, readMutations,
 	recordMutations, mergeMutations)
 
 func main() { mutation.Main(mutations, 2) }

@@ -28,5 +28,5 @@ var groupMutations = []mutation.Row{
 		"groupExpired(g, emptyBefore) && o.CommittedAt < emptyBefore)", "groupExpired(g, emptyBefore))",
 		test("./ops", "TestExpireOffsets$")},
 	{"producer begins anew over its state", "ops/commit_plan.go",
-		"(pr.known || !b.BeginsProducer)", "!b.BeginsProducer", test("./ops", "TestBeginsProducer")},
+		"(pr.known && !part.restoredSince(s) || !b.BeginsProducer)", "!b.BeginsProducer", test("./ops", "TestBeginsProducer")},
 }

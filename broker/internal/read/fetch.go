@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -42,6 +43,8 @@ type Client interface {
 	AccessVersion() uint64
 	// InTheWay reports whether the request holds memory that other requests wait for.
 	InTheWay() bool
+	// Leaders returns the brokers that Metadata would name as leaders.
+	Leaders(ctx context.Context) cluster.Leaders
 }
 
 // Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
@@ -93,7 +96,7 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	defer c.ahead.mu.Unlock()
 	full, problem := c.session.update(r)
 	if problem != nil {
-		return c.reader.encode(r, problem.Code, 0, nil)
+		return c.reader.encode(r, problem.Code, 0, nil, currentLeaders{})
 	}
 	f := fetch{Consumer: c, ctx: ctx, client: client, request: r, began: time.Now(), maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes))}
 	f.await()
@@ -105,7 +108,7 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	if full == nil {
 		full = pick(c.session.active, (*partition).hasNews)
 	}
-	response := c.reader.encode(r, 0, c.session.id, full)
+	response := c.reader.encode(r, 0, c.session.id, full, f.leadersFor(full))
 	c.ahead.settle(sent, behind)
 	c.session.rotate()
 	c.reader.rows.Add(-f.rows)
@@ -185,7 +188,9 @@ func (f *fetch) look(partitions []*partition) {
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
 	left := false // a partition has records for which the look had no room
+	epoch := f.reader.config.LeaderEpoch()
 	for _, p := range partitions {
+		p.checkEpochs(epoch)
 		if p.code == kerr.UnknownTopicOrPartition.Code && p.topic.info != nil && int64(p.index) < p.topic.info.Partitions && p.index >= 0 {
 			f.client.Gone(p.topic.info.TopicID)
 		}
@@ -195,7 +200,7 @@ func (f *fetch) look(partitions []*partition) {
 		}
 		available := p.available()
 		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
-		f.satisfied = f.satisfied || p.code != 0 || p.hasMore() || available > int64(p.maxBytes)
+		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
 		left = left || len(p.rows) == 0 && p.offset < p.highWatermark
 	}
 	f.reader.rows.Add(f.rows - held)
@@ -407,5 +412,5 @@ func (f *fetch) redirect() {
 
 // hasNews reports whether an incremental response must name the partition.
 func (p *partition) hasNews() bool {
-	return p.size > 0 || p.code != 0 || p.highWatermark != p.sentHighWatermark || p.logStart != p.sentLogStart
+	return p.size > 0 || p.code != 0 || p.diverging != nil || p.highWatermark != p.sentHighWatermark || p.logStart != p.sentLogStart
 }

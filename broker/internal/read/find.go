@@ -9,6 +9,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 const (
@@ -32,6 +33,7 @@ type cursor struct {
 
 	code                    int16
 	highWatermark, logStart int64
+	epochs                  store.LeaderEpochs
 	rows                    []row
 }
 
@@ -134,7 +136,7 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 
 func (c *cursor) set(found *ops.FoundBatches) {
 	c.code, c.highWatermark, c.logStart = errcode.Of(found.Error), found.HighWatermark, found.LogStartOffset
-	c.rows = make([]row, len(found.Batches))
+	c.epochs, c.rows = found.LeaderEpochs, make([]row, len(found.Batches))
 	for i := range c.rows {
 		c.rows[i].FoundBatch = &found.Batches[i]
 	}

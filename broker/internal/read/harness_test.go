@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
@@ -80,7 +81,8 @@ func newHarness(t *testing.T, cacheBytes int64) *harness {
 	h.objects, err = objectstore.OpenS3(t.Context(), h.bucket.S3Config())
 	require.NoError(t, err)
 	h.Reader = New(h.plane, h.objects, Config{CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
-		Inline: func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})
+		LeaderEpoch: func() int32 { return 0 },
+		Inline:      func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})
 	t.Cleanup(h.close)
 	return h
 }
@@ -210,6 +212,8 @@ func (h *harness) Resolve(_ context.Context, name string, _ store.TopicID, parti
 		return t, 0
 	}
 }
+
+func (h *harness) Leaders(context.Context) cluster.Leaders { return nil }
 
 func (h *harness) InTheWay() bool        { return h.contended.Load() }
 func (h *harness) Gone(store.TopicID)    {}

@@ -30,6 +30,7 @@ type Lookup struct {
 
 	// The result. Offset and Timestamp are -1 if there is no such record.
 	Offset, Timestamp int64
+	LeaderEpoch       int32 // at Offset
 	Code              int16
 }
 
@@ -81,7 +82,7 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches [
 		listed := &response.Responses[i]
 		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset}
 		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
-			l.Offset, l.Timestamp = listed.Offset, listed.Timestamp
+			l.Offset, l.Timestamp, l.LeaderEpoch = listed.Offset, listed.Timestamp, listed.LeaderEpoch
 			continue
 		}
 		if searches = append(searches, s); l.Time > 0 {
@@ -214,7 +215,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 // offer takes a record if it answers the look-up better, and reports whether a later one may.
 func (s *search) offer(offset, timestamp int64) (more bool) {
 	if s.Time == MaxTimestamp && (s.Offset < 0 || timestamp > s.Timestamp) || s.Time >= 0 && timestamp >= s.Time {
-		s.Offset, s.Timestamp = offset, timestamp
+		s.Offset, s.Timestamp, s.LeaderEpoch = offset, timestamp, s.epochs.At(offset)
 	}
 	return s.Offset < 0 || s.Time == MaxTimestamp
 }

@@ -9,6 +9,7 @@
 //	row.go       checks a row's record batches, and gives them their offsets
 //	response.go  encodes the response
 //	lookup.go    offsets by time
+//	epochs.go    leader epochs, by which clients detect that a restore truncated a log
 //
 // DESIGN.md gives the reasons.
 package read
@@ -49,6 +50,8 @@ type Config struct {
 	Inline func() bool
 	// InService reports whether this broker still learns of commits.
 	InService func() bool
+	// LeaderEpoch returns the current leader epoch of all partitions, as far as this node knows.
+	LeaderEpoch func() int32
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil

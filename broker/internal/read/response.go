@@ -68,6 +68,7 @@ const (
 	firstLogStart         = 5
 	firstSessions         = 7
 	firstPreferredReplica = 11
+	firstNodeEndpoints    = 16
 )
 
 const readCommitted = 1
@@ -78,14 +79,15 @@ type encoder struct {
 	buf       []byte
 	flexible  bool
 	committed bool
+	leaders   currentLeaders
 }
 
 // encode makes the response for partitions, and notes what they were told.
-func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition) *Response {
+func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition, leaders currentLeaders) *Response {
 	response := &Response{reader: r}
 	response.Version = request.Version
 	var room [128]byte
-	e := encoder{response, room[:0], request.IsFlexible(), request.IsolationLevel == readCommitted}
+	e := encoder{response, room[:0], request.IsFlexible(), request.IsolationLevel == readCommitted, leaders}
 	e.buf = kbin.AppendInt32(e.buf, 0) // throttle time
 	if e.Version >= firstSessions {
 		e.buf = kbin.AppendInt32(kbin.AppendInt16(e.buf, code), sessionID)
@@ -95,7 +97,7 @@ func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32,
 	for _, some := range topics {
 		e.topic(some)
 	}
-	e.endStruct()
+	e.endResponse()
 	if response.records > 0 {
 		r.responseBytes.Add(response.records)
 		r.metrics.fetched.Add(float64(response.records))
@@ -153,12 +155,12 @@ func (e *encoder) partition(p *partition) {
 	e.length(p.size)
 	e.records += int64(p.size)
 	for _, b := range p.batches {
-		e.batch(b)
+		e.batch(b, p.epochs.At(b.offset))
 	}
-	e.endStruct()
+	e.endPartition(p)
 }
 
-func (e *encoder) batch(b placedBatch) {
+func (e *encoder) batch(b placedBatch, leaderEpoch int32) {
 	copied := recordbatch.HeaderBytes
 	if b.appendTime >= 0 { // the checksum changes with the time
 		copied = len(b.Batch)
@@ -166,7 +168,7 @@ func (e *encoder) batch(b placedBatch) {
 	at := len(e.buf)
 	e.buf = append(e.buf, b.Batch[:copied]...)
 	placed := recordbatch.Batch(e.buf[at:])
-	if placed.Place(b.offset); b.appendTime >= 0 {
+	if placed.Place(b.offset, leaderEpoch); b.appendTime >= 0 {
 		placed.Stamp(b.appendTime)
 	}
 	e.flush()

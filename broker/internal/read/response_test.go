@@ -28,7 +28,7 @@ func TestResponseIsEncodedAsKmsgWould(t *testing.T) {
 		one.HighWatermark, one.LastStableOffset, one.LogStartOffset = p.highWatermark, p.highWatermark, p.logStart
 		for _, b := range p.batches {
 			placed := recordbatch.Batch(slices.Clone(b.Batch))
-			if placed.Place(b.offset); b.appendTime >= 0 {
+			if placed.Place(b.offset, 0); b.appendTime >= 0 {
 				placed.Stamp(b.appendTime)
 			}
 			one.RecordBatches = append(one.RecordBatches, placed...)
@@ -39,7 +39,7 @@ func TestResponseIsEncodedAsKmsgWould(t *testing.T) {
 	for version := int16(4); version <= want.MaxVersion(); version++ {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			r := &Reader{metrics: newMetrics(nil, nil)}
-			response := r.encode(&kmsg.FetchRequest{Version: version}, 0, 77, partitions)
+			response := r.encode(&kmsg.FetchRequest{Version: version}, 0, 77, partitions, currentLeaders{})
 			want.Version = version
 			require.Equal(t, want.AppendTo(nil), response.AppendTo(nil))
 			response.Release()

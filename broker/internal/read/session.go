@@ -78,6 +78,11 @@ type partition struct {
 	// What the client was told last; a change puts the partition into an incremental response.
 	sentHighWatermark, sentLogStart int64
 
+	// The leader epochs that the client named: the current one, and that of the record before its offset. -1 is none.
+	believedEpoch, lastFetchedEpoch int32
+	// diverging is where the client's records end that the log has too; nil if it has them all.
+	diverging *kmsg.FetchResponseTopicPartitionDivergingEpoch
+
 	// The part of the present response.
 	batches []placedBatch
 	size    int
@@ -150,11 +155,12 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
 				s.activate(p)
 			}
-			if p.offset != asked.FetchOffset {
+			if p.offset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch || p.lastFetchedEpoch != asked.LastFetchedEpoch {
 				p.retry = time.Time{}
 				s.activate(p)
 			}
 			p.offset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
+			p.believedEpoch, p.lastFetchedEpoch = asked.CurrentLeaderEpoch, asked.LastFetchedEpoch
 			named(p)
 		}
 	}
@@ -224,7 +230,7 @@ func (s *session) rotate() {
 	now, kept := time.Now(), s.active[:0]
 	for _, p := range s.active {
 		switch {
-		case p.size > 0 || p.code != 0:
+		case p.size > 0 || p.code != 0 || p.diverging != nil:
 			p.waiting, served = time.Time{}, append(served, p)
 		case p.offset >= p.highWatermark:
 			p.waiting, p.active = time.Time{}, false

@@ -115,10 +115,10 @@ func (b Batch) SetCreateTime(largest int64) {
 	binary.BigEndian.PutUint32(b[atChecksum:], b.checksum())
 }
 
-// Place gives a batch its offsets. A reader compares leader epochs, which are all 0 here.
-func (b Batch) Place(baseOffset int64) {
+// Place gives a batch its offsets and its leader epoch, which the checksum does not cover.
+func (b Batch) Place(baseOffset int64, leaderEpoch int32) {
 	binary.BigEndian.PutUint64(b, uint64(baseOffset))
-	binary.BigEndian.PutUint32(b[atLeaderEpoch:], 0)
+	binary.BigEndian.PutUint32(b[atLeaderEpoch:], uint32(leaderEpoch))
 }
 
 // Stamp gives all records of a batch the time at which they were appended, as clients read it.

@@ -55,8 +55,8 @@ func TestCutTakesWholeBatchesOnly(t *testing.T) {
 func TestChangesGiveWhatAClientWouldWrite(t *testing.T) {
 	want := sample()
 	b := encoded(want)
-	b.Place(7)
-	want.FirstOffset, want.PartitionLeaderEpoch = 7, 0
+	b.Place(7, 3)
+	want.FirstOffset, want.PartitionLeaderEpoch = 7, 3
 	require.Equal(t, encoded(want), b)
 	b.Stamp(8000)
 	want.Attributes, want.MaxTimestamp = 1<<3, 8000

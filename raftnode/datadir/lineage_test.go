@@ -1,0 +1,89 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+var orders = store.TopicID{1}
+
+// formerState has a node's broker, another program's, and as many partitions as groups, each of which has a member.
+// The last entry registered the brokers, unless idle entries follow.
+func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store {
+	s, err := store.Open(filepath.Join(t.TempDir(), StateFile), store.Options{Sync: store.SyncNever})
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		require.NoError(t, s.Close())
+		report, err := store.Check(s.Path())
+		require.NoError(t, errors.Join(err, report.Err()))
+	})
+	require.NoError(t, s.Update(func(tx *store.WriteTx) error {
+		tx.SetFeatureLevel(level)
+		node := store.Broker{Epoch: tx.NextBrokerEpoch(), IncarnationID: "i", NodeID: "a"}
+		err := errors.Join(tx.PutBroker(1_000_001, node), tx.PutBroker(1, store.Broker{Epoch: tx.NextBrokerEpoch(), IncarnationID: "j"}),
+			tx.PutTopic(orders, store.Topic{Name: "orders", Origin: store.OriginDiskless}))
+		for i := range rows {
+			epoch := tx.NextGroupEpoch()
+			g := store.Group{ID: uint64(epoch), Epoch: epoch, BrokerID: 1_000_001, BrokerEpoch: node.Epoch, Members: 1, EmptySince: store.Absent}
+			err = errors.Join(err, tx.CreateLog(store.LogKey{Topic: orders, Partition: int32(i)}, store.NewLog(0, int64(i))),
+				tx.PutGroup(fmt.Sprint(i), g), tx.PutGroupState(g.ID, []byte("members")))
+		}
+		return errors.Join(err, tx.SetApplied(5, 1), tx.SetApplied(5+idle, 1))
+	}))
+	return s
+}
+
+func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
+	const rows = rowsPerStep + 1
+	s, began := formerState(t, ops.ArchiveLevel, rows, 0), time.Now().UnixMilli()
+	require.NoError(t, beginLineage(s, nil, "former"))
+	require.NoError(t, beginLineage(s, nil, "killed"))
+	logs, groups := 0, 0
+	require.NoError(t, s.View(func(tx *store.ReadTx) error {
+		lineage, err := tx.Lineage()
+		return errors.Join(err, tx.LogsOfTopic(orders, -1, func(_ store.LogKey, l *store.Log) (bool, error) {
+			require.Equal(t, store.LeaderEpochs{{Epoch: lineage.LeaderEpoch, StartOffset: l.HighWatermark}}, l.LeaderEpochs())
+			logs++
+			return true, nil
+		}), tx.Groups("", func(_ string, g *store.Group) (bool, error) {
+			state, err := tx.GroupState(g.ID)
+			require.Empty(t, state)
+			require.Zero(t, g.Members)
+			require.GreaterOrEqual(t, g.EmptySince, began)
+			groups++
+			return true, err
+		}))
+	}))
+	require.Equal(t, []int{rows, rows}, []int{logs, groups})
+}
+
+// Brokers learn of each other by replaying the events, so these must have it too.
+func TestFormerBrokersAreFencedAtEveryLevel(t *testing.T) {
+	for level := uint64(ops.GroupsLevel); level <= ops.FeatureLevel; level++ {
+		s := formerState(t, level, 1, level%2)
+		require.NoError(t, beginLineage(s, nil, ""))
+		fenced, topics := map[int32]bool{}, 0
+		require.NoError(t, s.View(func(tx *store.ReadTx) error {
+			events, _, err := ops.WatchFrom(0).Read(tx)
+			for _, e := range events {
+				topics += len(e.Topics)
+				for _, b := range e.Brokers {
+					fenced[b.BrokerID] = b.Fenced
+				}
+			}
+			l, _, logErr := tx.Log(store.LogKey{Topic: orders})
+			require.Equal(t, level >= ops.ArchiveLevel, l.LeaderEpochs() != nil)
+			return errors.Join(err, logErr)
+		}))
+		require.Equal(t, map[int32]bool{1: false, 1_000_001: true}, fenced, "level %d", level)
+		require.Equal(t, 1, topics)
+	}
+}

@@ -1,0 +1,134 @@
+package store
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// EpochStart says where a leader epoch began in a log.
+type EpochStart struct {
+	Epoch       int32 `json:"epoch"`
+	StartOffset int64 `json:"start_offset"`
+}
+
+// LeaderEpochs are the epochs that restores and recoveries began in a log, oldest first. Epochs and offsets both
+// increase. Records before the first are of epoch 0, so a log that was never restored has none. They are what Kafka
+// clients see, and unrelated to the epochs of a Registration, which belong to brokers with local logs.
+type LeaderEpochs []EpochStart
+
+// MaxLeaderEpochs bounds the history of a log.
+const MaxLeaderEpochs = 32
+
+// Latest is the newest epoch; the zero value if there is none.
+func (h LeaderEpochs) Latest() EpochStart {
+	if len(h) == 0 {
+		return EpochStart{}
+	}
+	return h[len(h)-1]
+}
+
+// At is the epoch of the record at an offset.
+func (h LeaderEpochs) At(offset int64) int32 {
+	for _, e := range slices.Backward(h) {
+		if e.StartOffset <= offset {
+			return e.Epoch
+		}
+	}
+	return 0
+}
+
+// End returns the log's newest epoch that is not above the given one, and the offset after that epoch's last record.
+func (h LeaderEpochs) End(epoch int32, highWatermark int64) (found int32, end int64) {
+	end = highWatermark
+	for _, e := range slices.Backward(h) {
+		if e.Epoch <= epoch {
+			return e.Epoch, end
+		}
+		end = e.StartOffset
+	}
+	return 0, end
+}
+
+// with returns a copy that ends with next. An epoch without records is replaced. When the history is full, the second
+// epoch takes over the records of the first: a consumer that is still there then reads some again. Giving them to
+// epoch 0 instead would hide a truncation.
+func (h LeaderEpochs) with(next EpochStart) LeaderEpochs {
+	h = slices.DeleteFunc(slices.Clone(h), func(e EpochStart) bool { return e.StartOffset >= next.StartOffset })
+	if h = append(h, next); len(h) > MaxLeaderEpochs {
+		h[1].StartOffset = h[0].StartOffset
+		return h[1:]
+	}
+	return h
+}
+
+// LeaderEpochs returns the log's history, which must not be changed.
+func (l *Log) LeaderEpochs() LeaderEpochs {
+	if l.epochs == nil {
+		return nil
+	}
+	return *l.epochs
+}
+
+func (l *Log) beginEpoch(epoch int32) {
+	if epoch > l.LeaderEpochs().Latest().Epoch {
+		l.epochs = new(l.LeaderEpochs().with(EpochStart{epoch, l.HighWatermark}))
+	}
+}
+
+// BeginLeaderEpoch begins the lineage's epoch at the high watermark of at most limit logs, deleted ones included, from
+// a key on. It returns the key to go on from, or nil after the last log.
+func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err error) {
+	lineage, err := tx.Lineage()
+	if err != nil {
+		return nil, err
+	}
+	var keys []LogKey
+	var logs []Log
+	err = tx.logs.scan(&tx.ReadTx, appendLogKey(nil, from), 0, func(key []byte, l *Log) (bool, error) {
+		if len(keys) == limit {
+			next = new(decodeLogKey(key))
+			return false, nil
+		}
+		keys, logs = append(keys, decodeLogKey(key)), append(logs, *l)
+		return true, nil
+	})
+	for i := 0; i < len(keys) && err == nil; i++ {
+		logs[i].beginEpoch(lineage.LeaderEpoch)
+		err = tx.logs.write(tx, keys[i], logs[i])
+	}
+	return next, err
+}
+
+func appendLeaderEpochs(b []byte, h LeaderEpochs) []byte {
+	b = binary.AppendUvarint(b, uint64(len(h)))
+	for _, e := range h {
+		b = appendInts(b, int64(e.Epoch), e.StartOffset)
+	}
+	return b
+}
+
+func readLeaderEpochs(r *rowReader) *LeaderEpochs {
+	h := make(LeaderEpochs, r.count())
+	for i := range h {
+		h[i] = EpochStart{int32(r.int()), r.int()}
+	}
+	return &h
+}
+
+// checkLeaderEpochs accepts a log that lacks the lineage's epoch: a killed recovery leaves some, and is run again.
+func (c *checker) checkLeaderEpochs(k LogKey, l *Log) {
+	h, before := l.LeaderEpochs(), EpochStart{StartOffset: -1}
+	if len(h) > MaxLeaderEpochs {
+		c.problem("log %s-%d: has %d leader epochs, more than %d", k.Topic, k.Partition, len(h), MaxLeaderEpochs)
+	}
+	for _, e := range h {
+		switch {
+		case e.Epoch <= before.Epoch || e.StartOffset <= before.StartOffset:
+			c.problem("log %s-%d: leader epoch %d at offset %d is out of order", k.Topic, k.Partition, e.Epoch, e.StartOffset)
+		case e.Epoch > c.leaderEpoch || e.StartOffset > l.HighWatermark:
+			c.problem("log %s-%d: leader epoch %d at offset %d is beyond the cluster's epoch %d or the high watermark %d",
+				k.Topic, k.Partition, e.Epoch, e.StartOffset, c.leaderEpoch, l.HighWatermark)
+		}
+		before = e
+	}
+}

@@ -59,7 +59,7 @@ func watchedConfig(t *testing.T, objects objectstore.Store) server.Config {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	require.Eventually(t, holds, time.Minute, 5*time.Millisecond, what)
+	require.Eventually(t, holds, 30*time.Second, 5*time.Millisecond, what)
 }
 
 // awaitFinding waits for a degraded finding with a cause; for "", until there is none.

@@ -153,7 +153,7 @@ func archiveBase(ctx context.Context, r *run) error {
 
 func (p *peer) growState(ctx context.Context, f *filler, bytes float64) error {
 	for {
-		if grown, err := p.gauge(ctx, "cpnode_store_file_bytes"); err != nil || grown >= bytes {
+		if grown, err := p.gauge(ctx, `cpnode_store_file_bytes{file="state"}`); err != nil || grown >= bytes {
 			return err
 		}
 		began := time.Now()

@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// clients are the applications of a small shop. They work until their context ends.
+// clients are the Kafka applications of a small shop. They run until their context ends.
 type clients struct {
 	brokers  []string
 	password string // of the user shop
@@ -28,10 +28,10 @@ type clients struct {
 
 const beat = 100 * time.Millisecond
 
-// topics are written with about so many records a beat.
+// topics are produced to with about this many records per tick.
 var topics = map[string]float64{"clicks": 60, "orders": 20, "payments": 8, "stock-levels": 3}
 
-// readers are the members of groups, which take so many records a beat at most.
+// readers are group members, each of which consumes at most this many records per tick.
 var readers = []struct {
 	group, topic string
 	records      int
@@ -71,7 +71,7 @@ func (c *clients) work(ctx context.Context) {
 	must.Get(admin.DeleteTopic(ctx, "old-carts"))
 }
 
-// produce writes in waves, so that a chart has something to show.
+// produce varies its rate, so that the charts are not flat.
 func produce(ctx context.Context, producer *kgo.Client, topic string, records float64) {
 	for n := 0.0; sleep.For(ctx, beat) == nil; n++ {
 		for range int(records * (1 + math.Sin(n/40)/3)) {
@@ -82,7 +82,7 @@ func produce(ctx context.Context, producer *kgo.Client, topic string, records fl
 	}
 }
 
-// abandon has a group read one record, and leave.
+// abandon makes a group consume one record and leave.
 func (c *clients) abandon(ctx context.Context, group string) {
 	ctx, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()

@@ -1,6 +1,5 @@
-// Command browser tests the page as an operator meets it: three processes, Kafka clients at work,
-// and headless Chromium. story.js looks at the page, and calls for what is to happen to the cluster;
-// this program makes it happen. `make page` runs it.
+// Command browser tests the web UI with three cpnode processes, running Kafka clients and headless Chromium. story.js
+// inspects the UI and requests changes to the cluster, which this program carries out. `make page` runs it.
 package main
 
 import (
@@ -36,11 +35,11 @@ func run(ctx context.Context, args []string, _ io.Writer) (err error) {
 	return os.RemoveAll(dir)
 }
 
-// tell runs the story, whose standard output is its cues, and closes the stage.
+// tell runs story.js, which writes its commands to standard output, and then stops the cluster.
 func tell(ctx context.Context, s *stage, pictures string) {
 	defer s.close()
 	ctx, stop := context.WithCancel(ctx)
-	defer stop() // the clients work until then
+	defer stop() // the clients run until it ends
 	root := must.Get(cluster.ModuleRoot(ctx))
 	chromium, err := exec.LookPath("chromium")
 	must.Hold(err == nil, "install Chromium: %w", err)
@@ -51,7 +50,7 @@ func tell(ctx context.Context, s *stage, pictures string) {
 	must.Do(errors.Join(must.Try(func() { follow(ctx, s, cues, answers) }), answers.Close(), story.Wait()))
 }
 
-// follow answers each cue with a line of JSON.
+// follow responds to each command with a line of JSON.
 func follow(ctx context.Context, s *stage, cues io.Reader, answers io.Writer) {
 	lines := bufio.NewScanner(cues)
 	for lines.Scan() {

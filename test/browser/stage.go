@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// stage is the cluster that the story looks at.
+// stage is the cluster under test.
 type stage struct {
 	cluster *localcluster.Cluster
 	clients clients
@@ -33,7 +33,7 @@ func (s *stage) close() {
 	s.cluster.Close()
 }
 
-// node is what the story knows of one.
+// node describes a node to story.js.
 type node struct {
 	ID     string `json:"id"`
 	URL    string `json:"url"`

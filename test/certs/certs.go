@@ -1,4 +1,4 @@
-// Package certs makes certificates and shared secrets for tests.
+// Package certs creates certificates and shared secrets for tests.
 package certs
 
 import (
@@ -25,16 +25,16 @@ type Files struct {
 	CAFile            string
 }
 
-// Authority signs certificates for nodes.
+// Authority is a CA that signs node certificates.
 type Authority struct {
 	t    testing.TB
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
-	// File holds its own certificate.
+	// File contains the CA's certificate.
 	File string
 }
 
-// New makes an authority whose certificates hold for an hour.
+// New creates a CA whose certificates are valid for an hour.
 func New(t testing.TB) *Authority {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -55,8 +55,8 @@ func writePEM(t testing.TB, path, kind string, der []byte) {
 	require.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 }
 
-// Issue writes a node's certificate and key into dir. It is for servers on loopback and for clients, unless options
-// change it.
+// Issue writes a node's certificate and key into dir. Unless options change it, the certificate is valid for servers
+// on loopback and for clients.
 func (a *Authority) Issue(dir string, options ...func(*x509.Certificate)) Files {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -87,7 +87,7 @@ func Named(name string) func(*x509.Certificate) {
 // Expired is an option of Issue.
 func Expired(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }
 
-// Client trusts the authorities of f, and shows its certificate if it has one.
+// Client returns a configuration that trusts the CAs of f, and presents its certificate if it has one.
 func (f Files) Client(t testing.TB) *tls.Config {
 	t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
@@ -100,7 +100,7 @@ func (f Files) Client(t testing.TB) *tls.Config {
 	return config
 }
 
-// Read is the contents of files, one after the other.
+// Read returns the concatenated contents of files.
 func Read(t testing.TB, paths ...string) (all []byte) {
 	t.Helper()
 	for _, path := range paths {
@@ -111,7 +111,7 @@ func Read(t testing.TB, paths ...string) (all []byte) {
 	return all
 }
 
-// Secret is long enough for a shared one.
+// Secret is a shared secret of sufficient length.
 const Secret = "correct horse battery staple"
 
 // SecretFile writes a shared secret to a file, and returns its path.

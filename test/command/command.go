@@ -1,4 +1,4 @@
-// Package command is what the commands of the harness have in common.
+// Package command is the shared main function of the harness's commands.
 package command
 
 import (
@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// Main runs a command with the arguments of this process until it ends or is told to. An error
-// ends the process with 1.
+// Main runs a command with this process's arguments until it returns or is interrupted. On an error it exits with
+// status 1.
 func Main(name string, run func(ctx context.Context, args []string, out io.Writer) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stdout)
@@ -22,7 +22,7 @@ func Main(name string, run func(ctx context.Context, args []string, out io.Write
 	End(name, err)
 }
 
-// End ends the process with 1 if there is an error.
+// End exits with status 1 if there is an error.
 func End(name string, err error) {
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, name+":", err)
@@ -30,7 +30,7 @@ func End(name string, err error) {
 	}
 }
 
-// NewDir makes the directory that is the one argument beside the flags, and returns its path.
+// NewDir creates the directory that the only positional argument names, and returns its path.
 func NewDir(flags *flag.FlagSet) (string, error) {
 	if flags.NArg() != 1 {
 		return "", errors.New("name one directory, which is made")

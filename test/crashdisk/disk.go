@@ -10,12 +10,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Disk is a directory as the kernel has it, and as the disk may have it. It is used by
-// one goroutine at a time.
+// Disk models a directory as the page cache has it, and as the disk may have it. It is not safe for concurrent use.
 type Disk struct {
 	names   map[string]*file
 	durable map[string]*file   // names as of the last sync of the directory
-	renames []map[string]*file // and after each change of names since
+	renames []map[string]*file // and after each rename or removal since
 }
 
 type file struct {
@@ -29,7 +28,7 @@ type write struct {
 	data []byte
 }
 
-// New is a disk that holds these files durably, by their names.
+// New returns a disk on which these files, by name, are durable.
 func New(files map[string][]byte) *Disk {
 	d := &Disk{names: map[string]*file{}}
 	for name, data := range files {
@@ -39,7 +38,7 @@ func New(files map[string][]byte) *Disk {
 	return d
 }
 
-// Do makes one change. It copies what it keeps.
+// Do applies one change. It copies the data.
 func (d *Disk) Do(c store.Change) {
 	name := filepath.Base(c.Path)
 	f := d.names[name]
@@ -65,18 +64,17 @@ func (d *Disk) Do(c store.Change) {
 	}
 }
 
-// Names are those of the files as the kernel has them.
+// Names returns the file names in the page cache.
 func (d *Disk) Names() []string { return slices.Sorted(maps.Keys(d.names)) }
 
-// Forget takes away, durably, a file that somebody else removed.
+// Forget durably removes a file that was deleted outside the model.
 func (d *Disk) Forget(name string) {
 	for _, names := range slices.Concat(d.renames, []map[string]*file{d.names, d.durable}) {
 		delete(names, name)
 	}
 }
 
-// Holds makes data the content of a file, as the kernel has it: there are changes that
-// nobody sees. See store.DiskOp.
+// Holds sets a file's content in the page cache, for changes that cannot be observed. See store.DiskOp.
 func (d *Disk) Holds(path string, data []byte) {
 	if f := d.names[filepath.Base(path)]; f != nil {
 		f.data = data
@@ -93,7 +91,7 @@ func writeOver(data []byte, off int64, b []byte) []byte {
 	return data
 }
 
-// Killed is what a process that was killed leaves: all it did.
+// Killed returns the files after a process kill, which loses no write.
 func (d *Disk) Killed() map[string][]byte {
 	files := map[string][]byte{}
 	for name, f := range d.names {
@@ -102,9 +100,8 @@ func (d *Disk) Killed() map[string][]byte {
 	return files
 }
 
-// Cut is what a power cut leaves: some of the renames since the last sync of the
-// directory, in their order, and of each part of a file what was synced last or any
-// of what was written there since.
+// Cut returns the files after a power failure: a prefix of the renames since the last directory sync, and for each
+// part of a file either the synced content or any later write.
 func (d *Disk) Cut(r *rand.Rand) map[string][]byte {
 	names := d.durable
 	if n := r.IntN(len(d.renames) + 1); n > 0 {
@@ -117,14 +114,14 @@ func (d *Disk) Cut(r *rand.Rand) map[string][]byte {
 	return files
 }
 
-// Units of which a disk writes all or nothing.
+// The units that a disk writes atomically.
 const (
 	pageSize   = 4096
 	sectorSize = 512
 )
 
-// torn is a file of which each page, or sector where a page is no unit of the disk,
-// is of some moment since the last sync.
+// torn returns a file in which each page, or each sector if pages are not atomic, is from some moment since the last
+// sync.
 func (f *file) torn(r *rand.Rand, pages bool) []byte {
 	data := bytes.Clone(f.synced)
 	unit := func(off int64) int64 {
@@ -133,7 +130,7 @@ func (f *file) torn(r *rand.Rand, pages bool) []byte {
 		}
 		return sectorSize
 	}
-	// Of the writes to one place a random number, in their order, has arrived.
+	// A random prefix of the writes to each location has reached the disk.
 	arrived := map[int64]int{}
 	for round := range 2 {
 		for _, w := range f.writes {

@@ -7,10 +7,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Watch is a store.Options.Watch that hands fn every change before it is made, those
-// that bbolt makes within transactions included. An error of fn is the error of the
-// change. around, unless nil, carries out each of bbolt's writes, so that it can keep
-// others from looking meanwhile; its error is that of the write.
+// Watch returns a store.Options.Watch that passes every change to fn before it is made, including bbolt's writes
+// within transactions. An error of fn fails the change. around, unless nil, wraps each of bbolt's writes, so that it
+// can exclude readers; its error fails the write.
 func Watch(fn func(store.Change) error, around func(write func()) error) func(store.Change) error {
 	if around == nil {
 		around = func(write func()) error {
@@ -22,7 +21,7 @@ func Watch(fn func(store.Change) error, around func(write func()) error) func(st
 		if c.Op != store.OpOpenDB {
 			return fn(c)
 		}
-		// bbolt has no other place where its writes can be seen.
+		// bbolt offers no other hook for its writes.
 		hook := reflect.ValueOf(c.DB).Elem().FieldByName("ops").FieldByName("writeAt")
 		writeAt := (*func([]byte, int64) (int, error))(unsafe.Pointer(hook.UnsafeAddr()))
 		real := *writeAt

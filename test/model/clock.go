@@ -1,4 +1,4 @@
 package model
 
-// SetClock sets the clock back, which no operation does.
+// SetClock moves the clock back, which no client operation does.
 func (m *Model) SetClock(ms int64) { m.lastClockMs = min(m.lastClockMs, ms) }

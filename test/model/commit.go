@@ -87,7 +87,7 @@ func (m *Model) commitFile(r commitRequest) (any, string) {
 
 func (m *Model) wellFormed(r commitRequest) bool {
 	for _, b := range r.Batches {
-		distance := uint64(b.LastOffset) - uint64(b.BaseOffset) // right also where it passes int64
+		distance := uint64(b.LastOffset) - uint64(b.BaseOffset) // correct even beyond int64
 		if b.ByteSize <= 0 || b.LastOffset < b.BaseOffset || distance > math.MaxInt64 || b.TimestampType < -1 || b.TimestampType > 1 {
 			return false
 		}
@@ -133,7 +133,7 @@ func (m *Model) commitNew(r commitRequest) commitAnswer {
 	return answer
 }
 
-// commitBatch decides on one batch and gives it its offsets.
+// commitBatch validates one batch and assigns its offsets.
 func (m *Model) commitBatch(b *commitBatch) commitBatchAnswer {
 	refused := commitBatchAnswer{target: b.target, AssignedBase: none, AppendTime: none, LogStart: none}
 	l := m.log(b.target)
@@ -164,7 +164,7 @@ func (m *Model) commitBatch(b *commitBatch) commitBatchAnswer {
 	return accepted
 }
 
-// appendTimeLevel is the feature level from which on a duplicate can be told the time of the append.
+// appendTimeLevel is the first feature level at which a duplicate gets the original append time.
 const appendTimeLevel = 7
 
 func (m *Model) duplicatesTime(b *commitBatch) int64 {
@@ -176,13 +176,13 @@ func (m *Model) duplicatesTime(b *commitBatch) int64 {
 
 func (b *commitBatch) idempotent() bool { return b.ProducerID >= 0 && b.ProducerEpoch >= 0 }
 
-// holds says whether offsets and bytes stay within int64 with one more batch.
+// holds reports whether offsets and sizes stay within int64 after one more batch.
 func (l *log) holds(b *commitBatch) bool {
 	end := uint64(l.highWatermark) + uint64(b.LastOffset-b.BaseOffset) + 1
 	return end <= math.MaxInt64 && uint64(l.byteSize())+uint64(b.ByteSize) <= math.MaxInt64
 }
 
-// checkSequence holds a batch against its producer's history; for a duplicate it turns the answer into that of the original.
+// checkSequence validates a batch against its producer's history. For a duplicate it sets the original's response.
 func (l *log) checkSequence(b *commitBatch, answer *commitBatchAnswer) string {
 	p := l.producers[b.ProducerID]
 	if p != nil && b.ProducerEpoch < p.epoch {
@@ -209,12 +209,12 @@ func orderError(inOrder bool) string {
 
 func sequenceAfter(last int32) int32 { return int32((int64(last) + 1) % (1 << 31)) }
 
-// remember adds an accepted batch, whose offset is the high watermark still, to its producer's history.
+// remember adds an accepted batch to its producer's history, before the high watermark moves.
 func (l *log) remember(b *commitBatch, maxTime, now int64) {
 	l.addSequence(b.ProducerID, b.ProducerEpoch, sequence{b.BaseSequence, b.LastSequence, l.highWatermark, maxTime}, now)
 }
 
-// addSequence leaves out an entry of an epoch that is over, which only init-diskless-log can bring.
+// addSequence ignores an entry of an old epoch, which only init-diskless-log can supply.
 func (l *log) addSequence(id int64, epoch int16, s sequence, now int64) {
 	p := l.producers[id]
 	if p != nil && epoch < p.epoch {
@@ -229,7 +229,7 @@ func (l *log) addSequence(id int64, epoch int16, s sequence, now int64) {
 	p.updatedAt = now
 }
 
-// writeBatch adds the row of an accepted batch, or lets the row of the batch accepted before it grow.
+// writeBatch adds the row of an accepted batch, or extends the row of the previous one.
 func (m *Model) writeBatch(fileID, base int64, previous, b *commitBatch) {
 	l := m.log(b.target)
 	last := base + b.LastOffset - b.BaseOffset

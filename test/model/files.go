@@ -65,7 +65,7 @@ func (m *Model) deleteFile(key string) string {
 	return noError
 }
 
-// fence refuses commits of a key from now on, never for less long than an earlier fence does.
+// fence rejects further commits of a key. It never shortens an existing fence.
 func (m *Model) fence(key string, retentionMs int64) {
 	until := m.now + retentionMs
 	if old, ok := m.fences[key]; !ok || old < until {
@@ -170,7 +170,7 @@ func (m *Model) expireFences(r expireRequest) (any, string) {
 
 func (m *Model) expireReplays(r expireRequest) (any, string) {
 	var answer expireAnswer
-	for _, f := range m.files { // commits carry a clock that never goes back: the oldest come first
+	for _, f := range m.files { // commit times never decrease, so the oldest come first
 		expired := (f.replay != nil || f.merge != nil) && m.now-f.committedAt > m.cfg.ReplayRetentionMs
 		if expired && !capped(answer.Removed, r.MaxRows) {
 			f.replay, f.merge = nil, nil

@@ -10,16 +10,16 @@ import (
 	"strings"
 )
 
-// Gen makes random operations that suit the state of a model: few topics, partitions, producers and keys, so that all
-// of them meet often, with the mistakes that clients make. It is not safe for concurrent use.
+// Gen generates random operations that fit a model's state. It uses few topics, partitions, producers and keys, so
+// that they collide often, and includes typical client mistakes. It is not safe for concurrent use.
 type Gen struct {
 	r       *rand.Rand
 	clockMs int64
-	keys    int             // object keys made so far
+	keys    int             // object keys generated so far
 	commits []commitRequest // the latest ones, for retries
 }
 
-// The pools that random values come from. Of topic ids there are fewer than the names times two, so both come back.
+// The pools of random values. There are fewer than twice as many topic ids as names, so both are reused.
 const (
 	topicIDs       = 6
 	topicNames     = 5
@@ -34,14 +34,14 @@ func NewGen(r *rand.Rand) *Gen {
 	return &Gen{r: r, clockMs: startOfClockMs}
 }
 
-// generator makes requests of one operation, as often as its weight says.
+// generator creates requests of one operation, in proportion to its weight.
 type generator struct {
 	weight int
 	op     string
 	make   func(*Gen, *Model) any
 }
 
-// logGenerators are of the operations on logs and files.
+// logGenerators cover the operations on logs and files.
 var logGenerators = []generator{
 	{50, "commit-file", (*Gen).commitFile},
 	{10, "find-batches", (*Gen).findBatches},
@@ -68,8 +68,8 @@ var logGenerators = []generator{
 	{1, "expire-replays", (*Gen).expire},
 }
 
-// plainGenerators are of those whose requests stay as they are made: on brokers and the switch, whose bounds on the wire are
-// not modelled, and expire-producers, of which only the removal of all is.
+// plainGenerators create requests that atEdge leaves alone: those on brokers and the switch, whose wire limits are not
+// modelled, and expire-producers, which is modelled only without a limit.
 var plainGenerators = []generator{
 	{1, "expire-producers", (*Gen).expireProducers},
 	{2, "register-broker", (*Gen).registerBroker},
@@ -86,18 +86,18 @@ var plainGenerators = []generator{
 	{8, "describe-partitions", (*Gen).describePartitions},
 }
 
-// Those below groupsLevel, and all.
+// The generators below groupsLevel, and all of them.
 var (
 	releasedGenerators = slices.Concat(logGenerators, plainGenerators)
 	allGenerators      = slices.Concat(releasedGenerators, groupGenerators)
 )
 
-// Next returns an operation, its clock and its JSON request. The clock stands still at times and goes back at times; some
-// requests have a number or a list that nobody would send (see atEdge). The caller runs the operation on m (and on what it
-// tests) before it asks for the next one.
+// Next returns an operation, its time and its JSON request. The clock sometimes stands still or goes back, and some
+// requests have an extreme number or list (see atEdge). The caller must run the operation on m, and on the system
+// under test, before the next call.
 func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	chosen, plain := g.generator(m)
-	if m.cfg.FeatureLevel >= mergesLevel && g.one(8) { // so that lower levels go on as they did
+	if m.cfg.FeatureLevel >= mergesLevel && g.one(8) { // keeps the random sequence of lower levels unchanged
 		chosen, plain = generator{op: "merge-batches", make: (*Gen).mergeBatches}, false
 	}
 	if m.cfg.FeatureLevel >= undeleteLevel && g.one(16) {
@@ -117,7 +117,7 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	return chosen.op, nowMs, request
 }
 
-// generator chooses one by weight, and says whether it is of the plain ones.
+// generator picks one by weight, and reports whether it is a plain one.
 func (g *Gen) generator(m *Model) (chosen generator, plain bool) {
 	generators := releasedGenerators
 	if m.cfg.FeatureLevel >= groupsLevel {
@@ -150,7 +150,7 @@ func (g *Gen) now() int64 {
 	return g.clockMs
 }
 
-// one is true once in n times.
+// one is true with probability 1/n.
 func (g *Gen) one(n int) bool { return g.r.Intn(n) == 0 }
 
 // upTo returns a number in [0, n].
@@ -163,7 +163,7 @@ func (g *Gen) upTo(n int64) int64 {
 
 func pick[T any](g *Gen, from ...T) T { return from[g.r.Intn(len(from))] }
 
-// some makes one to three items.
+// some generates one to three items.
 func some[T any](g *Gen, item func() T) []T {
 	items := make([]T, 0, 3)
 	for range 1 + g.r.Intn(3) {
@@ -178,7 +178,7 @@ func (g *Gen) topicID() topicID {
 
 func (g *Gen) topicName() string { return fmt.Sprintf("t-%d", g.r.Intn(topicNames)) }
 
-// target names mostly a log that is there, in any order of the maps but always the same for the same seed.
+// target usually names an existing log. The choice depends on the seed, not on map order.
 func (g *Gen) target(m *Model) target {
 	known := m.allLogs()
 	if len(known) == 0 || g.one(20) {
@@ -187,7 +187,7 @@ func (g *Gen) target(m *Model) target {
 	return pick(g, known...)
 }
 
-// offset is one around the edges and the batches of a log.
+// offset returns an offset near a log's ends or batch boundaries.
 func (g *Gen) offset(m *Model, at target) int64 {
 	l := m.log(at)
 	if l == nil {
@@ -204,7 +204,7 @@ func (g *Gen) offset(m *Model, at target) int64 {
 	return max(-2, pick(g, edges...))
 }
 
-// timestamp is one around the clock and the batches of a log.
+// timestamp returns a time near the clock or a log's batches.
 func (g *Gen) timestamp(m *Model, at target) int64 {
 	if l := m.log(at); l != nil && len(l.batches) > 0 && !g.one(4) {
 		return pick(g, l.batches...).timestamp() + g.upTo(2) - 1
@@ -212,7 +212,7 @@ func (g *Gen) timestamp(m *Model, at target) int64 {
 	return pick(g, 0, g.clockMs, g.clockMs+1_000_000)
 }
 
-// cap is small, or none, and not allowed at times.
+// cap returns a small limit, no limit, or occasionally an invalid one.
 func (g *Gen) cap() natural {
 	if g.one(60) {
 		return -1
@@ -220,7 +220,7 @@ func (g *Gen) cap() natural {
 	return pick[natural](g, 0, 1, 1, 2, 3, 5, 20)
 }
 
-// key is a new object key, or an old one: of a file, of a fence, or of a commit not long ago.
+// key returns a new object key, or that of a file, a fence or a recent commit.
 func (g *Gen) key(m *Model) string {
 	switch {
 	case g.one(12) && len(m.files) > 0:
@@ -234,7 +234,7 @@ func (g *Gen) key(m *Model) string {
 	return fmt.Sprintf("wal/%06d", g.keys)
 }
 
-// knownKey is mostly the key of a file, often of one that may go.
+// knownKey usually returns the key of a file, often a deletable one.
 func (g *Gen) knownKey(m *Model) string {
 	if marked := m.markedKeys(); len(marked) > 0 && g.one(2) {
 		return pick(g, marked...)
@@ -245,7 +245,7 @@ func (g *Gen) knownKey(m *Model) string {
 	return g.key(m)
 }
 
-// deletedKey is a known key, and not a legal one at times.
+// deletedKey returns a known key, or occasionally an invalid one.
 func (g *Gen) deletedKey(m *Model) string {
 	if g.one(40) {
 		return pick(g, "", strings.Repeat("k", 1025))

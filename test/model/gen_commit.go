@@ -16,7 +16,7 @@ func (g *Gen) commitFile(m *Model) any {
 	offset := g.upTo(2)
 	for range g.r.Intn(7) {
 		b := g.batchAt(m, plan, g.target(m), offset)
-		if len(r.Batches) > 0 && g.one(3) { // another batch of the same log: these are joined
+		if len(r.Batches) > 0 && g.one(3) { // another batch of the same log, which is coalesced
 			b = g.batchAt(m, plan, r.Batches[len(r.Batches)-1].target, offset)
 		}
 		r.Batches = append(r.Batches, b)
@@ -34,7 +34,7 @@ func (g *Gen) commitFile(m *Model) any {
 	return r
 }
 
-// spoil makes few requests malformed, each in one way.
+// spoil occasionally makes a request malformed in one way.
 func (g *Gen) spoil(r *commitRequest) {
 	if len(r.Batches) == 0 || !g.one(40) {
 		return
@@ -74,7 +74,7 @@ func (g *Gen) batchAt(m *Model, plan plannedSequences, at target, offset int64) 
 	return b
 }
 
-// plannedSequences is the next epoch and sequence of producers that the batches of one request have used already.
+// plannedSequences holds the next epoch and sequence of the producers that a request has already used.
 type plannedSequences map[plannedProducer]plannedNext
 
 type plannedProducer struct {
@@ -87,7 +87,8 @@ type plannedNext struct {
 	base  int32
 }
 
-// sequence gives a batch to a producer: mostly what comes next, else a retry, a gap, a bump or an old epoch.
+// sequence assigns a producer to a batch: usually with the next sequence, otherwise as a retry, a gap, an epoch bump
+// or an old epoch.
 func (g *Gen) sequence(m *Model, plan plannedSequences, b *commitBatch) {
 	b.ProducerID = g.upTo(producerIDs - 1)
 	at := plannedProducer{b.target, b.ProducerID}
@@ -106,7 +107,7 @@ func (g *Gen) sequence(m *Model, plan plannedSequences, b *commitBatch) {
 		b.LastSequence = lastSequence(b)
 		return
 	case g.one(40):
-		b.LastSequence = pick(g, b.BaseSequence, none) // wrong unless it is one record
+		b.LastSequence = pick(g, b.BaseSequence, none) // invalid unless the batch has one record
 		return
 	case g.one(12):
 		b.BaseSequence = pick(g, next.base+2, 0, math.MaxInt32) & math.MaxInt32
@@ -122,7 +123,7 @@ func lastSequence(b *commitBatch) int32 {
 	return (b.BaseSequence + int32(b.LastOffset-b.BaseOffset)) & math.MaxInt32
 }
 
-// retry sends a remembered batch again, or one that only starts like it.
+// retry repeats a remembered batch, or one with only the same first sequence.
 func (g *Gen) retry(p *producer, b *commitBatch) {
 	e := pick(g, p.entries...)
 	b.ProducerEpoch, b.BaseSequence, b.LastSequence = p.epoch, e.base, e.last

@@ -7,25 +7,25 @@ import (
 	"slices"
 )
 
-// edges are numbers at which types end, sums overflow or a meaning changes.
+// edges are the limits of types, and values at which sums overflow or meanings change.
 var edges = []json.Number{
 	"-9223372036854775809", "-9223372036854775808", "-2147483649", "-129", "-2", "-1", "0", "1", "127", "128", "32767", "32768",
 	"2147483647", "2147483648", "4294967296", "9223372036854775806", "9223372036854775807", "9223372036854775808",
 }
 
-// place is where a value of a request stands.
+// place is the position of a value in a request.
 type place struct {
 	value any
 	set   func(any)
 }
 
-// atEdge changes a request in one place: a number becomes one at an edge, or a list is emptied or has an element twice.
+// atEdge changes one value of a request: a number becomes an edge value, or a list is emptied or gets a duplicate.
 func (g *Gen) atEdge(request []byte) []byte {
 	var body any
 	decoder := json.NewDecoder(bytes.NewReader(request))
-	decoder.UseNumber() // an int64 has more digits than a float
+	decoder.UseNumber() // a float cannot hold every int64
 	if err := decoder.Decode(&body); err != nil {
-		panic(err) // it was just made
+		panic(err) // it was just encoded
 	}
 	all := places(body, nil)
 	if len(all) == 0 {
@@ -48,8 +48,8 @@ func (g *Gen) atEdge(request []byte) []byte {
 	return changed
 }
 
-// places finds the numbers and lists of a value and of all in it, always in the same order. The value itself, which set
-// replaces, counts too; nothing replaces a body.
+// places finds all numbers and lists in a value, in a stable order. That includes the value itself, which set
+// replaces, unless it is the whole body.
 func places(value any, set func(any)) (found []place) {
 	switch v := value.(type) {
 	case json.Number:

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// groupGenerators are of what groupsLevel brought; below it none of them is drawn.
+// groupGenerators cover the operations of groupsLevel, and are not used below it.
 var groupGenerators = []generator{
 	{6, "register-node-broker", (*Gen).registerNodeBroker},
 	{10, "broker-heartbeat", (*Gen).nodeHeartbeat},
@@ -39,7 +39,7 @@ func (m *Model) nodeBrokers() []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.brokers)), func(id int32) bool { return m.brokers[id].node == "" })
 }
 
-// nodeBroker is one of a node, under its epoch or the one before.
+// nodeBroker returns a node's broker, with its current or previous epoch.
 func (g *Gen) nodeBroker(m *Model) brokerID {
 	ids := m.nodeBrokers()
 	if len(ids) == 0 || g.one(30) {
@@ -53,7 +53,7 @@ func (g *Gen) nodeHeartbeat(m *Model) any { return g.nodeBroker(m) }
 
 func (g *Gen) fenceNodeBroker(m *Model) any { return map[string]int32{"broker_id": g.nodeBroker(m).ID} }
 
-// group is one of few, with its epoch or one before.
+// group returns one of a few groups, with its current or an earlier epoch.
 func (g *Gen) group(m *Model) (id string, epoch int64) {
 	id = pick(g, "", "g", "h", "i")
 	if known := m.groups[id]; known != nil {
@@ -88,7 +88,7 @@ func (g *Gen) listGroups(m *Model) any {
 	return listGroups{pick(g, "", id), pick(g, nobody, nobody, g.nodeBroker(m).ID), 1 + g.upTo(4)}
 }
 
-// committable names mostly a partition that is there, of any kind.
+// committable usually names an existing partition of any kind.
 func (g *Gen) committable(m *Model) target {
 	if at, _ := g.registered(m); g.one(3) {
 		return at
@@ -125,7 +125,7 @@ func (g *Gen) getOffsets(m *Model) any {
 	})}
 }
 
-// committed names mostly a partition that the group has committed.
+// committed usually names a partition for which the group has an offset.
 func (g *Gen) committed(m *Model, id string) target {
 	if known := m.groups[id]; known != nil && len(known.offsets) > 0 && !g.one(5) {
 		return pick(g, slices.SortedFunc(maps.Keys(known.offsets), target.compare)...)

@@ -73,7 +73,7 @@ func (g *Gen) deleteTopics(*Model) any {
 	return deleteTopicsRequest{some(g, g.topicID)}
 }
 
-// listTopicsRequest is a listRequest without the state that only files have.
+// listTopicsRequest is a listRequest without the state filter of files.
 type listTopicsRequest struct {
 	After topicID `json:"after"`
 	Limit natural `json:"limit"`
@@ -131,7 +131,7 @@ func (g *Gen) retention(m *Model) any {
 	}), g.cap(), m.cfg.FeatureLevel >= retentionLevel && g.one(2)}
 }
 
-// keptBytes is the size of what follows some batch, exactly: the edge of size retention.
+// keptBytes is the exact size of the batches after some batch: the boundary case of size retention.
 func (g *Gen) keptBytes(l *log) int64 {
 	size := l.byteSize()
 	for _, b := range l.batches[:g.r.Intn(len(l.batches)+1)] {
@@ -150,7 +150,7 @@ func (g *Gen) filesToDelete(m *Model) any {
 	return filesToDeleteRequest{before, g.cap()}
 }
 
-// deleteFiles reports a few keys, or as a cleaner does all that may go: the model would fill up without it.
+// deleteFiles reports a few keys, or all deletable ones as a cleaner does, which keeps the model small.
 func (g *Gen) deleteFiles(m *Model) any {
 	if g.one(4) {
 		return deleteFilesRequest{m.markedKeys()}
@@ -197,7 +197,7 @@ func (g *Gen) initLogs(m *Model) any {
 	})}
 }
 
-// producerEntries are the histories of producers about to run out of sequence numbers.
+// producerEntries returns histories of producers whose sequence numbers are about to wrap.
 func (g *Gen) producerEntries() []producerEntry {
 	entries := []producerEntry{}
 	for id := range g.upTo(producerIDs) {

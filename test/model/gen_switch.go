@@ -8,7 +8,7 @@ import (
 
 const brokers = 4
 
-// brokerNumber is 1 to brokers, or one more: that never registers.
+// brokerNumber returns 1 to brokers, or the next number, which never registers.
 func (g *Gen) brokerNumber() int32 {
 	if g.one(40) {
 		return brokers + 1
@@ -16,7 +16,7 @@ func (g *Gen) brokerNumber() int32 {
 	return int32(1 + g.r.Intn(brokers))
 }
 
-// registerBroker has a broker start, again under its incarnation at times.
+// registerBroker starts a broker, occasionally with its previous incarnation.
 func (g *Gen) registerBroker(m *Model) any {
 	r := registerBroker{ID: int32(1 + g.r.Intn(brokers)), Endpoints: []string{"b:1"}, Clean: !g.one(3)}
 	if b := m.brokers[r.ID]; b != nil && g.one(4) {
@@ -43,7 +43,7 @@ func (g *Gen) heartbeat(m *Model) any {
 	return r
 }
 
-// classicTopic is one of few ids, with its name, that only register-partitions takes at first.
+// classicTopic returns one of a few ids and names that only register-partitions creates.
 func (g *Gen) classicTopic() (topicID, string) {
 	n := g.r.Intn(2)
 	return topicID(fmt.Sprintf("00000000-0000-4000-8000-%012x", topicIDs+1+n)), fmt.Sprint("c-", n)
@@ -61,7 +61,7 @@ func (g *Gen) registerPartitions(m *Model) any {
 	}
 	for p := range partition(g.r.Intn(partitions + 1)) {
 		asked := registerPartition{p, g.replicas()}
-		if m.cfg.FeatureLevel >= groupsLevel && g.one(10) { // mostly before there is such a broker
+		if m.cfg.FeatureLevel >= groupsLevel && g.one(10) { // usually before that broker exists
 			asked.Replicas = append(asked.Replicas, firstNodeBroker)
 		}
 		if t != nil && t.parts[p] != nil && !g.one(6) {
@@ -78,7 +78,7 @@ func (g *Gen) registerPartitions(m *Model) any {
 	return r
 }
 
-// replicas is one to three brokers in any order, and none or one twice at times.
+// replicas returns one to three brokers in any order, and occasionally none or a duplicate.
 func (g *Gen) replicas() []int32 {
 	if g.one(60) {
 		return pick(g, []int32{}, []int32{1, 1})
@@ -86,7 +86,7 @@ func (g *Gen) replicas() []int32 {
 	return mapped(g.r.Perm(brokers)[:1+g.r.Intn(3)], func(i int) int32 { return int32(1 + i) })
 }
 
-// registered names mostly a partition that is registered.
+// registered usually names a registered partition.
 func (g *Gen) registered(m *Model) (target, *registration) {
 	var known []target
 	for _, id := range slices.Sorted(maps.Keys(m.topics)) {
@@ -104,7 +104,7 @@ func (g *Gen) registered(m *Model) (target, *registration) {
 	return at, &registration{}
 }
 
-// leader is mostly the one that a registration has, under its epoch.
+// leader usually returns a registration's leader and epoch.
 func (g *Gen) leader(r *registration) leaderRef {
 	l := leaderRef{r.leader, r.leaderEpoch}
 	if g.one(8) {
@@ -170,7 +170,7 @@ func (g *Gen) commitPrefix(m *Model) any {
 
 func (g *Gen) override(m *Model) any {
 	at, r := g.registered(m)
-	for range 3 { // mostly one that is in the switch
+	for range 3 { // usually one that is being switched
 		if r.seal != noSwitch && !r.flag {
 			break
 		}
@@ -185,7 +185,7 @@ func (g *Gen) override(m *Model) any {
 	return override{at, pick(g, -1, -2, -3, between, between, between, max(-1, r.seal), max(-1, r.seal-1)), start, end, g.one(3), g.one(3), false}
 }
 
-// vouch is mostly for a log that is blocked.
+// vouch usually targets a blocked log.
 func (g *Gen) vouch(m *Model) any {
 	at := g.target(m)
 	for _, known := range m.allLogs() {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// kafkaLevel is the feature level that brought negative offsets, and config keys that are unset.
+// kafkaLevel is the feature level that added negative offsets and the removal of config keys.
 const kafkaLevel = 7
 
 type commitsOf[T any] struct {
@@ -173,7 +173,7 @@ type expiredOffsets struct {
 	Next    string `json:"next"`
 }
 
-// expireOffsets removes all that has expired, as expireProducers does.
+// expireOffsets removes everything that has expired, like expireProducers.
 func (m *Model) expireOffsets(r expireOffsets) (any, string) {
 	var answer expiredOffsets
 	for id, g := range m.groups {

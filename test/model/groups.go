@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// groupsLevel is the feature level that brought consumer groups, the brokers that nodes are, and
-// batches that begin a producer's history.
+// groupsLevel is the feature level that added consumer groups, node brokers, and batches that start a producer's
+// history.
 const groupsLevel = 4
 
 const (
@@ -20,7 +20,7 @@ const (
 
 type group struct {
 	groupInfo
-	generationOf int64 // group epoch under which the generation was kept
+	generationOf int64 // group epoch at which the generation was stored
 	state        string
 	offsets      map[target]groupOffset
 }
@@ -118,7 +118,7 @@ func (m *Model) claim(c claimGroup) claimedGroup {
 	return claimedGroup{c.ID, noError, g.Broker, g.BrokerEpoch, g.Epoch}
 }
 
-// serves says whether a broker lives under an epoch, or why not.
+// serves reports whether a broker is alive at an epoch, or why not.
 func (m *Model) serves(id int32, epoch int64) string {
 	switch b := m.brokers[id]; {
 	case b == nil:
@@ -210,7 +210,7 @@ func (m *Model) listGroups(r listGroups) (any, string) {
 	}
 	limit := int(r.Limit)
 	if limit == 1 && len(answer.Groups) > 0 && answer.Groups[0].ID == "" {
-		limit++ // a page that ended there would lead back to itself
+		limit++ // a page that ended there would repeat for ever
 	}
 	answer.More = len(answer.Groups) > limit
 	answer.Groups = answer.Groups[:min(limit, len(answer.Groups))]

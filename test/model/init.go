@@ -77,7 +77,7 @@ func (m *Model) checkInit(q initLog) string {
 	return alreadyInitialized
 }
 
-// placeholder says that a log was created but never used.
+// placeholder reports whether a log was created but never used.
 func (l *log) placeholder() bool {
 	return l.highWatermark == 0 && l.disklessStart == 0 && len(l.batches) == 0
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// inlineLevel is the feature level that brought commits with their bytes.
+// inlineLevel is the feature level that added inline commits.
 const inlineLevel = 6
 
 const unsupportedLevel = "UNSUPPORTED_FEATURE_LEVEL"
@@ -46,7 +46,7 @@ func (m *Model) bytesOf(b batch) []byte {
 	return nil
 }
 
-// anyLog is a log also of a deleted topic, or nil.
+// anyLog returns a log, even of a deleted topic, or nil.
 func (m *Model) anyLog(at target) *log {
 	if t := m.topics[at.TopicID]; t != nil {
 		return t.logs[at.Partition]
@@ -54,7 +54,7 @@ func (m *Model) anyLog(at target) *log {
 	return nil
 }
 
-// joinAt makes one of a batch and the one before it, if that continues it in its object.
+// joinAt coalesces a batch with the previous one if they are adjacent in their object.
 func (l *log) joinAt(i int) {
 	if i == 0 {
 		return
@@ -87,7 +87,7 @@ var inlineGenerators = []generator{
 	{op: "expire-gathered", make: (*Gen).expire},
 }
 
-// addBytes gives a commit the bytes of its batches, and too few at times.
+// addBytes makes a commit inline, occasionally with too few bytes.
 func (g *Gen) addBytes(r *commitRequest, size int64) {
 	if g.one(30) {
 		size /= 2
@@ -105,7 +105,7 @@ func (g *Gen) findInline(m *Model) any {
 	return r
 }
 
-// gather takes the batches of a log that were never merged, one by one.
+// gather selects a log's unmerged batches, one by one.
 func (g *Gen) gather(m *Model) any {
 	r, at := mergeRequest{ObjectKey: g.key(m), Format: 1, Gathers: true, Batches: []mergeBatch{}}, g.target(m)
 	l := m.anyLog(at)

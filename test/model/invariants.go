@@ -2,18 +2,18 @@ package model
 
 import "fmt"
 
-// mark is how far something got, none of which goes back: of a log until it is purged, of a
-// registration until its topic is deleted, of a broker ever.
+// mark holds counters that never decrease: for a log until it is purged, for a registration until its topic is
+// deleted, and for a broker always.
 type mark [3]int64
 
-// marked is what has a mark: a log, a registration or a broker.
+// marked identifies a log, a registration or a broker.
 type marked struct {
 	kind string
 	target
 	broker int32
 }
 
-// watch notes how far each of them got and the first that went back.
+// watch records the marks, and the first that decreased.
 func (m *Model) watch() {
 	seen := map[marked]mark{}
 	for id, t := range m.topics {
@@ -40,7 +40,7 @@ func (m mark) behind(other mark) bool {
 	return m[0] < other[0] || m[1] < other[1] || m[2] < other[2]
 }
 
-// Invariants checks what must hold after every operation and names the first log or file for which it does not.
+// Invariants checks what must hold after every operation, and names the first log or file that violates it.
 func (m *Model) Invariants() error {
 	if m.broken != nil {
 		return m.broken

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// mergesLevel is the feature level that brought merge-batches; a batch can be merged maxMerges times.
+// mergesLevel is the feature level that added merge-batches. A batch can be merged maxMerges times.
 const (
 	mergesLevel = 4
 	maxMerges   = 3
@@ -43,7 +43,7 @@ type mergeAnswer struct {
 	Replayed bool         `json:"replayed"`
 }
 
-// mergeReplay answers a merge again.
+// mergeReplay returns the original response of a retried merge.
 type mergeReplay struct {
 	request mergeRequest
 	answer  mergeAnswer
@@ -68,7 +68,7 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 		}
 		return mergeAnswer{f.merge.answer.Batches, true}, ""
 	}
-	if _, fenced := m.fences[r.ObjectKey]; fenced { // however old the fence is
+	if _, fenced := m.fences[r.ObjectKey]; fenced { // even if the fence has expired
 		return nil, keyFenced
 	}
 	return m.mergeNew(r), ""
@@ -91,7 +91,7 @@ func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
 	return answer
 }
 
-// mergeBatch puts one batch in the place of others, or says why not.
+// mergeBatch replaces batches by one, or returns why it cannot.
 func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	l := m.log(b.target)
 	if gathers {
@@ -114,7 +114,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 		if x.magic != into.magic || x.fileID == f.id && b.ByteOffset != inPlace || m.bytesOf(x) != nil && b.ByteOffset == inPlace {
 			return invalidRequest
 		}
-		if b.ByteOffset != inPlace { // the records say themselves when they were appended
+		if b.ByteOffset != inPlace { // the records carry their own append times
 			if x.timestampType == 1 {
 				x.maxTime = x.appendTimestamp
 			}
@@ -146,7 +146,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	return noError
 }
 
-// mergeBatches asks mostly for what can be merged: a run of the oldest batches of a level.
+// mergeBatches usually requests a valid merge: a run of the oldest batches of one level.
 func (g *Gen) mergeBatches(m *Model) any {
 	r := mergeRequest{ObjectKey: g.key(m), Format: 1, Uploader: int32(g.r.Intn(3)), FileSize: g.upTo(10_000), Batches: []mergeBatch{}}
 	if len(m.files) > 0 && g.one(6) { // the same again

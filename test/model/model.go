@@ -6,17 +6,17 @@ import (
 	"slices"
 )
 
-// Config holds the settings that change answers. Times are milliseconds.
+// Config holds the settings that affect responses. Times are in milliseconds.
 type Config struct {
-	FeatureLevel            int   // of the state; from tiersLevel on, reports of tiered storage are not believed whatever they are
-	Coalesce                bool  // join touching batches of a commit into one row
-	ReplayRetentionMs       int64 // how long a retried commit gets its original answer
+	FeatureLevel            int   // of the state; from tiersLevel on, reports of tiered storage are validated
+	Coalesce                bool  // coalesce adjacent batches of a commit into one row
+	ReplayRetentionMs       int64 // how long a retried commit gets its original response
 	ForgottenKeyRetentionMs int64 // how long delete-files fences a key
 	ObjectFenceRetentionMs  int64 // how long is-safe-to-delete-file fences a key
 	UndeleteWindowMs        int64 // how long trash-topics keeps a topic
-	InlineBytes             int64 // what may lie inline
-	MaxAnswerRows           int   // rows of one answer, over all its items
-	MaxPartitionsPerTopic   int   // partitions are below it
+	InlineBytes             int64 // limit on inline bytes
+	MaxAnswerRows           int   // rows of one response, over all its items
+	MaxPartitionsPerTopic   int   // upper bound of partition numbers, exclusive
 	MaxObjectKeyBytes       int
 }
 
@@ -34,7 +34,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// tiersLevel is the feature level that brought the rules about tiered storage.
+// tiersLevel is the feature level that added the rules for tiered storage.
 const tiersLevel = 3
 
 func (m *Model) knowsTiers() bool { return m.cfg.FeatureLevel >= tiersLevel }
@@ -44,24 +44,24 @@ type Model struct {
 	cfg         Config
 	lastClockMs int64
 	topics      map[topicID]*topic
-	files       []*file          // in order of file id, without the forgotten ones
+	files       []*file          // by file id, without deleted files
 	fences      map[string]int64 // object key -> fenced until, exclusive
 	nextFileID  int64
 	nextBatchID int64
 	brokers     map[int32]*broker
 	lastEpoch   int64 // of brokers and groups
 	groups      map[string]*group
-	doubt       int64 // how often the state was set back
-	doubtMs     int64 // topics created up to then are in doubt
+	doubt       int64 // number of rollbacks of the state
+	doubtMs     int64 // topics created until then may not match tiered storage
 
-	now     int64 // clock of the operation under way
-	asked   int64 // clock of its request, which may be behind
-	changed bool  // whether the operation under way changed anything
+	now     int64 // time of the current operation
+	asked   int64 // time of its request, which may be earlier
+	changed bool  // whether the current operation changed anything
 	marks   map[marked]mark
-	broken  error // the first step back that marks showed
+	broken  error // the first mark that decreased
 }
 
-// live is the deletedAt of what is not deleted, none any other absent number.
+// live is the deletedAt of something that is not deleted; none is any other absent number.
 const (
 	live = -1
 	none = -1
@@ -73,8 +73,8 @@ type topic struct {
 	name      string
 	origin    string
 	deletedAt int64
-	purgeAt   int64 // 0 unless it can be brought back
-	finalAt   int64 // since when it waits for the purge
+	purgeAt   int64 // 0 unless it can be restored
+	finalAt   int64 // when it was queued for the purge
 	config    map[string]string
 	logs      map[partition]*log
 	parts     map[partition]*registration
@@ -83,7 +83,7 @@ type topic struct {
 type log struct {
 	start, highWatermark, disklessStart int64
 	remoteStart                         int64 // none until reported
-	vouched                             int64 // 0 never, else 1 more than the doubt for which an operator vouched
+	vouched                             int64 // 0 if never, else 1 more than the rollback that an operator confirmed
 	batches                             []batch
 	producers                           map[int64]*producer
 }
@@ -94,10 +94,10 @@ type batch struct {
 	baseOffset, lastOffset   int64
 	magic, timestampType     int8
 	appendTimestamp, maxTime int64
-	merges                   int // how often it was merged
+	merges                   int // number of merges
 }
 
-// timestamp is what searches and retention go by.
+// timestamp is the time that lookups and retention use.
 func (b batch) timestamp() int64 {
 	if b.timestampType == 1 || b.maxTime == -1 {
 		return b.appendTimestamp
@@ -111,12 +111,12 @@ type producer struct {
 	updatedAt int64
 }
 
-// maxSequences is how many batches of a producer a retry is recognised for.
+// maxSequences is how many of a producer's latest batches are checked for duplicates.
 const maxSequences = 5
 
 type sequence struct {
 	base, last           int32
-	assigned, maxTimeSet int64 // maxTimeSet: batch_max_timestamp as it was sent
+	assigned, maxTimeSet int64 // maxTimeSet: batch_max_timestamp was present in the request
 }
 
 type file struct {
@@ -126,14 +126,14 @@ type file struct {
 	uploader    int32
 	size        int64
 	committedAt int64
-	markedAt    int64 // live: referred to by a batch
+	markedAt    int64 // live: referenced by a batch
 	replay      *replay
 	reason      string // produce or merge
 	merge       *mergeReplay
-	bytes       []byte // that its commit brought along
+	bytes       []byte // the inline content of its commit
 }
 
-// replay answers a retry; nil once expired rows were removed.
+// replay holds the response for a retry; nil once it has expired.
 type replay struct {
 	request commitRequest
 	answer  commitAnswer
@@ -151,9 +151,9 @@ func New(cfg Config) *Model {
 	}
 }
 
-// Do carries out one operation at clock nowMs (Unix milliseconds). The request is the JSON of the wire format; fields
-// that have a default may be left out. It returns either the response, to be marshalled to JSON, or the code of the
-// error object, for which nothing has changed.
+// Do runs one operation at nowMs, in Unix milliseconds. The request is wire-format JSON, in which fields with a
+// default may be omitted. It returns the response, to be marshalled to JSON, or an error code, in which case nothing
+// has changed.
 func (m *Model) Do(op string, nowMs int64, request []byte) (response any, errCode string) {
 	run, ok := operations[op]
 	if !ok {
@@ -231,7 +231,7 @@ func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any
 	}
 }
 
-// log returns a log that is there and not soft-deleted, or nil.
+// log returns an existing log that is not soft-deleted, or nil.
 func (m *Model) log(at target) *log {
 	t := m.topics[at.TopicID]
 	if t == nil || t.deletedAt != live {
@@ -240,7 +240,7 @@ func (m *Model) log(at target) *log {
 	return t.logs[at.Partition]
 }
 
-// allLogs names the logs in order, also those of deleted topics.
+// allLogs lists the logs in order, including those of deleted topics.
 func (m *Model) allLogs() (all []target) {
 	for id, t := range m.topics {
 		for p := range t.logs {
@@ -296,7 +296,7 @@ func (m *Model) references() map[int64]int64 {
 	return count
 }
 
-// markFiles marks the files that no batch refers to any more, or ever did, and returns how many those were.
+// markFiles marks the files that no batch references, and returns their number.
 func (m *Model) markFiles() int64 {
 	var marked int64
 	count := m.references()
@@ -315,7 +315,7 @@ func (m *Model) markFiles() int64 {
 func (m *Model) Clone() *Model {
 	c := *m
 	c.fences, c.marks = maps.Clone(m.fences), maps.Clone(m.marks)
-	c.files = mapped(m.files, func(f *file) *file { return new(*f) }) // what a replay holds is never written to
+	c.files = mapped(m.files, func(f *file) *file { return new(*f) }) // a replay is never modified
 	c.brokers = cloned(m.brokers, func(*broker) {})
 	c.groups = cloned(m.groups, func(g *group) { g.offsets = maps.Clone(g.offsets) })
 	c.topics = cloned(m.topics, func(t *topic) {
@@ -329,7 +329,7 @@ func (m *Model) Clone() *Model {
 	return &c
 }
 
-// cloned copies a map and its values. detach replaces what a copy still shares with its original.
+// cloned copies a map and its values. detach copies what a value would still share with the original.
 func cloned[K comparable, V any](from map[K]*V, detach func(*V)) map[K]*V {
 	to := make(map[K]*V, len(from))
 	for key, value := range from {

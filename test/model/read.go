@@ -44,7 +44,7 @@ type foundBatch struct {
 
 func (m *Model) findBatches(r findRequest) (any, string) {
 	var rows int
-	left := int64(r.MaxBytes) // of the whole request; below 0 after the batch that crosses it
+	left := int64(r.MaxBytes) // of the whole request; negative after the batch that exceeds it
 	return each(r.Requests, func(q find) findAnswer {
 		a := m.findStart(q.target, q.StartingOffset)
 		own := int64(q.MaxBytes) // of this partition
@@ -62,7 +62,7 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 	}), ""
 }
 
-// findStart answers one partition of a find without its batches.
+// findStart returns one partition's response without its batches.
 func (m *Model) findStart(at target, offset int64) findAnswer {
 	l := m.log(at)
 	if l == nil {
@@ -180,7 +180,7 @@ type producerAnswer struct {
 	Entries []producerEntry `json:"entries"`
 }
 
-// producerEntry is one remembered batch of a producer, in answers and in init-diskless-log.
+// producerEntry is one remembered batch of a producer, in responses and in init-diskless-log.
 type producerEntry struct {
 	ProducerID   int64 `json:"producer_id"`
 	Epoch        int16 `json:"producer_epoch"`

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// The state of brokers and of the partitions that they keep replicas of. A change of a
-// broker reaches all of its partitions at once here.
+// The state of brokers and of the partitions that they replicate. In the model, a change of a broker reaches all of
+// its partitions at once.
 
 type broker struct {
 	epoch       int64
 	incarnation string
 	fenced      bool
-	node        string // of the control plane that it is; such a broker keeps no replicas
+	node        string // of its control plane node; such a broker has no replicas
 }
 
 // registration is a partition with replicas. seal is noSwitch, pending or the offset.
@@ -33,12 +33,12 @@ const (
 	nobody   int32 = -1
 )
 
-// live is those of ids that are registered, keep replicas and are not fenced.
+// live returns those of ids that are registered, have replicas and are not fenced.
 func (m *Model) live(ids []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { b := m.brokers[id]; return b == nil || b.fenced || b.node != "" })
 }
 
-// state names where the complete classic prefix is.
+// state names the location of the complete classic prefix.
 func (t *topic) state(r *registration) string {
 	switch {
 	case t.origin == diskless:
@@ -55,12 +55,12 @@ func (t *topic) state(r *registration) string {
 
 func (t *topic) isDiskless(r *registration) bool { return t.origin == diskless || r.flag }
 
-// onlyLocal says that a switch has begun and no copy of the prefix but the ISR's is trusted.
+// onlyLocal reports whether a switch has begun and only the ISR's copy of the prefix is trusted.
 func (t *topic) onlyLocal(r *registration) bool {
 	return t.origin == classic && r.seal != noSwitch && !r.flag
 }
 
-// registered returns the partition, or why there is none.
+// registered returns the partition, or an error code.
 func (m *Model) registered(at target) (*topic, *registration, string) {
 	t := m.topics[at.TopicID]
 	if t == nil || t.deletedAt != live {
@@ -72,7 +72,8 @@ func (m *Model) registered(at target) (*topic, *registration, string) {
 	return nil, nil, unknownPartition
 }
 
-// become changes a registration: a partition epoch each time, a leader epoch for a new leader or when asked.
+// become updates a registration. It always bumps the partition epoch, and the leader epoch for a new leader or on
+// request.
 func (m *Model) become(r *registration, isr []int32, leader int32, newEpoch bool) {
 	if newEpoch || leader != r.leader {
 		r.leaderEpoch++
@@ -83,7 +84,7 @@ func (m *Model) become(r *registration, isr []int32, leader int32, newEpoch bool
 	m.changed = true
 }
 
-// elected is the leader of an ISR: the present one, else the first that lives.
+// elected returns the leader of an ISR: the current one, else the first live member.
 func (m *Model) elected(r *registration, isr []int32) int32 {
 	ordered := slices.DeleteFunc(slices.Clone(r.replicas), func(id int32) bool { return !slices.Contains(isr, id) })
 	members := m.live(ordered)
@@ -96,7 +97,7 @@ func (m *Model) elected(r *registration, isr []int32) int32 {
 	return nobody
 }
 
-// visit has every partition with a replica of the broker take the ISR that want gives it.
+// visit sets the ISR of every partition with a replica on the broker to the result of want.
 func (m *Model) visit(id int32, want func(*topic, *registration, []int32) []int32) {
 	if m.brokers[id].node != "" {
 		return
@@ -258,5 +259,5 @@ func (m *Model) advertised(t *topic, r *registration) []int32 {
 	return m.live(r.replicas)
 }
 
-// listed is a copy that is not nil.
+// listed returns a non-nil copy.
 func listed[T any](list []T) []T { return append([]T{}, list...) }

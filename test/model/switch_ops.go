@@ -67,7 +67,7 @@ func (m *Model) checkRegister(r registerPartitions) string {
 	return noError
 }
 
-// unique says that ids are some and none twice.
+// unique reports whether ids is non-empty and has no duplicate.
 func unique(ids []int32) bool {
 	return len(ids) > 0 && len(slices.Compact(slices.Sorted(slices.Values(ids)))) == len(ids)
 }
@@ -326,7 +326,7 @@ func (m *Model) overrideSwitch(q override) (any, string) {
 	return answer, ""
 }
 
-// vouch lets a log be pruned again.
+// vouch allows a log to be pruned again.
 func (m *Model) vouch(q override) (any, string) {
 	if !m.knowsTiers() {
 		return nil, "UNSUPPORTED_FEATURE_LEVEL"
@@ -384,7 +384,7 @@ func (m *Model) override(t *topic, p *registration, q override) {
 	m.followSeal(t, p, q, forgets)
 }
 
-// followSeal has the log begin at the seal, and forget the producers of the one before.
+// followSeal starts the log at the seal, and drops the previous producers.
 func (m *Model) followSeal(t *topic, p *registration, q override, forgets bool) {
 	l := t.logs[q.Partition]
 	if l == nil {

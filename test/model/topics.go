@@ -69,7 +69,7 @@ func (m *Model) checkCreate(r createTopic) string {
 	return noError
 }
 
-// changesFixed says that a config would change what a topic keeps.
+// changesFixed reports whether a config would change an immutable setting of a topic.
 func (t *topic) changesFixed(config map[string]string) bool {
 	for _, key := range []string{"diskless.enable", "remote.storage.enable"} {
 		if value, given := config[key]; given && value != t.config[key] {
@@ -81,7 +81,7 @@ func (t *topic) changesFixed(config map[string]string) bool {
 
 var legalName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
-// checkName says whether a topic that is not known yet may have this id and name.
+// checkName reports whether a new topic may have this id and name.
 func (m *Model) checkName(id topicID, name string) string {
 	if id == zeroTopicID || !legalName.MatchString(name) || name == "." || name == ".." {
 		return invalidRequest
@@ -97,7 +97,7 @@ var (
 	legalRetention = regexp.MustCompile(`^(-1|\+?[0-9]+)$`)
 )
 
-// legalConfig says whether a topic's config may have this key with this value.
+// legalConfig reports whether a topic config key and value are valid.
 func legalConfig(key, value string) bool {
 	switch key {
 	case "cleanup.policy":
@@ -175,7 +175,7 @@ func (m *Model) deleteTopics(r deleteTopicsRequest) (any, string) {
 	return answer, ""
 }
 
-// listRequest is what the lists have in common.
+// listRequest holds the fields that all list requests share.
 type listRequest struct {
 	After string  `json:"after"`
 	State string  `json:"state"` // list-files only
@@ -187,7 +187,7 @@ const (
 	maxListLimit     = 10_000
 )
 
-// UnmarshalJSON fills in the defaults and refuses a limit that is too large.
+// UnmarshalJSON fills in the defaults and rejects a limit that is too large.
 func (r *listRequest) UnmarshalJSON(text []byte) error {
 	type plain listRequest
 	*r = listRequest{Limit: defaultListLimit}

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// undeleteLevel is the feature level that brought the trash.
+// undeleteLevel is the feature level that added the trash.
 const undeleteLevel = 5
 
 type trashRequest struct {
@@ -53,7 +53,7 @@ func (m *Model) trashTopic(id topicID, now bool) trashedTopic {
 
 func (m *Model) release(t *topic) { t.purgeAt, t.finalAt, m.changed = 0, m.now, true }
 
-// releaseDue makes deletions final whose time has come, until the cap is reached in logs, and says whether one is left.
+// releaseDue makes due deletions final, up to a limit in logs, and reports whether any remain.
 func (m *Model) releaseDue(limit natural) (more bool) {
 	logs := 0
 	for _, t := range m.trash() {
@@ -69,7 +69,7 @@ func (m *Model) releaseDue(limit natural) (more bool) {
 	return false
 }
 
-// trash returns the topics that can be brought back, earliest purge time first.
+// trash returns the restorable topics, earliest purge time first.
 func (m *Model) trash() []*topic {
 	all := slices.SortedFunc(maps.Values(m.topics), func(a, b *topic) int {
 		return cmp.Or(cmp.Compare(a.purgeAt, b.purgeAt), cmp.Compare(a.id, b.id))
@@ -101,7 +101,7 @@ func (m *Model) undeleteTopic(r topicRef) (any, string) {
 	return undeleteAnswer{noError, len(t.logs)}, ""
 }
 
-// trashGenerators are of the operations that undeleteLevel brought.
+// trashGenerators cover the operations of undeleteLevel.
 var trashGenerators = []generator{
 	{op: "trash-topics", make: (*Gen).trashTopics},
 	{op: "undelete-topic", make: (*Gen).undeleteTopic},

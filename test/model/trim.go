@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// cut removes the oldest n batches of a log and returns their bytes.
+// cut removes the oldest n batches of a log and returns their size.
 func (m *Model) cut(l *log, n int) (bytes int64) {
 	for _, b := range l.batches[:n] {
 		bytes += b.byteSize
@@ -17,7 +17,7 @@ func (m *Model) cut(l *log, n int) (bytes int64) {
 	return bytes
 }
 
-// moveStart sets the log start, forward only, and says whether it moved.
+// moveStart advances the log start offset, and reports whether it moved.
 func (m *Model) moveStart(l *log, offset int64) bool {
 	if offset <= l.start {
 		return false
@@ -27,7 +27,7 @@ func (m *Model) moveStart(l *log, offset int64) bool {
 	return true
 }
 
-// deletedBelow has a known remote log start follow what is gone in every tier.
+// deletedBelow advances a known remote log start offset past records that were deleted in every tier.
 func (m *Model) deletedBelow(l *log, offset int64) {
 	if m.knowsTiers() && l.remoteStart != none && l.remoteStart < offset {
 		l.remoteStart = offset
@@ -74,7 +74,7 @@ func (m *Model) deleteRecords(r requests[deleteRecords]) (any, string) {
 	}), ""
 }
 
-// countWhile is how many batches from the first on satisfy the condition.
+// countWhile returns how many leading batches satisfy the condition.
 func countWhile(batches []batch, condition func(batch) bool) int {
 	n := slices.IndexFunc(batches, func(b batch) bool { return !condition(b) })
 	if n < 0 {
@@ -83,13 +83,13 @@ func countWhile(batches []batch, condition func(batch) bool) int {
 	return n
 }
 
-// SetBack says that the state was set back: what remote storage lists of present topics is in doubt from now on.
+// SetBack records a rollback of the state: from now on, remote storage may not match the existing topics.
 func (m *Model) SetBack() {
 	m.doubt++
 	m.doubtMs = m.lastClockMs
 }
 
-// blocked says that remote storage may list other records than those of the log, until an operator vouches for it.
+// blocked reports whether remote storage may list other records than the log has, until an operator confirms it.
 func (m *Model) blocked(at target) bool {
 	l := m.log(at)
 	if l == nil {
@@ -129,7 +129,7 @@ func (m *Model) pruneDisklessLogs(r pruneRequest) (any, string) {
 		}
 		t := m.topics[q.TopicID]
 		early := t.parts[q.Partition] != nil && t.onlyLocal(t.parts[q.Partition])
-		if blocked := m.blocked(q.target); blocked || early { // at any level: the leader asks for nothing
+		if blocked := m.blocked(q.target); blocked || early { // at any level, the leader proposes nothing
 			return pruneAnswer{q.target, noError, l.start, 0, 0, false, blocked}
 		}
 		if m.knowsTiers() && q.HighestRemote >= l.highWatermark {
@@ -150,7 +150,8 @@ func withinCap(n int, limit natural) int {
 	return n
 }
 
-// movePrunedStart moves the log start after a prune. What EARLIEST answers stays: tiered storage still has it.
+// movePrunedStart advances the log start after a prune. EARLIEST does not change, because tiered storage still has the
+// records.
 func (m *Model) movePrunedStart(l *log, highestRemote int64) {
 	old := l.start
 	offset := l.firstBase()
@@ -178,7 +179,7 @@ type retentionRequest struct {
 	KeepAtLeast bool        `json:"keep_at_least,omitempty"`
 }
 
-// retentionLevel is the feature level that brought keep_at_least, and spares a classic prefix.
+// retentionLevel is the feature level that added keep_at_least and retains a classic prefix.
 const retentionLevel = 7
 
 type retentionAnswer struct {
@@ -211,7 +212,7 @@ func (m *Model) enforceRetention(r retentionRequest) (any, string) {
 	}), ""
 }
 
-// leftToLeader says whether a log has older records outside diskless storage.
+// leftToLeader reports whether a log has older records outside diskless storage.
 func (m *Model) leftToLeader(at target) bool {
 	l, p := m.log(at), m.topics[at.TopicID].parts[at.Partition]
 	if l.remoteStart != none {
@@ -220,7 +221,7 @@ func (m *Model) leftToLeader(at target) bool {
 	return m.cfg.FeatureLevel >= retentionLevel && p != nil && l.start < min(p.seal, l.disklessStart)
 }
 
-// expired counts the batches before the first that both policies keep.
+// expired counts the batches before the first that both retention policies keep.
 func (m *Model) expired(l *log, q retention, keepAtLeast bool) int {
 	retained, now := l.byteSize(), m.now
 	if m.knowsTiers() {
@@ -276,7 +277,7 @@ func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 	return answer, ""
 }
 
-// deletedLogs returns the soft-deleted logs outside the trash, the one deleted first first.
+// deletedLogs returns the soft-deleted logs outside the trash, in order of deletion.
 func (m *Model) deletedLogs() []target {
 	found := slices.DeleteFunc(m.allLogs(), func(at target) bool {
 		t := m.topics[at.TopicID]
@@ -309,8 +310,7 @@ type expireAnswer struct {
 	Next    string `json:"next"`
 }
 
-// expireProducers removes all idle ones: which of them a bounded call takes first is the order of the real keys, and
-// its cursor is opaque.
+// expireProducers removes all idle producers: a bounded call would depend on the real key order and an opaque cursor.
 func (m *Model) expireProducers(r expireProducersRequest) (any, string) {
 	var answer expireAnswer
 	for _, t := range m.topics {

@@ -52,7 +52,7 @@ func (id *topicID) UnmarshalText(text []byte) error {
 // partition is never negative.
 type partition int32
 
-// UnmarshalJSON refuses negative numbers.
+// UnmarshalJSON rejects negative numbers.
 func (p *partition) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, (*int32)(p))
 	if err == nil && *p < 0 {
@@ -64,13 +64,13 @@ func (p *partition) UnmarshalJSON(text []byte) error {
 // fetchSize is a number of bytes that is never negative.
 type fetchSize int32
 
-// UnmarshalJSON refuses negative numbers.
+// UnmarshalJSON rejects negative numbers.
 func (s *fetchSize) UnmarshalJSON(text []byte) error { return (*partition)(s).UnmarshalJSON(text) }
 
-// natural is a cap, a limit or an offset that may not be negative.
+// natural is a non-negative limit or offset.
 type natural int64
 
-// UnmarshalJSON refuses negative numbers.
+// UnmarshalJSON rejects negative numbers.
 func (n *natural) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, (*int64)(n))
 	if err == nil && *n < 0 {
@@ -79,7 +79,7 @@ func (n *natural) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// target names a log; it opens the items of most requests and answers.
+// target names a log. The items of most requests and responses begin with one.
 type target struct {
 	TopicID   topicID   `json:"topic_id"`
 	Partition partition `json:"partition"`
@@ -95,17 +95,17 @@ type requests[R any] struct {
 	Requests []R `json:"requests"`
 }
 
-// responses is the answer of the operations that take a list of requests.
+// responses is the response of the operations that take a list of requests.
 type responses[A any] struct {
 	Responses []A `json:"responses"`
 }
 
-// each answers the items of a request in order.
+// each handles the items of a request in order.
 func each[R, A any](requests []R, answer func(R) A) responses[A] {
 	return responses[A]{mapped(requests, answer)}
 }
 
-// mapped is what f makes of each item, in order, and not nil.
+// mapped applies f to each item, and returns a non-nil slice.
 func mapped[T, U any](items []T, f func(T) U) []U {
 	made := make([]U, 0, len(items))
 	for _, item := range items {
@@ -114,7 +114,7 @@ func mapped[T, U any](items []T, f func(T) U) []U {
 	return made
 }
 
-// capped says whether n things are as many as a cap allows, 0 being no cap.
+// capped reports whether n has reached a limit; 0 means no limit.
 func capped(n int, limit natural) bool {
 	return limit > 0 && n >= int(limit)
 }

@@ -10,7 +10,7 @@ import (
 	"fmt"
 )
 
-// failure tells the end of a scenario from the panic of a bug.
+// failure distinguishes a failed scenario from the panic of a bug.
 type failure struct{ error }
 
 // Do ends the scenario if there is an error.
@@ -26,7 +26,7 @@ func Get[T any](result T, err error) T {
 	return result
 }
 
-// Fail ends the scenario with an error as fmt.Errorf makes it.
+// Fail ends the scenario with an error formatted by fmt.Errorf.
 func Fail(format string, args ...any) { Do(fmt.Errorf(format, args...)) }
 
 // Hold is Fail unless ok.
@@ -36,20 +36,20 @@ func Hold(ok bool, format string, args ...any) {
 	}
 }
 
-// In runs a step, whose failure says first where it was.
+// In runs a step, and prefixes its failure with the step's name.
 func In(where string, step func()) {
 	err := Try(step)
 	Hold(err == nil, "%s: %w", where, err)
 }
 
-// Try runs a scenario, and returns what ended it early.
+// Try runs a scenario, and returns its failure, if any.
 func Try(scenario func()) (err error) {
 	defer Catch(&err)
 	scenario()
 	return nil
 }
 
-// Catch is deferred first by a function that is a scenario. The failure goes before what else err holds.
+// Catch must be the first deferred call of a scenario. It puts the failure before any other error in err.
 func Catch(err *error) {
 	switch ended := recover().(type) {
 	case nil:

@@ -9,15 +9,15 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// Sleep fails if ctx ends before the time is over.
+// Sleep fails the scenario if ctx ends first.
 func Sleep(ctx context.Context, d time.Duration) { Do(sleep.For(ctx, d)) }
 
-// Await asks until ok, for at most localcluster.Patience. A failure in ok ends the scenario at once.
+// Await polls until ok, for at most localcluster.Patience. A failure in ok ends the scenario at once.
 func Await(ctx context.Context, what string, ok func() bool) {
 	Do(localcluster.Eventually(ctx, what, func() (bool, error) { return ok(), nil }))
 }
 
-// Retry repeats a step until it does not fail, for at most localcluster.Patience. Then its last failure counts.
+// Retry repeats a step until it succeeds. After localcluster.Patience, its last failure ends the scenario.
 func Retry(ctx context.Context, what string, step func()) {
 	var last error
 	err := localcluster.Eventually(ctx, what, func() (bool, error) {

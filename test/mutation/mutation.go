@@ -1,5 +1,5 @@
-// Package mutation breaks our own code in one place after the other, and demands that it is
-// noticed. Nothing in the tree is changed: the wrong file is laid over it (go build -overlay).
+// Package mutation introduces one bug at a time, and requires that each is detected. The source tree is not changed:
+// the mutated file is substituted with go build -overlay.
 package mutation
 
 import (
@@ -19,25 +19,25 @@ import (
 	"github.com/cpnode/cpnode/test/overlay"
 )
 
-// Row is one wrong piece of code, and what must notice it. It is an alias so that tables elsewhere
-// need not name the fields in each row.
+// Row is one mutation and the test that must detect it. It is an alias so that tables in other packages can use
+// unkeyed fields.
 type Row = struct {
 	Name string
-	File string // below the module's root
+	File string // relative to the module root
 	Old  string // occurs in it exactly once
 	New  string
 	By   Catcher
 }
 
-// Catcher notices that code is wrong.
+// Catcher detects a mutation.
 type Catcher interface {
-	// Catch tries code that is built with the map of an overlay. What it makes lies in dir, which
-	// is the mutation's own, in a directory for all of them. An error says that it could not tell.
+	// Catch tests the code built with an overlay file. It writes to dir, which belongs to this mutation and lies in a
+	// directory shared by all. An error means that there is no result.
 	Catch(ctx context.Context, dir, overlay string) (caught bool, said string, err error)
 }
 
-// Main is a command that tries the rows of a table, so many at a time where the command line says
-// nothing else. It exits with 1 unless all are caught.
+// Main is a command that tests the rows of a table, with the given parallelism unless a flag overrides it. It exits
+// with status 1 unless all are caught.
 func Main(table []Row, jobs int) {
 	only := flag.String("only", "", "try those whose name contains this")
 	share := flag.String("share", "0/1", "try only every so many of them: 1/3 is the second and each third after it")
@@ -53,7 +53,7 @@ func Main(table []Row, jobs int) {
 	}
 }
 
-// choose is the rows of a share whose name contains only.
+// choose returns the rows of a share whose name contains only.
 func choose(table []Row, only, share string) (chosen []Row, err error) {
 	var at, of int
 	if _, err := fmt.Sscanf(share, "%d/%d", &at, &of); err != nil || at < 0 || at >= of {
@@ -67,10 +67,10 @@ func choose(table []Row, only, share string) (chosen []Row, err error) {
 	return chosen, nil
 }
 
-// ErrMissed: some mutations were not noticed.
+// ErrMissed: some mutations were not detected.
 var ErrMissed = errors.New("mutations were missed")
 
-// Try tries rows, several at a time, and says of each whether it was caught.
+// Try tests rows concurrently, and reports for each whether it was caught.
 func Try(ctx context.Context, rows []Row, jobs int) error {
 	dir, err := os.MkdirTemp("", "mutations-")
 	if err != nil {
@@ -124,10 +124,10 @@ func try(ctx context.Context, r Row, dir string) (caught bool, err error) {
 	return caught, nil
 }
 
-// Change is what makes the code of a row wrong.
+// Change returns the row's edit.
 func Change(r Row) overlay.Change { return overlay.Change{File: r.File, Old: r.Old, New: r.New} }
 
-// Check finds rows that say nothing: whose old code is not there, or whose name is another's.
+// Check reports rows whose original code no longer exists, or whose name is a duplicate.
 func Check(table []Row) error {
 	var wrong []error
 	names := map[string]bool{}
@@ -143,8 +143,7 @@ func Check(table []Row) error {
 	return errors.Join(wrong...)
 }
 
-// Build has the go command make a binary of a package. Code that does not build says nothing about
-// a mutation.
+// Build compiles a package into a binary. A mutation that does not compile is an error, not a catch.
 func Build(ctx context.Context, binary, pkg string, args ...string) error {
 	if out, err := exec.CommandContext(ctx, "go", append(args, "-o", binary, pkg)...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s does not build: %w\n%s", pkg, err, out)
@@ -152,16 +151,16 @@ func Build(ctx context.Context, binary, pkg string, args ...string) error {
 	return nil
 }
 
-// built holds what BuildOnce has begun, by the path of the binary.
+// built holds the builds that BuildOnce has started, by binary path.
 var built sync.Map
 
-// BuildOnce is Build of what all mutations have in common: its path lies in their directory.
+// BuildOnce is Build for a binary that all mutations share, in their common directory.
 func BuildOnce(ctx context.Context, binary, pkg string, args ...string) error {
 	build, _ := built.LoadOrStore(binary, sync.OnceValue(func() error { return Build(ctx, binary, pkg, args...) }))
 	return build.(func() error)()
 }
 
-// Failed says whether a program ended with an error of its own, by what exec says of its end.
+// Failed reports whether a program exited with a failure status, as opposed to failing to run.
 func Failed(ctx context.Context, end error) (failed bool, err error) {
 	if _, ok := errors.AsType[*exec.ExitError](end); ok && ctx.Err() == nil {
 		return true, nil

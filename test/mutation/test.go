@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// Test is tests that pass on the right code, and must not on the wrong one: what go test is given.
+// Test names, as arguments of go test, the tests that must fail on the mutated code.
 type Test struct{ Package, Run string }
 
-// timeout ends a test that a mutation made hang, which counts as noticed.
+// timeout ends a test that a mutation made hang, which counts as caught.
 const timeout = 2 * time.Minute
 
 func (t Test) String() string { return fmt.Sprintf("go test %s -run '%s'", t.Package, t.Run) }
@@ -33,12 +33,11 @@ func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 	return t.run(ctx, wrong)
 }
 
-// run says whether the tests fail. A name that no test has is an error: it says nothing about
-// the mutation.
+// run reports whether the tests fail. A name that matches no test is an error.
 func (t Test) run(ctx context.Context, binary string) (failed bool, said string, err error) {
 	args := []string{"-test.short", "-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String()}
 	if strings.Contains(t.Run, "TestModel") {
-		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // a short story of the failure is not needed
+		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // the failure's output is not needed
 	}
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = t.Package

@@ -1,5 +1,4 @@
-// Package overlay makes builds with some lines changed, without changing the tree:
-// the changed files are laid over it (go build -overlay).
+// Package overlay builds with some lines changed, without changing the source tree, through go build -overlay.
 package overlay
 
 import (
@@ -12,19 +11,17 @@ import (
 	"strings"
 )
 
-// Change is New in place of Old, which occurs once in File: a path below the module's
-// root, or an absolute one.
+// Change replaces Old, which must occur once in File, by New. File is absolute or relative to the module root.
 type Change struct{ File, Old, New string }
 
 // replacement is what go build -overlay reads.
 type replacement struct {
-	Replace map[string]string // files by the ones that they are in place of, all absolute
+	Replace map[string]string // replacement files by original, all absolute
 }
 
-// Write makes the changed files and the map that puts them in place of the right ones,
-// all in dir, and returns the map's path, for -overlay. It runs in the module's root.
-// below is the path of another such map, empty for none: its files are replaced too, and
-// changes are made to them. A file may have several changes.
+// Write creates the changed files and the overlay file in dir, and returns the path for -overlay. It must run in the
+// module root. below, if not empty, is another overlay file whose replacements are kept, and are the base of the
+// changes. A file may have several changes.
 func Write(dir, below string, changes ...Change) (string, error) {
 	all := replacement{Replace: map[string]string{}}
 	if below != "" {
@@ -50,11 +47,10 @@ func Write(dir, below string, changes ...Change) (string, error) {
 	return path, errors.Join(err, os.WriteFile(path, data, 0o600))
 }
 
-// Apply is the file with the change in it. A line that is gone, or there twice, is an
-// error: the change would be none, or another one.
+// Apply returns the changed file. It fails unless the old text occurs exactly once.
 func (c Change) Apply() ([]byte, error) { return c.in(c.File) }
 
-// in makes the change to what is at path.
+// in applies the change to the file at path.
 func (c Change) in(path string) ([]byte, error) {
 	code, err := os.ReadFile(path)
 	if err != nil {

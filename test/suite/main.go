@@ -25,10 +25,10 @@ import (
 	"time"
 )
 
-// patience is how long nothing may be said.
+// patience is the longest time without output.
 const patience = 15 * time.Second
 
-// all is every package, and longest those of them that take longest.
+// all matches every package; longest lists the slowest ones.
 const all = "./..."
 
 var longest = []string{"./raftnode", "./store", "./api", "./examples/broker", "./test/model", "./cmd/cpnode", "./jepsen/cluster"}
@@ -42,8 +42,7 @@ func main() {
 	}
 }
 
-// atOnce is how many run at a time, so many for each core: most of what tests do is to
-// wait.
+// atOnce is how many packages run concurrently for each core: tests mostly wait.
 func atOnce(each int) string { return strconv.Itoa(each * runtime.GOMAXPROCS(0)) }
 
 func run(ctx context.Context, args []string) error {
@@ -56,16 +55,15 @@ func run(ctx context.Context, args []string) error {
 	if err == nil || len(failed) == 0 || ctx.Err() != nil {
 		return err
 	}
-	// Side by side the packages keep the machine so busy that a leader may be taken for dead.
-	// What fails alone, too, is a fault.
+	// Concurrent packages load the machine enough to time a leader out. Only a package that also fails alone counts as
+	// failed.
 	fmt.Printf("%d packages failed beside others, and run once more alone\n", len(failed))
 	flags := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "-") })
 	_, err = test(ctx, dir, slices.Concat([]string{"-vet=off", "-count=1", "-p", "1"}, flags, failed))
 	return err
 }
 
-// longestFirst names the longest packages before all: go test begins in the order of its
-// arguments, and takes none twice.
+// longestFirst puts the slowest packages first: go test starts them in argument order, and ignores duplicates.
 func longestFirst(args []string) []string {
 	i := slices.Index(args, all)
 	if i < 0 {
@@ -77,8 +75,8 @@ func longestFirst(args []string) []string {
 // test runs go test with these arguments, and returns the packages that failed.
 func test(ctx context.Context, dir string, args []string) (failed []string, err error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...)
-	// What go test builds stays on disk, and is not what tests write. Their heaps are small:
-	// collecting them less often saves a tenth of all work.
+	// Build outputs stay on disk, apart from the tests' files. Test heaps are small, so less frequent garbage
+	// collection saves a tenth of the CPU time.
 	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
 	cmd.Env = append(cmd.Env, "TMPDIR="+dir, "GOTMPDIR="+os.TempDir())
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

@@ -22,14 +22,14 @@ type event struct {
 	Output  string
 }
 
-// running is a package whose tests have begun.
+// running is a package whose tests have started.
 type running struct {
 	began  time.Time
-	at     string            // the test that began last
-	output map[string][]byte // by test; of the package itself under ""
+	at     string            // the most recently started test
+	output map[string][]byte // by test; "" for the package itself
 }
 
-// report says how the tests go.
+// report prints the progress of the tests.
 type report struct {
 	out      io.Writer
 	began    time.Time
@@ -41,8 +41,7 @@ func newReport(out io.Writer) *report {
 	return &report{out: out, began: time.Now(), packages: map[string]*running{}}
 }
 
-// follow reports events until they end, and who is waited for after each patience in
-// which there was nothing to say.
+// follow reports events until they end. After each silence of patience, it lists the running tests.
 func (r *report) follow(events io.Reader, patience time.Duration) {
 	lines := make(chan []byte)
 	go func() {
@@ -70,11 +69,11 @@ func (r *report) follow(events io.Reader, patience time.Duration) {
 	}
 }
 
-// take says whether there was something to say.
+// take handles an event, and reports whether it printed anything.
 func (r *report) take(line []byte) bool {
 	var e event
 	if err := json.Unmarshal(line, &e); err != nil {
-		fmt.Fprintf(r.out, "%s\n", line) // not of go test, but of who ran it
+		fmt.Fprintf(r.out, "%s\n", line) // output of the caller, not of go test
 		return true
 	}
 	if e.Action == "build-output" {
@@ -93,7 +92,7 @@ func (r *report) take(line []byte) bool {
 	case "run":
 		p.at = e.Test
 	case "output":
-		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(e.Output, "FAIL") { // the end says so
+		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(e.Output, "FAIL") { // reported at the end
 			p.output[e.Test] = append(p.output[e.Test], e.Output...)
 		}
 	case "pass", "skip":
@@ -110,7 +109,7 @@ func (r *report) take(line []byte) bool {
 	return false
 }
 
-// end reports a package, with the output of the tests that did not pass.
+// end reports a package, with the output of its failed tests.
 func (r *report) end(e event, p *running) bool {
 	delete(r.packages, e.Package)
 	if e.Action == "skip" {
@@ -127,7 +126,7 @@ func (r *report) end(e event, p *running) bool {
 	return true
 }
 
-// tail prints the end of what a test said: nodes log much.
+// tail prints the last lines of a test's output, because nodes log a lot.
 func (r *report) tail(output string) {
 	const most = 100
 	lines := slices.Collect(strings.Lines(output))
@@ -138,7 +137,7 @@ func (r *report) tail(output string) {
 	fmt.Fprint(r.out, strings.Join(lines, ""))
 }
 
-// waits names the tests that run.
+// waits lists the running tests.
 func (r *report) waits() {
 	var at []string
 	for name, p := range r.packages {

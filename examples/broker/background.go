@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// meanwhile takes steps while it produces, and consumes from the beginning to the end on each broker, again and
-// again. A broker may be down or out of touch for a while. The first failure ends the context of the steps.
+// meanwhile runs steps while it produces, and repeatedly consumes the whole partition on each broker. A broker may be
+// down or partitioned for a while. The first failure cancels the steps' context.
 func (p *producer) meanwhile(ctx context.Context, steps func(context.Context)) {
 	group, ctx := errgroup.WithContext(ctx)
 	taken := make(ending)
@@ -30,7 +30,7 @@ func (p *producer) meanwhile(ctx context.Context, steps func(context.Context)) {
 	}
 	err := must.Try(func() { steps(ctx) })
 	close(taken)
-	if cause := group.Wait(); !errors.Is(err, cause) { // else it says so already
+	if cause := group.Wait(); !errors.Is(err, cause) { // otherwise it already includes the cause
 		err = errors.Join(err, cause)
 	}
 	must.Do(err)

@@ -21,8 +21,7 @@ import (
 	"github.com/cpnode/cpnode/switch/remotestore"
 )
 
-// broker is one process: a node of the control plane, local logs behind the gate, and what
-// fills and empties them.
+// broker is one process: a control plane node, local logs behind the gate, and the tasks that fill and trim them.
 type broker struct {
 	id      int32
 	address address
@@ -43,16 +42,16 @@ type broker struct {
 	fetchers  *fetchers
 	gate      *switchover.Gate
 
-	expired map[expiredSegment]time.Time // remote segments below the log start, and since when; of the goroutine that tiers
+	expired map[expiredSegment]time.Time // remote segments below the log start, and since when; owned by the tiering goroutine
 
 	incarnation string       // of this process
 	epoch       atomic.Int64 // of the registration
-	upToDate    atomic.Bool  // all that was said before the registration is applied
-	serving     atomic.Bool  // registered, up to date, and not fenced at first
-	failure     chan error   // the first one ends the process
+	upToDate    atomic.Bool  // all events from before the registration are applied
+	serving     atomic.Bool  // registered, caught up, and initially unfenced
+	failure     chan error   // the first error ends the process
 }
 
-// serve runs the broker of an id in a cluster's directory until ctx ends or something fails.
+// serve runs the broker with an id in a cluster's directory, until ctx ends or something fails.
 func serve(ctx context.Context, dir string, id int32, output io.Writer) (err error) {
 	b, err := newBroker(dir, id, slog.New(slog.NewTextHandler(output, nil)))
 	if err != nil {
@@ -75,7 +74,7 @@ func serve(ctx context.Context, dir string, id int32, output io.Writer) (err err
 	case <-ctx.Done():
 	case err = <-b.failure:
 	}
-	stop() // reads that wait for records end, too
+	stop() // also ends reads that are waiting for records
 	err = errors.Join(err, server.Close())
 	b.gate.Close()
 	b.fetchers.close()
@@ -153,8 +152,7 @@ func (b *broker) openGate() {
 	b.producers.gate = b.gate
 }
 
-// close frees what was opened, whatever that is. The logs come before the control plane,
-// which says that they are whole.
+// close releases whatever was opened. The logs are closed before the control plane, which reports them as intact.
 func (b *broker) close() (err error) {
 	if b.disk != nil {
 		err = b.disk.close()
@@ -171,7 +169,7 @@ func (b *broker) close() (err error) {
 	return err
 }
 
-// fail ends the process with the first error that is one.
+// fail ends the process with the first non-nil error.
 func (b *broker) fail(err error) {
 	if err == nil || errors.Is(err, http.ErrServerClosed) || errors.Is(err, context.Canceled) {
 		return

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/switch/segmentlog"
 )
 
-// classicFetch is a follower's: it copies the leader's log, in one leader epoch.
+// classicFetch replicates the leader's log to a follower, within one leader epoch.
 type classicFetch struct {
 	broker      *broker
 	ref         ops.LogRef
@@ -19,7 +19,7 @@ type classicFetch struct {
 	leaderEpoch int32
 }
 
-// run goes on until ctx ends, or the gate lets the follower go at the seal.
+// run continues until ctx ends, or the gate releases the follower at the seal.
 func (c classicFetch) run(ctx context.Context) (afterwards func()) {
 	agreed := false
 	for ctx.Err() == nil {
@@ -38,14 +38,14 @@ func (c classicFetch) run(ctx context.Context) (afterwards func()) {
 				c.broker.LogDirFailed(c.ref, err)
 			}
 			c.broker.logger.Debug("classic fetch", "leader", c.leader, "epoch", c.leaderEpoch, "error", err)
-			_ = sleep.For(ctx, retryPause) // the error is ctx's, which the loop looks at
+			_ = sleep.For(ctx, retryPause) // the loop checks ctx
 		}
 	}
 	return nil
 }
 
-// agree cuts off one end of this log that the leader does not have: of the last leader epoch
-// in it, all records or those that the leader has no more. It is true when nothing is left to cut.
+// agree truncates one diverging suffix of this log: the records of its last leader epoch that the leader does not
+// have. It returns true when the logs agree.
 func (c classicFetch) agree(ctx context.Context) (bool, error) {
 	var last switchover.EpochStart
 	var end int64
@@ -71,7 +71,7 @@ func (c classicFetch) agree(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// fetch asks once for what follows the end of this log.
+// fetch sends one request for the records after the end of this log.
 func (c classicFetch) fetch(ctx context.Context) error {
 	status, err := c.broker.gate.Status(c.ref)
 	if err != nil {
@@ -86,7 +86,7 @@ func (c classicFetch) fetch(ctx context.Context) error {
 	return c.broker.gate.AppendFetched(c.ref, c.leaderEpoch, answer.Batches, answer.HighWatermark)
 }
 
-// serveFetch answers a follower; without records it waits for some.
+// serveFetch responds to a follower, and waits if there are no records.
 func (b *broker) serveFetch(ctx context.Context, r fetchRequest) (fetchAnswer, error) {
 	result, err := b.gate.Read(ctx, switchover.ReadRequest{
 		Ref: r.Ref, Offset: r.Offset, MaxBytes: fetchBytes, MinBytes: 1, MaxWait: fetchWait,
@@ -95,7 +95,7 @@ func (b *broker) serveFetch(ctx context.Context, r fetchRequest) (fetchAnswer, e
 	return fetchAnswer{Batches: result.Batches, HighWatermark: result.HighWatermark}, err
 }
 
-// serveEndOfEpoch says up to where this leader has records of an epoch.
+// serveEndOfEpoch returns the end offset of an epoch on this leader.
 func (b *broker) serveEndOfEpoch(_ context.Context, r endOfEpochRequest) (a endOfEpochAnswer, err error) {
 	if !b.known.leads(r.Ref, b.id) || !b.known.hasRole(r.Ref, r.LeaderEpoch) {
 		return a, fmt.Errorf("leader epoch %d: %w", r.LeaderEpoch, switchover.ErrFencedLeaderEpoch)

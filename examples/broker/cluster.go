@@ -27,24 +27,24 @@ type cluster struct {
 	client   *api.Client
 	timeline io.Writer
 	began    time.Time
-	wipes    int // so far; each needs a topic of another name
+	wipes    int // created so far; each needs a new topic name
 
 	mu        sync.Mutex
-	processes map[int32]*process // the last one of each broker
+	processes map[int32]*process // the latest one of each broker
 }
 
 // process is one run of a broker.
 type process struct {
 	cmd   *exec.Cmd
-	stdin io.Closer // its end is the child's, whatever becomes of this process
+	stdin io.Closer // closing it ends the child, even if this process is killed
 	ending
-	err error // once it is over
+	err error // once it has exited
 }
 
 // serveVerb is the first argument of a child.
 const serveVerb = "serve-broker"
 
-// newCluster lays out a new cluster in dir; no broker runs yet.
+// newCluster creates a new cluster's directory, without starting a broker.
 func newCluster(dir string, l layout, timeline io.Writer) *cluster {
 	for _, d := range []string{objectsDir(dir), remoteDir(dir), pointsDir(dir)} {
 		must.Do(os.MkdirAll(d, 0o700))
@@ -59,7 +59,7 @@ func newCluster(dir string, l layout, timeline io.Writer) *cluster {
 	return c
 }
 
-// say writes a line of the timeline.
+// say prints a line of the timeline.
 func (c *cluster) say(format string, args ...any) {
 	fmt.Fprintf(c.timeline, "%6.2fs  %s\n", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
 }
@@ -68,12 +68,12 @@ func (c *cluster) outputFile(broker int32) string {
 	return filepath.Join(brokerDir(c.dir, broker), "output")
 }
 
-// start runs a broker, which must not run.
+// start starts a stopped broker.
 func (c *cluster) start(broker int32) {
 	program := must.Get(os.Executable())
 	must.Do(os.MkdirAll(brokerDir(c.dir, broker), 0o700))
 	output := must.Get(os.OpenFile(c.outputFile(broker), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
-	defer func() { _ = output.Close() }() // the child has its own
+	defer func() { _ = output.Close() }() // the child has its own copy
 	p := &process{cmd: exec.Command(program, serveVerb, c.dir, strconv.Itoa(int(broker))), ending: make(ending)}
 	p.cmd.Stdout, p.cmd.Stderr = output, output
 	p.stdin = must.Get(p.cmd.StdinPipe())
@@ -93,27 +93,27 @@ func (c *cluster) process(broker int32) *process {
 	return c.processes[broker]
 }
 
-// all are the last processes of all brokers.
+// all returns the latest process of each broker.
 func (c *cluster) all() map[int32]*process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.processes)
 }
 
-// killed says whether a process that is over ended by a kill -9.
+// killed reports whether an exited process was ended by SIGKILL.
 func (p *process) killed() bool {
 	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
 	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
-// kill is kill -9.
+// kill sends SIGKILL.
 func (c *cluster) kill(broker int32) {
 	p := c.process(broker)
 	must.Do(p.cmd.Process.Kill())
 	<-p.ending
 }
 
-// stop ends a broker in order.
+// stop shuts a broker down cleanly.
 func (c *cluster) stop(broker int32) {
 	p := c.process(broker)
 	must.Do(p.cmd.Process.Signal(syscall.SIGTERM))
@@ -121,16 +121,16 @@ func (c *cluster) stop(broker int32) {
 	must.Do(p.err)
 }
 
-// close ends all brokers, without much ado.
+// close kills all brokers.
 func (c *cluster) close() {
 	c.client.Close()
 	for _, p := range c.all() {
-		_ = p.cmd.Process.Kill() // it may be over by now
+		_ = p.cmd.Process.Kill() // it may have exited already
 		<-p.ending
 	}
 }
 
-// live are the brokers that run.
+// live returns the running brokers.
 func (c *cluster) live() (ids []int32) {
 	for _, a := range c.layout.Brokers {
 		if !c.process(a.ID).over() {
@@ -140,7 +140,7 @@ func (c *cluster) live() (ids []int32) {
 	return ids
 }
 
-// checkAlive fails if a broker has ended by itself.
+// checkAlive fails if a broker has exited by itself.
 func (c *cluster) checkAlive() {
 	for id, p := range c.all() {
 		if p.over() && !p.killed() {
@@ -149,35 +149,35 @@ func (c *cluster) checkAlive() {
 	}
 }
 
-// until repeats a step until it does not fail, unless a broker has ended by itself.
+// until repeats a step until it succeeds, unless a broker has exited by itself.
 func (c *cluster) until(ctx context.Context, what string, step func()) {
 	for err := must.Try(step); err != nil; err = must.Try(step) {
 		c.checkAlive()
 		if sleep.For(ctx, retryPause) != nil {
 			cause := context.Cause(ctx)
 			if errors.Is(err, cause) {
-				err = nil // it says nothing more
+				err = nil // it adds no information
 			}
 			must.Fail("waiting until %s: %w", what, errors.Join(cause, err))
 		}
 	}
 }
 
-// addr is where a broker is asked.
+// addr is a broker's address.
 func (c *cluster) addr(broker int32) string { return must.Get(c.layout.address(broker)).HTTP }
 
-// status asks a broker about a partition.
+// status queries a broker about a partition.
 func (c *cluster) status(ctx context.Context, broker int32, ref ops.LogRef) statusAnswer {
 	return must.Get(call[statusAnswer](ctx, c.addr(broker), verbStatus, statusRequest{ref}))
 }
 
-// describe asks the control plane about a partition.
+// describe queries the control plane about a partition.
 func (c *cluster) describe(ctx context.Context, ref ops.LogRef) ops.DescribedPartition {
 	answer := must.Get(c.client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{ref}}))
 	return answer.Responses[0]
 }
 
-// hold has a broker stop at a point until releaseAll.
+// hold makes a broker wait at a point until releaseAll.
 func (c *cluster) hold(point string, broker int32) {
 	must.Do(os.WriteFile(points{dir: pointsDir(c.dir)}.holdFile(point, broker), nil, 0o600))
 }
@@ -188,7 +188,7 @@ func (c *cluster) holdAll(point string) {
 	}
 }
 
-// releaseAll lets all brokers that are held at a point go on.
+// releaseAll resumes all brokers that are held at a point.
 func (c *cluster) releaseAll(point string) {
 	for _, a := range c.layout.Brokers {
 		must.Do(os.RemoveAll(points{dir: pointsDir(c.dir)}.holdFile(point, a.ID)))

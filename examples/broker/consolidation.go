@@ -10,11 +10,11 @@ import (
 	"github.com/cpnode/cpnode/switch/segmentlog"
 )
 
-// consolidation copies diskless records to the local log, from where they are tiered.
+// consolidation copies diskless records to the local log, from which they are tiered.
 type consolidation struct {
 	broker  *broker
 	ref     ops.LogRef
-	rebuild bool // the local log is short of the seal
+	rebuild bool // the local log ends before the seal
 }
 
 func (c consolidation) run(ctx context.Context) (afterwards func()) {
@@ -34,20 +34,20 @@ func (c consolidation) run(ctx context.Context) (afterwards func()) {
 			c.broker.logger.Debug("consolidation", "error", err)
 		}
 		if err != nil || copied == 0 {
-			_ = sleep.For(ctx, 2*retryPause) // the error is ctx's, which the loop looks at
+			_ = sleep.For(ctx, 2*retryPause) // the loop checks ctx
 		}
 	}
 	return nil
 }
 
-// copy copies once what follows the end of the local log.
+// copy copies the next records after the end of the local log.
 func (c consolidation) copy(ctx context.Context) (batches int, err error) {
 	status, err := c.broker.gate.Status(c.ref)
 	if err != nil {
 		return 0, err
 	}
 	found, _, err := c.broker.wal.Read(ctx, c.ref, status.End, fetchBytes)
-	if errors.Is(err, errPruned) { // this replica is behind the one that uploads
+	if errors.Is(err, errPruned) { // this replica lags the one that uploads
 		found, err = c.broker.view.Read(ctx, c.ref, status.End, fetchBytes)
 	}
 	if err != nil || len(found) == 0 {
@@ -56,7 +56,7 @@ func (c consolidation) copy(ctx context.Context) (batches int, err error) {
 	return len(found), c.broker.gate.AppendConsolidated(c.ref, found)
 }
 
-// restart lets the local log begin at the seal, with what remote storage says of before.
+// restart starts the local log at the seal, with the earlier history taken from remote storage.
 func (c consolidation) restart(ctx context.Context) error {
 	if err := c.broker.view.Refresh(ctx, c.ref); err != nil {
 		return err

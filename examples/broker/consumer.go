@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// readFromEarliest is readBetween of a log whose oldest records expire, and says where it began:
-// a consumer that was overtaken by that begins anew, as those of Kafka do.
+// readFromEarliest is readBetween for a log whose oldest records expire, and returns its first offset. Like a Kafka
+// consumer, it resets to the earliest offset if retention overtakes it.
 func (c *cluster) readFromEarliest(ctx context.Context, broker int32, ref ops.LogRef, end int64) (from int64, tiers string) {
 	for {
 		from = c.earliest(ctx, ref)
@@ -25,8 +25,8 @@ func (c *cluster) readFromEarliest(ctx context.Context, broker int32, ref ops.Lo
 	}
 }
 
-// readBetween consumes a partition on one broker from an offset to end, and says how many
-// records came of which tier. Each record must be there once, in its place, as it was sent.
+// readBetween consumes a partition on one broker from an offset to end, and counts the records by tier. Each record
+// must appear once, at its offset, unchanged.
 func (c *cluster) readBetween(ctx context.Context, broker int32, ref ops.LogRef, offset, end int64) string {
 	tiers := map[switchover.Tier]int{}
 	for offset < end {
@@ -46,7 +46,7 @@ func (c *cluster) readBetween(ctx context.Context, broker int32, ref ops.LogRef,
 	return strings.Join(parts, ", ")
 }
 
-// consume reads some records, and tries until there are any.
+// consume reads some records, and retries until there are any.
 func (c *cluster) consume(ctx context.Context, broker int32, ref ops.LogRef, offset int64) consumeAnswer {
 	for {
 		answer, err := call[consumeAnswer](ctx, c.addr(broker), verbConsume, consumeRequest{ref, offset})
@@ -61,7 +61,7 @@ func (c *cluster) consume(ctx context.Context, broker int32, ref ops.LogRef, off
 	}
 }
 
-// readWholeEverywhere consumes on each broker that runs.
+// readWholeEverywhere consumes the partition on each running broker.
 func (c *cluster) readWholeEverywhere(ctx context.Context, ref ops.LogRef, end int64) {
 	for _, id := range c.live() {
 		tiers := c.readBetween(ctx, id, ref, 0, end)

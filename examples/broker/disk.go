@@ -18,9 +18,8 @@ const segmentBytes = 16 << 10
 // disk is the directory with this broker's local logs.
 type disk struct {
 	dir string
-	// intact: nothing that was acknowledged from here can be lost. The directory is the one
-	// of before, and it was closed, or the machine has not been started anew since: what a
-	// killed process has written is in the page cache.
+	// intact means that no acknowledged write can be lost: the directory is unchanged, and either it was closed
+	// cleanly or the machine has not rebooted, so that a killed process's writes are in the page cache.
 	intact bool
 	// deleting is called when a log is about to delete segments.
 	deleting func(ops.LogRef)
@@ -57,7 +56,7 @@ func logDir(logs string, ref ops.LogRef) string {
 	return filepath.Join(logs, fmt.Sprintf("%s-%d", ref.TopicID, ref.Partition))
 }
 
-// open opens the log of a partition, which may be new.
+// open opens or creates the log of a partition.
 func (d *disk) open(ref ops.LogRef) (*segmentlog.Log, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -71,7 +70,7 @@ func (d *disk) open(ref ops.LogRef) (*segmentlog.Log, error) {
 	return log, err
 }
 
-// holds says whether the log of a partition is open.
+// holds reports whether the log of a partition is open.
 func (d *disk) holds(ref ops.LogRef) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -79,7 +78,7 @@ func (d *disk) holds(ref ops.LogRef) bool {
 	return ok
 }
 
-// remove deletes the log of a partition that is gone, open or not.
+// remove deletes the log of a deleted partition, open or not.
 func (d *disk) remove(ref ops.LogRef) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -91,7 +90,7 @@ func (d *disk) remove(ref ops.LogRef) error {
 	return log.Remove()
 }
 
-// close closes all logs and says so on disk.
+// close closes all logs and records a clean shutdown.
 func (d *disk) close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// wal is diskless storage: records lie in objects, and the control plane gives them their
-// offsets when the object is committed.
+// wal is diskless storage: records are stored in objects, and the control plane assigns their offsets when the object
+// is committed.
 type wal struct {
 	broker  int32
 	plane   *api.Embedded
@@ -24,9 +24,8 @@ type wal struct {
 
 var _ switchover.DisklessLog = (*wal)(nil)
 
-// append writes a batch to an object of its own, and commits that. A real broker collects
-// what all producers of some 100 ms send. It returns the offset of the first record; of a
-// batch that was committed before, the offset that it got then.
+// append uploads a batch as its own object, and commits it. A real broker would combine some 100 ms of all producers'
+// batches. It returns the first record's offset, or the original offset of a duplicate.
 func (w *wal) append(ctx context.Context, ref ops.LogRef, set *recordSet) (base int64, err error) {
 	payload, err := set.encode()
 	if err != nil {
@@ -50,7 +49,7 @@ func (w *wal) append(ctx context.Context, ref ops.LogRef, set *recordSet) (base 
 	return answer.Batches[0].AssignedBaseOffset, nil
 }
 
-// errPruned: remote storage holds what was at the offset, and the control plane no more.
+// errPruned: the offset is in remote storage, and no longer in the control plane.
 var errPruned = errors.New("pruned")
 
 // Read implements switchover.DisklessLog.

@@ -8,7 +8,7 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// fetchers fill local logs: from leaders, and from diskless storage.
+// fetchers fill local logs from leaders and from diskless storage.
 type fetchers struct {
 	broker        *broker
 	classic       tasks
@@ -40,7 +40,7 @@ func (f *fetchers) close() {
 	f.consolidation.close()
 }
 
-// tasks run in the background, one for a partition.
+// tasks run in the background, one for each partition.
 type tasks struct {
 	mu      sync.Mutex
 	running map[ops.LogRef]*task
@@ -54,7 +54,7 @@ type task struct {
 	ending
 }
 
-// ending is closed when a task or a process is over.
+// ending is closed when a task or a process has ended.
 type ending chan struct{}
 
 func (e ending) over() bool {
@@ -66,9 +66,8 @@ func (e ending) over() bool {
 	}
 }
 
-// start runs a task, unless the same runs already; another one is stopped before. What run
-// returns, if anything, is called when the task is over: a call of it that leads to another
-// start finds that it can be.
+// start runs a task unless the same one is running, and first stops any other. A function returned by run is called
+// after the task has ended, so it may call start again.
 func (t *tasks) start(ref ops.LogRef, what any, run func(context.Context) (afterwards func())) {
 	if old := t.get(ref); old != nil && old.what == what && !old.over() {
 		return
@@ -113,7 +112,7 @@ func (t *tasks) stop(ref ops.LogRef) {
 	}
 }
 
-// close ends all tasks, and lets no other start.
+// close ends all tasks, and prevents new ones.
 func (t *tasks) close() {
 	t.mu.Lock()
 	t.closed = true

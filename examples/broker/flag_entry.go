@@ -12,9 +12,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// checkFlagEntry stops a broker, and looks into what it has logged, as cpnode dump does: the
-// entry of the phase flag must itself have brought every live replica into the ISR, and
-// moved both epochs on by one.
+// checkFlagEntry stops a broker and inspects its log, as cpnode dump does. The entry of the phase flag must itself
+// have added every live replica to the ISR, and incremented both epochs.
 func (c *cluster) checkFlagEntry(ctx context.Context, broker int32, ref ops.LogRef) {
 	c.stop(broker)
 	dir := metaDir(c.dir, broker)
@@ -30,7 +29,7 @@ func (c *cluster) checkFlagEntry(ctx context.Context, broker int32, ref ops.LogR
 	c.start(broker)
 }
 
-// flagIndex is that of the entry that asks for the flag of a partition and is the last to do so.
+// flagIndex is the index of the last entry that requests a partition's flag.
 func flagIndex(ctx context.Context, dir string, ref ops.LogRef) (index uint64) {
 	must.Do(raftnode.DumpLog(ctx, store.Child{}, dir, func(raftnode.LogDump) error { return nil }, func(e raftnode.LogEntry) error {
 		if e.Op != "commit-prefix-in-remote-storage" {
@@ -53,7 +52,7 @@ func flagIndex(ctx context.Context, dir string, ref ops.LogRef) (index uint64) {
 	return index
 }
 
-// loggedRegistration is a registration as an entry of the log has left it.
+// loggedRegistration is a registration after a log entry.
 type loggedRegistration struct {
 	Replicas       []int32 `json:"replicas"`
 	ISR            []int32 `json:"isr"`
@@ -62,7 +61,7 @@ type loggedRegistration struct {
 	Flag           bool    `json:"classic_prefix_in_remote_storage"`
 }
 
-// loggedEvent is what one entry has changed, as the state keeps it for watchers.
+// loggedEvent is the change made by one entry, as stored for watchers.
 type loggedEvent struct {
 	Index   uint64
 	Changes []struct {
@@ -76,8 +75,8 @@ type loggedEvent struct {
 	} `json:"changes"`
 }
 
-// registrationsAt is a partition's registration before and after an entry, and the brokers
-// that were not fenced then.
+// registrationsAt returns a partition's registration before and after an entry, and the brokers that were unfenced
+// then.
 func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint64) (before, after loggedRegistration, live map[int32]bool) {
 	live = map[int32]bool{}
 	found := false
@@ -99,7 +98,7 @@ func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint
 	return before, after, live
 }
 
-// follow takes in what an event says of brokers and of one partition.
+// follow applies an event's changes to the brokers and to one partition.
 func (e *loggedEvent) follow(ref ops.LogRef, registration *loggedRegistration, live map[int32]bool) error {
 	for _, c := range e.Changes {
 		switch {
@@ -121,7 +120,7 @@ func (e *loggedEvent) follow(ref ops.LogRef, registration *loggedRegistration, l
 	return nil
 }
 
-// convert reads decoded JSON, as dumps have it, into a struct.
+// convert reads decoded JSON from a dump into a struct.
 func convert(from map[string]any, to any) error {
 	data, err := json.Marshal(from)
 	if err != nil {

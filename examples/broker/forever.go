@@ -9,17 +9,15 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// Of the topic that is written for ever, about so many bytes are kept, and the control plane
-// may hold so many of its batches at a time.
+// The endless topic retains about this many bytes, and may have this many batches in the control plane at a time.
 const (
 	keptBytes   = 60 << 10
 	writtenRows = 600
 	boundedRows = 250
 )
 
-// writtenForEver shows why a partition may be written for years: its batches are copied into
-// segments in remote storage and pruned from the control plane, whose rows stay bounded, and
-// the leader expires the oldest segments.
+// writtenForEver shows why a partition can be written for years: its batches are copied to remote segments and pruned
+// from the control plane, whose rows stay bounded, and the leader expires the oldest segments.
 func (c *cluster) writtenForEver(ctx context.Context) {
 	p := c.registerTopic(ctx, &ops.RegisterPartitionsRequest{TopicName: "events", Diskless: true,
 		Config: map[string]string{"remote.storage.enable": "true", "retention.bytes": fmt.Sprint(keptBytes)}}, 1)
@@ -38,7 +36,7 @@ func (c *cluster) writtenForEver(ctx context.Context) {
 	c.deleteTopic(ctx, p.ref)
 }
 
-// rows is how many batches of a partition the control plane holds.
+// rows returns the number of a partition's batches in the control plane.
 func (c *cluster) rows(ctx context.Context, ref ops.LogRef) int {
 	info := must.Get(c.client.GetLogInfo(ctx, &ops.GetLogInfoRequest{Requests: []ops.LogRef{ref}}))
 	for start := info.Responses[0].LogStartOffset; ; {
@@ -47,7 +45,7 @@ func (c *cluster) rows(ctx context.Context, ref ops.LogRef) int {
 		if answer := &found.Responses[0]; answer.Error != ops.OffsetOutOfRange {
 			return len(answer.Batches)
 		}
-		start = found.Responses[0].LogStartOffset // it was pruned in between
+		start = found.Responses[0].LogStartOffset // it was pruned meanwhile
 	}
 }
 

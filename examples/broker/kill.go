@@ -10,12 +10,12 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// attempts bounds how often a run tries to have a leader killed at a certain moment: one that
-// is fenced just before leaves the next step of the protocol to another broker.
+// attempts bounds the tries to kill a leader at a given point: if it is fenced just before, another broker takes the
+// next step of the protocol.
 const attempts = 5
 
-// killAt is a switch whose leader is killed at a point of the protocol, and comes back
-// after a while. Every copy of the prefix that must not be trusted any more is overwritten.
+// killAt runs a switch whose leader is killed at a point of the protocol and later restarted. Every copy of the prefix
+// that must no longer be trusted is overwritten.
 func (c *cluster) killAt(ctx context.Context, point string, random *rand.Rand, restartAfter time.Duration) {
 	for range attempts {
 		var killed bool
@@ -46,8 +46,8 @@ func (c *cluster) killFile(point string) string {
 	return points{dir: pointsDir(c.dir)}.killFile(point)
 }
 
-// surviveKill waits for the kill, and starts the killed broker again after a while. It is
-// false if the switch is over and nobody was killed.
+// surviveKill waits for the kill, and restarts the broker after a while. It returns false if the switch completed
+// without a kill.
 func (c *cluster) surviveKill(ctx context.Context, p *producer, point string, restartAfter time.Duration) (killed bool) {
 	var dead int32
 	c.until(ctx, "the leader is killed", func() {
@@ -58,7 +58,7 @@ func (c *cluster) surviveKill(ctx context.Context, p *producer, point string, re
 			}
 		}
 		c.onAll(ctx, p.ref, withoutPrefix)
-		must.Do(os.Remove(c.killFile(point))) // else somebody has taken it, and is about to be killed
+		must.Do(os.Remove(c.killFile(point))) // otherwise a broker has taken it, and is about to be killed
 	})
 	if dead == 0 {
 		return false
@@ -72,8 +72,8 @@ func (c *cluster) surviveKill(ctx context.Context, p *producer, point string, re
 	return true
 }
 
-// tamperUntrusted overwrites the prefix where the flag is known, and on brokers that are
-// down if it is committed: those know it before they serve again.
+// tamperUntrusted overwrites the prefix on brokers that know the flag. Once the flag is committed it also does so on
+// stopped brokers, which learn of it before they serve again.
 func (c *cluster) tamperUntrusted(ctx context.Context, p *producer) (segments int) {
 	d := c.describe(ctx, p.ref)
 	if !d.ClassicPrefixInRemoteStorage {

@@ -12,17 +12,17 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// layout is what all brokers of a cluster know from the start. It lies in a file of the
-// cluster's directory, beside the directories of the brokers and of what they share.
+// layout is the static configuration of a cluster. It is stored in the cluster's directory, beside the brokers'
+// directories and the shared ones.
 type layout struct {
 	Brokers []address `json:"brokers"`
-	// Session is the silence after which a broker is fenced.
+	// Session is the session timeout, after which a broker is fenced.
 	Session time.Duration `json:"session"`
-	// NoRemoteBytes makes remote storage forget what was uploaded.
+	// NoRemoteBytes makes remote storage discard uploaded data.
 	NoRemoteBytes bool `json:"no_remote_bytes"`
 }
 
-// address is where a broker listens: its part of the control plane, and the broker itself.
+// address holds the listen addresses of a broker and of its control plane node.
 type address struct {
 	ID   int32  `json:"id"`
 	Raft string `json:"raft"`
@@ -52,7 +52,7 @@ func readLayout(dir string) (l layout, err error) {
 	return l, err
 }
 
-// peers are the nodes of the control plane: one in each broker.
+// peers are the control plane nodes, one in each broker.
 func (l *layout) peers() []raftnode.Peer {
 	var peers []raftnode.Peer
 	for _, a := range l.Brokers {

@@ -21,8 +21,7 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// main is the command `go run ./examples/broker`. Without the first argument of a child it is the
-// run that starts three brokers, and watches.
+// main starts and observes three brokers, unless its first argument makes it one of them.
 func main() {
 	store.ChildMain()
 	brokerMain()
@@ -37,7 +36,7 @@ func brokerMain() {
 	}
 }
 
-// serveUntilTold is a broker, until it is told to end, or its parent is gone.
+// serveUntilTold runs a broker until it is signalled, or its parent exits.
 func serveUntilTold(dir, broker string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -52,7 +51,7 @@ func serveUntilTold(dir, broker string) error {
 	return serve(ctx, dir, int32(id), os.Stderr)
 }
 
-// options are what a run is to show.
+// options select the scenarios of a run.
 type options struct {
 	once           bool
 	kill           []string // points
@@ -112,7 +111,7 @@ func run(ctx context.Context, args []string, output io.Writer) (err error) {
 	return nil
 }
 
-// runSeed shows what is asked for on a new cluster.
+// runSeed runs the selected scenarios on a new cluster.
 func runSeed(ctx context.Context, dir string, seed uint64, o options, output io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()

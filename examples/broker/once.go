@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// once is one switch from the beginning to the end, without an accident, but that all local
-// copies of the prefix are overwritten as soon as they must not be trusted any more.
+// once runs one switch without faults, except that all local copies of the prefix are overwritten as soon as they must
+// no longer be trusted.
 func (c *cluster) once(ctx context.Context) {
 	p := c.newTopic(ctx, "orders", 0)
 	p.send(ctx, 10_000, 100)
@@ -31,7 +31,7 @@ func (c *cluster) once(ctx context.Context) {
 	c.deleteTopic(ctx, p.ref)
 }
 
-// deleteTopic deletes the topic, and waits until no broker has anything of it.
+// deleteTopic deletes the topic, and waits until no broker has data of it.
 func (c *cluster) deleteTopic(ctx context.Context, ref ops.LogRef) {
 	must.Get(c.client.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{ref.TopicID}}))
 	c.until(ctx, "the local logs of a deleted topic are gone", func() {
@@ -53,9 +53,8 @@ func (c *cluster) switchAndSeal(ctx context.Context, p *producer) (seal int64) {
 	return seal
 }
 
-// flagAndTamper lets the flag be committed, and overwrites the prefix on all disks when
-// every broker knows of the flag and before any has deleted a segment: none copies to remote
-// storage meanwhile, and one that does not copy keeps what it has.
+// flagAndTamper lets the flag be committed, and overwrites the prefix on all disks once every broker knows the flag
+// and before any has deleted a segment. Uploads are paused meanwhile, which also pauses deletion.
 func (c *cluster) flagAndTamper(ctx context.Context, ref ops.LogRef, seal int64) {
 	c.everywhere(ctx, ref, "the prefix is uploaded", func(s *statusAnswer) bool { return s.HighestRemote >= seal-1 })
 	c.say("the prefix is in remote storage, and every broker's metadata lists it")

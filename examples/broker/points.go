@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// The points of the protocol at which a run may kill the leader, in their order.
+// The points of the protocol at which a run may kill the leader, in order.
 const (
 	pointAfterBegin     = "after-begin"
 	pointBeforeSeal     = "before-seal"
@@ -25,11 +25,11 @@ const (
 
 var killPoints = []string{pointAfterBegin, pointBeforeSeal, pointAfterSeal, pointBeforeFlag, pointAfterFlag, pointDuringDeletion}
 
-// pointClassicFetch is before each fetch of a follower, for runs that hold it there.
+// pointClassicFetch precedes each fetch of a follower, so that a run can hold it there.
 const pointClassicFetch = "classic-fetch"
 
-// points are named places in a broker at which the run that watches it can act: by files in
-// a directory that all brokers share.
+// points are named locations in a broker at which the controlling run can intervene, through files in a shared
+// directory.
 type points struct {
 	dir    string
 	broker int32
@@ -41,8 +41,8 @@ func (p points) holdFile(name string, broker int32) string {
 	return filepath.Join(p.dir, fmt.Sprintf("hold.%s.%d", name, broker))
 }
 
-// reach kills this process, as kill -9 does, if it was asked for at this point and the
-// process leads. Whoever takes the file away first is the one.
+// reach kills this process with SIGKILL if a kill was requested at this point and it is the leader. The first broker
+// to remove the file is the one killed.
 func (p points) reach(name string, leads bool) {
 	if !leads || os.Remove(p.killFile(name)) != nil {
 		return
@@ -51,7 +51,7 @@ func (p points) reach(name string, leads bool) {
 	select {}
 }
 
-// hold waits while this broker is held at the point. The error is ctx's.
+// hold waits while this broker is held at the point. It fails only with ctx's error.
 func (p points) hold(ctx context.Context, name string) error {
 	for {
 		if _, err := os.Stat(p.holdFile(name, p.broker)); errors.Is(err, fs.ErrNotExist) {

@@ -10,8 +10,7 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// produce writes a batch where the partition's records are written now. A batch that is sent
-// again is not written again: its producer numbers its records.
+// produce writes a batch to the partition's current storage. Retries are deduplicated by sequence number.
 func (b *broker) produce(ctx context.Context, r produceRequest) (a produceAnswer, err error) {
 	reg, ok := b.known.registration(r.Ref)
 	switch {
@@ -26,7 +25,7 @@ func (b *broker) produce(ctx context.Context, r produceRequest) (a produceAnswer
 	return a, err
 }
 
-// appendClassic writes a batch to the local log of the leader, and waits until it is committed.
+// appendClassic writes a batch to the leader's local log, and waits until it is committed.
 func (b *broker) appendClassic(ctx context.Context, ref ops.LogRef, set *recordSet) (base int64, err error) {
 	payload, err := set.encode()
 	if err != nil {
@@ -41,10 +40,10 @@ func (b *broker) appendClassic(ctx context.Context, ref ops.LogRef, set *recordS
 	return base, b.committed(ctx, ref, base, payload)
 }
 
-// errNotCommitted: the outcome of a write is not known. The producer sends it again.
+// errNotCommitted: the outcome of a write is unknown. The producer retries it.
 var errNotCommitted = errors.New("not committed in time")
 
-// committed waits until a consumer would be given the batch.
+// committed waits until the batch is visible to consumers.
 func (b *broker) committed(ctx context.Context, ref ops.LogRef, base int64, payload []byte) error {
 	result, err := b.gate.Read(ctx, switchover.ReadRequest{
 		Ref: ref, Offset: base, MaxBytes: 1, MinBytes: 1, MaxWait: callTimeout / 2, Replica: switchover.Consumer,

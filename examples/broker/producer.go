@@ -12,20 +12,18 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// value is what the record at an offset says: there is one producer, which numbers its
-// records, and each of them is once in the partition.
+// value is the content of the record at an offset: a single producer numbers its records, and each is stored once.
 func value(offset int64) string { return fmt.Sprintf("record %08d", offset) }
 
-// producer writes to a partition, one batch after the other, and sends each until it is
-// acknowledged.
+// producer writes one batch at a time to a partition, and retries each until it is acknowledged.
 type producer struct {
 	cluster *cluster
 	ref     ops.LogRef
-	at      int          // the broker that it asks first
-	next    atomic.Int64 // so many records are acknowledged
+	at      int          // the broker that it tries first
+	next    atomic.Int64 // number of acknowledged records
 }
 
-// send writes records in batches of a size.
+// send writes records in batches of the given size.
 func (p *producer) send(ctx context.Context, records, batch int) {
 	for end := p.next.Load() + int64(records); p.next.Load() < end; {
 		p.sendBatch(ctx, min(batch, int(end-p.next.Load())))
@@ -45,7 +43,7 @@ func (p *producer) sendBatch(ctx context.Context, records int) {
 			must.Do(err)
 			must.Hold(answer.Offset == base, "records %d to %d got the offset %d", base, base+int64(records)-1, answer.Offset)
 			if answer.Diskless {
-				p.at++ // any broker takes the next
+				p.at++ // any broker accepts the next
 			}
 			p.next.Add(int64(records))
 			return

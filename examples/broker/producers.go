@@ -10,14 +10,13 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// rememberedBatches of each producer can be sent again.
+// rememberedBatches of each producer are checked for duplicates.
 const rememberedBatches = 5
 
-// errNextSequence: a producer has left records out, or this broker does not know yet that
-// they are elsewhere.
+// errNextSequence: the producer has skipped records, or this broker does not know yet that they are stored elsewhere.
 var errNextSequence = errors.New("out of order sequence")
 
-// producers knows what idempotent producers have written to local logs: by reading them.
+// producers tracks the state of idempotent producers by reading the local logs.
 type producers struct {
 	gate   *switchover.Gate
 	failed func(ops.LogRef, error)
@@ -28,16 +27,15 @@ type producers struct {
 
 var _ switchover.Producers = (*producers)(nil)
 
-// knownProducers is what a log holds below next, as long as its epochs are the same: other
-// records at an offset are always of another leader epoch.
+// knownProducers is the producer state of a log below next. It is valid while the log's epochs are unchanged, because
+// replaced records always have another leader epoch.
 type knownProducers struct {
 	epochs  []switchover.EpochStart
 	next    int64
 	batches map[int64][]ops.ProducerState
 }
 
-// append calls write for a batch that is new; of one that is remembered, it returns the
-// offset that it has.
+// append calls write for a new batch, and returns the original offset of a duplicate.
 func (p *producers) append(ref ops.LogRef, set *recordSet, write func() (int64, error)) (base int64, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,7 +72,7 @@ func (p *producers) ActiveStates(ref ops.LogRef) ([]ops.ProducerState, error) {
 	return states, nil
 }
 
-// catchUp reads what has come to the log. mu is held.
+// catchUp reads the log's new records. The caller holds mu.
 func (p *producers) catchUp(ref ops.LogRef) (known *knownProducers, err error) {
 	err = p.gate.WithLog(ref, func(log switchover.LocalLog) error {
 		known = p.known[ref]

@@ -14,7 +14,7 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// What is asked of a broker: POST /broker/VERB, with JSON.
+// The broker's protocol: POST /broker/VERB, with JSON.
 const (
 	verbProduce    = "produce"
 	verbConsume    = "consume"
@@ -25,7 +25,7 @@ const (
 	verbReady      = "ready"
 )
 
-// A fetch takes at most this much, and waits so long for the first record.
+// The size limit of a fetch, and its wait for the first record.
 const (
 	fetchBytes = 64 << 10
 	fetchWait  = 200 * time.Millisecond
@@ -38,7 +38,7 @@ type produceRequest struct {
 
 type produceAnswer struct {
 	Offset   int64 // of the first record
-	Diskless bool  // any broker takes the next ones
+	Diskless bool  // any broker accepts the next ones
 }
 
 type consumeRequest struct {
@@ -47,7 +47,7 @@ type consumeRequest struct {
 }
 
 type consumeAnswer struct {
-	Records []string // the first has the offset that was asked for
+	Records []string // the first has the requested offset
 	Tier    switchover.Tier
 }
 
@@ -67,7 +67,7 @@ type fetchAnswer struct {
 type endOfEpochRequest struct {
 	Ref         ops.LogRef
 	Epoch       int32
-	LeaderEpoch int32 // of the leader that is asked
+	LeaderEpoch int32 // of the leader that receives it
 }
 
 type endOfEpochAnswer struct {
@@ -79,7 +79,7 @@ type statusRequest struct{ Ref ops.LogRef }
 
 type statusAnswer struct {
 	switchover.Status
-	Serving       bool // registered, and with all that was said before
+	Serving       bool // registered, with all earlier events applied
 	HighestRemote int64
 	// PrefixSegments are the local segments with a record below the seal.
 	PrefixSegments int
@@ -100,23 +100,22 @@ func (s *statusAnswer) String() string {
 		s.LogStart, s.End, s.LocalLogStart, s.HighWatermark, s.HighestRemote, s.PrefixSegments)
 }
 
-// copyingRequest lets the broker copy segments to remote storage, or not; while it does not,
-// it keeps what it has of a prefix.
+// copyingRequest enables or pauses a broker's uploads to remote storage. While they are paused, it keeps its copy of a
+// prefix.
 type copyingRequest struct{ On bool }
 
 type empty struct{}
 
-// errAgain is what a broker says that cannot answer now, and another one, or the same a
-// little later, may.
+// errAgain is a retriable error: another broker, or the same one later, may succeed.
 var errAgain = errors.New("ask again")
 
-// errExpired is what a broker says of records below the log start.
+// errExpired is returned for records below the log start offset.
 var errExpired = errors.New("expired")
 
-// callTimeout is longer than what a broker waits for.
+// callTimeout is longer than any wait in a broker.
 const callTimeout = 10 * time.Second
 
-// call asks the broker at an address. The error is errAgain where another try may help.
+// call sends a request to the broker at an address. A retriable error is errAgain.
 func call[A any](ctx context.Context, addr, verb string, request any) (answer A, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {

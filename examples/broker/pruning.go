@@ -13,8 +13,8 @@ import (
 // pruneInterval is short, so that a short run shows many cycles.
 const pruneInterval = 250 * time.Millisecond
 
-// openPruner has this broker's part of the control plane, while it leads, remove the batches
-// that remote storage holds: the leaders of partitions report what that is.
+// openPruner makes this broker's control plane node, while it is the leader, prune the batches that partition leaders
+// report as stored remotely.
 func (b *broker) openPruner() {
 	config := pruner.DefaultConfig()
 	config.ConsolidationInterval, config.ReportInterval = pruneInterval, pruneInterval
@@ -34,8 +34,8 @@ func (b *broker) openPruner() {
 	})
 }
 
-// report says what remote storage holds of a partition that this broker leads. The leader of
-// the control plane keeps it in memory, so it is said again and again.
+// report sends the remote offsets of a partition that this broker leads. The control plane's leader keeps them only in
+// memory, so they are sent periodically.
 func (b *broker) report(ctx context.Context, ref ops.LogRef, logStart int64) error {
 	r := &api.ReportRemoteOffsetsRequest{
 		Offsets: []ops.PruneLog{{TopicID: ref.TopicID, Partition: ref.Partition, HighestRemoteOffset: b.view.HighestOffset(ref)}},

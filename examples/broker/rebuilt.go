@@ -6,8 +6,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// rebuilt is what comes after oneWiped: leaders are killed until the broker whose log is short
-// of the seal leads. It begins its log at the seal, from what remote storage says, and serves.
+// rebuilt follows oneWiped: it kills leaders until the broker whose log ends before the seal is the leader. That
+// broker restarts its log at the seal from remote storage, and serves.
 func (c *cluster) rebuilt(ctx context.Context) {
 	p, short := c.oneWiped(ctx)
 	for {

@@ -10,10 +10,9 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// followRegistrations tells the gate what the control plane says, in the order of its log,
-// until ctx ends. What it said before this broker has registered is only noted, and the
-// outcome applied then: a role of the past must not be taken with the log of today. A
-// broker with many partitions applies on several goroutines.
+// followRegistrations passes the control plane's events to the gate in log order, until ctx ends. Events from before
+// this broker's registration are only recorded, and their result is applied then: a past role must not be assumed with
+// the current log. A broker with many partitions would apply them on several goroutines.
 func (b *broker) followRegistrations(ctx context.Context) error {
 	present := false
 	for event, err := range b.plane.Watch(ctx, 0) {
@@ -42,7 +41,7 @@ func (b *broker) followRegistrations(ctx context.Context) error {
 	return nil
 }
 
-// apply has the gate take the role that a registration gives this broker.
+// apply makes the gate assume the role that a registration gives this broker.
 func (b *broker) apply(ref ops.LogRef) error {
 	reg, ok := b.known.registration(ref)
 	if !ok {
@@ -63,7 +62,7 @@ func (b *broker) apply(ref ops.LogRef) error {
 	return nil
 }
 
-// remove forgets a partition, which the gate may not have been told of.
+// remove drops a partition, which the gate may not know.
 func (b *broker) remove(ref ops.LogRef) error {
 	if _, _, err := b.gate.Remove(ref); err != nil && !errors.Is(err, switchover.ErrUnknownPartition) {
 		return err
@@ -72,7 +71,7 @@ func (b *broker) remove(ref ops.LogRef) error {
 	return b.disk.remove(ref)
 }
 
-// steppedPlane is the control plane, with the points before and after what the gate commits.
+// steppedPlane is the control plane with a point before and after each commit of the gate.
 type steppedPlane struct{ broker *broker }
 
 var _ switchover.ControlPlane = steppedPlane{}
@@ -102,7 +101,7 @@ func (s steppedPlane) AlterPartition(ctx context.Context, r *ops.AlterPartitionR
 	return s.broker.plane.AlterPartition(ctx, r, opts...)
 }
 
-// step runs commit, which says whether it was granted, between two points.
+// step runs commit, which reports whether it was accepted, between two points.
 func (s steppedPlane) step(ctx context.Context, ref ops.LogRef, before, after string, commit func() (bool, error)) error {
 	leads := s.broker.known.leads(ref, s.broker.id)
 	s.broker.points.reach(before, leads)

@@ -10,15 +10,15 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// registry is what the control plane has said of brokers, topics and partitions.
+// registry caches the control plane's brokers, topics and partitions.
 type registry struct {
 	mu         sync.Mutex
 	brokers    map[int32]ops.WatchedBroker
 	topics     map[store.TopicID]ops.TopicInfo
 	partitions map[ops.LogRef]ops.WatchedPartition
-	// present are the partitions that a reset has named so far; nil outside of one.
+	// present holds the partitions that the current reset has named so far; nil outside a reset.
 	present map[ops.LogRef]bool
-	applied map[ops.LogRef]int32 // leader epoch of the role that this broker has taken
+	applied map[ops.LogRef]int32 // leader epoch of this broker's current role
 }
 
 var _ switchover.Brokers = (*registry)(nil)
@@ -30,8 +30,7 @@ func newRegistry() *registry {
 	}
 }
 
-// note takes an event in, and returns the partitions whose registration or config it
-// changed, and those that are gone.
+// note applies an event, and returns the partitions whose registration or config changed, and those that were deleted.
 func (r *registry) note(e *ops.WatchEvent) (changed, gone []ops.LogRef) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,7 +56,7 @@ func (r *registry) note(e *ops.WatchEvent) (changed, gone []ops.LogRef) {
 	return slices.Collect(maps.Keys(touched)), r.drop(e)
 }
 
-// drop forgets partitions of deleted topics, and those that a reset did not name.
+// drop removes the partitions of deleted topics, and those that a reset did not name.
 func (r *registry) drop(e *ops.WatchEvent) (gone []ops.LogRef) {
 	for ref := range r.partitions {
 		if e.Kind == ops.WatchResetEnd && !r.present[ref] || slices.Contains(e.DeletedTopics, ref.TopicID) {
@@ -77,7 +76,7 @@ func (r *registry) drop(e *ops.WatchEvent) (gone []ops.LogRef) {
 	return gone
 }
 
-// registration is that of a partition, as the gate wants it.
+// registration returns a partition's registration in the gate's form.
 func (r *registry) registration(ref ops.LogRef) (switchover.Registration, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,14 +87,14 @@ func (r *registry) registration(ref ops.LogRef) (switchover.Registration, bool) 
 	return switchover.Registration{WatchedPartition: p, TopicConfig: r.topics[ref.TopicID].Config}, true
 }
 
-// all are the partitions of this moment.
+// all returns the current partitions.
 func (r *registry) all() []ops.LogRef {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Collect(maps.Keys(r.partitions))
 }
 
-// leads says whether a broker is registered as the leader.
+// leads reports whether a broker is the registered leader.
 func (r *registry) leads(ref ops.LogRef, broker int32) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -114,14 +113,14 @@ func (r *registry) Epoch(broker int32) (epoch int64, alive bool) {
 	return b.BrokerEpoch, !b.Fenced
 }
 
-// registered says whether an incarnation of a broker is the registered one.
+// registered reports whether an incarnation of a broker is the registered one.
 func (r *registry) registered(broker int32, incarnation string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.brokers[broker].IncarnationID == incarnation
 }
 
-// endpoint is where a broker is reached, "" if it never registered.
+// endpoint returns a broker's address, or "" if it never registered.
 func (r *registry) endpoint(broker int32) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,14 +130,14 @@ func (r *registry) endpoint(broker int32) string {
 	return ""
 }
 
-// tookRole notes that the gate has carried out a registration of that leader epoch.
+// tookRole records that the gate has applied a registration of that leader epoch.
 func (r *registry) tookRole(ref ops.LogRef, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.applied[ref] = leaderEpoch
 }
 
-// hasRole says whether this broker's role is that of the leader epoch.
+// hasRole reports whether this broker's role is that of the leader epoch.
 func (r *registry) hasRole(ref ops.LogRef, leaderEpoch int32) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

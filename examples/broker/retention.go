@@ -10,8 +10,7 @@ import (
 	"github.com/cpnode/cpnode/switch/remotestore"
 )
 
-// expiredFor is how long a segment is below the log start before it is deleted: reads that
-// began before may still want it.
+// expiredFor is how long a segment stays below the log start before it is deleted, for reads in progress.
 const expiredFor = time.Second
 
 // retain is the retention of a partition whose older records lie in remote storage. The
@@ -50,7 +49,7 @@ func retentionBytes(config map[string]string) int64 {
 	return n
 }
 
-// keptFrom is the first offset of the newest segments that have at least so many bytes.
+// keptFrom returns the first offset of the newest segments that hold at least the given bytes.
 func keptFrom(segments []remotestore.Segment, bytes int64) int64 {
 	i, kept := len(segments)-1, segments[len(segments)-1].Bytes
 	for i > 0 && kept < bytes {
@@ -81,7 +80,7 @@ func (b *broker) deleteExpired(ctx context.Context, ref ops.LogRef, segments []r
 	return nil
 }
 
-// expiredSegment names a remote segment by its end.
+// expiredSegment identifies a remote segment by its end offset.
 type expiredSegment struct {
 	ref ops.LogRef
 	end int64

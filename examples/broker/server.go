@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/switch/segmentlog"
 )
 
-// routes are the broker's own, and those of the control plane.
+// routes serves the broker's routes and the control plane's.
 func (b *broker) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", api.NewServer(b.plane, api.ServerConfig{Version: "example"}))
@@ -29,8 +29,7 @@ func (b *broker) routes() http.Handler {
 
 func always() error { return nil }
 
-// whenServing refuses what comes before the broker is registered: until then it may know
-// less than it has known before it was down.
+// whenServing rejects requests until the broker is registered: its state may be older than before it stopped.
 func (b *broker) whenServing() error {
 	if !b.serving.Load() {
 		return fmt.Errorf("%w: the broker is not registered yet", errAgain)
@@ -53,11 +52,11 @@ func route[R, A any](mux *http.ServeMux, verb string, allowed func() error, do f
 			http.Error(w, err.Error(), statusOf(err))
 			return
 		}
-		_ = json.NewEncoder(w).Encode(answer) // who asked may be gone
+		_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
 	})
 }
 
-// statusOf tells what a second try would not help.
+// statusOf distinguishes permanent errors from retriable ones.
 func statusOf(err error) int {
 	if errors.Is(err, errExpired) {
 		return http.StatusGone
@@ -68,7 +67,7 @@ func statusOf(err error) int {
 	return http.StatusServiceUnavailable
 }
 
-// consume reads records from an offset on, of as many batches as there are at once.
+// consume reads the available batches from an offset on.
 func (b *broker) consume(ctx context.Context, r consumeRequest) (a consumeAnswer, err error) {
 	result, err := b.gate.Read(ctx, switchover.ReadRequest{Ref: r.Ref, Offset: r.Offset, MaxBytes: fetchBytes, Replica: switchover.Consumer})
 	if status, _ := b.gate.Status(r.Ref); errors.Is(err, switchover.ErrOffsetOutOfRange) && r.Offset < status.LogStart {
@@ -89,7 +88,7 @@ func (b *broker) consume(ctx context.Context, r consumeRequest) (a consumeAnswer
 	return a, nil
 }
 
-// status is what the gate says of a partition, and how much of its prefix is still here.
+// status returns the gate's view of a partition, and how much of its prefix is still local.
 func (b *broker) status(_ context.Context, r statusRequest) (a statusAnswer, err error) {
 	if a.Status, err = b.gate.Status(r.Ref); err != nil {
 		return a, err

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// retryPause is between two tries of whatever did not work.
+// retryPause is the wait before any retry.
 const retryPause = 50 * time.Millisecond
 
 // keepRegistered registers the broker and keeps it alive by heartbeats, until ctx ends.
@@ -20,19 +20,19 @@ func (b *broker) keepRegistered(ctx context.Context) error {
 		epoch, err := b.register(ctx, intact)
 		if err == nil {
 			b.epoch.Store(epoch)
-			intact = true // from here on only this process writes to the disk
+			intact = true // from now on only this process writes to the disk
 			err = b.heartbeats(ctx, epoch)
 		}
 		if err != nil && ctx.Err() == nil {
 			b.logger.Warn("not registered; trying again", "error", err)
-			_ = sleep.For(ctx, retryPause) // the error is ctx's, which the loop looks at
+			_ = sleep.For(ctx, retryPause) // the loop checks ctx
 		}
 	}
 	return nil
 }
 
-// register registers the broker, fenced, and waits until all that was said before is applied:
-// a broker that has not would serve what it had before it was down.
+// register registers the broker as fenced, and waits until all earlier events are applied. Otherwise it would serve
+// its state from before it stopped.
 func (b *broker) register(ctx context.Context, intact bool) (epoch int64, err error) {
 	answer, err := b.plane.RegisterBroker(ctx, &ops.RegisterBrokerRequest{
 		BrokerID: b.id, IncarnationID: b.incarnation, Endpoints: []string{b.address.HTTP}, CleanShutdown: intact,
@@ -40,7 +40,7 @@ func (b *broker) register(ctx context.Context, intact bool) (epoch int64, err er
 	switch {
 	case err != nil:
 		return 0, err
-	case answer.Error != ops.None: // of a session that has not ended yet, above all
+	case answer.Error != ops.None: // usually because the previous session has not expired
 		return 0, fmt.Errorf("register-broker: %s", answer.Error)
 	}
 	for {
@@ -53,8 +53,7 @@ func (b *broker) register(ctx context.Context, intact bool) (epoch int64, err er
 	}
 }
 
-// heartbeats says that the broker is alive until the control plane does not know it any
-// more under this epoch. The first one unfences it.
+// heartbeats sends heartbeats until the control plane rejects this epoch. The first one unfences the broker.
 func (b *broker) heartbeats(ctx context.Context, epoch int64) error {
 	interval := b.layout.Session / 10
 	for {

@@ -9,13 +9,13 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// newTopic registers a topic of one partition, with all brokers as replicas, of which the
-// first leads: leader is its place among them.
+// newTopic registers a topic with one partition and all brokers as replicas. leader is the index of the broker that
+// leads it.
 func (c *cluster) newTopic(ctx context.Context, name string, leader int) *producer {
 	return c.registerTopic(ctx, &ops.RegisterPartitionsRequest{TopicName: name, Config: map[string]string{"remote.storage.enable": "true"}}, leader)
 }
 
-// registerTopic is newTopic with more to say.
+// registerTopic is newTopic with more options.
 func (c *cluster) registerTopic(ctx context.Context, r *ops.RegisterPartitionsRequest, leader int) *producer {
 	var id store.TopicID
 	rand.Read(id[:])
@@ -45,7 +45,7 @@ func (c *cluster) allServing(ctx context.Context, what string) {
 	})
 }
 
-// described waits until the control plane describes a partition as wanted.
+// described waits until a partition's description satisfies a condition.
 func (c *cluster) described(ctx context.Context, ref ops.LogRef, what string, wanted func(*ops.DescribedPartition) bool) (d ops.DescribedPartition) {
 	c.until(ctx, what, func() {
 		d = c.describe(ctx, ref)
@@ -54,7 +54,7 @@ func (c *cluster) described(ctx context.Context, ref ops.LogRef, what string, wa
 	return d
 }
 
-// beginSwitch begins the switch, which all replicas must be in sync for.
+// beginSwitch begins the switch, which requires all replicas to be in sync.
 func (c *cluster) beginSwitch(ctx context.Context, ref ops.LogRef) {
 	c.until(ctx, "the switch has begun", func() {
 		answer := must.Get(c.client.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: ref.TopicID}))
@@ -72,12 +72,12 @@ func withoutPrefix(s *statusAnswer) bool {
 	return s.Serving && s.State == ops.StatePrefixInRemoteStorage && s.PrefixSegments == 0
 }
 
-// everywhere waits until something holds on every broker that runs.
+// everywhere waits until a condition holds on every running broker.
 func (c *cluster) everywhere(ctx context.Context, ref ops.LogRef, what string, holds func(*statusAnswer) bool) {
 	c.until(ctx, what, func() { c.onAll(ctx, ref, holds) })
 }
 
-// onAll fails unless something holds on every broker that runs.
+// onAll fails unless a condition holds on every running broker.
 func (c *cluster) onAll(ctx context.Context, ref ops.LogRef, holds func(*statusAnswer) bool) {
 	for _, id := range c.live() {
 		s := c.status(ctx, id, ref)

@@ -13,9 +13,9 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// tamper overwrites, on the disk of a broker, the payload of every batch below the seal,
-// with checksums that fit: whoever reads one of them gets a record that nobody has sent. It
-// returns the number of segments. The broker may be deleting them meanwhile.
+// tamper overwrites the payload of every batch below the seal on a broker's disk, with valid checksums, so that any
+// read of them returns a record that was never produced. It returns the number of segments, which the broker may be
+// deleting meanwhile.
 func (c *cluster) tamper(broker int32, ref ops.LogRef, seal int64) (segments int) {
 	for _, name := range must.Get(filepath.Glob(filepath.Join(logDir(logsDir(c.dir, broker), ref), "*.log"))) {
 		if must.Get(tamperSegment(name, seal)) {

@@ -13,8 +13,8 @@ import (
 
 const tieringInterval = 100 * time.Millisecond
 
-// tier keeps the view of remote storage fresh, and uploads rolled segments of the partitions
-// that this broker leads, until ctx ends. What the control plane holds of them is pruned then.
+// tier refreshes the view of remote storage, and uploads the rolled segments of the partitions that this broker leads,
+// until ctx ends. Their batches are then pruned from the control plane.
 func (b *broker) tier(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, ref := range b.known.all() {
@@ -30,7 +30,7 @@ func (b *broker) tier(ctx context.Context) {
 				b.logger.Debug("tiering", "error", err)
 			}
 		}
-		_ = sleep.For(ctx, tieringInterval) // the error is ctx's, which the loop looks at
+		_ = sleep.For(ctx, tieringInterval) // the loop checks ctx
 	}
 }
 
@@ -40,7 +40,7 @@ func (b *broker) tierPartition(ctx context.Context, ref ops.LogRef, leads bool) 
 	}
 	files, err := b.toUpload(ref)
 	for _, f := range files {
-		if err == nil { // behind a gap nobody would trust it
+		if err == nil { // a segment after a gap would not be trusted
 			err = b.remote.Upload(ctx, ref, f)
 		}
 		err = errors.Join(err, f.Close())
@@ -48,8 +48,8 @@ func (b *broker) tierPartition(ctx context.Context, ref ops.LogRef, leads bool) 
 	return errors.Join(err, b.view.Refresh(ctx, ref))
 }
 
-// toUpload opens the rolled segments that hold committed records which remote storage does
-// not list yet. No lock is held while they are copied.
+// toUpload opens the rolled segments with committed records that remote storage does not list yet. No lock is held
+// while they are copied.
 func (b *broker) toUpload(ref ops.LogRef) (files []*segmentlog.SegmentFile, err error) {
 	next := b.view.HighestOffset(ref) + 1
 	err = b.gate.WithLog(ref, func(log switchover.LocalLog) error {

@@ -11,10 +11,9 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// oneWiped is a switch during which one follower loses its disk while the seal is not
-// committed; before it is in sync again, the leader is killed. The other follower leads, and
-// the switch completes without the old leader. It returns the broker whose local log is short
-// of the seal.
+// oneWiped runs a switch in which one follower loses its disk before the seal is committed, and the leader is killed
+// before that follower is back in sync. The other follower becomes the leader and completes the switch. It returns the
+// broker whose local log ends before the seal.
 func (c *cluster) oneWiped(ctx context.Context) (p *producer, short int32) {
 	for attempt := 1; ; attempt++ {
 		p, leader, wiped := c.wipeAndKill(ctx, "one-wiped", 1)
@@ -30,8 +29,8 @@ func (c *cluster) oneWiped(ctx context.Context) (p *producer, short int32) {
 	}
 }
 
-// allWiped is the same with all followers wiped: nobody but the leader has the prefix, and
-// the partition is offline until it is back.
+// allWiped is the same with all followers wiped: only the leader has the prefix, and the partition is offline until it
+// returns.
 func (c *cluster) allWiped(ctx context.Context) {
 	p, leader, _ := c.wipeAndKill(ctx, "all-wiped", len(c.layout.Brokers)-1)
 	c.staysOffline(ctx, p)
@@ -39,8 +38,8 @@ func (c *cluster) allWiped(ctx context.Context) {
 	c.comesBack(ctx, p, leader)
 }
 
-// wipeAndKill fills a topic, begins the switch, keeps its leader from committing the seal,
-// starts some followers on empty disks, held before their first fetch, and kills the leader.
+// wipeAndKill fills a topic, begins the switch, holds the leader before it commits the seal, restarts some followers
+// on empty disks and holds them before their first fetch, and kills the leader.
 func (c *cluster) wipeAndKill(ctx context.Context, name string, n int) (p *producer, leader int32, wiped []int32) {
 	c.wipes++
 	p = c.newTopic(ctx, fmt.Sprintf("%s-%d", name, c.wipes), 0)
@@ -66,8 +65,7 @@ func (c *cluster) ledBySomebody(ctx context.Context, ref ops.LogRef) ops.Describ
 	return c.described(ctx, ref, "there is a leader", func(d *ops.DescribedPartition) bool { return d.Leader >= 0 })
 }
 
-// wipe kills a broker, takes its logs away, and starts it again. The directory of its part
-// of the control plane is on another disk.
+// wipe kills a broker, deletes its logs, and restarts it. Its control plane node's directory is on another disk.
 func (c *cluster) wipe(ctx context.Context, broker int32) {
 	c.kill(broker)
 	must.Do(os.RemoveAll(logsDir(c.dir, broker)))
@@ -76,14 +74,13 @@ func (c *cluster) wipe(ctx context.Context, broker int32) {
 	c.say("broker %d is back on an empty disk", broker)
 }
 
-// takenOver waits until another broker leads, or nobody can: the last of the ISR is down.
+// takenOver waits until another broker is the leader, or the last ISR member is down.
 func (c *cluster) takenOver(ctx context.Context, ref ops.LogRef, dead int32) bool {
 	d := c.described(ctx, ref, "the dead leader is fenced", func(d *ops.DescribedPartition) bool { return d.Leader != dead })
 	return d.Leader >= 0
 }
 
-// staysOffline waits until nobody leads, and then looks for a while for anybody who would
-// serve the partition nevertheless.
+// staysOffline waits until there is no leader, and then checks for a while that no broker serves the partition.
 func (c *cluster) staysOffline(ctx context.Context, p *producer) {
 	c.described(ctx, p.ref, "nobody leads", func(d *ops.DescribedPartition) bool { return d.Leader == -1 })
 	for range 10 {
@@ -106,8 +103,7 @@ func (c *cluster) refuses(ctx context.Context, broker int32, p *producer) {
 	must.Hold(errors.Is(err, errAgain), "broker %d takes records without the prefix: %+v, error %s", broker, written, fmt.Sprint(err))
 }
 
-// comesBack starts the old leader, lets the wiped followers fetch, and sees the switch to
-// its end.
+// comesBack restarts the old leader, lets the wiped followers fetch, and waits for the switch to complete.
 func (c *cluster) comesBack(ctx context.Context, p *producer, leader int32) {
 	c.releaseAll(pointClassicFetch)
 	c.start(leader)

@@ -121,7 +121,7 @@ func (s *Server) Kill() error {
 	if s.cmd == nil {
 		return nil
 	}
-	_ = s.cmd.Process.Kill() // it may be gone already, which Wait says
+	_ = s.cmd.Process.Kill() // it may have exited already, which Wait reports
 	err := s.cmd.Wait()
 	s.cmd = nil
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Sys().(syscall.WaitStatus).Signaled() {

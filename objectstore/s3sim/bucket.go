@@ -60,7 +60,7 @@ func newBucket(directory string) *bucket {
 
 var copyBuffers = sync.Pool{New: func() any { return new([256 << 10]byte) }}
 
-// receive makes an object, as yet without a key, of the next size bytes of body.
+// receive creates an object, still without a key, from the next size bytes of body.
 func (b *bucket) receive(body io.Reader, size int64) (*object, error) {
 	o := &object{size: size}
 	if b.directory == "" {
@@ -92,7 +92,7 @@ func (b *bucket) get(key string) *object {
 	return b.objects[key]
 }
 
-// set gives the key an object, or none if o is nil.
+// set stores an object under the key, or deletes the key if o is nil.
 func (b *bucket) set(key string, o *object) error {
 	b.mu.Lock()
 	old := b.objects[key]
@@ -112,7 +112,7 @@ func (b *bucket) set(key string, o *object) error {
 	return old.discard()
 }
 
-// list is the first limit objects whose keys begin with prefix and are greater than after.
+// list returns the first limit objects whose keys begin with prefix and are greater than after.
 func (b *bucket) list(prefix, after string, limit int) (page []objectstore.Object, more bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

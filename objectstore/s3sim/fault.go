@@ -15,12 +15,12 @@ type Request struct {
 	From, Size int64
 }
 
-// Fault is what goes wrong with one request. The zero value is nothing. Delay and Stall come
-// first, and combine with the others.
+// Fault describes how one request fails. The zero value is no fault. Delay and Stall apply first, and combine with the
+// others.
 type Fault struct {
 	// Delay is added to the latency.
 	Delay time.Duration
-	// Stall holds the request until the channel is closed or the client leaves.
+	// Stall holds the request until the channel is closed or the client disconnects.
 	Stall <-chan struct{}
 	// Status fails the request with this HTTP status, such as 500 or 503; 404 is NoSuchKey.
 	Status int
@@ -34,8 +34,7 @@ type Fault struct {
 	IgnoreRange bool
 }
 
-// Hook chooses the fault of a request. Many goroutines call it at a time. It may block, but
-// Close waits for it.
+// Hook chooses the fault of a request. It is called concurrently. It may block, but Close waits for it.
 type Hook func(Request) Fault
 
 // SetHook applies to the requests that arrive from now on; nil ends the faults.
@@ -46,8 +45,7 @@ func (s *Server) SetHook(hook Hook) {
 	s.hook.Store(&hook)
 }
 
-// inject asks the hook and applies what GETs and PUTs share. It reports whether the request
-// has been answered.
+// inject calls the hook and applies the faults common to GETs and PUTs. It reports whether a response was sent.
 func (s *Server) inject(ctx context.Context, w http.ResponseWriter, request Request) (fault Fault, answered bool) {
 	fault = (*s.hook.Load())(request)
 	pause(ctx, fault.Delay)

@@ -159,8 +159,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	_ = o.writeRange(w, from, size)
 }
 
-// upload counts a PUT, receives its body and waits out its latency. If it returns nil, it has
-// answered the request.
+// upload counts a PUT, receives its body and applies its latency. If it returns nil, it has already responded.
 func (s *Server) upload(w http.ResponseWriter, r *http.Request, key string) (o *object) {
 	began := time.Now()
 	body, size := payload(r)
@@ -179,11 +178,11 @@ func (s *Server) upload(w http.ResponseWriter, r *http.Request, key string) (o *
 		return nil
 	}
 	defer func() {
-		if o == nil { // refused, or the client has left
+		if o == nil { // rejected, or the client has disconnected
 			_ = received.discard()
 		}
 	}()
-	_, _ = io.Copy(io.Discard, r.Body) // the server notices a client's leaving only after the body
+	_, _ = io.Copy(io.Discard, r.Body) // the server notices a disconnect only after the body
 	latency := s.latency.Load()
 	pause(r.Context(), latency.duration(latency.Put, size)-time.Since(began))
 	if _, answered := s.inject(r.Context(), w, Request{Method: http.MethodPut, Key: key, Size: size}); answered {

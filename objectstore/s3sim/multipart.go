@@ -61,7 +61,7 @@ func (b *bucket) addPart(id string, number int, part *object) error {
 	return old.discard()
 }
 
-// endUpload hands the parts to the caller; nil if there is no such upload.
+// endUpload returns the parts of an upload and removes it; nil if there is no such upload.
 func (b *bucket) endUpload(id string) map[int]*object {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -21,7 +21,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// Latency is how slow a server is. The zero value answers at once.
+// Latency is how slow a server is. The zero value responds at once.
 type Latency struct {
 	Put time.Duration // of a PUT, before its bytes
 	Get time.Duration // of a GET, HEAD or LIST, before its bytes
@@ -96,7 +96,7 @@ func (s *Server) Close() error {
 	return errors.Join(err, s.bucket.clear())
 }
 
-// S3Config says how to open the server's bucket.
+// S3Config returns the configuration that opens the server's bucket.
 func (s *Server) S3Config() objectstore.S3Config {
 	return objectstore.S3Config{Endpoint: s.endpoint, Bucket: "records", Region: "us-east-1", AccessKey: "s3sim", SecretKey: "not-checked"}
 }
@@ -115,7 +115,7 @@ func (l *Latency) duration(base time.Duration, size int64) time.Duration {
 	return base
 }
 
-// pause waits for d, and drops the connection if the client leaves first.
+// pause waits for d, and drops the connection if the client disconnects first.
 func pause(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return

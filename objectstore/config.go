@@ -51,7 +51,7 @@ func (c *Config) Validate() error {
 	}
 	switch {
 	case r.Type == TypeDirectory && r.Directory == "":
-		return configerr.Errorf("Directory", "must be given")
+		return configerr.Errorf("Directory", "is required")
 	case r.S3.KMSKey != "":
 		return configerr.Errorf("S3.KMSKey", "a store of type %s does not encrypt: remove it", r.Type)
 	}
@@ -61,7 +61,7 @@ func (c *Config) Validate() error {
 func (c *Config) validateBucket() error {
 	switch b := c.S3; {
 	case b.Bucket == "":
-		return configerr.Errorf("S3.Bucket", "must be given")
+		return configerr.Errorf("S3.Bucket", "is required")
 	case strings.Contains(b.Bucket, "://"):
 		return configerr.Errorf("S3.Bucket", "%q is a URL, not a name: set %s to it instead", b.Bucket, configerr.Name("URL"))
 	case strings.ContainsAny(b.Bucket, "/ \t\r\n\"'"):
@@ -82,7 +82,7 @@ func (c *Config) validateBucket() error {
 
 func (c *Config) validateKeyPair() error {
 	if (c.S3.AccessKey == "") != (c.S3.SecretKey == "") {
-		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "give both or neither")
+		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "set both or neither")
 	}
 	return nil
 }

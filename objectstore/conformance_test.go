@@ -281,11 +281,11 @@ func TestOpen(t *testing.T) {
 		want   string
 	}{
 		{objectstore.Config{Type: "ftp"}, `Type: "ftp" must be`},
-		{objectstore.Config{Type: objectstore.TypeDirectory}, "Directory: must be given"},
+		{objectstore.Config{Type: objectstore.TypeDirectory}, "Directory: is required"},
 		{objectstore.Config{Type: objectstore.TypeDirectory, Directory: "/does/not/exist"}, "/does/not/exist"},
-		{objectstore.Config{Type: objectstore.TypeS3}, "S3.Bucket: must be given"},
-		{objectstore.Config{Type: objectstore.TypeS3, S3: objectstore.S3Config{Endpoint: "x"}}, "S3.Bucket: must be given"},
-		{objectstore.Config{Type: objectstore.TypeS3, S3: objectstore.S3Config{Endpoint: "http://x", Bucket: "b", AccessKey: "a"}}, "give both or neither"},
+		{objectstore.Config{Type: objectstore.TypeS3}, "S3.Bucket: is required"},
+		{objectstore.Config{Type: objectstore.TypeS3, S3: objectstore.S3Config{Endpoint: "x"}}, "S3.Bucket: is required"},
+		{objectstore.Config{Type: objectstore.TypeS3, S3: objectstore.S3Config{Endpoint: "http://x", Bucket: "b", AccessKey: "a"}}, "set both or neither"},
 		{objectstore.Config{Type: objectstore.TypeS3, S3: objectstore.S3Config{Endpoint: "x:9000", Bucket: "b"}}, `S3.Endpoint: "x:9000" must be a URL`},
 	} {
 		_, err := objectstore.Open(t.Context(), c.config)

@@ -140,7 +140,7 @@ func TestCheckObjectsSaysWhatItNeeds(t *testing.T) {
 		says string
 	}{
 		{nil, exitUsage, `object.store.type: "none" has no objects`},
-		{[]string{"--object.store.type=directory"}, exitUsage, "object.store.directory: must be given"},
+		{[]string{"--object.store.type=directory"}, exitUsage, "object.store.directory: is required"},
 		{[]string{"--object.store.type=directory", "--object.store.directory=" + filepath.Join(t.TempDir(), "none")}, exitFailed, "no such file or directory: mount or create the directory"},
 		{[]string{"--object.store.type=directory", "--object.store.directory=" + t.TempDir(), "--endpoints", "http://127.0.0.1:1"}, exitFailed, "nothing is listening at"},
 		{[]string{"dir"}, exitUsage, "does not accept dir"},

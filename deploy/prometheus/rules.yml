@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: no disk space for client writes"
           action: >-
-            Free space on its volume, or raise state.max.bytes; no restart is needed. If a majority of the nodes is full, commits are
+            Free space on its volume, which needs no restart, or raise state.max.bytes. If a majority of the nodes is full, commits are
             rejected.
 
       - alert: CpnodeStateClockAhead

@@ -47,6 +47,6 @@ func File(ctx context.Context, file string, o Options, w io.Writer) error {
 		}
 		return o.Log.report(file, result, w)
 	default:
-		return fmt.Errorf("%s: is a dumped %s; replay takes a dumped log or recorded operations", file, header.Dump)
+		return fmt.Errorf("%s: is a dumped %s; replay needs a dumped log or recorded operations", file, header.Dump)
 	}
 }

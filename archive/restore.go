@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/raftnode"
@@ -40,7 +41,8 @@ type restorer struct {
 	RestoreOptions
 	ctx     context.Context
 	bucket  bucket
-	cluster string // the new one
+	cluster string  // the new one
+	known   []Owner // before the replay
 	claimed bool
 	point   Point
 }
@@ -49,6 +51,10 @@ type restorer struct {
 func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *store.Lineage) error) error {
 	r.cluster = cluster
 	path := filepath.Join(workDir, datadir.StateFile)
+	var err error
+	if r.known, err = r.bucket.owners(r.ctx); err != nil {
+		return err
+	}
 	c, err := r.catalog(r.ctx)
 	if err != nil {
 		return err
@@ -95,6 +101,10 @@ func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
 		lineage.Archive, lineage.Other = store.ArchiveReadOnly, owners[len(owners)-1].ClusterID
 		return lineage, nil
 	}
+	// The replayed state lacks the records of an owner that came during the replay, or while the question was open.
+	if newest := owners[len(owners)-1]; !slices.Contains(r.known, newest) {
+		return lineage, errOvertaken(newest.ClusterID)
+	}
 	own := nextOwner(owners, r.cluster, 0)
 	lineage.Archive, lineage.Claim, lineage.ClaimedAt, lineage.Inherits = store.ArchiveOwned, own.Number, now.UnixMilli(), true
 	err = r.bucket.takeOver(r.ctx, own, claim{format, lineage.ClaimedAt, lineage.LeaderEpoch})
@@ -109,8 +119,8 @@ func (r *restorer) catchUp(replay *replayer, path string) error {
 	if err != nil {
 		return err
 	}
-	if c.abandoned {
-		return fmt.Errorf("%w: it was abandoned during the restore", ErrNoArchive)
+	if c.abandoned || len(c.completeBases()) == 0 { // its floors are gone too
+		return fmt.Errorf("%w: it was abandoned or removed during the restore", ErrNoArchive)
 	}
 	if replay.advance(r.ctx, c) == nil {
 		return nil
@@ -136,7 +146,11 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 	by, err := EndedBy(r.ctx, r.Objects, r.cluster)
 	if by != "" {
 		r.claimed = false
-		return fmt.Errorf("%w: %s claimed it during this restore", ErrOwned, by)
+		return errOvertaken(by)
 	}
 	return err
+}
+
+func errOvertaken(by string) error {
+	return fmt.Errorf("%w: %s claimed it during this restore", ErrOwned, by)
 }

@@ -353,3 +353,30 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 	require.NoError(t, err)
 	start(t, c).mustWrite()
 }
+
+// A restore may wait at its question for hours. What it has replayed then says nothing of a newer owner's records.
+func TestRestoreThatWasOvertakenEndsNobody(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	require.NoError(t, startOwner(t, objects).Close())
+	var first *node
+	_, _, err := restore(t, objects.another(), archive.RestoreOptions{Confirm: func(archive.Point) error {
+		first = startRestored(t, objects.another(), archive.RestoreOptions{})
+		first.mustWrite()
+		return first.run("archiver")
+	}})
+	require.ErrorIs(t, err, archive.ErrOwned)
+	require.ErrorContains(t, err, first.id())
+	require.Len(t, objects.keys(t, "/owners/"), 2)
+	first.mustRun("archiver")
+}
+
+func TestArchiveThatIsRemovedBeforeTheClaimStopsTheRestore(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	require.NoError(t, startOwner(t, objects).Close())
+	_, _, err := restore(t, objects, archive.RestoreOptions{Confirm: func(archive.Point) error {
+		return errors.Join(objects.Delete(t.Context(), append(objects.keys(t, "/bases/"), objects.keys(t, "/segments/")...))...)
+	}})
+	require.ErrorIs(t, err, archive.ErrNoArchive)
+}

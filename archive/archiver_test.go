@@ -249,3 +249,30 @@ func TestArchiveKeysAreNeitherOrphansNorFiles(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "reserved for the archive")
 }
+
+// A base may be ahead of the segments when its leader dies.
+func TestTheNextLeaderArchivesEntriesBelowTheLastBase(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, func(c *server.Config) { c.Archive.BaseSegments, c.ArchiveWindow = 2, time.Hour })
+	objects.refuse("put", "/complete-")
+	for range 2 {
+		n.mustWrite()
+		_ = n.run("archiver") // it may report the failed base
+	}
+	eventually(t, func() bool { return objects.putCount("/complete-") > 1 }, "a base fails")
+	n.mustWrite()
+	between := n.meta()
+	n.mustWrite()
+	objects.refuse("put", "/segments/")
+	eventually(t, func() bool { return len(objects.keys(t, "/complete-")) == 2 }, "the base is written later")
+	require.NoError(t, n.Close())
+
+	objects.hook(nil)
+	n = start(t, n.config)
+	n.mustWrite()
+	n.mustRun("archiver")
+	reached, err := replay(t, archive.Source{Objects: objects, ToIndex: between.AppliedIndex})
+	require.NoError(t, err)
+	require.Equal(t, between.Digest.String(), reached.Digest)
+}

@@ -65,6 +65,12 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 		return nil, fmt.Errorf("the archive ends at entry %d, after this cluster's log (%d): if data directories were put back from a copy, stop the nodes and run cpnode restore --from-bucket", tail, committed.AppliedIndex)
 	}
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
+	// A base may be ahead of the segments. The entries between belong to the window too.
+	if ranges := w.catalog.ranges(); len(ranges) > 1 && ranges[len(ranges)-1].First == tail {
+		if missing := ranges[len(ranges)-2].Last + 1; t.node.Entry(missing, new(raft.Log)) == nil {
+			w.next = missing
+		}
+	}
 	w.review()
 	return w, w.upload(ctx, true) // what the previous leader left may be overdue
 }

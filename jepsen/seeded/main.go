@@ -81,6 +81,11 @@ func small(says string) tool {
 	return tool{"./jepsen/brokers", []string{"--test", "small", "--for", "1s"}, says}
 }
 
+// recovery finds a bug in the archive with one fault of that scenario.
+func recovery(fault, says string) tool {
+	return tool{"./jepsen/recovery", []string{"--faults", fault}, says}
+}
+
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {
 	return tool{simulator, []string{"--seed", "1", "--seeds", fmt.Sprint(count), "--tries", "0"}, says}

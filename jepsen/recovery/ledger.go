@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
+)
+
+const (
+	kindRecord = "record"
+	kindOffset = "group offset"
+	kindUser   = "user"
+)
+
+// item is something that a cluster holds.
+type item struct {
+	kind, name string
+	partition  int32
+	offset     int64
+	checksum   uint32
+}
+
+func recordItem(r *kgo.Record) item {
+	return item{kindRecord, string(r.Key), r.Partition, r.Offset, crc32.ChecksumIEEE(r.Value)}
+}
+
+func (i item) String() string {
+	if i.kind == kindRecord {
+		return fmt.Sprintf("record %s at offset %d of partition %d", i.name, i.offset, i.partition)
+	}
+	return i.kind + " " + i.name
+}
+
+type span struct{ sent, acked time.Time }
+
+// ledger is what was acknowledged, and has not been lost in a restore that was allowed to lose it.
+type ledger struct {
+	numbers atomic.Int64
+	mu      sync.Mutex
+	items   map[item]span
+}
+
+func (l *ledger) number() int64 { return l.numbers.Add(1) }
+
+func (l *ledger) add(i item, sent time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.items[i] = span{sent, time.Now()}
+}
+
+func (l *ledger) all() map[item]span {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.items)
+}
+
+// losses is what a restore did not bring back.
+type losses struct {
+	count   int
+	oldest  item
+	ackedAt time.Time // of oldest
+}
+
+// settle removes what a restored cluster lacks. That must be a suffix of the history: nothing that was sent after a
+// lost item's acknowledgement may be there.
+func (l *ledger) settle(held map[item]bool) (lost losses, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, s := range l.items {
+		if held[i] {
+			continue
+		}
+		if lost.count++; lost.count == 1 || s.acked.Before(lost.ackedAt) {
+			lost.oldest, lost.ackedAt = i, s.acked
+		}
+		delete(l.items, i)
+	}
+	for i, s := range l.items {
+		if lost.count > 0 && s.sent.After(lost.ackedAt) {
+			return lost, fmt.Errorf("%s: %s is lost, and the later %s is there", notAPrefix, lost.oldest, i)
+		}
+	}
+	return lost, nil
+}
+
+// readAll reads all items from a cluster that nobody writes to.
+func readAll(ctx context.Context, g *generation, acks *ledger) map[item]bool {
+	ctx, cancel := context.WithTimeout(ctx, localcluster.Patience)
+	defer cancel()
+	client := newKafkaClient(g.KafkaAddrs(), kgo.ConsumeTopics(keptTopic))
+	defer client.Close()
+	held := readRecords(ctx, client)
+	for _, u := range must.Get(g.client.ListUsers(ctx, &ops.ListUsersRequest{})).Users {
+		held[item{kind: kindUser, name: u.Name}] = true
+	}
+	var groups []string
+	for i := range acks.all() {
+		if i.kind == kindOffset {
+			groups = append(groups, i.name)
+		}
+	}
+	must.Retry(ctx, "the groups' offsets", func() {
+		for group, answer := range kadm.NewClient(client).FetchManyOffsets(ctx, groups...) {
+			must.Do(answer.Err)
+			answer.Fetched.Each(func(o kadm.OffsetResponse) { held[item{kind: kindOffset, name: group, offset: o.At}] = true })
+		}
+	})
+	return held
+}
+
+func readRecords(ctx context.Context, client *kgo.Client) map[item]bool {
+	var total int
+	must.Retry(ctx, "the end offsets", func() {
+		ends := must.Get(kadm.NewClient(client).ListEndOffsets(ctx, keptTopic))
+		must.Do(ends.Error())
+		total = 0
+		ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
+	})
+	held := map[item]bool{}
+	for len(held) < total {
+		fetches := client.PollFetches(ctx)
+		must.Hold(ctx.Err() == nil, "only %d of %d records can be read: %w", len(held), total, fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) { held[recordItem(r)] = true })
+	}
+	return held
+}

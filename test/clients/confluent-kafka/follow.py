@@ -3,7 +3,7 @@ import itertools
 import sys
 import time
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 addr, topic, role = sys.argv[1:]
 
@@ -24,7 +24,7 @@ consumer = Consumer({"bootstrap.servers": addr, "group.id": f"{topic}-{role}", "
 if role == "group":
     consumer.subscribe([topic])
 else:
-    consumer.assign([TopicPartition(topic, 0)])
+    consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
 while True:
     if (record := consumer.poll(1)) is not None:
         show(record.error(), record)

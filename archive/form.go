@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/objectstore"
@@ -18,23 +19,30 @@ const formRecheck = 2 * time.Second
 func MayForm(objects objectstore.Store, logger *slog.Logger) func(context.Context) error {
 	var refusal error
 	var checked time.Time
+	var warned sync.Once
 	return func(ctx context.Context) error {
-		if refusal == nil || time.Since(checked) >= formRecheck {
-			refusal, checked = mayForm(ctx, objects, logger), time.Now()
+		if time.Since(checked) >= formRecheck {
+			if refusal, checked = mayForm(ctx, objects), time.Now(); refusal == nil {
+				warned.Do(func() { warnOfObjects(ctx, objects, logger) })
+			}
 		}
 		return refusal
 	}
 }
 
-func mayForm(ctx context.Context, objects objectstore.Store, logger *slog.Logger) error {
+func mayForm(ctx context.Context, objects objectstore.Store) error {
 	owners, err := Owners(ctx, objects)
 	if err != nil {
 		return fmt.Errorf("a new cluster forms only once the object store shows that its prefix has no owner: %w", err)
 	}
 	if len(owners) > 0 {
-		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: bring that cluster back with cpnode restore --from-bucket, or set another object.store.prefix for a new one",
+		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: to restore that cluster, stop this node, empty its data directory and run cpnode restore --from-bucket; or set another object.store.prefix for a new one",
 			owners[len(owners)-1].ClusterID)
 	}
+	return nil
+}
+
+func warnOfObjects(ctx context.Context, objects objectstore.Store, logger *slog.Logger) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	_ = objects.List(ctx, "", "", func(o objectstore.Object) bool { // only a warning depends on it
@@ -43,5 +51,4 @@ func mayForm(ctx context.Context, objects objectstore.Store, logger *slog.Logger
 		}
 		return ops.IsArchiveKey(o.Key)
 	})
-	return nil
 }

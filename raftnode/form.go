@@ -93,9 +93,14 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 			clusters[r.Cluster] = append(clusters[r.Cluster], r.peer.ID)
 		case !samePeers(r.Peers, m.config.Peers):
 			waiting = append(waiting, fmt.Sprintf("%s: was started with the peers %s, this node with %s", r.peer.ID, peerList(r.Peers), peerList(m.config.Peers)))
+		case r.MayNotForm:
+			waiting = append(waiting, r.peer.ID+": has not found its object store prefix free; see its /readyz")
 		default:
 			members = append(members, datadir.Member{Peer: r.peer, Instance: r.Instance})
 		}
+	}
+	if len(clusters) == 0 {
+		waiting = append(waiting, m.checkMayForm(ctx)...)
 	}
 	switch {
 	case len(clusters) > 1:
@@ -105,14 +110,22 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 	case len(waiting) > 0:
 		return false, waiting, nil
 	}
-	if mayForm := m.config.MayForm; mayForm != nil {
-		if err := mayForm(ctx); err != nil {
-			return false, []string{err.Error()}, nil
-		}
-	}
 	id := *m.identity.Load()
 	id.Form(members)
 	return true, nil, m.become(id)
+}
+
+// checkMayForm returns this node's own reason to wait, if any. Its peers wait too: once one of them has formed a
+// cluster, this node joins it without asking.
+func (m *members) checkMayForm(ctx context.Context) []string {
+	if m.config.MayForm == nil {
+		return nil
+	}
+	err := m.config.MayForm(ctx)
+	if m.mayForm.Store(err == nil); err != nil {
+		return []string{err.Error()}
+	}
+	return nil
 }
 
 func foreign(clusters map[peer.ClusterID][]string) (waiting []string) {

@@ -19,6 +19,7 @@ type members struct {
 	changing chan struct{}          // held by who changes the configuration
 	waiting  atomic.Pointer[string] // why this node is not part of a cluster yet, or who refuses it
 	removed  chan struct{}          // closed when the node finds that it is no member any more
+	mayForm  atomic.Bool            // Config.MayForm has agreed
 }
 
 func newMembers(c *core, l *leadership) *members {

@@ -31,7 +31,8 @@ type nodeReport struct {
 	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not lead
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // the latest
 
-	Store StoreReport `json:"object_store,omitzero"`
+	Store      StoreReport `json:"object_store,omitzero"`
+	MayNotForm bool        `json:"may_not_form,omitempty"` // while it has no cluster: see Config.MayForm
 
 	Peers []Peer `json:"peers,omitempty"` // what it was started with
 	// Servers is raft's committed configuration, or the latest while the node does
@@ -87,6 +88,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),
 		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(),
+		MayNotForm: n.config.MayForm != nil && !n.members.mayForm.Load(),
 	}
 	if reason := n.health.hostUnfit(time.Now()); reason != nil {
 		r.Unfit = reason.kind

@@ -8,6 +8,8 @@ import (
 	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
 
 // errComparingStores keeps a node from serving before it knows that its object store is that of the others.
@@ -26,6 +28,10 @@ func (s *Server) openObjects() (err error) {
 
 // watchObjects starts the monitor, and puts it and the check of ownership in front of the store.
 func (s *Server) watchObjects() error {
+	if !s.config.durableStore() {
+		storehealth.RegisterFailing(s.node, s.registry)
+		s.background(s.reportMissingStore)
+	}
 	if s.objects == nil {
 		return nil
 	}
@@ -37,6 +43,27 @@ func (s *Server) watchObjects() error {
 	}
 	s.guarded = objectstore.Intercept(s.observed, s.requireOwner)
 	return nil
+}
+
+// missingStore is the report of a node without a durable store, which is a problem once its cluster has one.
+func (s *Server) missingStore() raftnode.StoreReport {
+	switch lineage := s.node.Lineage(); {
+	case lineage.Claim > 0 && s.objects != nil:
+		return raftnode.StoreReport{Mismatch: true, Problem: "this node keeps objects in memory, but its cluster has a durable object store: give all nodes the same object.store.* settings, and restart this one"}
+	case lineage.Archive == store.ArchiveOwned && s.node.LeaderID() == s.config.Node.NodeID:
+		return raftnode.StoreReport{Problem: "the leader has no object store, so nothing is archived: give it the object.store.* settings of the other nodes, and restart it"}
+	}
+	return raftnode.StoreReport{}
+}
+
+func (s *Server) reportMissingStore(ctx context.Context) {
+	for sleep.For(ctx, withdrawInterval) == nil {
+		if report := s.missingStore(); report != s.node.StoreReport() {
+			if s.node.SetStoreReport(report); report.Problem != "" {
+				s.logger.Error("the object store is misconfigured", "reason", report.Problem)
+			}
+		}
+	}
 }
 
 // requireOwner keeps a cluster that does not own its prefix from changing it.

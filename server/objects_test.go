@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
@@ -133,6 +134,7 @@ func awaitMismatch(t *testing.T, s *server.Server) {
 	t.Helper()
 	eventually(t, "the mismatch", func() bool {
 		err := s.Ready()
+		assert.Error(t, err, "it is never ready")
 		return err != nil && strings.Contains(err.Error(), "object store is not that of node")
 	})
 	conn, err := net.Dial("tcp", s.Addresses().Kafka.Listen)
@@ -147,7 +149,7 @@ func TestNodeWithAnotherPrefixAcceptsNoRecords(t *testing.T) {
 	t.Parallel()
 	bucket := objectstore.NewMemory(nil)
 	right, wrong := objectstore.WithPrefix(bucket, "prod/"), objectstore.WithPrefix(bucket, "prod/\r")
-	nodes, _ := startThree(t, true, wrong, right, right) // the wrong one has run for longest
+	nodes, configs := startThree(t, true, wrong, right, right) // the wrong one has run for longest
 	awaitMismatch(t, nodes[0])
 	require.NoError(t, nodes[1].WaitReady(t.Context()))
 	awaitFinding(t, nodes[1], "object store is not that of node")
@@ -159,6 +161,11 @@ func TestNodeWithAnotherPrefixAcceptsNoRecords(t *testing.T) {
 		require.Regexp(t, `^cpnode-archive/(nodes|probes)/`, o.Key)
 		return true
 	}))
+
+	require.NoError(t, nodes[0].Close())
+	configs[0].Objects = objectstore.NewMemory(nil)
+	launch(t, configs[0])
+	awaitFinding(t, nodes[1], "keeps objects in memory")
 }
 
 // A wrong setting that is rolled out must not win once most nodes have it.

@@ -87,6 +87,9 @@ func (s *Server) Ready() error {
 	if err := s.node.Ready(); err != nil {
 		return err
 	}
+	if !s.config.durableStore() && s.missingStore().Mismatch { // before the report has it
+		return errors.New(s.missingStore().Problem)
+	}
 	if s.monitor != nil && !s.monitor.Compared() {
 		return errComparingStores
 	}
@@ -112,7 +115,7 @@ func (s *Server) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Done is closed when the server stops serving: on Close, or by itself after a storage or listener error. Close must
+// Done is closed when the server stops serving: on Close, or by itself after an error of its storage or HTTP listener. Close must
 // be called in either case.
 func (s *Server) Done() <-chan struct{} { return s.running.Done() }
 

@@ -26,12 +26,16 @@ const (
 	memberPoll    = 10 * time.Millisecond
 	// compareTimeout bounds a round, which the Kafka listener waits for.
 	compareTimeout = 3 * time.Second
+	// evidenceTimeout bounds how long a starting node waits for the markers of nodes that are slow or down.
+	evidenceTimeout = 10 * time.Second
 )
 
 // comparison is the state of compareStores.
 type comparison struct {
 	*Monitor
 	seen map[string]bool // tokens that were found; they need not be read again
+	// conclusive says that the last round had all the evidence that waiting can bring.
+	conclusive bool
 }
 
 func (m *Monitor) compareStores(ctx context.Context) {
@@ -39,13 +43,13 @@ func (m *Monitor) compareStores(ctx context.Context) {
 	done := sync.OnceFunc(func() { close(m.compared) })
 	for m.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
 	}
-	accepted, differing := false, 0
+	accepted, differing, began := false, 0, time.Now()
 	for ctx.Err() == nil {
 		differs, outrankedBy := c.round(ctx)
 		if differing++; !differs {
 			differing = 0
 		}
-		if differs && differing < confirmations {
+		if differs && differing < confirmations || !differs && !m.Compared() && !c.conclusive && time.Since(began) < evidenceTimeout {
 			sleep.For(ctx, confirmPause)
 			continue
 		}
@@ -69,7 +73,11 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	defer cancel()
 	seen, agreeing := map[string]bool{}, 0
 	var others []raftnode.MemberStore
+	members, heard, unreadable := len(c.node.Status().Peers), 1, false
 	for _, member := range c.node.MemberStores(ctx) {
+		if member.Token != "" || member.Problem != "" || member.StartedMs == 0 { // else its marker is on its way
+			heard++
+		}
 		if member.Token == "" {
 			continue
 		}
@@ -84,9 +92,12 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 			}
 		case err == nil || errors.Is(err, objectstore.ErrNotFound):
 			others = append(others, member)
+		default:
+			unreadable = true
 		}
 	}
 	c.seen = seen
+	c.conclusive = unreadable || members > 0 && (heard >= members || agreeing+1 > members/2) || !c.mayWrite()
 	own := raftnode.MemberStore{Instance: c.node.Instance(), StoreReport: c.node.StoreReport()}
 	own.Agreeing = agreeing
 	if len(others) > 0 {

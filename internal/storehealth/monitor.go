@@ -70,6 +70,13 @@ func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Du
 		m.errors.WithLabelValues(string(kind))
 		m.failures[kind] = &failures{}
 	}
+	node.SetStoreReport(m.report)
+	RegisterFailing(node, r)
+	return m
+}
+
+// RegisterFailing exports whether the node's StoreReport has a problem. NewMonitor calls it.
+func RegisterFailing(node *raftnode.Node, r prometheus.Registerer) {
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_object_store_failing",
 		Help: "1 while this node's requests to the object store fail, or its store is not that of the other nodes."}, func() float64 {
 		if node.StoreReport().Problem != "" {
@@ -77,7 +84,6 @@ func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Du
 		}
 		return 0
 	})
-	return m
 }
 
 // Run watches until ctx ends.

@@ -12,7 +12,7 @@ var storeHealthMutations = []mutation.Row{
 		"if full && writes {", "if writes {", test("./server", "TestIdleNodeOnlyReadsAndNoticesAFailingStore")},
 	{"store health: a failed read proves another store", "internal/storehealth/compare.go",
 		"case err == nil || errors.Is(err, objectstore.ErrNotFound):\n\t\t\tothers = append(others, member)",
-		"default:\n\t\t\t_ = errors.Is(err, objectstore.ErrNotFound)\n\t\t\treturn true, member.ID", test("./server", "TestStoreThatDoesNotRespondProvesNothing")},
+		"case err == nil || !errors.Is(err, objectstore.ErrShort):\n\t\t\treturn true, member.ID", test("./server", "TestStoreThatDoesNotRespondProvesNothing")},
 	{"store health: the wrong store may be written", "internal/storehealth/compare.go",
 		"done := sync.OnceFunc(func() { close(m.compared) })", "done := sync.OnceFunc(func() { close(m.compared) })\n\tif done(); ctx != nil {\n\t\treturn\n\t}",
 		test("./server", "TestNodeWithAnotherPrefixAcceptsNoRecords")},

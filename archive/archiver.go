@@ -74,6 +74,7 @@ type term struct {
 	claimErr error
 	lookedAt time.Time // for the end of this cluster
 	lookErr  error
+	forked   bool // the archive is of another history than the log
 	cleared  bool // an abandoned archive has been removed
 }
 

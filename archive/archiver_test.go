@@ -2,6 +2,8 @@ package archive_test
 
 import (
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -116,7 +118,7 @@ func TestNothingIsDeletedWhileTheArchiveFails(t *testing.T) {
 	n.mustRun("file-cleaner")
 	require.False(t, n.exists(key))
 	_, err = replay(t, archive.Source{Objects: objects, ToIndex: needsKey})
-	require.ErrorContains(t, err, "lies before the floor")
+	require.ErrorContains(t, err, "is below the floor")
 	require.ErrorContains(t, err, "--to can restore index")
 }
 
@@ -275,4 +277,50 @@ func TestTheNextLeaderArchivesEntriesBelowTheLastBase(t *testing.T) {
 	reached, err := replay(t, archive.Source{Objects: objects, ToIndex: between.AppliedIndex})
 	require.NoError(t, err)
 	require.Equal(t, between.Digest.String(), reached.Digest)
+}
+
+func TestDataDirectoryFromACopyDoesNotExtendTheArchive(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, func(c *server.Config) { c.ArchiveWindow = time.Hour })
+	require.NoError(t, n.Close())
+	stale := n.config
+	stale.Node.DataDir = filepath.Join(t.TempDir(), "copy")
+	require.NoError(t, os.CopyFS(stale.Node.DataDir, os.DirFS(n.config.Node.DataDir)))
+	n = start(t, n.config)
+	n.mustWrite()
+	n.mustRun("archiver")
+	archived := n.meta().Digest.String()
+	require.NoError(t, n.Close())
+
+	for range 2 { // first the archive is ahead of the log; then the log has passed it
+		n = start(t, stale)
+		n.files = int(n.highWatermark()) + 100
+		for range 10 {
+			n.mustWrite()
+		}
+		require.ErrorContains(t, n.run("archiver"), "put back from a copy")
+		require.NoError(t, n.Close())
+	}
+	reached, err := replay(t, archive.Source{Objects: objects})
+	require.NoError(t, err)
+	require.Equal(t, archived, reached.Digest)
+}
+
+func TestOneEmptyNodeWithAnotherPrefixFormsNoCluster(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	startOwner(t, objects)
+	peers := []raftnode.Peer{{ID: "a", Addr: freeAddr(t)}, {ID: "b", Addr: freeAddr(t)}, {ID: "c", Addr: freeAddr(t)}}
+	var nodes []*node
+	for i, store := range []*view{objects, objects, newBucket()} {
+		c := configOf(t, store)
+		c.Node.NodeID, c.Node.RaftAddr, c.Node.Peers = peers[i].ID, peers[i].Addr, peers
+		nodes = append(nodes, launch(t, c))
+	}
+	eventually(t, func() bool {
+		err := nodes[2].Ready()
+		return err != nil && strings.Count(err.Error(), "has not found its object store prefix free") == 2
+	}, "it waits for both")
+	require.Empty(t, nodes[2].id())
 }

@@ -12,6 +12,7 @@ var (
 	ErrOwned = errors.New("another cluster owns this object store prefix")
 
 	errDamaged  = errors.New("is damaged")
+	errForked   = errors.New("the archive has entries that this cluster's log lacks, so its data directories were put back from a copy: stop the nodes and run cpnode restore --from-bucket, or keep this state with cpnode archive abandon and then cpnode archive claim")
 	errDisabled = errors.New("archive.enable is false on the leader, so nothing is archived and no object is deleted: set it to true, or run cpnode archive abandon")
 )
 

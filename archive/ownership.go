@@ -151,7 +151,7 @@ func (t *term) claimAs(ctx context.Context, own Owner, lineage store.Lineage) er
 // abandon must work while the archive cannot be written, so its marker may follow later.
 func (t *term) abandon(ctx context.Context) error {
 	t.stopWriting()
-	t.cleared = false
+	t.cleared, t.forked = false, false
 	if err := t.bucket.put(ctx, t.at.abandoned(), []byte("\n")); err != nil {
 		t.logger.Warn("the archive is not yet marked as abandoned", "error", err)
 	}

@@ -65,14 +65,14 @@ func (s Source) catalog(ctx context.Context) (*catalog, error) {
 		}
 	}
 	if len(owners) == 0 {
-		return nil, fmt.Errorf("%w: nothing lies below %s; check the object store and its prefix", ErrNoArchive, ownersPrefix)
+		return nil, fmt.Errorf("%w: there is nothing below %s; check the object store and its prefix", ErrNoArchive, ownersPrefix)
 	}
 	for _, o := range slices.Backward(owners) {
 		switch c, err := b.catalog(ctx, o.ClusterID); {
 		case err != nil:
 			return nil, err
 		case c.abandoned:
-			return nil, fmt.Errorf("%w: that of cluster %s was abandoned; restore a backup file instead", ErrNoArchive, o.ClusterID)
+			return nil, fmt.Errorf("%w: the archive of cluster %s was abandoned; restore a backup file instead", ErrNoArchive, o.ClusterID)
 		case len(c.completeBases()) > 0:
 			return c, nil
 		}
@@ -134,7 +134,7 @@ func (r *replayer) extract(ctx context.Context, c *catalog, path string) error {
 	if damage != nil {
 		return fmt.Errorf("no base can be read: %w", damage)
 	}
-	return fmt.Errorf("--to lies before the oldest base; %s", describeRanges(c.ranges()))
+	return fmt.Errorf("--to is before the oldest base; %s; for the archive of an earlier cluster, see cpnode archive status and add --cluster ID", describeRanges(c.ranges()))
 }
 
 // advance applies the segments that follow the state, and checks that it may be restored.
@@ -149,9 +149,9 @@ func (r *replayer) advance(ctx context.Context, c *catalog) error {
 	case !done && r.last < c.tail():
 		return fmt.Errorf("the archive has a hole: the segment after entry %d is missing; %s", r.last, describeRanges(c.ranges()))
 	case !done && r.from.ToIndex > 0:
-		return fmt.Errorf("--to lies after the newest entry; %s", describeRanges(c.ranges()))
+		return fmt.Errorf("--to is after the newest entry; %s", describeRanges(c.ranges()))
 	case r.point.Index < c.floor():
-		return fmt.Errorf("entry %d lies before the floor, so its objects may be deleted; %s", r.point.Index, describeRanges(c.ranges()))
+		return fmt.Errorf("entry %d is below the floor, so its objects may be deleted; %s", r.point.Index, describeRanges(c.ranges()))
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func TestFloorThatRoseBeforeTheClaimStopsTheRestore(t *testing.T) {
 		old.deleteRecords()
 		return old.run("file-cleaner")
 	}})
-	require.ErrorContains(t, err, "lies before the floor")
+	require.ErrorContains(t, err, "is below the floor")
 	require.ErrorContains(t, err, "run the restore again")
 	require.EqualValues(t, 1, startRestored(t, objects.another(), archive.RestoreOptions{}).highWatermark(), "a claim without a base is passed over")
 }
@@ -288,7 +288,7 @@ func TestBadArchivesAreRefusedBeforeTheClaim(t *testing.T) {
 		damage func(map[string][]byte)
 		from   archive.Source
 	}{
-		{want: "no archive: nothing lies below", damage: func(all map[string][]byte) { clear(all) }},
+		{want: "no archive: there is nothing below", damage: func(all map[string][]byte) { clear(all) }},
 		{want: "no archive of cluster", from: archive.Source{ClusterID: strings.Repeat("0", 32)}},
 		{want: "is missing; --to can restore index", damage: func(all map[string][]byte) { delete(all, middle) }},
 		{want: "checksum mismatch; --to can restore index", damage: flip(middle)},
@@ -300,8 +300,8 @@ func TestBadArchivesAreRefusedBeforeTheClaim(t *testing.T) {
 		{want: "no base can be read", damage: flip(part)},
 		{want: "no base can be read", damage: func(all map[string][]byte) { all[part] = all[part][:len(all[part])/2] }},
 		{want: "use a newer release", damage: func(all map[string][]byte) { all[manifest] = []byte(`{"format":2}`) }},
-		{want: "--to lies after the newest entry", from: archive.Source{ToIndex: 1 << 40}},
-		{want: "--to lies before the oldest base", from: archive.Source{ToTime: time.Now().Add(-time.Hour)}},
+		{want: "--to is after the newest entry", from: archive.Source{ToIndex: 1 << 40}},
+		{want: "--to is before the oldest base", from: archive.Source{ToTime: time.Now().Add(-time.Hour)}},
 	} {
 		objects := damagedCopy(t, sound, c.damage)
 		config, _, err := restore(t, objects, archive.RestoreOptions{Source: c.from})

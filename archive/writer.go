@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -61,8 +62,13 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 		return nil, err
 	}
 	tail := w.catalog.tail()
-	if tail > committed.AppliedIndex {
-		return nil, fmt.Errorf("the archive ends at entry %d, after this cluster's log (%d): if data directories were put back from a copy, stop the nodes and run cpnode restore --from-bucket", tail, committed.AppliedIndex)
+	if !t.forked {
+		if t.forked = tail > committed.AppliedIndex; !t.forked {
+			t.forked, err = w.lastSegmentDiffers(ctx)
+		}
+	}
+	if t.forked || err != nil {
+		return nil, cmp.Or(err, errForked)
 	}
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
 	// A base may be ahead of the segments. The entries between belong to the window too.
@@ -73,6 +79,29 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 	}
 	w.review()
 	return w, w.upload(ctx, true) // what the previous leader left may be overdue
+}
+
+// lastSegmentDiffers reports whether the archive ends with another entry than the log has at that index. Appending
+// to it would join two histories.
+func (w *writer) lastSegmentDiffers(ctx context.Context) (bool, error) {
+	if len(w.catalog.segments) == 0 {
+		return false, nil
+	}
+	last := slices.MaxFunc(w.catalog.segments, func(a, b segment) int { return cmp.Compare(a.last, b.last) })
+	var own raft.Log
+	if w.node.Entry(last.last, &own) != nil { // compacted: a new base follows, or has followed
+		return false, nil
+	}
+	content, err := w.bucket.get(ctx, w.at.segment(last), min(last.size, maxSegmentBytes))
+	if err != nil {
+		return false, err
+	}
+	_, entries, err := decodeSegment(w.at, last, content)
+	if err != nil { // a restore reports it, and the next base heals it
+		return false, nil
+	}
+	archived := entries[len(entries)-1]
+	return archived.Term != own.Term || !bytes.Equal(archived.Data, own.Data), nil
 }
 
 // list reads the catalog. A leader whose store lacks the cluster's claim must not write there: the floor would rise

@@ -111,7 +111,7 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 			"After a drill, stop it. To replace the other cluster, which then ends, run `cpnode archive claim`."})
 	case lag >= archiveLagLimit || a.Problem != "":
 		cause := cmp.Or(a.Problem, "a base is still being uploaded")
-		if lag > 0 {
+		if lag > 0 && a.State == "owner" {
 			cause += fmt.Sprintf("; changes of the last %s cannot be restored from the object store", lag.Round(time.Second))
 		}
 		found = append(found, Finding{Degraded, "", "the archive is not up to date", cause,

@@ -88,6 +88,7 @@ var remedies = []remedy{
 	{"lead: space", "is low on disk space", "Free or add space on its disk. If its state file is near `state.max.bytes`, raise that or delete topics."},
 	{"wait for space", "has a full disk", "Free or add space on its disk; it then catches up automatically."},
 	{"lead: state", "has no usable state", "It fetches the state from another node automatically. Check its disk and its log."},
+	{"object store", "is waiting for its object store", "Follow the message above. `cpnode store check` and `cpnode archive status` examine the store."},
 	{"not part of a cluster yet", "is not part of a cluster yet", "Start its peers. To add it to a running cluster, use `cpnode cluster join`."},
 	{"was removed", "was removed from the cluster", "Stop it. It can rejoin only with an empty data directory."},
 }

@@ -39,12 +39,12 @@ func (f failFast) RoundTrip(request *http.Request) (*http.Response, error) {
 		if bytes.Contains(body, []byte("SlowDown")) {
 			cause = CauseThrottled
 		}
-		response, err = nil, &Error{Cause: cause, Err: fmt.Errorf("the object store answered %s", response.Status)}
+		response, err = nil, &Error{Cause: cause, Err: fmt.Errorf("the object store responded %s", response.Status)}
 	}
 	if err == nil && response.StatusCode == http.StatusPartialContent && response.Header.Get("Content-Range") == "" {
 		// Checked here because minio-go hides the status: it would pass for the whole object.
 		response.Body.Close()
-		response, err = nil, errors.New("the object store answered 206 without Content-Range")
+		response, err = nil, errors.New("the object store responded 206 without Content-Range")
 	}
 	if err != nil {
 		cancel(transientError{err})

@@ -84,3 +84,15 @@ func TestCheckFindsWrongLeaderEpochs(t *testing.T) {
 		require.ErrorContains(t, c.report.Err(), problem)
 	}
 }
+
+func TestLogCreatedAfterARestoreBeginsInItsEpoch(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	update(t, w.s, func(tx *WriteTx) {
+		k := LogKey{topicID(1), 99}
+		require.NoError(t, tx.SetLineage(Lineage{LeaderEpoch: 5}))
+		require.NoError(t, tx.CreateLog(k, NewLog(0, 0)))
+		l, _, err := tx.Log(k)
+		require.NoError(t, err)
+		require.Equal(t, LeaderEpochs{{5, 0}}, l.LeaderEpochs())
+	})
+}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
@@ -73,10 +75,13 @@ func printOwners(p *printer, owners []archive.Summary) {
 }
 
 // sourceFlags select a state in the archive.
-type sourceFlags struct{ to, cluster string }
+type sourceFlags struct {
+	to, cluster string
+	flags       *pflag.FlagSet
+}
 
 func addSourceFlags(c *cobra.Command, when string) *sourceFlags {
-	f := &sourceFlags{}
+	f := &sourceFlags{flags: c.Flags()}
 	c.Flags().StringVar(&f.to, "to", "", when+"stop at this log index, RFC 3339 time, or time ago such as -10m (default: the newest entry)")
 	c.Flags().StringVar(&f.cluster, "cluster", "", when+"read the archive of this cluster ID (default: the newest owner that has one)")
 	return f
@@ -87,17 +92,20 @@ func (f *sourceFlags) source() (s archive.Source, _ error) {
 	if s.ClusterID = f.cluster; f.cluster != "" && !clusterIDText.MatchString(f.cluster) {
 		return s, usagef("--cluster: %q is not a cluster ID, which has 32 lower-case hexadecimal digits", f.cluster)
 	}
-	if f.to == "" {
+	if f.to == "" && !f.flags.Changed("to") { // an unset shell variable must not restore everything
 		return s, nil
 	}
 	if index, err := strconv.ParseUint(f.to, 10, 64); err == nil && index > 0 {
 		s.ToIndex = index
 	} else if t, err := time.Parse(time.RFC3339Nano, f.to); err == nil && !t.IsZero() {
 		s.ToTime = t
-	} else if ago, err := config.ParseDuration(f.to[1:]); err == nil && f.to[0] == '-' {
+	} else if ago, err := config.ParseDuration(strings.TrimPrefix(f.to, "-")); err == nil && strings.HasPrefix(f.to, "-") {
 		s.ToTime = time.Now().Add(-ago)
 	} else {
 		return s, usagef("--to: %q is not a log index, a time such as 2026-03-01T14:30:00Z, or a time ago such as -10m", f.to)
+	}
+	if s.ToTime.After(time.Now()) {
+		return s, usagef("--to: %s is in the future; omit --to to restore everything", f.to)
 	}
 	return s, nil
 }

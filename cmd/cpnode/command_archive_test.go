@@ -53,7 +53,9 @@ func TestRestoreFromBucket(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		`--to: "yesterday" is not a log index`: {"--from-bucket", "--to", "yesterday"},
-		"--to lies before the oldest base":     {"--from-bucket", "--to", "-1d"},
+		"--to is before the oldest base":       {"--from-bucket", "--to", "-1d"},
+		`--to: "" is not`:                      {"--from-bucket", "--to", ""},
+		"is in the future":                     {"--from-bucket", "--to", "2999-01-01T00:00:00Z"},
 		"is not a cluster ID":                  {"--from-bucket", "--cluster", "../owners"},
 		"takes no backup file":                 {"--from-bucket", "state.cpnode"},
 		"need --from-bucket":                   {"state.cpnode", "--read-only"},

@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/restore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -72,7 +73,7 @@ func (f *restoreFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return usagef("--from-bucket takes no backup file, but %q was given", args[0])
 	case f.fromBucket:
 		return nil
-	case f.readOnly || *f.source != sourceFlags{}:
+	case f.readOnly || cmd.Flags().Changed("to") || f.source.cluster != "":
 		return usagef("--to, --cluster and --read-only need --from-bucket")
 	}
 	return exactly(1, cmd, args)
@@ -99,6 +100,12 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	report, err := restore.FromFile(file, f.dir, f.self, showBytes(cmd.ErrOrStderr()))
 	if err != nil {
 		return err
+	}
+	if openErr == nil && report.FeatureLevel < ops.ArchiveLevel {
+		if owners, _ := archive.Owners(cmd.Context(), objects); len(owners) > 0 { // only a warning depends on it
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cluster %s owns this prefix, but a backup of feature level %d cannot be made read-only: for a drill, give the node read-only credentials\n",
+				owners[len(owners)-1].ClusterID, report.FeatureLevel)
+		}
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
 	return verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found}))

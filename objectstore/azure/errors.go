@@ -38,7 +38,7 @@ func classify(err error) error {
 	}
 	e := &objectstore.Error{
 		Cause: cmp.Or(causes[response.ErrorCode], objectstore.CauseOfStatus(response.StatusCode)),
-		Err:   fmt.Errorf("the object store answered %d %.100s", response.StatusCode, response.ErrorCode),
+		Err:   fmt.Errorf("the object store responded %d %.100s", response.StatusCode, response.ErrorCode),
 	}
 	if e.Cause == objectstore.CauseDenied {
 		e.Check = "the credentials, the role Storage Blob Data Contributor on the container, and the account's firewall"

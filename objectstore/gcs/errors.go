@@ -70,7 +70,7 @@ func bucketError(err error) error {
 	message := strings.Join(strings.Fields(cmp.Or(response.Message, response.Body)), " ")
 	e := &objectstore.Error{
 		Cause: objectstore.CauseOfStatus(response.Code),
-		Err:   fmt.Errorf("the object store answered %d: %.300s", response.Code, message),
+		Err:   fmt.Errorf("the object store responded %d: %.300s", response.Code, message),
 	}
 	switch {
 	case response.Code == http.StatusNotFound:

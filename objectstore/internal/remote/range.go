@@ -20,7 +20,7 @@ type RangeReader interface {
 func FillFrom(response *http.Response, from int64, into []byte) error {
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusPartialContent && response.Header.Get("Content-Range") == "" {
-		return errors.New("the object store answered 206 without Content-Range")
+		return errors.New("the object store responded 206 without Content-Range")
 	}
 	return Fill(response.Header, response.Body, from, into)
 }
@@ -57,7 +57,7 @@ func locateRange(header http.Header, from, end int64) (skip int64, err error) {
 		return 0, ErrShort
 	}
 	if first > from || last < end-1 {
-		return 0, fmt.Errorf("the object store answered with another range: %q", contentRange)
+		return 0, fmt.Errorf("the object store responded with another range: %q", contentRange)
 	}
 	return from - first, nil
 }

@@ -88,7 +88,8 @@ func TestCheckFindsWrongLeaderEpochs(t *testing.T) {
 func TestLogCreatedAfterARestoreBeginsInItsEpoch(t *testing.T) {
 	w := newWorld(t, 1, 1)
 	update(t, w.s, func(tx *WriteTx) {
-		k := LogKey{topicID(1), 99}
+		k := LogKey{topicID(9), 0}
+		require.NoError(t, tx.PutTopic(k.Topic, Topic{Name: "later", Origin: OriginDiskless}))
 		require.NoError(t, tx.SetLineage(Lineage{LeaderEpoch: 5}))
 		require.NoError(t, tx.CreateLog(k, NewLog(0, 0)))
 		l, _, err := tx.Log(k)

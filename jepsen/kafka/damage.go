@@ -28,7 +28,7 @@ type Storage struct {
 	Prefix  string // of the keys of the brokers' objects
 }
 
-// FragileFolder, below Storage.Prefix, holds the objects that may be damaged before their commit.
+// FragileFolder is the folder below Storage.Prefix of the objects that may be damaged before their commit.
 const FragileFolder = "fragile/"
 
 const (

@@ -11,16 +11,23 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// Aliases of the types in [objectstore].
 type (
-	Config    = objectstore.Config
+	// Config is [objectstore.Config].
+	Config = objectstore.Config
+	// Directory is [objectstore.Directory].
 	Directory = objectstore.Directory
-	Lazy      = objectstore.Lazy
-	Memory    = objectstore.Memory
-	Object    = objectstore.Object
-	S3        = objectstore.S3
-	S3Config  = objectstore.S3Config
-	Store     = objectstore.Store
+	// Lazy is [objectstore.Lazy].
+	Lazy = objectstore.Lazy
+	// Memory is [objectstore.Memory].
+	Memory = objectstore.Memory
+	// Object is [objectstore.Object].
+	Object = objectstore.Object
+	// S3 is [objectstore.S3].
+	S3 = objectstore.S3
+	// S3Config is [objectstore.S3Config].
+	S3Config = objectstore.S3Config
+	// Store is [objectstore.Store].
+	Store = objectstore.Store
 )
 
 // Values of Config.Type.

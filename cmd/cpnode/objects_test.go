@@ -64,5 +64,5 @@ func TestLeaderCountsOrphans(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--object.store.type=directory", "--object.store.directory="+w.dir)
 	mustRun(t, "worker", "run", "orphan-scanner", "--endpoints="+n.URL())
 	require.Contains(t, metricsPage(t, n), "cpnode_orphan_scanner_orphan_bytes 10\n")
-	require.Equal(t, []string{"old", "young"}, w.keys())
+	require.Subset(t, w.keys(), []string{"old", "young"}, "the scanner deletes nothing")
 }

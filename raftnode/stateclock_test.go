@@ -102,7 +102,7 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 	eventually(t, func() bool { return log.has("the cluster clock is 240h0m0s ahead") }, "logged")
 
 	eventually(t, func() bool { return n.clocks.stateAhead() < time.Minute }, "the state's clock is set back")
-	require.True(t, log.has("the cluster clock was moved back"))
+	eventually(t, func() bool { return log.has("the cluster clock was moved back") }, "logged after the entry is applied")
 	require.InDelta(t, time.Now().UnixMilli(), commitAt(t, n, "after").LogAppendTime, 60_000)
 	require.Zero(t, deleted(t, n))
 }

@@ -317,7 +317,7 @@ func TestS3Failures(t *testing.T) {
 	refused, err := objectstore.OpenS3(t.Context(), wrong)
 	require.NoError(t, err, "keys that are good for a part of the bucket look like this, too")
 	_, err = refused.Stat(t.Context(), "a")
-	require.ErrorContains(t, err, "Denied")
+	require.Equal(t, objectstore.CauseBadCredentials, objectstore.CauseOf(err), err)
 
 	s, err := objectstore.OpenS3(t.Context(), config)
 	require.NoError(t, err)

@@ -78,17 +78,18 @@ func Try(ctx context.Context, rows []Row, jobs int) error {
 	}
 	defer os.RemoveAll(dir)
 	caught := make([]bool, len(rows))
-	g, ctx := errgroup.WithContext(ctx)
+	// A row without a result does not cancel the others: the whole table takes too long to run once for each such row.
+	var g errgroup.Group
 	g.SetLimit(jobs)
 	for i, r := range rows {
 		g.Go(func() (err error) {
-			caught[i], err = try(ctx, r, filepath.Join(dir, fmt.Sprint(i)))
+			if caught[i], err = try(ctx, r, filepath.Join(dir, fmt.Sprint(i))); err != nil {
+				fmt.Printf("NO RESULT %v\n", err)
+			}
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
+	failure := g.Wait()
 	missed := 0
 	for _, ok := range caught {
 		if !ok {
@@ -96,6 +97,9 @@ func Try(ctx context.Context, rows []Row, jobs int) error {
 		}
 	}
 	fmt.Printf("%d of %d mutations caught\n", len(rows)-missed, len(rows))
+	if failure != nil {
+		return failure
+	}
 	if missed > 0 {
 		return fmt.Errorf("%d %w", missed, ErrMissed)
 	}
@@ -145,7 +149,9 @@ func Check(table []Row) error {
 
 // Build compiles a package into a binary. A mutation that does not compile is an error, not a catch.
 func Build(ctx context.Context, binary, pkg string, args ...string) error {
-	if out, err := exec.CommandContext(ctx, "go", append(args, "-o", binary, pkg)...).CombinedOutput(); err != nil {
+	// Linking is most of a row's time, and debug information is most of linking.
+	args = append(args, "-ldflags=-s -w", "-o", binary, pkg)
+	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s does not build: %w\n%s", pkg, err, out)
 	}
 	return nil

@@ -33,7 +33,7 @@ var bugs = []mutation.Row{
 		"d.log.LogStartOffset = max(d.log.LogStartOffset, min(start, first.BaseOffset))",
 		faults(6, checker.CheckLogStart)},
 	{"delete-records takes the batch that straddles", "ops/delete_records.go",
-		"return b.LastOffset < d.target }", "return b.BaseOffset < d.target }", faults(6, checker.CheckHoles)},
+		"return b.LastOffset < d.target }", "return b.BaseOffset < d.target }", faults(6, checker.CheckLinearizable)},
 	{"a file's references not counted down", "store/files.go",
 		"if s.value.BatchCount--; s.value.BatchCount > 0 {", "if s.value.BatchCount > 0 {",
 		faults(6, checker.CheckFiles)},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -57,12 +58,13 @@ func (f *filler) commit(ctx context.Context, batches int) (*ops.CommitFileReques
 	return r, err
 }
 
-// commitWhile commits with several clients.
-func (f *filler) commitWhile(ctx context.Context, clients, batches int, more func() bool) error {
+// commitFor commits with several clients.
+func (f *filler) commitFor(ctx context.Context, clients, batches int, length time.Duration) error {
 	var all errgroup.Group
+	began := time.Now()
 	for range clients {
 		all.Go(func() (err error) {
-			for err == nil && more() {
+			for err == nil && time.Since(began) < length {
 				_, err = f.commit(ctx, batches)
 			}
 			return err
@@ -106,15 +108,16 @@ func archiveRate(ctx context.Context, r *run) error {
 		}
 		length := r.length(6*time.Second, time.Second)
 		commits, produced := map[bool]int64{}, map[bool]time.Duration{}
-		for _, on := range slices.Repeat([]bool{true, false, false, true}, size(r, 3, 1)) {
+		for turn, on := range slices.Repeat([]bool{true, false, false, true}, size(r, 3, 1)) {
 			if err := f.setArchive(ctx, on); err != nil {
 				return err
 			}
-			files, began := f.files.Load(), time.Now()
-			if err := f.commitWhile(ctx, clients, batches, func() bool { return time.Since(began) < length }); err != nil {
+			files := f.files.Load()
+			if _, err := p.measure(ctx, fmt.Sprintf("%d-%t", turn, on), func() error { return f.commitFor(ctx, clients, batches, length) }); err != nil {
 				return err
 			}
-			commits[on], began = commits[on]+f.files.Load()-files, time.Now()
+			commits[on] += f.files.Load() - files
+			began := time.Now()
 			if err := s.fill(ctx, recordsIn(size(r, 200.0, 10))); err != nil {
 				return err
 			}
@@ -148,16 +151,18 @@ func archiveBase(ctx context.Context, r *run) error {
 			return err
 		}
 		return p.duringBase(ctx, f, l, without.produce)
-	})
+	}, noMerging...)
 }
 
+// growState takes about five minutes of CPU time for each GiB, so it reports its progress.
 func (p *peer) growState(ctx context.Context, f *filler, bytes float64) error {
 	for {
-		if grown, err := p.gauge(ctx, `cpnode_store_file_bytes{file="state"}`); err != nil || grown >= bytes {
+		grown, err := p.gauge(ctx, `cpnode_store_file_bytes{file="state"}`)
+		if err != nil || grown >= bytes {
 			return err
 		}
-		began := time.Now()
-		if err := f.commitWhile(ctx, 4, 5000, func() bool { return time.Since(began) < time.Second }); err != nil {
+		fmt.Fprintf(os.Stderr, "   growing the state: %.0f of %.0f MiB\n", grown/mebi, bytes/mebi)
+		if err := f.commitFor(ctx, 4, 5000, size(p.run, 10*time.Second, time.Second)); err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,7 @@ var works = []work{
 	{name: "ramp", measure: ramp, limit: 8 * time.Minute, extra: true},
 	{name: "outage", measure: outage, limit: 15 * time.Minute, extra: true},
 	{name: "archive-rate", measure: archiveRate, limit: 6 * time.Minute, extra: true},
-	{name: "archive-base", measure: archiveBase, limit: 15 * time.Minute, extra: true},
+	{name: "archive-base", measure: archiveBase, limit: 30 * time.Minute, extra: true},
 	{name: "archive-restore", measure: archiveRestore, limit: 10 * time.Minute, extra: true},
 	{name: "group-commits", measure: groupCommits, limit: 5 * time.Minute, extra: true},
 	{name: "idle-connections", measure: idleConnections, limit: 4 * time.Minute, extra: true},

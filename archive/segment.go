@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -64,6 +65,14 @@ type pendingSegment struct {
 
 func (p *pendingSegment) full() bool { return len(p.entries) >= segmentBytes }
 
+// reset keeps the buffer for the next segment, unless the load has dropped.
+func (p *pendingSegment) reset() {
+	buffer := p.entries
+	if *p = (pendingSegment{}); cap(buffer) <= min(4*len(buffer), 2*segmentBytes) {
+		p.entries = buffer[:0]
+	}
+}
+
 // add appends the next entry.
 func (p *pendingSegment) add(entry *raft.Log) error {
 	if entry.Type == raft.LogCommand {
@@ -77,6 +86,9 @@ func (p *pendingSegment) add(entry *raft.Log) error {
 		p.first = entry.Index
 	}
 	p.last = entry.Index
+	if need := len(entry.Data) + 1 + 2*binary.MaxVarintLen64; cap(p.entries)-len(p.entries) < need {
+		p.entries = slices.Grow(p.entries, max(need, min(len(p.entries), segmentBytes/2))) // append grows by only a quarter
+	}
 	p.entries = binary.AppendUvarint(append(p.entries, byte(entry.Type)), entry.Term)
 	p.entries = append(binary.AppendUvarint(p.entries, uint64(len(entry.Data))), entry.Data...)
 	return nil

@@ -229,7 +229,7 @@ func (w *writer) putPending(ctx context.Context) error {
 	w.metrics.segments.Inc()
 	w.metrics.bytes.Add(float64(s.size))
 	w.catalog.addSegment(s)
-	w.pending = pendingSegment{}
+	w.pending.reset()
 	w.review()
 	return nil
 }

@@ -30,14 +30,15 @@ func (n *Node) Committed(ctx context.Context) (meta store.Meta, err error) {
 	return meta, err
 }
 
-// Entry reads one entry of this node's log: see Committed.
+// Entry reads one entry of this node's log: see Committed. Its data may be shared with raft, and must not be modified.
 func (n *Node) Entry(index uint64, entry *raft.Log) error {
 	first, err := n.log.FirstIndex()
 	if err == nil && (first == 0 || index < first) { // the log keeps a stand-in for the entry before its first
 		return ErrCompacted
 	}
 	if err == nil {
-		err = n.log.GetLog(index, entry)
+		*entry = raft.Log{} // a decoder would reuse the shared data of the previous entry
+		err = n.cachedLog.GetLog(index, entry)
 	}
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return ErrCompacted

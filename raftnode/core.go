@@ -34,6 +34,7 @@ type core struct {
 	snapshots *datadir.Snapshots // that raft sees, which are records of the store
 	fsm       *fsm.FSM
 	log       *raftlog.Store
+	cachedLog raftlog.Cache // log, as raft uses it
 	network   *peer.Network
 	transport *peer.Transport
 	raft      *raft.Raft

@@ -17,7 +17,6 @@ import (
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -201,7 +200,8 @@ func (n *Node) openRaft() (err error) {
 	notices := make(chan bool, 1)
 	config := n.config.RaftConfig()
 	config.LocalID, config.Logger, config.NotifyCh = n.id(), logger, notices
-	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &raftlog.Cache{Store: n.log}, n.log, n.snapshots, n.transport)
+	n.cachedLog.Store = n.log
+	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &n.cachedLog, n.log, n.snapshots, n.transport)
 	if err != nil {
 		return err
 	}

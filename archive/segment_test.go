@@ -1,0 +1,34 @@
+package archive
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
+)
+
+func TestSegmentBufferIsReusedWhileTheLoadLasts(t *testing.T) {
+	const at = location("0123456789abcdef0123456789abcdef")
+	var p pendingSegment
+	index := uint64(0)
+	roundTrip := func(entries int) {
+		var want []*raft.Log
+		for range entries {
+			index++
+			want = append(want, &raft.Log{Index: index, Term: 1, Type: raft.LogNoop, Data: bytes.Repeat([]byte{byte(index)}, 1000)})
+			require.NoError(t, p.add(want[len(want)-1]))
+		}
+		content, s := p.encode(at), p.segment
+		p.reset()
+		_, got, err := decodeSegment(at, s, content)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	roundTrip(100)
+	buffer := &p.entries[:1][0]
+	roundTrip(90)
+	require.Same(t, buffer, &p.entries[:1][0])
+	roundTrip(1)
+	require.Zero(t, cap(p.entries))
+}

@@ -73,7 +73,7 @@ func (s *store) List(ctx context.Context, prefix, after string, fn func(objectst
 	} else if after > prefix {
 		return ctx.Err()
 	}
-	previous := ""
+	var previous, marker string
 	for pages := s.container.NewListBlobsFlatPager(&options); pages.More(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
@@ -90,6 +90,12 @@ func (s *store) List(ctx context.Context, prefix, after string, fn func(objectst
 			if previous = o.Key; o.Key > after && !fn(o) {
 				return nil
 			}
+		}
+		if pages.More() {
+			if *page.NextMarker == marker {
+				return remote.ErrRepeatedPage
+			}
+			marker = *page.NextMarker
 		}
 	}
 	return nil

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -96,6 +98,7 @@ func TestRangeResponses(t *testing.T) {
 		{404, "BlobNotFound", "", "", "the object does not exist"},
 		{404, "ContainerNotFound", "", "", "the bucket or directory does not exist"},
 		{403, "AuthorizationPermissionMismatch", "", "", "Storage Blob Data Contributor"},
+		{409, "BlobArchived", "", "", "rehydrated"},
 		{503, "ServerBusy", "", "", "throttles"},
 	} {
 		var requests atomic.Int64
@@ -112,5 +115,79 @@ func TestRangeResponses(t *testing.T) {
 		if c.want == "" {
 			require.Equal(t, "4567", string(got), err)
 		}
+	}
+}
+
+func TestListingThatRepeatsAPage(t *testing.T) {
+	var requests atomic.Int64
+	s, _ := mock(t, func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) <= 2 {
+			fmt.Fprint(w, "<EnumerationResults><Blobs/><NextMarker>m</NextMarker></EnumerationResults>")
+		}
+	})
+	require.ErrorContains(t, s.List(t.Context(), "", "", nil), "repeats its continuation token")
+	require.EqualValues(t, 2, requests.Load(), "an empty page does not end a listing")
+}
+
+func TestDeleteResponses(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		code, want string
+	}{
+		{202, "", ""},
+		{404, "BlobNotFound", ""},
+		{404, "", "404"},
+		{404, "ContainerNotFound", "the bucket or directory does not exist"},
+		{409, "SnapshotsPresent", "the blob's snapshots"},
+		{409, "BlobImmutableDueToPolicy", "immutability policy"},
+	} {
+		s, _ := mock(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Ms-Error-Code", c.code)
+			w.WriteHeader(c.status)
+		})
+		err := s.Delete(t.Context(), []string{"a"})[0]
+		assert.Equal(t, c.want == "", err == nil, "%s: %v", c.code, err)
+		assert.Contains(t, objectstore.Explain(err), c.want)
+	}
+}
+
+func TestWrongClockIsNotAWrongKey(t *testing.T) {
+	t.Setenv("AZURE_STORAGE_KEY", "a2V5")
+	for skew, want := range map[time.Duration]objectstore.Cause{
+		0: objectstore.CauseBadCredentials, time.Hour: objectstore.CauseClockSkew, -time.Hour: objectstore.CauseClockSkew,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
+			w.Header().Set("X-Ms-Error-Code", "AuthenticationFailed")
+			w.WriteHeader(http.StatusForbidden)
+		}))
+		t.Cleanup(server.Close)
+		_, err := objectstore.Open(t.Context(), objectstore.Config{URL: "azblob://records?account=acme&endpoint=" + server.URL})
+		assert.Equal(t, want, objectstore.CauseOf(err), err)
+	}
+}
+
+func TestConfiguredKeyPrecedesTheConnectionString(t *testing.T) {
+	t.Setenv("AZURE_STORAGE_ACCOUNT", "acme")
+	t.Setenv("AZURE_STORAGE_CONNECTION_STRING", "AccountName=other;AccountKey=a2V5")
+	for key, want := range map[string]string{"": "//other.", "a2V5": "//acme."} {
+		client, err := connect(&objectstore.S3Config{Bucket: "records", SecretKey: key}, nil) // sends nothing
+		require.NoError(t, err)
+		assert.Contains(t, client.URL(), want)
+	}
+}
+
+type refusedToken int
+
+func (status refusedToken) GetToken(context.Context, policy.TokenRequestOptions) (azcore.AccessToken, error) {
+	return azcore.AccessToken{}, &azidentity.AuthenticationFailedError{RawResponse: &http.Response{StatusCode: int(status), Body: http.NoBody}}
+}
+
+func TestRefusedTokens(t *testing.T) {
+	for status, want := range map[refusedToken]objectstore.Cause{
+		400: objectstore.CauseBadCredentials, 429: objectstore.CauseThrottled, 503: objectstore.CauseUnavailable,
+	} {
+		_, err := classifiedTokens{status}.GetToken(t.Context(), policy.TokenRequestOptions{})
+		assert.Equal(t, want, objectstore.CauseOf(err), err)
 	}
 }

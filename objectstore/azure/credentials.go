@@ -31,7 +31,7 @@ func connect(c *objectstore.S3Config, transport http.RoundTripper) (*container.C
 	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Transport: &http.Client{Transport: transport}, Retry: retries, PerCallPolicies: []policy.Policy{startFrom{}},
 	}}
-	if text := textfile.Getenv("AZURE_STORAGE_CONNECTION_STRING"); text != "" && c.AccessKey == "" && c.Endpoint == "" {
+	if text := textfile.Getenv("AZURE_STORAGE_CONNECTION_STRING"); text != "" && c.AccessKey == "" && c.SecretKey == "" && c.Endpoint == "" {
 		client, err := container.NewClientFromConnectionString(text, c.Bucket, options)
 		return client, credentialError(objectstore.CauseBadCredentials, "AZURE_STORAGE_CONNECTION_STRING", err)
 	}
@@ -74,6 +74,12 @@ type classifiedTokens struct{ azcore.TokenCredential }
 func (c classifiedTokens) GetToken(ctx context.Context, options policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	token, err := c.TokenCredential.GetToken(ctx, options)
 	if refused, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && refused.RawResponse != nil {
+		if status := refused.RawResponse.StatusCode; status >= http.StatusTooManyRequests { // says nothing of the credentials
+			return token, &objectstore.Error{
+				Cause: objectstore.CauseOfStatus(status), Check: "the status of Microsoft Entra ID",
+				Err: fmt.Errorf("the request for a token failed with %d", status),
+			}
+		}
 		return token, credentialError(objectstore.CauseBadCredentials, "Microsoft Entra ID issued no token", err)
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {

@@ -3,10 +3,13 @@ package gcs
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,13 +30,21 @@ const (
 func retry(ctx context.Context, request func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := request()
-		cause := objectstore.CauseOf(err)
-		transient := cause == objectstore.CauseThrottled || cause == objectstore.CauseUnavailable ||
-			cause == objectstore.CauseUnreachable || cause == objectstore.CauseTimeout
-		if !transient || attempt == attempts || sleep.For(ctx, rand.N(backoff<<attempt)) != nil {
+		if !transient(err) || attempt == attempts || sleep.For(ctx, rand.N(backoff<<attempt)) != nil {
 			return err
 		}
 	}
+}
+
+// transient holds for 408, 429, 5xx and broken connections. Some errors of the last kind have no type, such as that of
+// an idle connection which the server closes, and net/http repeats no POST or DELETE after them.
+func transient(err error) bool {
+	cause := objectstore.CauseOf(err)
+	if _, noResponse := errors.AsType[*url.Error](err); noResponse && cause == objectstore.CauseUnknown {
+		return !errors.Is(err, context.Canceled)
+	}
+	return cause == objectstore.CauseThrottled || cause == objectstore.CauseUnavailable ||
+		cause == objectstore.CauseUnreachable || cause == objectstore.CauseTimeout
 }
 
 func retryKey(ctx context.Context, key string, request func() error) error {
@@ -46,8 +57,7 @@ func retryKey(ctx context.Context, key string, request func() error) error {
 	return nil
 }
 
-// objectError classifies the error of a request for an existing object. Only the message tells a missing bucket from
-// a missing object.
+// objectError classifies the error of a request for an existing object.
 func objectError(err error) error {
 	response, ok := errors.AsType[*googleapi.Error](err)
 	switch {
@@ -55,10 +65,23 @@ func objectError(err error) error {
 		return err
 	case response.Code == http.StatusRequestedRangeNotSatisfiable:
 		return objectstore.ErrShort
-	case response.Code == http.StatusNotFound && !strings.Contains(response.Message+response.Body, "bucket does not exist"):
+	case response.Code == http.StatusNotFound && namesMissingObject(messageOf(response)):
 		return objectstore.ErrNotFound
 	}
 	return bucketError(err)
+}
+
+// namesMissingObject tells a missing object from a missing bucket and from a proxy's 404, which must not confirm a
+// delete. Only the message differs; emulators send the short one.
+func namesMissingObject(message string) bool {
+	return strings.Contains(message, "No such object") || message == "Not Found"
+}
+
+// messageOf returns one line. The library leaves the error of a download undecoded, and that may be JSON too.
+func messageOf(response *googleapi.Error) string {
+	var body struct{ Error struct{ Message string } }
+	_ = json.Unmarshal([]byte(response.Body), &body) // otherwise it is plain text
+	return strings.Join(strings.Fields(cmp.Or(response.Message, body.Error.Message, response.Body)), " ")
 }
 
 // bucketError classifies the error of a request for which 404 can only mean the bucket.
@@ -67,7 +90,7 @@ func bucketError(err error) error {
 	if !ok {
 		return err
 	}
-	message := strings.Join(strings.Fields(cmp.Or(response.Message, response.Body)), " ")
+	message := messageOf(response)
 	e := &objectstore.Error{
 		Cause: objectstore.CauseOfStatus(response.Code),
 		Err:   fmt.Errorf("the object store responded %d: %.300s", response.Code, message),
@@ -77,10 +100,16 @@ func bucketError(err error) error {
 		e.Cause = objectstore.CauseNoBucket
 	case response.Code < http.StatusTooManyRequests && strings.Contains(message, "KMS"):
 		e.Cause = objectstore.CauseEncryption
+	case slices.ContainsFunc(response.Errors, isRetained):
+		e.Check = "the bucket's retention policy and the object's holds, which forbid deleting or replacing it"
 	case e.Cause == objectstore.CauseDenied:
 		e.Check = "that the service account has roles/storage.objectUser on the bucket, and a VM the access scope to write"
 	case e.Cause == objectstore.CauseBadCredentials:
 		e.Check = credentialSources
 	}
 	return e
+}
+
+func isRetained(item googleapi.ErrorItem) bool {
+	return item.Reason == "retentionPolicyNotMet" || item.Reason == "objectUnderActiveHold"
 }

@@ -74,7 +74,7 @@ func (s *store) List(ctx context.Context, prefix, after string, fn func(objectst
 	if after != "" {
 		call.StartOffset(after) // inclusive
 	}
-	for {
+	for previous, token := "", ""; ; call.PageToken(token) {
 		page, err := s.page(ctx, call)
 		if err != nil {
 			return err
@@ -84,14 +84,20 @@ func (s *store) List(ctx context.Context, prefix, after string, fn func(objectst
 			if err != nil {
 				return err
 			}
-			if o.Key > after && !fn(o) {
+			if o.Key <= previous { // callers rely on the order to tell that an object is missing
+				return fmt.Errorf("the listing has %q after %q", o.Key, previous)
+			}
+			if previous = o.Key; o.Key > after && !fn(o) {
 				return nil
 			}
 		}
 		if page.NextPageToken == "" {
 			return nil
 		}
-		call.PageToken(page.NextPageToken)
+		if page.NextPageToken == token {
+			return remote.ErrRepeatedPage
+		}
+		token = page.NextPageToken
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	_ "github.com/cpnode/cpnode/objectstore/gcs"
 )
 
-// mock serves the token endpoint, an instance without a service account, and empty listings. handler gets the rest.
+// mock serves the token endpoint, an instance without a service account, and the listing that opens a store. handler gets the rest.
 // The credentials' file is saved as Windows would save it.
 func mock(t *testing.T, refreshToken string, handler http.HandlerFunc) objectstore.Config {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +30,7 @@ func mock(t *testing.T, refreshToken string, handler http.HandlerFunc) objectsto
 			fmt.Fprint(w, `{"access_token":"token","expires_in":3600}`)
 		case r.Header.Get("Authorization") != "Bearer token":
 			http.NotFound(w, r)
-		case r.URL.Path == "/storage/v1/b/records/o":
+		case r.URL.Query().Get("maxResults") == "1":
 			fmt.Fprint(w, "{}")
 		default:
 			handler(w, r)
@@ -108,5 +108,67 @@ func TestRangeResponses(t *testing.T) {
 		if c.want == "" {
 			require.Equal(t, "4567", string(got), err)
 		}
+	}
+}
+
+func TestDeleteIsConfirmedOnlyByTheService(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		body, want string
+	}{
+		{204, "", ""},
+		{404, `{"error":{"code":404,"message":"No such object: records/a"}}`, ""},
+		{404, `{"error":{"code":404,"message":"Not Found"}}`, ""},
+		{404, `{"error":{"code":404,"message":"The specified bucket does not exist."}}`, "the bucket or directory does not exist"},
+		{404, "<h1>404 Not Found</h1>", "the endpoint"},
+		{404, "", "the endpoint"},
+		{403, `{"error":{"code":403,"errors":[{"reason":"retentionPolicyNotMet"}]}}`, "retention policy"},
+	} {
+		s := open(t, mock(t, "valid", func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(c.status)
+			fmt.Fprint(w, c.body)
+		}))
+		err := s.Delete(t.Context(), []string{"a"})[0]
+		assert.Equal(t, c.want == "", err == nil, "%s: %v", c.body, err)
+		assert.Contains(t, objectstore.Explain(err), c.want)
+	}
+}
+
+func TestPutIsRetriedAfterAnUntypedConnectionError(t *testing.T) {
+	var puts atomic.Int64
+	s := open(t, mock(t, "valid", func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if puts.Add(1) > 1 {
+			fmt.Fprint(w, "{}")
+		} else if conn, _, err := http.NewResponseController(w).Hijack(); assert.NoError(t, err) {
+			fmt.Fprint(conn, "HTT\r\n")
+			conn.Close()
+		}
+	}))
+	require.NoError(t, s.Put(t.Context(), "a", strings.NewReader("1"), 1))
+	require.EqualValues(t, 2, puts.Load())
+}
+
+func TestListingPages(t *testing.T) {
+	const item = `{"items":[{"name":%q,"updated":"2026-01-02T03:04:05.678Z"}],"nextPageToken":%q}`
+	for _, c := range []struct {
+		pages      map[string]string // by their token
+		keys, want string
+	}{
+		{map[string]string{"": fmt.Sprintf(item, "a", "1"), "1": `{"nextPageToken":"2"}`, "2": fmt.Sprintf(item, "b", "")}, "ab", ""},
+		{map[string]string{"": fmt.Sprintf(item, "b", "1"), "1": fmt.Sprintf(item, "a", "")}, "b", `"a" after "b"`},
+		{map[string]string{"": fmt.Sprintf(item, "a", "1"), "1": `{"nextPageToken":"1"}`}, "a", "repeats its continuation token"},
+	} {
+		var requests atomic.Int64
+		s := open(t, mock(t, "valid", func(w http.ResponseWriter, r *http.Request) {
+			if requests.Add(1) <= int64(len(c.pages)) {
+				fmt.Fprint(w, c.pages[r.URL.Query().Get("pageToken")])
+			}
+		}))
+		keys := ""
+		err := s.List(t.Context(), "", "", func(o objectstore.Object) bool { keys += o.Key; return true })
+		assert.Equal(t, c.keys, keys)
+		assert.Equal(t, c.want == "", err == nil, err)
+		assert.Contains(t, objectstore.Explain(err), c.want)
 	}
 }

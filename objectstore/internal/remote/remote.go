@@ -20,6 +20,9 @@ var (
 	ErrEmptyKey = errors.New("an object key must not be empty")
 )
 
+// ErrRepeatedPage ends a listing that would otherwise go on forever.
+var ErrRepeatedPage = errors.New("the listing repeats its continuation token: check for a caching proxy")
+
 // DeleteEach calls remove for each key, several concurrently. An absent object counts as deleted.
 func DeleteEach(keys []string, remove func(key string) error) []error {
 	const atOnce = 32

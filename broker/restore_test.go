@@ -364,10 +364,8 @@ func TestReadOnlyClusterRefusesProduce(t *testing.T) {
 }
 
 // The new records reach beyond the consumers' positions before these return, so only the epoch shows the truncation.
+// It also runs with -short, as the mutation tests do.
 func TestRunningClientsSkipNoRecordAfterARestore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for clients to reconnect")
-	}
 	t.Parallel()
 	r := startRestorable(t)
 	var cut atomic.Bool
@@ -378,7 +376,7 @@ func TestRunningClientsSkipNoRecordAfterARestore(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	})
 	producer := client(t, r.config.KafkaAddr, kgo.DefaultProduceTopic("orders"), kgo.StopProducerOnDataLossDetected())
-	send := func(prefix string, n int) (values []string) {
+	send := func(producer *kgo.Client, prefix string, n int) (values []string) {
 		for i := range n {
 			values = append(values, fmt.Sprint(prefix, i))
 			require.NoError(t, producer.ProduceSync(within(t, time.Minute), kgo.StringRecord(values[i])).FirstErr())
@@ -399,13 +397,15 @@ func TestRunningClientsSkipNoRecordAfterARestore(t *testing.T) {
 			require.Subset(t, slices.Collect(maps.Keys(seen)), want, "consumer %d", i)
 		}
 	}
-	requireRead(send("kept", 5))
+	requireRead(send(producer, "kept", 5))
 	require.NoError(t, consumers[1].CommitUncommittedOffsets(t.Context()))
 	to := r.point()
-	requireRead(send("lost", 5))
+	requireRead(send(producer, "lost", 5))
 	cut.Store(true)
 	r.restore(to)
-	values := send("new", 10)
+	// The running producer depends on the epoch too, and its failure would hide what the consumers do.
+	values := send(client(t, r.config.KafkaAddr, kgo.DefaultProduceTopic("orders")), "new", 10)
 	cut.Store(false)
 	requireRead(values)
+	requireRead(send(producer, "continued", 2))
 }

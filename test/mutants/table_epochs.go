@@ -7,6 +7,8 @@ var epochMutations = []mutation.Row{
 	{"restore: epoch not raised", "raftnode/datadir/lineage.go",
 		"return int32(min(max(int64(used)+1, int64(now.Sub(epochZero)/time.Second)), math.MaxInt32))", "return min(used, math.MaxInt32)",
 		test("./archive", "TestRestoreEndsTheRunningCluster")},
+	{"restore: partitions begin no epoch", "store/leader_epochs.go",
+		"logs[i].beginEpoch(lineage.LeaderEpoch)", "logs[i].beginEpoch(0 * lineage.LeaderEpoch)", test("./broker", "TestRunningClientsSkipNoRecordAfterARestore")},
 	{"restore: epoch begins at the log start", "store/leader_epochs.go",
 		"EpochStart{epoch, l.HighWatermark}", "EpochStart{epoch, l.LogStartOffset}", test("./store", "TestEveryLogBeginsTheLeaderEpoch")},
 	{"restore: partitions after the first step keep their epoch", "store/leader_epochs.go",

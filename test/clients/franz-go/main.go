@@ -30,6 +30,9 @@ var (
 )
 
 func main() {
+	if len(os.Args) == 4 {
+		follow(os.Args[2], os.Args[3])
+	}
 	for _, s := range []struct {
 		name string
 		take func()

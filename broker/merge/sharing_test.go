@@ -186,9 +186,6 @@ func TestOthersTakeOverFromABrokerThatDies(t *testing.T) {
 
 // A follower of an earlier release is such a broker.
 func TestBrokersThatNeverMergeOnlyDelay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a second")
-	}
 	c := newCluster(t, 3)
 	c.stopped[0], c.stopped[1] = true, true
 	for range 12 {

@@ -25,6 +25,8 @@ func (s *scenario) healAndLoseDisks(ctx context.Context) {
 	index := g.load.index()
 	must.Await(ctx, "the archive to catch up", func() bool {
 		status := g.status(ctx).Archive
+		// A new leader may notice before a replay does, and then stops archiving.
+		must.Hold(!strings.Contains(status.Problem, "entries that this cluster's log lacks"), "%s: %s", wrongReplay, status.Problem)
 		return status.Problem == "" && status.ArchivedIndex > int64(index)
 	})
 	s.loseDisks(ctx)

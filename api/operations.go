@@ -95,6 +95,18 @@ type Admin interface {
 	RunWorker(context.Context, *RunWorkerRequest, ...Option) (*RunWorkerResponse, error)
 }
 
+// AbortTransaction aborts an open transaction in its producer's place, and raises the epoch. The producer can go on
+// with init-producer, or with an abort of transaction version 2.
+func (o Operations) AbortTransaction(ctx context.Context, r *ops.AbortTransactionRequest, opts ...Option) (*ops.AbortTransactionResponse, error) {
+	return do[ops.AbortTransactionResponse](ctx, o.by, "abort-transaction", r, opts)
+}
+
+// AddToTransaction adds partitions and consumer groups to a producer's transaction, all or none, and opens one if
+// none is open. Producers of transaction version 2 need not send it.
+func (o Operations) AddToTransaction(ctx context.Context, r *ops.AddToTransactionRequest, opts ...Option) (*ops.AddToTransactionResponse, error) {
+	return do[ops.AddToTransactionResponse](ctx, o.by, "add-to-transaction", r, opts)
+}
+
 // AdvanceCrossTierLogStart reports the lowest offsets readable in tiered storage.
 func (o Operations) AdvanceCrossTierLogStart(ctx context.Context, r *ops.AdvanceCrossTierLogStartRequest, opts ...Option) (*ops.AdvanceCrossTierLogStartResponse, error) {
 	return do[ops.AdvanceCrossTierLogStartResponse](ctx, o.by, "advance-cross-tier-log-start", r, opts)
@@ -226,14 +238,31 @@ func (o Operations) DescribeTopic(ctx context.Context, r *ops.DescribeTopicReque
 	return do[ops.DescribeTopicResponse](ctx, o.by, "describe-topic", r, opts)
 }
 
+// DescribeTransactions reads transactional ids, with the partitions of their open transactions.
+func (o Operations) DescribeTransactions(ctx context.Context, r *ops.DescribeTransactionsRequest, opts ...Option) (*ops.DescribeTransactionsResponse, error) {
+	return do[ops.DescribeTransactionsResponse](ctx, o.by, "describe-transactions", r, opts)
+}
+
 // ElectLeader asks for another leader of a partition.
 func (o Operations) ElectLeader(ctx context.Context, r *ops.ElectLeaderRequest, opts ...Option) (*ops.ElectLeaderResponse, error) {
 	return do[ops.ElectLeaderResponse](ctx, o.by, "elect-leader", r, opts)
 }
 
+// EndTransaction commits or aborts a transaction. One entry appends a marker to each of its partitions and commits
+// or drops its group offsets. A repeat gets the same response until the next transaction opens.
+func (o Operations) EndTransaction(ctx context.Context, r *ops.EndTransactionRequest, opts ...Option) (*ops.EndTransactionResponse, error) {
+	return do[ops.EndTransactionResponse](ctx, o.by, "end-transaction", r, opts)
+}
+
 // EnforceRetention removes batches that are too old or too much.
 func (o Operations) EnforceRetention(ctx context.Context, r *ops.EnforceRetentionRequest, opts ...Option) (*ops.EnforceRetentionResponse, error) {
 	return do[ops.EnforceRetentionResponse](ctx, o.by, "enforce-retention", r, opts)
+}
+
+// ExpireAborts forgets aborted transactions whose marker lies below the log start. The entry that moves a log start
+// does not: one merged batch can hold thousands.
+func (o Operations) ExpireAborts(ctx context.Context, r *ops.ExpireAbortsRequest, opts ...Option) (*ops.ExpireAbortsResponse, error) {
+	return do[ops.ExpireAbortsResponse](ctx, o.by, "expire-aborts", r, opts)
 }
 
 // ExpireFences removes the rows of fences that no longer hold. Whether a
@@ -250,7 +279,7 @@ func (o Operations) ExpireGathered(ctx context.Context, r *ops.ExpireGatheredReq
 
 // ExpireOffsets forgets offsets that nobody will ask for: those of groups that have been
 // empty since EmptyBefore, or never had members and committed last before it, and those of
-// topics that are gone. A group without members and offsets goes too.
+// topics that are gone. A group without members and offsets goes too. One with pending offsets keeps all.
 func (o Operations) ExpireOffsets(ctx context.Context, r *ops.ExpireOffsetsRequest, opts ...Option) (*ops.ExpireOffsetsResponse, error) {
 	return do[ops.ExpireOffsetsResponse](ctx, o.by, "expire-offsets", r, opts)
 }
@@ -264,6 +293,11 @@ func (o Operations) ExpireProducers(ctx context.Context, r *ops.ExpireProducersR
 // longer be given. Whether a retry is answered goes by the clock alone.
 func (o Operations) ExpireReplays(ctx context.Context, r *ops.ExpireReplaysRequest, opts ...Option) (*ops.ExpireReplaysResponse, error) {
 	return do[ops.ExpireReplaysResponse](ctx, o.by, "expire-replays", r, opts)
+}
+
+// ExpireTransactions forgets transactional ids that are no longer used. One with an open transaction stays.
+func (o Operations) ExpireTransactions(ctx context.Context, r *ops.ExpireTransactionsRequest, opts ...Option) (*ops.ExpireTransactionsResponse, error) {
+	return do[ops.ExpireTransactionsResponse](ctx, o.by, "expire-transactions", r, opts)
 }
 
 // FenceBroker takes a broker out of service, until its next heartbeat.
@@ -313,6 +347,12 @@ func (o Operations) InitDisklessLog(ctx context.Context, r *ops.InitDisklessLogR
 	return do[ops.InitDisklessLogResponse](ctx, o.by, "init-diskless-log", r, opts)
 }
 
+// InitProducer gives a transactional id's producer a new epoch, which fences earlier ones, and aborts the id's
+// open transaction.
+func (o Operations) InitProducer(ctx context.Context, r *ops.InitProducerRequest, opts ...Option) (*ops.InitProducerResponse, error) {
+	return do[ops.InitProducerResponse](ctx, o.by, "init-producer", r, opts)
+}
+
 // IsSafeToDeleteFile asks whether an object that a broker uploaded may be
 // deleted: whether no commit of it was applied. With Fence none ever is from then on.
 func (o Operations) IsSafeToDeleteFile(ctx context.Context, r *ops.IsSafeToDeleteFileRequest, opts ...Option) (*ops.IsSafeToDeleteFileResponse, error) {
@@ -337,6 +377,11 @@ func (o Operations) ListOffsets(ctx context.Context, r *ops.ListOffsetsRequest, 
 // ListTopics lists topics by id, also those that wait to be purged.
 func (o Operations) ListTopics(ctx context.Context, r *ops.ListTopicsRequest, opts ...Option) (*ops.ListTopicsResponse, error) {
 	return do[ops.ListTopicsResponse](ctx, o.by, "list-topics", r, opts)
+}
+
+// ListTransactions lists transactional ids in their order, or open transactions, oldest first.
+func (o Operations) ListTransactions(ctx context.Context, r *ops.ListTransactionsRequest, opts ...Option) (*ops.ListTransactionsResponse, error) {
+	return do[ops.ListTransactionsResponse](ctx, o.by, "list-transactions", r, opts)
 }
 
 // ListUsers lists all users by name, without their secrets.

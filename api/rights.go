@@ -36,15 +36,17 @@ var needs = []struct {
 		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",
 		"commit-seal", "commit-prefix-in-remote-storage",
 		"claim-groups", "put-group", "commit-offsets",
+		"init-producer", "add-to-transaction", "end-transaction", "expire-transactions", "expire-aborts",
 	}},
 	{forBrokers, true, []string{"create-topics", "delete-topics", "trash-topics", "delete-records", "delete-offsets", "delete-groups"}},
 	{forObservers, false, []string{
 		"cluster-status", "list-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
 		"list-users", "describe-acls", "access-status", "cluster-health", "get-overview", "get-group-lag",
+		"describe-transactions", "list-transactions",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},
-	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic"}},
+	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic", "abort-transaction"}},
 	{forAdministrators, true, []string{
 		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",

@@ -21,11 +21,12 @@ type ACL struct {
 
 // Words of ACLs. The package access has the operations.
 const (
-	ResourceTopic   = "TOPIC"
-	ResourceGroup   = "GROUP"
-	ResourceCluster = "CLUSTER"
-	ClusterName     = "kafka-cluster"
-	Wildcard        = "*"
+	ResourceTopic           = "TOPIC"
+	ResourceGroup           = "GROUP"
+	ResourceCluster         = "CLUSTER"
+	ResourceTransactionalID = "TRANSACTIONAL_ID"
+	ClusterName             = "kafka-cluster"
+	Wildcard                = "*"
 
 	PatternLiteral  = "LITERAL"
 	PatternPrefixed = "PREFIXED"

@@ -47,6 +47,10 @@ func (r *ExpireProducersRequest) keeping(*Settings) Write {
 	return nothing{r, &ExpireProducersResponse{}}
 }
 
+func (r *ExpireTransactionsRequest) keeping(*Settings) Write {
+	return nothing{r, &ExpireTransactionsResponse{}}
+}
+
 func (r *ExpireOffsetsRequest) keeping(*Settings) Write { return nothing{r, &ExpireOffsetsResponse{}} }
 
 func (r *ExpireFencesRequest) keeping(*Settings) Write { return nothing{r, &ExpireFencesResponse{}} }

@@ -18,6 +18,7 @@ func PlainBatch(topic store.TopicID, partition int32, records int64) CommitBatch
 		TopicID: topic, Partition: partition, Magic: 2, ByteOffset: 0, ByteSize: 0, BaseOffset: 0, LastOffset: records - 1,
 		TimestampType: 0, BatchMaxTimestamp: -1,
 		ProducerID: noProducer, ProducerEpoch: noProducer, BaseSequence: noProducer, LastSequence: noProducer, BeginsProducer: false,
+		TransactionalID: "", AddsPartition: false,
 	}
 }
 
@@ -67,6 +68,10 @@ func (b *CommitBatch) validate(at int) error {
 		return refuse("base_sequence", "must be >= 0 for producer_id %d; without an idempotent producer, producer_id is -1", b.ProducerID)
 	case b.BeginsProducer && !b.idempotent():
 		return refuse("begins_producer", "needs an idempotent producer: producer_id and producer_epoch >= 0")
+	case b.TransactionalID != "" && (!b.idempotent() || !ValidTransactionalID(b.TransactionalID)):
+		return refuse("transactional_id", "must be at most %d bytes of UTF-8, and needs producer_id and producer_epoch >= 0", MaxTransactionalIDBytes)
+	case b.AddsPartition && (b.TransactionalID == "" || b.BeginsProducer):
+		return refuse("adds_partition", "needs transactional_id, and excludes begins_producer")
 	case b.idempotent() && b.LastSequence != b.lastSequence():
 		return refuse("last_sequence", "must be %d: %d records of producer %d from sequence %d on; without an idempotent "+
 			"producer, producer_id is -1 (in Go, start from ops.PlainBatch)",

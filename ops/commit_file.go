@@ -36,6 +36,8 @@ type CommitBatch struct {
 	BaseSequence      int32         `json:"base_sequence" default:"-1"`
 	LastSequence      int32         `json:"last_sequence" default:"-1"`
 	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence. After a restore it also lets a known producer skip the batches that were lost, once."`
+	TransactionalID   string        `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The batch is part of this id's transaction. Requires feature level 7."`
+	AddsPartition     bool          `json:"adds_partition,omitzero" default:"false" doc:"Transaction version 2: the batch adds its partition to the transaction, and opens one if none is open."`
 }
 
 // CommitFileResponse answers a commit, batch by batch in the order of the request.
@@ -83,11 +85,17 @@ func (r *CommitFileRequest) knownAt(tx *store.ReadTx) error {
 	if err := needsLevel(tx, InlineLevel, "bytes", r.inline()); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(r.Batches, func(b CommitBatch) bool { return b.BeginsProducer })
-	if i < 0 || tx.Meta().FeatureLevel >= GroupsLevel {
+	return cmp.Or(r.batchNeeds(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
+		r.batchNeeds(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }))
+}
+
+// batchNeeds refuses, below a level, the first batch that uses a field.
+func (r *CommitFileRequest) batchNeeds(tx *store.ReadTx, level uint64, field string, uses func(CommitBatch) bool) error {
+	if tx.Meta().FeatureLevel >= level {
 		return nil
 	}
-	return needsLevel(tx, GroupsLevel, fmt.Sprintf("batches[%d].begins_producer", i), true)
+	i := slices.IndexFunc(r.Batches, uses)
+	return needsLevel(tx, level, fmt.Sprintf("batches[%d].%s", i, field), i >= 0)
 }
 
 // commitSteps logs a commit unless its key is known or fenced already.

@@ -18,6 +18,11 @@ type OffsetCommit struct {
 	GroupEpoch int64             `json:"group_epoch"`
 	Sequence   int64             `json:"sequence" min:"0" doc:"Increases with each commit in a group epoch. A commit that arrives after a later one does not overwrite the partitions that the later one wrote."`
 	Offsets    []CommittedOffset `json:"offsets"`
+
+	TransactionalID string `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The offsets are pending until this id's transaction ends. Requires feature level 7."`
+	ProducerID      int64  `json:"producer_id,omitzero" default:"0" doc:"Only with transactional_id."`
+	ProducerEpoch   int16  `json:"producer_epoch,omitzero" default:"0" doc:"Only with transactional_id."`
+	AddsGroup       bool   `json:"adds_group,omitzero" default:"false" doc:"Transaction version 2: the group need not have been added, and a transaction is opened if none is open."`
 }
 
 // CommittedOffset is how far one partition was read.
@@ -34,7 +39,8 @@ type CommitOffsetsResponse struct {
 	Commits []CommittedOffsets `json:"commits"`
 }
 
-// CommittedOffsets is NOT_COORDINATOR as a whole when the group has another epoch. Else each of
+// CommittedOffsets is NOT_COORDINATOR as a whole when the group has another epoch; in a transaction it may be
+// INVALID_PRODUCER_ID_MAPPING, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or INVALID_COMMIT_OFFSET_SIZE. Else each of
 // its partitions has an error of its own, in the order of the request.
 type CommittedOffsets struct {
 	GroupID string `json:"group_id"`
@@ -46,6 +52,9 @@ type CommittedOffsets struct {
 func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 	offsets := 0
 	for i := range r.Commits {
+		if c := &r.Commits[i]; c.transactional() && !ValidTransactionalID(c.TransactionalID) {
+			return checkTransactionalID(fmt.Sprintf("commits[%d].transactional_id", i), c.TransactionalID)
+		}
 		n := len(r.Commits[i].Offsets)
 		if err := atMost(fmt.Sprintf("commits[%d].offsets", i), n, lim.Items); err != nil {
 			return err
@@ -68,6 +77,9 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 			answer := &CommitOffsetsResponse{Commits: make([]CommittedOffsets, len(r.Commits))}
 			for i, part := range parts {
 				a := &answer.Commits[of[i]]
+				if a.Error != "" && a.Error != None {
+					continue
+				}
 				a.GroupID, a.Error, a.Errors = part.GroupID, part.Error, append(a.Errors, part.Errors...)
 				if a.Error != None { // of the whole, also where the group was taken after the first part
 					a.Errors = nil
@@ -75,12 +87,19 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 			}
 			return answer
 		},
-	}, KafkaLevel, r.negativeOffset())
+	}, KafkaLevel, r.newField())
 }
 
-// negativeOffset is the path of the first one; empty if there is none.
-func (r *CommitOffsetsRequest) negativeOffset() string {
+func (c *OffsetCommit) transactional() bool {
+	return c.TransactionalID != "" || c.ProducerID != 0 || c.ProducerEpoch != 0 || c.AddsGroup
+}
+
+// newField is the path of the first thing that needs feature level 7; empty if there is none.
+func (r *CommitOffsetsRequest) newField() string {
 	for i := range r.Commits {
+		if r.Commits[i].transactional() {
+			return fmt.Sprintf("commits[%d].transactional_id", i)
+		}
 		for j := range r.Commits[i].Offsets {
 			if r.Commits[i].Offsets[j].Offset < 0 {
 				return fmt.Sprintf("commits[%d].offsets[%d].offset below 0", i, j)
@@ -113,7 +132,7 @@ func offsetParts(commits []OffsetCommit, rows int64) (parts []OffsetCommit, of [
 func (o *CommittedOffset) weight() int64 { return 1 + textWeight(o.Metadata) }
 
 func (c *OffsetCommit) weight() int64 {
-	weight := 1 + textWeight(c.GroupID)
+	weight := 1 + textWeight(c.GroupID) + textWeight(c.TransactionalID)
 	for i := range c.Offsets {
 		weight += c.Offsets[i].weight()
 	}
@@ -153,6 +172,9 @@ func (c *OffsetCommit) carryOut(tx *store.ReadTx, to *store.WriteTx, nowMs int64
 	if err != nil || code != None {
 		return answer, false, err
 	}
+	if c.transactional() {
+		return c.pend(tx, to, g.ID, nowMs)
+	}
 	answer.Errors = make([]Code, len(c.Offsets))
 	for i := range c.Offsets {
 		o := &c.Offsets[i]
@@ -167,13 +189,16 @@ func (c *OffsetCommit) carryOut(tx *store.ReadTx, to *store.WriteTx, nowMs int64
 		case counts && to == nil:
 			return answer, true, nil
 		case counts:
-			row := store.GroupOffset{Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommittedAt: nowMs, GroupEpoch: c.GroupEpoch, Sequence: c.Sequence}
-			if err := to.PutGroupOffset(g.ID, k, row); err != nil {
+			if err := to.PutGroupOffset(g.ID, k, c.row(o, nowMs)); err != nil {
 				return nil, false, err
 			}
 		}
 	}
 	return answer, false, nil
+}
+
+func (c *OffsetCommit) row(o *CommittedOffset, nowMs int64) store.GroupOffset {
+	return store.GroupOffset{Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommittedAt: nowMs, GroupEpoch: c.GroupEpoch, Sequence: c.Sequence}
 }
 
 // decideOffset says whether the partition is there, and whether the offset counts: it does not

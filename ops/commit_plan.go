@@ -8,7 +8,7 @@ import (
 )
 
 // commitPlan decides a commit batch by batch: each is decided on what the ones
-// before it left. Nothing is written before all are decided.
+// before it left. Logs, files and producers are written once all are decided.
 type commitPlan struct {
 	cmd   *commitFile
 	nowMs int64
@@ -72,9 +72,14 @@ const (
 	outcomeInvalidEpoch
 	outcomeOutOfOrder
 	outcomeInvalid
+	outcomeProducerIDMapping
+	outcomeInvalidTxnState
+	outcomeTooManyPartitions
 )
 
-var outcomeErrors = [...]Code{None, None, UnknownTopicOrPartition, InvalidProducerEpoch, OutOfOrderSequence, InvalidRequest}
+var outcomeErrors = [...]Code{
+	None, None, UnknownTopicOrPartition, InvalidProducerEpoch, OutOfOrderSequence, InvalidRequest, InvalidProducerIDMapping, InvalidTxnState, PolicyViolation,
+}
 
 // decide answers batch i and plans what it writes.
 func (p *commitPlan) decide(tx *store.WriteTx, i int, answer *CommittedBatch) error {
@@ -84,10 +89,18 @@ func (p *commitPlan) decide(tx *store.WriteTx, i int, answer *CommittedBatch) er
 		return err
 	}
 	part, outcome, duplicate := &p.parts[at], outcomeUnknownPartition, (*store.ProducerEntry)(nil)
+	var member membership
 	if part.exists {
-		if outcome, duplicate, err = p.judge(tx, part, b); err != nil {
-			return err
-		}
+		member, outcome, err = admit(&tx.ReadTx, &part.log, b)
+	}
+	if err == nil && outcome == outcomeAccepted {
+		outcome, duplicate, err = p.judge(tx, part, b)
+	}
+	if err == nil && outcome == outcomeAccepted {
+		err = member.join(tx, part, b, p.nowMs)
+	}
+	if err != nil {
+		return err
 	}
 	*answer = failedBatch(b, outcomeErrors[outcome])
 	switch outcome {

@@ -102,6 +102,13 @@ func (c *deleteGroup) Apply(tx *store.WriteTx, _ int64) (any, error) {
 			return nil, err
 		}
 	}
+	pending := firstRows[store.PendingKey]{limit: max(1, c.rows) - int64(len(keys))}
+	if err := tx.PendingOfGroup(g.ID, pending.add); err != nil {
+		return nil, err
+	}
+	if err := each(pending.rows, tx.DropPendingOffset); err != nil {
+		return nil, err
+	}
 	gone, err := dropIfEmpty(tx, c.group.GroupID, g)
 	return deletedGroup{None, !gone}, err
 }

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"errors"
+	"math"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -65,8 +67,14 @@ func (c *deleteOffsets) decide(tx *store.ReadTx, p *LogRef, _ int64) (change[Cod
 		return change[Code]{answer: code}, err
 	}
 	k := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
-	if _, ok, err := tx.GroupOffset(g.ID, k); err != nil || !ok {
+	pending := firstRows[store.PendingKey]{limit: math.MaxInt64} // at most one for each open transaction
+	if err := tx.PendingOfPartition(g.ID, k, pending.add); err != nil {
+		return change[Code]{}, err
+	}
+	if _, ok, err := tx.GroupOffset(g.ID, k); err != nil || !ok && len(pending.rows) == 0 {
 		return change[Code]{answer: None}, err
 	}
-	return change[Code]{None, func(tx *store.WriteTx) error { return tx.DropGroupOffset(g.ID, k) }}, nil
+	return change[Code]{None, func(tx *store.WriteTx) error {
+		return errors.Join(each(pending.rows, tx.DropPendingOffset), tx.DropGroupOffset(g.ID, k))
+	}}, nil
 }

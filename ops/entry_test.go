@@ -68,7 +68,9 @@ func sampleCommands() []Command {
 		&registerBroker{RegisterBrokerRequest{BrokerID: 3, IncarnationID: "i", Rack: "r", Endpoints: []string{"a:1", "b:2"}, CleanShutdown: true}, 93},
 		&someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]{[]ClaimGroup{{"a", 1, 2}, {"", math.MaxInt32, math.MaxInt64}}},
 		&wholeCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]{PutGroupRequest{GroupID: "a", GroupEpoch: 1, Generation: 2, ProtocolType: "consumer", Members: 3, State: Bytes{0, 0xff}}},
-		&commitOffsets{[]OffsetCommit{{"a", 1, 2, []CommittedOffset{{idA, 3, 4, 5, "m"}, {idB, 0, math.MaxInt64, -1, ""}}}, {"b", 6, 7, []CommittedOffset{}}}},
+		&commitOffsets{[]OffsetCommit{
+			{GroupID: "a", GroupEpoch: 1, Sequence: 2, Offsets: []CommittedOffset{{idA, 3, 4, 5, "m"}, {idB, 0, math.MaxInt64, -1, ""}}},
+			{GroupID: "b", GroupEpoch: 6, Sequence: 7, Offsets: []CommittedOffset{}}}},
 		&wholeCommand[PutUserRequest, *PutUserResponse, *PutUserRequest]{PutUserRequest{"a", true, false, RoleAdmin, []Credential{{ScramSHA256, 4096, Bytes{1}, Bytes{2}, Bytes{3}}}, []string{ScramSHA512}, ""}},
 		&wholeCommand[DeleteUserRequest, *DeleteUserResponse, *DeleteUserRequest]{DeleteUserRequest{"a"}},
 		&wholeCommand[CreateTokenRequest, *CreateTokenResponse, *CreateTokenRequest]{CreateTokenRequest{"a", "t", Bytes{4}, 5}},
@@ -85,6 +87,12 @@ func sampleCommands() []Command {
 		&unfenceBroker{brokerID: 3, epoch: -1, rows: 94},
 		&someItems[RepairLog, RepairedLog, *RepairLog]{[]RepairLog{{idA, 1, 80}, {idB, 2, 0}}},
 		&dropGathered{asOfMs: 1_700_000_000_000, retentionMs: 600_000, rows: 41},
+		&wholeCommand[InitProducerRequest, *InitProducerResponse, *InitProducerRequest]{InitProducerRequest{"t", 60_000, 7, 8}},
+		&wholeCommand[AddToTransactionRequest, *AddToTransactionResponse, *AddToTransactionRequest]{AddToTransactionRequest{"t", 7, 8, []LogRef{{idA, 1}}, []string{"g"}}},
+		&wholeCommand[EndTransactionRequest, *EndTransactionResponse, *EndTransactionRequest]{EndTransactionRequest{"t", 7, 8, true, false, 9}},
+		&wholeCommand[AbortTransactionRequest, *AbortTransactionResponse, *AbortTransactionRequest]{AbortTransactionRequest{"t", 7, 8, 9, true}},
+		&dropTransactions{1_700_000_000_000, []string{"t", "u"}},
+		&dropAborts{[]logAbort{{key, store.Abort{ProducerID: 7, FirstOffset: 10, LastOffset: 20}}}},
 	}
 }
 

@@ -44,6 +44,14 @@ const (
 	ResourceNotFound  Code = "RESOURCE_NOT_FOUND" // a user, a credential or a token
 	DuplicateResource Code = "DUPLICATE_RESOURCE"
 	PolicyViolation   Code = "POLICY_VIOLATION" // there would be too many of them
+
+	InvalidProducerIDMapping  Code = "INVALID_PRODUCER_ID_MAPPING" // the transactional id is unknown, or has another producer id
+	ProducerFenced            Code = "PRODUCER_FENCED"
+	InvalidTxnState           Code = "INVALID_TXN_STATE"
+	InvalidCommitOffsetSize   Code = "INVALID_COMMIT_OFFSET_SIZE"
+	OperationNotAttempted     Code = "OPERATION_NOT_ATTEMPTED"
+	CoordinatorLoadInProgress Code = "COORDINATOR_LOAD_IN_PROGRESS" // the open transaction has another number
+	TransactionalIDNotFound   Code = "TRANSACTIONAL_ID_NOT_FOUND"
 )
 
 // Errors of a whole request: the answer is an error object and nothing was

@@ -10,7 +10,7 @@ import (
 
 // ExpireOffsetsRequest forgets offsets that nobody will ask for: those of groups that have been
 // empty since EmptyBefore, or never had members and committed last before it, and those of
-// topics that are gone. A group without members and offsets goes too.
+// topics that are gone. A group without members and offsets goes too. One with pending offsets keeps all.
 type ExpireOffsetsRequest struct {
 	EmptyBefore int64  `json:"empty_before" doc:"Unix ms."`
 	After       string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
@@ -139,6 +139,9 @@ func (f *expiredSearch) group(id string, g *store.Group) (bool, error) {
 	if !begun && !f.visit(offsetPlace{from, id}) {
 		return false, nil
 	}
+	if pending, err := hasPending(f.tx, g.ID); err != nil || pending {
+		return true, err
+	}
 	found, some := expiredGroup{ID: id}, begun
 	err := f.tx.GroupOffsets(g.ID, from, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
 		some = true
@@ -185,6 +188,9 @@ func (c *dropOffsets) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	err := each(c.groups, func(found expiredGroup) error {
 		g, ok, err := tx.Group(found.ID)
 		if err != nil || !ok {
+			return err
+		}
+		if pending, err := hasPending(&tx.ReadTx, g.ID); err != nil || pending {
 			return err
 		}
 		if err := c.drop(tx, &g, found.Partitions, &dropped); err != nil || !groupExpired(&g, c.emptyBefore) {

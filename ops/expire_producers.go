@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cpnode/cpnode/store"
@@ -65,6 +66,7 @@ type expireProducersSteps struct {
 
 func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	var idle []producerRef
+	var failure error
 	limit := min(s.rows, s.left)
 	s.unseen = false
 	err := tx.Producers(s.after.LogID, s.after.ProducerID, func(logID uint64, id int64, p *store.Producer) bool {
@@ -74,12 +76,13 @@ func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) 
 		}
 		s.look--
 		s.after = producerRef{logID, id}
-		if p.UpdatedAt < s.idleBefore {
+		var expired bool
+		if expired, failure = producerExpired(tx, s.after, p, s.idleBefore); expired {
 			idle = append(idle, s.after)
 		}
-		return true
+		return failure == nil
 	})
-	if err != nil || len(idle) == 0 {
+	if err = errors.Join(err, failure); err != nil || len(idle) == 0 {
 		return nil, err
 	}
 	return &dropIdleProducers{idleBefore: s.idleBefore, producers: idle}, nil
@@ -99,6 +102,15 @@ func (s *expireProducersSteps) Answer() any {
 	return &s.answer
 }
 
+// producerExpired spares a producer whose open transaction has the partition.
+func producerExpired(tx *store.ReadTx, ref producerRef, p *store.Producer, idleBefore int64) (bool, error) {
+	if p.UpdatedAt >= idleBefore {
+		return false, nil
+	}
+	_, open, err := tx.TransactionLog(ref.ProducerID, ref.LogID)
+	return err == nil && !open, err
+}
+
 // dropIdleProducers is the logged command.
 type dropIdleProducers struct {
 	idleBefore int64
@@ -114,7 +126,10 @@ func (c *dropIdleProducers) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	removed := int64(0)
 	err := each(c.producers, func(ref producerRef) error {
 		p, ok, err := tx.Producer(ref.LogID, ref.ProducerID)
-		if err != nil || !ok || p.UpdatedAt >= c.idleBefore {
+		if err != nil || !ok {
+			return err
+		}
+		if expired, err := producerExpired(&tx.ReadTx, ref, &p, c.idleBefore); err != nil || !expired {
 			return err
 		}
 		removed++

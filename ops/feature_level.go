@@ -15,7 +15,7 @@ import (
 // level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
 // level 6 commits that bring their bytes along;
 // level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
-// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive.
+// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions.
 const FeatureLevel = 7
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -55,6 +55,9 @@ const AppendTimeLevel = 7
 
 // ArchiveLevel is the level that brings the archive in the object store, and leader epochs after a restore.
 const ArchiveLevel = 7
+
+// TransactionsLevel is the level that brings Kafka's transactions.
+const TransactionsLevel = 7
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

@@ -14,6 +14,8 @@ type FindBatchesRequest struct {
 	MaxBatchesPerPartition int64         `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit."`
 	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Also return inline batches, with their bytes. Otherwise a partition's result ends before the first inline batch."`
 	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Also return object_size and merged for each batch. Nodes running a5dc3e1 or older reject this field."`
+	ReadCommitted          bool          `json:"read_committed,omitzero" default:"false" doc:"End with the batch that holds the last offset below last_stable_offset, and list the aborted transactions. Nodes running a5dc3e1 or older reject this field."`
+	LastStable             bool          `json:"last_stable,omitzero" default:"false" doc:"Return last_stable_offset even without read_committed. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // FindBatches asks for one partition.
@@ -39,6 +41,9 @@ type FoundBatches struct {
 	Batches        []FoundBatch  `json:"batches"`
 
 	LeaderEpochs store.LeaderEpochs `json:"leader_epochs,omitzero" doc:"Only in a restored or recovered cluster: where each leader epoch began, oldest first. Earlier records are of epoch 0."`
+
+	LastStableOffset int64         `json:"last_stable_offset,omitzero" doc:"Only with read_committed or last_stable; absent = 0. It may lie inside the last batch."`
+	Aborted          []store.Abort `json:"aborted,omitzero" doc:"Only with read_committed: the aborted transactions that overlap the batches, from starting_offset up to last_stable_offset, by first offset."`
 }
 
 // FoundBatch says where one batch lies.
@@ -69,7 +74,8 @@ func (r *FindBatchesRequest) Validate(lim Limits) error {
 // Query reads only what it returns, however far behind the reader is.
 func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	answer := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
-	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true, objects: r.Objects}
+	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true, objects: r.Objects,
+		committed: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable}
 	if r.Inline {
 		f.inlineLeft = inlineAnswerBytes
 	}
@@ -96,7 +102,7 @@ type finder struct {
 	perPartition int
 	empty        bool // no batch was admitted yet: the first one always is
 
-	objects bool
+	objects, committed, lastStable bool
 
 	files     map[uint64]*store.File // partitions share their objects
 	found     []FoundBatch           // the answers of partitions are cut from it
@@ -113,21 +119,53 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 		return err
 	}
 	a.LogStartOffset, a.HighWatermark, a.LeaderEpochs = l.LogStartOffset, l.HighWatermark, l.LeaderEpochs()
+	if f.lastStable {
+		a.LastStableOffset = l.LastStableOffset()
+	}
 	if r.StartingOffset < l.LogStartOffset || r.StartingOffset > l.HighWatermark {
 		a.Error = OffsetOutOfRange
 		return nil
 	}
-	if r.StartingOffset == l.HighWatermark {
+	end := l.HighWatermark
+	if f.committed {
+		end = a.LastStableOffset
+	}
+	if r.StartingOffset >= end {
 		return nil
 	}
-	return f.collect(&l, r, a)
+	if err := f.collect(&l, r, a, end); err != nil || !f.committed || !l.HasAborts() || len(a.Batches) == 0 {
+		return err
+	}
+	return f.listAborted(r, a)
 }
 
-func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches) error {
+// abortsPerPartition is about where a partition's list of aborted transactions ends, and its batches with it. A reader
+// that looks far ahead would otherwise pay for many that it does not reach.
+const abortsPerPartition = 2048
+
+// listAborted lists those of the first batch in any case.
+func (f *finder) listAborted(r *FindBatches, a *FoundBatches) error {
+	endOf := func(i int) int64 { return min(a.Batches[i].LastOffset+1, a.LastStableOffset) }
+	aborted, cut, err := f.tx.Aborts(store.LogKey{Topic: r.TopicID, Partition: r.Partition}, r.StartingOffset, endOf(0), endOf(len(a.Batches)-1), abortsPerPartition)
+	for len(a.Batches) > 1 && endOf(len(a.Batches)-1) > cut {
+		a.Batches = a.Batches[:len(a.Batches)-1]
+	}
+	end := endOf(len(a.Batches) - 1)
+	if aborted = slices.DeleteFunc(aborted, func(t store.Abort) bool { return t.FirstOffset >= end }); len(aborted) > 0 {
+		a.Aborted = aborted
+	}
+	f.rowsLeft -= len(aborted)
+	return err
+}
+
+func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches, end int64) error {
 	partitionLeft := int64(r.MaxPartitionFetchBytes)
 	c := f.tx.Batches(l, r.StartingOffset)
 	for len(a.Batches) < f.perPartition && f.rowsLeft > 0 && (f.empty || (partitionLeft > 0 && f.bytesLeft > 0)) && c.Next() {
 		b := c.Batch()
+		if b.BaseOffset >= end {
+			break
+		}
 		inline, err := f.tx.IsInline(b)
 		if err != nil || inline && f.inlineLeft <= 0 {
 			return err

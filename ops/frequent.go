@@ -4,8 +4,10 @@ package ops
 // the state each time, which holds what was answered last.
 type frequent interface{ frequent() }
 
-func (*CommitFileRequest) frequent()    {}
-func (*CommitOffsetsRequest) frequent() {}
+func (*CommitFileRequest) frequent()       {}
+func (*CommitOffsetsRequest) frequent()    {}
+func (*AddToTransactionRequest) frequent() {}
+func (*EndTransactionRequest) frequent()   {}
 
 // Frequent says whether a write first looks at a state that may lack the latest answers: at
 // worst it logs an entry that is not needed. What it finds settled there has to be read again.

@@ -8,7 +8,8 @@ import (
 
 // GetOffsetsRequest reads how far consumer groups have read.
 type GetOffsetsRequest struct {
-	Groups []GroupPartitions `json:"groups"`
+	Groups  []GroupPartitions `json:"groups"`
+	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // GroupPartitions names partitions of one group; none at all means each that it has committed.
@@ -26,6 +27,7 @@ type GetOffsetsResponse struct {
 type GroupOffsets struct {
 	GroupID string        `json:"group_id"`
 	Offsets []GroupOffset `json:"offsets"`
+	Pending []LogRef      `json:"pending,omitzero" doc:"Only with pending."`
 }
 
 // GroupOffset is one partition.
@@ -58,9 +60,28 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		answer.Groups[i] = GroupOffsets{r.Groups[i].GroupID, offsets}
+		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: offsets}
+		if r.Pending && tx.Meta().Totals.OpenTransactions > 0 {
+			if answer.Groups[i].Pending, err = q.pending(&r.Groups[i]); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return answer, nil
+}
+
+var errTooManyOffsets = Errorf(RequestTooLarge, "groups: too many committed partitions for one response; request fewer groups, or specify partitions")
+
+func (q *offsetsQuery) pending(asked *GroupPartitions) ([]LogRef, error) {
+	g, ok, err := q.tx.Group(asked.GroupID)
+	if err != nil || !ok {
+		return nil, err
+	}
+	found, err := pendingPartitions(q.tx, g.ID, asked.Partitions, q.left)
+	if q.left -= len(found); q.left < 0 {
+		return nil, errTooManyOffsets
+	}
+	return found, err
 }
 
 // offsetsQuery reads the offsets of several groups.
@@ -82,7 +103,7 @@ func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
 			return err == nil, err
 		}
 		if q.left--; q.left < 0 {
-			return false, Errorf(RequestTooLarge, "groups: too many committed partitions for one response; request fewer groups, or specify partitions")
+			return false, errTooManyOffsets
 		}
 		offsets = append(offsets, GroupOffset{k.Topic, k.Partition, o.Offset, o.LeaderEpoch, o.Metadata, o.CommittedAt})
 		return true, nil

@@ -1,6 +1,10 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"errors"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // GetProducerStateRequest asks what is remembered of the idempotent producers of logs.
 type GetProducerStateRequest struct {
@@ -18,6 +22,14 @@ type ProducerStates struct {
 	Partition int32           `json:"partition"`
 	Error     Code            `json:"error"`
 	Entries   []ProducerState `json:"entries"`
+
+	Transactions []OpenTransaction `json:"transactions,omitzero" doc:"The open transactions that have written here, oldest first."`
+}
+
+// OpenTransaction is where a producer's open transaction begins in a partition.
+type OpenTransaction struct {
+	ProducerID  int64 `json:"producer_id"`
+	FirstOffset int64 `json:"first_offset"`
 }
 
 // ProducerState is one remembered batch of a producer.
@@ -42,7 +54,7 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 		entries := []ProducerState{}
 		l, ok, err := tx.LiveLog(ref.key())
 		if err != nil || !ok {
-			return ProducerStates{ref.TopicID, ref.Partition, UnknownTopicOrPartition, entries}, err
+			return ProducerStates{ref.TopicID, ref.Partition, UnknownTopicOrPartition, entries, nil}, err
 		}
 		err = tx.ProducersOfLog(l.ID, func(id int64, p *store.Producer) bool {
 			for _, e := range p.Recent()[:min(p.Count, left)] {
@@ -51,7 +63,14 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 			}
 			return left > 0
 		})
-		return ProducerStates{ref.TopicID, ref.Partition, None, entries}, err
+		var open []OpenTransaction
+		err = errors.Join(err, tx.UnstableOffsets(&l, func(id, first int64) bool {
+			if len(open) < len(entries) { // each has an entry, unless the limit was reached
+				open = append(open, OpenTransaction{id, first})
+			}
+			return len(open) < len(entries)
+		}))
+		return ProducerStates{ref.TopicID, ref.Partition, None, entries, open}, err
 	})
 	return &GetProducerStateResponse{Responses: answers}, err
 }

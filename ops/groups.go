@@ -34,10 +34,13 @@ func offsetsIn(tx *store.ReadTx, group uint64, limit int64) (keys []store.LogKey
 	return keys, err
 }
 
-// dropIfEmpty removes a group that has no offsets, and says whether it did.
+// dropIfEmpty removes a group that has no offsets, pending or committed, and says whether it did.
 func dropIfEmpty(tx *store.WriteTx, id string, g store.Group) (bool, error) {
 	left, err := offsetsIn(&tx.ReadTx, g.ID, 1)
 	if err != nil || len(left) > 0 {
+		return false, err
+	}
+	if pending, err := hasPending(&tx.ReadTx, g.ID); err != nil || pending {
 		return false, err
 	}
 	return true, tx.DropGroup(id, g)

@@ -27,7 +27,7 @@ type FileInfo struct {
 	FileID              int64  `json:"file_id"`
 	ObjectKey           string `json:"object_key"`
 	Format              int64  `json:"format"`
-	Reason              string `json:"reason" doc:"What created the file: produce."`
+	Reason              string `json:"reason" doc:"What created the file: produce, merge, or marker for the end of a transaction."`
 	State               string `json:"state" doc:"uploaded, deleting, inline or gathered."`
 	UploaderBrokerID    int32  `json:"uploader_broker_id"`
 	CommittedAt         int64  `json:"committed_at"`

@@ -4,7 +4,8 @@ import "github.com/cpnode/cpnode/store"
 
 // ListOffsetsRequest asks for offsets by time, or for special ones such as the latest.
 type ListOffsetsRequest struct {
-	Requests []ListOffset `json:"requests"`
+	Requests      []ListOffset `json:"requests"`
+	ReadCommitted bool         `json:"read_committed,omitzero" default:"false" doc:"The latest offset is the last stable offset, and nothing from it on is found. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // ListOffset asks for one partition.
@@ -27,7 +28,8 @@ type ListedOffset struct {
 	Timestamp int64         `json:"timestamp"`
 	Offset    int64         `json:"offset"`
 
-	LeaderEpoch int32 `json:"leader_epoch,omitzero" doc:"Only in a restored or recovered cluster: the leader epoch at offset."`
+	LeaderEpoch      int32 `json:"leader_epoch,omitzero" doc:"Only in a restored or recovered cluster: the leader epoch at offset."`
+	LastStableOffset int64 `json:"last_stable_offset,omitzero" doc:"Only with read_committed; absent = 0. It may lie inside the batch that was found."`
 }
 
 // Kafka's special timestamps.
@@ -46,11 +48,11 @@ func (r *ListOffsetsRequest) Validate(lim Limits) error {
 
 // Query finds a timestamp by the groups of the log, not by its batches.
 func (r *ListOffsetsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answers, err := answerEach(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx) })
+	answers, err := answerEach(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx, r.ReadCommitted) })
 	return &ListOffsetsResponse{Responses: answers}, err
 }
 
-func (r *ListOffset) find(tx *store.ReadTx) (ListedOffset, error) {
+func (r *ListOffset) find(tx *store.ReadTx, committed bool) (ListedOffset, error) {
 	a := ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
 	l, ok, err := tieredLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition})
 	var b store.Batch
@@ -73,6 +75,15 @@ func (r *ListOffset) find(tx *store.ReadTx) (ListedOffset, error) {
 	default:
 		if b, ok, err = tx.FirstBatchAtOrAfter(&l, asked); ok {
 			a.Timestamp, a.Offset = b.Timestamp(), max(b.BaseOffset, l.LogStartOffset)
+		}
+	}
+	if committed && a.Error == None {
+		a.LastStableOffset = l.LastStableOffset()
+		switch {
+		case r.Timestamp == timestampLatest:
+			a.Offset = a.LastStableOffset
+		case ok && b.ID != 0 && max(b.BaseOffset, l.LogStartOffset) >= a.LastStableOffset:
+			a.Timestamp, a.Offset = -1, -1
 		}
 	}
 	a.LeaderEpoch = l.LeaderEpochs().At(a.Offset)

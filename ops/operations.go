@@ -63,6 +63,16 @@ func init() {
 	frees[DeleteGroupsRequest, DeleteGroupsResponse, deleteGroup]("delete-groups", "Delete empty consumer groups.").since(GroupsLevel)
 	frees[ExpireOffsetsRequest, ExpireOffsetsResponse, dropOffsets]("expire-offsets", "Expire unused committed offsets.").since(GroupsLevel).Background = true
 
+	// Transactions. One that cannot end without space would stall every read_committed consumer.
+	writeWhole[InitProducerRequest, InitProducerResponse]("init-producer", "Give a transactional id a producer id and a new epoch.").since(TransactionsLevel)
+	writeWhole[AddToTransactionRequest, AddToTransactionResponse]("add-to-transaction", "Add partitions and consumer groups to a transaction.").since(TransactionsLevel)
+	writeWhole[EndTransactionRequest, EndTransactionResponse]("end-transaction", "Commit or abort a transaction.").since(TransactionsLevel).whenFull()
+	writeWhole[AbortTransactionRequest, AbortTransactionResponse]("abort-transaction", "Abort a transaction in its producer's place.").since(TransactionsLevel).whenFull()
+	read[DescribeTransactionsRequest, DescribeTransactionsResponse]("describe-transactions", "Describe transactional ids.").since(TransactionsLevel)
+	read[ListTransactionsRequest, ListTransactionsResponse]("list-transactions", "List transactional ids, or open transactions.").since(TransactionsLevel)
+	frees[ExpireTransactionsRequest, ExpireTransactionsResponse, dropTransactions]("expire-transactions", "Expire unused transactional ids.").since(TransactionsLevel).Background = true
+	frees[ExpireAbortsRequest, ExpireAbortsResponse, dropAborts]("expire-aborts", "Forget aborted transactions below the log start.").since(TransactionsLevel).Background = true
+
 	// Users and rights. An administrator must get in, and shut others out, also when the disk is full.
 	writeWhole[PutUserRequest, PutUserResponse]("put-user", "Create or update a user.").since(AccessLevel).whenFull()
 	writeWhole[DeleteUserRequest, DeleteUserResponse]("delete-user", "Delete a user.").since(AccessLevel).whenFull()

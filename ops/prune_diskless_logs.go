@@ -119,6 +119,7 @@ func (c *pruneLog) decide(tx *store.ReadTx, kept func(*store.Log) (keeper, error
 		d.answer.outside = true
 		return d, nil
 	}
+	c = c.stable(&l)
 	first, has, err := firstBatch(tx, &l)
 	d.log = l
 	d.changes = has && c.covers(&first) || c.moveStart(tx, &l, &first, has)
@@ -138,6 +139,7 @@ func (c *pruneLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 		return d.answer, err
 	}
 	l := d.log
+	c = c.stable(&l)
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, c.covers)
 	if err != nil {
 		return nil, err
@@ -148,6 +150,14 @@ func (c *pruneLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	}
 	c.moveStart(&tx.ReadTx, &l, &first, has)
 	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: has && c.covers(&first)}, tx.PutLog(c.log, l)
+}
+
+// stable is the command as far as the last stable offset: tiered storage cannot know how an open transaction ends.
+func (c *pruneLog) stable(l *store.Log) *pruneLog {
+	if !l.HasOpenTransactions() {
+		return c
+	}
+	return &pruneLog{c.log, min(c.highestRemote, l.LastStableOffset()-1), c.maxBatches}
 }
 
 // covers says whether tiered storage is said to hold the whole batch.

@@ -210,7 +210,10 @@ func (p *purge) log(d store.DeletedLog) (done bool, err error) {
 		return false, err
 	}
 	dropped, err := dropProducers(p.tx, l.ID, p.rows)
-	p.rows -= dropped
+	if p.rows -= dropped; err == nil {
+		dropped, err = purgeAborts(p.tx, d.Key, &l, p.rows)
+		p.rows -= dropped
+	}
 	if err != nil || p.rows <= 0 {
 		return false, err
 	}

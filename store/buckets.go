@@ -35,7 +35,17 @@ const (
 	bucketInlineBytes   bucket = 27 // file id, number -> a chunk of its content
 	bucketGatheredFiles bucket = 28 // when it lost its last batch, file id -> nothing
 	bucketLineage       bucket = 29 // metaKey -> Lineage
-	bucketCount                = 30
+
+	bucketTransactions       bucket = 30 // transactional id -> Transaction
+	bucketOpenTransactions   bucket = 31 // started_at, transactional id -> nothing
+	bucketTransactionLogs    bucket = 32 // producer id, log id -> TransactionLog
+	bucketUnstableOffsets    bucket = 33 // log id, first offset of an open transaction -> producer id
+	bucketAborts             bucket = 34 // topic id, partition, class, first offset -> Abort
+	bucketTransactionGroups  bucket = 35 // producer id, group id -> nothing
+	bucketPendingOffsets     bucket = 36 // group, topic id, partition, producer id -> GroupOffset
+	bucketTransactionOffsets bucket = 37 // producer id, group, topic id, partition -> nothing
+
+	bucketCount = 38
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -84,6 +94,15 @@ var bucketTable = [bucketCount]struct {
 	bucketInlineBytes:   {name: "inline_bytes", logical: true, fill: 1, late: true},
 	bucketGatheredFiles: {name: "gathered_files", fill: 1, late: true},
 	bucketLineage:       {name: "lineage", logical: true, late: true},
+
+	bucketTransactions:       {name: "transactions", logical: true, late: true},
+	bucketOpenTransactions:   {name: "open_transactions", late: true},
+	bucketTransactionLogs:    {name: "transaction_logs", logical: true, late: true},
+	bucketUnstableOffsets:    {name: "unstable_offsets", late: true},
+	bucketAborts:             {name: "aborts", logical: true, fill: 0.75, late: true},
+	bucketTransactionGroups:  {name: "transaction_groups", logical: true, late: true},
+	bucketPendingOffsets:     {name: "pending_offsets", logical: true, late: true},
+	bucketTransactionOffsets: {name: "transaction_offsets", late: true},
 }
 
 // metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.

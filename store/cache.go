@@ -11,6 +11,7 @@ type cache struct {
 	registrations staged[LogKey, Registration]
 	groups        staged[string, Group]
 	groupOffsets  staged[groupOffsetKey, GroupOffset]
+	transactions  staged[string, Transaction]
 
 	tails      map[uint64]*tail // by the id of their list
 	dirtyTails []*tail
@@ -33,7 +34,9 @@ func (c *cache) lend(tx *WriteTx) {
 	tx.registrations.staged = c.registrations.within(fewRows)
 	tx.groups.staged = c.groups.within(fewRows)
 	tx.groupOffsets.staged = c.groupOffsets.within(manyRows)
+	tx.transactions.staged = c.transactions.within(manyRows)
 	totals := &tx.meta.Totals
+	c.transactions.total = &totals.Transactions
 	c.producers.total, c.brokers.total = &totals.ProducerStates, &totals.Brokers
 	c.groups.total, c.groupOffsets.total = &totals.Groups, &totals.GroupOffsets
 	if c.tails == nil || len(c.tails) > manyRows {

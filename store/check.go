@@ -82,6 +82,7 @@ type checker struct {
 	index    [bucketCount]int64 // rows that each index must have
 
 	registrations map[LogKey]Registration
+	groups        map[uint64]bool
 	inline        map[uint64]*inlineCheck // by file id; what no file has claimed is left
 }
 
@@ -113,6 +114,7 @@ func (c *checker) run() {
 	c.checkRegistrations()
 	c.checkSealProducers()
 	c.checkGroups()
+	c.checkTransactions()
 	c.checkAccess()
 	c.checkEvents()
 	c.checkIndexes()
@@ -240,7 +242,7 @@ func (c *checker) has(b bucket, key []byte) bool {
 func (c *checker) checkIndexes() {
 	for _, b := range []bucket{
 		bucketTopicNames, bucketDeletedLogs, bucketBatchTimes, bucketFileKeys, bucketDeletingFiles, bucketFenceTimes,
-		bucketReplicas, bucketTrash, bucketGatheredFiles,
+		bucketReplicas, bucketTrash, bucketGatheredFiles, bucketOpenTransactions, bucketUnstableOffsets, bucketTransactionOffsets,
 	} {
 		var rows int64
 		c.scan(b, max(0, dumpTable[b].keySize), func([]byte, []byte) error { rows++; return nil })

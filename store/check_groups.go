@@ -2,6 +2,7 @@ package store
 
 func (c *checker) checkGroups() {
 	epochs, groups := map[int64]bool{}, map[uint64]bool{}
+	c.groups = groups
 	c.scan(bucketGroups, 0, func(key, payload []byte) error {
 		if len(key) == 0 || key[0] != groupKeyMark {
 			return corrupt(bucketGroups, key, "not the key of a group")

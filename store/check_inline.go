@@ -41,7 +41,7 @@ func (c *checker) checkInlineBatch(l *logCheck, b *Batch, bad func(string)) {
 func (c *checker) checkInlineFile(f *File) {
 	c.totals.FilesInline++
 	c.totals.InlineBytes += f.Size
-	if held := c.inline[f.ID]; held == nil || held.bytes != f.Size {
+	if held := c.inline[f.ID]; held == nil || held.bytes != f.storedBytes() {
 		c.problem("file %d: is inline, and its %d bytes are not there", f.ID, f.Size)
 	}
 	delete(c.inline, f.ID)

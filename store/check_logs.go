@@ -16,6 +16,8 @@ type logCheck struct {
 	lastID uint64                 // batch id of the one before
 	groups [groupLevels]timeGroup // over the retained batches of the group that row falls in
 	merged []*logCheck            // of the log itself: the lists of its merged batches, the latest first
+
+	countedTransactions logTransactions
 }
 
 func (c *checker) checkLogs() {

@@ -50,7 +50,9 @@ func (c *checker) checkFiles() {
 		default:
 			c.problem("file %d: state %d with batch_count %d", f.ID, f.State, f.BatchCount)
 		}
-		c.expect(bucketFileKeys, []byte(f.ObjectKey), key)
+		if f.Reason != FileReasonMarker {
+			c.expect(bucketFileKeys, []byte(f.ObjectKey), key)
+		}
 	})
 	for _, id := range sortedKeys(c.inline) {
 		c.problem("file %d: has bytes in the state, and is not inline", id)

@@ -84,6 +84,15 @@ var dumpTable = [bucketCount]struct {
 	bucketInlineFiles:   {fileKeySize, fileOfKey, inlineFileValues},
 	bucketInlineBytes:   {chunkKeySize, chunkOfKey, chunkValues},
 	bucketGatheredFiles: {deletingKeySize, deletingOfKey, noValues},
+
+	bucketTransactions:       {0, transactionOfKey, transactionValues},
+	bucketOpenTransactions:   {-openTransactionKeyPrefix, openTransactionOfKey, noValues},
+	bucketTransactionLogs:    {transactionLogKeySize, transactionLogOfKey, transactionLogValues},
+	bucketUnstableOffsets:    {unstableKeySize, unstableOfKey, unstableValues},
+	bucketAborts:             {abortKeySize, abortOfKey, abortValues},
+	bucketTransactionGroups:  {-transactionGroupKeyPrefix, transactionGroupOfKey, noValues},
+	bucketPendingOffsets:     {pendingKeySize, pendingOfKey, groupOffsetValues},
+	bucketTransactionOffsets: {pendingKeySize, transactionOffsetOfKey, noValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {
@@ -196,6 +205,9 @@ func logValues(key, payload []byte) (values, error) {
 	}
 	if epochs := l.LeaderEpochs(); len(epochs) > 0 {
 		v["leader_epochs"] = epochs
+	}
+	if l.transactions != (logTransactions{}) {
+		v["open_transactions"], v["last_stable_offset"], v["aborts"] = l.transactions.open, l.LastStableOffset(), l.transactions.aborts
 	}
 	if l.Batches() > 0 {
 		v["earliest_batch_timestamp"] = l.EarliestBatchTimestamp

@@ -78,6 +78,8 @@ type Log struct {
 	merged *[MergeLevels]mergedList
 	// epochs is nil unless the cluster was restored. Never changed in place.
 	epochs *LeaderEpochs
+
+	transactions logTransactions
 }
 
 // Batches is how many batches the log retains.
@@ -150,11 +152,15 @@ type FileReason uint8
 const (
 	FileReasonProduce FileReason = 1 // a broker committed it with produced batches
 	FileReasonMerge   FileReason = 2 // it holds records of older files again
+	FileReasonMarker  FileReason = 3 // the end of a transaction; see CreateMarkerFile
 )
 
 func (r FileReason) String() string {
-	if r == FileReasonMerge {
+	switch r {
+	case FileReasonMerge:
 		return "merge"
+	case FileReasonMarker:
+		return "marker"
 	}
 	return "produce"
 }
@@ -253,6 +259,10 @@ type Totals struct {
 	FilesInline   int64 `json:"files_inline"`
 	FilesGathered int64 `json:"files_gathered"`
 	InlineBytes   int64 `json:"inline_bytes"`
+
+	Transactions     int64 `json:"transactional_ids,omitzero"`
+	OpenTransactions int64 `json:"open_transactions,omitzero"`
+	Aborts           int64 `json:"aborts,omitzero"` // aborted transactions that are remembered, summed over logs
 }
 
 // TierDoubt says that the state was set back: what remote storage lists of a topic that is
@@ -286,6 +296,7 @@ type Meta struct {
 	EventsFrom    uint64 // every event above this index is there
 	EventHistory  uint64 // events kept; 0 is DefaultEventHistory
 	Doubt         TierDoubt
+	Ended         Ended
 }
 
 // SchemaVersion is the layout that this package reads and writes.

@@ -72,13 +72,19 @@ func (tx *WriteTx) CreateFile(f File, p Replay) error {
 }
 
 func (tx *WriteTx) putFile(f *File, p *Replay) {
-	tx.changes++
 	tx.meta.Totals.Replays++
+	id := tx.putFileRow(f)
+	tx.putNew(bucketReplays, id, appendReplay(tx.arena.Buf(160), p))
+	tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id)
+}
+
+// putFileRow writes the row of a new file, and returns its key.
+func (tx *WriteTx) putFileRow(f *File) []byte {
+	tx.changes++
 	delete(tx.files.slots, f.ID) // it may have been looked for
 	id := appendID(tx.arena.Buf(fileKeySize), f.ID)
 	tx.putNew(bucketFiles, id, appendFile(tx.arena.Buf(128), f))
-	tx.putNew(bucketReplays, id, appendReplay(tx.arena.Buf(160), p))
-	tx.putRaw(bucketFileKeys, []byte(f.ObjectKey), id)
+	return id
 }
 
 // ExtendFile adds batches to a file that has some, or none to any, and replaces its replay, which must exist.
@@ -110,10 +116,15 @@ func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) 
 	if s.value.BatchCount--; s.value.BatchCount > 0 {
 		return false, nil
 	}
-	if s.value.State == FileInline {
-		return false, tx.dropInline(&s.value, nowMs)
+	switch {
+	case s.value.State != FileInline:
+		return true, tx.markFile(&s.value, nowMs)
+	case s.value.Reason == FileReasonMarker:
+		s.exists = false
+	default:
+		tx.markGathered(&s.value, nowMs)
 	}
-	return true, tx.markFile(&s.value, nowMs)
+	return false, tx.dropInline(&s.value)
 }
 
 func (tx *WriteTx) markFile(f *File, nowMs int64) error {

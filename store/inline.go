@@ -33,14 +33,36 @@ func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []Log
 	if f.BatchCount == 0 {
 		tx.markGathered(&f, f.CommittedAt)
 	} else {
-		tx.putInline(f.ID, content, logs)
+		tx.putInline(&f, content, logs)
 	}
 	tx.putFile(&f, &p)
 }
 
-func (tx *WriteTx) putInline(id uint64, content []byte, logs []LogKey) {
+// MarkerBytes is the size of Kafka's control batch that ends a transaction.
+const MarkerBytes = 78
+
+// CreateMarkerFile writes the inline file of a transaction's markers, one in each of the logs, under an id from
+// NextFileID. They share one copy of the bytes, but the file's size counts each, as they will be gathered. Nobody
+// repeats its commit, so it has neither key nor replay, and goes with its last batch.
+func (tx *WriteTx) CreateMarkerFile(id uint64, nowMs int64, marker *[MarkerBytes]byte, logs []LogKey) {
+	f := File{ID: id, Format: 1, Reason: FileReasonMarker, State: FileInline, UploaderBrokerID: -1, CommittedAt: nowMs,
+		Size: MarkerBytes * int64(len(logs)), BatchCount: int64(len(logs))}
+	tx.putInline(&f, marker[:], logs)
+	tx.putFileRow(&f)
+}
+
+// storedBytes is how much content the state holds of an inline file.
+func (f *File) storedBytes() int64 {
+	if f.Reason == FileReasonMarker {
+		return MarkerBytes
+	}
+	return f.Size
+}
+
+func (tx *WriteTx) putInline(f *File, content []byte, logs []LogKey) {
+	id := f.ID
 	tx.meta.Totals.FilesInline++
-	tx.meta.Totals.InlineBytes += int64(len(content))
+	tx.meta.Totals.InlineBytes += f.Size
 	row := tx.arena.Buf(len(logs) * logKeySize)
 	for _, k := range logs {
 		row = appendLogKey(row, k)
@@ -54,11 +76,10 @@ func (tx *WriteTx) putInline(id uint64, content []byte, logs []LogKey) {
 }
 
 // dropInline removes the content of an inline file that has lost its last batch.
-func (tx *WriteTx) dropInline(f *File, nowMs int64) error {
+func (tx *WriteTx) dropInline(f *File) error {
 	tx.meta.Totals.FilesInline--
 	tx.meta.Totals.InlineBytes -= f.Size
-	tx.markGathered(f, nowMs)
-	for number := range chunksOf(f.Size) {
+	for number := range chunksOf(f.storedBytes()) {
 		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), f.ID, number)); err != nil {
 			return err
 		}

@@ -109,6 +109,9 @@ func appendLeaderEpochs(b []byte, h LeaderEpochs) []byte {
 
 func readLeaderEpochs(r *rowReader) *LeaderEpochs {
 	h := make(LeaderEpochs, r.count())
+	if len(h) == 0 {
+		return nil
+	}
 	for i := range h {
 		h[i] = EpochStart{int32(r.int()), r.int()}
 	}

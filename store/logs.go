@@ -92,14 +92,14 @@ func (tx *ReadTx) DeletedLogs(after *DeletedLog, fn func(DeletedLog) bool) error
 	})
 }
 
-// DropLog removes a soft-deleted log that has neither batches nor producer
-// states left, and with the last log of a topic the topic's row.
+// DropLog removes a soft-deleted log that has no batches, producer
+// states or aborts left, and with the last log of a topic the topic's row.
 func (tx *WriteTx) DropLog(k LogKey) error {
 	l, ok, err := tx.Log(k)
 	if err != nil {
 		return err
 	}
-	if !ok || !l.Deleted || l.Batches() != 0 {
+	if !ok || !l.Deleted || l.Batches() != 0 || l.HasAborts() {
 		return corrupt(bucketLogs, appendLogKey(nil, k), "log to drop is live, missing or not empty")
 	}
 	if err := tx.delete(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), l.DeletedAt, k)); err != nil {

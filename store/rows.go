@@ -155,14 +155,21 @@ func appendLog(b []byte, l *Log) []byte {
 	for _, g := range l.open {
 		b = appendTimeGroup(b, g)
 	}
-	if l.RemoteCleaned != 0 || l.merged != nil || l.epochs != nil { // a row without is what earlier releases wrote
+	// Trailing parts that are empty are left out: such a row is what earlier releases wrote.
+	transactions := l.transactions != logTransactions{}
+	epochs := transactions || l.epochs != nil
+	merged := epochs || l.merged != nil
+	if merged || l.RemoteCleaned != 0 {
 		b = binary.AppendUvarint(b, l.RemoteCleaned)
 	}
-	if l.merged != nil || l.epochs != nil {
+	if merged {
 		b = appendMerged(b, l.merged)
 	}
-	if l.epochs != nil {
-		b = appendLeaderEpochs(b, *l.epochs)
+	if epochs {
+		b = appendLeaderEpochs(b, l.LeaderEpochs())
+	}
+	if transactions {
+		b = appendInts(b, l.transactions.open, l.transactions.firstOpen, l.transactions.aborts)
 	}
 	return b
 }
@@ -185,6 +192,9 @@ func decodeLog(key, payload []byte) (Log, error) {
 	}
 	if len(r.buf) > 0 {
 		l.epochs = readLeaderEpochs(&r)
+	}
+	if len(r.buf) > 0 {
+		l.transactions = logTransactions{r.int(), r.int(), r.int()}
 	}
 	return l, r.done(bucketLogs, key)
 }
@@ -283,7 +293,8 @@ func appendMeta(b []byte, m *Meta) []byte {
 	t := &m.Totals
 	b = appendInts(b, t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences)
 	late := []uint64{m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless)}
-	inline := t.FilesInline != 0 || t.FilesGathered != 0
+	transactions := t.Transactions != 0 || m.Ended != Ended{} // without either there are no aborts
+	inline := t.FilesInline != 0 || t.FilesGathered != 0 || transactions
 	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 && !inline {
 		return b // earlier releases read no further
 	}
@@ -297,6 +308,9 @@ func appendMeta(b []byte, m *Meta) []byte {
 	}
 	if inline {
 		b = appendInts(b, t.FilesInline, t.FilesGathered, t.InlineBytes)
+	}
+	if transactions {
+		b = appendInts(b, t.Transactions, t.OpenTransactions, t.Aborts, m.Ended.Committed, m.Ended.Aborted, m.Ended.TimedOut)
 	}
 	return b
 }
@@ -328,6 +342,9 @@ func decodeMeta(payload []byte) (Meta, error) {
 	}
 	if len(r.buf) > 0 {
 		t.FilesInline, t.FilesGathered, t.InlineBytes = r.int(), r.int(), r.int()
+	}
+	if len(r.buf) > 0 {
+		t.Transactions, t.OpenTransactions, t.Aborts, m.Ended = r.int(), r.int(), r.int(), Ended{r.int(), r.int(), r.int()}
 	}
 	return m, r.done(bucketMeta, metaKey)
 }

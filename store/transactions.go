@@ -1,77 +1,167 @@
 package store
 
-import bolterrors "go.etcd.io/bbolt/errors"
+import "encoding/binary"
 
-// View calls fn with one consistent state. Calls must not be nested.
-func (s *Store) View(fn func(*ReadTx) error) error {
-	var tx ReadTx
-	if err := s.engine.BeginRead(&tx.kv); err != nil {
-		return err
-	}
-	defer tx.kv.EndRead()
-	if err := tx.init(); err != nil {
-		return err
-	}
-	return fn(&tx)
+// This file and its neighbours transaction_*.go hold Kafka's transactions, not those of bbolt.
+//
+//	transactions       | transactional id ... |
+//	open_transactions  | started_at 8 | transactional id ... |
+//	transaction_groups | producer id 8 | group id ... |
+const (
+	openTransactionKeyPrefix  = 8
+	transactionGroupKeyPrefix = 8
+)
+
+// TransactionState says what a transactional id did last.
+type TransactionState uint8
+
+// Codes on disk are append-only.
+const (
+	TransactionEmpty     TransactionState = 0 // its producer was initialized
+	TransactionOpen      TransactionState = 1
+	TransactionCommitted TransactionState = 2
+	TransactionAborted   TransactionState = 3 // by its producer
+	TransactionRevoked   TransactionState = 4 // aborted by a time-out or an operator
+)
+
+var transactionStateNames = [...]string{"empty", "open", "committed", "aborted", "revoked"}
+
+func (s TransactionState) String() string { return transactionStateNames[s] }
+
+// ProducerEpoch is a producer id with one of its epochs.
+type ProducerEpoch struct {
+	ID    int64
+	Epoch int16
 }
 
-// Update calls fn with a write transaction and commits what it did, or nothing
-// when it returns an error.
-func (s *Store) Update(fn func(*WriteTx) error) error {
-	tx, err := s.Begin()
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := fn(tx); err != nil {
-		return err
-	}
-	return tx.Commit()
+// NoProducer stands where there is none.
+var NoProducer = ProducerEpoch{-1, -1}
+
+// Transaction is the row of a transactional id. What its open transaction holds is keyed by the producer id, which
+// changes only between transactions.
+type Transaction struct {
+	Producer ProducerEpoch
+	// Previous may repeat the request that raised the epoch. It is NoProducer if a new instance has fenced it.
+	Previous  ProducerEpoch
+	State     TransactionState
+	Number    int64 // of the open transaction or the next one, counted from 0 in each epoch
+	TimeoutMs int32
+	UpdatedAt int64
+
+	// These are zero unless a transaction is open. Offsets is a weight that only grows, and includes added groups.
+	StartedAt           int64
+	Partitions, Offsets int64
 }
 
-// Begin starts a write transaction, which its one user commits or rolls back. Until
-// then everything else that writes waits, and so do Install and Close.
-func (s *Store) Begin() (*WriteTx, error) {
-	tx := &WriteTx{store: s, arena: &s.arena}
-	tx.write = tx
-	replaced, err := s.engine.BeginWrite(&tx.kv)
-	if err != nil {
-		return nil, err
-	}
-	if replaced {
-		s.cache = cache{}
-	}
-	s.arena.Reset()
-	if err := tx.init(); err != nil {
-		tx.Rollback()
-		return nil, err
-	}
-	s.cache.lend(tx)
-	return tx, nil
+// Open reports whether a transaction is open.
+func (t *Transaction) Open() bool { return t.State == TransactionOpen }
+
+// Ended counts the transactions that have ended since the cluster began.
+type Ended struct{ Committed, Aborted, TimedOut int64 }
+
+// CountEnded adds to Meta.Ended.
+func (tx *WriteTx) CountEnded(e Ended) {
+	all := &tx.meta.Ended
+	all.Committed, all.Aborted, all.TimedOut = all.Committed+e.Committed, all.Aborted+e.Aborted, all.TimedOut+e.TimedOut
 }
 
-// Commit writes what the transaction did, all of it or, with an error, nothing. It
-// ends the transaction either way.
-func (tx *WriteTx) Commit() error {
-	if tx.store == nil {
-		return bolterrors.ErrTxClosed
+// Transaction returns the row of a transactional id, which must not be empty.
+func (tx *ReadTx) Transaction(id string) (Transaction, bool, error) {
+	return tx.transactions.read(tx, id)
+}
+
+// Transactions calls fn for each transactional id from one on, until it returns false. fn must not write them.
+func (tx *ReadTx) Transactions(from string, fn func(id string, t *Transaction) bool) error {
+	return tx.transactions.scan(tx, []byte(from), 0, func(key []byte, t *Transaction) (bool, error) { return fn(string(key), t), nil })
+}
+
+// OpenTransactions calls fn for each open transaction, oldest first, until it returns false.
+func (tx *ReadTx) OpenTransactions(fn func(id string, t *Transaction) bool) error {
+	return tx.openTransactions(nil, fn)
+}
+
+// OpenTransactionsFrom is OpenTransactions from a start time and an id on.
+func (tx *ReadTx) OpenTransactionsFrom(startedAt int64, id string, fn func(id string, t *Transaction) bool) error {
+	return tx.openTransactions(appendOpenTransactionKey(nil, startedAt, id), fn)
+}
+
+func (tx *ReadTx) openTransactions(from []byte, fn func(id string, t *Transaction) bool) error {
+	if tx.meta.Totals.OpenTransactions == 0 {
+		return nil
 	}
-	defer tx.Rollback()
-	tx.flush()
-	tx.putRaw(bucketMeta, metaKey, appendMeta(tx.arena.Buf(256), &tx.meta))
-	if err := tx.kv.Commit(); err != nil {
+	return tx.scan(bucketOpenTransactions, from, func(key, _ []byte) (bool, error) {
+		id := string(key[openTransactionKeyPrefix:])
+		t, err := tx.transactions.referred(tx, id, bucketOpenTransactions, key, "transactional id is missing")
+		return err == nil && fn(id, &t), err
+	})
+}
+
+// PutTransaction writes the row of a transactional id.
+func (tx *WriteTx) PutTransaction(id string, t Transaction) error {
+	old, _, err := tx.Transaction(id)
+	switch {
+	case err != nil:
 		return err
+	case t.Open() && !old.Open():
+		tx.meta.Totals.OpenTransactions++
+		tx.putRaw(bucketOpenTransactions, appendOpenTransactionKey(tx.arena.Buf(64), t.StartedAt, id), nil)
+	case old.Open() && !t.Open():
+		tx.meta.Totals.OpenTransactions--
+		tx.deleteRaw(bucketOpenTransactions, appendOpenTransactionKey(tx.arena.Buf(64), old.StartedAt, id))
 	}
-	tx.store = nil
-	return nil
+	return tx.transactions.write(tx, id, t)
 }
 
-// Rollback undoes the transaction. Once that has ended it does nothing.
-func (tx *WriteTx) Rollback() {
-	if tx.store == nil {
-		return
+// DropTransaction removes a transactional id that has no open transaction.
+func (tx *WriteTx) DropTransaction(id string) error { return tx.transactions.remove(tx, id) }
+
+// HasTransactionGroup reports whether a consumer group was added to a producer's open transaction.
+func (tx *ReadTx) HasTransactionGroup(producerID int64, group string) (bool, error) {
+	_, ok, err := tx.get(bucketTransactionGroups, appendTransactionGroupKey(tx.key[:0], producerID, group))
+	return ok, err
+}
+
+// AddTransactionGroup adds a group that is not in the transaction yet.
+func (tx *WriteTx) AddTransactionGroup(producerID int64, group string) {
+	tx.putNew(bucketTransactionGroups, appendTransactionGroupKey(tx.arena.Buf(64), producerID, group), nil)
+}
+
+// DropTransactionGroups removes all groups of a producer's transaction.
+func (tx *WriteTx) DropTransactionGroups(producerID int64) error {
+	var groups []string
+	err := tx.scanPrefix(bucketTransactionGroups, appendID(nil, uint64(producerID)), func(key, _ []byte) (bool, error) {
+		groups = append(groups, string(key[transactionGroupKeyPrefix:]))
+		return true, nil
+	})
+	for i := 0; i < len(groups) && err == nil; i++ {
+		err = tx.delete(bucketTransactionGroups, appendTransactionGroupKey(tx.arena.Buf(64), producerID, groups[i]))
 	}
-	tx.store.cache = cache{} // while the transaction still excludes other writers
-	tx.store = nil
-	tx.kv.Rollback()
+	return err
+}
+
+func appendOpenTransactionKey(b []byte, startedAt int64, id string) []byte {
+	return append(appendTime(b, startedAt), id...)
+}
+
+func appendTransactionGroupKey(b []byte, producerID int64, group string) []byte {
+	return append(appendID(b, uint64(producerID)), group...)
+}
+
+func appendTransaction(b []byte, t *Transaction) []byte {
+	b = appendInts(b, t.Producer.ID, int64(t.Producer.Epoch), t.Previous.ID, int64(t.Previous.Epoch))
+	b = binary.AppendVarint(append(b, byte(t.State)), t.Number)
+	return appendInts(b, int64(t.TimeoutMs), t.UpdatedAt, t.StartedAt, t.Partitions, t.Offsets)
+}
+
+func decodeTransaction(key, payload []byte) (Transaction, error) {
+	r := rowReader{buf: payload}
+	t := Transaction{
+		Producer: ProducerEpoch{r.int(), int16(r.int())}, Previous: ProducerEpoch{r.int(), int16(r.int())},
+		State: TransactionState(r.byte()), Number: r.int(),
+		TimeoutMs: int32(r.int()), UpdatedAt: r.int(), StartedAt: r.int(), Partitions: r.int(), Offsets: r.int(),
+	}
+	if int(t.State) >= len(transactionStateNames) {
+		return Transaction{}, corrupt(bucketTransactions, key, "unknown transaction state")
+	}
+	return t, r.done(bucketTransactions, key)
 }

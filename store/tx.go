@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+
 	"github.com/cpnode/cpnode/store/internal/arena"
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
@@ -24,6 +26,8 @@ type ReadTx struct {
 
 	groups       table[string, Group]
 	groupOffsets table[groupOffsetKey, GroupOffset]
+
+	transactions table[string, Transaction]
 }
 
 // WriteTx changes the state. Its reads see its own changes. After an error from
@@ -56,6 +60,8 @@ func (tx *ReadTx) init() error {
 	tx.registrations = table[LogKey, Registration]{bucket: bucketRegistrations, appendRow: appendRegistration, decode: decodeRegistration, appendKey: appendLogKey}
 	tx.groups = table[string, Group]{bucket: bucketGroups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
 	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
+	tx.transactions = table[string, Transaction]{bucket: bucketTransactions, appendRow: appendTransaction, decode: decodeTransaction,
+		appendKey: func(b []byte, id string) []byte { return append(b, id...) }}
 	payload, ok, err := tx.get(bucketMeta, metaKey)
 	if err != nil {
 		return err
@@ -109,6 +115,16 @@ func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool
 		}
 	}
 	return nil
+}
+
+// scanPrefix is scan of the rows whose keys begin with a prefix.
+func (tx *ReadTx) scanPrefix(b bucket, prefix []byte, fn func(key, payload []byte) (bool, error)) error {
+	return tx.scan(b, prefix, func(key, payload []byte) (bool, error) {
+		if !bytes.HasPrefix(key, prefix) {
+			return false, nil
+		}
+		return fn(key, payload)
+	})
 }
 
 // put writes a row.
@@ -204,4 +220,5 @@ func (tx *WriteTx) flush() {
 	tx.registrations.flush(tx)
 	tx.groups.flush(tx)
 	tx.groupOffsets.flush(tx)
+	tx.transactions.flush(tx)
 }

@@ -39,6 +39,12 @@ func beginLineage(s *store.Store, lineage *store.Lineage, recovered string) erro
 	}); err != nil {
 		return err
 	}
+	// The markers belong to the new leader epoch: the lost part of the log had other records at their offsets.
+	if err := inSteps(s, func(tx *store.WriteTx, from string) (*string, error) {
+		return ops.FenceTransactions(tx, from, rowsPerStep)
+	}); err != nil {
+		return err
+	}
 	return inSteps(s, emptyGroups)
 }
 

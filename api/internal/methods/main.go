@@ -42,7 +42,10 @@ func (m *method) Operation() string {
 
 // later are the methods that came after the interfaces were released. A method more would break
 // those who implement them, so these are on Operations alone.
-var later = []string{"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon"}
+var later = []string{
+	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
+	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
+}
 
 // InInterface reports whether ControlPlane or Admin has the method.
 func (m *method) InInterface() bool { return !slices.Contains(later, m.Name) }

@@ -1,0 +1,40 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// AbortTransactionRequest aborts an open transaction in its producer's place, and raises the epoch. The producer can go on
+// with init-producer, or with an abort of transaction version 2.
+type AbortTransactionRequest struct {
+	TransactionalID string `json:"transactional_id" maxlen:"1024"`
+	ProducerID      int64  `json:"producer_id" default:"-1" min:"-1" doc:"With producer_epoch and number, the transaction to abort; -1 = whichever is open."`
+	ProducerEpoch   int16  `json:"producer_epoch" default:"-1"`
+	Number          int64  `json:"number" default:"0" min:"0"`
+	TimedOut        bool   `json:"timed_out" default:"false" doc:"Count it as timed out in the metrics."`
+}
+
+// AbortTransactionResponse is NONE, TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if that transaction is not open.
+type AbortTransactionResponse struct {
+	Error Code `json:"error"`
+}
+
+// Validate checks the id.
+func (r *AbortTransactionRequest) Validate(Limits) error {
+	return checkTransactionalID("transactional_id", r.TransactionalID)
+}
+
+// Begin logs one entry.
+func (r *AbortTransactionRequest) Begin(Settings) Steps { return logWhole(r) }
+
+func (r *AbortTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[*AbortTransactionResponse], error) {
+	type aborted = change[*AbortTransactionResponse]
+	t, ok, err := tx.Transaction(r.TransactionalID)
+	named := t.Producer == store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch} && t.Number == r.Number
+	switch {
+	case err != nil || !ok:
+		return aborted{answer: &AbortTransactionResponse{TransactionalIDNotFound}}, err
+	case !t.Open() || r.ProducerID != noProducer && !named:
+		return aborted{answer: &AbortTransactionResponse{InvalidTxnState}}, nil
+	}
+	next, err := raised(tx, r.TransactionalID, t, store.TransactionRevoked, nowMs)
+	return aborted{&AbortTransactionResponse{None}, ending{id: r.TransactionalID, from: t, to: next, timedOut: r.TimedOut, nowMs: nowMs}.write}, err
+}

@@ -1,0 +1,82 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// EndTransactionRequest commits or aborts a transaction. One entry appends a marker to each of its partitions and commits
+// or drops its group offsets. A repeat gets the same response until the next transaction opens.
+type EndTransactionRequest struct {
+	TransactionalID string `json:"transactional_id" maxlen:"1024"`
+	ProducerID      int64  `json:"producer_id"`
+	ProducerEpoch   int16  `json:"producer_epoch"`
+	Commit          bool   `json:"commit" doc:"false aborts."`
+	BumpEpoch       bool   `json:"bump_epoch" default:"false" doc:"Transaction version 2: the producer goes on with the next epoch."`
+	Number          int64  `json:"number" default:"0" min:"0" doc:"As returned by add-to-transaction. It keeps a late request from ending the next transaction."`
+}
+
+// EndTransactionResponse is NONE, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, INVALID_TXN_STATE, or
+// COORDINATOR_LOAD_IN_PROGRESS if the open transaction has another number.
+type EndTransactionResponse struct {
+	Error         Code  `json:"error"`
+	ProducerID    int64 `json:"producer_id" doc:"With producer_epoch, what the next transaction uses; -1 with an error."`
+	ProducerEpoch int16 `json:"producer_epoch"`
+	Number        int64 `json:"number,omitzero" doc:"Only with COORDINATOR_LOAD_IN_PROGRESS: that of the open transaction."`
+}
+
+// Validate checks the id.
+func (r *EndTransactionRequest) Validate(Limits) error {
+	return checkTransactionalID("transactional_id", r.TransactionalID)
+}
+
+// Begin logs one entry. It is never split.
+func (r *EndTransactionRequest) Begin(Settings) Steps { return logWhole(r) }
+
+type ended = change[*EndTransactionResponse]
+
+func (r *EndTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (ended, error) {
+	producer := store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch}
+	t, code, err := transactionOf(tx, r.TransactionalID, producer)
+	switch {
+	case code == ProducerFenced && producer == t.Previous:
+		code = r.repeatedAcrossEpochs(&t)
+	case code != None:
+	case t.Open() && r.Number != t.Number:
+		return ended{answer: &EndTransactionResponse{CoordinatorLoadInProgress, noProducer, noProducer, t.Number}}, nil
+	case t.Open() || r.BumpEpoch && !r.Commit: // an abort of version 2 also fences batches that are still on their way
+		return r.end(tx, t, nowMs)
+	case t.Number == 0 || t.State != r.result():
+		code = InvalidTxnState
+	}
+	if code != None {
+		t.Producer = store.NoProducer
+	}
+	return ended{answer: &EndTransactionResponse{Error: code, ProducerID: t.Producer.ID, ProducerEpoch: t.Producer.Epoch}}, err
+}
+
+func (r *EndTransactionRequest) result() store.TransactionState {
+	if r.Commit {
+		return store.TransactionCommitted
+	}
+	return store.TransactionAborted
+}
+
+// repeatedAcrossEpochs judges a request of the epoch before the present one.
+func (r *EndTransactionRequest) repeatedAcrossEpochs(t *store.Transaction) Code {
+	switch {
+	case t.State == store.TransactionRevoked && r.BumpEpoch && !r.Commit: // only version 2 learns the epoch from the response
+		return None
+	case t.Number > 0 || t.State != store.TransactionCommitted && t.State != store.TransactionAborted:
+		return ProducerFenced
+	case t.State != r.result():
+		return InvalidTxnState
+	}
+	return None
+}
+
+func (r *EndTransactionRequest) end(tx *store.ReadTx, t store.Transaction, nowMs int64) (_ ended, err error) {
+	next := closed(t, r.result(), nowMs)
+	if r.BumpEpoch {
+		next, err = raised(tx, r.TransactionalID, t, r.result(), nowMs)
+	}
+	answer := &EndTransactionResponse{Error: None, ProducerID: next.Producer.ID, ProducerEpoch: next.Producer.Epoch}
+	return ended{answer, ending{id: r.TransactionalID, from: t, to: next, nowMs: nowMs}.write}, err
+}

@@ -1,0 +1,101 @@
+package ops
+
+import (
+	"math"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// ExpireAbortsRequest forgets aborted transactions whose marker lies below the log start. The entry that moves a log start
+// does not: one merged batch can hold thousands.
+type ExpireAbortsRequest struct {
+	After   string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	MaxRows int64  `json:"max_rows" min:"0" doc:"Maximum aborts to remove; 0 = no limit."`
+}
+
+// ExpireAbortsResponse counts the aborts removed. Next is where to go on when a bound left some unseen.
+type ExpireAbortsResponse struct {
+	Removed int64  `json:"removed"`
+	Next    string `json:"next"`
+}
+
+// Validate reads the position.
+func (r *ExpireAbortsRequest) Validate(Limits) error {
+	_, err := parseLogPosition(r.After)
+	return err
+}
+
+// logAbort names an aborted transaction in one log.
+type logAbort struct {
+	Log   store.LogKey
+	Abort store.Abort
+}
+
+// Begin logs entries of s.ExpireRows aborts.
+func (r *ExpireAbortsRequest) Begin(s Settings) Steps {
+	return &sweep[logAbort]{
+		next: r.After, rows: s.ExpireRows, left: budget(r.MaxRows), look: s.Limits.AnswerRows, walk: walkAborts,
+		command: func(aborts []logAbort) Command { return &dropAborts{aborts} },
+		respond: func(removed int64, next string) any { return &ExpireAbortsResponse{removed, next} },
+	}
+}
+
+// walkAborts looks only at logs that have aborts.
+func walkAborts(tx *store.ReadTx, s *sweep[logAbort]) error {
+	at, _ := parseLogPosition(s.next) // Validate refused any other
+	for from := (store.LogKey{Topic: at.key.Topic, Partition: max(at.key.Partition, 0)}); !s.stopped; {
+		k, ok, err := tx.LogWithAborts(from)
+		if err != nil || !ok || !s.visit(logPosition{key: k}.String()) {
+			return err
+		}
+		l, _, err := tx.Log(k)
+		if err == nil {
+			err = tx.AbortsBelow(k, l.LogStartOffset, func(a store.Abort) bool { return s.take(logAbort{k, a}) })
+		}
+		if err != nil {
+			return err
+		}
+		from = store.LogKey{Topic: k.Topic, Partition: k.Partition + 1}
+	}
+	return nil
+}
+
+// dropAborts is the logged command.
+type dropAborts struct{ aborts []logAbort }
+
+func (*dropAborts) Op() string { return "expire-aborts" }
+
+func (c *dropAborts) fields() []any { return []any{&c.aborts} }
+
+// Apply removes those of the command's aborts that are still there, below the log start.
+func (c *dropAborts) Apply(tx *store.WriteTx, _ int64) (any, error) {
+	removed := int64(0)
+	err := each(c.aborts, func(a logAbort) error {
+		l, ok, err := tx.Log(a.Log)
+		if err != nil || !ok || a.Abort.LastOffset >= l.LogStartOffset {
+			return err
+		}
+		if dropped, err := tx.DropAbort(a.Log, &l, a.Abort); err != nil || !dropped {
+			return err
+		}
+		removed++
+		return tx.PutLog(a.Log, l)
+	})
+	return removed, err
+}
+
+// purgeAborts removes at most limit aborts of a log, and returns how many.
+func purgeAborts(tx *store.WriteTx, k store.LogKey, l *store.Log, limit int64) (int64, error) {
+	if !l.HasAborts() || limit <= 0 {
+		return 0, nil
+	}
+	found := firstRows[store.Abort]{limit: limit}
+	err := tx.AbortsBelow(k, math.MaxInt64, found.add)
+	for i := 0; i < len(found.rows) && err == nil; i++ {
+		_, err = tx.DropAbort(k, l, found.rows[i])
+	}
+	if err != nil {
+		return 0, err
+	}
+	return int64(len(found.rows)), tx.PutLog(k, *l)
+}

@@ -1,0 +1,50 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// InitProducerRequest gives a transactional id's producer a new epoch, which fences earlier ones, and aborts the id's
+// open transaction.
+type InitProducerRequest struct {
+	TransactionalID string `json:"transactional_id" maxlen:"1024"`
+	TimeoutMs       int32  `json:"timeout_ms" min:"1" doc:"How long a transaction may stay open."`
+	ProducerID      int64  `json:"producer_id" default:"-1" min:"-1" doc:"With producer_epoch, what a producer that goes on after an error has used; -1 for a new instance."`
+	ProducerEpoch   int16  `json:"producer_epoch" default:"-1" min:"-1"`
+}
+
+// InitProducerResponse has the id and epoch to use, or -1 with PRODUCER_FENCED.
+type InitProducerResponse struct {
+	Error         Code  `json:"error"`
+	ProducerID    int64 `json:"producer_id"`
+	ProducerEpoch int16 `json:"producer_epoch"`
+}
+
+// Validate checks the id, and that producer id and epoch come together.
+func (r *InitProducerRequest) Validate(Limits) error {
+	if (r.ProducerID < 0) != (r.ProducerEpoch < 0) {
+		return invalid("producer_epoch", "must be given together with producer_id")
+	}
+	return checkTransactionalID("transactional_id", r.TransactionalID)
+}
+
+// Begin logs one entry.
+func (r *InitProducerRequest) Begin(Settings) Steps { return logWhole(r) }
+
+func (r *InitProducerRequest) decide(tx *store.ReadTx, nowMs int64) (change[*InitProducerResponse], error) {
+	type initialized = change[*InitProducerResponse]
+	named := store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch}
+	t, exists, err := tx.Transaction(r.TransactionalID)
+	next := store.Transaction{UpdatedAt: nowMs}
+	switch {
+	case err != nil:
+	case !exists:
+		next.Producer, err = newProducer(tx, r.TransactionalID, named.ID, nowMs)
+	case named == store.NoProducer || named == t.Producer:
+		next, err = raised(tx, r.TransactionalID, t, store.TransactionEmpty, nowMs)
+	case named == t.Previous: // a repeat, or a producer whose transaction timed out
+		return initialized{answer: &InitProducerResponse{None, t.Producer.ID, t.Producer.Epoch}}, nil
+	default:
+		return initialized{answer: &InitProducerResponse{ProducerFenced, noProducer, noProducer}}, nil
+	}
+	next.Previous, next.TimeoutMs = named, r.TimeoutMs
+	return initialized{&InitProducerResponse{None, next.Producer.ID, next.Producer.Epoch}, ending{id: r.TransactionalID, from: t, to: next, nowMs: nowMs}.write}, err
+}

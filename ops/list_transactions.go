@@ -1,0 +1,102 @@
+package ops
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// ListTransactionsRequest lists transactional ids in their order, or open transactions, oldest first.
+type ListTransactionsRequest struct {
+	After string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = only the response size limit applies."`
+	Open  bool   `json:"open" default:"false" doc:"Only open transactions, oldest first."`
+}
+
+// ListTransactionsResponse is one page; Next is empty on the last one.
+type ListTransactionsResponse struct {
+	Transactions []TransactionInfo `json:"transactions"`
+	Next         string            `json:"next"`
+}
+
+// TransactionInfo is the state of a transactional id.
+type TransactionInfo struct {
+	TransactionalID string `json:"transactional_id"`
+	State           string `json:"state" doc:"Kafka's name: Empty, Ongoing, CompleteCommit or CompleteAbort."`
+	ProducerID      int64  `json:"producer_id"`
+	ProducerEpoch   int16  `json:"producer_epoch"`
+	Number          int64  `json:"number" doc:"Of the open transaction or the next one, counted from 0 in each epoch."`
+	TimeoutMs       int32  `json:"timeout_ms"`
+	StartedAt       int64  `json:"started_at" doc:"Unix ms; -1 unless a transaction is open."`
+	UpdatedAt       int64  `json:"updated_at" doc:"Unix ms."`
+	Partitions      int64  `json:"partitions" doc:"How many the open transaction has."`
+}
+
+// The states of a transactional id, by Kafka's names. An end is one step, so Kafka's others never occur.
+const (
+	TransactionEmpty          = "Empty"
+	TransactionOngoing        = "Ongoing"
+	TransactionCompleteCommit = "CompleteCommit"
+	TransactionCompleteAbort  = "CompleteAbort"
+)
+
+var transactionStates = [...]string{
+	store.TransactionEmpty: TransactionEmpty, store.TransactionOpen: TransactionOngoing, store.TransactionCommitted: TransactionCompleteCommit,
+	store.TransactionAborted: TransactionCompleteAbort, store.TransactionRevoked: TransactionCompleteAbort,
+}
+
+func transactionInfo(id string, t *store.Transaction) TransactionInfo {
+	info := TransactionInfo{
+		TransactionalID: id, State: transactionStates[t.State], ProducerID: t.Producer.ID, ProducerEpoch: t.Producer.Epoch, Number: t.Number,
+		TimeoutMs: t.TimeoutMs, StartedAt: store.Absent, UpdatedAt: t.UpdatedAt, Partitions: t.Partitions,
+	}
+	if t.Open() {
+		info.StartedAt = t.StartedAt
+	}
+	return info
+}
+
+// Validate bounds the page and reads the position.
+func (r *ListTransactionsRequest) Validate(lim Limits) error {
+	_, _, err := r.position()
+	return cmp.Or(err, checkListLimit(r.Limit, lim))
+}
+
+// position is the first transaction of the page: its id, which for open ones follows their start time and a colon.
+func (r *ListTransactionsRequest) position() (startedAt int64, id string, err error) {
+	if !r.Open || r.After == "" {
+		return math.MinInt64, r.After, nil
+	}
+	at, id, ok := strings.Cut(r.After, ":")
+	if startedAt, err = strconv.ParseInt(at, 10, 64); err != nil || !ok {
+		return 0, "", invalid("after", "is not a position returned by a previous response")
+	}
+	return startedAt, id, nil
+}
+
+// Query reads only the rows that it returns.
+func (r *ListTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	startedAt, from, err := r.position()
+	if err != nil {
+		return nil, err
+	}
+	answer, rows := &ListTransactionsResponse{Transactions: []TransactionInfo{}}, listRows(r.Limit, lim)
+	list := func(id string, t *store.Transaction) bool {
+		switch {
+		case len(answer.Transactions) < rows:
+			answer.Transactions = append(answer.Transactions, transactionInfo(id, t))
+		case r.Open:
+			answer.Next = strconv.FormatInt(t.StartedAt, 10) + ":" + id
+		default:
+			answer.Next = id
+		}
+		return answer.Next == ""
+	}
+	if r.Open {
+		return answer, tx.OpenTransactionsFrom(startedAt, from, list)
+	}
+	return answer, tx.Transactions(from, list)
+}

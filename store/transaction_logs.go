@@ -1,0 +1,140 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+)
+
+// The partitions of open transactions, and the index that gives each log its last stable offset. Both go by log id,
+// and stay until the transaction ends, even if the log is purged before.
+//
+//	transaction_logs | producer id 8 | log id 8 |
+//	unstable_offsets | log id 8 | first offset 8 |
+const (
+	transactionLogKeySize = 16
+	unstableKeySize       = 16
+)
+
+// TransactionLog is a partition that was added to an open transaction.
+type TransactionLog struct {
+	LogID       uint64
+	Key         LogKey
+	FirstOffset int64 // Absent until the transaction has written there
+}
+
+// logTransactions is what a log's row says of transactions, so that a log without any is read and written without a
+// look at other rows.
+type logTransactions struct {
+	open      int64 // transactions that have written here
+	firstOpen int64 // the first offset of the oldest of them; 0 without
+	aborts    int64
+}
+
+// LastStableOffset is the first offset of the oldest open transaction, else the high watermark. It is never below the
+// log start.
+func (l *Log) LastStableOffset() int64 {
+	if l.transactions.open == 0 {
+		return l.HighWatermark
+	}
+	return max(l.transactions.firstOpen, l.LogStartOffset)
+}
+
+// HasOpenTransactions reports whether an open transaction has written to the log.
+func (l *Log) HasOpenTransactions() bool { return l.transactions.open > 0 }
+
+// TransactionLog returns a log's row in a producer's open transaction, if it was added.
+func (tx *ReadTx) TransactionLog(producerID int64, logID uint64) (TransactionLog, bool, error) {
+	if tx.meta.Totals.OpenTransactions == 0 {
+		return TransactionLog{}, false, nil
+	}
+	return getRow(tx, bucketTransactionLogs, appendTransactionLogKey(tx.key[:0], producerID, logID), decodeTransactionLog)
+}
+
+// TransactionLogs returns the partitions of a producer's open transaction, by log id.
+func (tx *ReadTx) TransactionLogs(producerID int64) (all []TransactionLog, err error) {
+	err = tx.scanPrefix(bucketTransactionLogs, appendID(nil, uint64(producerID)), func(key, payload []byte) (bool, error) {
+		p, err := decodeTransactionLog(key, payload)
+		all = append(all, p)
+		return true, err
+	})
+	return all, err
+}
+
+// UnstableOffsets calls fn for each open transaction that has written to a log, oldest first, until it returns false.
+func (tx *ReadTx) UnstableOffsets(l *Log, fn func(producerID, firstOffset int64) bool) error {
+	if !l.HasOpenTransactions() {
+		return nil
+	}
+	from := appendUnstableKey(nil, l.ID, l.transactions.firstOpen)
+	return tx.scan(bucketUnstableOffsets, from, func(key, payload []byte) (bool, error) {
+		if !bytes.HasPrefix(key, from[:8]) {
+			return false, nil
+		}
+		if len(key) != unstableKeySize || len(payload) != 8 {
+			return false, corrupt(bucketUnstableOffsets, key, "row does not decode")
+		}
+		return fn(int64(decodeID(payload)), int64(decodeID(key[8:]))), nil
+	})
+}
+
+// AddTransactionLog adds a partition that is not in the transaction yet.
+func (tx *WriteTx) AddTransactionLog(producerID int64, k LogKey, logID uint64) {
+	tx.putNew(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, logID),
+		appendTransactionLog(tx.arena.Buf(32), k, Absent))
+}
+
+// BeginTransactionLog notes the first batch of a transaction in a log, added or not. l is changed; the caller puts it.
+func (tx *WriteTx) BeginTransactionLog(producerID int64, k LogKey, l *Log, firstOffset int64) error {
+	tx.changes++
+	if l.transactions.open++; l.transactions.open == 1 {
+		l.transactions.firstOpen = firstOffset
+	}
+	tx.putRaw(bucketUnstableOffsets, appendUnstableKey(tx.arena.Buf(unstableKeySize), l.ID, firstOffset), appendID(tx.arena.Buf(8), uint64(producerID)))
+	return tx.put(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, l.ID),
+		appendTransactionLog(tx.arena.Buf(32), k, firstOffset))
+}
+
+// EndTransactionLog takes a partition out of its transaction. l is nil if the log was purged; otherwise it is changed,
+// and the caller puts it.
+func (tx *WriteTx) EndTransactionLog(producerID int64, p TransactionLog, l *Log) error {
+	err := tx.delete(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, p.LogID))
+	if err != nil || p.FirstOffset == Absent {
+		return err
+	}
+	tx.deleteRaw(bucketUnstableOffsets, appendUnstableKey(tx.arena.Buf(unstableKeySize), p.LogID, p.FirstOffset))
+	if l == nil {
+		return nil
+	}
+	switch t := &l.transactions; {
+	case t.open == 1:
+		t.firstOpen = 0
+	case t.firstOpen == p.FirstOffset:
+		err = tx.UnstableOffsets(l, func(_, next int64) bool {
+			t.firstOpen = next
+			return false
+		})
+	}
+	l.transactions.open--
+	return err
+}
+
+func appendTransactionLogKey(b []byte, producerID int64, logID uint64) []byte {
+	return appendID(appendID(b, uint64(producerID)), logID)
+}
+
+func appendUnstableKey(b []byte, logID uint64, firstOffset int64) []byte {
+	return appendID(appendID(b, logID), uint64(firstOffset))
+}
+
+func appendTransactionLog(b []byte, k LogKey, firstOffset int64) []byte {
+	return binary.AppendVarint(appendLogKey(b, k), firstOffset)
+}
+
+func decodeTransactionLog(key, payload []byte) (TransactionLog, error) {
+	if len(key) != transactionLogKeySize || len(payload) < logKeySize {
+		return TransactionLog{}, corrupt(bucketTransactionLogs, key, "row does not decode")
+	}
+	r := rowReader{buf: payload[logKeySize:]}
+	p := TransactionLog{LogID: decodeID(key[8:]), Key: decodeLogKey(payload), FirstOffset: r.int()}
+	return p, r.done(bucketTransactionLogs, key)
+}

@@ -124,7 +124,11 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 		g.oldest, g.seen = oldest.ID, now
 	}
 	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.seen))
-	return age >= g.config.MaxAge || held >= min(g.config.Bytes, g.keeper.Settings().InlineBytes/2)
+	enough := g.config.Bytes
+	if room := g.keeper.Settings().InlineBytes; room > 0 { // without any there are still markers, which need none
+		enough = min(enough, room/2)
+	}
+	return age >= g.config.MaxAge || held >= enough
 }
 
 // swap writes the object and has it committed. It says whether any batch was taken.

@@ -110,7 +110,7 @@ func (g *gathering) kindOf(tx *store.ReadTx, b *store.Batch, failure error) (con
 		return soundRecords, nil
 	}
 	key, err := tx.ObjectKey(b.FileID)
-	if err != nil || !holdsRecords(key, g.prefix) {
+	if err != nil || key != "" && !holdsRecords(key, g.prefix) { // markers have no key
 		return foreignBytes, err
 	}
 	g.damaged++

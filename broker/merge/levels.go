@@ -25,8 +25,8 @@ const (
 // levelSummary is what a shard holds at one level.
 type levelSummary struct {
 	// Of the partitions whose oldest row is worth copying:
-	layer int64               // the size of one row of each
-	rows  [maxDepth + 1]int64 // their rows, by how many a partition has
+	layer int64                // the size of one row of each
+	rows  [drainRows + 1]int64 // their rows, by how many a partition has
 	// Of those that are worth draining:
 	longest  int64 // most rows
 	draining int64 // how many have half of drainRows
@@ -86,13 +86,14 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 }
 
 func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) (s levelSummary, err error) {
-	if r.MaxBatchesPerPartition = 1; r.Level == 2 {
-		r.MinCount = drainRows / 2
+	// Two rows, since a marker says nothing about the size of the others.
+	if r.MaxBatchesPerPartition = 2; r.Level == 2 {
+		r.MinCount, r.MaxBatchesPerPartition = drainRows/2, 1
 	}
 	err = c.merger.partitions(ctx, r, func(p *ops.PartitionToMerge) {
 		if size := p.Batches[0].ByteSize; size < largeRow {
-			s.layer += size
-			s.rows[min(p.Count, maxDepth)] += p.Count
+			s.layer += max(size, min(p.Batches[len(p.Batches)-1].ByteSize, largeRow))
+			s.rows[min(p.Count, drainRows)] += p.Count
 		}
 		if p.Count >= drainRows/2 && worthDraining(r.Level, p) {
 			s.longest, s.draining = max(s.longest, p.Count), s.draining+1
@@ -111,7 +112,18 @@ func (s *levelSummary) sweepDepth(window int64, shards int32) int64 {
 	if s.layer == 0 {
 		return 0
 	}
-	depth := min(max(minDepth*window/(s.layer*int64(shards)), minDepth), maxDepth)
+	// Rows between markers rise from level 0 in place, a minute's at once. This sweep makes up for the pass that they missed.
+	if deep := min(window/s.layer, drainRows); deep > maxDepth && s.mostHave(deep) {
+		return deep
+	}
+	if depth := min(max(minDepth*window/(s.layer*int64(shards)), minDepth), maxDepth); s.mostHave(depth) {
+		return depth
+	}
+	return 0
+}
+
+// mostHave reports whether most rows are in partitions that have at least so many.
+func (s *levelSummary) mostHave(depth int64) bool {
 	balance := int64(0)
 	for count, rows := range s.rows {
 		if int64(count) < depth {
@@ -119,10 +131,7 @@ func (s *levelSummary) sweepDepth(window int64, shards int32) int64 {
 		}
 		balance += rows
 	}
-	if balance < 0 {
-		return 0
-	}
-	return depth
+	return balance >= 0
 }
 
 // findCut is the time up to which a typical partition has depth rows, or 0 if those are too young.

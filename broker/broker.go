@@ -83,7 +83,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	})
 	b.reader = read.New(plane, objects, read.Config{
 		CacheBytes: config.CacheBytes, ResponseBytes: config.MemoryBytes, MaxFetchBytes: config.MaxFetchBytes, Limits: b.planeLimits(),
-		Inline: b.readsInline, InService: b.brokers.InService, LeaderEpoch: b.leaderEpoch, Logger: config.Logger, Registerer: config.Registerer,
+		Transactions: b.readsTransactions, Inline: b.readsInline, InService: b.brokers.InService, LeaderEpoch: b.leaderEpoch, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.writer = write.New(plane, objects, write.Config{
 		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes,

@@ -21,6 +21,9 @@ func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func(
 	}
 }
 
+// readsTransactions reports whether every node understands requests for last stable offsets.
+func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.TransactionsLevel }
+
 // fetchClient implements read.Client.
 type fetchClient struct {
 	broker *Broker

@@ -59,7 +59,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 			}
 		}
 	}
-	b.reader.Offsets(ctx, lookups)
+	b.reader.Offsets(ctx, lookups, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
 		if answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code; l.Offset >= 0 {

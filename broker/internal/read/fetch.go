@@ -56,6 +56,7 @@ type Consumer struct {
 	timer         *time.Timer
 	looks         uint64
 	accessVersion uint64
+	isolation     isolation // of the latest request
 }
 
 // NewConsumer returns the consumer of a connection. gone is closed when the client has left; the caller then closes it.
@@ -117,8 +118,8 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 
 // await returns when the control plane has enough records, or the time is over. It reads no object.
 func (f *fetch) await() {
-	if version := f.client.AccessVersion(); version != f.accessVersion {
-		f.accessVersion = version
+	if version, level := f.client.AccessVersion(), isolationOf(f.request.IsolationLevel); version != f.accessVersion || level != f.isolation {
+		f.accessVersion, f.isolation = version, level
 		f.session.each(f.session.activate)
 	}
 	f.session.changed()
@@ -183,7 +184,7 @@ func (f *fetch) look(partitions []*partition) {
 			p.fail(code)
 		} else {
 			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
-			cursors = append(cursors, &p.cursor)
+			p.isolation, cursors = f.isolation, append(cursors, &p.cursor)
 		}
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
@@ -201,7 +202,7 @@ func (f *fetch) look(partitions []*partition) {
 		available := p.available()
 		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
-		left = left || len(p.rows) == 0 && p.offset < p.highWatermark
+		left = left || len(p.rows) == 0 && p.offset < p.end()
 	}
 	f.reader.rows.Add(f.rows - held)
 	f.satisfied = f.satisfied || left && f.rows > 0
@@ -337,7 +338,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 			continue
 		}
 		next := f.fillPartition(p, min(limit-sent, int64(p.maxBytes)), sent == 0)
-		sent, behind = sent+int64(p.size), behind || p.code == 0 && next < p.highWatermark
+		sent, behind = sent+int64(p.size), behind || p.code == 0 && next < p.end()
 	}
 	return sent, behind
 }
@@ -362,7 +363,7 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 		content, err := r.content()
 		if len(content) > 0 {
 			err = r.eachBatch(content, next, func(b placedBatch) bool {
-				if int64(p.size+len(b.Batch)) > limit && !(first && p.size == 0) {
+				if !p.admits(b) || int64(p.size+len(b.Batch)) > limit && !(first && p.size == 0) {
 					return false
 				}
 				p.batches, p.size, next = append(p.batches, b), p.size+len(b.Batch), b.next()
@@ -412,5 +413,6 @@ func (f *fetch) redirect() {
 
 // hasNews reports whether an incremental response must name the partition.
 func (p *partition) hasNews() bool {
-	return p.size > 0 || p.code != 0 || p.diverging != nil || p.highWatermark != p.sentHighWatermark || p.logStart != p.sentLogStart
+	return p.size > 0 || p.code != 0 || p.diverging != nil || p.highWatermark != p.sentHighWatermark ||
+		p.lastStable != p.sentLastStable || p.logStart != p.sentLogStart
 }

@@ -27,14 +27,16 @@ const (
 
 // cursor is a position in a log, and what was found there.
 type cursor struct {
-	log      ops.LogRef
-	offset   int64
-	maxBytes int // that a response takes of it
+	log       ops.LogRef
+	offset    int64
+	maxBytes  int // that a response takes of it
+	isolation isolation
 
 	code                    int16
 	highWatermark, logStart int64
 	epochs                  store.LeaderEpochs
 	rows                    []row
+	transactions
 }
 
 // row is consecutive record batches of a partition, in an object or inline.
@@ -43,27 +45,30 @@ type row struct {
 	span *span // that holds it; nil for an inline row, and before a plan
 }
 
-func (c *cursor) fail(code int16) { c.code, c.highWatermark, c.logStart, c.rows = code, -1, -1, nil }
-
-// hasMore reports whether the log goes on behind the rows.
-func (c *cursor) hasMore() bool {
-	return len(c.rows) > 0 && c.rows[len(c.rows)-1].LastOffset+1 < c.highWatermark
+func (c *cursor) fail(code int16) {
+	c.code, c.highWatermark, c.logStart, c.rows, c.transactions = code, -1, -1, nil, transactions{lastStable: -1}
 }
 
-// available estimates the bytes from the offset on in the rows. Only the content says where in its row an offset lies.
+// hasMore reports whether the cursor may read on behind the rows.
+func (c *cursor) hasMore() bool {
+	return len(c.rows) > 0 && c.rows[len(c.rows)-1].LastOffset+1 < c.end()
+}
+
+// available estimates the bytes from the offset to the end in the rows. Only the content says where in its row an offset lies.
 func (c *cursor) available() (bytes int64) {
 	for _, r := range c.rows {
-		bytes += r.bytesFrom(c.offset)
+		bytes += r.bytesBetween(c.offset, c.end())
 	}
 	return bytes
 }
 
-func (r row) bytesFrom(offset int64) int64 {
+func (r row) bytesBetween(offset, end int64) int64 {
 	size := min(r.ByteSize, maxRowBytes) // so that no sum overflows
-	if offset <= r.BaseOffset {
+	if offset <= r.BaseOffset && end > r.LastOffset {
 		return size
 	}
-	return 1 + int64(float64(size-1)*float64(r.LastOffset-offset+1)/float64(r.LastOffset-r.BaseOffset+1))
+	records := min(r.LastOffset+1, end) - max(r.BaseOffset, offset)
+	return 1 + int64(float64(size-1)*float64(records)/float64(r.LastOffset-r.BaseOffset+1))
 }
 
 // depth bounds the rows of each partition.
@@ -103,7 +108,7 @@ func (r *Reader) findStale(ctx context.Context, cursors []*cursor, d depth) {
 	r.query(ctx, pick(cursors, func(c *cursor) bool { return c.code != 0 && c.code != kerr.NotLeaderForPartition.Code }), d)
 }
 
-// query is linearizable without options.
+// query is linearizable without options. The cursors all have the same isolation.
 func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options ...api.Option) {
 	found := 0
 	for len(cursors) > 0 {
@@ -115,6 +120,9 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 		// A linearizable read goes to the leader, which may be of a release that refuses the field.
 		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
 			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
+		if level := some[0].isolation; level != noIsolation && r.config.Transactions() {
+			request.LastStable, request.ReadCommitted = true, level == readCommitted
+		}
 		if found < d.total {
 			request.FetchMaxBytes = math.MaxInt32
 		}
@@ -128,14 +136,15 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 				c.fail(kerr.NotLeaderForPartition.Code) // the client refreshes its metadata, and retries
 				continue
 			}
-			c.set(&response.Responses[i])
+			c.set(&response.Responses[i], request.LastStable)
 			found += len(c.rows)
 		}
 	}
 }
 
-func (c *cursor) set(found *ops.FoundBatches) {
+func (c *cursor) set(found *ops.FoundBatches, withTransactions bool) {
 	c.code, c.highWatermark, c.logStart = errcode.Of(found.Error), found.HighWatermark, found.LogStartOffset
+	c.transactions = transactionsOf(found, withTransactions)
 	c.epochs, c.rows = found.LeaderEpochs, make([]row, len(found.Batches))
 	for i := range c.rows {
 		c.rows[i].FoundBatch = &found.Batches[i]

@@ -41,17 +41,19 @@ type search struct {
 	over bool
 	// listed is where the control plane has the first match, or the end of the log.
 	listed int64
+	// limit is the offset from which on no record is found.
+	limit int64
 	doubts
 }
 
 // Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
-// is told takes that for truncation.
-func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup) {
+// is told takes that for truncation. isolationLevel is Kafka's. Markers and aborted records are found like any other, as in Kafka.
+func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel int8) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	var searches []*search
 	for some := range slices.Chunk(lookups, r.config.Limits.Items) {
-		searches = append(searches, r.listOffsets(ctx, some)...)
+		searches = append(searches, r.listOffsets(ctx, some, isolationOf(isolationLevel))...)
 	}
 	ahead := readAhead{reader: r, ready: make(chan struct{}, 1)}
 	defer ahead.release()
@@ -64,11 +66,16 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup) {
 			s.end(kerr.RequestTimedOut.Code)
 		}
 	}
+	for _, s := range searches {
+		if s.Offset >= s.limit {
+			s.Offset, s.Timestamp = -1, -1
+		}
+	}
 }
 
 // listOffsets answers what the control plane can, and returns the rest.
-func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches []*search) {
-	request := &ops.ListOffsetsRequest{Requests: make([]ops.ListOffset, len(lookups))}
+func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isolation) (searches []*search) {
+	request := &ops.ListOffsetsRequest{Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted && r.config.Transactions()}
 	for i, l := range lookups {
 		request.Requests[i] = ops.ListOffset{TopicID: l.Log.TopicID, Partition: l.Log.Partition, Timestamp: l.Time}
 	}
@@ -80,7 +87,10 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup) (searches [
 			continue
 		}
 		listed := &response.Responses[i]
-		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset}
+		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
+		if request.ReadCommitted {
+			s.limit = listed.LastStableOffset
+		}
 		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
 			l.Offset, l.Timestamp, l.LeaderEpoch = listed.Offset, listed.Timestamp, listed.LeaderEpoch
 			continue
@@ -153,6 +163,9 @@ func (r *Reader) step(s *search) {
 	row := s.rows[0]
 	var err error
 	switch {
+	case row.BaseOffset >= s.limit:
+		s.end(0)
+		return
 	case row.TimestampType == 1: // all of its records have that time
 		s.offer(max(row.BaseOffset, s.logStart), row.LogAppendTimestamp)
 	case s.needsRecords(row):
@@ -176,7 +189,7 @@ func (r *Reader) step(s *search) {
 
 // needsRecords is false for a row whose timestamps settle the matter.
 func (s *search) needsRecords(row row) bool {
-	return row.TimestampType != 1 && (s.claims(row) || s.doubts.worthReading(row))
+	return row.TimestampType != 1 && row.BaseOffset < s.limit && (s.claims(row) || s.doubts.worthReading(row))
 }
 
 // claims reports whether a row has a match according to its own timestamp.

@@ -25,7 +25,7 @@ func (h *harness) writeTimes(timestamps ...int64) {
 
 func (h *harness) lookUp(time int64) [2]int64 {
 	l := Lookup{Log: h.ref("t", 0), Time: time}
-	h.Offsets(h.t.Context(), []*Lookup{&l})
+	h.Offsets(h.t.Context(), []*Lookup{&l}, 0)
 	require.Zero(h.t, l.Code)
 	return [2]int64{l.Offset, l.Timestamp}
 }
@@ -108,7 +108,7 @@ func TestLookupFindsRecordsStoredAmongThoseOfOtherClients(t *testing.T) {
 		findsAll := func() {
 			for i, at := range times {
 				lookups := []*Lookup{{Log: h.ref("t", 0), Time: at}, {Log: h.ref("t", 1), Time: at - 999}, {Log: h.ref("t", 2), Time: at}}
-				h.Offsets(t.Context(), lookups)
+				h.Offsets(t.Context(), lookups, 0)
 				for _, l := range lookups {
 					require.Equal(t, Lookup{Log: l.Log, Time: l.Time, Offset: int64(2*i + 1), Timestamp: at}, *l, "claimed %d", claimed)
 				}

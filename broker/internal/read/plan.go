@@ -61,7 +61,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 			if others == nil {
 				keys = append(keys, r.ObjectKey)
 			}
-			byKey[r.ObjectKey] = append(others, placedRow{r, rank, r.bytesFrom(cursor.offset), i == 0})
+			byKey[r.ObjectKey] = append(others, placedRow{r, rank, r.bytesBetween(cursor.offset, cursor.end()), i == 0})
 		}
 	}
 	var spans []*span

@@ -7,6 +7,7 @@
 //	plan.go      turns rows into ranges of objects; readahead.go decides how much to read
 //	cache.go     those ranges in memory, within its bounds; load.go gets them from the store
 //	row.go       checks a row's record batches, and gives them their offsets
+//	isolation.go the last stable offset, and the aborted transactions of a response
 //	response.go  encodes the response
 //	lookup.go    offsets by time
 //	epochs.go    leader epochs, by which clients detect that a restore truncated a log
@@ -48,6 +49,8 @@ type Config struct {
 	Limits ops.Limits
 	// Inline reports whether the control plane can be asked for inline records.
 	Inline func() bool
+	// Transactions reports whether the control plane can be asked for last stable offsets and aborted transactions.
+	Transactions func() bool
 	// InService reports whether this broker still learns of commits.
 	InService func() bool
 	// LeaderEpoch returns the current leader epoch of all partitions, as far as this node knows.

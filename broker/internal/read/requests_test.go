@@ -199,7 +199,7 @@ func TestLookupsByTimeShareTheirObjects(t *testing.T) {
 	for p := range int32(partitions) {
 		lookups = append(lookups, &Lookup{Log: h.ref("t", p), Time: 1021})
 	}
-	h.Offsets(t.Context(), lookups)
+	h.Offsets(t.Context(), lookups, 0)
 	for _, l := range lookups {
 		require.Equal(t, Lookup{Log: l.Log, Time: 1021, Offset: 3, Timestamp: 1030}, *l)
 	}

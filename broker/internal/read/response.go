@@ -71,14 +71,12 @@ const (
 	firstNodeEndpoints    = 16
 )
 
-const readCommitted = 1
-
 // encoder writes the fields of a response into buf, and moves them to the chunks before records and after each partition.
 type encoder struct {
 	*Response
 	buf       []byte
 	flexible  bool
-	committed bool
+	isolation isolation
 	leaders   currentLeaders
 }
 
@@ -87,7 +85,7 @@ func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32,
 	response := &Response{reader: r}
 	response.Version = request.Version
 	var room [128]byte
-	e := encoder{response, room[:0], request.IsFlexible(), request.IsolationLevel == readCommitted, leaders}
+	e := encoder{response, room[:0], request.IsFlexible(), isolationOf(request.IsolationLevel), leaders}
 	e.buf = kbin.AppendInt32(e.buf, 0) // throttle time
 	if e.Version >= firstSessions {
 		e.buf = kbin.AppendInt32(kbin.AppendInt16(e.buf, code), sessionID)
@@ -136,19 +134,15 @@ func (e *encoder) topic(partitions []*partition) {
 }
 
 func (e *encoder) partition(p *partition) {
-	if p.sentHighWatermark, p.sentLogStart = p.highWatermark, p.logStart; p.code != 0 {
+	if p.sentHighWatermark, p.sentLastStable, p.sentLogStart = p.highWatermark, p.lastStable, p.logStart; p.code != 0 {
 		p.sentHighWatermark = -1 // so that the client is told when the error is over
 	}
 	e.buf = kbin.AppendInt16(kbin.AppendInt32(e.buf, p.index), p.code)
-	e.buf = kbin.AppendInt64(kbin.AppendInt64(e.buf, p.highWatermark), p.highWatermark) // and the last stable offset
+	e.buf = kbin.AppendInt64(kbin.AppendInt64(e.buf, p.highWatermark), p.lastStable)
 	if e.Version >= firstLogStart {
 		e.buf = kbin.AppendInt64(e.buf, p.logStart)
 	}
-	if e.committed { // aborted transactions
-		e.length(0)
-	} else {
-		e.length(-1)
-	}
+	e.abortedTransactions(p)
 	if e.Version >= firstPreferredReplica {
 		e.buf = kbin.AppendInt32(e.buf, -1)
 	}

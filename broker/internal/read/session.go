@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// maxSessionBytes bounds the sessions of a broker: about 300,000 partitions. A consumer that finds no room sends
+	// maxSessionBytes bounds the sessions of a broker: about 280,000 partitions. A consumer that finds no room sends
 	// full fetches.
 	maxSessionBytes = 96 << 20
 	// entryBytes is about what a partition or a topic takes, with its subscription.
-	entryBytes = 320
+	entryBytes = 352
 )
 
 // The epochs of a full fetch.
@@ -37,7 +37,7 @@ type session struct {
 	id, epoch int32 // epoch is that of the next request
 	topicIDs  bool
 	topics    map[topicKey]*topic
-	// active are the partitions that need a look, in the order of their turns. The others are at their high watermark,
+	// active are the partitions that need a look, in the order of their turns. The others are at their end,
 	// and the client knows it.
 	active []*partition
 	inbox  inbox
@@ -76,7 +76,7 @@ type partition struct {
 	// retry is when a row that could not be read at this offset is tried again.
 	retry time.Time
 	// What the client was told last; a change puts the partition into an incremental response.
-	sentHighWatermark, sentLogStart int64
+	sentHighWatermark, sentLastStable, sentLogStart int64
 
 	// The leader epochs that the client named: the current one, and that of the record before its offset. -1 is none.
 	believedEpoch, lastFetchedEpoch int32
@@ -232,7 +232,7 @@ func (s *session) rotate() {
 		switch {
 		case p.size > 0 || p.code != 0 || p.diverging != nil:
 			p.waiting, served = time.Time{}, append(served, p)
-		case p.offset >= p.highWatermark:
+		case p.offset >= p.end():
 			p.waiting, p.active = time.Time{}, false
 		default:
 			if p.waiting.IsZero() {
@@ -240,7 +240,7 @@ func (s *session) rotate() {
 			}
 			kept = append(kept, p)
 		}
-		p.rows, p.batches, p.size = nil, nil, 0
+		p.rows, p.aborted, p.batches, p.size = nil, nil, nil, 0
 	}
 	clear(s.active[len(kept):])
 	s.active = append(kept, served...)

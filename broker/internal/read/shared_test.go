@@ -44,7 +44,7 @@ func TestImpossibleRowFailsAlone(t *testing.T) {
 			require.Equal(t, map[place]int64{{"t", 0}: 1, {"t", 1}: 0}, c.offsets)
 
 			l := Lookup{Log: h.ref("t", 1), Time: 1}
-			h.Offsets(t.Context(), []*Lookup{&l})
+			h.Offsets(t.Context(), []*Lookup{&l}, 0)
 			require.Equal(t, kerr.KafkaStorageError.Code, l.Code)
 		})
 	}
@@ -61,7 +61,7 @@ func TestLookupsNeedMoreThanTheCacheHolds(t *testing.T) {
 		h.write("t", []int32{p}, 4, 600_000)
 		lookups = append(lookups, &Lookup{Log: h.ref("t", p), Time: 1001})
 	}
-	h.Offsets(t.Context(), lookups)
+	h.Offsets(t.Context(), lookups, 0)
 	for _, l := range lookups {
 		require.Equal(t, Lookup{Log: l.Log, Time: 1001, Offset: 1, Timestamp: 1010}, *l)
 	}

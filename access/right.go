@@ -40,6 +40,9 @@ func (o Operation) Topic(name string) Right { return Right{o, ops.ResourceTopic,
 // Group is the right to do this with a consumer group.
 func (o Operation) Group(id string) Right { return Right{o, ops.ResourceGroup, id} }
 
+// TransactionalID is the right to do this with a transactional ID.
+func (o Operation) TransactionalID(id string) Right { return Right{o, ops.ResourceTransactionalID, id} }
+
 // Cluster is the right to do this with the cluster.
 func (o Operation) Cluster() Right { return Right{o, ops.ResourceCluster, ops.ClusterName} }
 

@@ -87,7 +87,8 @@ func TestUsersAreKeptAsInKafka(t *testing.T) {
 func TestAdministrationIsAudited(t *testing.T) {
 	t.Parallel()
 	b := startGuarded(t, objectstore.NewMemory(nil))
-	dialLine(t, b.addr).addUser("ada", allowing("ada", "all", "cluster", ""), allowing("ada", "all", "topic", "o"), allowing("ada", "all", "group", "o"))
+	dialLine(t, b.addr).addUser("ada", allowing("ada", "all", "cluster", ""), allowing("ada", "all", "topic", "o"), allowing("ada", "all", "group", "o"),
+		allowing("ada", "all", "transactionalid", "o"))
 	ada := dialAs(t, b.addr, "ada")
 	ada.addUser("shop")
 	orders := ada.addReadTopic("orders")

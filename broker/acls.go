@@ -24,7 +24,7 @@ type words[N ~int8] []string
 const unknownWord = "UNKNOWN"
 
 var (
-	aclResources   = words[kmsg.ACLResourceType]{unknownWord, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
+	aclResources   = words[kmsg.ACLResourceType]{unknownWord, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, ops.ResourceTransactionalID, "DELEGATION_TOKEN", "USER"}
 	aclPatterns    = words[kmsg.ACLResourcePatternType]{unknownWord, "", ops.PatternMatch, ops.PatternLiteral, ops.PatternPrefixed}
 	aclPermissions = words[kmsg.ACLPermissionType]{unknownWord, "", ops.Deny, ops.Allow}
 	aclOperations  = words[kmsg.ACLOperation]{unknownWord, "", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",

@@ -20,7 +20,11 @@ func (b *Broker) apiVersions(_ context.Context, _ *call, r *kmsg.ApiVersionsRequ
 		return response
 	}
 	b.addFeatures(response)
+	refused := b.refusesTransactions()
 	for key, s := range apis {
+		if refused && slices.Contains(transactionAPIs, kmsg.Key(key)) {
+			continue
+		}
 		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
 		if key == int16(kmsg.Produce) {
 			k.MinVersion = 0
@@ -43,13 +47,24 @@ func unsupportedVersion() *kmsg.ApiVersionsResponse {
 // softwareName is Kafka's rule for the name and the version of a client's software.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$`)
 
-// featureName is how Kafka's tools see the feature level. None of Kafka's own features exists here.
+// featureName is how Kafka's tools see the feature level.
 const featureName = "cpnode.version"
+
+// transactionFeature, at transactionVersion, has clients use version 2 of the transaction protocol (KIP-890).
+const transactionFeature, transactionVersion = "transaction.version", 2
 
 func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
 	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: featureName, MinVersion: 1, MaxVersion: ops.FeatureLevel}}
-	if level := int16(b.featureLevel()); level > 0 {
+	level := int16(b.featureLevel())
+	if level > 0 {
 		response.FinalizedFeaturesEpoch = int64(level) // it only ever rises
 		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: featureName, MinVersionLevel: level, MaxVersionLevel: level}}
+	}
+	// The level decides alone: the Java client ignores features whose epoch it has already seen.
+	if b.transactions != nil && level >= ops.TransactionsLevel {
+		response.SupportedFeatures = append(response.SupportedFeatures,
+			kmsg.ApiVersionsResponseSupportedFeature{Name: transactionFeature, MinVersion: transactionVersion, MaxVersion: transactionVersion})
+		response.FinalizedFeatures = append(response.FinalizedFeatures,
+			kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: transactionVersion, MaxVersionLevel: transactionVersion})
 	}
 }

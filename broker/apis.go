@@ -24,14 +24,14 @@ const apiVersionsKey = 18
 var apis = map[int16]served{}
 
 func init() {
-	serve(3, 13, needs{topic: access.Write}, (*Broker).produce)
+	serve(3, 13, needs{topic: access.Write, transaction: access.Write}, (*Broker).produce)
 	serve(4, 18, needs{topic: access.Read}, (*Broker).fetch)
 	answered(1, 11, needs{topic: access.Describe}, (*Broker).listOffsets)
 	answered(0, 13, needs{topic: access.Describe}, (*Broker).metadata)
 	answered(0, 4, needs{nothing: true}, (*Broker).apiVersions)
 	answered(0, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics)
 	answered(1, 6, needs{topic: access.Delete, orCluster: access.Delete}, (*Broker).deleteTopics)
-	answered(0, 5, needs{topic: access.Write, cluster: access.IdempotentWrite}, (*Broker).initProducerID)
+	answered(0, 5, needs{topic: access.Write, cluster: access.IdempotentWrite, transaction: access.Write}, (*Broker).initProducerID)
 	answered(0, 2, needs{topic: access.Delete}, (*Broker).deleteRecords)
 	answered(2, 4, needs{topic: access.Describe, orCluster: access.ClusterAction}, (*Broker).offsetForLeaderEpoch)
 	answered(0, 3, needs{topic: access.Alter}, (*Broker).createPartitions)

@@ -72,18 +72,12 @@ func checkHeader(b recordbatch.Batch) *batchError {
 		return refuseBatch(kerr.InvalidRecord, "the record batch has a record count of %d, but its last offset delta is %d", b.Count(), b.LastDelta())
 	case b.IsControl():
 		return refuseBatch(kerr.InvalidRecord, "clients cannot write control records")
-	case b.OfTransaction():
-		return refuseTransaction()
 	case b.ProducerID() >= 0 && b.Sequence() < 0:
 		return refuseBatch(kerr.InvalidRecord, "a record batch with a producer ID requires a base sequence >= 0, not %d", b.Sequence())
 	case b.ProducerID() >= 0 && b.ProducerEpoch() < -1:
 		return refuseBatch(kerr.InvalidProducerEpoch, "invalid producer epoch %d", b.ProducerEpoch())
 	}
 	return nil
-}
-
-func refuseTransaction() *batchError {
-	return refuseBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
 }
 
 func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError {

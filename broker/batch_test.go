@@ -66,7 +66,7 @@ func TestStrangeBatchesAreRefused(t *testing.T) {
 		"more than counted":       {of(3, func(b *header) { b.NumRecords, b.LastOffsetDelta = 1, 0 }), kerr.InvalidRecord},
 		"gzip that is none":       {of(3, func(b *header) { b.Attributes = 1 }), kerr.InvalidRecord},
 		"an unknown codec":        {of(3, func(b *header) { b.Attributes = 5 }), kerr.InvalidRecord},
-		"of a transaction":        {of(3, func(b *header) { b.Attributes = 1 << 4 }), kerr.TransactionalIDAuthorizationFailed},
+		"of a transaction":        {of(3, func(b *header) { b.Attributes = 1 << 4 }), nil},
 		"a marker":                {of(3, func(b *header) { b.Attributes = 1 << 5 }), kerr.InvalidRecord},
 		"a sequence of -1":        {of(1, ofProducer(7, -1)), kerr.InvalidRecord},
 		"an epoch of -1":          {of(1, func(b *header) { b.ProducerID, b.FirstSequence = 7, 0 }), nil},

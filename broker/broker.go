@@ -25,7 +25,8 @@ import (
 type Broker struct {
 	config        Config
 	plane         ControlPlane
-	guard         *access.Guard // nil unless the plane is Guarded
+	transactions  TransactionPlane // nil unless the plane is one
+	guard         *access.Guard    // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors lograte.Lines
 	audits        loglimit.Limiter
@@ -66,6 +67,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		audits:    loglimit.Limiter{Burst: auditBurst, Every: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 	}
+	b.transactions, _ = plane.(TransactionPlane)
 	if guarded, ok := plane.(Guarded); ok {
 		b.guard = guarded.Guard()
 	}

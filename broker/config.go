@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -71,6 +72,10 @@ type Config struct {
 	MinSessionTimeout, MaxSessionTimeout, InitialRebalanceDelay time.Duration
 	MaxGroupMembers                                             int
 
+	// MaxTransactionTimeout bounds the time-out that a transactional producer may ask for; zero means the default
+	// (transaction.max.timeout.ms).
+	MaxTransactionTimeout time.Duration
+
 	// Logger and Registerer may be nil: no lines, no metrics.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -85,7 +90,14 @@ func DefaultConfig() Config {
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxGroupMembers: 10_000,
+		MaxTransactionTimeout: defaultMaxTransactionTimeout,
 	}
+}
+
+const defaultMaxTransactionTimeout = 15 * time.Minute
+
+func (c *Config) maxTransactionTimeout() time.Duration {
+	return cmp.Or(c.MaxTransactionTimeout, defaultMaxTransactionTimeout)
 }
 
 // Validate names the first field that is wrong.
@@ -106,6 +118,7 @@ func (c *Config) Validate() error {
 		{"Partitions", int64(c.Partitions), 1}, {"MinSessionTimeout", int64(c.MinSessionTimeout), 1},
 		{"MaxSessionTimeout", int64(c.MaxSessionTimeout), int64(c.MinSessionTimeout)}, {"InitialRebalanceDelay", int64(c.InitialRebalanceDelay), 0},
 		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1}, {"InlineMaxBytes", int64(c.InlineMaxBytes), 0}, {"InlineRateBytes", c.InlineRateBytes, 0},
+		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0},
 	} {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)

@@ -41,6 +41,8 @@ type connection struct {
 	end       sync.Once
 	// consumer is made by the first Fetch; for the writer alone.
 	consumer *read.Consumer
+	// transactions are for the reader alone.
+	transactions transactionNumbers
 
 	mu         sync.Mutex
 	unanswered int // requests

@@ -137,6 +137,7 @@ func (c *Config) brokerValues(id int32) (entries []configEntry) {
 	add("num.partitions", kmsg.ConfigTypeInt, c.Partitions)
 	add("queued.max.request.bytes", kmsg.ConfigTypeLong, c.MemoryBytes)
 	add("socket.request.max.bytes", kmsg.ConfigTypeInt, c.MaxRequestBytes)
+	add("transaction.max.timeout.ms", kmsg.ConfigTypeInt, millis(c.maxTransactionTimeout()))
 	for key, name := range brokerKeys {
 		add(name, configTypes[topicKeys[key].Kind], c.topicDefault(key))
 	}

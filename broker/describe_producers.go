@@ -12,7 +12,7 @@ import (
 
 type partitionProducers = kmsg.DescribeProducersResponseTopicPartition
 
-// describeProducers says which idempotent producers partitions remember.
+// describeProducers says which producers partitions remember, and where their open transactions begin.
 func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
 	response := kmsg.NewPtrDescribeProducersResponse()
 	response.Topics = make([]kmsg.DescribeProducersResponseTopic, len(r.Topics))
@@ -51,13 +51,17 @@ func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, 
 	}
 	c.reserve(ctx, rows, 0)
 	for i := range state.Responses {
-		results[i].ActiveProducers, results[i].ErrorCode = activeProducers(state.Responses[i].Entries), errcode.Of(state.Responses[i].Error)
+		results[i].ActiveProducers, results[i].ErrorCode = activeProducers(&state.Responses[i]), errcode.Of(state.Responses[i].Error)
 	}
 	return nil
 }
 
 // activeProducers is the last batch of each producer.
-func activeProducers(entries []ops.ProducerState) (all []kmsg.DescribeProducersResponseTopicPartitionActiveProducer) {
+func activeProducers(state *ops.ProducerStates) (all []kmsg.DescribeProducersResponseTopicPartitionActiveProducer) {
+	entries, open := state.Entries, make(map[int64]int64, len(state.Transactions))
+	for _, t := range state.Transactions {
+		open[t.ProducerID] = t.FirstOffset
+	}
 	for i, e := range entries {
 		if i+1 < len(entries) && entries[i+1].ProducerID == e.ProducerID {
 			continue
@@ -65,6 +69,9 @@ func activeProducers(entries []ops.ProducerState) (all []kmsg.DescribeProducersR
 		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		p.ProducerID, p.ProducerEpoch, p.LastSequence, p.LastTimestamp = e.ProducerID, int32(e.ProducerEpoch), e.LastSequence, e.BatchMaxTimestamp
 		p.CoordinatorEpoch, p.CurrentTxnStartOffset = -1, -1
+		if first, ok := open[e.ProducerID]; ok {
+			p.CurrentTxnStartOffset = first
+		}
 		all = append(all, p)
 	}
 	return all

@@ -13,13 +13,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// coordinatesGroups is the key type of consumer groups.
-const coordinatesGroups = 0
+// The key types of FindCoordinator.
+const coordinatesGroups, coordinatesTransactions = 0, 1
 
 type coordinator = kmsg.FindCoordinatorResponseCoordinator
 
-// findCoordinator says who coordinates groups. One that nobody coordinates is given to a broker
-// that is in service.
+// findCoordinator says who coordinates groups or transactional IDs. A group that nobody coordinates is given to a
+// broker that is in service.
 func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
 	response, keys := kmsg.NewPtrFindCoordinatorResponse(), r.CoordinatorKeys
 	if r.Version < 4 {
@@ -29,21 +29,16 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	var allowed []*coordinator
 	for i, key := range keys {
 		all[i] = coordinator{Key: key, NodeID: -1, Port: -1}
-		switch {
-		case r.CoordinatorType != coordinatesGroups:
-			all[i].ErrorCode, all[i].ErrorMessage = kerr.TransactionalIDAuthorizationFailed.Code, new("transactions and share groups are not supported")
-		case !c.mayGroup(key):
-			all[i].ErrorCode = groupRefused
-		case !group.ValidID(key):
-			all[i].ErrorCode, all[i].ErrorMessage = kerr.InvalidGroupID.Code, new("a group ID must be at most 1024 bytes of UTF-8")
-		default:
+		v := b.admitCoordinatorKey(c, r.CoordinatorType, key)
+		if all[i].ErrorCode, all[i].ErrorMessage = v.code, v.why; v.code == 0 {
 			allowed = append(allowed, &all[i])
 		}
 	}
-	if r.CoordinatorType != coordinatesGroups && len(keys) > 0 {
-		b.logger.Warn("kafka: transactions and share groups are not supported", "id", keys[0])
+	if r.CoordinatorType == coordinatesTransactions {
+		b.spreadTransactions(ctx, c, allowed)
+	} else {
+		b.claimGroups(ctx, c, allowed)
 	}
-	b.claimGroups(ctx, c, allowed)
 	if r.Version >= 4 {
 		response.Coordinators = all
 		return response
@@ -51,6 +46,36 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	one := &all[0]
 	response.NodeID, response.Host, response.Port, response.ErrorCode, response.ErrorMessage = one.NodeID, one.Host, one.Port, one.ErrorCode, one.ErrorMessage
 	return response
+}
+
+func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) verdict {
+	switch {
+	case keyType == coordinatesTransactions && b.refusesTransactions():
+		return verdict{b.admitTransaction(c, key), new("transactions are not supported below feature level 7; run cpnode cluster upgrade")}
+	case keyType == coordinatesTransactions && !c.mayTransaction(key):
+		return verdict{code: transactionRefused}
+	case keyType == coordinatesTransactions: // as in Kafka, InitProducerId refuses an invalid ID
+	case keyType != coordinatesGroups:
+		b.logger.Warn("kafka: share groups are not supported", "id", key)
+		return verdict{transactionRefused, new("share groups are not supported")}
+	case !c.mayGroup(key):
+		return verdict{code: groupRefused}
+	case !group.ValidID(key):
+		return verdict{kerr.InvalidGroupID.Code, new("a group ID must be at most 1024 bytes of UTF-8")}
+	}
+	return verdict{}
+}
+
+// spreadTransactions fills in the coordinators of transactional IDs. Any broker would do, so nothing is stored.
+func (b *Broker) spreadTransactions(ctx context.Context, c *call, ids []*coordinator) {
+	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+	for _, id := range ids {
+		if at := brokers.Coordinator(id.Key); at != nil && b.supportsTransactions() {
+			id.NodeID, id.Host, id.Port = at.ID, at.Host, at.Port
+		} else {
+			id.ErrorCode = kerr.CoordinatorNotAvailable.Code
+		}
+	}
 }
 
 // claimGroups fills in the coordinators of groups.

@@ -138,7 +138,7 @@ func TestClientsCannotFloodTheLog(t *testing.T) {
 	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.Logger = slog.New(slog.NewTextHandler(file, nil)) })
 	l, id := dialLine(t, b.addr), strings.Repeat("x", 30_000)
 	for range 200 {
-		l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: id})
+		l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 2, CoordinatorKey: id})
 		l.ask(&kmsg.InitProducerIDRequest{TransactionalID: &id})
 	}
 	log, err := os.ReadFile(file.Name())

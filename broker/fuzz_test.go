@@ -29,10 +29,14 @@ var usual = anyrequest.Usual{
 	"Group": {"g", "h"}, "Groups": {[]string{"g", "h"}}, "CoordinatorKey": {"g", "h"}, "CoordinatorKeys": {"g", "h"},
 	"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"},
 	"Name": {"retention.ms", "cleanup.policy", "range"}, "Value": {"-1", "compact"}, "Operation": {kmsg.ACLOperationRead}, "PermissionType": {kmsg.ACLPermissionTypeAllow},
-	"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Count": {int32(3)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(2, nil))},
+	"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Count": {int32(3)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(2, nil)), transactionalBatch},
 	"PartitionMaxBytes": {int32(1 << 20)}, "ProtocolType": {"consumer"}, "SessionTimeoutMillis": {int32(20)}, "RebalanceTimeoutMillis": {int32(20)},
+	"TransactionalID": {"app"}, "TransactionID": {"app"}, "TransactionalIDs": {[]string{"app", "other"}}, "TransactionTimeoutMillis": {int32(60_000)},
+	"CoordinatorType": {int8(0), int8(1)}, "TransactionalIDPattern": {"a.*"},
 	"Mechanism": {int8(1)}, "Iterations": {int32(4096)}, "SaltedPassword": {make([]byte, 32)}, "Salt": {[]byte("salt")},
 }
+
+var transactionalBatch = new(transactor).batchRequest(0, transactionalBit).Topics[0].Partitions[0].Records
 
 func startFuzzed(t testing.TB) *countedBroker {
 	b := startCounted(t, func(node *raftnode.Config, c *Config) {
@@ -98,8 +102,11 @@ func FuzzHandlers(f *testing.F) {
 func TestControlPlaneAcceptsWhatThePortAccepts(t *testing.T) {
 	t.Parallel()
 	b := startFuzzed(t)
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(key int16) bool { return apis[key].needs.group == "" && apis[key].needs.topic == "" })
-	keys = append(keys, slices.Repeat([]int16{int16(kmsg.OffsetCommit), int16(kmsg.JoinGroup)}, 6)...)
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(key int16) bool {
+		n := apis[key].needs
+		return n.group == "" && n.topic == "" && n.transaction == ""
+	})
+	keys = append(keys, slices.Repeat([]int16{int16(kmsg.OffsetCommit), int16(kmsg.JoinGroup), int16(kmsg.TxnOffsetCommit)}, 6)...)
 	rapid.Check(t, func(t *rapid.T) {
 		for range 10 {
 			key := rapid.SampledFrom(keys).Draw(t, "key")

@@ -16,7 +16,7 @@ import (
 // What coordinates groups knows no connections and no topics: both are looked up here.
 
 func init() {
-	answered(0, 6, needs{group: access.Describe}, (*Broker).findCoordinator)
+	answered(0, 6, needs{group: access.Describe, transaction: access.Describe}, (*Broker).findCoordinator)
 	answered(0, 9, needs{group: access.Read}, (*Broker).joinGroup)
 	answered(0, 5, needs{group: access.Read}, (*Broker).syncGroup)
 	answered(0, 4, needs{group: access.Read}, (*Broker).heartbeat)

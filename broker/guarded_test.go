@@ -169,5 +169,5 @@ func (l line) addUser(name string, acls ...kmsg.CreateACLsRequestCreation) {
 func (l line) addTopic(name string) target {
 	made := l.ask(target{topic: name}.request(kmsg.CreateTopics, 7)).(*kmsg.CreateTopicsResponse)
 	require.Empty(l.t, codesIn(made))
-	return target{topic: name, id: made.Topics[0].TopicID, group: name + "-readers"}
+	return target{topic: name, id: made.Topics[0].TopicID, group: name + "-readers", transaction: name + "-writer"}
 }

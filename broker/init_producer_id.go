@@ -4,24 +4,21 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"fmt"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 // initProducerID gives an idempotent producer its id. Ids are drawn from 62 bits: no two
 // producers that write to one partition will ever have the same, and nothing need be kept.
-func (b *Broker) initProducerID(_ context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
-	response := kmsg.NewPtrInitProducerIDResponse()
+func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	if r.TransactionalID != nil {
-		b.produceErrors.Say("transactions", func() {
-			b.logger.Warn("kafka: transactions are not supported", "transactional_id", fmt.Sprintf("%.200s", *r.TransactionalID))
-		})
-		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.TransactionalIDAuthorizationFailed.Code, -1, -1
-		return response
+		return b.initTransactionalProducer(ctx, c, r)
 	}
+	response := kmsg.NewPtrInitProducerIDResponse()
 	if !c.maySomeTopic() && !c.mayCluster() {
 		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterRefused, -1, -1
 		return response
@@ -34,4 +31,32 @@ func (b *Broker) initProducerID(_ context.Context, c *call, r *kmsg.InitProducer
 	_, _ = rand.Read(id[:]) // it never fails
 	response.ProducerID, response.ProducerEpoch = int64(binary.BigEndian.Uint64(id[:])>>2), 0
 	return response
+}
+
+// initTransactionalProducer aborts the open transaction of a transactional ID, and fences its earlier producers.
+func (b *Broker) initTransactionalProducer(ctx context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
+	refuse := func(code int16) *kmsg.InitProducerIDResponse {
+		return &kmsg.InitProducerIDResponse{ErrorCode: code, ProducerID: -1, ProducerEpoch: -1}
+	}
+	switch code := b.admitTransaction(c, *r.TransactionalID); {
+	case code != 0:
+		return refuse(code)
+	case (r.ProducerID == -1) != (r.ProducerEpoch == -1) || r.ProducerID < -1 || r.ProducerEpoch < -1:
+		return refuse(kerr.InvalidRequest.Code)
+	case r.TransactionTimeoutMillis < 1 || int64(r.TransactionTimeoutMillis) > b.config.maxTransactionTimeout().Milliseconds():
+		b.produceErrors.Say("transaction timeout", func() {
+			b.logger.Warn("kafka: a producer's transaction.timeout.ms is not between 1 and transaction.max.timeout.ms", "transactional_id", *r.TransactionalID,
+				"requested_ms", r.TransactionTimeoutMillis, "max_ms", b.config.maxTransactionTimeout().Milliseconds())
+		})
+		return refuse(kerr.InvalidTransactionTimeout.Code)
+	}
+	producer, err := b.transactions.InitProducer(ctx, &ops.InitProducerRequest{
+		TransactionalID: *r.TransactionalID, TimeoutMs: r.TransactionTimeoutMillis, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch})
+	switch {
+	case err != nil:
+		return refuse(b.transactionFailure(c, err))
+	case producer.Error != ops.None:
+		return refuse(c.transactionCode(producer.Error))
+	}
+	return &kmsg.InitProducerIDResponse{ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch}
 }

@@ -16,9 +16,9 @@ import (
 // offsetFetch says how far groups have read. Only their coordinator answers, from what the
 // whole cluster agrees on.
 func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
-	response := kmsg.NewPtrOffsetFetchResponse()
+	response, stable := kmsg.NewPtrOffsetFetchResponse(), r.RequireStable && b.supportsTransactions()
 	if r.Version >= 8 {
-		response.Groups = b.fetchOffsets(ctx, c, distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }))
+		response.Groups = b.fetchOffsets(ctx, c, distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
 		return response
 	}
 	one := kmsg.NewOffsetFetchRequestGroup()
@@ -29,7 +29,7 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 	for _, t := range r.Topics {
 		one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
-	answer := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one})[0]
+	answer := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one}, stable)[0]
 	response.ErrorCode = answer.ErrorCode
 	if r.Version < 2 && answer.ErrorCode != 0 { // it has no code for the whole
 		for i := range one.Topics {
@@ -54,10 +54,12 @@ type groupOffsets struct {
 	named map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition
 	// committed is what the control plane has of those, or of all where the request names no topics.
 	committed []ops.GroupOffset
-	failed    error
+	// pending has the partitions with offsets in open transactions, if the request requires stable offsets.
+	pending []ops.LogRef
+	failed  error
 }
 
-func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup) []kmsg.OffsetFetchResponseGroup {
+func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup, stable bool) []kmsg.OffsetFetchResponseGroup {
 	responses := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	var allowed []*groupOffsets
 	var ids []string
@@ -75,10 +77,11 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.Offset
 	for _, g := range ours {
 		g.failed = b.resolveOffsets(ctx, c, g)
 	}
-	b.readOffsets(ctx, c, ours)
+	b.readOffsets(ctx, c, ours, stable)
 	for _, g := range ours {
 		if g.failed == nil {
 			g.failed = b.fillOffsets(ctx, c, g)
+			g.hidePending()
 		}
 		if g.failed != nil { // without an offset a consumer would begin anew, so it must ask again
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
@@ -129,7 +132,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 }
 
 // readOffsets reads the offsets of many groups in few calls.
-func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets) {
+func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets, stable bool) {
 	limits := b.planeLimits()
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
 	var wide []*groupOffsets // they have committed more than one answer holds
@@ -139,14 +142,15 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 		}
 	}
 	read := func(asked []ops.GroupPartitions, of []*groupOffsets) error {
-		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked})
+		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked, Pending: stable})
 		if len(asked) == 1 && asked[0].Partitions == nil && ops.HasCode(err, ops.RequestTooLarge) {
 			wide = append(wide, of[0])
 			return nil
 		}
 		for i := 0; err == nil && i < len(got.Groups); i++ {
-			c.reserve(ctx, 0, offsetsBytes(got.Groups[i].Offsets))
+			c.reserve(ctx, len(got.Groups[i].Pending), offsetsBytes(got.Groups[i].Offsets))
 			of[i].committed = append(of[i].committed, got.Groups[i].Offsets...)
+			of[i].pending = append(of[i].pending, got.Groups[i].Pending...)
 		}
 		return err
 	}
@@ -199,6 +203,26 @@ func (b *Broker) fillOffsets(ctx context.Context, c *call, g *groupOffsets) erro
 		last.Partitions = append(last.Partitions, fetchedOffset(o.Partition, o))
 	}
 	return nil
+}
+
+// hidePending replaces the offsets that an open transaction may yet change by UNSTABLE_OFFSET_COMMIT.
+func (g *groupOffsets) hidePending() {
+	if len(g.pending) == 0 {
+		return
+	}
+	if g.request.Topics == nil {
+		for _, t := range g.response.Topics {
+			for i, p := range t.Partitions {
+				g.named[ops.LogRef{TopicID: t.TopicID, Partition: p.Partition}] = &t.Partitions[i]
+			}
+		}
+	}
+	for _, log := range g.pending {
+		if p := g.named[log]; p != nil {
+			*p = fetchedOffset(log.Partition, nil)
+			p.ErrorCode = kerr.UnstableOffsetCommit.Code
+		}
+	}
 }
 
 // withoutOffsets is a topic with an error for each partition that was asked for.

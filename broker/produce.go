@@ -20,6 +20,10 @@ const (
 	mostTimeout = 2 * time.Minute
 	// maxExplained refusals of a response have a message, which may be much larger than the batch was.
 	maxExplained = 100
+	// produceAbortable is the only version of Produce that is told TRANSACTION_ABORTABLE.
+	produceAbortable = 11
+	// produceAddsPartition is the first one that belongs to transaction version 2 (KIP-890).
+	produceAddsPartition = 12
 )
 
 // produceCall is one Produce request on its way to its response.
@@ -29,6 +33,7 @@ type produceCall struct {
 	request  *kmsg.ProduceRequest
 	response *kmsg.ProduceResponse
 	deadline time.Time
+	refusal  *batchError // of all batches
 
 	batches   []*write.Batch
 	pending   sync.WaitGroup // batches without a result
@@ -39,6 +44,7 @@ type produceCall struct {
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout), mostTimeout)
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
+	p.refusal = p.checkTransaction()
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &p.response.Topics[i]
@@ -59,12 +65,40 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	return p.respond
 }
 
+// checkTransaction checks the transactional ID. As in Kafka, it matters only if a batch is transactional.
+func (p *produceCall) checkTransaction() *batchError {
+	switch id := p.request.TransactionID; {
+	case id == nil:
+	case p.broker.refusesTransactions():
+		return refuseBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
+	case !hasTransactionalBatch(p.request):
+	case !p.call.mayTransaction(*id):
+		return &batchError{code: transactionRefused}
+	case !ops.ValidTransactionalID(*id):
+		return refuseBatch(kerr.InvalidRequest, "a transactional ID must be 1 to %d bytes of UTF-8", ops.MaxTransactionalIDBytes)
+	case !p.broker.supportsTransactions():
+		return &batchError{code: kerr.NotLeaderForPartition.Code}
+	}
+	return nil
+}
+
+func hasTransactionalBatch(r *kmsg.ProduceRequest) bool {
+	for i := range r.Topics {
+		for j := range r.Topics[i].Partitions {
+			if b, problem := onlyBatch(r.Topics[i].Partitions[j].Records); problem == nil && b.OfTransaction() && !b.IsControl() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // validate checks the batch of one partition.
 func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition) (*write.Batch, *batchError) {
 	b, now := p.broker, time.Now()
 	switch {
-	case p.request.TransactionID != nil:
-		return nil, refuseTransaction()
+	case p.refusal != nil:
+		return nil, p.refusal
 	case !b.brokers.InService():
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
@@ -85,14 +119,35 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if problem != nil {
 		return nil, problem
 	}
-	return &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, AppendTime: accepted.appendTime,
-		BucketOnly: !ops.TakesInline(info.Config), Deadline: p.deadline}, nil
+	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, AppendTime: accepted.appendTime,
+		BucketOnly: !ops.TakesInline(info.Config), Deadline: p.deadline}
+	if records.OfTransaction() {
+		return p.inTransaction(batch)
+	}
+	return batch, nil
+}
+
+// inTransaction completes a transactional batch. Its commit checks it against the transaction.
+func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchError) {
+	switch {
+	case p.request.TransactionID == nil:
+		return nil, refuseBatch(kerr.TransactionalIDAuthorizationFailed, "a transactional record batch requires a transactional ID")
+	case batch.Records.ProducerID() < 0:
+		return nil, refuseBatch(kerr.InvalidProducerIDMapping, "a transactional record batch requires a producer ID")
+	case batch.Records.ProducerEpoch() < 0:
+		return nil, refuseBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
+	}
+	batch.TransactionalID, batch.AddsPartition = *p.request.TransactionID, p.request.Version >= produceAddsPartition
+	return batch, nil
 }
 
 func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTopicPartition) {
 	p.pending.Add(1)
 	batch.Done = func(r write.Result) {
 		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
+		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
+			r.Code = kerr.TransactionAbortable.Code
+		}
 		result.ErrorCode, result.BaseOffset, result.LogStartOffset, result.LogAppendTime = r.Code, r.BaseOffset, r.LogStartOffset, r.LogAppendTime
 		p.pending.Done()
 	}

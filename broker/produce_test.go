@@ -90,9 +90,9 @@ func TestRefusalsAreExplainedWithinBounds(t *testing.T) {
 	require.EqualValues(t, 1, results[maxExplained-1].ErrorRecords[0].RelativeOffset)
 	require.Nil(t, results[maxExplained].ErrorMessage)
 
-	transactional := producing("orders", -1, make([][]byte, 1000)...)
+	transactional := producing("orders", -1, slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
 	transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
-	require.Equal(t, kerr.TransactionalIDAuthorizationFailed.Code, produced(l.ask(transactional))[999].ErrorCode)
+	require.Equal(t, kerr.InvalidRequest.Code, produced(l.ask(transactional))[999].ErrorCode)
 	require.NoError(t, b.Close())
 	require.Equal(t, 2, strings.Count(logged.String(), "rejected a record batch"))
 	require.Less(t, logged.Len(), 2000)

@@ -30,7 +30,7 @@ func (b *Broker) alterClientQuotas(_ context.Context, c *call, r *kmsg.AlterClie
 }
 
 func (b *Broker) updateFeatures(_ context.Context, c *call, _ *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
-	v := c.refuse("the only feature is " + featureName + "; raise it with cpnode cluster upgrade")
+	v := c.refuse("all features follow " + featureName + "; raise it with cpnode cluster upgrade")
 	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.why}
 }
 

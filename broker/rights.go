@@ -19,12 +19,12 @@ type Guarded interface{ Guard() *access.Guard }
 var _ Guarded = (*api.Embedded)(nil)
 
 // needs is what a request asks of its client, as in Apache Kafka. Most refusals are for one item, in a shape of the
-// request's own. So its handler asks, by mayTopic, mayGroup and mayCluster, and these go by the table.
+// request's own. So its handler asks, by mayTopic, mayGroup and the like, and these go by the table.
 type needs struct {
 	nothing bool // it is answered before a login
 	noRight bool // it is answered to whoever was let in
 
-	topic, group, cluster access.Operation
+	topic, group, transaction, cluster access.Operation
 	// orCluster is a right on the cluster that stands for those on all topics or groups.
 	orCluster access.Operation
 }
@@ -52,7 +52,13 @@ func (c *call) mayTopic(name string) bool { return c.mayAll() || c.may(c.needs.t
 func (c *call) mayGroup(id string) bool   { return c.mayAll() || c.may(c.needs.group.Group(id)) }
 func (c *call) mayCluster() bool          { return c.may(c.needs.cluster.Cluster()) }
 
-// seesTopic and seesGroup filter lists.
+func (c *call) mayTransaction(id string) bool { return c.may(c.needs.transaction.TransactionalID(id)) }
+
+// seesTransaction, seesTopic and seesGroup filter lists.
+func (c *call) seesTransaction(id string) bool {
+	return c.allows(c.needs.transaction.TransactionalID(id))
+}
+
 func (c *call) seesTopic(name string) bool { return c.mayAll() || c.allows(c.needs.topic.Topic(name)) }
 func (c *call) seesGroup(id string) bool   { return c.mayAll() || c.allows(c.needs.group.Group(id)) }
 
@@ -77,6 +83,8 @@ var (
 	topicRefused   = kerr.TopicAuthorizationFailed.Code
 	groupRefused   = kerr.GroupAuthorizationFailed.Code
 	clusterRefused = kerr.ClusterAuthorizationFailed.Code
+	// transactionRefused is also the answer where transactions are not supported.
+	transactionRefused = kerr.TransactionalIDAuthorizationFailed.Code
 )
 
 // lacks says which right was just refused. It names the resource, so it is not for topics that were asked for by id.

@@ -45,8 +45,8 @@ func settle() {
 
 // target is what a request is about.
 type target struct {
-	topic, group string
-	id           [16]byte
+	topic, group, transaction string
+	id                        [16]byte
 }
 
 // request is any request, with one element in each list. So one that is added to the table is tried without more ado.
@@ -55,6 +55,7 @@ func (a target) request(key kmsg.Key, version int16) kmsg.Request {
 	fillIn(reflect.ValueOf(r).Elem(), map[string][]any{
 		"Topic": {a.topic, &a.topic}, "TopicNames": {[]string{a.topic}}, "TopicID": {a.id}, "ResourceName": {a.topic, &a.topic},
 		"Group": {a.group}, "Groups": {[]string{a.group}}, "CoordinatorKey": {a.group}, "CoordinatorKeys": {[]string{a.group}},
+		"TransactionalID": {a.transaction}, "TransactionalIDs": {[]string{a.transaction}},
 		"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"}, "Name": {"x"},
 		"Operation": {kmsg.ACLOperationRead}, "PermissionType": {kmsg.ACLPermissionTypeAllow}, "Partitions": {[]int32{0}},
 		"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(1, nil))},
@@ -156,6 +157,15 @@ func probes() []probe {
 			return &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(a.topic + "-auto")}}}
 		}},
 		{"CreateTopics of a new one", func(a target) kmsg.Request { return target{topic: a.topic + "-new"}.request(kmsg.CreateTopics, 7) }},
+		{"FindCoordinator of a transaction", func(a target) kmsg.Request {
+			return &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorType: coordinatesTransactions, CoordinatorKeys: []string{a.transaction}}
+		}},
+		{"InitProducerID of a transaction", func(a target) kmsg.Request { return initRequest(a.transaction) }},
+		{"Produce in a transaction", func(a target) kmsg.Request {
+			r := (&transactor{protocol: firstProtocol, name: a.transaction, id: 1 << 40}).batchRequest(0, transactionalBit)
+			r.Topics[0].Topic = a.topic
+			return r
+		}},
 	}
 	last := []int16{int16(kmsg.DeleteGroups), int16(kmsg.DeleteTopics)} // the others need group and topic
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(k int16) bool { return apis[k].needs.nothing || slices.Contains(last, k) })
@@ -176,7 +186,7 @@ func probes() []probe {
 		}
 		if s.needs.topic != "" {
 			all = append(all, probe{s.name + " of a missing topic", func(a target) kmsg.Request {
-				return target{topic: a.topic + s.name, group: a.group}.request(key, oldest)
+				return target{topic: a.topic + s.name, group: a.group, transaction: a.transaction}.request(key, oldest)
 			}})
 		}
 	}
@@ -188,14 +198,16 @@ var holders = strings.Fields(`nobody
 	topic.read topic.write topic.create topic.delete topic.alter topic.describe topic.describeconfigs topic.alterconfigs topic.all
 	group.read group.delete group.describe group.all-topic.read group.all-topic.describe cluster.create-topic.describe
 	cluster.create cluster.delete cluster.alter cluster.describe cluster.clusteraction cluster.describeconfigs cluster.alterconfigs
-	cluster.idempotentwrite`)
+	cluster.idempotentwrite transactionalid.write transactionalid.describe transactionalid.read
+	transactionalid.write-topic.write transactionalid.write-group.read transactionalid.write-group.read-topic.read`)
 
-// addReadTopic makes a topic, and a group with an offset in it.
+// addReadTopic makes a topic, a group with an offset in it, and a transactional ID.
 func (l line) addReadTopic(name string) target {
 	a := l.addTopic(name)
 	require.Eventually(l.t, func() bool {
 		l.ask(a.request(kmsg.FindCoordinator, 4))
-		return codesIn(l.ask(a.request(kmsg.OffsetCommit, 8))) == nil
+		l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: coordinatesTransactions, CoordinatorKey: a.transaction})
+		return codesIn(l.ask(a.request(kmsg.OffsetCommit, 8))) == nil && l.errorOf(initRequest(a.transaction)) == nil
 	}, patience, 10*time.Millisecond)
 	return a
 }

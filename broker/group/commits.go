@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -15,6 +16,18 @@ type Commit struct {
 	Group, Member, Instance string
 	Generation              int32
 	Offsets                 []ops.CommittedOffset
+	// Transaction is set for a TxnOffsetCommit, whose offsets are pending until the transaction ends.
+	Transaction *Transaction
+}
+
+// Transaction identifies the producer of a transactional commit. The caller checks that the control plane supports
+// transactions and accepts these values: the commit shares a request with those of other groups.
+type Transaction struct {
+	ID            string
+	ProducerID    int64
+	ProducerEpoch int16
+	// AddsGroup adds the group to the transaction (transaction version 2).
+	AddsGroup bool
 }
 
 // Commit queues a commit. Commits are carried out in the order of these calls. The returned
@@ -43,6 +56,9 @@ func (g *group) checkCommit(r *Commit) int16 {
 		g.begun = true
 		return 0
 	}
+	if r.Transaction != nil && r.Generation < 0 && r.Member == "" && r.Instance == "" {
+		return 0 // producers from before KIP-447 name no member
+	}
 	var instance *string
 	if r.Instance != "" {
 		instance = &r.Instance
@@ -56,10 +72,12 @@ func (g *group) checkCommit(r *Commit) int16 {
 	if r.Generation != g.generation {
 		return kerr.IllegalGeneration.Code
 	}
-	if g.phase == completing {
+	if g.phase == completing && r.Transaction == nil {
 		return kerr.RebalanceInProgress.Code
 	}
-	g.alive(g.members[r.Member])
+	if r.Transaction == nil { // a producer's request does not show that the consumer is alive
+		g.alive(g.members[r.Member])
+	}
 	return 0
 }
 
@@ -114,7 +132,7 @@ type commits struct {
 
 // Many consumers that commit now and then would cost a log entry each. So requests follow each
 // other after gatherFor, unless somebody commits again within oftenWithin, who may well wait for
-// each answer before going on.
+// each answer before going on. A transaction always does.
 const gatherFor, oftenWithin = 100 * time.Millisecond, time.Second
 
 const (
@@ -152,7 +170,7 @@ func (g *group) commit(w *commit) {
 	if m := g.members[w.Member]; m != nil {
 		last = &m.committed
 	}
-	if now.Sub(*last) < oftenWithin {
+	if now.Sub(*last) < oftenWithin || w.Transaction != nil {
 		t.commits.hasten()
 	}
 	*last = now
@@ -175,6 +193,10 @@ func (g *group) newPart(w *commit) *part {
 	t := g.term
 	t.commits.sequence++
 	p := &part{of: w, group: g, bytes: 64 + len(g.id), request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence}}
+	if in := w.Transaction; in != nil {
+		p.request.TransactionalID, p.request.ProducerID, p.request.ProducerEpoch, p.request.AddsGroup = in.ID, in.ProducerID, in.ProducerEpoch, in.AddsGroup
+		p.bytes += 64 + len(in.ID)
+	}
 	w.left++
 	t.commits.bytes += p.bytes
 	t.enqueue(p)
@@ -313,6 +335,10 @@ func (t *term) settleCommits(batch []*part, answer *ops.CommitOffsetsResponse, c
 }
 
 func (p *part) settle(a *ops.CommittedOffsets) {
+	if a.Error != ops.None && a.Error != ops.NotCoordinator { // its transaction refused it
+		p.of.finish(errcode.Of(a.Error))
+		return
+	}
 	if a.Error != ops.None {
 		p.of.finish(kerr.NotCoordinator.Code)
 		if !p.group.gone {

@@ -191,3 +191,20 @@ func TestCommitsGather(t *testing.T) {
 	require.Zero(t, receive(t, x))
 	require.Len(t, h.plane.sent, 4)
 }
+
+// The clock stands still, so a commit that waited for others would never be sent.
+func TestTransactionalCommitIsSentAtOnce(t *testing.T) {
+	h := newCluster(t)
+	h.gatherFor = gatherFor
+	h.plane.claim(1, 7, "x")
+	offsets, code := []ops.CommittedOffset{{TopicID: topic}}, make(chan int16, 1)
+	_, each := h.Commit(Commit{Group: "x", Generation: -1, Offsets: offsets})()
+	require.Equal(t, []int16{0}, each)
+	wait := h.Commit(Commit{Group: "g", Generation: -1, Offsets: offsets, Transaction: &Transaction{ID: "app", ProducerID: 3, ProducerEpoch: 2, AddsGroup: true}})
+	go func() {
+		c, _ := wait()
+		code <- c
+	}()
+	require.Zero(t, receive(t, code))
+	require.Equal(t, "app", h.plane.sent[1].Commits[0].TransactionalID)
+}

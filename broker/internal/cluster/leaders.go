@@ -51,7 +51,7 @@ func (l Leaders) Replicas() map[int32][]int32 {
 	return replicas
 }
 
-// Coordinator is the broker that claims a group which has none; nil without brokers.
+// Coordinator is the broker for a transactional ID, or for a group that has none; nil without brokers.
 func (l Leaders) Coordinator(group string) *Broker {
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(group)) // it never fails

@@ -17,6 +17,14 @@ var itemErrors = map[ops.Code]*kerr.Error{
 	ops.InvalidRequest:          kerr.InvalidRequest,
 	ops.ResourceNotFound:        kerr.ResourceNotFound,
 	ops.PolicyViolation:         kerr.PolicyViolation,
+
+	ops.InvalidProducerIDMapping:  kerr.InvalidProducerIDMapping,
+	ops.ProducerFenced:            kerr.ProducerFenced,
+	ops.InvalidTxnState:           kerr.InvalidTxnState,
+	ops.InvalidCommitOffsetSize:   kerr.InvalidCommitOffsetSize,
+	ops.OperationNotAttempted:     kerr.OperationNotAttempted,
+	ops.CoordinatorLoadInProgress: kerr.CoordinatorLoadInProgress,
+	ops.TransactionalIDNotFound:   kerr.TransactionalIDNotFound,
 }
 
 // Of is Kafka's code for the error of one partition or topic.

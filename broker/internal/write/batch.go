@@ -41,6 +41,10 @@ type Config struct {
 type Batch struct {
 	Log     ops.LogRef
 	Records recordbatch.Batch
+	// TransactionalID is empty unless the batch is transactional. With AddsPartition the commit adds the partition to
+	// the transaction, and sequences begin at 0 (transaction version 2).
+	TransactionalID string
+	AddsPartition   bool
 	// AppendTime gives the records the time of their commit.
 	AppendTime bool
 	// BucketOnly keeps the records out of the control plane's log.

@@ -112,7 +112,7 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b, appendTime)
 		_, again := c.early[sequenceOf{producer(b.Batch), b.Records.Sequence()}]
-		request.Batches[i].BeginsProducer = registered && again
+		request.Batches[i].BeginsProducer = registered && again && !b.AddsPartition
 	}
 	return request
 }
@@ -173,6 +173,7 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 	if r.ProducerID() >= 0 {
 		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())
 	}
+	batch.TransactionalID, batch.AddsPartition = b.TransactionalID, b.AddsPartition
 	return batch
 }
 

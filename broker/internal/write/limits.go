@@ -26,6 +26,18 @@ func maxBatches(plane Plane) int {
 	return max(1, min(objectBatches, l.Batches, (l.EntryBytes-commitBytes)/entryBatchBytes, (l.RequestBytes-commitBytes)/requestBatchBytes))
 }
 
+// weight is for how many plain batches a batch counts in a commit: each one carries its transactional ID, and JSON may
+// take six bytes for one of it.
+func (b *Batch) weight() int {
+	if b.TransactionalID == "" {
+		return 1
+	}
+	return 2 + len(b.TransactionalID)/transactionalIDBytes
+}
+
+// transactionalIDBytes, with the fields around them, take no more room than a batch does.
+const transactionalIDBytes = 64
+
 // committable checks a batch as the control plane will, but alone. It would refuse the whole commit for it.
 func committable(b *Batch) error {
 	alone := ops.CommitFileRequest{ObjectKey: "-", Batches: []ops.CommitBatch{commitBatch(&placedBatch{Batch: b}, 0)}}

@@ -37,9 +37,11 @@ func TestTheLongestCommitIsWithinWhatIsAssumed(t *testing.T) {
 	batch := ops.CommitBatch{TopicID: store.TopicID{1}, Partition: math.MaxInt32, Magic: 2,
 		ByteOffset: long, ByteSize: long, BaseOffset: 0, LastOffset: long, TimestampType: 1, BatchMaxTimestamp: long,
 		ProducerID: long, ProducerEpoch: math.MaxInt16, BaseSequence: math.MaxInt32, LastSequence: math.MaxInt32, BeginsProducer: true}
-	for _, batches := range []int{1, objectBatches} {
+	for _, test := range []struct{ batches, idBytes int }{{1, 0}, {objectBatches, 0}, {2000, 1}, {2000, transactionalIDBytes - 1}, {200, ops.MaxTransactionalIDBytes}} {
+		batch.TransactionalID = strings.Repeat("\x01", test.idBytes)
+		batches := test.batches * (&Batch{TransactionalID: batch.TransactionalID}).weight()
 		r := &ops.CommitFileRequest{ObjectKey: strings.Repeat("k", 200), Format: 1, UploaderBrokerID: math.MaxInt32, FileSize: long,
-			Batches: slices.Repeat([]ops.CommitBatch{batch}, batches)}
+			Batches: slices.Repeat([]ops.CommitBatch{batch}, test.batches)}
 		var entry []byte
 		require.NoError(t, state.View(func(tx *store.ReadTx) error {
 			command, err := r.Begin(ops.DefaultSettings()).Next(tx, 0)

@@ -60,6 +60,7 @@ type object struct {
 	key     string
 	batches []*Batch
 	bytes   int
+	weight  int             // of its batches
 	inline  bool            // it is a buffer of the inline lane
 	overdue bool            // its time has come, and others were in flight
 	before  <-chan struct{} // over of the one before
@@ -68,10 +69,12 @@ type object struct {
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
-	return o.bytes+len(b.Records) <= maxBytes && len(o.batches) < w.maxBatches
+	return o.bytes+len(b.Records) <= maxBytes && o.weight+b.weight() <= w.maxBatches
 }
 
-func (o *object) add(b *Batch) { o.batches, o.bytes = append(o.batches, b), o.bytes+len(b.Records) }
+func (o *object) add(b *Batch) {
+	o.batches, o.bytes, o.weight = append(o.batches, b), o.bytes+len(b.Records), o.weight+b.weight()
+}
 
 // New returns a writer that is ready for batches.
 func New(plane Plane, objects objectstore.Store, config Config) *Writer {

@@ -1,5 +1,7 @@
 package config
 
+import "math"
+
 var kafkaKeys = []Key{
 	{"kafka.listen.addr", false, func(c *Config) value { return address(&c.KafkaAddr, true) },
 		"Address of the plaintext Kafka listener; empty disables it. Requires an object store, the same one on all nodes."},
@@ -45,4 +47,7 @@ var kafkaKeys = []Key{
 		"Maximum session timeout allowed for consumer group members."},
 	{"group.max.size", false, func(c *Config) value { return count(&c.Kafka.MaxGroupMembers, 1, 100_000) },
 		"Maximum number of members in a consumer group."},
+	{"transaction.max.timeout.ms", false, func(c *Config) value { return millis(&c.Kafka.MaxTransactionTimeout, 1, math.MaxInt32) },
+		"Maximum transaction timeout that a producer may request. An open transaction holds back read_committed consumers " +
+			"for up to this long. Flink requests one hour by default."},
 }

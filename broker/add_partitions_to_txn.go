@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// addPartitionsToTxn adds all partitions to a producer's transaction, or none.
+func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPartitionsToTxnRequest) *kmsg.AddPartitionsToTxnResponse {
+	response := kmsg.NewPtrAddPartitionsToTxnResponse()
+	response.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(r.Topics))
+	add := &ops.AddToTransactionRequest{TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch}
+	refusal, seen := b.admitTransaction(c, r.TransactionalID), seenLogs{}
+	var results []*int16 // of the partitions in add
+	code, each := refusal, []ops.Code(nil)
+	for i, asked := range r.Topics {
+		partitions := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, 0, len(asked.Partitions))
+		for _, p := range asked.Partitions {
+			result := kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p, ErrorCode: refusal}
+			var log ops.LogRef
+			if refusal == 0 {
+				log, result.ErrorCode = b.transactionPartition(ctx, c, asked.Topic, store.TopicID{}, p)
+			}
+			if result.ErrorCode != 0 {
+				partitions, code = append(partitions, result), kerr.OperationNotAttempted.Code
+			} else if seen.first(log) {
+				partitions = append(partitions, result)
+				add.Partitions, results = append(add.Partitions, log), append(results, &partitions[len(partitions)-1].ErrorCode)
+			}
+		}
+		response.Topics[i] = kmsg.AddPartitionsToTxnResponseTopic{Topic: asked.Topic, Partitions: partitions}
+	}
+	if code == 0 && len(results) > 0 {
+		code, each = b.addToTransaction(ctx, c, add)
+	}
+	for i, result := range results {
+		if *result = code; len(each) > 0 && each[i] != ops.None {
+			*result = errcode.Of(each[i])
+			b.topics.Invalidate(add.Partitions[i].TopicID, *result)
+		}
+	}
+	return response
+}
+
+// transactionPartition resolves a partition, with the error codes that transactional producers expect.
+func (b *Broker) transactionPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (ops.LogRef, int16) {
+	info, code := b.partition(ctx, c, name, id, partition)
+	switch {
+	case info != nil:
+		return ops.LogRef{TopicID: info.TopicID, Partition: partition}, 0
+	case code == kerr.NotLeaderForPartition.Code: // the look-up failed
+		code = kerr.CoordinatorNotAvailable.Code
+	case code == kerr.UnknownTopicID.Code && (c.Key() != int16(kmsg.TxnOffsetCommit) || c.GetVersion() < txnOffsetCommitByID):
+		code = kerr.UnknownTopicOrPartition.Code // an empty name
+	}
+	return ops.LogRef{}, code
+}

@@ -1,0 +1,111 @@
+package broker
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// transactionStates are the names that Kafka accepts in a filter. Only the first four occur here.
+var transactionStates = []string{ops.TransactionEmpty, ops.TransactionOngoing, ops.TransactionCompleteCommit, ops.TransactionCompleteAbort,
+	"PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead"}
+
+// listTransactions lists the transactional IDs that FindCoordinator assigns to this broker. Clients ask all brokers.
+func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
+	response := kmsg.NewPtrListTransactionsResponse()
+	c.lists(c.needs.transaction.TransactionalID)
+	filter, ok := newTransactionFilter(r)
+	response.UnknownStateFilters = filter.unknownStates
+	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+	self, _ := b.brokers.Self()
+	switch {
+	case !ok:
+		response.ErrorCode = kerr.InvalidRegularExpression.Code
+	case b.refusesTransactions(): // there are none
+	case brokers.ByID(self) == nil || !b.supportsTransactions():
+		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
+	default:
+		err := b.eachTransaction(ctx, filter.onlyOpen(), func(t *ops.TransactionInfo) {
+			if brokers.Coordinator(t.TransactionalID).ID == self && filter.matches(t) && c.seesTransaction(t.TransactionalID) {
+				c.reserve(ctx, 1, 2*len(t.TransactionalID))
+				response.TransactionStates = append(response.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
+					TransactionalID: t.TransactionalID, ProducerID: t.ProducerID, TransactionState: t.State})
+			}
+		})
+		if err != nil {
+			response.ErrorCode, response.TransactionStates = b.transactionFailure(c, err), nil
+		}
+	}
+	return response
+}
+
+func (b *Broker) eachTransaction(ctx context.Context, open bool, do func(*ops.TransactionInfo)) error {
+	for r := (ops.ListTransactionsRequest{Limit: 1000, Open: open}); ; {
+		page, err := b.transactions.ListTransactions(ctx, &r)
+		if err != nil {
+			return err
+		}
+		for i := range page.Transactions {
+			do(&page.Transactions[i])
+		}
+		if r.After = page.Next; page.Next == "" {
+			return nil
+		}
+	}
+}
+
+// transactionFilter selects transactional IDs. An empty set does not filter.
+type transactionFilter struct {
+	states        map[string]bool
+	unknownStates []string
+	producers     map[int64]bool
+	pattern       *regexp.Regexp
+	durationMs    int64 // negative: any
+	nowMs         int64
+}
+
+// maxPatternBytes bounds the cost of compiling and matching a client's regular expression.
+const maxPatternBytes = 4 << 10
+
+// newTransactionFilter reports whether the pattern is valid. Like Kafka's, it has RE2's syntax and matches whole IDs.
+func newTransactionFilter(r *kmsg.ListTransactionsRequest) (f transactionFilter, ok bool) {
+	f = transactionFilter{states: map[string]bool{}, producers: map[int64]bool{}, durationMs: r.DurationFilterMillis, nowMs: time.Now().UnixMilli()}
+	for _, state := range distinct(r.StateFilters, itself) {
+		if f.states[state] = true; !slices.Contains(transactionStates, state) {
+			f.unknownStates = append(f.unknownStates, state)
+		}
+	}
+	for _, id := range r.ProducerIDFilters {
+		f.producers[id] = true
+	}
+	pattern := text(r.TransactionalIDPattern)
+	if pattern == "" || len(pattern) > maxPatternBytes {
+		return f, pattern == ""
+	}
+	var err error
+	if f.pattern, err = regexp.Compile(pattern); err == nil {
+		f.pattern.Longest()
+	}
+	return f, err == nil
+}
+
+func (f *transactionFilter) onlyOpen() bool {
+	return len(f.states) == 1 && f.states[ops.TransactionOngoing]
+}
+
+func (f *transactionFilter) matches(t *ops.TransactionInfo) bool {
+	began := t.StartedAt // -1 in the state Empty, which therefore passes any duration, as in Kafka
+	if t.State == ops.TransactionCompleteCommit || t.State == ops.TransactionCompleteAbort {
+		began = t.UpdatedAt // the start of a completed transaction is not stored
+	}
+	return (len(f.states) == 0 || f.states[t.State]) && (len(f.producers) == 0 || f.producers[t.ProducerID]) &&
+		(f.durationMs < 0 || f.nowMs-began > f.durationMs) &&
+		(f.pattern == nil || f.pattern.FindString(t.TransactionalID) == t.TransactionalID)
+}

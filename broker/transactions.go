@@ -1,0 +1,124 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// A broker keeps no transaction state: every broker in service accepts the requests of any transactional ID, and the
+// control plane decides.
+
+// TransactionPlane is a ControlPlane that supports transactions. With any other, a broker refuses them.
+type TransactionPlane interface {
+	FeatureLevel() uint64
+	InitProducer(context.Context, *ops.InitProducerRequest, ...api.Option) (*ops.InitProducerResponse, error)
+	AddToTransaction(context.Context, *ops.AddToTransactionRequest, ...api.Option) (*ops.AddToTransactionResponse, error)
+	EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error)
+	DescribeTransactions(context.Context, *ops.DescribeTransactionsRequest, ...api.Option) (*ops.DescribeTransactionsResponse, error)
+	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
+}
+
+var _ TransactionPlane = (*api.Embedded)(nil)
+
+func init() {
+	answered(0, 3, needs{transaction: access.Write, topic: access.Write}, (*Broker).addPartitionsToTxn)
+	answered(0, 4, needs{transaction: access.Write, group: access.Read}, (*Broker).addOffsetsToTxn)
+	answered(0, 5, needs{transaction: access.Write}, (*Broker).endTxn)
+	serve(0, 6, needs{transaction: access.Write, group: access.Read, topic: access.Read}, (*Broker).txnOffsetCommit)
+	answered(0, 0, needs{transaction: access.Describe, topic: access.Describe}, (*Broker).describeTransactions)
+	answered(0, 2, needs{transaction: access.Describe}, (*Broker).listTransactions)
+}
+
+// transactionAPIs are listed by ApiVersions only if the cluster supports transactions.
+var transactionAPIs = []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.DescribeTransactions, kmsg.ListTransactions}
+
+// supportsTransactions reports whether every node understands requests about transactions.
+func (b *Broker) supportsTransactions() bool {
+	return b.transactions != nil && b.transactions.FeatureLevel() >= ops.TransactionsLevel
+}
+
+// refusesTransactions reports whether transactions are known to be unsupported. A broker that is not in service
+// cannot tell, because its node may lag; and clients treat the refusal as fatal.
+func (b *Broker) refusesTransactions() bool {
+	return b.transactions == nil || !b.supportsTransactions() && b.brokers.InService()
+}
+
+// admitTransaction is 0 if the request for a transactional ID may go to the control plane.
+func (b *Broker) admitTransaction(c *call, id string) int16 {
+	switch {
+	case b.refusesTransactions():
+		b.produceErrors.Say("transactions", func() {
+			b.logger.Warn("kafka: transactions are not supported below feature level 7; run cpnode cluster upgrade", "transactional_id", fmt.Sprintf("%.200s", id))
+		})
+		return transactionRefused
+	case !c.mayTransaction(id):
+		return transactionRefused
+	case !ops.ValidTransactionalID(id):
+		return kerr.InvalidRequest.Code
+	case !b.brokers.InService() || !b.supportsTransactions():
+		return kerr.CoordinatorNotAvailable.Code
+	}
+	return 0
+}
+
+// transactionFailure is the error code for a request that the control plane did not answer. Clients retry
+// COORDINATOR_NOT_AVAILABLE, whereas the Java client treats most other codes as fatal.
+func (b *Broker) transactionFailure(c *call, err error) int16 {
+	b.produceErrors.Say("transaction failure", func() {
+		b.logger.Warn("kafka: a transaction request failed", "request", kmsg.NameForKey(c.Key()), "error", err)
+	})
+	if ops.HasCode(err, ops.ClusterReadOnly, ops.RequestTooLarge) { // no retry helps
+		return kerr.PolicyViolation.Code
+	}
+	return kerr.CoordinatorNotAvailable.Code
+}
+
+// producerFencedSince is the first version of a request whose clients know PRODUCER_FENCED.
+var producerFencedSince = map[kmsg.Key]int16{kmsg.InitProducerID: 4, kmsg.AddPartitionsToTxn: 2, kmsg.AddOffsetsToTxn: 2, kmsg.EndTxn: 2}
+
+// transactionCode translates an outcome for the version of the request.
+func (c *call) transactionCode(code ops.Code) int16 {
+	if code == ops.ProducerFenced && c.GetVersion() < producerFencedSince[kmsg.Key(c.Key())] {
+		return kerr.InvalidProducerEpoch.Code
+	}
+	return errcode.Of(code)
+}
+
+// checkProducer refuses a producer ID or epoch that no transactional ID has. The control plane would refuse the whole
+// request for it, which other clients may share.
+func checkProducer(id int64, epoch int16) ops.Code {
+	switch {
+	case id < 0:
+		return ops.InvalidProducerIDMapping
+	case epoch < 0:
+		return ops.ProducerFenced
+	}
+	return ops.None
+}
+
+// addToTransaction adds partitions or a group, and opens the transaction if necessary. each has a code for each
+// partition if one of them is unknown.
+func (b *Broker) addToTransaction(ctx context.Context, c *call, r *ops.AddToTransactionRequest) (code int16, each []ops.Code) {
+	if code := checkProducer(r.ProducerID, r.ProducerEpoch); code != ops.None {
+		return c.transactionCode(code), nil
+	}
+	if b.readOnly() != nil || len(r.Partitions) > min(ops.MaxTransactionPartitions, b.planeLimits().Items) {
+		return kerr.PolicyViolation.Code, nil
+	}
+	added, err := b.transactions.AddToTransaction(ctx, r)
+	if err != nil {
+		return b.transactionFailure(c, err), nil
+	}
+	if added.Error == ops.None {
+		c.conn.transactions.learn(r.ProducerID, r.ProducerEpoch, added.Number)
+	}
+	return c.transactionCode(added.Error), added.Errors
+}

@@ -1,0 +1,343 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+func TestEndTxnWritesMarkersAndIsRepeatable(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, version protocol) {
+		_, p := startTransactor(t, version)
+		require.Equal(t, "Empty", p.describe().State)
+		for i, state := range []string{"CompleteCommit", "CompleteAbort", "CompleteCommit"} {
+			require.EqualValues(t, 2*i, p.write(0))
+			p.write(1)
+			open := p.describe()
+			require.Equal(t, "Ongoing", open.State)
+			require.Equal(t, []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: "t0", Partitions: []int32{0, 1}}}, open.Topics)
+			producers := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t0", Partitions: []int32{0}}}}
+			firstOffset := func() int64 {
+				return p.ask(producers).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers[0].CurrentTxnStartOffset
+			}
+			require.EqualValues(t, 2*i, firstOffset())
+
+			commit := state == "CompleteCommit"
+			repeat, opposite := p.endRequest(commit), p.endRequest(!commit)
+			p.finish(commit)
+			require.NoError(t, p.errorOf(repeat))
+			require.Equal(t, kerr.InvalidTxnState, p.errorOf(opposite))
+			require.Equal(t, state, p.describe().State)
+			require.EqualValues(t, -1, firstOffset())
+			require.EqualValues(t, 2*i+2, p.highWatermark(1))
+		}
+	})
+}
+
+func TestInitProducerIDFencesAndAborts(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, version protocol) {
+		b, zombie := startTransactor(t, version)
+		zombie.write(0)
+		zombie.sendOffset(5)
+		p := dialLine(t, b.addr).initTransactor(zombie.name, version)
+		require.Equal(t, zombie.id, p.id)
+		require.Greater(t, p.epoch, zombie.epoch)
+		require.Equal(t, kerr.InvalidProducerEpoch, zombie.errorOf(zombie.batchRequest(0, transactionalBit)))
+		require.Equal(t, kerr.ProducerFenced, zombie.errorOf(zombie.endRequest(true)))
+		p.requireGroupOffset(true, -1)
+		require.EqualValues(t, 2, p.write(0), "after the record and its abort marker")
+	})
+}
+
+// KAFKA-17754: the client gave up on a connection, repeated its EndTxn on another, and began the next transaction.
+func TestLateEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
+	t.Parallel()
+	b, p := startTransactor(t, firstProtocol)
+	for range 3 {
+		p.write(0)
+		abandoned := p
+		p = p.on(dialLine(t, b.addr))
+		if err := p.errorOf(p.endRequest(true)); err != nil {
+			require.Equal(t, kerr.CoordinatorLoadInProgress, err)
+			p.finish(true)
+		}
+		end := p.write(0) + 1
+		require.Equal(t, kerr.CoordinatorLoadInProgress, abandoned.errorOf(abandoned.endRequest(true)))
+		require.Equal(t, "Ongoing", p.describe().State)
+		require.Equal(t, end, p.highWatermark(0))
+		p.finish(false) // at the first attempt: this connection added the partition
+	}
+}
+
+// Flink commits a checkpointed transaction from another process, without InitProducerId.
+func TestAnotherConnectionCommits(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, version protocol) {
+		b, p := startTransactor(t, version)
+		p.write(0)
+		p.finish(true)
+		p.write(0)
+		other := p.on(dialLine(t, b.addr))
+		if version == firstProtocol {
+			require.Equal(t, kerr.CoordinatorLoadInProgress, other.errorOf(other.endRequest(true)))
+		}
+		other.finish(true)
+		require.Equal(t, "CompleteCommit", p.describe().State)
+		require.NoError(t, dialLine(t, b.addr).errorOf(p.endRequest(true)), "after another restart")
+		require.EqualValues(t, 4, p.highWatermark(0))
+	})
+}
+
+func TestAConnectionRemembersABoundedNumberOfProducers(t *testing.T) {
+	var numbers transactionNumbers
+	for id := range int64(3 * maxTransactionNumbers) {
+		numbers.learn(id, 4, 7)
+		require.EqualValues(t, 7, numbers.of(id, 4))
+		require.Zero(t, numbers.of(id, 5), "each epoch numbers its transactions from 0")
+	}
+	require.Len(t, numbers, maxTransactionNumbers)
+}
+
+// beside starts a second broker on the same node.
+func (b *countedBroker) beside(t *testing.T, plane ControlPlane, objects objectstore.Store, inlineBytes int) line {
+	config := DefaultConfig()
+	config.CommitInterval, config.InlineMaxBytes = time.Millisecond, inlineBytes
+	other, err := New(plane, objects, config)
+	require.NoError(t, err)
+	t.Cleanup(func() { other.Close() })
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	go other.Serve(listener)
+	l := dialLine(t, listener.Addr().String())
+	l.ask(&kmsg.MetadataRequest{})
+	return l
+}
+
+// heldPlane holds each commit of records until it is released.
+type heldPlane struct {
+	*api.Embedded
+	held    chan *ops.CommitFileRequest
+	release chan struct{}
+}
+
+func (p heldPlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, options ...api.Option) (*ops.CommitFileResponse, error) {
+	p.held <- r
+	select {
+	case <-p.release:
+	case <-ctx.Done():
+	}
+	return p.Embedded.CommitFile(ctx, r, options...)
+}
+
+func TestNoBatchLandsBehindItsMarker(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, version protocol) {
+		b, p := startTransactor(t, version)
+		for _, inlineBytes := range []int{0, 64 << 10} {
+			plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
+			slow := b.beside(t, plane, objectstore.NewMemory(nil), inlineBytes)
+			p.write(0)
+			late := p.batchRequest(0, transactionalBit)
+			slow.send(late)
+			require.Equal(t, inlineBytes > 0, (<-plane.held).Bytes != nil)
+			p.finish(false)
+			end := p.highWatermark(0)
+			close(plane.release)
+			want := map[protocol]error{firstProtocol: kerr.InvalidTxnState, secondProtocol: kerr.InvalidProducerEpoch}[version]
+			require.Equal(t, want, firstError(slow.receive(late)))
+			require.Equal(t, end, p.highWatermark(0))
+			require.Equal(t, "CompleteAbort", p.describe().State)
+		}
+	})
+}
+
+func TestSequencesOfTheSecondVersionBeginAtZero(t *testing.T) {
+	t.Parallel()
+	_, p := startTransactor(t, secondProtocol)
+	p.sequences[0] = 3
+	require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)), "its predecessor may be at another broker")
+	require.Equal(t, kerr.OutOfOrderSequenceNumber, p.errorOf(p.batchRequest(0, transactionalBit)))
+	require.Equal(t, "Empty", p.describe().State)
+}
+
+func TestOffsetsArePendingUntilTheEnd(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, version protocol) {
+		_, p := startTransactor(t, version)
+		committed := int64(-1)
+		for offset, commit := range []bool{false, true, false, true} {
+			p.sendOffset(int64(offset))
+			p.requireGroupOffset(false, committed)
+			_, err := p.groupOffset(true)
+			require.Equal(t, kerr.UnstableOffsetCommit, err)
+			if committed >= 0 {
+				require.Equal(t, kerr.UnstableOffsetCommit, p.errorOf(&kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: true}), "of all topics")
+			}
+			if p.finish(commit); commit {
+				committed = int64(offset)
+			}
+			p.requireGroupOffset(true, committed)
+		}
+	})
+}
+
+func TestTxnOffsetCommitChecksTheMemberIfNamed(t *testing.T) {
+	t.Parallel()
+	_, p := startTransactor(t, secondProtocol)
+	joined := p.ask(&kmsg.JoinGroupRequest{Version: 3, Group: "g", SessionTimeoutMillis: 60_000, RebalanceTimeoutMillis: 60_000, ProtocolType: "consumer",
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}).(*kmsg.JoinGroupResponse)
+	require.Zero(t, joined.ErrorCode)
+	as := func(member string, generation int32) error {
+		r := p.offsetRequest(5)
+		r.MemberID, r.Generation = member, generation
+		return p.errorOf(r)
+	}
+	require.Equal(t, kerr.UnknownMemberID, as("stranger", joined.Generation))
+	require.Equal(t, kerr.IllegalGeneration, as(joined.MemberID, joined.Generation-1))
+	p.requireGroupOffset(true, -1)
+	require.NoError(t, as(joined.MemberID, joined.Generation), "even before SyncGroup")
+	require.NoError(t, as("", -1))
+
+	p.epoch++
+	require.Equal(t, kerr.InvalidProducerEpoch, as(joined.MemberID, joined.Generation))
+	require.NoError(t, p.errorOf(&kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}), "a refused producer does not disturb the group")
+}
+
+// Every batch of a commit carries its transactional ID.
+func TestLongTransactionalIDsDoNotOverflowACommit(t *testing.T) {
+	t.Parallel()
+	const partitions = 300
+	b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.Limits.EntryBytes = 128 << 10 })
+	b.addTopics(t, 1, partitions)
+	p := dialLine(t, b.addr).initTransactor(strings.Repeat("\x01", ops.MaxTransactionalIDBytes), secondProtocol)
+	r := p.batchRequest(0, transactionalBit)
+	for i := int32(1); i < partitions; i++ {
+		r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: r.Topics[0].Partitions[0].Records})
+	}
+	require.NoError(t, p.errorOf(r))
+	require.NotContains(t, b.planeCalls(t), "commit-file REQUEST_TOO_LARGE")
+	p.finish(true)
+	require.EqualValues(t, 2, p.highWatermark(partitions-1))
+}
+
+func TestListTransactionsFilters(t *testing.T) {
+	t.Parallel()
+	_, open := startTransactor(t, secondProtocol)
+	open.write(0)
+	done, idle := open.initTransactor("app-done", secondProtocol), open.initTransactor("idle", secondProtocol)
+	done.write(0)
+	done.finish(true)
+	type request = kmsg.ListTransactionsRequest
+	for want, change := range map[string]func(*request){
+		"[app app-done idle] []": func(*request) {},
+		"[app] []":               func(r *request) { r.StateFilters = []string{"Ongoing"} },
+		"[app-done] [Open]":      func(r *request) { r.StateFilters = []string{"CompleteCommit", "Open", "Dead"} },
+		"[] [Open]":              func(r *request) { r.StateFilters = []string{"Open"} },
+		"[app idle] []":          func(r *request) { r.ProducerIDFilters = []int64{open.id, idle.id} },
+		"[idle] []":              func(r *request) { r.DurationFilterMillis = time.Hour.Milliseconds() },
+		"[app app-done] []":      func(r *request) { r.TransactionalIDPattern = new("app|app-.*|dle") },
+	} {
+		r := &request{Version: 2, DurationFilterMillis: -1}
+		change(r)
+		a := open.ask(r).(*kmsg.ListTransactionsResponse)
+		var ids []string
+		for _, s := range a.TransactionStates {
+			ids = append(ids, s.TransactionalID)
+		}
+		require.Zero(t, a.ErrorCode)
+		require.Equal(t, want, fmt.Sprint(ids, a.UnknownStateFilters))
+	}
+	require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: new("(")}))
+}
+
+// changedPlane is a control plane at another feature level, or read-only.
+type changedPlane struct {
+	*api.Embedded
+	level    *atomic.Uint64
+	readOnly error
+}
+
+func (p changedPlane) FeatureLevel() uint64 { return p.level.Load() }
+func (p changedPlane) ReadOnly() error      { return p.readOnly }
+
+func TestTransactionsNeedTheirFeatureLevelAndPlane(t *testing.T) {
+	t.Parallel()
+	b, p := startTransactor(t, secondProtocol)
+	versions := func(l line) (endTxn bool, features map[string]int16) {
+		a := l.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}).(*kmsg.ApiVersionsResponse)
+		features = map[string]int16{}
+		for _, f := range a.FinalizedFeatures {
+			features[f.Name] = f.MaxVersionLevel
+		}
+		for _, k := range a.ApiKeys {
+			endTxn = endTxn || k.ApiKey == int16(kmsg.EndTxn)
+		}
+		return endTxn, features
+	}
+	old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
+	old.level.Store(ops.TransactionsLevel - 1)
+	lines := []line{b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0)}
+	for _, l := range lines {
+		endTxn, features := versions(l)
+		require.False(t, endTxn)
+		require.NotContains(t, features, transactionFeature)
+		for _, r := range []kmsg.Request{&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"}, initRequest("app"),
+			p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true)} {
+			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
+		}
+	}
+	old.level.Store(ops.TransactionsLevel)
+	endTxn, features := versions(lines[0])
+	require.True(t, endTxn)
+	require.EqualValues(t, 2, features[transactionFeature])
+	p.on(lines[0]).write(0)
+}
+
+func TestAReadOnlyClusterOpensNoTransaction(t *testing.T) {
+	t.Parallel()
+	b, p := startTransactor(t, secondProtocol)
+	plane := changedPlane{b.embedded, new(atomic.Uint64), ops.Errorf(ops.ClusterReadOnly, "it was restored without a claim")}
+	plane.level.Store(ops.TransactionsLevel)
+	l := b.beside(t, plane, objectstore.NewMemory(nil), 0)
+	for _, r := range []kmsg.Request{p.batchRequest(0, transactionalBit), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1)} {
+		require.Equal(t, kerr.PolicyViolation, l.errorOf(r), "%T", r)
+	}
+	require.Equal(t, "Empty", p.describe().State)
+}
+
+// unsurePlane loses the responses of transactional writes.
+type unsurePlane struct{ *api.Embedded }
+
+var errUnsure = ops.Errorf(ops.OutcomeUnknown, "the leader changed")
+
+func (unsurePlane) InitProducer(context.Context, *ops.InitProducerRequest, ...api.Option) (*ops.InitProducerResponse, error) {
+	return nil, errUnsure
+}
+
+func (unsurePlane) AddToTransaction(context.Context, *ops.AddToTransactionRequest, ...api.Option) (*ops.AddToTransactionResponse, error) {
+	return nil, errUnsure
+}
+
+func (unsurePlane) EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error) {
+	return nil, errUnsure
+}
+
+func TestAnUnknownOutcomeIsRetriable(t *testing.T) {
+	t.Parallel()
+	b, p := startTransactor(t, firstProtocol)
+	l := b.beside(t, unsurePlane{b.embedded}, objectstore.NewMemory(nil), 0)
+	for _, r := range []kmsg.Request{initRequest("app"), p.addRequest(0), p.addGroupRequest(), p.endRequest(true)} {
+		require.Equal(t, kerr.CoordinatorNotAvailable, l.errorOf(r), "%T", r)
+	}
+	require.Equal(t, kerr.CoordinatorNotAvailable.Code, txnOffsetCommitCode(kerr.RequestTimedOut.Code, 5))
+}

@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// The versions of TxnOffsetCommit that changed its meaning.
+const (
+	txnOffsetCommitKnowsLoading = 2 // older clients do not retry COORDINATOR_LOAD_IN_PROGRESS
+	txnOffsetCommitAbortable    = 4 // the only one that is told TRANSACTION_ABORTABLE
+	txnOffsetCommitAddsGroup    = 5 // transaction version 2 (KIP-890)
+	txnOffsetCommitByID         = 6
+)
+
+// txnOffsetCommit stores offsets that take effect when their transaction commits. It shares the queue of the group's
+// plain commits, so a rebalance waits for it.
+func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffsetCommitRequest) func() kmsg.Response {
+	response := kmsg.NewPtrTxnOffsetCommitResponse()
+	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation, Transaction: &group.Transaction{
+		ID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, AddsGroup: r.Version >= txnOffsetCommitAddsGroup}}
+	refusal := b.admitOffsets(c, r.TransactionalID, r.Group)
+	var results []*int16 // of the offsets in commit
+	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
+	for i := range r.Topics {
+		asked, topic := &r.Topics[i], &response.Topics[i]
+		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
+		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(asked.Partitions))
+		for j := range asked.Partitions {
+			from, p := &asked.Partitions[j], &topic.Partitions[j]
+			if p.Partition, p.ErrorCode = from.Partition, refusal; refusal != 0 {
+				continue
+			}
+			log, code := b.transactionPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
+			if p.ErrorCode = code; code == 0 {
+				offset := ops.CommittedOffset{TopicID: log.TopicID, Partition: log.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
+				commit.Offsets, results = append(commit.Offsets, offset), append(results, &p.ErrorCode)
+			}
+		}
+	}
+	if len(results) == 0 {
+		return now(response)
+	}
+	wait := b.commitInTransaction(commit)
+	return func() kmsg.Response {
+		code, each := wait()
+		for i, result := range results {
+			if *result = code; code == 0 {
+				*result = each[i]
+			}
+			*result = txnOffsetCommitCode(*result, r.Version)
+		}
+		return response
+	}
+}
+
+func (b *Broker) commitInTransaction(commit group.Commit) (wait func() (code int16, each []int16)) {
+	var refusal *kerr.Error
+	switch t := commit.Transaction; {
+	case t.ProducerID < 0:
+		refusal = kerr.InvalidProducerIDMapping
+	case t.ProducerEpoch < 0:
+		refusal = kerr.InvalidProducerEpoch
+	case b.readOnly() != nil:
+		refusal = kerr.PolicyViolation
+	case len(commit.Offsets) > ops.MaxTransactionOffsets:
+		refusal = kerr.InvalidCommitOffsetSize
+	default:
+		return b.groups.Commit(commit)
+	}
+	return func() (int16, []int16) { return refusal.Code, nil }
+}
+
+// txnOffsetCommitCode translates the group coordinator's code for a version of the request.
+func txnOffsetCommitCode(code, version int16) int16 {
+	switch {
+	case code == kerr.RequestTimedOut.Code, code == kerr.CoordinatorLoadInProgress.Code && version < txnOffsetCommitKnowsLoading:
+		return kerr.CoordinatorNotAvailable.Code
+	case code == kerr.InvalidTxnState.Code && version == txnOffsetCommitAbortable:
+		return kerr.TransactionAbortable.Code
+	case code == kerr.UnknownTopicOrPartition.Code && version >= txnOffsetCommitByID:
+		return kerr.UnknownTopicID.Code
+	}
+	return code
+}

@@ -1,0 +1,23 @@
+package main
+
+import "github.com/cpnode/cpnode/test/mutation"
+
+// transactionPortMutations are those of the requests of transactional producers.
+var transactionPortMutations = []mutation.Row{
+	{"txn port: a connection does not learn the number by adding", "broker/transactions.go",
+		"r.ProducerEpoch, added.Number)", "r.ProducerEpoch, 0)", test("./broker", "TestLateEndTxn")},
+	{"txn port: a retry of EndTxn has the same number", "broker/end_txn.go",
+		"r.ProducerEpoch, ended.Number)", "r.ProducerEpoch, 0)", test("./broker", "TestAnotherConnectionCommits")},
+	{"txn port: require_stable is ignored", "broker/offset_fetch.go",
+		"Pending: stable}", "Pending: false}", test("./broker", "TestOffsetsArePendingUntilTheEnd")},
+	{"txn port: Produce needs no permission on the transactional ID", "broker/produce.go",
+		"case !p.call.mayTransaction(*id):", "case false:", test("./broker", "TestPermissionsOnAnOpenTransaction")},
+	{"txn port: sequences of version 2 begin anywhere", "broker/internal/write/commit.go",
+		" && again && !b.AddsPartition", " && again", test("./broker", "TestSequencesOfTheSecondVersionBeginAtZero")},
+	{"txn port: transactional IDs take no room in a commit", "broker/internal/write/limits.go",
+		"2 + len(b.TransactionalID)/transactionalIDBytes", "2", test("./broker", "TestLongTransactionalIDs")},
+	{"txn port: a refused producer unloads the group", "broker/group/commits.go",
+		"a.Error != ops.None && a.Error != ops.NotCoordinator {", "false {", test("./broker", "TestTxnOffsetCommitChecksTheMember")},
+	{"txn port: transactional offsets wait for other commits", "broker/group/commits.go",
+		" || w.Transaction != nil {", " {", test("./broker/group", "TestTransactionalCommitIsSentAtOnce")},
+}

@@ -62,16 +62,22 @@ func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, 
 
 func transactionPartitions(tx *store.ReadTx, t *store.Transaction) (all []TransactionPartition, err error) {
 	logs, err := tx.TransactionLogs(t.Producer.ID)
-	var topic store.Topic
-	known := false
-	for i := 0; i < len(logs) && err == nil; i++ {
-		k := logs[i].Key
-		if i == 0 || k.Topic != logs[i-1].Key.Topic {
-			topic, known, err = tx.Topic(k.Topic)
-		}
-		if known && !topic.Deleted {
-			all = append(all, TransactionPartition{k.Topic, topic.Name, k.Partition, logs[i].FirstOffset})
-		}
+	if err != nil {
+		return nil, err
 	}
+	var topicID store.TopicID
+	var topic store.Topic
+	err = each(logs, func(p store.TransactionLog) error {
+		l, ok, err := tx.LiveLog(p.Key)
+		if err != nil || !ok || l.ID != p.LogID {
+			return err
+		}
+		if p.Key.Topic != topicID {
+			topicID = p.Key.Topic
+			topic, _, err = tx.Topic(topicID)
+		}
+		all = append(all, TransactionPartition{topicID, topic.Name, p.Key.Partition, p.FirstOffset})
+		return err
+	})
 	return all, err
 }

@@ -171,7 +171,7 @@ func (r *modelRun) checkEntries(op string, request []byte, before store.Meta, en
 		return
 	}
 	// A request can name one log twice, and set it there and back.
-	thereAndBack := op == "repair-diskless-log" || op == "create-topics"
+	thereAndBack := op == "repair-diskless-log" || op == "create-topics" || op == "commit-offsets" && bytes.Contains(request, []byte("transactional_id"))
 	whole := op == "init-diskless-log" || op == "override-switch" // these drop at once the producers that one entry brought
 	whole = whole || op == "undelete-topic"                       // its logs are no longer counted as deleted, and none is removed
 	if !whole && op != "merge-batches" {                          // which replaces the batches of one at least
@@ -189,7 +189,8 @@ func (r *modelRun) compareState() {
 	r.both("get-files-to-delete", nowMs, fmt.Appendf(nil, `{"marked_before": %d}`, nowMs+1))
 	r.both("list-groups", nowMs, []byte(`{}`))
 	r.both("describe-groups", nowMs, []byte(`{"group_ids": ["", "g", "h", "i"]}`))
-	r.both("get-offsets", nowMs, []byte(`{"groups": [{"group_id": ""}, {"group_id": "g"}, {"group_id": "h"}, {"group_id": "i"}]}`))
+	r.both("get-offsets", nowMs, []byte(`{"groups": [{"group_id": ""}, {"group_id": "g"}, {"group_id": "h"}, {"group_id": "i"}], "pending": true}`))
+	r.both("describe-transactions", nowMs, []byte(`{"transactional_ids": ["x", "y", "z"]}`))
 	var topics ops.ListTopicsResponse
 	require.NoError(r.rt, json.Unmarshal(r.both("list-topics", nowMs, []byte(`{"limit": 0}`)), &topics))
 	for _, topic := range topics.Topics {
@@ -206,9 +207,11 @@ func (r *modelRun) compareState() {
 func (r *modelRun) compareBatches(nowMs int64, log string) {
 	var info ops.GetLogInfoResponse
 	require.NoError(r.rt, json.Unmarshal(r.both("get-log-info", nowMs, fmt.Appendf(nil, `{"requests": [{%s}]}`, log)), &info))
-	r.both("find-batches", nowMs, fmt.Appendf(nil,
-		`{"requests": [{%s, "starting_offset": %d, "max_partition_fetch_bytes": 2147483647}], "fetch_max_bytes": 2147483647, "inline": true}`,
-		log, max(0, info.Responses[0].LogStartOffset)))
+	for _, committed := range []bool{false, true} {
+		r.both("find-batches", nowMs, fmt.Appendf(nil,
+			`{"requests": [{%s, "starting_offset": %d, "max_partition_fetch_bytes": 2147483647}], "fetch_max_bytes": 2147483647, "inline": true, "read_committed": %t}`,
+			log, max(0, info.Responses[0].LogStartOffset), committed))
+	}
 }
 
 // catchUp gives the replica the entries it lacks, in one transaction: where

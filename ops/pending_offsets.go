@@ -32,12 +32,12 @@ func (c *OffsetCommit) pend(tx *store.ReadTx, to *store.WriteTx, group uint64, n
 		if known, err := hasPartition(tx, k.Log); err != nil || !known {
 			return UnknownTopicID, err
 		}
-		row := c.row(o, nowMs)
+		row := c.row(o, 0) // it gets the time of the end
 		old, ok, err := tx.PendingOffset(k)
 		switch {
 		case !ok:
 			t.Offsets += o.weight()
-		case committedLater(&old, &row):
+		case committedLater(&old, &row), old == row && len(rows) == 0:
 			return None, nil
 		default:
 			t.Offsets += max(0, textWeight(row.Metadata)-textWeight(old.Metadata))

@@ -43,6 +43,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
+		sampleTransactions(t, tx)
 		require.NoError(t, tx.DropReplay(2))
 		require.NoError(t, tx.SetApplied(77, 3))
 		tx.SetClock(w.now)
@@ -204,7 +205,7 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"producer of no log", add(bucketProducers, appendProducerKey(nil, 2000, 1), appendProducer(nil, &Producer{})), "producer 1 of log 2000"},
 
 		{"topic name missing", drop(bucketTopicNames), "bucket topic_names, key"},
-		{"topic name too many", add(bucketTopicNames, []byte("zz"), make([]byte, 16)), "bucket topic_names has 4 rows, should have 3"},
+		{"topic name too many", add(bucketTopicNames, []byte("zz"), make([]byte, 16)), "bucket topic_names has 5 rows, should have 4"},
 		{"topic name of another", add(bucketTopicNames, []byte("topic-0"), make([]byte, 16)), "row holds 0000"},
 		{"deleted log missing", drop(bucketDeletedLogs), "bucket deleted_logs, key"},
 		{"deleted log too many", add(bucketDeletedLogs, appendDeletedLogKey(nil, 1, busy), nil), "bucket deleted_logs has 3 rows, should have 2"},

@@ -65,6 +65,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
+		sampleTransactions(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // The partitions of open transactions, and the index that gives each log its last stable offset. Both go by log id,
@@ -50,13 +51,14 @@ func (tx *ReadTx) TransactionLog(producerID int64, logID uint64) (TransactionLog
 	return getRow(tx, bucketTransactionLogs, appendTransactionLogKey(tx.key[:0], producerID, logID), decodeTransactionLog)
 }
 
-// TransactionLogs returns the partitions of a producer's open transaction, by log id.
+// TransactionLogs returns the partitions of a producer's open transaction, by topic id and partition.
 func (tx *ReadTx) TransactionLogs(producerID int64) (all []TransactionLog, err error) {
 	err = tx.scanPrefix(bucketTransactionLogs, appendID(nil, uint64(producerID)), func(key, payload []byte) (bool, error) {
 		p, err := decodeTransactionLog(key, payload)
 		all = append(all, p)
 		return true, err
 	})
+	slices.SortStableFunc(all, func(a, b TransactionLog) int { return a.Key.Compare(b.Key) })
 	return all, err
 }
 

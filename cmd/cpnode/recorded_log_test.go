@@ -98,6 +98,7 @@ func recordLevel(t *testing.T) {
 	proposeTrash(t, nodes, clock)
 	proposeInline(t, nodes, clock)
 	proposeRetention(t, nodes)
+	proposeTransactions(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
@@ -159,6 +160,33 @@ func proposeRetention(t *testing.T, nodes []embeddedNode) {
 		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("sized/", i), FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
 	}
 	propose(t, nodes, &ops.EnforceRetentionRequest{KeepAtLeast: true, Requests: []ops.EnforceRetention{{TopicID: id, RetentionBytes: 150, RetentionMs: -1}}})
+}
+
+// proposeTransactions ends transactions with records and offsets in every way, and leaves the last one open.
+func proposeTransactions(t *testing.T, nodes []embeddedNode) {
+	const id = "recorded"
+	ref := ops.LogRef{TopicID: store.TopicID{0xaa, 15: 1}}
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ref.TopicID, TopicName: "transactional", NumPartitions: 1}}})
+	broker := propose(t, nodes, &ops.RegisterNodeBrokerRequest{NodeID: "n2", IncarnationID: id, Endpoints: []string{"n2:9092"}}).(*ops.RegisterNodeBrokerResponse)
+	propose(t, nodes, &ops.BrokerHeartbeatRequest{BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch})
+	claim := &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: id, BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}}}
+	epoch := propose(t, nodes, claim).(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch
+	for i := range int64(5) {
+		p := propose(t, nodes, &ops.InitProducerRequest{TransactionalID: id, TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse)
+		batch := ops.PlainBatch(ref.TopicID, 0, 2).At(0, 100).From(p.ProducerID, p.ProducerEpoch, 0)
+		batch.TransactionalID, batch.AddsPartition = id, true
+		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("transactional/", i), FileSize: 100, Batches: []ops.CommitBatch{batch}})
+		propose(t, nodes, &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{GroupID: id, GroupEpoch: epoch, Sequence: i, TransactionalID: id,
+			ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, AddsGroup: true, Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: i}}}}})
+		switch i {
+		case 0, 1:
+			propose(t, nodes, &ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: i == 1, BumpEpoch: i == 1})
+		case 2:
+			propose(t, nodes, &ops.AbortTransactionRequest{TransactionalID: id, ProducerID: -1, TimedOut: true})
+		}
+	}
+	propose(t, nodes, &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: ref.TopicID, Offset: 4}}})
+	require.EqualValues(t, 1, propose(t, nodes, &ops.ExpireAbortsRequest{}).(*ops.ExpireAbortsResponse).Removed)
 }
 
 // embeddedNode is a node of this process with its directory.

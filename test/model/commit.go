@@ -25,18 +25,20 @@ func (r *commitRequest) UnmarshalJSON(text []byte) error {
 
 type commitBatch struct {
 	target
-	Magic         int8  `json:"magic"`
-	ByteOffset    int64 `json:"byte_offset"`
-	ByteSize      int64 `json:"byte_size"`
-	BaseOffset    int64 `json:"base_offset"`
-	LastOffset    int64 `json:"last_offset"`
-	TimestampType int8  `json:"timestamp_type"`
-	MaxTime       int64 `json:"batch_max_timestamp"`
-	ProducerID    int64 `json:"producer_id"`
-	ProducerEpoch int16 `json:"producer_epoch"`
-	BaseSequence  int32 `json:"base_sequence"`
-	LastSequence  int32 `json:"last_sequence"`
-	Begins        bool  `json:"begins_producer,omitempty"`
+	Magic         int8   `json:"magic"`
+	ByteOffset    int64  `json:"byte_offset"`
+	ByteSize      int64  `json:"byte_size"`
+	BaseOffset    int64  `json:"base_offset"`
+	LastOffset    int64  `json:"last_offset"`
+	TimestampType int8   `json:"timestamp_type"`
+	MaxTime       int64  `json:"batch_max_timestamp"`
+	ProducerID    int64  `json:"producer_id"`
+	ProducerEpoch int16  `json:"producer_epoch"`
+	BaseSequence  int32  `json:"base_sequence"`
+	LastSequence  int32  `json:"last_sequence"`
+	Begins        bool   `json:"begins_producer,omitempty"`
+	Transaction   string `json:"transactional_id,omitempty"`
+	Adds          bool   `json:"adds_partition,omitempty"`
 }
 
 // UnmarshalJSON fills in the defaults.
@@ -144,6 +146,9 @@ func (m *Model) commitBatch(b *commitBatch) commitBatchAnswer {
 	accepted := commitBatchAnswer{
 		target: b.target, Error: noError, AssignedBase: l.highWatermark, AppendTime: m.now, LogStart: l.start,
 	}
+	if refused.Error = m.admit(l, b); refused.Error != noError {
+		return refused
+	}
 	if b.idempotent() {
 		refused.Error = l.checkSequence(b, &accepted)
 		if refused.Error != noError {
@@ -160,6 +165,7 @@ func (m *Model) commitBatch(b *commitBatch) commitBatchAnswer {
 	if b.idempotent() {
 		l.remember(b, m.duplicatesTime(b), m.now)
 	}
+	m.join(l, b)
 	l.highWatermark += b.LastOffset - b.BaseOffset + 1
 	return accepted
 }

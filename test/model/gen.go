@@ -106,6 +106,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= inlineLevel && g.one(8) {
 		chosen, plain = pick(g, inlineGenerators...), false
 	}
+	if m.cfg.FeatureLevel >= transactionsLevel && g.one(3) {
+		chosen, plain = pick(g, transactionGenerators...), true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -105,7 +105,7 @@ func (g *Gen) commitOffsets(m *Model) any {
 				newest = max(newest, o.sequence)
 			}
 		}
-		return offsetCommit{id, epoch, natural(max(0, newest+g.upTo(4)-2)), some(g, func() committedOffset {
+		return offsetCommit{ID: id, Epoch: epoch, Sequence: natural(max(0, newest+g.upTo(4)-2)), Offsets: some(g, func() committedOffset {
 			o := committedOffset{g.committable(m), g.upTo(3), int32(g.upTo(1)) - 1, pick(g, "", "m")}
 			if m.cfg.FeatureLevel >= kafkaLevel {
 				o.Offset -= 2

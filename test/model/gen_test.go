@@ -100,6 +100,19 @@ func TestGeneratorReachesInlineFiles(t *testing.T) {
 	reachOutcomes(t, m, []string{"commit-file error INLINE_REFUSED", "expire-gathered removed"})
 }
 
+func TestGeneratorReachesTransactions(t *testing.T) {
+	m := atLevel(transactionsLevel)
+	m.cfg.InlineBytes = 1 << 20
+	reachOutcomes(t, m, []string{
+		"init-producer NONE", "init-producer PRODUCER_FENCED", "init-producer error INVALID_REQUEST",
+		"add-to-transaction number", "add-to-transaction PRODUCER_FENCED", "add-to-transaction errors UNKNOWN_TOPIC_OR_PARTITION",
+		"end-transaction NONE", "end-transaction PRODUCER_FENCED", "end-transaction INVALID_TXN_STATE", "end-transaction INVALID_PRODUCER_ID_MAPPING",
+		"end-transaction COORDINATOR_LOAD_IN_PROGRESS", "abort-transaction NONE", "abort-transaction INVALID_TXN_STATE",
+		"commit-file INVALID_TXN_STATE", "commit-file INVALID_PRODUCER_ID_MAPPING", "commit-offsets INVALID_TXN_STATE", "commit-offsets INVALID_PRODUCER_EPOCH",
+		"find-batches aborted", "get-offsets pending", "get-producer-state transactions", "describe-transactions partitions", "list-transactions next",
+		"expire-transactions removed", "expire-aborts removed"})
+}
+
 // atLevel is a model at a feature level.
 func atLevel(level int) *Model {
 	cfg := DefaultConfig()

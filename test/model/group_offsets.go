@@ -18,6 +18,11 @@ type offsetCommit struct {
 	Epoch    int64             `json:"group_epoch"`
 	Sequence natural           `json:"sequence"`
 	Offsets  []committedOffset `json:"offsets"`
+
+	Transaction   string `json:"transactional_id,omitempty"`
+	ProducerID    int64  `json:"producer_id,omitempty"`
+	ProducerEpoch int16  `json:"producer_epoch,omitempty"`
+	Adds          bool   `json:"adds_group,omitempty"`
 }
 
 type committedOffset struct {
@@ -51,7 +56,7 @@ func (m *Model) commitOffsets(r commitsOf[offsetCommit]) (any, string) {
 		a := committedOffsets{c.ID, noError, []string{}}
 		if g := m.groups[c.ID]; g == nil || g.Epoch != c.Epoch {
 			a.Error = notCoordinator
-		} else {
+		} else if a.Error = m.admitOffsets(&c); a.Error == noError {
 			for _, o := range c.Offsets {
 				a.Errors = append(a.Errors, m.commitOffset(g, &c, o))
 			}
@@ -67,6 +72,10 @@ func (m *Model) commitOffset(g *group, c *offsetCommit, o committedOffset) strin
 		return unknownTopicID
 	}
 	becomes := groupOffset{o.Offset, o.LeaderEpoch, o.Metadata, m.now, c.Epoch, int64(c.Sequence)}
+	if c.Transaction != "" {
+		m.pend(g, c, o.target, becomes)
+		return noError
+	}
 	old, known := g.offsets[o.target]
 	if known && old.epoch == c.Epoch && old.sequence > int64(c.Sequence) {
 		return noError // it was overtaken
@@ -86,6 +95,7 @@ type groupPartitions struct {
 type groupOffsets struct {
 	ID      string          `json:"group_id"`
 	Offsets []groupOffsetAt `json:"offsets"`
+	Pending []target        `json:"pending,omitempty"`
 }
 
 type groupOffsetAt struct {
@@ -93,11 +103,19 @@ type groupOffsetAt struct {
 	groupOffset
 }
 
-func (m *Model) getOffsets(r groupsOf[groupPartitions]) (any, string) {
+type getOffsets struct {
+	Groups  []groupPartitions `json:"groups"`
+	Pending bool              `json:"pending"`
+}
+
+func (m *Model) getOffsets(r getOffsets) (any, string) {
 	answer := groupsOf[groupOffsets]{[]groupOffsets{}}
 	for _, q := range r.Groups {
-		a := groupOffsets{q.ID, []groupOffsetAt{}}
+		a := groupOffsets{q.ID, []groupOffsetAt{}, nil}
 		if g := m.groups[q.ID]; g != nil {
+			if r.Pending {
+				a.Pending = g.pendingOf(q.Partitions)
+			}
 			asked := q.Partitions
 			if len(asked) == 0 {
 				asked = slices.SortedFunc(maps.Keys(g.offsets), target.compare)
@@ -125,8 +143,9 @@ func (m *Model) deleteOffsets(r deleteOffsets) (any, string) {
 		return plainAnswer{notCoordinator}, ""
 	}
 	for _, at := range r.Partitions {
-		if _, known := g.offsets[at]; known {
+		if _, known := g.offsets[at]; known || len(g.pendingOf([]target{at})) > 0 {
 			delete(g.offsets, at)
+			maps.DeleteFunc(g.pending, func(key pendingAt, _ groupOffset) bool { return key.target == at })
 			m.changed = true
 		}
 	}
@@ -177,6 +196,9 @@ type expiredOffsets struct {
 func (m *Model) expireOffsets(r expireOffsets) (any, string) {
 	var answer expiredOffsets
 	for id, g := range m.groups {
+		if len(g.pending) > 0 {
+			continue
+		}
 		left := g.Members == 0 && g.EmptySince < r.EmptyBefore
 		before := len(g.offsets)
 		maps.DeleteFunc(g.offsets, func(at target, o groupOffset) bool {

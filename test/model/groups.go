@@ -23,6 +23,7 @@ type group struct {
 	generationOf int64 // group epoch at which the generation was stored
 	state        string
 	offsets      map[target]groupOffset
+	pending      map[pendingAt]groupOffset
 }
 
 type groupOffset struct {
@@ -110,7 +111,7 @@ func (m *Model) claim(c claimGroup) claimedGroup {
 		m.lastEpoch++
 		m.changed = true
 		if g == nil {
-			g = &group{groupInfo: groupInfo{ID: c.ID, EmptySince: m.now}, offsets: map[target]groupOffset{}}
+			g = &group{groupInfo: groupInfo{ID: c.ID, EmptySince: m.now}, offsets: map[target]groupOffset{}, pending: map[pendingAt]groupOffset{}}
 			m.groups[c.ID] = g
 		}
 		g.Broker, g.BrokerEpoch, g.Epoch = int32(c.Broker), c.BrokerEpoch, m.lastEpoch

@@ -26,8 +26,8 @@ func (r commitRequest) holdsItsBatches() bool {
 func (m *Model) takesBytes(r commitRequest) bool {
 	held := len(r.Bytes)
 	for _, f := range m.files {
-		if f.markedAt == live {
-			held += len(f.bytes)
+		if f.state() == "inline" {
+			held += int(f.size)
 		}
 	}
 	return int64(held) <= m.cfg.InlineBytes && !slices.ContainsFunc(r.Batches, func(b commitBatch) bool {

@@ -94,7 +94,7 @@ func (m *Model) checkFiles() error {
 	count := m.references()
 	keys := map[string]bool{}
 	for _, f := range m.files {
-		if keys[f.key] {
+		if keys[f.key] && f.reason != "marker" {
 			return fmt.Errorf("two files of key %q", f.key)
 		}
 		if (f.markedAt == live) != (count[f.id] > 0) {

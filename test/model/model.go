@@ -41,18 +41,19 @@ func (m *Model) knowsTiers() bool { return m.cfg.FeatureLevel >= tiersLevel }
 
 // Model is the whole state of a control plane. It is not safe for concurrent use.
 type Model struct {
-	cfg         Config
-	lastClockMs int64
-	topics      map[topicID]*topic
-	files       []*file          // by file id, without deleted files
-	fences      map[string]int64 // object key -> fenced until, exclusive
-	nextFileID  int64
-	nextBatchID int64
-	brokers     map[int32]*broker
-	lastEpoch   int64 // of brokers and groups
-	groups      map[string]*group
-	doubt       int64 // number of rollbacks of the state
-	doubtMs     int64 // topics created until then may not match tiered storage
+	cfg          Config
+	lastClockMs  int64
+	topics       map[topicID]*topic
+	files        []*file          // by file id, without deleted files
+	fences       map[string]int64 // object key -> fenced until, exclusive
+	nextFileID   int64
+	nextBatchID  int64
+	brokers      map[int32]*broker
+	lastEpoch    int64 // of brokers and groups
+	groups       map[string]*group
+	transactions map[string]*transaction
+	doubt        int64 // number of rollbacks of the state
+	doubtMs      int64 // topics created until then may not match tiered storage
 
 	now     int64 // time of the current operation
 	asked   int64 // time of its request, which may be earlier
@@ -86,6 +87,7 @@ type log struct {
 	vouched                             int64 // 0 if never, else 1 more than the rollback that an operator confirmed
 	batches                             []batch
 	producers                           map[int64]*producer
+	open, aborted                       []span
 }
 
 type batch struct {
@@ -128,7 +130,7 @@ type file struct {
 	committedAt int64
 	markedAt    int64 // live: referenced by a batch
 	replay      *replay
-	reason      string // produce or merge
+	reason      string // produce, merge or marker
 	merge       *mergeReplay
 	bytes       []byte // the inline content of its commit
 }
@@ -148,6 +150,8 @@ func New(cfg Config) *Model {
 		brokers: map[int32]*broker{},
 		groups:  map[string]*group{},
 		marks:   map[marked]mark{},
+
+		transactions: map[string]*transaction{},
 	}
 }
 
@@ -219,6 +223,14 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"expire-fences":                   decoded((*Model).expireFences),
 	"expire-gathered":                 decoded((*Model).expireGathered),
 	"expire-replays":                  decoded((*Model).expireReplays),
+	"init-producer":                   decoded((*Model).initProducer),
+	"add-to-transaction":              decoded((*Model).addToTransaction),
+	"end-transaction":                 decoded((*Model).endTransaction),
+	"abort-transaction":               decoded((*Model).abortTransaction),
+	"list-transactions":               decoded((*Model).listTransactions),
+	"describe-transactions":           decoded((*Model).describeTransactions),
+	"expire-transactions":             decoded((*Model).expireTransactions),
+	"expire-aborts":                   decoded((*Model).expireAborts),
 }
 
 func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any, string) {
@@ -308,6 +320,7 @@ func (m *Model) markFiles() int64 {
 			}
 		}
 	}
+	m.files = slices.DeleteFunc(m.files, func(f *file) bool { return f.reason == "marker" && f.markedAt != live })
 	return marked
 }
 
@@ -317,12 +330,13 @@ func (m *Model) Clone() *Model {
 	c.fences, c.marks = maps.Clone(m.fences), maps.Clone(m.marks)
 	c.files = mapped(m.files, func(f *file) *file { return new(*f) }) // a replay is never modified
 	c.brokers = cloned(m.brokers, func(*broker) {})
-	c.groups = cloned(m.groups, func(g *group) { g.offsets = maps.Clone(g.offsets) })
+	c.groups = cloned(m.groups, func(g *group) { g.offsets, g.pending = maps.Clone(g.offsets), maps.Clone(g.pending) })
+	c.transactions = cloned(m.transactions, func(t *transaction) { t.groups = slices.Clone(t.groups) })
 	c.topics = cloned(m.topics, func(t *topic) {
 		t.config = maps.Clone(t.config)
 		t.parts = cloned(t.parts, func(*registration) {}) // lists are never changed in place
 		t.logs = cloned(t.logs, func(l *log) {
-			l.batches = slices.Clone(l.batches)
+			l.batches, l.open, l.aborted = slices.Clone(l.batches), slices.Clone(l.open), slices.Clone(l.aborted)
 			l.producers = cloned(l.producers, func(p *producer) { p.entries = slices.Clone(p.entries) })
 		})
 	})

@@ -16,6 +16,8 @@ type findRequest struct {
 	MaxBytes   fetchSize `json:"fetch_max_bytes"`
 	MaxBatches natural   `json:"max_batches_per_partition"`
 	Inline     bool      `json:"inline,omitempty"`
+	Committed  bool      `json:"read_committed,omitempty"`
+	LastStable bool      `json:"last_stable,omitempty"`
 }
 
 type findAnswer struct {
@@ -24,6 +26,8 @@ type findAnswer struct {
 	LogStart      int64        `json:"log_start_offset"`
 	HighWatermark int64        `json:"high_watermark"`
 	Batches       []foundBatch `json:"batches"`
+	LastStable    int64        `json:"last_stable_offset,omitempty"`
+	Aborted       []span       `json:"aborted,omitempty"`
 }
 
 type foundBatch struct {
@@ -47,8 +51,15 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 	left := int64(r.MaxBytes) // of the whole request; negative after the batch that exceeds it
 	return each(r.Requests, func(q find) findAnswer {
 		a := m.findStart(q.target, q.StartingOffset)
+		l := m.log(q.target)
+		if l != nil && (r.Committed || r.LastStable) {
+			a.LastStable = l.lastStable()
+		}
 		own := int64(q.MaxBytes) // of this partition
 		for _, b := range m.batchesFrom(q.target, q.StartingOffset, a.Error) {
+			if r.Committed && max(b.baseOffset, q.StartingOffset) >= a.LastStable {
+				break
+			}
 			withinBytes := own > 0 && left > 0
 			if rows > 0 && !withinBytes || capped(len(a.Batches), r.MaxBatches) || rows == m.cfg.MaxAnswerRows || !r.Inline && m.bytesOf(b) != nil {
 				break
@@ -57,6 +68,9 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 			rows++
 			own -= b.byteSize
 			left -= b.byteSize
+			if r.Committed {
+				a.Aborted = l.abortedBetween(q.StartingOffset, min(b.lastOffset+1, a.LastStable))
+			}
 		}
 		return a
 	}), ""
@@ -66,9 +80,9 @@ func (m *Model) findBatches(r findRequest) (any, string) {
 func (m *Model) findStart(at target, offset int64) findAnswer {
 	l := m.log(at)
 	if l == nil {
-		return findAnswer{at, unknownPartition, none, none, []foundBatch{}}
+		return findAnswer{at, unknownPartition, none, none, []foundBatch{}, 0, nil}
 	}
-	a := findAnswer{at, noError, l.start, l.highWatermark, []foundBatch{}}
+	a := findAnswer{at, noError, l.start, l.highWatermark, []foundBatch{}, 0, nil}
 	if offset < l.start || offset > l.highWatermark {
 		a.Error = offsetOutOfRange
 	}
@@ -99,23 +113,47 @@ type listOffset struct {
 
 type listOffsetAnswer struct {
 	target
-	Error     string `json:"error"`
-	Timestamp int64  `json:"timestamp"`
-	Offset    int64  `json:"offset"`
+	Error      string `json:"error"`
+	Timestamp  int64  `json:"timestamp"`
+	Offset     int64  `json:"offset"`
+	LastStable int64  `json:"last_stable_offset,omitempty"`
 }
 
-func (m *Model) listOffsets(r requests[listOffset]) (any, string) {
+type listOffsetsRequest struct {
+	Requests  []listOffset `json:"requests"`
+	Committed bool         `json:"read_committed"`
+}
+
+func (m *Model) listOffsets(r listOffsetsRequest) (any, string) {
 	return each(r.Requests, func(q listOffset) listOffsetAnswer {
 		l := m.log(q.target)
 		if l == nil {
-			return listOffsetAnswer{q.target, unknownPartition, none, none}
+			return listOffsetAnswer{q.target, unknownPartition, none, none, 0}
 		}
 		if q.Timestamp < -5 {
-			return listOffsetAnswer{q.target, unsupportedVersion, none, none}
+			return listOffsetAnswer{q.target, unsupportedVersion, none, none, 0}
 		}
 		timestamp, offset := l.offsetFor(q.Timestamp)
-		return listOffsetAnswer{q.target, noError, timestamp, offset}
+		a := listOffsetAnswer{q.target, noError, timestamp, offset, 0}
+		if r.Committed {
+			l.hideUnstable(q.Timestamp, &a)
+		}
+		return a
 	}), ""
+}
+
+func (l *log) hideUnstable(wanted int64, a *listOffsetAnswer) {
+	a.LastStable = l.lastStable()
+	if wanted == -1 {
+		a.Offset = a.LastStable
+	}
+	if a.Offset == none || wanted < 0 && wanted != -3 {
+		return
+	}
+	found := l.batches[countWhile(l.batches, func(b batch) bool { return b.lastOffset < a.Offset })]
+	if max(found.baseOffset, l.start) >= a.LastStable {
+		a.Timestamp, a.Offset = none, none
+	}
 }
 
 func (l *log) offsetFor(wanted int64) (timestamp, offset int64) {
@@ -178,6 +216,7 @@ type producerAnswer struct {
 	target
 	Error   string          `json:"error"`
 	Entries []producerEntry `json:"entries"`
+	Open    []span          `json:"transactions,omitempty"`
 }
 
 // producerEntry is one remembered batch of a producer, in responses and in init-diskless-log.
@@ -195,12 +234,12 @@ func (m *Model) getProducerState(r requests[target]) (any, string) {
 	return each(r.Requests, func(at target) producerAnswer {
 		l := m.log(at)
 		if l == nil {
-			return producerAnswer{at, unknownPartition, []producerEntry{}}
+			return producerAnswer{at, unknownPartition, []producerEntry{}, nil}
 		}
 		entries := l.producerEntries()
 		entries = entries[:min(len(entries), m.cfg.MaxAnswerRows-rows)]
 		rows += len(entries)
-		return producerAnswer{at, noError, entries}
+		return producerAnswer{at, noError, entries, l.written()}
 	}), ""
 }
 

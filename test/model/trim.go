@@ -135,6 +135,9 @@ func (m *Model) pruneDisklessLogs(r pruneRequest) (any, string) {
 		if m.knowsTiers() && q.HighestRemote >= l.highWatermark {
 			return pruneAnswer{q.target, offsetOutOfRange, none, none, none, false, false}
 		}
+		if len(l.written()) > 0 {
+			q.HighestRemote = min(q.HighestRemote, l.lastStable()-1)
+		}
 		found := countWhile(l.batches, func(b batch) bool { return b.lastOffset <= q.HighestRemote })
 		n := withinCap(found, r.MaxBatches)
 		bytes := m.cut(l, n)
@@ -316,7 +319,7 @@ func (m *Model) expireProducers(r expireProducersRequest) (any, string) {
 	for _, t := range m.topics {
 		for _, l := range t.logs {
 			before := len(l.producers)
-			maps.DeleteFunc(l.producers, func(_ int64, p *producer) bool { return p.updatedAt < r.IdleBefore })
+			maps.DeleteFunc(l.producers, func(id int64, p *producer) bool { return p.updatedAt < r.IdleBefore && l.spanOf(id) == nil })
 			answer.Removed += before - len(l.producers)
 		}
 	}

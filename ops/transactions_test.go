@@ -65,7 +65,7 @@ func (p *transactor) finish(commit bool) {
 	p.producer, p.epoch, p.sequence = next.ProducerID, next.ProducerEpoch, map[int32]int32{}
 }
 
-func (n *node) committed(partition int32, from int64) ops.FoundBatches {
+func (n *node) readCommitted(partition int32, from int64) ops.FoundBatches {
 	return n.takes(&ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32, Inline: true, ReadCommitted: true, Requests: []ops.FindBatches{
 		{TopicID: smallTopic, Partition: partition, StartingOffset: from, MaxPartitionFetchBytes: math.MaxInt32}}}, startMs).(*ops.FindBatchesResponse).Responses[0]
 }
@@ -95,7 +95,7 @@ func TestLateEndLeavesTheNextTransactionOpen(t *testing.T) {
 	require.EqualValues(t, 1, p.add(ops.LogRef{TopicID: smallTopic}).Number)
 	require.Equal(t, ops.None, p.write(0))
 	require.Equal(t, &ops.EndTransactionResponse{Error: ops.CoordinatorLoadInProgress, ProducerID: -1, ProducerEpoch: -1, Number: 1}, p.end(true, false, 0))
-	require.EqualValues(t, 2, p.committed(0, 0).LastStableOffset)
+	require.EqualValues(t, 2, p.readCommitted(0, 0).LastStableOffset)
 }
 
 func TestNoBatchLandsBehindItsMarker(t *testing.T) {
@@ -104,7 +104,7 @@ func TestNoBatchLandsBehindItsMarker(t *testing.T) {
 	late := *p
 	p.finish(false)
 	require.Equal(t, ops.InvalidProducerEpoch, late.write(0))
-	found := p.committed(0, 0)
+	found := p.readCommitted(0, 0)
 	require.EqualValues(t, 2, found.HighWatermark)
 	require.Equal(t, []store.Abort{{ProducerID: p.producer, FirstOffset: 0, LastOffset: 1}}, found.Aborted)
 }
@@ -122,7 +122,7 @@ func TestEpochOverflowGivesANewProducerID(t *testing.T) {
 	require.NotEqual(t, old.producer, p.producer)
 	require.Zero(t, p.epoch)
 	require.Equal(t, p.producer, old.end(true, true, 0).ProducerID, "a repeat")
-	require.Equal(t, fmt.Sprintf("%016x7fff", old.producer), fmt.Sprintf("%x", p.committed(0, 1).Batches[0].Bytes[43:53]), "the marker's producer")
+	require.Equal(t, fmt.Sprintf("%016x7fff", old.producer), fmt.Sprintf("%x", p.readCommitted(0, 1).Batches[0].Bytes[43:53]), "the marker's producer")
 	require.Equal(t, ops.InvalidProducerEpoch, old.write(0))
 	require.Equal(t, ops.None, p.write(0))
 }
@@ -172,10 +172,10 @@ func TestManyAbortsEndTheResponseEarly(t *testing.T) {
 		require.Equal(t, ops.None, p.write(0))
 		p.finish(false)
 	}
-	first := p.committed(0, 0)
+	first := p.readCommitted(0, 0)
 	require.Less(t, len(first.Aborted), aborts)
 	require.Len(t, first.Batches, 2*len(first.Aborted), "each batch comes with its abort")
-	require.Len(t, p.committed(0, int64(len(first.Batches))).Aborted, aborts-len(first.Aborted))
+	require.Len(t, p.readCommitted(0, int64(len(first.Batches))).Aborted, aborts-len(first.Aborted))
 }
 
 func TestExpiryOfTransactionsGoesOnWhereItStopped(t *testing.T) {
@@ -218,7 +218,7 @@ func TestFencingAbortsAllAndRenewsProducerIDs(t *testing.T) {
 			return err
 		}))
 	}
-	found := n.committed(0, 0)
+	found := n.readCommitted(0, 0)
 	require.EqualValues(t, 4, found.LastStableOffset)
 	require.Len(t, found.Aborted, 2)
 	for _, p := range producers {

@@ -293,7 +293,7 @@ func appendMeta(b []byte, m *Meta) []byte {
 	t := &m.Totals
 	b = appendInts(b, t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences)
 	late := []uint64{m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless)}
-	transactions := t.Transactions != 0 || m.Ended != Ended{} // without either there are no aborts
+	transactions := t.Transactions != 0 || t.Aborts != 0 || m.Ended != Ended{}
 	inline := t.FilesInline != 0 || t.FilesGathered != 0 || transactions
 	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 && !inline {
 		return b // earlier releases read no further

@@ -32,9 +32,9 @@ type groups struct {
 func (r *running) joinGroups(ctx context.Context) *groups {
 	g := &groups{run: r, names: []string{franzGoGroup}}
 	g.franzGo = []*kafka.Member{g.joinFranzGo(0), g.joinFranzGo(1)}
-	if r.runtimes.classpath != "" {
+	if r.runtimes.HasJava() {
 		static := g.joinStatic()
-		other := r.startForeign("java-dynamic", r.runtimes.java("Member", r.cluster.KafkaAddrs()[1], readTopic, javaGroup, "java-dynamic"))
+		other := r.startForeign("java-dynamic", r.runtimes.Java("Member", r.cluster.KafkaAddrs()[1], readTopic, javaGroup, "java-dynamic"))
 		g.java, g.names = []*foreign{static, other}, append(g.names, javaGroup)
 	}
 	g.awaitShared(ctx)
@@ -48,7 +48,7 @@ func (g *groups) joinFranzGo(i int) *kafka.Member {
 }
 
 func (g *groups) joinStatic() *foreign {
-	return g.run.startForeign(staticMember, g.run.runtimes.java("Member", g.run.cluster.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
+	return g.run.startForeign(staticMember, g.run.runtimes.Java("Member", g.run.cluster.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
 }
 
 // awaitShared waits until each member of Java's group has its share for a while.

@@ -62,11 +62,11 @@ func (r *running) leaders(ctx context.Context) {
 func (r *running) startWriters() (writers []writer) {
 	writers = append(writers, must.Get(r.clients.Write(kafka.Writing{Name: "franz-go", Every: franzGoInterval})))
 	args := func(name string) []string { return []string{r.bootstrapList(), name, fmt.Sprint(writtenPartitions)} }
-	if r.runtimes.classpath != "" {
-		writers = append(writers, r.startForeign("java", r.runtimes.java("Writer", args("java")...)))
+	if r.runtimes.HasJava() {
+		writers = append(writers, r.startForeign("java", r.runtimes.Java("Writer", args("java")...)))
 	}
-	if r.runtimes.python != "" {
-		writers = append(writers, r.startForeign("librdkafka", r.runtimes.librdkafka(args("librdkafka")...)))
+	if r.runtimes.HasLibrdkafka() {
+		writers = append(writers, r.startForeign("librdkafka", r.runtimes.Librdkafka("writer.py", args("librdkafka")...)))
 	}
 	return writers
 }

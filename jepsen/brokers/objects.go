@@ -83,9 +83,9 @@ func (r *running) follow() (readers []reader) {
 	zones := localcluster.IDs(r.cluster.Nodes)
 	f := r.clients.Follow(kafka.Following{Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays})
 	readers = append(readers, reader{"franz-go", f.Next, func(context.Context) error { f.Stop(); return nil }})
-	if r.runtimes.classpath != "" {
+	if r.runtimes.HasJava() {
 		args := append([]string{r.bootstrapList(), strings.Join(followedTopics, ","), fmt.Sprint(followedPartitions)}, zones...)
-		j := r.startForeign("java", r.runtimes.java("Reader", args...))
+		j := r.startForeign("java", r.runtimes.Java("Reader", args...))
 		readers = append(readers, reader{"java", j.readUpTo, j.Stop})
 	}
 	return readers

@@ -20,6 +20,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/page"
+	"github.com/cpnode/cpnode/jepsen/runtimes"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -34,7 +35,7 @@ type running struct {
 	recorder *history.Recorder
 	clients  *kafka.Clients
 	admin    *kafka.Admin
-	runtimes runtimes
+	runtimes runtimes.Installed
 
 	foreigners []*foreign
 	topics     []string // that are read at the end
@@ -67,7 +68,7 @@ func (r *running) record(ctx context.Context) (err error) {
 	r.clients = kafka.New(r.recorder, r.cluster.KafkaAddrs(), tests[r.test].options...)
 	r.admin = must.Get(r.clients.Admin())
 	defer r.admin.Close()
-	r.provideRuntimes(ctx)
+	r.runtimes = runtimes.Provide(ctx, "brokers", r.path("java"), r.out)
 	defer func() {
 		for _, f := range r.foreigners {
 			f.kill()

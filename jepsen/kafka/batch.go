@@ -37,3 +37,11 @@ func encode(b *kmsg.RecordBatch) []byte {
 	binary.BigEndian.PutUint32(encoded[atChecksum:], crc32.Checksum(encoded[atAttributes:], crc32.MakeTable(crc32.Castagnoli)))
 	return encoded
 }
+
+// TransactionalBatch is an encoded batch of one record.
+func TransactionalBatch(producerID int64, epoch int16, sequence int32, value []byte) []byte {
+	const transactional = 1 << 4
+	b := newBatch(kmsg.Record{Value: value})
+	b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = transactional, producerID, epoch, sequence
+	return encode(b)
+}

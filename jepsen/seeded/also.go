@@ -34,3 +34,8 @@ func (a also) Catch(ctx context.Context, dir, below string) (caught bool, said s
 func withoutWritersCheck(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "broker/internal/write/writer.go", Old: "committable(b) != nil", New: "committable(b) != nil && b == nil"}, by}
 }
+
+// withoutReadersFilter lets a response list aborted transactions whose marker is below the fetch offset.
+func withoutReadersFilter(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "broker/internal/read/isolation.go", Old: " || a.LastOffset < p.offset })", New: " })"}, by}
+}

@@ -86,6 +86,11 @@ func recovery(fault, says string) tool {
 	return tool{"./jepsen/recovery", []string{"--faults", fault}, says}
 }
 
+// transactions finds a bug with one step of that scenario.
+func transactions(step, says string) tool {
+	return tool{"./jepsen/transactions", []string{"--franz-go", "--steps", step}, says}
+}
+
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {
 	return tool{simulator, []string{"--seed", "1", "--seeds", fmt.Sprint(count), "--tries", "0"}, says}

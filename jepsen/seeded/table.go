@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
@@ -202,4 +203,21 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"datadir.NextLeaderEpoch(max(used, replayed.LeaderEpoch), now)", "max(used, replayed.LeaderEpoch)", recovery("overtaken", "a record was skipped")},
 	{"archive: objects of earlier clusters not merged", "ops/find_batches_to_merge.go",
 		" || IsBrokerKey(f.key)", "", recovery("loss", "objects of earlier clusters are not merged")},
+	{"txn: a batch's epoch is checked only on arrival", "ops/commit_transactional.go",
+		"	case code == ProducerFenced:\n		return m, outcomeInvalidEpoch, nil\n	case code != None:", "	case code != None && code != ProducerFenced:",
+		transactions("late-batch", verify.BehindMarker)},
+	{"txn: the number of an EndTxn is ignored", "ops/end_transaction.go",
+		"case t.Open() && r.Number != t.Number:", "case t.Open() && r.Number < 0:", transactions("late-end", verify.Torn)},
+	{"txn: aborted list from the row's first offset", "ops/find_batches.go",
+		"r.StartingOffset, endOf(0),", "a.Batches[0].BaseOffset, endOf(0),", withoutReadersFilter(transactions("merge", verify.LostWrite))},
+	{"txn: no cut inside a row", "broker/internal/read/isolation.go",
+		"return b.offset < p.end()", "return b.offset < p.highWatermark", transactions("merge", verify.OpenRead)},
+	{"txn: no marker in the trash", "ops/transaction_ending.go",
+		"kept, err = topicKept(&tx.ReadTx, p.Key.Topic)", "_, err = topicKept(&tx.ReadTx, p.Key.Topic)", transactions("trash", verify.LostWrite)},
+	{"txn: require_stable is ignored", "ops/get_offsets.go",
+		"if r.Pending && tx.Meta().Totals.OpenTransactions > 0 {", "if r.Pending && tx.Meta().Totals.OpenTransactions < 0 {",
+		transactions("pending-offsets", verify.Duplicate)},
+	{"txn: restore without fencing", "raftnode/datadir/lineage.go",
+		"return ops.FenceTransactions(tx, from, rowsPerStep)", "_, err := ops.FenceTransactions(tx, from, 0)\n		return nil, err",
+		transactions("restore", verify.FencedCommit)},
 }

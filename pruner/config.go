@@ -28,7 +28,7 @@ type Config struct {
 	RetentionMaxBatches int64
 
 	// ExpireInterval is the cycle of the expirers of fences and replays,
-	// ExpireProducersInterval that of producers, which looks at all of them.
+	// ExpireProducersInterval that of producers and of transactions, which look at all.
 	ExpireInterval          time.Duration
 	ExpireProducersInterval time.Duration
 	// ProducerExpiration is how long a producer may be idle; 0 = for ever
@@ -39,6 +39,9 @@ type Config struct {
 	// OffsetsRetention is how long the offsets of a consumer group without members are kept
 	// (offsets.retention.minutes).
 	OffsetsRetention time.Duration
+	// TransactionalIDExpiration is how long a transactional id may be unused; 0 = for ever
+	// (transactional.id.expiration.ms).
+	TransactionalIDExpiration time.Duration
 	// ExpireMaxRows caps the rows of one request.
 	ExpireMaxRows int64
 
@@ -50,7 +53,7 @@ type Config struct {
 	// each of its partitions has as much to remove as the cap allows; ReportsPerRequest
 	// one of the cross-tier reporter, each of whose partitions moves one row at most.
 	PartitionsPerRequest, ReportsPerRequest int
-	// TopicsPerPage bounds an answer that lists topics.
+	// TopicsPerPage bounds an answer that lists topics or transactions.
 	TopicsPerPage int
 	// MaxPartitions bounds what RemoteOffsets and the cross-tier reporter remember.
 	MaxPartitions int
@@ -64,7 +67,7 @@ func DefaultConfig() Config {
 		ExpireInterval: time.Minute, ExpireProducersInterval: 10 * time.Minute,
 		ProducerExpiration: 24 * time.Hour, ExpireMaxRows: 2000,
 		ExpireOffsetsInterval: 10 * time.Minute, OffsetsRetention: 7 * 24 * time.Hour,
-		ReportInterval:       time.Second,
+		TransactionalIDExpiration: 7 * 24 * time.Hour, ReportInterval: time.Second,
 		PartitionsPerRequest: 100, ReportsPerRequest: 1000, TopicsPerPage: 1000, MaxPartitions: 1_000_000,
 	}
 }
@@ -89,6 +92,7 @@ func (c *Config) Validate() error {
 		configerr.AtLeast("ConsolidationMaxBatches", c.ConsolidationMaxBatches, 0),
 		configerr.AtLeast("RetentionMaxBatches", c.RetentionMaxBatches, 0),
 		configerr.AtLeast("ProducerExpiration", c.ProducerExpiration, 0),
+		configerr.AtLeast("TransactionalIDExpiration", c.TransactionalIDExpiration, 0),
 		configerr.AtLeast("ExpireMaxRows", c.ExpireMaxRows, 1),
 		configerr.AtLeast("PartitionsPerRequest", c.PartitionsPerRequest, 1),
 		configerr.AtLeast("ReportsPerRequest", c.ReportsPerRequest, 1),

@@ -44,7 +44,7 @@ func newExpirer(name, kind string, interval time.Duration, deps worker.Deps, beg
 	return &Expirer{
 		worker:   worker.New(name, m, deps),
 		interval: interval, begin: begin,
-		rows: m.Counter("removed_rows_total", "Rows removed, by kind: producers, offsets (with their groups), fences or replays."),
+		rows: m.Counter("removed_rows_total", "Rows removed, by kind: producers, offsets (with their groups), transactions (ids and aborts), fences or replays."),
 	}
 }
 

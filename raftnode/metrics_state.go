@@ -12,20 +12,24 @@ import (
 type stateCollector struct{ node *Node }
 
 var (
-	descTopics    = stateDesc("cpnode_topics", "Live topics.")
-	descLogs      = stateDesc("cpnode_logs", "Logs (partitions), by state: live, trash (can be restored) or deleted (awaiting purge).", "state")
-	descBatches   = stateDesc("cpnode_batches", "Retained batches.")
-	descFiles     = stateDesc("cpnode_files", "Files, by state.", "state")
-	descInline    = stateDesc("cpnode_inline_bytes", "Inline records held in the state until they are flushed to object storage.")
-	descInlineMax = stateDesc("cpnode_inline_max_bytes", "Limit on inline records (inline.max.bytes), above which writes need the object store.")
-	descInlineAge = stateDesc("cpnode_inline_oldest_age_seconds", "Age of the oldest inline record; 0 if there is none.")
-	descReplays   = stateDesc("cpnode_commit_replays", "Cached commit responses, kept for retries.")
-	descProducers = stateDesc("cpnode_producer_states", "States of idempotent producers.")
-	descFences    = stateDesc("cpnode_object_fences", "Fenced object keys.")
-	descBrokers   = stateDesc("cpnode_brokers", "Registered brokers.")
-	descGroups    = stateDesc("cpnode_consumer_groups", "Consumer groups, including empty ones.")
-	descOffsets   = stateDesc("cpnode_consumer_group_offsets", "Partitions with a committed offset, summed over all consumer groups.")
-	descSwitch    = stateDesc("cpnode_switch_partitions", "Registered partitions, by the location of their classic records: "+
+	descTopics            = stateDesc("cpnode_topics", "Live topics.")
+	descLogs              = stateDesc("cpnode_logs", "Logs (partitions), by state: live, trash (can be restored) or deleted (awaiting purge).", "state")
+	descBatches           = stateDesc("cpnode_batches", "Retained batches.")
+	descFiles             = stateDesc("cpnode_files", "Files, by state.", "state")
+	descInline            = stateDesc("cpnode_inline_bytes", "Inline records held in the state until they are flushed to object storage.")
+	descInlineMax         = stateDesc("cpnode_inline_max_bytes", "Limit on inline records (inline.max.bytes), above which writes need the object store.")
+	descInlineAge         = stateDesc("cpnode_inline_oldest_age_seconds", "Age of the oldest inline record; 0 if there is none.")
+	descReplays           = stateDesc("cpnode_commit_replays", "Cached commit responses, kept for retries.")
+	descProducers         = stateDesc("cpnode_producer_states", "States of idempotent producers.")
+	descFences            = stateDesc("cpnode_object_fences", "Fenced object keys.")
+	descBrokers           = stateDesc("cpnode_brokers", "Registered brokers.")
+	descGroups            = stateDesc("cpnode_consumer_groups", "Consumer groups, including empty ones.")
+	descOffsets           = stateDesc("cpnode_consumer_group_offsets", "Partitions with a committed offset, summed over all consumer groups.")
+	descTransactionalIDs  = stateDesc("cpnode_transactional_ids", "Transactional ids, including idle ones.")
+	descOpenTransactions  = stateDesc("cpnode_transactions_open", "Open transactions.")
+	descEndedTransactions = stateDesc("cpnode_transactions_ended_total", "Transactions that have ended, by result: committed, aborted or timed_out.", "result")
+	descTransactionAge    = stateDesc("cpnode_transaction_oldest_age_seconds", "Age of the oldest open transaction, at which read_committed consumers wait; 0 if there is none.")
+	descSwitch            = stateDesc("cpnode_switch_partitions", "Registered partitions, by the location of their classic records: "+
 		"the state reported by describe-partitions.", "state")
 	descNoLeader  = stateDesc("cpnode_switch_partitions_without_leader", "Registered partitions that have no leader.")
 	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of the node's data, by file: state; raft_log (votes, and "+
@@ -39,7 +43,8 @@ func stateDesc(name, help string, labels ...string) *prometheus.Desc {
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes} {
+	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes,
+		descTransactionalIDs, descOpenTransactions, descEndedTransactions, descTransactionAge} {
 		to <- d
 	}
 }
@@ -52,15 +57,22 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	var t store.Totals
 	var trash int64
 	var oldest store.File
+	var transactions []prometheus.Metric
 	err := c.node.store.View(func(tx *store.ReadTx) (err error) {
 		t = tx.Meta().Totals
 		if oldest, err = tx.OldestInline(); err != nil {
+			return err
+		}
+		if transactions, err = c.transactions(tx); err != nil {
 			return err
 		}
 		trash, err = tx.LogsInTrash()
 		return err
 	})
 	if err == nil {
+		for _, m := range transactions {
+			to <- m
+		}
 		gauge(descTopics, t.Topics)
 		gauge(descLogs, t.LiveLogs, "live")
 		gauge(descLogs, trash, "trash")
@@ -95,6 +107,24 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(descFileBytes, s.Segments, "raft_wal")
 		}
 	}
+}
+
+func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, error) {
+	meta, age := tx.Meta(), int64(0)
+	err := tx.OpenTransactions(func(_ string, t *store.Transaction) bool {
+		age = max(0, c.node.config.Now().UnixMilli()-t.StartedAt) / 1000
+		return false
+	})
+	gauge := func(desc *prometheus.Desc, v int64) prometheus.Metric {
+		return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(v))
+	}
+	ended := func(result string, v int64) prometheus.Metric {
+		return prometheus.MustNewConstMetric(descEndedTransactions, prometheus.CounterValue, float64(v), result)
+	}
+	return []prometheus.Metric{
+		gauge(descTransactionalIDs, meta.Totals.Transactions), gauge(descOpenTransactions, meta.Totals.OpenTransactions), gauge(descTransactionAge, age),
+		ended("committed", meta.Ended.Committed), ended("aborted", meta.Ended.Aborted), ended("timed_out", meta.Ended.TimedOut),
+	}, err
 }
 
 // secondsSince is the age of a file, 0 of none.

@@ -61,6 +61,10 @@ func expireTotals(t pruner.ExpireTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{{Name: "removed", Value: t.Removed}}
 }
 
+func abortTotals(t pruner.AbortTotals) []api.WorkerTotal {
+	return []api.WorkerTotal{{Name: "aborted", Value: t.Aborted}}
+}
+
 func reportTotals(t pruner.ReportTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{{Name: "partitions", Value: t.Partitions}, {Name: "unknown", Value: t.Unknown}}
 }

@@ -27,6 +27,8 @@ const (
 	retentionEnforcer   = "retention-enforcer"
 	producerExpirer     = "producer-expirer"
 	offsetExpirer       = "offset-expirer"
+	transactionAborter  = "transaction-aborter"
+	transactionExpirer  = "transaction-expirer"
 	fenceExpirer        = "fence-expirer"
 	replayExpirer       = "replay-expirer"
 	crossTierReporter   = "cross-tier-reporter"
@@ -39,7 +41,7 @@ const (
 
 var workerNames = []string{
 	topicPurger, consolidationPruner, retentionEnforcer, producerExpirer, offsetExpirer, fenceExpirer, replayExpirer,
-	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, archiver,
+	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, archiver, transactionAborter, transactionExpirer,
 }
 
 func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWorkers, worker) }
@@ -81,6 +83,8 @@ func (w *workerSet) startStateWorkers() {
 	onLeader(w, retentionEnforcer, pruner.NewRetentionEnforcer(w.plane, c.Pruner, w.deps), retentionTotals)
 	onLeader(w, producerExpirer, pruner.NewProducerExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, offsetExpirer, pruner.NewOffsetExpirer(w.plane, c.Pruner, w.deps), expireTotals)
+	onLeader(w, transactionAborter, pruner.NewTransactionAborter(w.plane, c.Pruner, w.deps), abortTotals)
+	onLeader(w, transactionExpirer, pruner.NewTransactionExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, fenceExpirer, pruner.NewFenceExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, replayExpirer, pruner.NewReplayExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 }

@@ -222,3 +222,23 @@ func BenchmarkSurvey(b *testing.B) {
 		}
 	})
 }
+
+func TestOldestOpenTransactionComesFirst(t *testing.T) {
+	s := newState(t)
+	require.Len(t, s.after(0).Waiting, 4)
+	began := s.now()
+	for _, id := range []string{"old", "new"} {
+		s.do(&ops.InitProducerRequest{TransactionalID: id, TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
+		var producer store.ProducerEpoch
+		require.NoError(t, s.store.View(func(tx *store.ReadTx) error {
+			row, _, err := tx.Transaction(id)
+			producer = row.Producer
+			return err
+		}))
+		s.do(&ops.AddToTransactionRequest{TransactionalID: id, ProducerID: producer.ID})
+		s.after(time.Second)
+	}
+	open := s.after(0).Waiting[4]
+	require.EqualValues(t, 2, open.Count)
+	require.Equal(t, WaitingItem{"old", 0, unknown, began, began + 60_000, false}, open.Items[0])
+}

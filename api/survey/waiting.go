@@ -22,17 +22,17 @@ type Pace struct {
 
 // Backlog is what waits for one kind of work.
 type Backlog struct {
-	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches await tiered storage. switch: topics that are becoming diskless."`
+	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches await tiered storage. switch: topics that are becoming diskless. transaction: open transactions; listed only if there are any."`
 	Count int64         `json:"count"`
 	Late  bool          `json:"late" doc:"True if any item is overdue."`
 	Items []WaitingItem `json:"items" doc:"Overdue items first, then the oldest."`
 }
 
-// WaitingItem is a topic or an object that waits.
+// WaitingItem is a topic, an object or a transaction that waits.
 type WaitingItem struct {
 	Name       string `json:"name" doc:"An object is identified by its file ID; its key is visible to brokers only."`
 	Partitions int64  `json:"partitions" doc:"Pending partitions; 0 for an object."`
-	Bytes      int64  `json:"bytes" doc:"-1 for a switch."`
+	Bytes      int64  `json:"bytes" doc:"-1 for a switch or a transaction."`
 	Since      int64  `json:"since" doc:"Unix ms. The state does not record when a switch started, so this is when a scan first saw it."`
 	DueAt      int64  `json:"due_at" doc:"Unix ms when it becomes due; -1 if it depends on something other than the nodes."`
 	Late       bool   `json:"late" doc:"Overdue by ten minutes plus two cycles of its worker, or its pruning needs operator action."`
@@ -117,6 +117,19 @@ func (w *walk) files() error {
 			return w.clean.Count < MaxRows
 		})
 		w.clean.Count = tx.Meta().Totals.FilesDeleting
+		return err
+	})
+}
+
+// transactions reads the oldest alone, like files.
+func (w *walk) transactions() error {
+	return w.read(func(tx *store.ReadTx) error {
+		err := tx.OpenTransactions(func(id string, t *store.Transaction) bool {
+			item := WaitingItem{Name: id, Partitions: t.Partitions, Bytes: unknown, Since: t.StartedAt}
+			w.open.add(Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}.judge(item, item.Since, w.now()))
+			return w.open.Count < MaxRows
+		})
+		w.open.Count = tx.Meta().Totals.OpenTransactions
 		return err
 	})
 }

@@ -17,17 +17,20 @@ type walk struct {
 
 	found                          *Survey
 	left                           int // rows that this transaction may still take
-	purge, clean, prune, switching Backlog
+	purge, clean, prune, switching, open Backlog
 }
 
 func (w *walk) run() error {
 	w.found = &Survey{all: Overview{SurveyedAt: w.now()}, groups: map[string]int{}, switching: map[string]int64{}}
-	for _, part := range []func() error{w.writes, w.topics, w.groups, w.files} {
+	for _, part := range []func() error{w.writes, w.topics, w.groups, w.files, w.transactions} {
 		if err := part(); err != nil {
 			return err
 		}
 	}
 	w.found.all.Waiting = []Backlog{w.purge.as("purge"), w.clean.as("clean"), w.prune.as("prune"), w.switching.as("switch")}
+	if w.open.Count > 0 {
+		w.found.all.Waiting = append(w.found.all.Waiting, w.open.as("transaction"))
+	}
 	w.found.compare(w.before.marks)
 	w.found.all.TookMs = w.now() - w.found.all.SurveyedAt
 	return nil

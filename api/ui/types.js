@@ -18,7 +18,7 @@
  * @typedef {{topic_id: string, topic_name: string, partitions: number, bytes: number, records: number,
  *   records_written: number}} Topic
  * @typedef {{name: string, partitions: number, bytes: number, since: number, due_at: number, late: boolean}} Item
- * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch', count: number, late: boolean, items: Item[]}} Backlog
+ * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch' | 'transaction', count: number, late: boolean, items: Item[]}} Backlog
  * @typedef {{now_ms: number, surveyed_at: number, window_ms: number, topic_count: number, partition_count: number,
  *   group_count: number, bytes: number, records_written: number, records_read: number, bytes_written: number[],
  *   groups: Group[], topics: Topic[], waiting: Backlog[]}} Overview

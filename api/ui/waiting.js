@@ -1,5 +1,5 @@
 // @ts-check
-// What waits to be purged, cleaned, pruned or switched.
+// What waits to be purged, cleaned, pruned or switched, and open transactions.
 /** @import {Feed} from './feed.js' */
 /** @import {Backlog, Item, Overview, View} from './types.js' */
 import { h, set } from './dom.js';
@@ -28,13 +28,18 @@ const kinds = {
     about: 'Classic topics whose leaders have yet to seal and upload their logs. `cpnode switch status` shows details.',
     cure: '',
   },
+  transaction: {
+    title: 'Open transactions', noun: 'transaction', waitsFor: 'open',
+    about: '`read_committed` consumers wait at the oldest one in their partition. Each is aborted when its timeout is due.',
+    cure: '`cpnode txn abort ID` ends one now.',
+  },
 };
 
 /** @param {Backlog} b @param {Item} item @param {number} now */
 function state(b, item, now) {
   if (item.late) return tag('degraded', item.due_at < 0 ? 'blocked' : `${span(now - item.due_at)} overdue`);
   if (item.due_at < 0) return tag('', kinds[b.kind].waitsFor);
-  return tag('', item.due_at > now ? `due in ${span(item.due_at - now)}` : 'due now');
+  return tag('', item.due_at > now ? `${b.kind === 'transaction' ? 'times out' : 'due'} in ${span(item.due_at - now)}` : 'due now');
 }
 
 /** The state does not say when a switch began. @param {Backlog} b @param {Item} item @param {number} now */

@@ -13,9 +13,9 @@ import (
 
 // aclFlags are the words of which the acl commands make ACLs, or filters for them.
 type aclFlags struct {
-	allow, deny, topics, groups []string
-	cluster                     bool
-	host                        string
+	allow, deny, topics, groups, transactionalIDs []string
+	cluster                                       bool
+	host                                          string
 }
 
 func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
@@ -24,19 +24,22 @@ func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations to deny; same values as --allow")
 	c.Flags().StringSliceVar(&f.topics, "topic", nil, "topics: NAME, PREFIX* or *")
 	c.Flags().StringArrayVar(&f.groups, "group", nil, "consumer group: NAME, PREFIX* or *")
+	c.Flags().StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "transactional id: NAME, PREFIX* or *")
 	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster resource")
 	c.Flags().StringVar(&f.host, "host", "", "only for clients with this IP address or in this network")
 	client.completeFlag(c, "topic", liveTopicNames)
 	client.completeFlag(c, "group", groupNames)
+	client.completeFlag(c, "transactional-id", transactionalIDs)
 	return f
 }
 
 // operationsOn are those that mean something for a type of resource, and for any.
 var operationsOn = map[string][]access.Operation{
-	"":                  append(slices.Clone(topicOperations), access.ClusterAction, access.IdempotentWrite),
-	ops.ResourceTopic:   topicOperations,
-	ops.ResourceGroup:   {access.All, access.Read, access.Describe, access.Delete},
-	ops.ResourceCluster: {access.All, access.Create, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
+	"":                          append(slices.Clone(topicOperations), access.ClusterAction, access.IdempotentWrite),
+	ops.ResourceTopic:           topicOperations,
+	ops.ResourceGroup:           {access.All, access.Read, access.Describe, access.Delete},
+	ops.ResourceTransactionalID: {access.All, access.Write, access.Describe},
+	ops.ResourceCluster:         {access.All, access.Create, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
 }
 
 var topicOperations = []access.Operation{access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs}
@@ -71,6 +74,7 @@ func (f *aclFlags) resources() (all []ops.DescribeAclsRequest) {
 	}
 	add(ops.ResourceTopic, f.topics...)
 	add(ops.ResourceGroup, f.groups...)
+	add(ops.ResourceTransactionalID, f.transactionalIDs...)
 	if f.cluster {
 		add(ops.ResourceCluster, ops.ClusterName)
 	}
@@ -108,7 +112,7 @@ func (f *aclFlags) whole(user string) ([]ops.ACL, error) {
 	var acls []ops.ACL
 	for _, r := range filters {
 		if r.ResourceType == "" || r.Operation == "" {
-			return nil, usagef("specify --allow or --deny, and --topic, --group or --cluster")
+			return nil, usagef("specify --allow or --deny, and --topic, --group, --transactional-id or --cluster")
 		}
 		r.Host = cmp.Or(r.Host, ops.Wildcard)
 		acls = append(acls, ops.ACL(r))

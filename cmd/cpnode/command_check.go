@@ -146,6 +146,9 @@ func stateRows(p *printer, r *store.Report) {
 		p.row("inline", fmt.Sprintf("%d files with %s, %d gathered", t.FilesInline, size(t.InlineBytes), t.FilesGathered))
 	}
 	p.row("producers", t.ProducerStates)
+	if t.Transactions+t.Aborts > 0 {
+		p.row("transactions", fmt.Sprintf("%d ids, %d open, %d aborts remembered", t.Transactions, t.OpenTransactions, t.Aborts))
+	}
 	p.row("fences", t.Fences)
 }
 

@@ -25,6 +25,7 @@ var firstArguments = map[string]nameSource{
 	"topic describe": liveTopicNames, "topic alter": liveTopicNames, "topic delete": liveTopicNames,
 	"topic delete-records": liveTopicNames, "topic undelete": trashedTopicNames,
 	"switch begin": liveTopicNames, "switch status": liveTopicNames, "switch override": liveTopicNames,
+	"txn describe": transactionalIDs, "txn abort": transactionalIDs,
 	"cluster remove": nodeNames, "cluster transfer": nodeNames,
 	"user password": userNames, "user role": userNames, "user delete": userNames,
 	"token create": userNames, "token revoke": userNames,

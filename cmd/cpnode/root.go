@@ -30,7 +30,7 @@ and decides when an object can be deleted: three nodes, one raft log, no databas
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Run a node:", serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Manage a cluster:", clusterCommand(), topicCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
+	addCommands(root, "Manage a cluster:", clusterCommand(), topicCommand(), txnCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())

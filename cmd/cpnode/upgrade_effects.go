@@ -22,13 +22,17 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + archiveBegins, err
+	return effects + retentionKeepsAtLeast + archiveBegins + transactionsBegin, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
 store, password hashes and inline records included. That needs permission to put, get, list and delete,
 and costs about $3 a month on S3. Objects will be deleted an hour after their records, unless
 file.cleaner.retention.period.ms is set.
+`
+
+const transactionsBegin = `Kafka clients will be able to use transactions. Programs that call find-batches themselves then need
+read_committed, or they serve aborted records.
 `
 
 const retentionKeepsAtLeast = `A partition will keep at least retention.bytes, as in Kafka: up to one batch more than now.

@@ -157,7 +157,8 @@ func TestWorkersRunOnRequest(t *testing.T) {
 	require.True(t, reported.Complete)
 	require.Equal(t, map[string]int64{"partitions": 1, "batches_deleted": 1, "bytes_deleted": 512, "more_remain": 0}, prune())
 
-	for _, name := range []string{"topic-purger", "retention-enforcer", "cross-tier-reporter", "producer-expirer", "offset-expirer", "fence-expirer", "replay-expirer"} {
+	for _, name := range []string{"topic-purger", "retention-enforcer", "cross-tier-reporter", "producer-expirer", "offset-expirer", "fence-expirer", "replay-expirer",
+		"transaction-aborter", "transaction-expirer"} {
 		require.Contains(t, mustRun(t, "worker", "run", name, "--endpoints", n.URL()), "TOTAL")
 	}
 	_, err = n.client.RunWorker(ctx, &api.RunWorkerRequest{Worker: "file-cleaner"})

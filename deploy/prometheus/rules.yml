@@ -269,6 +269,15 @@ groups:
           action: >-
             Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
+      - alert: CpnodeTransactionOpenTooLong
+        expr: min by (job) (cpnode_transaction_oldest_age_seconds) > 600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a transaction has been open for {{ $value | humanizeDuration }}"
+          action: >-
+            read_committed consumers of its partitions wait for it. "cpnode txn list --open" names it, and "cpnode txn abort" ends it.
+
       - alert: CpnodeInlineNotGathered
         expr: min by (job) (cpnode_inline_oldest_age_seconds) > 300
         for: 1m

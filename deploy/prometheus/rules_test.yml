@@ -318,6 +318,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeClusterEnded", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
 
+  - name: a transaction stays open
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_transaction_oldest_age_seconds{job="bad", instance="a"}', values: '0+60x40'}
+      - {series: 'cpnode_transaction_oldest_age_seconds{job="good", instance="a"}', values: '60x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTransactionOpenTooLong", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
   - name: merging finds damage
     interval: 1m
     input_series:

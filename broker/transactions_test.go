@@ -59,6 +59,11 @@ func TestInitProducerIDFencesAndAborts(t *testing.T) {
 		require.Equal(t, kerr.ProducerFenced, zombie.errorOf(zombie.endRequest(true)))
 		p.requireGroupOffset(true, -1)
 		require.EqualValues(t, 2, p.write(0), "after the record and its abort marker")
+
+		resume := initRequest(zombie.name)
+		resume.ProducerID, resume.ProducerEpoch = zombie.id, zombie.epoch
+		require.Equal(t, kerr.ProducerFenced, zombie.errorOf(resume))
+		p.finish(true) // in Kafka, the zombie's request would have aborted it
 	})
 }
 
@@ -194,6 +199,11 @@ func TestOffsetsArePendingUntilTheEnd(t *testing.T) {
 func TestTxnOffsetCommitChecksTheMemberIfNamed(t *testing.T) {
 	t.Parallel()
 	_, p := startTransactor(t, secondProtocol)
+	for version, want := range map[int16]error{5: kerr.IllegalGeneration, 6: kerr.GroupIDNotFound} {
+		r := p.offsetRequest(5)
+		r.Version, r.Generation = version, 1
+		require.Equal(t, want, p.errorOf(r), "before the group exists")
+	}
 	joined := p.ask(&kmsg.JoinGroupRequest{Version: 3, Group: "g", SessionTimeoutMillis: 60_000, RebalanceTimeoutMillis: 60_000, ProtocolType: "consumer",
 		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}).(*kmsg.JoinGroupResponse)
 	require.Zero(t, joined.ErrorCode)

@@ -64,10 +64,13 @@ func (g *group) checkCommit(r *Commit) int16 {
 		instance = &r.Instance
 	}
 	if code := g.check(r.Member, instance); code != 0 {
-		if !g.exists() {
-			return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
+		switch {
+		case g.exists():
+			return code
+		case r.Transaction != nil:
+			return kerr.GroupIDNotFound.Code
 		}
-		return code
+		return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
 	}
 	if r.Generation != g.generation {
 		return kerr.IllegalGeneration.Code

@@ -25,7 +25,7 @@ var particular = strings.Fields(`Version UnknownTags ThrottleMillis ErrorMessage
 	SupportedMechanisms LastTimestamp`)
 
 // identifying are the fields that name an element.
-var identifying = strings.Fields("Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation")
+var identifying = strings.Fields("Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation TransactionalID")
 
 func (s *side) factsOf(response kmsg.Response) facts {
 	f := facts{}
@@ -165,5 +165,10 @@ var noise = regexp.MustCompile(`,?"(UnknownTags":\{\}|\w+":null|\w*ID":\[[\d,]+\
 // describe is a request for people.
 func describe(r kmsg.Request) string {
 	text, _ := json.Marshal(r) // it has only plain fields
+	if produce, ok := r.(*kmsg.ProduceRequest); ok {
+		if b := new(kmsg.RecordBatch); b.ReadFrom(produce.Topics[0].Partitions[0].Records) == nil {
+			text = fmt.Appendf(text, " attributes %#x, producer %d, epoch %d, sequence %d", b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence)
+		}
+	}
 	return fmt.Sprintf("%.700s", noise.ReplaceAll(text, nil))
 }

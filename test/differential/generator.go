@@ -11,6 +11,7 @@ type subject int
 const (
 	plain subject = iota
 	aboutGroups
+	aboutTransactions
 	changesMetadata
 	endsConnection
 )

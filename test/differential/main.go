@@ -22,8 +22,9 @@ import (
 func main() {
 	ours, theirs := flag.String("cpnode", "", "address of cpnode's Kafka port"), flag.String("kafka", "", "address of Apache Kafka")
 	first, seeds := flag.Uint64("seed", 1, "first seed"), flag.Uint64("seeds", 5, "number of sequences")
+	r := &report{seen: map[string]int{}, versions: map[[2]int16]bool{}}
+	flag.BoolVar(&r.verbose, "v", false, "print every request with Kafka's response")
 	flag.Parse()
-	r := &report{seen: map[string]int{}}
 	for seed := *first; seed < *first+*seeds; seed++ {
 		if err := runSequence(r, *ours, *theirs, seed); err != nil {
 			fmt.Printf("FAILED: seed %d: %v\n", seed, err)
@@ -34,12 +35,13 @@ func main() {
 		fmt.Printf("FAILED: %d kinds of differences in %d requests\n", len(r.seen), r.requests)
 		os.Exit(1)
 	}
-	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses\n", r.requests, r.versions)
+	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses\n", r.requests, len(r.versions))
 }
 
 type step struct {
 	key     kmsg.Key
 	version int16
+	kind    kind
 }
 
 // runSequence works on topics and groups of its own.
@@ -52,11 +54,19 @@ func runSequence(r *report, ours, theirs string, seed uint64) error {
 	if err := errors.Join(cpnode.setUp(), kafka.setUp()); err != nil {
 		return err
 	}
-	steps, err := plan(r, cpnode, kafka, seed)
-	if err != nil {
-		return err
+	for key := range cpnode.versions {
+		if kinds[key].times+transactionKinds[key].times == 0 {
+			return fmt.Errorf("%s is served, and this test has no requests of it", key.Name())
+		}
 	}
-	for i, s := range steps {
+	steps := plan(kinds, cpnode, kafka, seed)
+	transactions := len(steps)
+	for i, s := range append(steps, plan(transactionKinds, cpnode, kafka, seed)...) {
+		if i == transactions {
+			if err := errors.Join(cpnode.setUpTransactions(), kafka.setUpTransactions()); err != nil {
+				return err
+			}
+		}
 		source := rand.NewPCG(seed, uint64(i))
 		request, got, err := cpnode.take(s, *source)
 		if err != nil {
@@ -66,44 +76,53 @@ func runSequence(r *report, ours, theirs string, seed uint64) error {
 		if err != nil {
 			return fmt.Errorf("step %d, %s at Kafka: %w", i, s.key.Name(), err)
 		}
-		r.compare(fmt.Sprintf("seed %d, step %d", seed, i), request, got, want)
+		if !r.compare(fmt.Sprintf("seed %d, step %d", seed, i), request, got, want) && i >= transactions {
+			break // all later offsets and epochs may differ
+		}
 	}
 	return errors.Join(cpnode.tearDown(), kafka.tearDown())
 }
 
-// plan has every version that both brokers serve, in a random order.
-func plan(r *report, cpnode, kafka *side, seed uint64) (steps []step, err error) {
-	r.versions = 0
-	for _, key := range slices.Sorted(maps.Keys(cpnode.versions)) {
-		kind, ok := kinds[key]
-		if !ok {
-			return nil, fmt.Errorf("%s is served, and this test has no requests of it", key.Name())
-		}
-		ours, theirs := cpnode.versions[key], kafka.versions[key]
+// plan has every version of the kinds that both brokers serve, in a random order.
+func plan(kinds map[kmsg.Key]kind, cpnode, kafka *side, seed uint64) (steps []step) {
+	for _, key := range slices.Sorted(maps.Keys(kinds)) {
+		ours, theirs, kind := cpnode.versions[key], kafka.versions[key], kinds[key]
 		for version := max(ours.MinVersion, theirs.MinVersion); version <= min(ours.MaxVersion, theirs.MaxVersion); version++ {
-			steps = append(steps, slices.Repeat([]step{{key, version}}, kind.times)...)
-			r.versions++
+			times := kind.times
+			if kind.about == aboutTransactions && isSecondVersion(key, version) {
+				times *= 4 // few versions belong to it
+			}
+			steps = append(steps, slices.Repeat([]step{{key, version, kind}}, times)...)
 		}
 	}
 	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
-	return steps, nil
+	return steps
 }
 
 // report prints the first difference of each kind.
 type report struct {
-	requests, versions int
-	seen               map[string]int
+	requests int
+	versions map[[2]int16]bool // by key and version
+	verbose  bool
+	seen     map[string]int
 }
 
-func (r *report) compare(where string, request kmsg.Request, got, want facts) {
+func (r *report) compare(where string, request kmsg.Request, got, want facts) (same bool) {
 	r.requests++
+	r.versions[[2]int16{request.Key(), request.GetVersion()}] = true
+	if r.verbose {
+		fmt.Printf("%s: %s %s\n    Kafka: %v\n", where, kmsg.NameForKey(request.Key()), describe(request), want)
+	}
 	forgiveSlowPartitions(got, want)
+	same = true
 	for _, d := range differences(kmsg.NameForKey(request.Key()), got, want) {
 		if isMeant(d) {
 			continue
 		}
+		same = false
 		if r.seen[d.kind()]++; r.seen[d.kind()] == 1 {
 			fmt.Printf("%s: v%d %s\n    %s\n", where, request.GetVersion(), d, describe(request))
 		}
 	}
+	return same
 }

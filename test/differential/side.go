@@ -23,12 +23,13 @@ type side struct {
 	conn         net.Conn
 	versions     map[kmsg.Key]kmsg.ApiVersionsResponseApiKey
 
-	broker   int32
-	topicIDs map[string][16]byte
-	members  map[string]*member // by group
-	producer int64
-	sequence map[string]int32 // the next one, by partition
-	session  struct {
+	broker      int32
+	topicIDs    map[string][16]byte
+	members     map[string]*member // by group
+	producer    int64
+	sequence    map[string]int32 // the next one, by partition
+	transactors []*transactor    // by version of the transaction protocol
+	session     struct {
 		id, epoch int32
 		version   int16
 	}
@@ -106,6 +107,9 @@ var dataTopics = map[string][]kmsg.CreateTopicsRequestTopicConfig{
 	"plain":    nil,
 	"appended": {{Name: "message.timestamp.type", Value: new("LogAppendTime")}},
 	"limited":  {{Name: "max.message.bytes", Value: new("500")}},
+
+	// Kafka would end a segment, and so a Fetch, between old records and a marker with the present time.
+	transactionTopic: {{Name: "segment.ms", Value: new("9000000000000")}},
 }
 
 const dataPartitions = 2
@@ -186,7 +190,7 @@ func (s *side) findCoordinators() error {
 
 // take draws the request of a step, which is the same on both sides but for ids, and sends it.
 func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
-	kind, g := kinds[step.key], &generator{Rand: rand.New(&source), side: s, version: step.version}
+	kind, g := step.kind, &generator{Rand: rand.New(&source), side: s, version: step.version}
 	if kind.about == aboutGroups {
 		if err := s.findCoordinators(); err != nil {
 			return nil, nil, err
@@ -195,6 +199,11 @@ func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
 	request := kind.draw(g)
 	request.SetVersion(step.version)
 	response, err := s.ask(request)
+	if err == nil && kind.about == aboutTransactions && s.factsOf(response).asksForRetry() {
+		if err = s.settleTransactions(); err == nil {
+			response, err = s.ask(request)
+		}
+	}
 	if errors.Is(err, errClosed) {
 		return request, facts{"connection": "closed"}, nil
 	} else if err != nil {
@@ -206,6 +215,8 @@ func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
 	switch kind.about {
 	case changesMetadata:
 		err = s.settle()
+	case aboutTransactions:
+		err = s.settleTransactions()
 	case endsConnection:
 		s.disconnect()
 	default:

@@ -103,10 +103,12 @@ jepsen-recovery:
 jepsen-transactions:
 	go run ./jepsen/transactions --for 30m $(RUN)
 
-# Kafka clients that others wrote take the same steps against a node, or the broker at ADDR. Without ADDR
-# a node's responses are then compared with those of Apache Kafka.
+# Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
+# Connect follow. Without ADDR they also meet crashes and a restore, and responses are compared with those of Apache Kafka.
 clients: build
 	test/clients/run "$(ADDR)"
+	test/clients/applications "$(ADDR)"
+	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/clients/applications)
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/differential/run)
 

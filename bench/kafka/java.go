@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -33,10 +34,10 @@ func javaProducer(ctx context.Context, r *run) error {
 	r.setting("Kafka's ProducerPerformance with `" + strings.Join(largeBatches, " ") + "`, after a run that warms up the brokers")
 	var results []javaResult
 	err := r.onBoth(ctx, func(ctx context.Context, p *peer) error {
-		if _, err := p.producerPerformance(ctx, "warm-up", size(r, 400.0, 5), largeBatches); err != nil {
+		if _, err := p.producerPerformance(ctx, "warm-up", size(r, 400.0, 5), largeBatches, 0); err != nil {
 			return err
 		}
-		result, err := p.producerPerformance(ctx, "large", size(r, 2000.0, 30), largeBatches)
+		result, err := p.producerPerformance(ctx, "large", size(r, 2000.0, 30), largeBatches, 0)
 		if err != nil {
 			return err
 		}
@@ -58,9 +59,9 @@ func javaProducer(ctx context.Context, r *run) error {
 // javaSummary matches the tool's last line, the only one with percentiles.
 var javaSummary = regexp.MustCompile(`records sent, ([0-9.]+) records/sec .* 99th`)
 
-// producerPerformance writes so many MB to a new topic.
-func (p *peer) producerPerformance(ctx context.Context, phase string, total float64, properties []string) (result javaResult, err error) {
-	topic, err := p.createTopic(ctx, javaPartitions, true)
+// producerPerformance writes so many MB to a new topic, in transactions of that length unless it is 0.
+func (p *peer) producerPerformance(ctx context.Context, phase string, total float64, properties []string, transaction time.Duration) (result javaResult, err error) {
+	topic, err := p.createTopic(ctx, javaPartitions, transaction == 0)
 	if err != nil {
 		return result, err
 	}
@@ -71,10 +72,14 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	if err != nil {
 		return result, err
 	}
+	args := []string{"tool", "org.apache.kafka.tools.ProducerPerformance",
+		"--topic", topic.Topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config}
+	if transaction > 0 {
+		args = append(args, "--transactional-id", topic.Topic, "--transaction-duration-ms", fmt.Sprint(transaction.Milliseconds()))
+	}
 	var out string
 	result.phase, err = p.measure(ctx, phase, func() (err error) {
-		out, err = p.run.script(ctx, []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}, "tool", "org.apache.kafka.tools.ProducerPerformance",
-			"--topic", topic.Topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config)
+		out, err = p.run.script(ctx, []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}, args...)
 		return err
 	})
 	if err != nil {
@@ -86,6 +91,9 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	}
 	perSecond, err := strconv.ParseFloat(match[1], 64)
 	result.rate, result.efficiency = megabytes(int64(perSecond)), ratio(total, result.cpu.Seconds())
+	if transaction > 0 { // markers have offsets too, and a commit fails with any of its records
+		return result, err
+	}
 	return result, errors.Join(err, p.verifyCount(ctx, topic.Topic, records))
 }
 

@@ -15,6 +15,7 @@ address = sys.argv[1]
 began = int(time.time() * 1000)
 topic = f"confluent-kafka-{time.time_ns()}"
 group = "readers-of-" + topic
+ledger = topic + "-ledger"  # the topic of the transactions, and their group
 admin = AdminClient({"bootstrap.servers": address})
 written = 0  # record n goes to partition n%4, has offset n/4, and is n ms younger than began
 
@@ -65,6 +66,40 @@ def commit_and_come_back():
         consumer.close()
 
 
+def commit_and_abort_transactions():
+    done(admin.create_topics([NewTopic(ledger, 2, -1)]))
+    producer = transactional("a")
+    consumer = Consumer({"bootstrap.servers": address, "group.id": ledger})
+    for offset, value in enumerate(("first", "aborted", "second", "aborted"), 1):
+        begin(producer, value)
+        producer.send_offsets_to_transaction([TopicPartition(topic, 0, offset)], consumer.consumer_group_metadata(), 30)
+        (producer.abort_transaction if value == "aborted" else producer.commit_transaction)(30)
+    offset = consumer.committed([TopicPartition(topic, 0)], 30)[0].offset
+    consumer.close()
+    check(offset == 3, f"the group's offset is {offset}, not 3")
+    expect("read_committed", "first", "second")
+    expect("read_uncommitted", "first", "aborted", "second", "aborted")
+
+
+def transaction_times_out():
+    slow, other = transactional("slow", 2000), transactional("b")
+    begin(slow, "timed out")
+    begin(other, "third")
+    other.commit_transaction(30)
+    expect("read_committed", "first", "second", "third")  # which waits for the time-out
+    cannot_commit(slow)
+
+
+def producer_is_fenced():
+    zombie = transactional("c")
+    begin(zombie, "fenced")
+    successor = transactional("c")
+    cannot_commit(zombie)
+    begin(successor, "fourth")
+    successor.commit_transaction(30)
+    expect("read_committed", "first", "second", "third", "fourth")
+
+
 def delete_records():
     done(admin.delete_records([TopicPartition(topic, 0, 50)]))
     first = read_one(0, confluent_kafka.OFFSET_BEGINNING).offset()
@@ -73,7 +108,7 @@ def delete_records():
 
 def delete_topic():
     done(admin.delete_consumer_groups([group]))
-    done(admin.delete_topics([topic]))
+    done(admin.delete_topics([topic, ledger]))
     until("the topic is gone", lambda: topic not in admin.list_topics(timeout=20).topics)
 
 
@@ -102,6 +137,42 @@ def read_one(partition, offset):
     record = polled(consumer)
     consumer.close()
     return record
+
+
+def transactional(name, timeout_ms=60000):
+    producer = Producer({"bootstrap.servers": address, "transactional.id": f"{topic}-{name}", "transaction.timeout.ms": timeout_ms})
+    producer.list_topics(ledger, 30)  # or the first record waits a second for the metadata
+    producer.init_transactions(30)
+    return producer
+
+
+def begin(producer, value):
+    """Opens a transaction with a record in both partitions of the ledger."""
+    producer.begin_transaction()
+    for partition in (0, 1):
+        producer.produce(ledger, value, partition=partition, on_delivery=lambda error, _: check(error is None, str(error)))
+    check(producer.flush(30) == 0, "records are not acknowledged")
+
+
+def cannot_commit(producer):
+    try:
+        producer.commit_transaction(30)
+    except KafkaException as e:
+        check(e.args[0].code() == confluent_kafka.KafkaError._FENCED, str(e))
+    else:
+        check(False, "the commit succeeded")
+
+
+def expect(isolation, *values):
+    """Both partitions of the ledger begin with these values."""
+    consumer = Consumer({"bootstrap.servers": address, "group.id": "nobody", "enable.auto.commit": False, "isolation.level": isolation})
+    consumer.assign([TopicPartition(ledger, partition, 0) for partition in (0, 1)])
+    read = ([], [])
+    while min(map(len, read)) < len(values):
+        record = polled(consumer)
+        read[record.partition()].append(record.value().decode())
+    consumer.close()
+    check(read == (list(values), list(values)), f"{isolation} reads {read}, not {values}")
 
 
 def polled(consumer):
@@ -179,7 +250,8 @@ def check(right, what):
 
 
 for take in (create_topic, produce_with_every_codec, group_loses_and_gains_a_member, seek_by_time,
-             commit_and_come_back, delete_records, delete_topic):
+             commit_and_come_back, commit_and_abort_transactions, transaction_times_out, producer_is_fenced,
+             delete_records, delete_topic):
     step = take.__name__.replace("_", " ")
     try:
         take()

@@ -42,6 +42,9 @@ func main() {
 		{"group loses and gains a member", groupLosesAndGainsAMember},
 		{"seek by time", seekByTime},
 		{"commit and come back", commitAndComeBack},
+		{"commit and abort transactions", commitAndAbort},
+		{"transaction times out", timeOut},
+		{"producer is fenced", fence},
 		{"delete records", deleteRecords},
 		{"delete topic", deleteTopic},
 	} {
@@ -117,7 +120,7 @@ func deleteRecords() {
 func deleteTopic() {
 	_, err := admin.DeleteGroup(ctx, group)
 	must(err)
-	_, err = admin.DeleteTopic(ctx, topic)
+	_, err = admin.DeleteTopics(ctx, topic, ledger)
 	must(err)
 	until("the topic is gone", func() bool {
 		topics, err := admin.ListTopics(ctx)

@@ -1,3 +1,4 @@
+import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -16,10 +17,14 @@ import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.InvalidProducerEpochException;
+import org.apache.kafka.common.errors.InvalidTxnStateException;
+import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -35,6 +40,7 @@ public class Client {
     static final long began = System.currentTimeMillis();
     static final String topic = "java-" + System.nanoTime();
     static final String group = "readers-of-" + topic;
+    static final String ledger = topic + "-ledger"; // the topic of the transactions, and their group
     static Admin admin;
     static int written; // record n goes to partition n%4, has offset n/4, and is n ms younger than began
     static int tools; // how often one of Kafka's tools ran
@@ -52,6 +58,10 @@ public class Client {
         take("group loses and gains a member", Client::groupLosesAndGainsAMember);
         take("seek by time", Client::seekByTime);
         take("commit and come back", Client::commitAndComeBack);
+        take("commit and abort transactions", Client::commitAndAbortTransactions);
+        take("transaction times out", Client::transactionTimesOut);
+        take("producer is fenced", Client::producerIsFenced);
+        take("another producer commits", Client::anotherProducerCommits);
         take("delete records", Client::deleteRecords);
         take("delete topic", Client::deleteTopic);
         System.out.printf("ok %s: %d records, %d runs of Kafka's tools%n", version(), written, tools);
@@ -127,6 +137,84 @@ public class Client {
         tool("consumer.group.ConsumerGroupCommand", String.join(" ", group, topic, "3", end, end, "0"), "--describe", "--group", group);
     }
 
+    static void commitAndAbortTransactions() throws Exception {
+        admin.createTopics(List.of(new NewTopic(ledger, 2, (short) -1))).all().get();
+        TopicPartition source = new TopicPartition(topic, 0);
+        try (var producer = transactional("a", 60_000); var consumer = consumer(Map.of("group.id", ledger))) {
+            int offset = 0;
+            for (String value : List.of("first", "aborted", "second", "aborted")) {
+                begin(producer, value);
+                producer.sendOffsetsToTransaction(Map.of(source, new OffsetAndMetadata(++offset)), consumer.groupMetadata());
+                if (value.equals("aborted")) {
+                    producer.abortTransaction();
+                } else {
+                    producer.commitTransaction();
+                }
+            }
+            long committed = consumer.committed(Set.of(source)).get(source).offset();
+            check(committed == 3, "the group's offset is " + committed + ", not 3");
+        }
+        expect("read_committed", "first", "second");
+        expect("read_uncommitted", "first", "aborted", "second", "aborted");
+    }
+
+    static void transactionTimesOut() throws Exception {
+        try (var slow = transactional("slow", 2000); var other = transactional("b", 60_000)) {
+            begin(slow, "timed out");
+            begin(other, "third");
+            other.commitTransaction();
+            expect("read_committed", "first", "second", "third"); // which waits for the time-out
+            cannotCommit(slow);
+        }
+    }
+
+    static void producerIsFenced() throws Exception {
+        try (var zombie = transactional("c", 60_000)) {
+            begin(zombie, "fenced");
+            try (var successor = transactional("c", 60_000)) {
+                cannotCommit(zombie);
+                begin(successor, "fourth");
+                successor.commitTransaction();
+            }
+        }
+        expect("read_committed", "first", "second", "third", "fourth");
+    }
+
+    /**
+     * Flink keeps the producer id and epoch of an open transaction in its checkpoint. After a restart it puts them into
+     * a new producer, by reflection and without InitProducerId, and commits; after another restart it does so again.
+     */
+    static void anotherProducerCommits() throws Exception {
+        var crashed = transactional("flink", 60_000); // never closed, which would abort
+        begin(crashed, "fifth");
+        Object checkpoint = field(manager(crashed), "producerIdAndEpoch").get(manager(crashed));
+        for (int restart = 0; restart < 2; restart++) {
+            try (var restarted = producer("flink", 60_000)) {
+                Object manager = manager(restarted);
+                Field state = field(manager, "currentState");
+                for (Object name : state.getType().getEnumConstants()) {
+                    if (name.toString().equals("IN_TRANSACTION")) {
+                        state.set(manager, name);
+                    }
+                }
+                field(manager, "producerIdAndEpoch").set(manager, checkpoint);
+                field(manager, "transactionStarted").set(manager, true);
+                restarted.commitTransaction();
+            }
+            expect("read_committed", "first", "second", "third", "fourth", "fifth");
+        }
+    }
+
+    static Object manager(KafkaProducer<String, String> producer) throws Exception {
+        return field(producer, "transactionManager").get(producer);
+    }
+
+    static Field field(Object of, String name) throws Exception {
+        Field field = of.getClass().getDeclaredField(name);
+        field.setAccessible(true);
+        return field;
+    }
+
     static void deleteRecords() throws Exception {
         admin.deleteRecords(Map.of(new TopicPartition(topic, 0), RecordsToDelete.beforeOffset(50))).all().get();
         long first = readOne(0, 0).offset();
@@ -139,6 +227,7 @@ public class Client {
 
     static void deleteTopic() throws Exception {
         admin.deleteConsumerGroups(List.of(group)).all().get();
+        admin.deleteTopics(List.of(ledger)).all().get();
         tool("TopicCommand", "", "--delete", "--topic", topic);
         until("the topic is gone", () -> {
             try {
@@ -180,6 +269,47 @@ public class Client {
             }
         }
         throw new IllegalStateException("no record after 30 s");
+    }
+
+    static KafkaProducer<String, String> producer(String name, int timeoutMs) {
+        Properties p = properties(Map.of("transactional.id", topic + "-" + name, "transaction.timeout.ms", "" + timeoutMs));
+        return new KafkaProducer<>(p, new StringSerializer(), new StringSerializer());
+    }
+
+    static KafkaProducer<String, String> transactional(String name, int timeoutMs) {
+        var producer = producer(name, timeoutMs);
+        producer.initTransactions();
+        return producer;
+    }
+
+    /** Opens a transaction with a record in both partitions of the ledger. */
+    static void begin(KafkaProducer<String, String> producer, String value) throws Exception {
+        producer.beginTransaction();
+        var first = producer.send(new ProducerRecord<>(ledger, 0, null, value));
+        producer.send(new ProducerRecord<>(ledger, 1, null, value)).get();
+        first.get();
+    }
+
+    static void cannotCommit(KafkaProducer<String, String> producer) {
+        try {
+            producer.commitTransaction();
+            check(false, "the commit succeeded");
+        } catch (ProducerFencedException | InvalidProducerEpochException | InvalidTxnStateException expected) {
+            // which of them depends on the version of the protocol
+        }
+    }
+
+    /** Both partitions of the ledger begin with these values. */
+    static void expect(String isolation, String... values) throws Exception {
+        List<List<String>> read = List.of(new ArrayList<>(), new ArrayList<>());
+        try (var consumer = consumer(Map.of("isolation.level", isolation))) {
+            consumer.assign(List.of(new TopicPartition(ledger, 0), new TopicPartition(ledger, 1)));
+            until(List.of(values) + " are read", () -> {
+                consumer.poll(Duration.ofMillis(100)).forEach(r -> read.get(r.partition()).add(r.value()));
+                return read.stream().allMatch(some -> some.size() >= values.length);
+            });
+        }
+        check(read.equals(List.of(List.of(values), List.of(values))), isolation + " reads " + read + ", not " + List.of(values));
     }
 
     static final Set<Integer> seen = ConcurrentHashMap.newKeySet(); // numbers of the records that members read

@@ -25,6 +25,7 @@ const batch = 100 // records written at a time
 const began = Date.now()
 const topic = `kafkajs-${process.hrtime.bigint()}`
 const group = `readers-of-${topic}`
+const ledger = `${topic}-ledger` // the topic of the transactions, and their group
 const kafka = new Kafka({ brokers: [process.argv[2]], logLevel: logLevel.ERROR })
 const admin = kafka.admin()
 let written = 0 // record n goes to partition n%4, has offset n/4, and is n ms younger than began
@@ -73,6 +74,36 @@ async function commitAndComeBack() {
   }
 }
 
+async function commitAndAbortTransactions() {
+  await admin.createTopics({ topics: [{ topic: ledger, numPartitions: 2, replicationFactor: -1 }] })
+  const producer = await transactional('a')
+  for (const [i, value] of ['first', 'aborted', 'second', 'aborted'].entries()) {
+    const transaction = await begin(producer, value)
+    await transaction.sendOffsets({ consumerGroupId: ledger, topics: [{ topic, partitions: [{ partition: 0, offset: `${i + 1}` }] }] })
+    await (value === 'aborted' ? transaction.abort() : transaction.commit())
+  }
+  const [{ partitions }] = await admin.fetchOffsets({ groupId: ledger, topics: [topic] })
+  const { offset } = partitions.find(p => p.partition === 0)
+  check(offset === '3', `the group's offset is ${offset}, not 3`)
+  await expect({ readUncommitted: false }, 'first', 'second')
+  await expect({ readUncommitted: true }, 'first', 'aborted', 'second', 'aborted')
+}
+
+async function transactionTimesOut() {
+  const slow = await begin(await transactional('slow', 2000), 'timed out')
+  await (await begin(await transactional('b'), 'third')).commit()
+  await expect({ readUncommitted: false }, 'first', 'second', 'third') // which waits for the time-out
+  await cannotCommit(slow)
+}
+
+async function producerIsFenced() {
+  const zombie = await begin(await transactional('c'), 'fenced')
+  const successor = await begin(await transactional('c'), 'fourth')
+  await cannotCommit(zombie)
+  await successor.commit()
+  await expect({ readUncommitted: false }, 'first', 'second', 'third', 'fourth')
+}
+
 async function deleteRecords() {
   await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '50' }] })
   const offsets = await admin.fetchTopicOffsets(topic)
@@ -82,7 +113,7 @@ async function deleteRecords() {
 
 async function deleteTopic() {
   await admin.deleteGroups([group])
-  await admin.deleteTopics({ topics: [topic] })
+  await admin.deleteTopics({ topics: [topic, ledger] })
   await until('the topic is gone', async () => !(await admin.listTopics()).includes(topic))
 }
 
@@ -114,6 +145,36 @@ async function readOne(partition, offset) {
   })
   await consumer.disconnect()
   return record
+}
+
+async function transactional(name, transactionTimeout = 60000) {
+  const producer = kafka.producer({ transactionalId: `${topic}-${name}`, transactionTimeout, idempotent: true, maxInFlightRequests: 1 })
+  await producer.connect()
+  return producer
+}
+
+// begin opens a transaction with a record in both partitions of the ledger.
+async function begin(producer, value) {
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: ledger, messages: [0, 1].map(partition => ({ partition, value })) })
+  return transaction
+}
+
+async function cannotCommit(transaction) {
+  const error = await transaction.commit().then(() => 'it succeeded', e => e.type ?? e)
+  check(error === 'INVALID_PRODUCER_EPOCH', `the commit: ${error}`)
+}
+
+// expect checks that both partitions of the ledger begin with these values.
+async function expect(isolation, ...values) {
+  const consumer = kafka.consumer({ groupId: `${ledger}-${process.hrtime.bigint()}`, maxWaitTimeInMs: 300, ...isolation })
+  const read = [[], []]
+  await consumer.connect()
+  await consumer.subscribe({ topic: ledger, fromBeginning: true })
+  await consumer.run({ autoCommit: false, eachMessage: async m => { read[m.partition].push(`${m.message.value}`) } })
+  await until(`${values} are read`, () => read.every(some => some.length >= values.length))
+  await consumer.disconnect()
+  check(read.every(some => `${some}` === `${values}`), `${JSON.stringify(isolation)} reads ${read}, not ${values} twice`)
 }
 
 const seen = new Set() // numbers of the records that members read
@@ -168,7 +229,8 @@ function check(right, what) {
 
 process.on('unhandledRejection', fail)
 await admin.connect()
-for (const take of [createTopic, produceWithEveryCodec, groupLosesAndGainsAMember, seekByTime, commitAndComeBack, deleteRecords, deleteTopic]) {
+for (const take of [createTopic, produceWithEveryCodec, groupLosesAndGainsAMember, seekByTime, commitAndComeBack,
+  commitAndAbortTransactions, transactionTimesOut, producerIsFenced, deleteRecords, deleteTopic]) {
   step = take.name.replace(/[A-Z]/g, c => ` ${c.toLowerCase()}`)
   try {
     await take()

@@ -37,6 +37,9 @@ func main() {
 		{"group loses and gains a member", groupLosesAndGainsAMember},
 		{"seek by time", seekByTime},
 		{"commit and come back", commitAndComeBack},
+		{"commit and abort transactions", commitAndAbort},
+		{"transaction times out", timeOut},
+		{"producer is fenced", fence},
 		{"delete records", deleteRecords},
 		{"delete topic", deleteTopic},
 	} {
@@ -103,6 +106,7 @@ func deleteRecords() {
 
 func deleteTopic() {
 	must(admin.DeleteConsumerGroup(group))
+	must(admin.DeleteTopic(ledger))
 	must(admin.DeleteTopic(topic))
 	until("the topic is gone", func() bool {
 		topics, err := admin.ListTopics()

@@ -66,6 +66,7 @@ const (
 	aborts      = " aborts"
 	failures    = " errors"
 	exits       = " exits"
+	sharedRows  = "merges into one row"
 	liveReads   = "reads by a consumer"
 	randomReads = "reads at random offsets"
 )

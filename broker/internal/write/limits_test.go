@@ -36,7 +36,8 @@ func TestTheLongestCommitIsWithinWhatIsAssumed(t *testing.T) {
 	const long = math.MinInt64
 	batch := ops.CommitBatch{TopicID: store.TopicID{1}, Partition: math.MaxInt32, Magic: 2,
 		ByteOffset: long, ByteSize: long, BaseOffset: 0, LastOffset: long, TimestampType: 1, BatchMaxTimestamp: long,
-		ProducerID: long, ProducerEpoch: math.MaxInt16, BaseSequence: math.MaxInt32, LastSequence: math.MaxInt32, BeginsProducer: true}
+		ProducerID: long, ProducerEpoch: math.MaxInt16, BaseSequence: math.MaxInt32, LastSequence: math.MaxInt32, BeginsProducer: true,
+		TransactionalID: "", AddsPartition: false}
 	for _, test := range []struct{ batches, idBytes int }{{1, 0}, {objectBatches, 0}, {2000, 1}, {2000, transactionalIDBytes - 1}, {200, ops.MaxTransactionalIDBytes}} {
 		batch.TransactionalID = strings.Repeat("\x01", test.idBytes)
 		batches := test.batches * (&Batch{TransactionalID: batch.TransactionalID}).weight()

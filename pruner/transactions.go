@@ -53,7 +53,10 @@ type AbortTotals struct {
 // NewTransactionAborter returns a worker that does nothing until it runs. The config is valid.
 func NewTransactionAborter(plane TransactionControlPlane, config Config, deps worker.Deps) *TransactionAborter {
 	m := worker.Metrics{Prefix: "transaction_aborter", Registerer: deps.Registerer}
-	return &TransactionAborter{worker: worker.New("transaction-aborter", m, deps), plane: plane, page: int64(config.TopicsPerPage), monotonic: time.Now}
+	return &TransactionAborter{
+		worker: worker.New("transaction-aborter", m, deps), plane: plane, page: int64(config.TopicsPerPage),
+		monotonic: time.Now, //nolint:forbidigo // only differences are used, for when the worker's clock is in doubt
+	}
 }
 
 // Run aborts until ctx ends.

@@ -15,8 +15,8 @@ type walk struct {
 	rows     int // of a transaction
 	before   *Survey
 
-	found                          *Survey
-	left                           int // rows that this transaction may still take
+	found                                *Survey
+	left                                 int // rows that this transaction may still take
 	purge, clean, prune, switching, open Backlog
 }
 

@@ -24,7 +24,7 @@ func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 	c.Flags().StringSliceVar(&f.deny, "deny", nil, "operations to deny; same values as --allow")
 	c.Flags().StringSliceVar(&f.topics, "topic", nil, "topics: NAME, PREFIX* or *")
 	c.Flags().StringArrayVar(&f.groups, "group", nil, "consumer group: NAME, PREFIX* or *")
-	c.Flags().StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "transactional id: NAME, PREFIX* or *")
+	c.Flags().StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "transactional `id`: NAME, PREFIX* or *")
 	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster resource")
 	c.Flags().StringVar(&f.host, "host", "", "only for clients with this IP address or in this network")
 	client.completeFlag(c, "topic", liveTopicNames)

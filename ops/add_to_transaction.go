@@ -52,12 +52,12 @@ func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[
 	}
 	groups, err := r.newGroups(tx)
 	next := opened(t, nowMs)
-	next.Partitions, next.Offsets = next.Partitions+int64(len(logs)), next.Offsets+int64(len(groups))
+	next.Partitions, next.Groups = next.Partitions+int64(len(logs)), next.Groups+int64(len(groups))
 	answer := &AddToTransactionResponse{Error: None, Number: t.Number}
 	switch {
 	case next.Partitions > MaxTransactionPartitions:
 		answer = &AddToTransactionResponse{Error: PolicyViolation}
-	case next.Offsets > MaxTransactionOffsets:
+	case next.Groups > MaxTransactionOffsets:
 		answer = &AddToTransactionResponse{Error: InvalidCommitOffsetSize}
 	case !t.Open() || len(logs)+len(groups) > 0:
 		return added{answer, func(tx *store.WriteTx) error {

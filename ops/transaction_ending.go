@@ -116,7 +116,7 @@ func topicKept(tx *store.ReadTx, id store.TopicID) (bool, error) {
 }
 
 func (e ending) settleOffsets(tx *store.WriteTx) error {
-	if e.from.Offsets == 0 {
+	if e.from.Groups+e.from.Offsets == 0 {
 		return nil
 	}
 	pending := firstRows[store.PendingKey]{limit: math.MaxInt64}

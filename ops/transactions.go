@@ -13,7 +13,7 @@ import (
 const (
 	MaxTransactionalIDBytes  = 1024
 	MaxTransactionPartitions = 10_000
-	// MaxTransactionOffsets counts long metadata as commit-offsets does, and an added group as one offset.
+	// MaxTransactionOffsets counts long metadata as commit-offsets does. It also bounds the groups that are added.
 	MaxTransactionOffsets = 10_000
 )
 
@@ -93,7 +93,7 @@ func FenceTransactions(tx *store.WriteTx, from string, limit int64) (next *strin
 			next = &id
 			return false
 		}
-		ids, rows, limit = append(ids, id), append(rows, *t), limit-1-t.Partitions-t.Offsets
+		ids, rows, limit = append(ids, id), append(rows, *t), limit-1-t.Partitions-t.Groups-t.Offsets
 		return true
 	})
 	nowMs := tx.Meta().LastClockMs

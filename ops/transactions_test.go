@@ -160,6 +160,8 @@ func TestOffsetsOfATransactionAreBounded(t *testing.T) {
 		}
 		return p.takes(&ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{c}}, startMs).(*ops.CommitOffsetsResponse).Commits[0]
 	}
+	groups := &ops.AddToTransactionRequest{TransactionalID: "t", ProducerID: p.producer, GroupIDs: strings.Split("abcdefgh", "")}
+	require.Equal(t, ops.None, p.takes(groups, startMs).(*ops.AddToTransactionResponse).Error, "they take no room from the offsets")
 	require.Equal(t, ops.None, commit(ops.MaxTransactionOffsets/weight-1).Error)
 	require.Equal(t, ops.None, commit(ops.MaxTransactionOffsets/weight).Error, "an offset that is replaced counts once")
 	require.Equal(t, ops.CommittedOffsets{GroupID: "g", Error: ops.InvalidCommitOffsetSize}, commit(partitions))

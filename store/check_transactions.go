@@ -8,8 +8,8 @@ import (
 // openCheck is an open transaction, and the rows counted for it.
 type openCheck struct {
 	Transaction
-	id                  string
-	partitions, offsets int64
+	id                          string
+	partitions, groups, offsets int64
 }
 
 func (c *checker) checkTransactions() {
@@ -30,7 +30,7 @@ func (c *checker) checkTransactions() {
 		if len(key) < transactionGroupKeyPrefix {
 			return corrupt(bucketTransactionGroups, key, "wrong length of key")
 		}
-		of(bucketTransactionGroups, int64(decodeID(key))).offsets++
+		of(bucketTransactionGroups, int64(decodeID(key))).groups++
 		return nil
 	})
 	scanDecoded(c, bucketPendingOffsets, pendingKeySize, decodeGroupOffset, func(key []byte, _ GroupOffset) {
@@ -42,8 +42,9 @@ func (c *checker) checkTransactions() {
 		}
 	})
 	for _, producerID := range sortedKeys(open) {
-		if t := open[producerID]; t.partitions != t.Partitions || t.offsets > t.Offsets {
-			c.problem("transaction %q: counts %d partitions and %d offsets, has %d and %d", t.id, t.Partitions, t.Offsets, t.partitions, t.offsets)
+		if t := open[producerID]; t.partitions != t.Partitions || t.groups != t.Groups || t.offsets > t.Offsets {
+			c.problem("transaction %q: counts %d partitions, %d groups and %d offsets, has %d, %d and %d",
+				t.id, t.Partitions, t.Groups, t.Offsets, t.partitions, t.groups, t.offsets)
 		}
 	}
 	c.checkAborts()

@@ -9,7 +9,7 @@ func transactionValues(key, payload []byte) (values, error) {
 		"state": t.State.String(), "number": t.Number, "timeout_ms": t.TimeoutMs, "updated_at": t.UpdatedAt,
 	}
 	if t.Open() {
-		v["started_at"], v["partitions"], v["offsets"] = t.StartedAt, t.Partitions, t.Offsets
+		v["started_at"], v["partitions"], v["groups"], v["offsets"] = t.StartedAt, t.Partitions, t.Groups, t.Offsets
 	}
 	return v, err
 }

@@ -48,9 +48,9 @@ type Transaction struct {
 	TimeoutMs int32
 	UpdatedAt int64
 
-	// These are zero unless a transaction is open. Offsets is a weight that only grows, and includes added groups.
-	StartedAt           int64
-	Partitions, Offsets int64
+	// These are zero unless a transaction is open. Offsets is a weight that only grows.
+	StartedAt                   int64
+	Partitions, Groups, Offsets int64
 }
 
 // Open reports whether a transaction is open.
@@ -150,7 +150,7 @@ func appendTransactionGroupKey(b []byte, producerID int64, group string) []byte 
 func appendTransaction(b []byte, t *Transaction) []byte {
 	b = appendInts(b, t.Producer.ID, int64(t.Producer.Epoch), t.Previous.ID, int64(t.Previous.Epoch))
 	b = binary.AppendVarint(append(b, byte(t.State)), t.Number)
-	return appendInts(b, int64(t.TimeoutMs), t.UpdatedAt, t.StartedAt, t.Partitions, t.Offsets)
+	return appendInts(b, int64(t.TimeoutMs), t.UpdatedAt, t.StartedAt, t.Partitions, t.Groups, t.Offsets)
 }
 
 func decodeTransaction(key, payload []byte) (Transaction, error) {
@@ -158,7 +158,7 @@ func decodeTransaction(key, payload []byte) (Transaction, error) {
 	t := Transaction{
 		Producer: ProducerEpoch{r.int(), int16(r.int())}, Previous: ProducerEpoch{r.int(), int16(r.int())},
 		State: TransactionState(r.byte()), Number: r.int(),
-		TimeoutMs: int32(r.int()), UpdatedAt: r.int(), StartedAt: r.int(), Partitions: r.int(), Offsets: r.int(),
+		TimeoutMs: int32(r.int()), UpdatedAt: r.int(), StartedAt: r.int(), Partitions: r.int(), Groups: r.int(), Offsets: r.int(),
 	}
 	if int(t.State) >= len(transactionStateNames) {
 		return Transaction{}, corrupt(bucketTransactions, key, "unknown transaction state")

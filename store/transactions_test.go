@@ -31,7 +31,7 @@ func sampleTransactions(t testing.TB, tx *WriteTx) {
 	tx.CountEnded(Ended{Committed: 1, Aborted: 2, TimedOut: 3})
 
 	require.NoError(t, tx.PutTransaction("billing", Transaction{Producer: ProducerEpoch{producer, 4}, Previous: ProducerEpoch{producer, 3},
-		State: TransactionOpen, Number: 5, TimeoutMs: 60_000, UpdatedAt: now, StartedAt: now - 1, Partitions: 1, Offsets: 2}))
+		State: TransactionOpen, Number: 5, TimeoutMs: 60_000, UpdatedAt: now, StartedAt: now - 1, Partitions: 1, Groups: 1, Offsets: 2}))
 	require.NoError(t, tx.BeginTransactionLog(producer, transactionalLog, &l, 200))
 	require.NoError(t, tx.PutLog(transactionalLog, l))
 	var group uint64

@@ -99,6 +99,33 @@ func TestCommitBeforeAssignment(t *testing.T) {
 	require.Len(t, h.plane.puts, 3)
 }
 
+// A static member's replacement would otherwise read an offset that a queued commit is about to change.
+func TestCommitBeforeStaticTakeover(t *testing.T) {
+	h := newCluster(t)
+	old := h.static("i")
+	h.gather(old)
+	reached, release := make(chan struct{}, 10), make(chan struct{})
+	h.plane.fail(func(request any) (error, bool) {
+		if _, ok := request.(*ops.CommitOffsetsRequest); ok {
+			reached <- struct{}{}
+			<-release
+		}
+		return nil, true
+	})
+	settled := old.commit(1)
+	receive(t, reached)
+	next := h.static("i")
+	joins := next.join()
+	h.eventually("the join is answered or queued", func() bool {
+		return len(joins) > 0 || look(h, func(g *group) bool { return len(g.term.commits.queue) > 0 })
+	})
+	early := len(joins) > 0
+	close(release)
+	require.False(t, early, "the replacement joined before the commit was stored")
+	require.NoError(t, settled())
+	next.joined(joins)
+}
+
 // Simple consumers, and tools, commit without being members while the group is empty.
 func TestCommitWithoutMembers(t *testing.T) {
 	h := newCluster(t)

@@ -245,7 +245,8 @@ func (g *group) joinStatic(j *joining) {
 	case g.phase == preparing:
 		g.tryEndJoin()
 	case g.phase == stable && g.vote() == g.protocol && g.storing.doubt != g.generation:
-		g.store(func(code int16) { g.answerStatic(m, j, led, code) })
+		// As after a rebalance, the new owner must find the offsets that the old one was allowed to commit.
+		g.store(func(code int16) { g.term.afterCommits(func() { g.answerStatic(m, j, led, code) }) })
 	default:
 		g.rebalance("static member " + *m.instance + " rejoined; client reason: " + j.reason())
 	}

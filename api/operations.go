@@ -118,6 +118,12 @@ func (o Operations) AlterPartition(ctx context.Context, r *ops.AlterPartitionReq
 	return do[ops.AlterPartitionResponse](ctx, o.by, "alter-partition", r, opts)
 }
 
+// BeginCompaction begins a compaction pass over each partition that is due, takes over passes whose lease has
+// ended, or renews leases.
+func (o Operations) BeginCompaction(ctx context.Context, r *ops.BeginCompactionRequest, opts ...Option) (*ops.BeginCompactionResponse, error) {
+	return do[ops.BeginCompactionResponse](ctx, o.by, "begin-compaction", r, opts)
+}
+
 // BeginSwitch begins to turn a classic topic into a diskless one. A topic in the switch
 // stays as it is.
 func (o Operations) BeginSwitch(ctx context.Context, r *ops.BeginSwitchRequest, opts ...Option) (*ops.BeginSwitchResponse, error) {
@@ -159,6 +165,11 @@ func (o Operations) CommitPrefixInRemoteStorage(ctx context.Context, r *ops.Comm
 // diskless storage owns them. The same seal again changes nothing.
 func (o Operations) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, opts ...Option) (*ops.CommitSealResponse, error) {
 	return do[ops.CommitSealResponse](ctx, o.by, "commit-seal", r, opts)
+}
+
+// CompactBatches commits one object with what compaction passes have left of older batches.
+func (o Operations) CompactBatches(ctx context.Context, r *ops.CompactBatchesRequest, opts ...Option) (*ops.CompactBatchesResponse, error) {
+	return do[ops.CompactBatchesResponse](ctx, o.by, "compact-batches", r, opts)
 }
 
 // CreateAcls adds ACLs, all or none. One that exists is no error.
@@ -259,8 +270,8 @@ func (o Operations) EnforceRetention(ctx context.Context, r *ops.EnforceRetentio
 	return do[ops.EnforceRetentionResponse](ctx, o.by, "enforce-retention", r, opts)
 }
 
-// ExpireAborts forgets aborted transactions whose marker lies below the log start. The entry that moves a log start
-// does not: one merged batch can hold thousands.
+// ExpireAborts forgets aborted transactions whose marker lies below the log start, or was passed by compaction.
+// The entries that remove the markers do not: one merged batch can hold thousands.
 func (o Operations) ExpireAborts(ctx context.Context, r *ops.ExpireAbortsRequest, opts ...Option) (*ops.ExpireAbortsResponse, error) {
 	return do[ops.ExpireAbortsResponse](ctx, o.by, "expire-aborts", r, opts)
 }
@@ -314,6 +325,11 @@ func (o Operations) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, 
 // of times. A partition's list ends before a batch that is inline, or in another program's object.
 func (o Operations) FindBatchesToMerge(ctx context.Context, r *ops.FindBatchesToMergeRequest, opts ...Option) (*ops.FindBatchesToMergeResponse, error) {
 	return do[ops.FindBatchesToMergeResponse](ctx, o.by, "find-batches-to-merge", r, opts)
+}
+
+// FindLogsToCompact lists the partitions whose compaction is due or running.
+func (o Operations) FindLogsToCompact(ctx context.Context, r *ops.FindLogsToCompactRequest, opts ...Option) (*ops.FindLogsToCompactResponse, error) {
+	return do[ops.FindLogsToCompactResponse](ctx, o.by, "find-logs-to-compact", r, opts)
 }
 
 // GetCrossTierLogStart asks for the lowest offsets readable in tiered storage.

@@ -22,6 +22,7 @@ type CreateTopic struct {
 	NumPartitions  int32             `json:"num_partitions" min:"0" doc:"Desired number of partitions; existing partitions are unchanged."`
 	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others are unchanged."`
 	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys to reset to their defaults. Requires feature level 7."`
+	Compact        bool              `json:"compact,omitzero" default:"false" doc:"Mark a topic for compaction whose cleanup.policy had compact before feature level 7. Requires that level."`
 }
 
 // CreateTopicsResponse answers each topic in the order of the request.
@@ -69,7 +70,10 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 			if len(t.Unset) == 0 {
 				command.topic.Unset = nil // so that it is not logged: earlier releases do not know the field
 			}
-			return &once[CreatedTopic]{command: command}
+			return &once[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
+				command.marks = s.Compaction && tx.Meta().FeatureLevel >= CompactionLevel && (t.Compact || HasCleanupPolicy(t.Config, "compact"))
+				return nil
+			}}
 		},
 		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
 	}, KafkaLevel, r.laterField())
@@ -80,6 +84,9 @@ func (r *CreateTopicsRequest) laterField() string {
 	for i := range r.Topics {
 		if len(r.Topics[i].Unset) > 0 {
 			return fmt.Sprintf("topics[%d].unset", i)
+		}
+		if r.Topics[i].Compact {
+			return fmt.Sprintf("topics[%d].compact", i)
 		}
 		if key := laterConfig(r.Topics[i].Config); key != "" {
 			return fmt.Sprintf("topics[%d].%s", i, key)
@@ -92,13 +99,15 @@ func (r *CreateTopicsRequest) laterField() string {
 type createTopic struct {
 	topic         CreateTopic
 	maxPartitions int64
+	marks         bool // the topic may get the mark of compaction
 }
 
 func (*createTopic) Op() string { return "create-topics" }
 
 func (c *createTopic) fields() []any {
 	t := &c.topic
-	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset}}
+	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset},
+		later{&c.marks}, later{&t.Compact}}
 }
 
 // Apply creates the partitions that are missing, at most maxPartitions.
@@ -115,22 +124,52 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 	case err != nil:
 		return change[CreatedTopic]{}, err
 	case refused != nil:
-		return change[CreatedTopic]{answer: CreatedTopic{c.topic.TopicID, refused.Code, -1, refused.Message}}, nil
+		return c.refuse(refused), nil
 	}
 	missing, err := c.missing(tx)
 	if err != nil {
 		return change[CreatedTopic]{}, err
 	}
 	answer := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
-	config, configured := mergedConfig(t.Config, c.topic.Config, c.topic.Unset...)
+	if !known {
+		t = newTopic(c.topic.TopicName, nil, nowMs)
+	}
+	configured, refused := c.configure(&t, tx.Meta().FeatureLevel, nowMs)
+	if refused != nil {
+		return c.refuse(refused), nil
+	}
 	if len(missing) == 0 && (!known || !configured) {
 		return change[CreatedTopic]{answer: answer}, nil
 	}
-	if !known {
-		t = newTopic(c.topic.TopicName, config, nowMs)
-	}
-	t.Config = config
 	return change[CreatedTopic]{answer, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
+}
+
+func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
+	return change[CreatedTopic]{answer: CreatedTopic{c.topic.TopicID, reason.Code, -1, reason.Message}}
+}
+
+// configure gives t its config and, if its policy gains compact or the request says so, the mark of compaction.
+func (c *createTopic) configure(t *store.Topic, level uint64, nowMs int64) (changed bool, refused *Error) {
+	config, changed := mergedConfig(t.Config, c.topic.Config, c.topic.Unset...)
+	if lagsChange := config[keyMinLag] != t.Config[keyMinLag] || config[keyMaxLag] != t.Config[keyMaxLag]; lagsChange && level >= CompactionLevel {
+		if refused := CheckCompactionLags(config); refused != nil {
+			return false, refused
+		}
+	}
+	wasCompact := HasCleanupPolicy(t.Config, "compact")
+	configure(t, config)
+	reason := cannotCompact(t)
+	if reason == "" && !c.marks {
+		reason = "compaction.enable is false on the leader"
+	}
+	switch {
+	case t.CompactedSince != 0:
+	case reason == "" && (c.topic.Compact || !wasCompact):
+		t.CompactedSince, changed = max(nowMs, 1), true
+	case c.topic.Compact:
+		return false, Errorf(InvalidRequest, "the topic cannot be compacted: %s", reason)
+	}
+	return changed, nil
 }
 
 // check says why the topic is refused, nil when it is not.

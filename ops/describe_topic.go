@@ -43,7 +43,11 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err err
 	answer := &DescribeTopicResponse{Error: None, TopicInfo: topicInfo(id, &t), Logs: []LogInfo{}}
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
 		believe(tx, l)
-		answer.Logs = append(answer.Logs, logInfo(LogRef{k.Topic, k.Partition}, l, !l.Deleted))
+		info := logInfo(LogRef{k.Topic, k.Partition}, l, !l.Deleted)
+		if t.CompactedSince != 0 && !l.Deleted {
+			info.CompactedAt, info.DirtyBytes = l.Compaction().CompactedAt, l.DirtyBytes()
+		}
+		answer.Logs = append(answer.Logs, info)
 		return true, nil
 	})
 	return answer, err

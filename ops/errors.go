@@ -23,6 +23,8 @@ const (
 	AlreadyInitialized      Code = "ALREADY_INITIALIZED"
 	InvalidRequest          Code = "INVALID_REQUEST" // of an item or of a whole request
 
+	InvalidConfig Code = "INVALID_CONFIG" // config keys of a topic contradict each other
+
 	UnknownTopicID              Code = "UNKNOWN_TOPIC_ID"
 	FencedLeaderEpoch           Code = "FENCED_LEADER_EPOCH" // the epoch of the request is below ours
 	NotController               Code = "NOT_CONTROLLER"      // the epoch of the request is above ours

@@ -6,8 +6,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ExpireAbortsRequest forgets aborted transactions whose marker lies below the log start. The entry that moves a log start
-// does not: one merged batch can hold thousands.
+// ExpireAbortsRequest forgets aborted transactions whose marker lies below the log start, or was passed by compaction.
+// The entries that remove the markers do not: one merged batch can hold thousands.
 type ExpireAbortsRequest struct {
 	After   string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
 	MaxRows int64  `json:"max_rows" min:"0" doc:"Maximum aborts to remove; 0 = no limit."`
@@ -50,7 +50,7 @@ func walkAborts(tx *store.ReadTx, s *sweep[logAbort]) error {
 		}
 		l, _, err := tx.Log(k)
 		if err == nil {
-			err = tx.AbortsBelow(k, l.LogStartOffset, func(a store.Abort) bool { return s.take(logAbort{k, a}) })
+			err = tx.AbortsBelow(k, abortsFrom(&l), func(a store.Abort) bool { return s.take(logAbort{k, a}) })
 		}
 		if err != nil {
 			return err
@@ -60,6 +60,8 @@ func walkAborts(tx *store.ReadTx, s *sweep[logAbort]) error {
 	return nil
 }
 
+func abortsFrom(l *store.Log) int64 { return max(l.LogStartOffset, l.Compaction().AbortsFrom) }
+
 // dropAborts is the logged command.
 type dropAborts struct{ aborts []logAbort }
 
@@ -67,12 +69,12 @@ func (*dropAborts) Op() string { return "expire-aborts" }
 
 func (c *dropAborts) fields() []any { return []any{&c.aborts} }
 
-// Apply removes those of the command's aborts that are still there, below the log start.
+// Apply removes those of the command's aborts that are still there, and no longer count.
 func (c *dropAborts) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	removed := int64(0)
 	err := each(c.aborts, func(a logAbort) error {
 		l, ok, err := tx.Log(a.Log)
-		if err != nil || !ok || a.Abort.LastOffset >= l.LogStartOffset {
+		if err != nil || !ok || a.Abort.LastOffset >= abortsFrom(&l) {
 			return err
 		}
 		if dropped, err := tx.DropAbort(a.Log, &l, a.Abort); err != nil || !dropped {

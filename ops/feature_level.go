@@ -15,7 +15,8 @@ import (
 // level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
 // level 6 commits that bring their bytes along;
 // level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
-// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions.
+// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
+// compaction.
 const FeatureLevel = 7
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -58,6 +59,9 @@ const ArchiveLevel = 7
 
 // TransactionsLevel is the level that brings Kafka's transactions.
 const TransactionsLevel = 7
+
+// CompactionLevel is the level from which on a topic can be marked for compaction.
+const CompactionLevel = 7
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

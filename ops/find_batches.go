@@ -63,7 +63,7 @@ type FoundBatch struct {
 	TimestampType      int8          `json:"timestamp_type"`
 	Bytes              Content       `json:"bytes,omitzero" doc:"Only for an inline batch, which has no object: its byte_size bytes."`
 	ObjectSize         int64         `json:"object_size,omitzero" doc:"Only with objects: the size of the whole object."`
-	Merged             bool          `json:"merged,omitzero" doc:"Only with objects: merge-batches committed the object, not commit-file."`
+	Merged             bool          `json:"merged,omitzero" doc:"Only with objects: merge-batches or compact-batches committed the object, not commit-file."`
 }
 
 // Validate bounds the request.
@@ -136,7 +136,7 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 	if err := f.collect(&l, r, a, end); err != nil || !f.committed || !l.HasAborts() || len(a.Batches) == 0 {
 		return err
 	}
-	return f.listAborted(r, a)
+	return f.listAborted(r, a, l.Compaction().AbortsFrom)
 }
 
 // abortsPerPartition is about where a partition's list of aborted transactions ends, and its batches with it. A reader
@@ -144,9 +144,10 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 const abortsPerPartition = 2048
 
 // listAborted lists those of the first batch in any case.
-func (f *finder) listAborted(r *FindBatches, a *FoundBatches) error {
+func (f *finder) listAborted(r *FindBatches, a *FoundBatches, abortsFrom int64) error {
 	endOf := func(i int) int64 { return min(a.Batches[i].LastOffset+1, a.LastStableOffset) }
-	aborted, cut, err := f.tx.Aborts(store.LogKey{Topic: r.TopicID, Partition: r.Partition}, r.StartingOffset, endOf(0), endOf(len(a.Batches)-1), abortsPerPartition)
+	aborted, cut, err := f.tx.Aborts(store.LogKey{Topic: r.TopicID, Partition: r.Partition}, max(r.StartingOffset, abortsFrom),
+		endOf(0), endOf(len(a.Batches)-1), abortsPerPartition)
 	for len(a.Batches) > 1 && endOf(len(a.Batches)-1) > cut {
 		a.Batches = a.Batches[:len(a.Batches)-1]
 	}

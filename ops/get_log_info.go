@@ -33,6 +33,9 @@ type LogInfo struct {
 	DisklessStartOffset  int64         `json:"diskless_start_offset"`
 	ByteSize             int64         `json:"byte_size"`
 	RemoteLogStartOffset int64         `json:"remote_log_start_offset" doc:"-1 when never reported."`
+
+	CompactedAt int64 `json:"compacted_at,omitzero" doc:"Only from describe-topic, for a topic that is marked for compaction: Unix ms at which the last pass ended; absent = none has."`
+	DirtyBytes  int64 `json:"dirty_bytes,omitzero" doc:"Likewise: the part of byte_size that no pass has taken; absent = 0."`
 }
 
 // OlderElsewhere says whether another tier has records that are older than all that
@@ -57,7 +60,7 @@ func (r *GetLogInfoRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 
 func logInfo(ref LogRef, l *store.Log, exists bool) LogInfo {
 	if !exists {
-		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1}
+		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0}
 	}
 	return LogInfo{
 		TopicID: ref.TopicID, Partition: ref.Partition, Error: None,

@@ -27,6 +27,8 @@ type TopicInfo struct {
 	DeletedAt  int64             `json:"deleted_at" doc:"Unix ms of the soft delete, -1 = live."`
 	Config     map[string]string `json:"config"`
 	PurgeAt    int64             `json:"purge_at,omitzero" doc:"Only for a deleted topic that can be restored: Unix ms until which it is retained."`
+
+	CompactedSince int64 `json:"compacted_since,omitzero" doc:"Only for a topic that is marked for compaction: Unix ms of the mark. Without it, cleanup.policy=compact keeps every record."`
 }
 
 // Validate bounds the page and reads the position.
@@ -92,7 +94,8 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 }
 
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
-	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config}
+	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config,
+		CompactedSince: t.CompactedSince}
 	if t.Deleted {
 		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
 	}

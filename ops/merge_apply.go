@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"encoding/hex"
-	"fmt"
 	"math"
 
 	"github.com/cpnode/cpnode/store"
@@ -19,98 +17,30 @@ func (*mergeBatches) Op() string { return "merge-batches" }
 
 func (c *mergeBatches) fields() []any { return []any{&c.object, &c.digest, &c.before} }
 
-// mergeFile is the file of a command's object; its id is 0 before the first batch in it.
-type mergeFile struct {
-	store.File
-	exists  bool
-	added   int64 // batches
-	gathers bool
+func (c *mergeBatches) swap() swap {
+	o := &c.object
+	object := store.File{ObjectKey: o.ObjectKey, Format: o.Format, UploaderBrokerID: o.UploaderBrokerID, Size: o.FileSize}
+	return swap{swapProgress{c.digest, c.before}, object, len(o.Batches), c.decide}
 }
 
-// settled is the result where the object key is known to have got further, or must not be
-// used; nil when these batches are still to be merged. It goes by no time: a fence holds until
-// it is removed, and an answer that was kept is given.
-func (c *mergeBatches) settled(tx *store.ReadTx) (mergeFile, any, error) {
-	f, exists, err := tx.FileByKey(c.object.ObjectKey)
-	file := mergeFile{File: f, exists: exists, gathers: c.object.Gathers}
-	if err != nil {
-		return file, nil, err
-	}
-	if !exists {
-		_, fenced, err := tx.Fence(c.object.ObjectKey)
-		if err == nil && fenced {
-			return file, keyFenced(c.object.ObjectKey), nil
-		}
-		return file, nil, err
-	}
-	kept, ok, err := tx.Replay(f.ID)
-	switch {
-	case err != nil:
-		return file, nil, err
-	case !ok || hex.EncodeToString(kept.Digest[:]) != c.digest:
-		return file, Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", c.object.ObjectKey), nil
-	case len(kept.Outcomes) > len(c.before):
-		return file, mergeResult{string(kept.Outcomes[len(c.before):]), true}, nil
-	}
-	return file, nil, nil
-}
-
-// refusals is the result where none of the batches can be merged and no file keeps that, else nil.
-func (c *mergeBatches) refusals(tx *store.ReadTx, file *mergeFile) (any, error) {
-	if file.exists {
-		return nil, nil
-	}
-	outcomes := make([]byte, len(c.object.Batches))
-	for i := range c.object.Batches {
-		m, err := file.find(tx, &c.object.Batches[i])
-		if err != nil || m.outcome == mergeDone {
-			return nil, err
-		}
-		outcomes[i] = m.outcome
-	}
-	return mergeResult{outcomes: string(outcomes)}, nil
-}
-
-// Apply merges batch by batch, each on what the ones before it left. It replaces MaxReplaced
-// batches for each of the command at most.
+// Apply replaces MaxReplaced batches for each of the command at most.
 func (c *mergeBatches) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	file, result, err := c.settled(&tx.ReadTx)
-	if err != nil || result != nil {
-		return result, err
-	}
-	outcomes := make([]byte, len(c.object.Batches))
-	for i := range c.object.Batches {
-		m, err := file.find(&tx.ReadTx, &c.object.Batches[i])
-		if err != nil {
-			return nil, err
-		}
-		if outcomes[i] = m.outcome; m.outcome == mergeDone {
-			if err := file.merge(tx, &m, &c.object.Batches[i], nowMs); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return mergeResult{outcomes: string(outcomes)}, c.keep(tx, &file, string(outcomes), nowMs)
+	return c.swap().apply(tx, nowMs)
 }
 
-// keep writes the file of the object, with all that is needed to answer the request again.
-func (c *mergeBatches) keep(tx *store.WriteTx, f *mergeFile, outcomes string, nowMs int64) error {
-	kept := store.Replay{ClockMs: nowMs, Outcomes: []byte(c.before + outcomes)}
-	digest, err := hex.DecodeString(c.digest)
-	if err != nil || len(digest) != digestSize {
-		return fmt.Errorf("%q is not a request digest", c.digest)
+func (c *mergeBatches) decide(tx *store.ReadTx, file *swapFile, i int, nowMs int64) (change[byte], error) {
+	f, b := mergeFile{file, c.object.Gathers}, &c.object.Batches[i]
+	m, err := f.find(tx, b)
+	if err != nil || m.outcome != mergeDone {
+		return change[byte]{answer: m.outcome}, err
 	}
-	copy(kept.Digest[:], digest)
-	if f.exists {
-		return tx.ExtendFile(f.ID, f.added, kept)
-	}
-	if f.added == 0 {
-		return nil
-	}
-	return tx.CreateFile(store.File{
-		ID: f.ID, ObjectKey: c.object.ObjectKey, Format: c.object.Format, Reason: store.FileReasonMerge,
-		UploaderBrokerID: c.object.UploaderBrokerID, CommittedAt: nowMs, Size: c.object.FileSize, BatchCount: f.added,
-	}, kept)
+	return change[byte]{mergeDone, func(tx *store.WriteTx) error { return f.merge(tx, &m, b, nowMs) }}, nil
+}
+
+// mergeFile is the file that batches are merged into.
+type mergeFile struct {
+	*swapFile
+	gathers bool
 }
 
 // merge is what one batch of a request comes to.
@@ -125,10 +55,7 @@ type merge struct {
 // merge writes what was found for b.
 func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int64) error {
 	if b.ByteOffset != inPlace {
-		if f.ID == 0 {
-			f.ID = tx.NextFileID()
-		}
-		m.into.FileID, m.into.ByteOffset = f.ID, b.ByteOffset
+		m.into.FileID, m.into.ByteOffset = f.id(tx), b.ByteOffset
 		joined, err := f.joinLast(tx, m)
 		if err != nil {
 			return err
@@ -136,6 +63,9 @@ func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int6
 		if !joined {
 			f.added++
 		}
+	}
+	if err := noteDirtySince(&tx.ReadTx, m.key, &m.log); err != nil {
+		return err
 	}
 	if err := tx.MergeBatches(&m.log, m.level, b.Replaced, m.into, nowMs); err != nil {
 		return err

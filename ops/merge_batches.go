@@ -2,7 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"encoding/hex"
 	"fmt"
 
 	"github.com/cpnode/cpnode/store"
@@ -76,94 +75,16 @@ func (r *MergeBatchesRequest) Validate(lim Limits) error {
 
 // Begin logs entries that replace s.MergeRows batches, or those of one batch.
 func (r *MergeBatchesRequest) Begin(s Settings) Steps {
-	return &mergeSteps{request: r, rows: s.MergeRows}
-}
-
-// mergeSteps goes through the batches in their order. How far it came is in the state, with
-// the replay of the file: the same request goes on from there.
-type mergeSteps struct {
-	request *MergeBatchesRequest
-	rows    int64
-
-	digest   string
-	outcomes string // of the batches that are answered
-	replayed bool
-}
-
-func (s *mergeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	if err := needsLevel(tx, InlineLevel, "gathers", s.request.Gathers); err != nil {
-		return nil, err
+	return &swapSteps[MergeBatch]{
+		request: r, batches: r.Batches, rows: s.MergeRows,
+		guard: func(tx *store.ReadTx) error { return needsLevel(tx, InlineLevel, "gathers", r.Gathers) },
+		weigh: func(b *MergeBatch) int64 { return b.Replaced },
+		log:   func(b *MergeBatch) LogRef { return LogRef{b.TopicID, b.Partition} },
+		command: func(batches []MergeBatch, p swapProgress) swapCommand {
+			cmd := &mergeBatches{object: *r, digest: p.digest, before: p.before}
+			cmd.object.Batches = batches
+			return cmd
+		},
+		respond: func(answer *MergeBatchesResponse) any { return answer },
 	}
-	if s.digest == "" {
-		digest, err := requestDigest(s.request)
-		if err != nil {
-			return nil, err
-		}
-		s.digest = hex.EncodeToString(digest[:])
-	}
-	for len(s.outcomes) < len(s.request.Batches) {
-		cmd := s.part()
-		file, known, err := cmd.settled(tx)
-		if err == nil && known == nil {
-			known, err = cmd.refusals(tx, &file)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if known == nil {
-			return cmd, nil
-		}
-		if refused, ok := known.(*Error); ok {
-			return nil, refused
-		}
-		s.Took(known)
-	}
-	return nil, nil
 }
-
-// part is the command for the batches that come next.
-func (s *mergeSteps) part() *mergeBatches {
-	left := s.request.Batches[len(s.outcomes):]
-	n := 0
-	for rows := int64(0); n < len(left) && (n == 0 || rows+left[n].Replaced <= s.rows); n++ {
-		rows += left[n].Replaced
-	}
-	cmd := &mergeBatches{object: *s.request, digest: s.digest, before: s.outcomes}
-	cmd.object.Batches = left[:n]
-	return cmd
-}
-
-// Again needs no look: the entry finds out what can be merged.
-func (s *mergeSteps) Again() Command { return s.part() }
-
-func (s *mergeSteps) Took(result any) bool {
-	r := result.(mergeResult)
-	s.outcomes += r.outcomes[:min(len(r.outcomes), len(s.request.Batches)-len(s.outcomes))]
-	s.replayed = s.replayed || r.replayed
-	return len(s.outcomes) == len(s.request.Batches)
-}
-
-func (s *mergeSteps) Answer() any {
-	answer := &MergeBatchesResponse{Batches: make([]MergedBatch, len(s.request.Batches)), Replayed: s.replayed}
-	for i := range answer.Batches {
-		b := &s.request.Batches[i]
-		answer.Batches[i] = MergedBatch{b.TopicID, b.Partition, mergeErrors[s.outcomes[i]]}
-	}
-	return answer
-}
-
-// mergeResult is what became of some batches.
-type mergeResult struct {
-	outcomes string // one code a batch
-	replayed bool
-}
-
-// Outcomes of a batch as kept for a replay. Codes on disk are append-only.
-const (
-	mergeDone byte = iota
-	mergeNoPartition
-	mergeGone // what it replaces is not the oldest any more, or not yet
-	mergeInvalid
-)
-
-var mergeErrors = [...]Code{None, UnknownTopicOrPartition, OffsetOutOfRange, InvalidRequest}

@@ -35,6 +35,9 @@ func init() {
 	read[FindBatchesToMergeRequest, FindBatchesToMergeResponse]("find-batches-to-merge", "List the oldest batches of partitions that have "+
 		"been merged the same number of times.").since(MergesLevel)
 	frees[MergeBatchesRequest, MergeBatchesResponse, mergeBatches]("merge-batches", "Replace each run of batches with one merged batch.").since(MergesLevel).Background = true
+	read[FindLogsToCompactRequest, FindLogsToCompactResponse]("find-logs-to-compact", "List partitions whose compaction is due.").since(CompactionLevel)
+	frees[BeginCompactionRequest, BeginCompactionResponse, beginPasses]("begin-compaction", "Begin compaction passes, or renew their leases.").since(CompactionLevel)
+	frees[CompactBatchesRequest, CompactBatchesResponse, compactBatches]("compact-batches", "Replace batches with what compaction has left of them.").since(CompactionLevel).Background = true
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)
@@ -71,7 +74,7 @@ func init() {
 	read[DescribeTransactionsRequest, DescribeTransactionsResponse]("describe-transactions", "Describe transactional ids.").since(TransactionsLevel)
 	read[ListTransactionsRequest, ListTransactionsResponse]("list-transactions", "List transactional ids, or open transactions.").since(TransactionsLevel)
 	frees[ExpireTransactionsRequest, ExpireTransactionsResponse, dropTransactions]("expire-transactions", "Expire unused transactional ids.").since(TransactionsLevel).Background = true
-	frees[ExpireAbortsRequest, ExpireAbortsResponse, dropAborts]("expire-aborts", "Forget aborted transactions below the log start.").since(TransactionsLevel).Background = true
+	frees[ExpireAbortsRequest, ExpireAbortsResponse, dropAborts]("expire-aborts", "Forget aborted transactions below the log start, or removed by compaction.").since(TransactionsLevel).Background = true
 
 	// Users and rights. An administrator must get in, and shut others out, also when the disk is full.
 	writeWhole[PutUserRequest, PutUserResponse]("put-user", "Create or update a user.").since(AccessLevel).whenFull()

@@ -86,7 +86,7 @@ func (c *registerPartitions) decide(tx *store.ReadTx, nowMs int64) (change[*Regi
 		t = newTopic(c.request.TopicName, config, nowMs)
 		t.Origin = c.origin()
 	}
-	t.Config = config
+	configure(&t, config)
 	return change[*RegisterPartitionsResponse]{done, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
 }
 

@@ -74,13 +74,14 @@ type Config struct {
 	// cluster can be restored.
 	ArchiveWindow time.Duration
 
-	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge and Gather configure the background workers.
+	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge, Gather and Compact configure the background workers.
 	TopicPurger   purger.TopicPurgerConfig
 	FileCleaner   purger.FileCleanerConfig
 	OrphanScanner purger.OrphanScannerConfig
 	Pruner        pruner.Config
 	Merge         merge.Config
 	Gather        merge.GatherConfig
+	Compact       merge.CompactConfig
 	// DisabledWorkers names the workers that do not run, as `cpnode worker run` does: "retention-enforcer".
 	DisabledWorkers []string
 
@@ -110,7 +111,7 @@ func DefaultConfig() Config {
 		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
 		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),
-		Merge: merge.DefaultConfig(), Gather: merge.DefaultGatherConfig(),
+		Merge: merge.DefaultConfig(), Gather: merge.DefaultGatherConfig(), Compact: merge.DefaultCompactConfig(),
 	}
 }
 

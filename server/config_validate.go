@@ -56,6 +56,9 @@ func (c *Config) validateWorkers() error {
 	if err := c.Archive.Validate(); err != nil {
 		return fmt.Errorf("Archive.%w", err)
 	}
+	if err := c.Compact.Validate(); err != nil {
+		return fmt.Errorf("Compact.%w", err)
+	}
 	return cmp.Or(configerr.AtLeast("StoreProbeInterval", c.StoreProbeInterval, time.Millisecond), withKeyNames(c.Merge.Validate()))
 }
 

@@ -37,6 +37,13 @@ func mergeTotals(t merge.Totals) []api.WorkerTotal {
 	}
 }
 
+func compactTotals(t merge.CompactTotals) []api.WorkerTotal {
+	return []api.WorkerTotal{
+		{Name: "partitions", Value: t.Passes}, {Name: "records_removed", Value: t.Removed}, {Name: "objects", Value: t.Objects},
+		{Name: "bytes", Value: t.Bytes}, {Name: "batches_unreadable", Value: t.Unreadable},
+	}
+}
+
 func gatherTotals(t merge.GatherTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
 		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced},

@@ -36,12 +36,13 @@ const (
 	orphanScanner       = "orphan-scanner"
 	gatherer            = "gatherer"
 	merger              = "merger"
+	compactor           = "compactor"
 	archiver            = "archiver"
 )
 
 var workerNames = []string{
 	topicPurger, consolidationPruner, retentionEnforcer, producerExpirer, offsetExpirer, fenceExpirer, replayExpirer,
-	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, archiver, transactionAborter, transactionExpirer,
+	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, compactor, archiver, transactionAborter, transactionExpirer,
 }
 
 func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWorkers, worker) }
@@ -54,8 +55,8 @@ type workerSet struct {
 	cleanup *cleanup
 }
 
-// startWorkers starts the background workers, and makes them available to the API. All but the merger run only while
-// the node is the leader.
+// startWorkers starts the background workers, and makes them available to the API. All but the merger and the compactor
+// run only while the node is the leader.
 func (s *Server) startWorkers() error {
 	c := &s.config
 	c.FileCleaner, c.Pruner = c.FileCleaner.Within(c.Node.Settings.Limits), c.Pruner.Within(c.Node.Settings.Limits)
@@ -69,6 +70,7 @@ func (s *Server) startWorkers() error {
 	w.startArchiver()
 	w.startObjectWorkers()
 	w.startMerger()
+	w.startCompactor()
 	for _, name := range c.DisabledWorkers {
 		w.unavailable(name, "is disabled by the program that embeds this node")
 	}
@@ -131,9 +133,30 @@ func (w *workerSet) startMerger() {
 	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.guarded, w.objectPrefix, w.deps)
 	onRequest(w, merger, m, mergeTotals)
 	w.hooks.MergeLag = m.Lag
+	w.onceReady(m.Run)
+}
+
+// startCompactor runs this broker's share of the compaction, on followers too.
+func (w *workerSet) startCompactor() {
+	c := &w.config
+	switch {
+	case w.objects == nil || !c.ServesKafka() || !c.runs(compactor):
+		w.unavailable(compactor, "compacts the records of Kafka clients; set kafka.listen.addr on all nodes and restart them")
+	case !c.Node.Settings.Compaction:
+		w.unavailable(compactor, "is off; set compaction.enable on all nodes and restart them")
+	default:
+		c.Compact.MaxItems = c.Node.Settings.Limits.Batches
+		m := merge.NewCompactor(c.Compact, w.plane, w.guarded, w.objectPrefix, w.deps)
+		onRequest(w, compactor, m, compactTotals)
+		w.onceReady(m.Run)
+	}
+}
+
+// onceReady waits because until then the cluster may have no id for the object keys.
+func (w *workerSet) onceReady(run func(context.Context)) {
 	w.background(func(ctx context.Context) {
-		if w.WaitReady(ctx) == nil { // until then the cluster may have no id for the object keys
-			m.Run(ctx)
+		if w.WaitReady(ctx) == nil {
+			run(ctx)
 		}
 	})
 }

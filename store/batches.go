@@ -29,21 +29,24 @@ func (c *cursor) inList(id uint64) bool { return len(c.Key) == batchKeySize && d
 type BatchCursor struct {
 	tx     *ReadTx
 	cursor *cursor
-	lists  [MergeLevels + 1]uint64 // ids of the lists to read, the present one first; 0: no more
+	lists  [topLevel + 1]uint64 // ids of the lists to read, the present one first; 0: no more
 	from   int64
 	block  blockReader
 	err    error
 }
 
 // Batches is a cursor before the first batch with LastOffset >= from.
-func (tx *ReadTx) Batches(l *Log, from int64) BatchCursor {
+func (tx *ReadTx) Batches(l *Log, from int64) BatchCursor { return tx.batchesUpTo(l, from, topLevel) }
+
+// batchesUpTo is Batches without the lists above a level.
+func (tx *ReadTx) batchesUpTo(l *Log, from int64, level int) BatchCursor {
 	bc := BatchCursor{tx: tx, from: from}
 	if l.Batches() == 0 || from >= l.HighWatermark {
 		return bc
 	}
 	n := 0
 	if l.merged != nil {
-		for i := MergeLevels - 1; i >= 0; i-- {
+		for i := level - 1; i >= 0; i-- {
 			if m := &l.merged[i]; m.next > m.first && from < m.end {
 				bc.lists[n] = m.id
 				n++
@@ -79,7 +82,7 @@ func (bc *BatchCursor) seek() {
 func (bc *BatchCursor) open() {
 	if !bc.cursor.inList(bc.lists[0]) {
 		copy(bc.lists[:], bc.lists[1:])
-		bc.lists[MergeLevels] = 0
+		bc.lists[topLevel] = 0
 		bc.seek()
 		return
 	}
@@ -130,11 +133,12 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 	if l.Batches() == 0 || limit <= 0 {
 		return t, nil
 	}
-	for n := MergeLevels; n >= 0; n-- {
+	for n := topLevel; n >= 0; n-- {
 		only := l.level(n)
 		if only.Batches() == 0 {
 			continue
 		}
+		before := t.Bytes
 		first, err := tx.trimLevel(&only, limit-t.Batches, drop, &t, func(b *Batch) error {
 			marked, err := tx.releaseFile(b.FileID, nowMs)
 			if marked {
@@ -146,6 +150,9 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 			return t, err
 		}
 		l.setLevel(n, &only)
+		if n > MergeLevels {
+			l.addCleanBytes(before - t.Bytes)
+		}
 		if only.Batches() > 0 {
 			l.EarliestBatchTimestamp = first.Timestamp()
 			break

@@ -16,6 +16,7 @@ type logCheck struct {
 	lastID uint64                 // batch id of the one before
 	groups [groupLevels]timeGroup // over the retained batches of the group that row falls in
 	merged []*logCheck            // of the log itself: the lists of its merged batches, the latest first
+	clean  bool                   // it is a list of compaction
 
 	countedTransactions logTransactions
 }
@@ -25,9 +26,11 @@ func (c *checker) checkLogs() {
 	scanDecoded(c, bucketLogs, logKeySize, decodeLog, func(key []byte, l Log) {
 		k := decodeLogKey(key)
 		c.logByKey[k] = c.checkList(k, l)
-		for n := 1; n <= MergeLevels && l.merged != nil; n++ {
+		for n := 1; n <= topLevel && l.merged != nil; n++ {
 			if list := l.level(n); list.ID != 0 {
-				c.logByKey[k].merged = append(c.logByKey[k].merged, c.checkList(k, list))
+				check := c.checkList(k, list)
+				check.clean = n > MergeLevels
+				c.logByKey[k].merged = append(c.logByKey[k].merged, check)
 			}
 		}
 		if l.LogStartOffset > l.HighWatermark || l.LogStartOffset < 0 {
@@ -163,10 +166,13 @@ func (c *checker) checkTime(l *logCheck, level int, size uint64, b *Batch) {
 }
 
 // compareGroup compares a stored group with the recounted one. A group that lost
-// batches may have kept a larger maximum and an earlier base.
+// batches may have kept a larger maximum and an earlier base, and one whose first batch was cut the latter.
 func (c *checker) compareGroup(l *logCheck, level int, group uint64, stored timeGroup) {
 	counted := l.groups[level]
 	whole := l.FirstRow <= group*groupSizes[level]
+	if l.FirstRow == group*groupSizes[level] {
+		stored.base = max(stored.base, counted.base)
+	}
 	if whole && stored == counted || !whole && stored.max >= counted.max && stored.base <= counted.base {
 		return
 	}
@@ -198,8 +204,11 @@ func (c *checker) differs(l *logCheck, what string, stored, counted any) {
 // checkLists compares what the lists of a log add up to with its row, and how they join.
 func (c *checker) checkLists(l *logCheck) {
 	bytes, follows, oldest := int64(0), l.HighWatermark, (*logCheck)(nil)
+	cleanBytes := int64(0)
 	for _, list := range append([]*logCheck{l}, l.merged...) {
-		bytes += list.bytes
+		if bytes += list.bytes; list.clean {
+			cleanBytes += list.bytes
+		}
 		if list.row == list.FirstRow {
 			continue
 		}
@@ -211,6 +220,7 @@ func (c *checker) checkLists(l *logCheck) {
 	if bytes != l.ByteSize {
 		c.differs(l, "byte_size", l.ByteSize, bytes)
 	}
+	c.checkCompaction(l, cleanBytes)
 	if oldest == nil {
 		return
 	}

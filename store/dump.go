@@ -185,6 +185,9 @@ func topicValues(key, payload []byte) (values, error) {
 	if t.InTrash() {
 		v["purge_at"] = t.PurgeAt
 	}
+	if t.CompactedSince != 0 {
+		v["compacted_since"] = t.CompactedSince
+	}
 	return v, err
 }
 
@@ -209,6 +212,9 @@ func logValues(key, payload []byte) (values, error) {
 	if l.transactions != (logTransactions{}) {
 		v["open_transactions"], v["last_stable_offset"], v["aborts"] = l.transactions.open, l.LastStableOffset(), l.transactions.aborts
 	}
+	if l.compaction != nil {
+		v["compaction"] = l.compaction
+	}
 	if l.Batches() > 0 {
 		v["earliest_batch_timestamp"] = l.EarliestBatchTimestamp
 	}
@@ -218,10 +224,11 @@ func logValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
-// mergedValues are the lists of merged batches: those that were merged once come first.
+// mergedValues are the lists of merged batches: those that were merged once come first, and those of compaction
+// (4: clean, 5: of the running pass) last.
 func mergedValues(l *Log) []values {
 	var lists []values
-	for n := 1; n <= MergeLevels; n++ {
+	for n := 1; n <= topLevel; n++ {
 		if m := l.level(n); m.ID != 0 {
 			lists = append(lists, values{"log_id": m.ID, "merges": n, "first_row": m.FirstRow, "next_row": m.NextRow, "end_offset": m.HighWatermark})
 		}

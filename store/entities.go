@@ -37,6 +37,9 @@ type Topic struct {
 
 	Registrations int64 // registration rows; 0 when Deleted
 	PurgeAt       int64 // from when on the purge may take it out of the trash; 0 when it is not there
+	// CompactedSince is when the topic was marked for compaction; 0 without the mark. cleanup.policy alone does not say
+	// that, since a5dc3e1 accepted compact and promised to keep every record.
+	CompactedSince int64
 }
 
 // LogKey names one partition of one topic.
@@ -74,10 +77,12 @@ type Log struct {
 	FirstRow, NextRow uint64
 	// open is, per level of timestamp groups, the group that NextRow falls in.
 	open [groupLevels]timeGroup
-	// merged is the older batches, which were merged; nil without. Never changed in place.
-	merged *[MergeLevels]mergedList
+	// merged is the older batches, which were merged or compacted; nil without. Never changed in place.
+	merged *mergedLists
 	// epochs is nil unless the cluster was restored. Never changed in place.
 	epochs *LeaderEpochs
+	// compaction is nil unless the topic is or was compacted. Never changed in place.
+	compaction *Compaction
 
 	transactions logTransactions
 }

@@ -43,7 +43,7 @@ func TestEveryLogBeginsTheLeaderEpoch(t *testing.T) {
 }
 
 func TestMergedListsAndEpochsShareARow(t *testing.T) {
-	for _, merged := range []*[MergeLevels]mergedList{nil, {{id: 2, next: 1, end: 4}}} {
+	for _, merged := range []*mergedLists{nil, {{id: 2, next: 1, end: 4}}} {
 		want := Log{ID: 1, merged: merged, epochs: &LeaderEpochs{{3, 0}, {31_000_000, 4}}}
 		got, err := decodeLog(nil, appendLog(nil, &want))
 		require.NoError(t, err)

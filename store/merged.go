@@ -22,6 +22,9 @@ type mergedList struct {
 	open        [groupLevels]timeGroup
 }
 
+// mergedLists has the levels from 1 on, with those of compaction last.
+type mergedLists [topLevel]mergedList
+
 // level is the log as if the batches of one level were all it has.
 func (l *Log) level(n int) Log {
 	if n == 0 {
@@ -42,7 +45,7 @@ func (l *Log) setLevel(n int, only *Log) {
 		l.FirstRow, l.NextRow, l.open = only.FirstRow, only.NextRow, only.open
 		return
 	}
-	var lists [MergeLevels]mergedList
+	var lists mergedLists
 	if l.merged != nil {
 		lists = *l.merged
 	}
@@ -84,7 +87,7 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 		}
 	}
 	oldest := to.Batches() == 0
-	for above := level + 2; above <= MergeLevels; above++ {
+	for above := level + 2; above <= topLevel; above++ {
 		oldest = oldest && l.BatchesOfLevel(above) == 0
 	}
 	var t Trim
@@ -111,12 +114,16 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 
 // appendMerged writes the lists as they come in a log's row, with their number, so that
 // another release may have more.
-func appendMerged(b []byte, lists *[MergeLevels]mergedList) []byte {
+func appendMerged(b []byte, lists *mergedLists) []byte {
 	if lists == nil {
 		return append(b, 0)
 	}
-	b = append(b, MergeLevels)
-	for i := range lists {
+	n := MergeLevels // all that a5dc3e1 knows
+	if lists[levelClean-1].id != 0 || lists[levelPass-1].id != 0 {
+		n = topLevel
+	}
+	b = append(b, byte(n))
+	for i := range lists[:n] {
 		m := &lists[i]
 		b = binary.AppendUvarint(b, m.id)
 		if m.id == 0 {
@@ -131,10 +138,10 @@ func appendMerged(b []byte, lists *[MergeLevels]mergedList) []byte {
 	return b
 }
 
-func readMerged(r *rowReader) *[MergeLevels]mergedList {
-	var lists [MergeLevels]mergedList
+func readMerged(r *rowReader) *mergedLists {
+	var lists mergedLists
 	n := int(r.byte())
-	if n == 0 || n > MergeLevels {
+	if n == 0 || n > topLevel {
 		r.bad = r.bad || n > 0
 		return nil
 	}

@@ -247,7 +247,7 @@ func TestCheckFindsDamageOfMergedBatches(t *testing.T) {
 
 // The row of a log with merged batches is in the files of running clusters.
 func TestRowOfAMergedLog(t *testing.T) {
-	l := Log{ID: 3, HighWatermark: 900, ByteSize: 70, RemoteLogStartOffset: Absent, FirstRow: 5, NextRow: 9, merged: &[MergeLevels]mergedList{
+	l := Log{ID: 3, HighWatermark: 900, ByteSize: 70, RemoteLogStartOffset: Absent, FirstRow: 5, NextRow: 9, merged: &mergedLists{
 		{id: 8, first: 1, next: 4, end: 800, open: [groupLevels]timeGroup{{1000, 10}, {2000, 20}}},
 		{},
 		{id: 9, next: 2, end: 300},

@@ -112,11 +112,15 @@ func appendTopic(b []byte, t *Topic) []byte {
 	for _, k := range slices.Sorted(maps.Keys(t.Config)) {
 		b = appendString(appendString(b, k), t.Config[k])
 	}
-	if t.Registrations != 0 || t.InTrash() { // a row without is what earlier releases wrote
+	compacted := t.CompactedSince != 0
+	if t.Registrations != 0 || t.InTrash() || compacted { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, t.Registrations)
 	}
-	if t.InTrash() {
+	if t.InTrash() || compacted {
 		b = binary.AppendVarint(b, t.PurgeAt)
+	}
+	if compacted {
+		b = binary.AppendVarint(b, t.CompactedSince)
 	}
 	return b
 }
@@ -137,6 +141,9 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 	if len(r.buf) > 0 {
 		t.PurgeAt = r.int()
 	}
+	if len(r.buf) > 0 {
+		t.CompactedSince = r.int()
+	}
 	return t, r.done(bucketTopics, key)
 }
 
@@ -156,7 +163,7 @@ func appendLog(b []byte, l *Log) []byte {
 		b = appendTimeGroup(b, g)
 	}
 	// Trailing parts that are empty are left out: such a row is what earlier releases wrote.
-	transactions := l.transactions != logTransactions{}
+	transactions := l.compaction != nil || l.transactions != logTransactions{}
 	epochs := transactions || l.epochs != nil
 	merged := epochs || l.merged != nil
 	if merged || l.RemoteCleaned != 0 {
@@ -170,6 +177,9 @@ func appendLog(b []byte, l *Log) []byte {
 	}
 	if transactions {
 		b = appendInts(b, l.transactions.open, l.transactions.firstOpen, l.transactions.aborts)
+	}
+	if l.compaction != nil {
+		b = appendCompaction(b, l.compaction)
 	}
 	return b
 }
@@ -195,6 +205,9 @@ func decodeLog(key, payload []byte) (Log, error) {
 	}
 	if len(r.buf) > 0 {
 		l.transactions = logTransactions{r.int(), r.int(), r.int()}
+	}
+	if len(r.buf) > 0 {
+		l.compaction = readCompaction(&r)
 	}
 	return l, r.done(bucketLogs, key)
 }

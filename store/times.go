@@ -86,7 +86,7 @@ func (l *Log) rows(level int, g uint64) (from, to uint64) {
 // is at least ms. Of each list it reads at most a group of each level, and the cut
 // first one.
 func (tx *ReadTx) FirstBatchAtOrAfter(l *Log, ms int64) (Batch, bool, error) {
-	for n := MergeLevels; n >= 0; n-- {
+	for n := topLevel; n >= 0; n-- {
 		only := l.level(n)
 		if b, ok, err := tx.firstAtOrAfter(&only, groupLevels-1, only.FirstRow, only.NextRow, ms); ok || err != nil {
 			return b, ok, err
@@ -140,7 +140,7 @@ func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 		return Batch{}, false, nil
 	}
 	top := int64(math.MinInt64)
-	for n := range MergeLevels + 1 {
+	for n := range topLevel + 1 {
 		only := l.level(n)
 		if only.Batches() == 0 {
 			continue

@@ -89,7 +89,7 @@ func TestOneBadGetCostsARetry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := dueWorld(t)
-			w.merger.reader.stallAfter = 100 * time.Millisecond
+			w.merger.transfer.stallAfter = 100 * time.Millisecond
 			w.bucket.fault = func(ctx context.Context, key string, n int) (io.ReadCloser, error) {
 				if key == sourceKey(5) && n == 1 {
 					return fault(ctx)
@@ -145,7 +145,7 @@ func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 }
 
 func TestObjectsThatAreAllRefusedAreGivenUp(t *testing.T) {
-	r := &reader{failing: map[string]failures{}}
+	r := &transfer{failing: map[string]failures{}}
 	for range giveUpAfter - 1 {
 		require.False(t, r.unreadable("a@0"))
 	}

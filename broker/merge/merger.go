@@ -39,13 +39,13 @@ type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 // harm: the control plane refuses the later swap.
 type Merger struct {
 	swapper
-	config  Config
-	planner Planner
-	nodeID  string // empty: it does not share
-	sizes   sizes
-	reader  reader
-	metrics *metrics
-	lines   lograte.Lines
+	config   Config
+	planner  Planner
+	nodeID   string // empty: it does not share
+	sizes    sizes
+	transfer transfer
+	metrics  *metrics
+	lines    lograte.Lines
 
 	lag       lag
 	swapIndex atomic.Uint64 // of the log, at the last swap
@@ -95,7 +95,7 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 		lines: lograte.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
 	}
 	m.metrics = newMetrics(names, m.Lag)
-	m.reader = reader{objects: objects, metrics: m.metrics, stallAfter: stallAfter, failing: map[string]failures{}}
+	m.transfer = transfer{objects: objects, gets: m.metrics.gets, bytesRead: m.metrics.read, stallAfter: stallAfter, failing: map[string]failures{}}
 	return m
 }
 

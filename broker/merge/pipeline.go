@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -89,17 +87,14 @@ func (p *pipeline) add(j *job) error {
 	return nil
 }
 
-// read returns how much of the buffer the job takes. A few failures do not end it early: whether
-// the other GETs succeed tells an unreadable object from an unavailable store.
+// read returns how much of the buffer the job takes.
 func (p *pipeline) read(j *job) (bytes int64, err error) {
 	m := p.cycle.merger
 	memory, err := m.buffer.get(m.sizes.buffer, m.worker.Clock.Now())
 	if err != nil {
 		return 0, err
 	}
-	var gets errgroup.Group
-	var failed atomic.Int64
-	gets.SetLimit(getsAtOnce)
+	gets := m.transfer.newGets(p.ctx)
 	for _, e := range j.extents(m.sizes.buffer) {
 		at := bytes
 		if bytes += e.size(); p.fromEnd {
@@ -108,16 +103,9 @@ func (p *pipeline) read(j *job) (bytes int64, err error) {
 		if bytes+p.lastBytes > m.sizes.buffer {
 			<-p.lastPut
 		}
-		if failed.Load() >= getsAtOnce {
+		if !gets.start(&e, memory[at:at+e.size()]) {
 			break
 		}
-		gets.Go(func() error {
-			err := m.reader.read(p.ctx, &e, memory[at:at+e.size()])
-			if err != nil {
-				failed.Add(1)
-			}
-			return err
-		})
 	}
 	if err := gets.Wait(); err != nil {
 		return 0, fmt.Errorf("reading records to merge: %w", err)
@@ -143,27 +131,10 @@ func (m *Merger) putAll(ctx context.Context, objects []*object) error {
 	puts.SetLimit(putsAtOnce)
 	for _, o := range objects {
 		if o.request.FileSize > 0 {
-			puts.Go(func() error { return m.put(ctx, o) })
+			puts.Go(func() error { return m.transfer.put(ctx, o.request.ObjectKey, &o.body, o.request.FileSize) })
 		}
 	}
 	return puts.Wait()
-}
-
-func (m *Merger) put(ctx context.Context, o *object) (err error) {
-	defer o.body.release()
-	size := o.request.FileSize
-	for try := range requestTries {
-		bounded, cancel := context.WithTimeout(ctx, m.reader.timeout(size, try+1)) // a PUT is the slower request
-		err = m.objects.Put(bounded, o.request.ObjectKey, io.NewSectionReader(&o.body, 0, size), size)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			break
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("writing merged records: %w", err)
-	}
-	return nil
 }
 
 // swapAll commits objects in their order, and deletes those that the state does not take.

@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// swapper is what Merger and Gatherer share: it names new objects, and has their batches take the place of older ones.
+// swapper is what the workers share: it names new objects, and has their batches take the place of older ones.
 type swapper struct {
 	worker   *worker.Worker
 	plane    ControlPlane
@@ -48,17 +48,22 @@ const (
 	commitPause = time.Second
 )
 
-// commit asks again while the outcome is not known: the same request goes on where it stopped.
-func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {
+// untilKnown asks again while the outcome of a swap is not known: the same request goes on where it stopped.
+func untilKnown[A any](ctx context.Context, s *swapper, ask func() (A, error)) (A, error) {
 	for try := 1; ; try++ {
-		answer, err := s.plane.MergeBatches(ctx, r, opts...)
-		if err == nil {
-			return answer, nil
-		}
-		if try == commitTries || !worker.Unavailable(err) || sleep.By(ctx, s.worker.Clock, commitPause) != nil {
-			return nil, fmt.Errorf("merging: %w", err)
+		answer, err := ask()
+		if err == nil || try == commitTries || !worker.Unavailable(err) || sleep.By(ctx, s.worker.Clock, commitPause) != nil {
+			return answer, err
 		}
 	}
+}
+
+func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {
+	answer, err := untilKnown(ctx, s, func() (*ops.MergeBatchesResponse, error) { return s.plane.MergeBatches(ctx, r, opts...) })
+	if err != nil {
+		return nil, fmt.Errorf("merging: %w", err)
+	}
+	return answer, nil
 }
 
 // discardTimeout bounds the end of a worker that is stopped.
@@ -74,6 +79,10 @@ func (s *swapper) discard(ctx context.Context, key string) {
 		err = s.objects.Delete(ctx, []string{key})[0]
 	}
 	if err != nil {
-		s.worker.Logger.Warn("an orphaned object may remain; cpnode check --objects finds it", "object", key, "error", err)
+		s.warnOfOrphan(key, err)
 	}
+}
+
+func (s *swapper) warnOfOrphan(key string, err error) {
+	s.worker.Logger.Warn("an orphaned object may remain; cpnode check --objects finds it", "object", key, "error", err)
 }

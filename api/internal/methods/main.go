@@ -45,6 +45,7 @@ func (m *method) Operation() string {
 var later = []string{
 	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
 	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
+	"FindLogsToCompact", "BeginCompaction", "CompactBatches",
 }
 
 // InInterface reports whether ControlPlane or Admin has the method.

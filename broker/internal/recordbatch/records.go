@@ -30,12 +30,20 @@ func (r *reader) startRecord() (s recordStart) {
 	return s
 }
 
-const wrongLength = "a record's length does not match its fields"
+const (
+	wrongLength   = "a record's length does not match its fields"
+	trailingBytes = "trailing bytes after the last record counted in the header"
+)
 
 // checkFields reads the rest of a record, which must end where its length says.
 func (r *reader) checkFields(end int64) {
 	r.skipField(end, -1) // key
 	r.skipField(end, -1) // value
+	r.checkHeaders(end)
+}
+
+// checkHeaders reads the last field of a record.
+func (r *reader) checkHeaders(end int64) {
 	headers := r.number(varint)
 	if headers < 0 {
 		r.malformed("a record has a negative number of headers")
@@ -49,8 +57,8 @@ func (r *reader) checkFields(end int64) {
 	}
 }
 
-func (r *reader) skipField(end, leastLength int64) {
-	switch length := r.number(varint); {
+func (r *reader) skipField(end, leastLength int64) (length int64) {
+	switch length = r.number(varint); {
 	case length < leastLength:
 		r.malformed("a key or value has a negative length")
 	case max(length, 0) > end-r.position():
@@ -58,6 +66,7 @@ func (r *reader) skipField(end, leastLength int64) {
 	case length > 0:
 		r.skip(length)
 	}
+	return length
 }
 
 // commonRecord is startRecord and checkFields in one pass without calls, for a well-formed record that lies within the
@@ -169,7 +178,7 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) 
 			}
 		}
 		if r.more() { // which also has the codec verify its checksum
-			r.malformed("trailing bytes after the last record counted in the header")
+			r.malformed(trailingBytes)
 		}
 		return r.err
 	})

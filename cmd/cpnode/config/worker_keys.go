@@ -1,5 +1,7 @@
 package config
 
+import "github.com/cpnode/cpnode/broker/merge"
+
 var workerKeys = []Key{
 	{"topic.purger.interval.ms", false, func(c *Config) value { return millis(&c.TopicPurger.Interval, 1, year) },
 		"How often the leader purges deleted topics; a tenth of this after a cycle that reached its limit."},
@@ -33,6 +35,18 @@ var workerKeys = []Key{
 		"Cluster-wide limit on merge throughput. It applies only if set explicitly: at its default or at 0, there is no limit."},
 	{"merge.max.object.bytes", false, func(c *Config) value { return bytes(&c.Merge.MaxObjectBytes, 1024, gib) },
 		"Maximum size of an object of merged batches, at least 4 MiB. Objects never exceed 128 MiB."},
+	{"compaction.enable", false, func(c *Config) value { return boolean(&c.Node.Settings.Compaction) },
+		"Whether topics with cleanup.policy=compact are compacted. If it is false on the leader, no topic is marked for " +
+			"compaction and no pass begins. Requires feature level 7."},
+	{"compaction.interval.ms", false, func(c *Config) value { return millis(&c.Compact.Interval, 1, day) },
+		"How often an idle broker looks for partitions whose compaction is due."},
+	{"compaction.max.wait.ms", false, func(c *Config) value { return millis(&c.Compact.MaxWait, 0, year) },
+		"Upper limit for a topic's segment.ms, which is how long records wait for compaction. Use the same value on all nodes."},
+	{"compaction.memory.bytes", false, func(c *Config) value {
+		return bytes(&c.Compact.MemoryBytes, merge.MinCompactMemory, merge.MaxCompactMemory)
+	}, "Size of a broker's table of keys during a compaction pass, at 27 bytes per key. Keys that do not fit go to temporary objects."},
+	{"compaction.max.bytes.per.second", false, func(c *Config) value { return bytes(&c.Compact.MaxBytesPerSecond, 0, 1024*gib) },
+		"Limit on the bytes that compaction reads and writes on each broker; 0 means no limit."},
 	{"inline.max.bytes", false, func(c *Config) value { return bytes(&c.InlineBytes, 0, 16*gib) },
 		"Cluster-wide limit on inline records held in the state until they are flushed to object storage; beyond it, writes " +
 			"go to the object store. 0 disables inline writes."},

@@ -5,9 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -36,7 +41,7 @@ type extent struct {
 
 func (e *extent) size() int64 { return e.to - e.from }
 
-// extents are the GETs of a job: as few as fit into capacity together with the gaps that they span.
+// extents are the GETs of a job.
 func (j *job) extents(capacity int64) []extent {
 	rows := make([]*row, 0, j.rows)
 	for i := range j.runs {
@@ -44,23 +49,29 @@ func (j *job) extents(capacity int64) []extent {
 			rows = append(rows, &j.runs[i].rows[k])
 		}
 	}
+	return planExtents(rows, j.keys, capacity, extentBytes)
+}
+
+// planExtents sorts rows, whose objects keys has by file id, into GETs of at most maxBytes: as few as fit into
+// capacity together with the gaps that they span.
+func planExtents(rows []*row, keys map[int64]string, capacity, maxBytes int64) []extent {
 	slices.SortFunc(rows, func(a, b *row) int {
 		return cmp.Or(cmp.Compare(a.FileID, b.FileID), cmp.Compare(a.ByteOffset, b.ByteOffset))
 	})
 	for gap := int64(maxGap); ; gap /= 2 {
-		if extents, bytes := j.coalesce(rows, gap); bytes <= capacity || gap == 0 {
+		if extents, bytes := coalesce(rows, keys, gap, maxBytes); bytes <= capacity || gap == 0 {
 			return extents
 		}
 	}
 }
 
 // coalesce gives rows that overlap an extent each, since stamping changes their bytes.
-func (j *job) coalesce(rows []*row, gap int64) (extents []extent, bytes int64) {
+func coalesce(rows []*row, keys map[int64]string, gap, maxBytes int64) (extents []extent, bytes int64) {
 	for len(rows) > 0 {
-		e, n := extent{key: j.keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
+		e, n := extent{key: keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
 		for ; n < len(rows) && rows[n].FileID == rows[0].FileID; n++ {
 			from, to := rows[n].ByteOffset, rows[n].ByteOffset+rows[n].ByteSize
-			if e.from < 0 || e.to < 0 || from < e.to || to < 0 || from-e.to > gap || to-e.from > extentBytes {
+			if e.from < 0 || e.to < 0 || from < e.to || to < 0 || from-e.to > gap || to-e.from > maxBytes {
 				break
 			}
 			e.to = to
@@ -71,11 +82,11 @@ func (j *job) coalesce(rows []*row, gap int64) (extents []extent, bytes int64) {
 	return extents, bytes
 }
 
-// reader reads extents, and tells damage from a store that is merely unavailable.
-type reader struct {
-	objects    objectstore.Store
-	metrics    *metrics
-	stallAfter time.Duration
+// transfer reads extents and puts objects. It tells damage from a store that is merely unavailable.
+type transfer struct {
+	objects         objectstore.Store
+	gets, bytesRead prometheus.Counter
+	stallAfter      time.Duration
 
 	mu      sync.Mutex
 	reads   int64 // that succeeded
@@ -86,7 +97,7 @@ type reader struct {
 type failures struct {
 	total int   // whatever became of other reads
 	jobs  int   // in which it failed, with reads of other objects succeeding in between
-	reads int64 // reader.reads at the last of them
+	reads int64 // transfer.reads at the last of them
 }
 
 const (
@@ -100,7 +111,7 @@ const (
 
 // read gives each row of an extent its checked and stamped content, or its damage. Only what the
 // store says on the last try counts as damage. After an error the job cannot go on.
-func (r *reader) read(ctx context.Context, e *extent, into []byte) (err error) {
+func (r *transfer) read(ctx context.Context, e *extent, into []byte) (err error) {
 	for try := range requestTries {
 		if err = r.get(ctx, e, into, try); err == nil {
 			err = e.check(into)
@@ -127,27 +138,72 @@ func (r *reader) read(ctx context.Context, e *extent, into []byte) (err error) {
 		return err
 	}
 	for _, one := range e.rows {
-		if one.damage == nil && one.TimestampType == store.TimestampTypeLogAppend {
-			stamp(one.content, one.LogAppendTimestamp)
-		}
+		one.stamp()
 	}
 	return nil
 }
 
-func (r *reader) get(ctx context.Context, e *extent, into []byte, try int) error {
+// gets are reads that run at the same time.
+type gets struct {
+	errgroup.Group
+	transfer *transfer
+	ctx      context.Context
+	failed   atomic.Int64
+}
+
+func (r *transfer) newGets(ctx context.Context) *gets {
+	g := &gets{transfer: r, ctx: ctx}
+	g.SetLimit(getsAtOnce)
+	return g
+}
+
+// start reports whether it has started the read. A few failures do not keep it from that: whether the other GETs succeed
+// tells an unreadable object from an unavailable store.
+func (g *gets) start(e *extent, into []byte) bool {
+	if g.failed.Load() >= getsAtOnce {
+		return false
+	}
+	g.Go(func() error {
+		err := g.transfer.read(g.ctx, e, into)
+		if err != nil {
+			g.failed.Add(1)
+		}
+		return err
+	})
+	return true
+}
+
+// put stores an object, and releases its body.
+func (r *transfer) put(ctx context.Context, key string, content *body, size int64) (err error) {
+	defer content.release()
+	for try := range requestTries {
+		bounded, cancel := context.WithTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
+		err = r.objects.Put(bounded, key, io.NewSectionReader(content, 0, size), size)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("writing an object: %w", err)
+	}
+	return nil
+}
+
+func (r *transfer) get(ctx context.Context, e *extent, into []byte, try int) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout(int64(len(into)), try))
 	defer cancel()
-	r.metrics.gets.Inc()
-	r.metrics.read.Add(float64(len(into)))
+	r.gets.Inc()
+	r.bytesRead.Add(float64(len(into)))
 	return objectstore.ReadRange(ctx, r.objects, e.key, e.from, into)
 }
 
-func (r *reader) timeout(bytes int64, try int) time.Duration {
+func (r *transfer) timeout(bytes int64, try int) time.Duration {
 	return (r.stallAfter + time.Duration(bytes)*time.Second/stallRate) << try
 }
 
 // readTruncated saves the rows before the end of an object that is too short.
-func (r *reader) readTruncated(ctx context.Context, e *extent, into []byte) error {
+func (r *transfer) readTruncated(ctx context.Context, e *extent, into []byte) error {
 	bounded, cancel := context.WithTimeout(ctx, r.timeout(0, requestTries))
 	defer cancel()
 	object, err := r.objects.Stat(bounded, e.key)
@@ -178,7 +234,7 @@ func (e *extent) check(content []byte) (first error) {
 	return first
 }
 
-func (r *reader) succeeded(key string) {
+func (r *transfer) succeeded(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reads++
@@ -186,7 +242,7 @@ func (r *reader) succeeded(key string) {
 }
 
 // unreadable notes a failure, and reports whether it is this object's own and lasting.
-func (r *reader) unreadable(key string) bool {
+func (r *transfer) unreadable(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.failing) >= maxFailing {
@@ -199,6 +255,12 @@ func (r *reader) unreadable(key string) bool {
 	f.total++
 	r.failing[key] = f
 	return f.jobs >= unreadableAfter || f.total >= giveUpAfter
+}
+
+func (r *row) stamp() {
+	if r.damage == nil && r.TimestampType == store.TimestampTypeLogAppend {
+		stamp(r.content, r.LogAppendTimestamp)
+	}
 }
 
 // stamp writes the time of their commit into record batches that have passed their check.

@@ -1,0 +1,157 @@
+package recordbatch
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/snappy/xerial"
+	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
+)
+
+// MaxOffsets is how many offsets one batch can cover.
+const MaxOffsets = math.MaxInt32
+
+// maxRecordStart bounds what a record has before its key: length, attributes, timestamp delta and offset delta.
+const maxRecordStart = 5 + 1 + 10 + 5
+
+// Builder makes batches without a producer out of the records of stored ones. Its zero value is ready.
+type Builder struct {
+	attributes              int16
+	base, last              int64 // offsets
+	firstTime, maxTimestamp int64
+	count                   int32
+	records                 []byte
+
+	compressed bytes.Buffer
+	gzip       *gzip.Writer
+	lz4        *lz4.Writer
+	zstd       *zstd.Encoder
+}
+
+// Size is that of the records so far, without compression.
+func (w *Builder) Size() int { return len(w.records) }
+
+// Begin starts a batch at an offset, with the codec and the timestamp type of another.
+func (w *Builder) Begin(baseOffset int64, like Batch) {
+	w.Reset()
+	w.attributes, w.base = like.attributes()&(codecBits|logAppendTimeBit), baseOffset
+}
+
+// Reset drops the records.
+func (w *Builder) Reset() { w.count, w.records = 0, w.records[:0] }
+
+// Takes reports whether a record of a batch can follow those that the builder has, within a size of the finished batch.
+func (w *Builder) Takes(from Batch, r *Record, maxBytes int) bool {
+	size := len(w.records) + r.Size()
+	if w.attributes&codecBits != codecNone {
+		size += size/6 + 64 // the most that any codec adds
+	}
+	return w.count > 0 && HeaderBytes+size <= maxBytes && r.Offset-w.base < MaxOffsets &&
+		from.attributes()&(codecBits|logAppendTimeBit) == w.attributes && (!from.HasAppendTime() || r.Timestamp == w.firstTime)
+}
+
+// Add appends the first record after Begin, which is less than MaxOffsets on, or one that the builder Takes.
+func (w *Builder) Add(r *Record) {
+	if w.count == 0 {
+		w.firstTime, w.maxTimestamp = r.Timestamp, NoTimestamp
+	}
+	var room [maxRecordStart]byte
+	start := binary.AppendVarint(binary.AppendVarint(room[:1], r.Timestamp-w.firstTime), r.Offset-w.base)
+	w.records = append(append(binary.AppendVarint(w.records, int64(len(start)+len(r.fields))), start...), r.fields...)
+	w.count, w.last, w.maxTimestamp = w.count+1, r.Offset, max(w.maxTimestamp, r.Timestamp)
+}
+
+// Finish appends the batch, which ends at its last record, if there is one.
+func (w *Builder) Finish(out []byte) ([]byte, error) {
+	if w.count == 0 {
+		return out, nil
+	}
+	defer w.Reset()
+	records, err := w.compress()
+	if err != nil {
+		return out, err
+	}
+	at := len(out)
+	out = append(appendHeader(out, w.last-w.base+1, w.firstTime, w.maxTimestamp), records...)
+	binary.BigEndian.PutUint32(out[at+atRecords:], uint32(w.count))
+	Batch(out[at:]).seal(w.attributes)
+	return out, nil
+}
+
+func (w *Builder) compress() (_ []byte, err error) {
+	w.compressed.Reset()
+	switch w.attributes & codecBits {
+	case codecGzip:
+		if w.gzip == nil {
+			w.gzip = gzip.NewWriter(nil)
+		}
+		w.gzip.Reset(&w.compressed)
+		_, err = w.gzip.Write(w.records)
+		err = errors.Join(err, w.gzip.Close())
+	case codecSnappy:
+		w.compressed.Write(xerial.Encode(w.compressed.AvailableBuffer(), w.records))
+	case codecLz4:
+		if w.lz4 == nil {
+			w.lz4 = lz4.NewWriter(nil)
+		}
+		w.lz4.Reset(&w.compressed)
+		if err = w.lz4.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false)); err == nil {
+			_, err = w.lz4.Write(w.records)
+		}
+		err = errors.Join(err, w.lz4.Close())
+	case codecZstd:
+		if w.zstd == nil {
+			if w.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false)); err != nil {
+				return nil, err
+			}
+		}
+		w.compressed.Write(w.zstd.EncodeAll(w.records, w.compressed.AvailableBuffer()))
+	default:
+		return w.records, nil
+	}
+	return w.compressed.Bytes(), err
+}
+
+// AppendGap appends batches without records that cover so many offsets.
+func AppendGap(out []byte, offsets int64) []byte {
+	for ; offsets > 0; offsets -= MaxOffsets {
+		out = appendHeader(out, min(offsets, MaxOffsets), NoTimestamp, NoTimestamp)
+		Batch(out[len(out)-HeaderBytes:]).seal(codecNone)
+	}
+	return out
+}
+
+// MakePlain takes the records of a batch out of their transaction, and from their producer.
+func (b Batch) MakePlain() {
+	b.dropProducer()
+	b.seal(b.attributes() &^ transactionalBit)
+}
+
+func appendHeader(out []byte, offsets, firstTimestamp, maxTimestamp int64) []byte {
+	out = append(out, make([]byte, HeaderBytes)...)
+	b := Batch(out[len(out)-HeaderBytes:])
+	b[atMagic] = 2
+	binary.BigEndian.PutUint32(b[atLastDelta:], uint32(offsets-1))
+	binary.BigEndian.PutUint64(b[atFirstTimestamp:], uint64(firstTimestamp))
+	binary.BigEndian.PutUint64(b[atMaxTimestamp:], uint64(maxTimestamp))
+	b.dropProducer()
+	return out
+}
+
+// dropProducer sets id, epoch and sequence to -1.
+func (b Batch) dropProducer() {
+	for at := atProducerID; at < atRecords; at++ {
+		b[at] = 0xff
+	}
+}
+
+// seal completes the header.
+func (b Batch) seal(attributes int16) {
+	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-lengthEnd))
+	binary.BigEndian.PutUint16(b[atAttributes:], uint16(attributes))
+	binary.BigEndian.PutUint32(b[atChecksum:], b.checksum())
+}

@@ -1,0 +1,227 @@
+package merge
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// joinedBytes bounds a record batch that compaction makes: large enough to compress well, small for a consumer that
+// wants one record of it.
+const joinedBytes = 128 << 10
+
+// output lays out what passes leave: records into batches, batches into rows, rows into objects. A row is swapped in
+// pieces, each of which replaces no more rows than one log entry may.
+type output struct {
+	uploads
+	pass    *pass
+	builder recordbatch.Builder
+
+	position int64 // the offset behind what the pass has handed over
+	covered  int64 // and behind what the object and the builder have of it
+	started  bool  // it has handed over anything
+	epoch    int32
+
+	piece   ops.CompactBatch // open while Replaced > 0
+	lastRow *sourceRow       // that it replaces
+	removed int64            // records, in it
+	times   pieceTimes
+
+	rowFrom    int // in the object
+	rowRecords int
+	rowTime    int64 // of the row's first record, or of an older record if that is later
+	latestTime int64 // of the pass's records so far
+}
+
+// pieceTimes is the largest timestamp of records, and the latest commit of records that have none.
+type pieceTimes struct{ records, untimed int64 }
+
+var noTimes = pieceTimes{recordbatch.NoTimestamp, recordbatch.NoTimestamp}
+
+// max is the timestamp of the row. Without records it is 0, so that no look-up by time and no retention stops there.
+func (t pieceTimes) max() int64 {
+	switch {
+	case t == noTimes:
+		return 0
+	case t.records == recordbatch.NoTimestamp:
+		return t.records
+	}
+	return max(t.records, t.untimed)
+}
+
+func newOutput(c *Compactor, totals *CompactTotals, memory []byte) output {
+	return output{uploads: newUploads(c, totals, memory)}
+}
+
+func (o *output) begin(p *pass) {
+	o.pass, o.position, o.started, o.latestTime = p, p.Position, false, 0
+}
+
+// advance checks that offsets follow each other. Retention may have removed the first rows since the pass began.
+func (o *output) advance(from, to int64) error {
+	if o.started && from != o.position {
+		return fmt.Errorf("%w: retention has overtaken it", errPassLost)
+	}
+	o.started, o.position = true, to
+	return nil
+}
+
+// add takes what is left of a batch of a row.
+func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) (err error) {
+	if err := o.advance(f.base, f.end); err != nil {
+		return err
+	}
+	if err := o.makeRoom(ctx, r, f); err != nil {
+		return err
+	}
+	// A batch is served with the leader epoch of its first offset, from which a consumer would infer a truncation.
+	if epoch := w.epochs.At(f.base); epoch != o.epoch || f.verbatim {
+		if err := o.coverUpTo(f.base); err != nil {
+			return err
+		}
+		o.epoch = epoch
+	}
+	if r != o.lastRow {
+		o.piece.Replaced, o.lastRow = o.piece.Replaced+1, r
+	}
+	o.piece.EndOffset, o.piece.ReplacedBytes, o.removed = f.end, o.piece.ReplacedBytes+int64(len(f.Batch)), o.removed+int64(f.removed)
+	o.noteTimes(r, f)
+	if f.verbatim {
+		o.copyBatch(f)
+		return nil
+	}
+	for i := 0; i < len(f.records) && err == nil; i++ {
+		err = o.addRecord(f.Batch, &f.records[i])
+	}
+	return err
+}
+
+// makeRoom opens a piece that can take a batch.
+func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error {
+	open, span := o.piece.Replaced > 0, o.pass.MaxSpanMs
+	size := len(o.body) - o.rowFrom + o.builder.Size() + 2*recordbatch.HeaderBytes + len(f.Batch)
+	full := o.rowRecords > 0 && f.count > 0 && (size > o.sizes.row || span > 0 && f.maxTime > o.rowTime && f.maxTime-o.rowTime > span)
+	if open && !full && (r == o.lastRow || o.piece.Replaced < ops.MaxReplaced) {
+		return nil
+	}
+	if err := o.closePiece(); err != nil {
+		return err
+	}
+	extends := open && !full && len(o.request.Batches) < o.sizes.items
+	if !extends {
+		if err := o.ensure(ctx, max(o.sizes.row, len(f.Batch))); err != nil {
+			return err
+		}
+		o.rowFrom, o.rowRecords = len(o.body), 0
+	}
+	o.piece = ops.CompactBatch{BaseOffset: f.base, ByteOffset: int64(len(o.body)), Extends: extends}
+	o.covered, o.lastRow, o.times = f.base, nil, noTimes
+	return nil
+}
+
+// noteTimes measures a row's span from its first record, and not from a batch's time: joining makes that ever later.
+func (o *output) noteTimes(r *sourceRow, f *filtered) {
+	if f.count == 0 {
+		return
+	}
+	if o.rowRecords == 0 {
+		o.rowTime = max(f.firstTime, o.latestTime)
+	}
+	o.rowRecords, o.latestTime = o.rowRecords+f.count, max(o.latestTime, f.maxTime)
+	if o.times.records = max(o.times.records, f.maxTime); f.maxTime == recordbatch.NoTimestamp {
+		o.times.untimed = max(o.times.untimed, r.LogAppendTimestamp)
+	}
+}
+
+func (o *output) copyBatch(f *filtered) {
+	o.body, o.covered = append(o.body, f.Batch...), f.end
+	if f.changed {
+		recordbatch.Batch(o.body[len(o.body)-len(f.Batch):]).MakePlain()
+	}
+}
+
+// addRecord lets a new batch begin where the last one ended, so that the gap before the record needs none of its own.
+func (o *output) addRecord(from recordbatch.Batch, r *recordbatch.Record) error {
+	if !o.builder.Takes(from, r, int(min(o.pass.MaxMessageBytes, joinedBytes))) {
+		if err := o.coverUpTo(max(o.covered, r.Offset-recordbatch.MaxOffsets+1)); err != nil {
+			return err
+		}
+		o.builder.Begin(o.covered, from)
+	}
+	o.builder.Add(r)
+	o.covered = r.Offset + 1
+	return nil
+}
+
+// coverUpTo ends the builder's batch, and covers the offsets from there with empty ones.
+func (o *output) coverUpTo(offset int64) (err error) {
+	if o.body, err = o.builder.Finish(o.body); err != nil {
+		return fmt.Errorf("compressing compacted records: %w", err)
+	}
+	o.body, o.covered = recordbatch.AppendGap(o.body, offset-o.covered), offset
+	return nil
+}
+
+func (o *output) closePiece() error {
+	if o.piece.Replaced == 0 {
+		return nil
+	}
+	if err := o.coverUpTo(o.piece.EndOffset); err != nil {
+		return err
+	}
+	o.piece.ByteSize, o.piece.MaxTimestamp = int64(len(o.body))-o.piece.ByteOffset, o.times.max()
+	o.submit(o.piece)
+	return nil
+}
+
+// submit adds what the pass knows by now. A worker that takes it over goes on from that.
+func (o *output) submit(b ops.CompactBatch) {
+	p := o.pass
+	b.TopicID, b.Partition, b.Pass, b.TombstonesEnd, b.UnreadOffset = p.TopicID, p.Partition, p.Pass, min(p.tombstonesEnd, b.EndOffset), p.unread
+	if p.unread == store.AllRead {
+		b.UnreadOffset = store.Absent
+	}
+	o.request.Batches, o.items = append(o.request.Batches, b), append(o.items, swapItem{p, o.removed})
+	o.piece, o.removed = ops.CompactBatch{}, 0
+}
+
+// submitAlone takes a piece that has no bytes in the object.
+func (o *output) submitAlone(ctx context.Context, b ops.CompactBatch) error {
+	if err := o.closePiece(); err != nil {
+		return err
+	}
+	if err := o.ensure(ctx, 0); err != nil {
+		return err
+	}
+	o.submit(b)
+	return nil
+}
+
+// keep leaves a row in its object.
+func (o *output) keep(ctx context.Context, r *sourceRow) error {
+	if err := o.advance(r.base, r.end); err != nil {
+		return err
+	}
+	return o.submitAlone(ctx, ops.CompactBatch{BaseOffset: r.base, EndOffset: r.end, Replaced: 1, ReplacedBytes: r.ByteSize, ByteOffset: none, ByteSize: r.ByteSize})
+}
+
+// end has the pass end where it stands.
+func (o *output) end(ctx context.Context) error {
+	if o.piece.Replaced > 0 {
+		o.piece.Last = true
+		return o.closePiece()
+	}
+	return o.submitAlone(ctx, ops.CompactBatch{BaseOffset: o.position, EndOffset: o.position, Last: true})
+}
+
+// abandon drops the open piece. Those before it are right, and are swapped if the control plane still takes them.
+func (o *output) abandon() {
+	if o.piece.Replaced > 0 {
+		o.body = o.body[:o.piece.ByteOffset]
+	}
+	o.builder.Reset()
+	o.piece, o.removed = ops.CompactBatch{}, 0
+}

@@ -1,0 +1,258 @@
+package merge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// windowRows bounds the rows of a window.
+const windowRows = 10_000
+
+var errForeign = errors.New("the object was not written by a cpnode broker")
+
+// source reads the rows of logs for compaction.
+type source struct {
+	*Compactor
+	minIndex uint64 // of the log: the passes have begun
+	memory   []byte // two windows
+}
+
+// window is consecutive rows of a log, with what one view of the state says about their records.
+type window struct {
+	rows     []*sourceRow
+	bytes    int64 // of those that are read from objects
+	logStart int64
+	epochs   store.LeaderEpochs
+	aborted  map[int64][]store.Abort // by producer, in order
+}
+
+// sourceRow is a row with its offsets, from base up to end.
+type sourceRow struct {
+	row
+	base, end int64
+	key       string
+	inline    bool
+}
+
+func (w *window) end() int64 { return w.rows[len(w.rows)-1].end }
+
+// isAborted takes a batch that is no marker.
+func (w *window) isAborted(b sourceBatch) bool {
+	if !b.OfTransaction() {
+		return false
+	}
+	aborts := w.aborted[b.ProducerID()]
+	i := sort.Search(len(aborts), func(i int) bool { return aborts[i].LastOffset >= b.base })
+	return i < len(aborts) && aborts[i].FirstOffset <= b.base
+}
+
+// sourceBatch is a record batch with its offsets, from base up to end.
+type sourceBatch struct {
+	recordbatch.Batch
+	base, end int64
+}
+
+// batches yields those of a sound row that begin in a range of offsets.
+func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
+	return func(yield func(sourceBatch) bool) {
+		for b, rest := (sourceBatch{end: r.base}), r.content; len(rest) > 0 && b.end < to; {
+			b.Batch, rest, _ = recordbatch.Cut(rest)
+			if b.base, b.end = b.end, b.end+int64(b.LastDelta())+1; b.base >= from && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+// preload reads the logs that fit into memory together, each once for its whole pass. It returns the passes with those
+// first: the others need the memory.
+func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, err error) {
+	var others []*pass
+	var windows []*window
+	room := int64(len(s.memory))
+	for _, p := range passes {
+		w, err := s.list(ctx, p, p.Position, p.EndOffset, room)
+		switch {
+		case err != nil && !errors.Is(err, errPassLost):
+			return nil, err
+		case err != nil || w.end() < p.EndOffset || w.bytes > room:
+			others = append(others, p)
+		default:
+			p.loaded, loaded, windows, room = w, append(loaded, p), append(windows, w), room-w.bytes
+		}
+	}
+	if err := s.read(ctx, windows, s.memory); err != nil {
+		return nil, err
+	}
+	for _, p := range loaded {
+		if p.loaded.missesObject() { // scan finds out why
+			p.loaded, others = nil, append(others, p)
+		}
+	}
+	return append(slices.DeleteFunc(loaded, func(p *pass) bool { return p.loaded == nil }), others...), nil
+}
+
+func (w *window) missesObject() bool {
+	return slices.ContainsFunc(w.rows, func(r *sourceRow) bool { return errors.Is(r.damage, objectstore.ErrNotFound) })
+}
+
+// scan calls fn with each row that has offsets of a range, while the next ones are read. fn also gets the offset to go on
+// from: merging may have joined a row to one that fn has had.
+func (s *source) scan(ctx context.Context, p *pass, from, to int64, fn func(w *window, r *sourceRow, from int64) error) error {
+	each := func(w *window) error {
+		for _, r := range w.rows {
+			if p.lost.Load() {
+				return fmt.Errorf("%w: the control plane has refused it", errPassLost)
+			}
+			if r.end > from && r.base < to {
+				if err := fn(w, r, from); err != nil {
+					return err
+				}
+				from = r.end
+			}
+		}
+		return ctx.Err()
+	}
+	if from >= to {
+		return nil
+	}
+	if p.loaded != nil {
+		return each(p.loaded)
+	}
+	var err error
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	windows := make(chan *window) // without a buffer, so that a half is read into only after fn is done with it
+	go func(from int64) {
+		defer close(windows)
+		for half := int64(0); from < to && err == nil; half = 1 - half {
+			var w *window
+			if w, err = s.fetch(reading, p, from, to, s.memory[half*s.sizes.window:][:s.sizes.window]); err == nil {
+				from = w.end()
+				windows <- w
+			}
+		}
+	}(from)
+	var failure error
+	for w := range windows {
+		if failure == nil {
+			if failure = each(w); failure != nil {
+				stop()
+			}
+		}
+	}
+	if failure != nil {
+		return failure
+	}
+	return err
+}
+
+// fetch lists and reads a window. An object that is gone may have been merged since, which the leader knows.
+func (s *source) fetch(ctx context.Context, p *pass, from, to int64, memory []byte) (w *window, err error) {
+	for _, opts := range [][]api.Option{{api.Stale(), api.MinIndex(s.minIndex)}, nil} {
+		// The row that crosses the limit is listed too.
+		if w, err = s.listWith(ctx, p, from, to, int64(len(memory)-s.sizes.row+1), opts); err != nil {
+			return nil, err
+		}
+		if w.bytes > int64(len(memory)) {
+			memory = make([]byte, w.bytes)
+		}
+		if err = s.read(ctx, []*window{w}, memory); err != nil || !w.missesObject() {
+			break
+		}
+	}
+	return w, err
+}
+
+func (s *source) list(ctx context.Context, p *pass, from, to, bytes int64) (*window, error) {
+	return s.listWith(ctx, p, from, to, bytes, []api.Option{api.Stale(), api.MinIndex(s.minIndex)})
+}
+
+// listWith returns a window with at least one row.
+func (s *source) listWith(ctx context.Context, p *pass, from, to, bytes int64, opts []api.Option) (*window, error) {
+	r := &ops.FindBatchesRequest{
+		Requests:      []ops.FindBatches{{TopicID: p.TopicID, Partition: p.Partition, StartingOffset: from, MaxPartitionFetchBytes: int32(bytes)}},
+		FetchMaxBytes: int32(bytes), MaxBatchesPerPartition: windowRows, Inline: true, ReadCommitted: true,
+	}
+	for again := true; ; again = false {
+		answer, err := s.keeper.FindBatches(ctx, r, opts...)
+		if err != nil {
+			return nil, fmt.Errorf("finding batches to compact: %w", err)
+		}
+		found := &answer.Responses[0]
+		if again && found.Error == ops.OffsetOutOfRange && found.LogStartOffset > from {
+			r.Requests[0].StartingOffset = found.LogStartOffset
+			continue
+		}
+		if len(found.Batches) == 0 || found.Batches[0].BaseOffset >= to {
+			return nil, fmt.Errorf("%w: its records were deleted", errPassLost)
+		}
+		return s.windowOf(found, to), nil
+	}
+}
+
+func (s *source) windowOf(found *ops.FoundBatches, to int64) *window {
+	w := &window{logStart: found.LogStartOffset, epochs: found.LeaderEpochs, aborted: map[int64][]store.Abort{}}
+	for _, a := range found.Aborted {
+		w.aborted[a.ProducerID] = append(w.aborted[a.ProducerID], a)
+	}
+	prefix, foreign := s.prefix(), map[string]bool{"": false} // markers have no key
+	for i := 0; i < len(found.Batches) && found.Batches[i].BaseOffset < to; i++ {
+		b := &found.Batches[i]
+		r := &sourceRow{base: b.BaseOffset, end: b.LastOffset + 1, key: b.ObjectKey, inline: len(b.Bytes) > 0}
+		r.BatchToMerge = &ops.BatchToMerge{ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Offsets: r.end - r.base,
+			LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType}
+		if _, known := foreign[r.key]; !known {
+			foreign[r.key] = !holdsRecords(r.key, prefix)
+		}
+		switch {
+		case foreign[r.key]:
+			r.damage = fmt.Errorf("%q: %w", r.key, errForeign)
+		case r.inline:
+			r.content = []byte(b.Bytes)
+			r.damage = recordbatch.CheckRow(r.content, r.Offsets)
+			r.stamp()
+		default:
+			w.bytes += r.ByteSize
+		}
+		w.rows = append(w.rows, r)
+	}
+	return w
+}
+
+// read gives the rows of the windows their content or their damage. They must fit into memory.
+func (s *source) read(ctx context.Context, windows []*window, memory []byte) error {
+	var rows []*row
+	ids, keys := map[string]int64{}, map[int64]string{}
+	for _, w := range windows {
+		for _, r := range w.rows {
+			if r.inline || r.damage != nil {
+				continue
+			}
+			if ids[r.key] == 0 {
+				ids[r.key] = int64(len(ids) + 1)
+			}
+			r.FileID, keys[ids[r.key]], rows = ids[r.key], r.key, append(rows, &r.row)
+		}
+	}
+	// One GET carries only so much a second, so a window takes several.
+	gets, at := s.transfer.newGets(ctx), int64(0)
+	extents := planExtents(rows, keys, int64(len(memory)), int64(s.sizes.row))
+	for i := 0; i < len(extents) && gets.start(&extents[i], memory[at:at+extents[i].size()]); i++ {
+		at += extents[i].size()
+	}
+	if err := gets.Wait(); err != nil {
+		return fmt.Errorf("reading records to compact: %w", err)
+	}
+	return s.pacer.wait(ctx, at)
+}

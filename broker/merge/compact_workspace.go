@@ -1,0 +1,132 @@
+package merge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/latest"
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// workspace is what the passes that were begun together share. They run one after the other, on one goroutine. Its memory
+// lies outside Go's heap, is resident only where it is touched, and is returned when they end.
+type workspace struct {
+	*Compactor
+	totals   *CompactTotals
+	memory   []byte
+	source   source
+	index    *latest.Index
+	scratch  scratch
+	unpacker recordbatch.Unpacker
+	output   output
+}
+
+func (c *Compactor) newWorkspace(begunAt uint64, totals *CompactTotals) (w *workspace, err error) {
+	table, windows := int(c.config.MemoryBytes), 2*int(c.sizes.window)
+	w = &workspace{Compactor: c, totals: totals, scratch: scratch{Compactor: c}}
+	if w.memory, err = allocate(table + windows + 2*c.sizes.object); err != nil {
+		return nil, fmt.Errorf("allocating memory for compaction: %w", err)
+	}
+	w.index = latest.New(w.memory[:table:table], &w.scratch)
+	w.source = source{Compactor: c, minIndex: begunAt, memory: w.memory[table : table+windows]}
+	w.output = newOutput(c, totals, w.memory[table+windows:])
+	return w, nil
+}
+
+// release must not be called before the output has finished.
+func (w *workspace) release() { free(w.memory) }
+
+// run carries out the passes. One that is lost does not affect the others.
+func (w *workspace) run(ctx context.Context, passes []*pass) error {
+	passes, err := w.source.preload(ctx, passes)
+	for i := 0; i < len(passes) && err == nil; i++ {
+		p := passes[i]
+		if err = p.run(ctx); err != nil {
+			w.output.abandon()
+		}
+		w.scratch.clear(ctx)
+		if errors.Is(err, errPassLost) {
+			w.worker.Logger.Debug("a compaction pass is left for later", "topic_id", p.TopicID, "partition", p.Partition, "reason", err)
+			err = nil
+		}
+	}
+	return err
+}
+
+// scratch keeps the keys that do not fit into memory in objects that the control plane never hears of.
+type scratch struct {
+	*Compactor
+	written []string
+}
+
+// Put implements latest.Scratch. The index calls it from one goroutine.
+func (s *scratch) Put(ctx context.Context, content []byte) (string, error) {
+	key := s.nextKey()
+	s.written = append(s.written, key)
+	s.metrics.spilled.Add(float64(len(content)))
+	return key, s.put(ctx, key, content)
+}
+
+// ReadAt implements latest.Scratch.
+func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []byte) (err error) {
+	for try := range requestTries {
+		if err = s.transfer.get(ctx, &extent{key: key, from: offset}, into, try); err == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("reading the keys of a compaction pass: %w", err)
+	}
+	return s.pacer.wait(ctx, int64(len(into)))
+}
+
+func (s *scratch) clear(ctx context.Context) {
+	if len(s.written) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	for i, err := range s.objects.Delete(ctx, s.written) {
+		if err != nil {
+			s.lines.Say("scratch", func() { s.warnOfOrphan(s.written[i], err) })
+		}
+	}
+	s.written = nil
+}
+
+// put stores an object within the compactor's rate.
+func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
+	if err := c.pacer.wait(ctx, int64(len(content))); err != nil {
+		return err
+	}
+	c.metrics.puts.Inc()
+	return c.transfer.put(ctx, key, &body{parts: [][]byte{content}, starts: []int64{0}}, int64(len(content)))
+}
+
+// pacer spreads bytes over time.
+type pacer struct {
+	clock clockwork.Clock
+	rate  int64 // bytes a second; 0: any
+
+	mu   sync.Mutex
+	free time.Time // from when on the next bytes may go
+}
+
+// wait returns when the bytes before these have had their time.
+func (p *pacer) wait(ctx context.Context, bytes int64) error {
+	if p.rate == 0 {
+		return ctx.Err()
+	}
+	p.mu.Lock()
+	now := p.clock.Now()
+	pause := min(max(p.free.Sub(now), 0), time.Hour) // the clock may have been set back
+	p.free = now.Add(pause + time.Duration(float64(bytes)/float64(p.rate)*float64(time.Second)))
+	p.mu.Unlock()
+	return sleep.By(ctx, p.clock, pause)
+}

@@ -1,0 +1,210 @@
+package ops
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	keyCleanupPolicy = "cleanup.policy"
+	keyMinLag        = "min.compaction.lag.ms"
+	keyMaxLag        = "max.compaction.lag.ms"
+)
+
+// HasCleanupPolicy reports whether a topic's config has a policy: "compact" or "delete".
+func HasCleanupPolicy(config map[string]string, policy string) bool {
+	return slices.Contains(strings.Split(configValue(config, keyCleanupPolicy), ","), policy)
+}
+
+func configValue(config map[string]string, key string) string {
+	if value, set := config[key]; set {
+		return value
+	}
+	return configKeys[key].Default
+}
+
+func configNumber(config map[string]string, key string) int64 {
+	n, _ := strconv.ParseInt(configValue(config, key), 10, 64) // checkConfig refused any other
+	return n
+}
+
+// CheckCompactionLags says why a topic cannot have a config, which must be its whole one; nil if it can. It applies from
+// CompactionLevel on, where a lag changes.
+func CheckCompactionLags(config map[string]string) *Error {
+	if least, most := configNumber(config, keyMinLag), configNumber(config, keyMaxLag); least > most {
+		return Errorf(InvalidConfig, "%s (%d) must not be greater than %s (%d)", keyMinLag, least, keyMaxLag, most)
+	}
+	return nil
+}
+
+// cannotCompact says why a topic's records are not cpnode's to rewrite; empty if they are.
+func cannotCompact(t *store.Topic) string {
+	switch {
+	case !HasCleanupPolicy(t.Config, "compact"):
+		return "its cleanup.policy does not include compact"
+	case t.Config[keyRemoteStorageEnable] == "true":
+		return "it has " + keyRemoteStorageEnable
+	case t.Registrations > 0:
+		return "other brokers have registered its partitions"
+	}
+	return ""
+}
+
+// isCompacted reports whether passes run over the topic's logs.
+func isCompacted(t *store.Topic) bool {
+	return t.CompactedSince != 0 && !t.Deleted && cannotCompact(t) == ""
+}
+
+// configure gives a topic a config. The mark of compaction goes with the policy.
+func configure(t *store.Topic, config map[string]string) {
+	if t.Config = config; t.CompactedSince != 0 && !HasCleanupPolicy(config, "compact") {
+		t.CompactedSince = 0
+	}
+}
+
+// compactedLog reads a log over which passes run, and its topic.
+func compactedLog(tx *store.ReadTx, k store.LogKey) (t store.Topic, l store.Log, ok bool, err error) {
+	if t, ok, err = tx.Topic(k.Topic); err != nil || !ok || !isCompacted(&t) {
+		return t, l, false, err
+	}
+	l, ok, err = tx.LiveLog(k)
+	return t, l, ok, err
+}
+
+// CompactionLeaseMs is for how long a pass belongs to the worker that has begun or renewed it. The lease only saves
+// work: the pass's number keeps the swaps of two workers apart.
+const CompactionLeaseMs = 15_000
+
+func leased(p *store.CompactionPass, nowMs int64) bool {
+	return p.Running && max(nowMs-p.RenewedAt, p.RenewedAt-nowMs) < CompactionLeaseMs // the clock may have been set back
+}
+
+// passBytes bounds the dirty bytes of a pass, unless the clean ones are more than half of it. Passes over a large
+// backlog thus end, and grow geometrically, so that together they read it a few times only.
+const passBytes = 16 << 30
+
+// compactionRules say when the logs of a topic are due.
+type compactionRules struct {
+	nowMs, markedAt            int64
+	waitMs, minLagMs, maxLagMs int64
+	tombstoneMs, segmentBytes  int64
+	ratio                      float64
+	keepTombstones             bool
+	maxRows                    int // to read of one log
+}
+
+func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules {
+	number := func(key string) int64 { return configNumber(t.Config, key) }
+	ratio, _ := strconv.ParseFloat(configValue(t.Config, "min.cleanable.dirty.ratio"), 64) // checkConfig refused any other
+	return compactionRules{
+		nowMs: nowMs, markedAt: t.CompactedSince, waitMs: min(number("segment.ms"), number(keyMaxLag), maxWaitMs),
+		minLagMs: number(keyMinLag), maxLagMs: number(keyMaxLag), tombstoneMs: number("delete.retention.ms"),
+		segmentBytes: number("segment.bytes"), ratio: ratio, maxRows: lim.AnswerRows,
+	}
+}
+
+// never is the time of what does not become due.
+const never = math.MaxInt64
+
+// after is ms + span, at most never. span is not negative.
+func after(ms, span int64) int64 { return ms + min(span, never-max(ms, 0)) }
+
+// duePass is the next pass over a log. It is due if since is not in the future.
+type duePass struct {
+	since, end, expiredBelow int64
+	rowsRead                 int
+}
+
+// next decides on a log without a running pass. It reads more than one row only if the log's row says that it may be due.
+func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) {
+	state := l.Compaction()
+	p := duePass{since: never, end: l.CleanEnd(), rowsRead: 1}
+	for _, h := range state.Horizons {
+		if at := after(h.At, r.tombstoneMs); at <= r.nowMs && !r.keepTombstones {
+			p.since, p.expiredBelow = min(p.since, at), h.Below
+		}
+	}
+	c := tx.DirtyBatches(l)
+	if c.Next() {
+		oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
+		waited, overdue := after(oldest, r.waitMs), after(oldest, r.maxLagMs)
+		dirty := l.DirtyBytes()
+		if min(p.since, overdue) <= r.nowMs || r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes) {
+			d := r.measure(&c, l)
+			p.rowsRead += d.rows
+			if d.oldEnd > 0 {
+				p.since, p.end = min(p.since, overdue, max(waited, d.ratioAt)), d.oldEnd
+			}
+			if d.segmentAt != never {
+				p.since, p.end = min(p.since, d.segmentAt), d.end
+			}
+		}
+	}
+	if p.since <= r.nowMs {
+		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)
+	}
+	return p, c.Err()
+}
+
+func (r *compactionRules) reachesRatio(dirty, clean int64) bool {
+	return float64(dirty) >= r.ratio*float64(dirty+clean)
+}
+
+// cleanable is the dirty rows that a pass may take. As in Kafka only they count towards the ratio: else a topic with a
+// long minimum lag would be due all the time, for a few records each time.
+type cleanable struct {
+	rows               int
+	end, oldEnd        int64 // behind all of them, and behind those older than half the wait; 0 without any
+	ratioAt, segmentAt int64 // when they reached the ratio, and that and segment.bytes too
+}
+
+// measure goes on from the first dirty row, at which c stands.
+func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable {
+	d, clean, bytes := cleanable{ratioAt: never, segmentAt: never}, l.Compaction().CleanBytes, int64(0)
+	for more := true; more; more = c.Next() {
+		b := c.Batch()
+		at := after(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs)
+		if r.minLagMs == 0 { // a record from the future holds up nothing then
+			at = min(b.LogAppendTimestamp, r.nowMs)
+		}
+		if b.LastOffset >= l.LastStableOffset() || at > r.nowMs {
+			break
+		}
+		if d.oldEnd == d.end && after(b.LogAppendTimestamp, r.waitMs/2) <= r.nowMs {
+			d.oldEnd = b.LastOffset + 1
+		}
+		d.rows, d.end, bytes = d.rows+1, b.LastOffset+1, bytes+b.ByteSize
+		full := d.rows >= r.maxRows || bytes/2 >= max(passBytes/2, clean)
+		if full || r.reachesRatio(bytes, clean) {
+			if d.ratioAt = min(d.ratioAt, at); bytes >= r.segmentBytes {
+				d.segmentAt = min(d.segmentAt, at)
+			}
+		}
+		if full {
+			break
+		}
+	}
+	return d
+}
+
+// noteDirtySince keeps the time of a compacted log's oldest dirty row, which a merge is about to replace by a later one.
+func noteDirtySince(tx *store.ReadTx, k store.LogKey, l *store.Log) error {
+	state := l.Compaction()
+	if tx.Meta().FeatureLevel < CompactionLevel || state.DirtySince != 0 {
+		return nil
+	}
+	if t, _, err := tx.Topic(k.Topic); err != nil || t.CompactedSince == 0 {
+		return err
+	}
+	c := tx.DirtyBatches(l)
+	if c.Next() {
+		state.DirtySince = c.Batch().LogAppendTimestamp
+		l.SetCompaction(state)
+	}
+	return c.Err()
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,7 +20,8 @@ import (
 
 func topicCommand() *cobra.Command {
 	return family("topic", "Create, describe, alter and delete topics",
-		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(), topicDeleteRecordsCommand())
+		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(),
+		topicDeleteRecordsCommand(), topicCompactCommand())
 }
 
 func topicCreateCommand() *cobra.Command {
@@ -47,6 +49,7 @@ cpnode topic alter.`,
 		if err != nil {
 			return err
 		}
+		config := topic.Config
 		if present != nil {
 			if err := sameConfig(present, topic.Config); err != nil {
 				return err
@@ -54,6 +57,9 @@ cpnode topic alter.`,
 			topic.Config = nil
 		}
 		answer, err := createTopic(ctx, s.Client, topic)
+		if err == nil {
+			warnIfUnmarked(ctx, s, topic.TopicID, config)
+		}
 		return s.report(answer, err, func(p *printer) {
 			created := answer.Topics[0]
 			text := fmt.Sprintf("topic %s  %s  partitions created: %d", args[0], created.TopicID, created.PartitionsCreated)
@@ -201,11 +207,25 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
 		p.line("  " + key + "=" + t.Config[key])
 	}
-	for _, l := range t.Logs {
-		p.row(l.Partition, l.LogStartOffset, l.HighWatermark,
-			l.DisklessStartOffset, l.RemoteLogStartOffset, size(l.ByteSize), strings.TrimPrefix(string(l.Error), string(ops.None)))
+	if status := compactionStatus(t); status != "" {
+		p.line(status)
 	}
-	p.tableOr(noLogs(t), "PARTITION", "LOG START", "HIGH WATERMARK", "DISKLESS START", "REMOTE START", "SIZE", "")
+	printLogs(p, t)
+}
+
+func printLogs(p *printer, t *ops.DescribeTopicResponse) {
+	header, compacted := []string{"PARTITION", "LOG START", "HIGH WATERMARK", "DISKLESS START", "REMOTE START", "SIZE"}, t.CompactedSince != 0 && t.DeletedAt < 0
+	if compacted {
+		header = append(header, "DIRTY", "LAST COMPACTED")
+	}
+	for _, l := range t.Logs {
+		cells := []any{l.Partition, l.LogStartOffset, l.HighWatermark, l.DisklessStartOffset, l.RemoteLogStartOffset, size(l.ByteSize)}
+		if compacted {
+			cells = append(cells, size(l.DirtyBytes), at(cmp.Or(l.CompactedAt, -1)))
+		}
+		p.row(append(cells, strings.TrimPrefix(string(l.Error), string(ops.None)))...)
+	}
+	p.tableOr(noLogs(t), append(header, "")...)
 }
 
 // noLogs is what to say of a topic without diskless logs.

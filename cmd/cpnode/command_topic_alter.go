@@ -22,7 +22,7 @@ func topicAlterCommand() *cobra.Command {
 		Use:   "alter NAME|ID",
 		Short: "Change a topic's configuration",
 		Long: `Sets config keys of a topic, or resets them to their defaults. If the change would
-make retention delete records, it shows how many and asks for confirmation.`,
+make retention or compaction delete records, it says so and asks for confirmation.`,
 		Example: `  cpnode topic alter orders --config retention.ms=86400000
   cpnode topic alter orders --unset retention.ms`,
 	}
@@ -38,21 +38,17 @@ make retention delete records, it shows how many and asks for confirmation.`,
 		if err != nil {
 			return err
 		}
-		before, err := beyondRetention(ctx, s.Client, topic, nil)
+		loss, err := recordsLost(ctx, s.Client, topic, config)
+		if err == nil && loss != "" {
+			err = confirmed(s.cmd, *yes, loss+"Continue?")
+		}
 		if err != nil {
 			return err
-		}
-		after, err := beyondRetention(ctx, s.Client, topic, config)
-		if err != nil {
-			return err
-		}
-		if after > before {
-			question := fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s. Continue?", counted(after, "record"), topic.TopicName)
-			if err := confirmed(s.cmd, *yes, question); err != nil {
-				return err
-			}
 		}
 		answer, err := alterTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config}, *unset)
+		if err == nil {
+			warnIfUnmarked(ctx, s, topic.TopicID, config)
+		}
 		return s.report(answer, err, func(p *printer) {
 			p.line("topic " + topic.TopicName + " was updated")
 			for _, key := range slices.Sorted(maps.Keys(config)) {
@@ -60,6 +56,22 @@ make retention delete records, it shows how many and asks for confirmation.`,
 			}
 		})
 	})
+}
+
+// recordsLost says what a change of config deletes of a topic's records; empty if nothing.
+func recordsLost(ctx context.Context, client *api.Client, t *ops.DescribeTopicResponse, config map[string]string) (loss string, err error) {
+	before, err := beyondRetention(ctx, client, t, nil)
+	if err != nil {
+		return "", err
+	}
+	after, err := beyondRetention(ctx, client, t, config)
+	if after > before {
+		loss = fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s. ", counted(after, "record"), t.TopicName)
+	}
+	if ops.HasCleanupPolicy(config, "compact") && !ops.HasCleanupPolicy(t.Config, "compact") && byteSize(t) > 0 {
+		loss += compactionEffect(t) + " "
+	}
+	return loss, err
 }
 
 // alterTopic removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below

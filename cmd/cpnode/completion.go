@@ -23,7 +23,7 @@ type nameSource func(ctx context.Context, client *api.Client, prefix string) ([]
 // firstArguments says what the first argument of a verb names.
 var firstArguments = map[string]nameSource{
 	"topic describe": liveTopicNames, "topic alter": liveTopicNames, "topic delete": liveTopicNames,
-	"topic delete-records": liveTopicNames, "topic undelete": trashedTopicNames,
+	"topic delete-records": liveTopicNames, "topic undelete": trashedTopicNames, "topic compact": unmarkedTopicNames,
 	"switch begin": liveTopicNames, "switch status": liveTopicNames, "switch override": liveTopicNames,
 	"txn describe": transactionalIDs, "txn abort": transactionalIDs,
 	"cluster remove": nodeNames, "cluster transfer": nodeNames,
@@ -76,8 +76,9 @@ func (f *clientFlags) offer(cmd *cobra.Command, source nameSource, prefix string
 }
 
 var (
-	liveTopicNames    = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
-	trashedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+	liveTopicNames     = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
+	trashedTopicNames  = topicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+	unmarkedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return !mayBeMarked(&t) })
 )
 
 func topicNamesWithout(unwanted func(ops.TopicInfo) bool) nameSource {

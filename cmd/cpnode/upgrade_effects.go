@@ -19,10 +19,14 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 		return "", nil
 	}
 	effects, err := leftToLeaders(ctx, client, level)
+	if err != nil {
+		return "", err
+	}
+	compaction, err := compactionBegins(ctx, client)
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + archiveBegins + transactionsBegin, err
+	return effects + retentionKeepsAtLeast + archiveBegins + transactionsBegin + compaction, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -57,14 +61,27 @@ func leftToLeaders(ctx context.Context, client *api.Client, level int64) (string
 	if names = slices.Compact(names); err != nil || len(names) == 0 {
 		return "", err
 	}
-	const shown = 20
-	more := ""
-	if len(names) > shown {
-		more = fmt.Sprintf(" and %d more", len(names)-shown)
-	}
-	return fmt.Sprintf(`These topics have logs whose older records are in another tier: %s%s.
+	return fmt.Sprintf(`These topics have logs whose older records are in another tier: %s.
 Their retention is enforced by cpnode now, and only by their partition leaders afterwards.
-`, strings.Join(names[:min(shown, len(names))], ", "), more), nil
+`, firstNames(names)), nil
+}
+
+// compactionBegins names the topics that have the policy already, of which the upgrade deletes nothing.
+func compactionBegins(ctx context.Context, client *api.Client) (string, error) {
+	effects := "Topics that get cleanup.policy=compact from now on will be compacted, unless compaction.enable is false.\n"
+	names, err := unmarkedTopicNames(ctx, client, "")
+	if slices.Sort(names); len(names) > 0 {
+		effects += fmt.Sprintf("These topics have that policy already, and keep every record until `%s topic compact NAME`: %s.\n", program, firstNames(names))
+	}
+	return effects, err
+}
+
+func firstNames(names []string) string {
+	const shown = 20
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
 // hasClassicPrefix says whether a switched log begins below its seal, and has no remote log start yet.

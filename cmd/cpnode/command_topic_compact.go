@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+func topicCompactCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "compact NAME|ID",
+		Short: "Start log compaction for an older topic",
+		Long: `Marks a topic for log compaction, which permanently deletes records that have a later
+one with the same key. From then on the topic rejects records without a key.
+Only a topic that got cleanup.policy=compact before feature level 7, or while
+compaction.enable was false, needs this: others are marked when they get that policy.
+To stop compaction, remove compact from the policy.`,
+		Example: "  cpnode topic compact prices\n  cpnode topic compact prices --yes -o json",
+	}
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topic, err := describeTopic(ctx, s.Client, args[0])
+		if err != nil {
+			return err
+		}
+		outcome := "was already"
+		if topic.CompactedSince == 0 {
+			if topic, err = markForCompaction(ctx, s, topic, *yes); err != nil {
+				return err
+			}
+			outcome = "is now"
+		}
+		return s.print(topic, func(p *printer) { p.linef("topic %s %s marked for compaction", topic.TopicName, outcome) })
+	})
+}
+
+// markForCompaction returns the topic as it is afterwards.
+func markForCompaction(ctx context.Context, s *session, t *ops.DescribeTopicResponse, yes bool) (*ops.DescribeTopicResponse, error) {
+	if !ops.HasCleanupPolicy(t.Config, "compact") {
+		return nil, fmt.Errorf("topic %s: its cleanup.policy does not include compact; to compact it: %s topic alter %s --config cleanup.policy=compact",
+			t.TopicName, program, t.TopicName)
+	}
+	if mayBeMarked(&t.TopicInfo) { // else the control plane says why not
+		if err := confirmed(s.cmd, yes, compactionEffect(t)+" Continue?"); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := createTopic(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Compact: true}); err != nil {
+		return nil, err
+	}
+	return describeTopic(ctx, s.Client, t.TopicID.String())
+}
+
+func compactionEffect(t *ops.DescribeTopicResponse) string {
+	return fmt.Sprintf("Compaction permanently deletes all but the last record of each key in topic %s (%s), and records without a key are rejected.",
+		t.TopicName, size(byteSize(t)))
+}
+
+func byteSize(t *ops.DescribeTopicResponse) (bytes int64) {
+	for _, l := range t.Logs {
+		bytes += max(l.ByteSize, 0)
+	}
+	return bytes
+}
+
+// mayBeMarked reports whether a topic has the policy and lacks the mark, and its records are cpnode's to rewrite.
+func mayBeMarked(t *ops.TopicInfo) bool {
+	return t.CompactedSince == 0 && t.DeletedAt < 0 && ops.HasCleanupPolicy(t.Config, "compact") &&
+		t.Config["remote.storage.enable"] != "true" && t.Origin == store.OriginDiskless.String()
+}
+
+// compactionStatus is empty for a topic without the policy.
+func compactionStatus(t *ops.DescribeTopicResponse) string {
+	switch {
+	case t.DeletedAt >= 0 || !ops.HasCleanupPolicy(t.Config, "compact"):
+		return ""
+	case mayBeMarked(&t.TopicInfo):
+		return fmt.Sprintf("not marked for compaction, so it keeps every record; `%s topic compact %s` marks it", program, t.TopicName)
+	case t.CompactedSince == 0 || t.Config["remote.storage.enable"] == "true":
+		return "not compacted: it has remote.storage.enable, or partitions of other brokers"
+	}
+	var last, dirty int64
+	for _, l := range t.Logs {
+		last, dirty = max(last, l.CompactedAt), dirty+l.DirtyBytes
+	}
+	when := "not compacted yet"
+	if last != 0 {
+		when = "last compacted at " + at(last)
+	}
+	return fmt.Sprintf("%s; %s of %s dirty", when, size(dirty), size(byteSize(t)))
+}
+
+// warnIfUnmarked tells somebody who has just asked for the policy that it has no effect.
+func warnIfUnmarked(ctx context.Context, s *session, id store.TopicID, config map[string]string) {
+	if !ops.HasCleanupPolicy(config, "compact") {
+		return
+	}
+	// The change has been made, and the user may lack the permission to describe the topic.
+	if t, err := s.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: id}); err == nil && t.Error == ops.None && t.CompactedSince == 0 {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "note: topic %s is %s\n", printable(t.TopicName), printable(compactionStatus(t)))
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
+	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
@@ -43,13 +44,8 @@ func storeFault(r s3sim.Request) s3sim.Fault {
 func (r *running) openBucket(ctx context.Context) {
 	r.bucket = must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()}))
 	r.bucket.SetHook(storeFault)
-	config, secret := r.bucket.S3Config(), filepath.Join(r.dir, "bucket-secret")
-	must.Do(os.WriteFile(secret, []byte(config.SecretKey), 0o600))
-	r.store = must.Get(objectstore.OpenS3(ctx, config))
-	r.storeFlags = []string{
-		"--object.store.type", objectstore.TypeS3, "--object.store.endpoint", config.Endpoint, "--object.store.bucket", config.Bucket,
-		"--object.store.region", config.Region, "--object.store.access.key", config.AccessKey, "--object.store.secret.key.file", secret,
-	}
+	r.store = must.Get(objectstore.OpenS3(ctx, r.bucket.S3Config()))
+	r.storeFlags = must.Get(cluster.BucketFlags(r.bucket, r.dir))
 	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace, r.storeFlags)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
@@ -32,12 +33,7 @@ func openBucket(ctx context.Context, kind, dir string) *bucket {
 		return &bucket{objects: must.Get(objectstore.OpenDirectory(dir)), flags: []string{"--object.store.type", kind, "--object.store.directory", dir}}
 	}
 	server := must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.Latency{Put: 20 * time.Millisecond, Get: 5 * time.Millisecond}}))
-	config, secret := server.S3Config(), filepath.Join(dir, "bucket-secret")
-	must.Do(os.WriteFile(secret, []byte(config.SecretKey), 0o600))
-	return &bucket{objects: must.Get(objectstore.OpenS3(ctx, config)), s3: server, flags: []string{
-		"--object.store.type", kind, "--object.store.endpoint", config.Endpoint, "--object.store.bucket", config.Bucket,
-		"--object.store.region", config.Region, "--object.store.access.key", config.AccessKey, "--object.store.secret.key.file", secret,
-	}}
+	return &bucket{objects: must.Get(objectstore.OpenS3(ctx, server.S3Config())), s3: server, flags: must.Get(cluster.BucketFlags(server, dir))}
 }
 
 func (b *bucket) close() {

@@ -28,10 +28,10 @@ func TestCommandLine(t *testing.T) {
 func TestVacuous(t *testing.T) {
 	copiers := []copier{{id: "java"}}
 	enough := counts{"java commits": 10, "java aborts": 2, liveReads: 10, randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1}
-	require.NoError(t, enough.vacuous(copiers))
+	require.NoError(t, vacuous(enough, copiers))
 	for what := range enough {
 		less := maps.Clone(enough)
 		less[what]--
-		require.ErrorContains(t, less.vacuous(copiers), what)
+		require.ErrorContains(t, vacuous(less, copiers), what)
 	}
 }

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"fmt"
 	"maps"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 )
 
@@ -57,8 +55,7 @@ func (r *recorder) snapshot() counts {
 	return maps.Clone(r.counts)
 }
 
-// counts say how much a round has exercised.
-type counts map[string]int
+type counts = report.Counts
 
 // What is counted, besides the requests that the proxy holds back. The first four follow the name of a copier.
 const (
@@ -71,30 +68,11 @@ const (
 	randomReads = "reads at random offsets"
 )
 
-func (c counts) add(other counts) {
-	for what, n := range other {
-		c[what] += n
-	}
-}
-
-func (c counts) String() string {
-	var parts []string
-	for _, what := range slices.Sorted(maps.Keys(c)) {
-		parts = append(parts, fmt.Sprint(c[what], " ", what))
-	}
-	return strings.Join(parts, ", ")
-}
-
 // vacuous returns an error if so little happened that the absence of violations means nothing.
-func (c counts) vacuous(copiers []copier) error {
+func vacuous(c counts, copiers []copier) error {
 	least := counts{liveReads: 10, randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1}
 	for _, copier := range copiers {
 		least[copier.id+commits], least[copier.id+aborts] = 10, 2
 	}
-	for _, what := range slices.Sorted(maps.Keys(least)) {
-		if c[what] < least[what] {
-			return fmt.Errorf("the round is vacuous: %d %s, and at least %d are required", c[what], what, least[what])
-		}
-	}
-	return nil
+	return c.Require(least)
 }

@@ -57,7 +57,7 @@ func (t *testbed) runRound(ctx context.Context, number int) counts {
 		err = errors.Join(err, fmt.Errorf("violations:\n  %s", strings.Join(found.Lines(), "\n  ")))
 	}
 	must.Do(err)
-	must.Do(r.counts.vacuous(r.copiers))
+	must.Do(vacuous(r.counts, r.copiers))
 	r.say("round %d has no violation: %s", number, r.counts)
 	for _, old := range append(r.written, r.source) {
 		r.deleteTopic(ctx, old)
@@ -91,7 +91,7 @@ func (r *round) work(ctx context.Context) {
 		must.In(s.name, func() { s.run(r, ctx) })
 	}
 	// A round of few steps needs more time. If that does not help, it is reported as vacuous.
-	_ = must.Try(func() { must.Await(ctx, "enough work", func() bool { return r.snapshot().vacuous(r.copiers) == nil }) })
+	_ = must.Try(func() { must.Await(ctx, "enough work", func() bool { return vacuous(r.snapshot(), r.copiers) == nil }) })
 }
 
 // collect reads the final logs and offsets. Fencing ends whatever the copiers have left open or in flight.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -19,7 +18,6 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/runtimes"
-	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -70,7 +68,7 @@ func run(ctx context.Context, o options, out io.Writer) {
 	rounds, total := 0, counts{}
 	for rounds == 0 || time.Since(t.began) < o.length {
 		rounds++
-		must.In(fmt.Sprint("round ", rounds), func() { total.add(t.runRound(ctx, rounds)) })
+		must.In(fmt.Sprint("round ", rounds), func() { total.Add(t.runRound(ctx, rounds)) })
 	}
 	t.compareNodes(ctx)
 	t.say("no violation in %d rounds of %d steps: %s", rounds, len(o.steps), total)
@@ -84,12 +82,7 @@ func (t *testbed) say(format string, args ...any) {
 
 func (t *testbed) openBucket() {
 	t.bucket = must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()}))
-	config, secret := t.bucket.S3Config(), t.path("bucket-secret")
-	must.Do(os.WriteFile(secret, []byte(config.SecretKey), 0o600))
-	t.storeFlags = []string{
-		"--object.store.type", objectstore.TypeS3, "--object.store.endpoint", config.Endpoint, "--object.store.bucket", config.Bucket,
-		"--object.store.region", config.Region, "--object.store.access.key", config.AccessKey, "--object.store.secret.key.file", secret,
-	}
+	t.storeFlags = must.Get(cluster.BucketFlags(t.bucket, t.dir))
 }
 
 // equip creates three brokers that advertise the proxy.
@@ -115,20 +108,9 @@ func (t *testbed) administer(ctx context.Context, what string, call func(*kadm.C
 
 // compareNodes stops the nodes, whose states must be intact and equal.
 func (t *testbed) compareNodes(ctx context.Context) {
-	// A broker that stops writes an entry, which the nodes that stopped before it would lack.
-	must.Do(t.cluster.Stop())
 	for _, n := range t.cluster.Nodes {
-		n.KafkaAddr = ""
 		delete(n.Env, advertisedVar)
 	}
-	must.Do(t.cluster.Start(ctx))
-	must.Do(t.cluster.StopAlike(ctx))
-	digests := map[string]bool{}
-	for _, n := range t.cluster.Nodes {
-		found := must.Get(t.cluster.Check(ctx, n))
-		must.Hold(found.Clean, "cpnode check finds damage on node %s: %s", n.ID, found.Answer)
-		digests[found.Digest] = true
-	}
-	must.Hold(len(digests) == 1, "the nodes have different states: %v", digests)
+	must.Do(cluster.CompareBrokers(ctx, t.cluster))
 	t.say("the nodes have equal states, and pass cpnode check")
 }

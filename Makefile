@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions clients stores page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction clients stores page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions clients stores page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction clients stores page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -102,6 +102,10 @@ jepsen-recovery:
 # Java, librdkafka and franz-go copy records in transactions under faults, for half an hour.
 jepsen-transactions:
 	go run ./jepsen/transactions --for 30m $(RUN)
+
+# Keys are updated, deleted and compacted under faults, for half an hour.
+jepsen-compaction:
+	go run ./jepsen/compaction --for 30m $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
 # Connect follow. Without ADDR they also meet crashes and a restore, and responses are compared with those of Apache Kafka.

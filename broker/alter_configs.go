@@ -115,7 +115,7 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
 	var v verdict
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
-	if v = cmp.Or(v, missing); v.code != 0 || validateOnly {
+	if v = cmp.Or(v, b.checkLags(info.Config, &t), missing); v.code != 0 || validateOnly {
 		return v
 	}
 	v = b.putTopic(ctx, c, t)

@@ -1,9 +1,11 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +18,7 @@ import (
 type batchError struct {
 	code    int16
 	reason  string // empty where the code says it all
-	records []kmsg.ProduceResponseTopicPartitionErrorRecord
+	records []recordError
 }
 
 func refuseBatch(e *kerr.Error, format string, args ...any) *batchError {
@@ -82,7 +84,7 @@ func checkHeader(b recordbatch.Batch) *batchError {
 
 func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError {
 	earliest, latest := a.timestampBounds(now)
-	times, err := b.Validate(earliest, latest, a.maxDecompressed)
+	found, err := b.Validate(earliest, latest, a.maxDecompressed)
 	switch {
 	case errors.Is(err, recordbatch.ErrTooLarge): // the Java client then splits the batch
 		return refuseBatch(kerr.MessageTooLarge, "%v", err)
@@ -90,16 +92,39 @@ func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError 
 		return refuseBatch(kerr.InvalidRecord, "%v", err)
 	case a.appendTime && b.HasAppendTime():
 		return refuseBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
-	case len(times.Outside) > 0:
-		problem := refuseBatch(kerr.InvalidTimestamp, "timestamps must be within [%d, %d]: see message.timestamp.before.max.ms and message.timestamp.after.max.ms", earliest, latest)
-		for _, r := range times.Outside {
-			message := fmt.Sprintf("timestamp %d is not within [%d, %d]", r.Timestamp, earliest, latest)
-			problem.records = append(problem.records, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: r.Index, ErrorMessage: &message})
-		}
-		return problem
+	case len(found.Outside) > 0 || a.needsKeys && len(found.Keyless()) > 0:
+		return a.refuseRecords(&found, earliest, latest)
 	}
-	b.SetCreateTime(times.Max)
+	b.SetCreateTime(found.Max)
 	return nil
+}
+
+type recordError = kmsg.ProduceResponseTopicPartitionErrorRecord
+
+// refuseRecords names the records at fault. As in Kafka, a record's missing key is told before its timestamp, and any
+// timestamp that is told decides the error of the batch.
+func (a *accepted) refuseRecords(found *recordbatch.Findings, earliest, latest int64) *batchError {
+	var keyless []int32
+	var records []recordError
+	if a.needsKeys {
+		keyless = found.Keyless()
+	}
+	for _, index := range keyless {
+		records = append(records, recordError{RelativeOffset: index, ErrorMessage: new("a compacted topic requires a key")})
+	}
+	for _, r := range found.Outside {
+		if !slices.Contains(keyless, r.Index) {
+			message := fmt.Sprintf("timestamp %d is not within [%d, %d]", r.Timestamp, earliest, latest)
+			records = append(records, recordError{RelativeOffset: r.Index, ErrorMessage: &message})
+		}
+	}
+	problem := refuseBatch(kerr.InvalidRecord, "every record must have a key, since the topic's cleanup.policy includes compact")
+	if len(records) > len(keyless) {
+		problem = refuseBatch(kerr.InvalidTimestamp, "timestamps must be within [%d, %d]: see message.timestamp.before.max.ms and message.timestamp.after.max.ms", earliest, latest)
+	}
+	slices.SortFunc(records, func(x, y recordError) int { return cmp.Compare(x.RelativeOffset, y.RelativeOffset) })
+	problem.records = records
+	return problem
 }
 
 func (a *accepted) timestampBounds(now time.Time) (earliest, latest int64) {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -29,6 +30,7 @@ type accepted struct {
 	maxDecompressed int64 // of one record in a compressed batch
 	ahead, behind   time.Duration
 	appendTime      bool // records get the time of their commit
+	needsKeys       bool // the topic is marked for compaction
 }
 
 func (c *Config) accepted(topic map[string]string) accepted {
@@ -93,6 +95,22 @@ func (b *Broker) checkConfig(config map[string]string) verdict {
 		}
 	}
 	if err := ops.CheckTopicConfig(config, b.featureLevel()); err != nil {
+		return because(kerr.InvalidConfig, err.Message)
+	}
+	return verdict{}
+}
+
+// checkLags is what the control plane will say of the compaction lags that a change leaves a topic with. Lags that an
+// earlier release took stand in the way of no other change.
+func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) verdict {
+	lags, changed := map[string]string{}, false
+	for _, key := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
+		if value := cmp.Or(change.Config[key], present[key]); value != "" && !slices.Contains(change.Unset, key) {
+			lags[key] = value
+		}
+		changed = changed || lags[key] != present[key]
+	}
+	if err := ops.CheckCompactionLags(lags); err != nil && changed && b.featureLevel() >= ops.CompactionLevel {
 		return because(kerr.InvalidConfig, err.Message)
 	}
 	return verdict{}

@@ -21,8 +21,10 @@ import (
 // countedBroker is a broker with a node of its own, whose control plane counts what it is asked.
 type countedBroker struct {
 	*Broker
+	node     *raftnode.Node
 	embedded *api.Embedded
 	registry *prometheus.Registry
+	bucket   *countedStore
 	addr     string
 }
 
@@ -37,9 +39,9 @@ func startCounted(t testing.TB, options ...func(*raftnode.Config, *Config)) *cou
 	require.NoError(t, err)
 	t.Cleanup(func() { node.Close() })
 	require.Eventually(t, func() bool { return node.Ready() == nil }, patience, time.Millisecond)
-	b := &countedBroker{registry: prometheus.NewRegistry()}
+	b := &countedBroker{node: node, registry: prometheus.NewRegistry(), bucket: &countedStore{Store: objectstore.NewMemory(nil)}}
 	b.embedded = api.NewEmbedded(node, api.EmbeddedConfig{Registerer: b.registry})
-	b.Broker, err = New(b.embedded, objectstore.NewMemory(nil), config)
+	b.Broker, err = New(b.embedded, b.bucket, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { b.Close() })
 	l, err := net.Listen("tcp", "127.0.0.1:0")

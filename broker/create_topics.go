@@ -1,10 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,7 +66,7 @@ func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopic
 		t.Config[config.Name] = *config.Value
 	}
 	t.Config = ops.CleanTopicConfig(t.Config)
-	if v = b.checkConfig(t.Config); v.code != 0 {
+	if v = cmp.Or(b.checkConfig(t.Config), b.checkLags(nil, &t)); v.code != 0 {
 		return t, v
 	}
 	if t.NumPartitions, v = b.askedPartitions(r); v.code != 0 {
@@ -153,9 +153,6 @@ func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) verdi
 	c.written = max(c.written, done.Index)
 	if a := &answer.Topics[0]; a.Error != ops.None {
 		return verdict{errcode.Of(a.Error), &a.Message}
-	}
-	if strings.Contains(t.Config["cleanup.policy"], "compact") && t.NumPartitions > 0 {
-		b.logger.Warn("kafka: log compaction is not supported; this topic keeps every record", "topic", t.TopicName)
 	}
 	return verdict{}
 }

@@ -115,6 +115,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		return nil, refuseBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}
 	accepted := b.config.accepted(info.Config)
+	accepted.needsKeys = info.CompactedSince != 0
 	records, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
 	if problem != nil {
 		return nil, problem

@@ -84,6 +84,7 @@ type fetch struct {
 	request  *kmsg.FetchRequest
 	began    time.Time
 	maxBytes int64
+	epoch    int32 // the leader epoch at the latest look
 
 	available int64 // bytes of the active partitions
 	satisfied bool  // waiting would not help: a partition has an error, or more than the response takes of it
@@ -101,8 +102,7 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	}
 	f := fetch{Consumer: c, ctx: ctx, client: client, request: r, began: time.Now(), maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes))}
 	f.await()
-	f.read()
-	sent, behind := f.fill()
+	sent, behind := f.collect()
 	if !c.reader.config.InService() {
 		f.redirect()
 	}
@@ -178,20 +178,21 @@ func (f *fetch) look(partitions []*partition) {
 	f.looks++
 	cursors := make([]*cursor, 0, len(partitions))
 	held := f.rows
+	f.epoch = f.reader.config.LeaderEpoch()
 	for _, p := range partitions {
 		f.available, f.rows = f.available-p.available(), f.rows-int64(len(p.rows))
 		if info, code := f.resolve(p); info == nil {
 			p.fail(code)
 		} else {
 			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
+			p.skipGap(f.epoch)
 			p.isolation, cursors = f.isolation, append(cursors, &p.cursor)
 		}
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
 	left := false // a partition has records for which the look had no room
-	epoch := f.reader.config.LeaderEpoch()
 	for _, p := range partitions {
-		p.checkEpochs(epoch)
+		p.checkEpochs(f.epoch)
 		if p.code == kerr.UnknownTopicOrPartition.Code && p.topic.info != nil && int64(p.index) < p.topic.info.Partitions && p.index >= 0 {
 			f.client.Gone(p.topic.info.TopicID)
 		}
@@ -202,6 +203,8 @@ func (f *fetch) look(partitions []*partition) {
 		available := p.available()
 		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
+		// A client that stays where it is after an empty batch gets it again only when its wait is over.
+		f.satisfied = f.satisfied || p.endsInGap(p.offset) && !p.gap.sent
 		left = left || len(p.rows) == 0 && p.offset < p.end()
 	}
 	f.reader.rows.Add(f.rows - held)
@@ -330,7 +333,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 	limit := min(f.maxBytes, (f.reader.config.ResponseBytes-f.reader.responseBytes.Load())/2)
 	f.looks++
 	for _, p := range f.session.active {
-		if len(p.rows) == 0 {
+		if len(p.rows) == 0 && !p.endsInGap(p.offset) {
 			continue
 		}
 		if !f.mayRead(p.topic) {
@@ -356,17 +359,25 @@ func (f *fetch) mayRead(t *topic) bool {
 // fillPartition stops at the first row that is not in memory, so that no record is skipped. It returns the next offset.
 func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64) {
 	next = p.offset
+	fits := func(bytes int) bool { return int64(p.size+bytes) <= limit || first && p.size == 0 }
 	for _, r := range p.rows {
-		if int64(p.size) >= limit && !(first && p.size == 0) {
+		if !fits(1) {
 			break
 		}
 		content, err := r.content()
 		if len(content) > 0 {
 			err = r.eachBatch(content, next, func(b placedBatch) bool {
-				if !p.admits(b) || int64(p.size+len(b.Batch)) > limit && !(first && p.size == 0) {
+				switch {
+				case !p.admits(b):
 					return false
+				case b.empty():
+					p.noteGap(b, next, f.epoch)
+				case !fits(len(b.Batch)):
+					return false
+				default:
+					p.add(b)
 				}
-				p.batches, p.size, next = append(p.batches, b), p.size+len(b.Batch), b.next()
+				next = b.next()
 				return true
 			})
 		}
@@ -381,8 +392,14 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 			r.span.unsent--
 		}
 	}
+	if p.endsInGap(next) && fits(len(p.gap.last.Batch)) {
+		p.gap.sent = true
+		p.add(p.gap.last)
+	}
 	return next
 }
+
+func (p *partition) add(b placedBatch) { p.batches, p.size = append(p.batches, b), p.size+len(b.Batch) }
 
 // failed logs a row that cannot be read, and returns the error code for the client, which retries.
 func (r *Reader) failed(row row, err error) int16 {

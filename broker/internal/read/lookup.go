@@ -44,6 +44,7 @@ type search struct {
 	// limit is the offset from which on no record is found.
 	limit int64
 	doubts
+	candidates
 }
 
 // Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
@@ -88,7 +89,7 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 		}
 		listed := &response.Responses[i]
 		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
-		if request.ReadCommitted {
+		if s.claimed = listed.Timestamp; request.ReadCommitted {
 			s.limit = listed.LastStableOffset
 		}
 		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
@@ -136,7 +137,9 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 		}
 	}
 	for _, s := range searches {
-		r.step(s)
+		if r.step(s); s.pending {
+			r.nextCandidate(ctx, s)
+		}
 	}
 	r.leap(ctx, pick(searches, func(s *search) bool { return !s.over && s.passed >= maxPassedRows }))
 }
@@ -183,8 +186,11 @@ func (r *Reader) step(s *search) {
 		s.end(r.failed(row, err))
 		return
 	}
-	// The row's only match may lie below the log start. The search goes on behind it then.
-	s.over, s.offset, s.rows = s.Offset >= 0 || s.Time == MaxTimestamp, row.LastOffset+1, nil
+	// The row's only match may lie below the log start, or compaction has removed it. The search goes on behind it then.
+	s.over, s.offset, s.rows = s.Offset >= 0, row.LastOffset+1, nil
+	if s.Time == MaxTimestamp {
+		s.settleLargest(row)
+	}
 }
 
 // needsRecords is false for a row whose timestamps settle the matter.
@@ -193,11 +199,13 @@ func (s *search) needsRecords(row row) bool {
 }
 
 // claims reports whether a row has a match according to its own timestamp.
-func (s *search) claims(row row) bool {
-	if row.TimestampType == 1 {
-		return row.LogAppendTimestamp >= s.Time
+func (s *search) claims(row row) bool { return row.timestamp() >= s.Time }
+
+func (r row) timestamp() int64 {
+	if r.TimestampType == 1 {
+		return r.LogAppendTimestamp
 	}
-	return row.BatchMaxTimestamp >= s.Time
+	return r.BatchMaxTimestamp
 }
 
 func (s *search) mayMatch(row row) bool { return s.claims(row) || s.needsRecords(row) }
@@ -206,7 +214,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 	from, misstamped := max(row.BaseOffset, s.logStart), false
 	damage := row.eachBatch(content, from, func(b placedBatch) bool {
 		// Some clients leave the largest timestamp out of the header, and earlier releases stored that.
-		if largest := b.MaxTimestamp(); largest > 0 && largest < max(s.Time, s.Timestamp+1) {
+		if largest := b.MaxTimestamp(); largest > 0 && (largest < s.Time || !s.beats(b.offset, largest)) {
 			return true
 		}
 		stored := b.BaseOffset()
@@ -227,7 +235,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 
 // offer takes a record if it answers the look-up better, and reports whether a later one may.
 func (s *search) offer(offset, timestamp int64) (more bool) {
-	if s.Time == MaxTimestamp && (s.Offset < 0 || timestamp > s.Timestamp) || s.Time >= 0 && timestamp >= s.Time {
+	if s.Time == MaxTimestamp && s.beats(offset, timestamp) || s.Time >= 0 && timestamp >= s.Time {
 		s.Offset, s.Timestamp, s.LeaderEpoch = offset, timestamp, s.epochs.At(offset)
 	}
 	return s.Offset < 0 || s.Time == MaxTimestamp

@@ -67,6 +67,7 @@ func (r *Reader) skim(ctx context.Context, searches []*search) {
 
 // leap ends a long walk, at the control plane's match if that is still ahead. Beyond it the control plane is no help, since
 // it takes a row without timestamps for a match: the first row that claims one is found as if the log were sorted by time.
+// An empty row says nothing of those before it, so the search may end early at one, and walks on from there.
 func (r *Reader) leap(ctx context.Context, searches []*search) {
 	var probes []*probe
 	for _, s := range searches {
@@ -74,7 +75,7 @@ func (r *Reader) leap(ctx context.Context, searches []*search) {
 			s.offset = s.listed
 		} else if s.offset < s.highWatermark {
 			probes = append(probes, &probe{cursor: cursor{log: s.log, offset: s.offset}, search: s,
-				low: s.offset, high: s.highWatermark, reached: s.claims})
+				low: s.offset, high: s.highWatermark, reached: func(r row) bool { return s.claims(r) || r.mayBeEmpty() }})
 		}
 	}
 	r.bisect(ctx, probes)

@@ -7,9 +7,10 @@
 //	plan.go      turns rows into ranges of objects; readahead.go decides how much to read
 //	cache.go     those ranges in memory, within its bounds; load.go gets them from the store
 //	row.go       checks a row's record batches, and gives them their offsets
+//	gaps.go      leaves out the empty batches of compacted logs
 //	isolation.go the last stable offset, and the aborted transactions of a response
 //	response.go  encodes the response
-//	lookup.go    offsets by time
+//	lookup.go    offsets by time; misstamped.go and overstated.go where the timestamp of a row is wrong
 //	epochs.go    leader epochs, by which clients detect that a restore truncated a log
 //
 // DESIGN.md gives the reasons.

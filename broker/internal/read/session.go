@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// maxSessionBytes bounds the sessions of a broker: about 280,000 partitions. A consumer that finds no room sends
+	// maxSessionBytes bounds the sessions of a broker: about 270,000 partitions. A consumer that finds no room sends
 	// full fetches.
 	maxSessionBytes = 96 << 20
 	// entryBytes is about what a partition or a topic takes, with its subscription.
-	entryBytes = 352
+	entryBytes = 368
 )
 
 // The epochs of a full fetch.
@@ -69,6 +69,10 @@ type partition struct {
 	topic   *topic
 	index   int32
 	request uint64 // the latest full fetch that named it
+
+	// fetchOffset is the client's. The cursor's is further on if it lies in gap.
+	fetchOffset int64
+	gap         *gap
 
 	active, removed bool
 	// waiting is since when it has had records and got none of them; zero otherwise.
@@ -155,11 +159,11 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
 				s.activate(p)
 			}
-			if p.offset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch || p.lastFetchedEpoch != asked.LastFetchedEpoch {
+			if p.fetchOffset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch || p.lastFetchedEpoch != asked.LastFetchedEpoch {
 				p.retry = time.Time{}
 				s.activate(p)
 			}
-			p.offset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
+			p.fetchOffset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
 			p.believedEpoch, p.lastFetchedEpoch = asked.CurrentLeaderEpoch, asked.LastFetchedEpoch
 			named(p)
 		}
@@ -232,7 +236,7 @@ func (s *session) rotate() {
 		switch {
 		case p.size > 0 || p.code != 0 || p.diverging != nil:
 			p.waiting, served = time.Time{}, append(served, p)
-		case p.offset >= p.end():
+		case p.fetchOffset >= p.end():
 			p.waiting, p.active = time.Time{}, false
 		default:
 			if p.waiting.IsZero() {

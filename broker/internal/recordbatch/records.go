@@ -36,10 +36,11 @@ const (
 )
 
 // checkFields reads the rest of a record, which must end where its length says.
-func (r *reader) checkFields(end int64) {
-	r.skipField(end, -1) // key
+func (r *reader) checkFields(end int64) (keyless bool) {
+	keyless = r.skipField(end, -1) < 0
 	r.skipField(end, -1) // value
 	r.checkHeaders(end)
+	return keyless
 }
 
 // checkHeaders reads the last field of a record.
@@ -71,20 +72,20 @@ func (r *reader) skipField(end, leastLength int64) (length int64) {
 
 // commonRecord is startRecord and checkFields in one pass without calls, for a well-formed record that lies within the
 // chunk and has no headers and no number of over four bytes. For any other it reads nothing.
-func (r *reader) commonRecord() (s recordStart, ok bool) {
+func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 	const length, timestampDelta, offsetDelta, keyLength, valueLength = 0, 1, 2, 3, 4
 	var numbers [valueLength + 1]int64
 	in, at, end := r.chunk, r.at, 0
 	for i := range numbers {
 		if at+4 > len(in) {
-			return s, false
+			return s, false, false
 		}
 		u := uint64(in[at])
 		if at++; u >= 0x80 {
 			u &= 0x7f
 			for shift := uint(7); in[at-1] >= 0x80; shift, at = shift+7, at+1 {
 				if shift == 4*7 {
-					return s, false
+					return s, false, false
 				}
 				u |= uint64(in[at]&0x7f) << shift
 			}
@@ -98,10 +99,10 @@ func (r *reader) commonRecord() (s recordStart, ok bool) {
 		}
 	}
 	if at+1 != end || end > len(in) || in[at] != 0 || min(numbers[keyLength], numbers[valueLength]) < -1 {
-		return s, false
+		return s, false, false
 	}
 	r.at = end
-	return recordStart{numbers[length], r.position(), numbers[timestampDelta], numbers[offsetDelta]}, true
+	return recordStart{numbers[length], r.position(), numbers[timestampDelta], numbers[offsetDelta]}, numbers[keyLength] < 0, true
 }
 
 // EachRecord calls fn with the offset and the time of each record, as consumers see them, until it returns false.
@@ -127,13 +128,19 @@ func (b Batch) EachRecord(fn func(offset, timestamp int64) bool) error {
 	})
 }
 
-// Times is what Validate finds out about the timestamps of a batch's records.
-type Times struct {
-	// Max is the largest, and at least NoTimestamp.
+// Findings is what Validate finds out about a batch's records.
+type Findings struct {
+	// Max is the largest timestamp, and at least NoTimestamp.
 	Max int64
 	// Outside are the first MaxOutside records whose time is out of bounds.
 	Outside []RecordTime
+
+	keyless      [MaxOutside]int32 // an array, since most topics take such records and must not pay for a list
+	keylessCount int
 }
+
+// Keyless are the indexes of the first MaxOutside records without a key. An empty key is a key.
+func (f *Findings) Keyless() []int32 { return f.keyless[:f.keylessCount] }
 
 // RecordTime is the timestamp of the record with an index in its batch.
 type RecordTime struct {
@@ -148,22 +155,22 @@ const MaxOutside = 16
 // header counts, each well-formed and with the next offset. The times are the records' own, whatever the header's
 // timestamp type; a record without one is never out of the bounds earliest and latest, which are inclusive.
 // A record of a compressed batch may decompress to maxDecompressed bytes, without its length field.
-func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) {
-	times := Times{Max: NoTimestamp}
+func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Findings, error) {
+	found := Findings{Max: NoTimestamp}
 	if b.attributes()&codecBits == codecNone {
 		maxDecompressed = math.MaxInt64
 	}
 	err := b.read(func(r *reader) error {
 		first := b.int64At(atFirstTimestamp)
 		for i := range b.Count() {
-			record, ok := r.commonRecord()
+			record, keyless, ok := r.commonRecord()
 			if !ok {
 				record = r.startRecord()
 			}
 			if record.length > maxDecompressed {
 				r.malformed(fmt.Sprintf("record %d decompresses to %d bytes, and max.decompressed.message.bytes is %d", i, record.length, maxDecompressed))
 			} else if !ok {
-				r.checkFields(record.end)
+				keyless = r.checkFields(record.end)
 			}
 			if record.offsetDelta != int64(i) {
 				r.malformed("record offset deltas are not consecutive from 0")
@@ -171,10 +178,13 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) 
 			if r.err != nil {
 				return r.err
 			}
+			if keyless && found.keylessCount < MaxOutside {
+				found.keyless[found.keylessCount], found.keylessCount = i, found.keylessCount+1
+			}
 			t := first + record.timestampDelta
-			times.Max = max(times.Max, t)
-			if (t < earliest || t > latest) && t != NoTimestamp && len(times.Outside) < MaxOutside {
-				times.Outside = append(times.Outside, RecordTime{i, t})
+			found.Max = max(found.Max, t)
+			if (t < earliest || t > latest) && t != NoTimestamp && len(found.Outside) < MaxOutside {
+				found.Outside = append(found.Outside, RecordTime{i, t})
 			}
 		}
 		if r.more() { // which also has the codec verify its checksum
@@ -182,5 +192,5 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Times, error) 
 		}
 		return r.err
 	})
-	return times, err
+	return found, err
 }

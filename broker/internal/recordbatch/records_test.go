@@ -54,7 +54,8 @@ func TestRecordsAreReadInEveryCodec(t *testing.T) {
 		b := batchWith(c.codec, len(records), c.compress(recordsOf(records...)))
 		times, err := b.Validate(math.MinInt64, math.MaxInt64, math.MaxInt64)
 		require.NoError(t, err, c.name)
-		require.Equal(t, Times{Max: firstTimestamp + 1<<40}, times, c.name)
+		require.EqualValues(t, firstTimestamp+1<<40, times.Max, c.name)
+		require.Empty(t, times.Outside, c.name)
 		require.Equal(t, want, offsetsAndTimes(t, b), c.name)
 	}
 }
@@ -104,7 +105,8 @@ func batchAt(timestamps ...int64) Batch {
 func TestTimesAreTheRecords(t *testing.T) {
 	times, err := batchAt(100, 99, NoTimestamp, 201, 200, -2).Validate(100, 200, math.MaxInt64)
 	require.NoError(t, err)
-	require.Equal(t, Times{Max: 201, Outside: []RecordTime{{1, 99}, {3, 201}, {5, -2}}}, times)
+	require.EqualValues(t, 201, times.Max)
+	require.Equal(t, []RecordTime{{1, 99}, {3, 201}, {5, -2}}, times.Outside)
 
 	times, err = batchAt(slices.Repeat([]int64{-7}, 100)...).Validate(100, 200, math.MaxInt64)
 	require.NoError(t, err)

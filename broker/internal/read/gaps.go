@@ -1,0 +1,73 @@
+package read
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Compaction covers the offsets of removed records with empty batches. Responses leave them out: given only those,
+// librdkafka doubles its fetch size until it reports an error, and kafkajs does not move. One is sent where nothing
+// readable follows, since Kafka Streams and Connect wait until their position has reached the end.
+
+// maxGapLooks bounds the looks of a fetch that finds only empty batches. The next fetch goes on where it ended.
+const maxGapLooks = 16
+
+// gap is the latest run of empty batches that a partition has met. No fetch reads it again.
+type gap struct {
+	log   ops.LogRef
+	epoch int32 // a restore may give the offsets to other records
+	from  int64
+	last  placedBatch
+	sent  bool
+}
+
+func (b placedBatch) empty() bool { return len(b.Batch) == recordbatch.HeaderBytes && b.Count() == 0 }
+
+// mayBeEmpty is true for every row that has only empty batches, and for few others.
+func (r row) mayBeEmpty() bool {
+	return r.BatchMaxTimestamp == 0 && r.ByteSize%recordbatch.HeaderBytes == 0
+}
+
+// noteGap takes an empty batch that was read from an offset on.
+func (p *partition) noteGap(b placedBatch, from int64, epoch int32) {
+	if p.gap == nil || p.gap.last.next() != from {
+		p.gap = &gap{log: p.log, epoch: epoch, from: min(b.offset, from)}
+	}
+	b.Batch = slices.Clone(b.Batch)
+	p.gap.last, p.gap.sent = b, false
+}
+
+// skipGap puts the cursor at the fetch offset, or behind the gap in which that lies.
+func (p *partition) skipGap(epoch int32) {
+	if p.gap != nil && (p.gap.log != p.log || p.gap.epoch != epoch || p.fetchOffset >= p.gap.last.next()) {
+		p.gap = nil
+	}
+	if p.offset = p.fetchOffset; p.gap != nil && p.offset >= p.gap.from {
+		p.offset = p.gap.last.next()
+	}
+}
+
+// endsInGap reports whether a response that has come to an offset needs an empty batch to take the client to the end.
+func (p *partition) endsInGap(next int64) bool {
+	return p.gap != nil && p.code == 0 && p.diverging == nil && next == p.gap.last.next() && next >= p.end()
+}
+
+// collect reads and chooses the record batches of the response, and looks further while it has met only empty ones.
+func (f *fetch) collect() (sent int64, behind bool) {
+	for looks, began := 1, time.Now(); ; looks++ {
+		f.read()
+		sent, behind = f.fill()
+		if sent > 0 || looks == maxGapLooks || time.Since(began) > storeWait ||
+			slices.ContainsFunc(f.session.active, func(p *partition) bool { return p.code != 0 || p.diverging != nil }) {
+			return sent, behind
+		}
+		inGap := pick(f.session.active, func(p *partition) bool { return p.gap != nil && p.gap.from <= p.offset && p.offset < p.gap.last.next() })
+		if len(inGap) == 0 {
+			return sent, behind
+		}
+		f.look(inGap)
+	}
+}

@@ -1,0 +1,61 @@
+package read
+
+import (
+	"context"
+	"math"
+	"slices"
+)
+
+// The timestamp of a row may be larger than that of any record in it: compaction or a new log start has cut the record
+// off, or the row has none. The largest timestamp of the log may then be in any row, which the control plane cannot find.
+
+// maxCandidates rows are read for one look-up. It then answers with the best record among them.
+const maxCandidates = 16
+
+// candidates is the state of a search for the largest timestamp.
+type candidates struct {
+	claimed int64   // by the row that is read next
+	tried   []int64 // the last offsets of rows that were read
+	pending bool    // the last of them did not have what it claimed
+}
+
+// settleLargest ends the search after a row if that had the timestamp that it claimed.
+func (s *search) settleLargest(r row) {
+	s.tried = append(s.tried, r.LastOffset)
+	s.over = s.Offset >= 0 && s.Timestamp >= s.claimed || len(s.tried) == maxCandidates
+	s.pending = !s.over
+}
+
+// beats reports whether a record has a larger timestamp than the best so far, or the same one earlier.
+func (s *search) beats(offset, timestamp int64) bool {
+	return s.Offset < 0 || timestamp > s.Timestamp || timestamp == s.Timestamp && offset < s.Offset
+}
+
+// nextCandidate moves a search to the unread row that claims the most, or ends it if none can beat its record. It walks
+// through the rows of this node's state, and reads no object.
+func (r *Reader) nextCandidate(ctx context.Context, s *search) {
+	c, found := &cursor{log: s.log, offset: s.logStart}, false
+	for more := true; more; {
+		if ctx.Err() != nil {
+			return
+		}
+		r.findStale(ctx, []*cursor{c}, depth{rows: mostRows, bytes: math.MaxInt32, total: mostRows})
+		if c.offset < c.logStart {
+			c.offset = c.logStart
+			continue
+		}
+		if c.code != 0 {
+			s.end(c.code)
+			return
+		}
+		for _, row := range c.rows {
+			from := max(row.BaseOffset, c.logStart)
+			if (!found || row.timestamp() > s.claimed) && s.beats(from, row.timestamp()) && !slices.Contains(s.tried, row.LastOffset) {
+				found, s.offset, s.claimed = true, from, row.timestamp()
+			}
+			c.offset = row.LastOffset + 1
+		}
+		more = c.hasMore()
+	}
+	s.pending, s.over = false, !found
+}

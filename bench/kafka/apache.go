@@ -17,8 +17,8 @@ import (
 	"github.com/cpnode/cpnode/internal/loopback"
 )
 
-// onKafka measures a new cluster of Apache Kafka.
-func (r *run) onKafka(ctx context.Context, m measure) error {
+// onKafka measures a new cluster of Apache Kafka, whose script gets more environment.
+func (r *run) onKafka(ctx context.Context, m measure, env ...string) error {
 	p, err := r.newPeer("Apache Kafka")
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func (r *run) onKafka(ctx context.Context, m measure) error {
 		return err
 	}
 	p.onClose(p.stopKafka) // also after a start that failed halfway
-	addrs, err := r.script(ctx, nil, "start", p.dir, strconv.Itoa(port), strconv.Itoa(len(zones)))
+	addrs, err := r.script(ctx, env, "start", p.dir, strconv.Itoa(port), strconv.Itoa(len(zones)))
 	if err != nil {
 		return err
 	}

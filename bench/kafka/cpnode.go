@@ -173,4 +173,6 @@ func (p *peer) gauge(ctx context.Context, series string) (float64, error) {
 // isMerged and isProduced classify objects by their writer.
 func isMerged(key string) bool { return strings.Contains(key, "/merged/") }
 
-func isProduced(key string) bool { return !isMerged(key) && !strings.Contains(key, "/gathered/") }
+func isProduced(key string) bool {
+	return !isMerged(key) && !strings.Contains(key, "/gathered/") && !strings.Contains(key, "/compacted/")
+}

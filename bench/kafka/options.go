@@ -6,7 +6,8 @@
 // --kafka SCRIPT compares with Apache Kafka.
 // SCRIPT runs Apache Kafka. `SCRIPT start DIR PORT 3` takes six ports from PORT on, prints the
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
-// `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs.
+// `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs. `start` takes a broker's heap in MiB from PEER_HEAP,
+// and more lines of its server.properties from PEER_CONF.
 package kafka
 
 import (

@@ -93,6 +93,10 @@ func (p *peer) createTopic(ctx context.Context, partitions int, bucketOnly bool)
 		configs["diskless.latency"] = new("bucket")
 		p.run.setting("`diskless.latency=bucket`")
 	}
+	return p.createTopicWith(ctx, partitions, configs)
+}
+
+func (p *peer) createTopicWith(ctx context.Context, partitions int, configs map[string]*string) (kadm.CreateTopicResponse, error) {
 	c, err := p.client(anyZone)
 	if err != nil {
 		return kadm.CreateTopicResponse{}, err

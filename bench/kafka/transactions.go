@@ -147,29 +147,36 @@ func (c *comparison) report(r *run, kafka float64) {
 
 func comparisons(r *run) []*comparison {
 	all := []*comparison{{title: "from commit to a `read_committed` consumer, p99", unit: " ms", measure: commitToConsumer}}
-	for _, producers := range []int{1, size(r, 64, 4)} {
+	small := func(producers int) {
 		for _, version := range []int{1, 2} {
 			all = append(all, &comparison{title: fmt.Sprintf("one record a transaction, version %d, producers: %d", version, producers), unit: " a second", least: 2,
 				measure: func(ctx context.Context, p *peer) (float64, error) { return p.transactionRate(ctx, producers, version) }})
 		}
 	}
+	small(1)
 	if r.kafka != "" { // which has the Java producer
 		all = append(all, &comparison{title: "Java's producer with large batches, a commit each second", unit: " MB/s", least: 1.5, measure: largeTransactions})
 	}
 	partitions := size(r, 1000, 20)
-	return append(all, &comparison{title: fmt.Sprintf("EndTxn over %s partitions, p99", number(partitions)), unit: " ms",
+	all = append(all, &comparison{title: fmt.Sprintf("EndTxn over %s partitions, p99", number(partitions)), unit: " ms",
 		measure: func(ctx context.Context, p *peer) (float64, error) { return p.wideEnds(ctx, partitions) }})
+	small(size(r, 64, 4)) // last, since it changes a setting
+	return all
 }
 
 // inlineWindow is the time over which a broker averages its rate of inline records.
 const inlineWindow = 10 * time.Second
 
-// transactionRate gives many producers a whole inlineWindow of their own: a shorter phase could exceed the rate unnoticed.
+// transactionRate gives many producers a whole inlineWindow, and a rate of inline records that they do not reach.
 func (p *peer) transactionRate(ctx context.Context, producers, version int) (float64, error) {
 	length := inlineWindow / 2
 	if producers > 1 {
-		if length = inlineWindow; p.cluster != nil {
-			sleep.For(ctx, size(p.run, inlineWindow, 0))
+		length = inlineWindow
+	}
+	if producers > 1 && p.cluster != nil {
+		p.run.setting("with many producers, `produce.inline.rate.bytes` of 16 MiB")
+		if err := p.restart(ctx, "--produce.inline.rate.bytes", fmt.Sprint(16*mebi)); err != nil {
+			return 0, err
 		}
 	}
 	measured, committed, err := p.smallTransactions(ctx, producers, version, p.run.length(length, time.Second/2))
@@ -258,7 +265,7 @@ func (p *peer) wideEnds(ctx context.Context, partitions int) (float64, error) {
 		return 0, err
 	}
 	defer t.Close()
-	return p.p99(2, p.run.length(12*time.Second, time.Second), func() (time.Duration, error) {
+	return p.p99(2, p.run.length(time.Minute, time.Second), func() (time.Duration, error) {
 		if err := t.write(ctx, partitions); err != nil {
 			return 0, err
 		}

@@ -136,7 +136,7 @@ func TestObjectThatIsAlwaysRefusedHoldsUpNoOthers(t *testing.T) {
 func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 	w := dueWorld(t)
 	require.NoError(t, w.objects.Delete(t.Context(), []string{sourceKey(0)})[0])
-	w.merger.objects = &meddler{Store: w.objects, before: func() {
+	w.merger.transfer.objects = &meddler{Store: w.objects, before: func() {
 		for p := range int32(3) {
 			w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: p, Offset: 1}}})
 		}

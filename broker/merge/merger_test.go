@@ -225,7 +225,7 @@ func TestBatchesCutMeanwhile(t *testing.T) {
 		w.commit(500, 0)
 	}
 	w.clock.Advance(time.Minute)
-	w.merger.objects = &meddler{Store: w.objects, before: func() {
+	w.merger.transfer.objects = &meddler{Store: w.objects, before: func() {
 		w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: 0, Offset: 3}}})
 	}}
 	require.Equal(t, Totals{Refused: 1}, w.once())

@@ -1,0 +1,38 @@
+package main
+
+import "github.com/cpnode/cpnode/test/mutation"
+
+const (
+	compactPass   = "broker/merge/compact_pass.go"
+	compactOutput = "broker/merge/compact_output.go"
+)
+
+var randomLogs = test("./broker/merge", "TestRandomLogsAgreeWithAMap")
+
+// compactionMutations are those of compaction.
+var compactionMutations = []mutation.Row{
+	{"compaction: a tombstone goes in its first pass", compactPass,
+		"case r.Offset < p.ExpiredBelow:", "case r.Offset < p.EndOffset:", randomLogs},
+	{"compaction: aborted records replace others", compactPass,
+		"b.IsControl() || w.isAborted(b) {", "b.IsControl() {", randomLogs},
+	{"compaction: an abort outlives its marker", "ops/compact_batches.go",
+		"max(state.AbortsFrom, min(b.EndOffset, p.Unread))", "0", randomLogs},
+	{"compaction: a gap is not covered", compactOutput,
+		"recordbatch.AppendGap(o.body, offset-o.covered)", "recordbatch.AppendGap(o.body, offset-o.covered-1)", randomLogs},
+	{"compaction: spilled keys are not compared with the clean part", compactPass,
+		"if err == nil && p.index.Spilled() {", "if err == nil && !p.index.Spilled() {", randomLogs},
+	{"compaction: the first record of a spilled key stays", "broker/merge/internal/latest/index.go",
+		"max(before.end, e.end)", "min(before.end, e.end)", randomLogs},
+	{"compaction: scratch objects are trusted", "broker/merge/internal/latest/runs.go",
+		"!= r.sums[r.read/blockItems] {", "== 0 {", test("./broker/merge", "TestDamagedScratchObjectsLoseNothing")},
+	{"compaction: a cut row keeps its bytes", "store/compaction.go",
+		"offset, b.ByteOffset+size,", "offset, b.ByteOffset,", test("./broker/merge", "TestARowThatWasGatheredDuringThePassIsCut")},
+	{"compaction: keys that could not be read are not indexed later", "ops/begin_compaction.go",
+		"min(l.CleanEnd(), state.Unread)", "l.CleanEnd()", test("./broker/merge", "TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead")},
+	{"compaction: the next worker is not told what was not read", compactPass,
+		"p.unread = min(p.unread, r.from)", "", test("./broker/merge", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
+	{"compaction: a batch spans two leader epochs", compactOutput,
+		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge", "TestNoBatchSpansTheStartOfALeaderEpoch")},
+	{"compaction: joined rows never expire", compactOutput,
+		"if o.rowRecords == 0 {", "if o.rowRecords >= 0 {", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
+}

@@ -3,6 +3,7 @@ package ops_test
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,13 +20,21 @@ func TestDocumentedExamples(t *testing.T) {
 	for level := ops.TiersLevel - 1; level <= ops.NewestFeatureLevel; level++ {
 		n := newNode(t, ops.DefaultSettings())
 		n.level(uint64(level))
-		n.followExamples(string(text))
+		if level < ops.CompactionLevel { // no topic gets a mark
+			before, _, _ := strings.Cut(string(text), "\n# Compaction\n")
+			n.followExamples(before)
+			continue
+		}
+		shown := n.followExamples(string(text))
+		for _, op := range ops.All() {
+			require.True(t, shown[op.Name], "%s has no example", op.Name)
+			require.Contains(t, string(text), "\n## "+op.Name+"\n")
+		}
 	}
 }
 
-func (n *node) followExamples(text string) {
-	t := n.t
-	shown := map[string]bool{}
+func (n *node) followExamples(text string) map[string]bool {
+	t, shown := n.t, map[string]bool{}
 	for i, m := range example.FindAllStringSubmatch(text, -1) {
 		op, request, want := m[1], m[2], m[3]
 		answer, code := n.do(op, 1_700_000_000_000+1000*int64(i), []byte(request))
@@ -33,8 +42,5 @@ func (n *node) followExamples(text string) {
 		require.Equal(t, canonical(t, []byte(want)), canonical(t, answer), "%s %s", op, request)
 		shown[op] = true
 	}
-	for _, op := range ops.All() {
-		require.True(t, shown[op.Name], "%s has no example", op.Name)
-		require.Contains(t, text, "\n## "+op.Name+"\n")
-	}
+	return shown
 }

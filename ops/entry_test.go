@@ -93,6 +93,10 @@ func sampleCommands() []Command {
 		&wholeCommand[AbortTransactionRequest, *AbortTransactionResponse, *AbortTransactionRequest]{AbortTransactionRequest{"t", 7, 8, 9, true}},
 		&dropTransactions{1_700_000_000_000, []string{"t", "u"}},
 		&dropAborts{[]logAbort{{key, store.Abort{ProducerID: 7, FirstOffset: 10, LastOffset: 20}}}},
+		&beginPasses{[]passClaim{{key, 5, false, false, 1_700_000_000_000, 900, 40}, {store.LogKey{Topic: idB}, 6, true, true, 0, 0, 0}}},
+		&compactBatches{CompactBatchesRequest{"compacted/1", 4, 300, []CompactBatch{
+			{idA, 1, 5, 10, 900, 256, 7000, 20, 280, 1_700_000_000_000, true, 800, -1, false}, {idB, 2, 6, 0, 3, 1, 50, -1, 50, 0, false, 0, 2, true}}},
+			swapProgress{"000102030405060708090a0b0c0d0e0f", "\x00\x02"}},
 	}
 }
 
@@ -129,6 +133,18 @@ func TestEntryOfUnsetConfig(t *testing.T) {
 	e, err := Decode(data)
 	require.NoError(t, err)
 	require.Equal(t, cmd, e.Command)
+}
+
+// So it is with the mark of compaction, below CompactionLevel.
+func TestEntryOfAMarkedTopic(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		data, err := Encode(&createTopic{topic: CreateTopic{TopicID: idA, TopicName: "a", Compact: older}, marks: true}, 1)
+		require.NoError(t, err)
+		e, err := Decode(data)
+		require.NoError(t, err)
+		require.True(t, e.Command.(*createTopic).marks)
+		require.Equal(t, older, e.Command.(*createTopic).topic.Compact)
+	}
 }
 
 // So it is with retention that keeps at least a size, below RetentionLevel.

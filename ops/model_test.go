@@ -57,7 +57,7 @@ func newRun(rt *rapid.T, path string) *modelRun {
 	cfg := model.DefaultConfig()
 	settings.UndeleteWindowMs = rapid.SampledFrom([]int64{60_000, 3000, 86_400_000, 0}).Draw(rt, "undelete window")
 	cfg.Coalesce, cfg.UndeleteWindowMs = settings.Coalesce, settings.UndeleteWindowMs
-	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.RetentionLevel, ops.RetentionLevel}).Draw(rt, "feature level")
+	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.RetentionLevel, ops.TransactionsLevel, ops.CompactionLevel}).Draw(rt, "feature level")
 	settings.InlineBytes = rapid.SampledFrom([]int64{1 << 20, 10_000}).Draw(rt, "inline bytes")
 	cfg.FeatureLevel, cfg.InlineBytes = int(level), settings.InlineBytes
 	r := &modelRun{
@@ -89,7 +89,7 @@ func (r *modelRun) operation(rt *rapid.T) {
 	answer := r.both(op, nowMs, request)
 	require.Equal(rt, r.model.ClockMs(), r.node.meta().LastClockMs, "clock after %s %s", op, request)
 	r.checkEntries(op, request, before, len(r.node.log)-logged)
-	if (op == "commit-file" || op == "merge-batches") && answer != nil {
+	if (op == "commit-file" || op == "merge-batches" || op == "compact-batches") && answer != nil {
 		r.both(op, nowMs, request) // the answer again, or the empty one
 	}
 	switch r.rand.Intn(100) {
@@ -172,9 +172,10 @@ func (r *modelRun) checkEntries(op string, request []byte, before store.Meta, en
 	}
 	// A request can name one log twice, and set it there and back.
 	thereAndBack := op == "repair-diskless-log" || op == "create-topics" || op == "commit-offsets" && bytes.Contains(request, []byte("transactional_id"))
-	whole := op == "init-diskless-log" || op == "override-switch" // these drop at once the producers that one entry brought
-	whole = whole || op == "undelete-topic"                       // its logs are no longer counted as deleted, and none is removed
-	if !whole && op != "merge-batches" {                          // which replaces the batches of one at least
+	thereAndBack = thereAndBack || op == "begin-compaction" || op == "compact-batches" // a lease is renewed twice in a millisecond
+	whole := op == "init-diskless-log" || op == "override-switch"                      // these drop at once the producers that one entry brought
+	whole = whole || op == "undelete-topic"                                            // its logs are no longer counted as deleted, and none is removed
+	if !whole && op != "merge-batches" && op != "compact-batches" {                    // which replaces the batches of one at least
 		require.LessOrEqual(r.rt, r.node.removed, r.node.settings.PurgeRows, "rows of an entry of %s: %s", op, request)
 	}
 	require.True(r.rt, thereAndBack || before.Digest != after.Digest, "%s logged %d entries that changed nothing: %s", op, entries, request)
@@ -191,6 +192,7 @@ func (r *modelRun) compareState() {
 	r.both("describe-groups", nowMs, []byte(`{"group_ids": ["", "g", "h", "i"]}`))
 	r.both("get-offsets", nowMs, []byte(`{"groups": [{"group_id": ""}, {"group_id": "g"}, {"group_id": "h"}, {"group_id": "i"}], "pending": true}`))
 	r.both("describe-transactions", nowMs, []byte(`{"transactional_ids": ["x", "y", "z"]}`))
+	r.both("find-logs-to-compact", nowMs, fmt.Appendf(nil, `{"now_ms": %d, "max_wait_ms": 2000}`, nowMs))
 	var topics ops.ListTopicsResponse
 	require.NoError(r.rt, json.Unmarshal(r.both("list-topics", nowMs, []byte(`{"limit": 0}`)), &topics))
 	for _, topic := range topics.Topics {

@@ -90,7 +90,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true,
 		"claim-groups": true, "put-group": true, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
 		"init-producer": false, "add-to-transaction": false, "end-transaction": true, "abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
-		"commit-prefix-in-remote-storage": false, "override-switch": false,
+		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
 	}, runs)
 	for _, name := range []string{"checkpoint-digest", "raise-feature-level"} {
 		op, ok := ops.Lookup(name)

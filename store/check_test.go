@@ -44,6 +44,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
 		sampleTransactions(t, tx)
+		sampleCompaction(t, tx)
 		require.NoError(t, tx.DropReplay(2))
 		require.NoError(t, tx.SetApplied(77, 3))
 		tx.SetClock(w.now)

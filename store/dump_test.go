@@ -18,12 +18,17 @@ func TestDumpHasEveryRow(t *testing.T) {
 	before, err := os.ReadFile(path)
 	require.NoError(t, err)
 	var meta Meta
+	logOfList := map[uint64]uint64{}
 	rows, logs, bytes := map[string]int{}, map[uint64]float64{}, map[uint64]float64{}
 	require.NoError(t, Dump(path, func(m Meta) error { meta = m; return nil }, func(r Row) error {
 		rows[r.Bucket]++
 		switch r.Bucket {
 		case "logs":
 			logs[r.Value["log_id"].(uint64)] = float64(r.Value["byte_size"].(int64))
+			lists, _ := r.Value["merged"].([]values)
+			for _, list := range lists {
+				logOfList[list["log_id"].(uint64)] = r.Value["log_id"].(uint64)
+			}
 		case "batches":
 			bytes[r.Key["log_id"].(uint64)] += float64(r.Value["byte_size"].(int64))
 		}
@@ -32,6 +37,9 @@ func TestDumpHasEveryRow(t *testing.T) {
 	}))
 	require.EqualValues(t, 77, meta.AppliedIndex)
 	require.EqualValues(t, meta.Totals.Batches, rows["batches"])
+	for list, id := range logOfList {
+		bytes[id] += bytes[list]
+	}
 	for id, size := range logs {
 		require.InDelta(t, size, bytes[id], 0, "log %d", id)
 	}

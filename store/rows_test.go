@@ -66,6 +66,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
 		sampleTransactions(t, tx)
+		sampleCompaction(t, tx)
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})
 }

@@ -99,6 +99,7 @@ func recordLevel(t *testing.T) {
 	proposeInline(t, nodes, clock)
 	proposeRetention(t, nodes)
 	proposeTransactions(t, nodes)
+	proposeCompaction(t, nodes, clock)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
@@ -187,6 +188,33 @@ func proposeTransactions(t *testing.T, nodes []embeddedNode) {
 	}
 	propose(t, nodes, &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: ref.TopicID, Offset: 4}}})
 	require.EqualValues(t, 1, propose(t, nodes, &ops.ExpireAbortsRequest{}).(*ops.ExpireAbortsResponse).Removed)
+}
+
+// proposeCompaction has one pass cut a merged batch and end, and leaves the next one, in which a tombstone expires, running.
+func proposeCompaction(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
+	id := store.TopicID{0x99, 15: 1}
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "compacted", NumPartitions: 1, Compact: true,
+		Config: map[string]string{"cleanup.policy": "compact", "segment.bytes": "14", "delete.retention.ms": "1000"}}}})
+	commit := func(key string) {
+		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: key, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 10).At(0, 100)}})
+	}
+	begin := func() int64 {
+		r := &ops.BeginCompactionRequest{Logs: []ops.BeginCompaction{{TopicID: id}}}
+		return propose(t, nodes, r).(*ops.BeginCompactionResponse).Passes[0].Pass
+	}
+	swap := func(key string, b ops.CompactBatch) {
+		b.TopicID, b.EndOffset, b.Replaced, b.ByteSize, b.UnreadOffset = id, 10, 1, 70, -1
+		r := &ops.CompactBatchesRequest{ObjectKey: key, FileSize: 70, Batches: []ops.CompactBatch{b}}
+		require.Equal(t, ops.None, propose(t, nodes, r).(*ops.CompactBatchesResponse).Batches[0].Error)
+	}
+	commit("dirty/0")
+	pass := begin()
+	commit("dirty/1")
+	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "dirty/merged", FileSize: 200,
+		Batches: []ops.MergeBatch{{TopicID: id, FirstBatchID: firstBatch(t, nodes[0], ops.LogRef{TopicID: id}), Replaced: 2, ByteSize: 200}}})
+	swap("clean/0", ops.CompactBatch{Pass: pass, ReplacedBytes: 100, TombstonesEnd: 4, Last: true})
+	clock.Add(1000)
+	swap("clean/1", ops.CompactBatch{Pass: begin(), ReplacedBytes: 70, ByteOffset: -1})
 }
 
 // embeddedNode is a node of this process with its directory.

@@ -109,6 +109,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= transactionsLevel && g.one(3) {
 		chosen, plain = pick(g, transactionGenerators...), true
 	}
+	if m.cfg.FeatureLevel >= compactionLevel && g.one(5) {
+		chosen, plain = pick(g, compactionGenerators...), false
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -113,6 +113,16 @@ func TestGeneratorReachesTransactions(t *testing.T) {
 		"expire-transactions removed", "expire-aborts removed"})
 }
 
+func TestGeneratorReachesCompaction(t *testing.T) {
+	m := atLevel(compactionLevel)
+	m.cfg.InlineBytes = 1 << 20
+	reachOutcomes(t, m, []string{
+		"create-topics INVALID_CONFIG", "list-topics compacted_since", "describe-topic compacted_at", "describe-topic dirty_bytes",
+		"find-logs-to-compact logs", "find-logs-to-compact leased", "begin-compaction passes", "begin-compaction expired_below", "begin-compaction max_span_ms",
+		"compact-batches NONE", "compact-batches UNKNOWN_TOPIC_OR_PARTITION", "compact-batches OFFSET_OUT_OF_RANGE", "compact-batches INVALID_REQUEST",
+		"compact-batches replayed", "compact-batches error INVALID_REQUEST", "compact-batches error OBJECT_KEY_CONFLICT", "compact-batches error OBJECT_KEY_FENCED"})
+}
+
 // atLevel is a model at a feature level.
 func atLevel(level int) *Model {
 	cfg := DefaultConfig()

@@ -45,7 +45,7 @@ type mergeAnswer struct {
 
 // mergeReplay returns the original response of a retried merge.
 type mergeReplay struct {
-	request mergeRequest
+	request any // of merge-batches or compact-batches
 	answer  mergeAnswer
 }
 
@@ -59,28 +59,30 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 	if r.Gathers && m.cfg.FeatureLevel < inlineLevel {
 		return nil, unsupportedLevel
 	}
-	if len(r.Batches) == 0 {
-		return mergeAnswer{Batches: []itemAnswer{}}, ""
-	}
-	if f := m.file(r.ObjectKey); f != nil {
-		if f.merge == nil || !reflect.DeepEqual(f.merge.request, r) {
-			return nil, keyConflict
-		}
-		return mergeAnswer{f.merge.answer.Batches, true}, ""
-	}
-	if _, fenced := m.fences[r.ObjectKey]; fenced { // even if the fence has expired
-		return nil, keyFenced
-	}
-	return m.mergeNew(r), ""
+	return m.swap(r, &file{key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize}, len(r.Batches), func(f *file, i int) itemAnswer {
+		return itemAnswer{r.Batches[i].target, m.mergeBatch(f, r.Batches[i], r.Gathers)}
+	})
 }
 
-func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
-	f := &file{id: m.nextFileID + 1, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize, committedAt: m.now, markedAt: live, reason: "merge"}
-	var answer mergeAnswer
-	for _, b := range r.Batches {
-		problem := m.mergeBatch(f, b, r.Gathers)
-		m.changed = m.changed || problem == noError
-		answer.Batches = append(answer.Batches, itemAnswer{b.target, problem})
+// swap commits an object whose batches replace older ones, unless its key is known.
+func (m *Model) swap(r any, f *file, batches int, replace func(f *file, i int) itemAnswer) (any, string) {
+	answer := mergeAnswer{Batches: []itemAnswer{}}
+	if batches == 0 {
+		return answer, ""
+	}
+	if known := m.file(f.key); known != nil {
+		if known.merge == nil || !reflect.DeepEqual(known.merge.request, r) {
+			return nil, keyConflict
+		}
+		return mergeAnswer{known.merge.answer.Batches, true}, ""
+	}
+	if _, fenced := m.fences[f.key]; fenced { // even if the fence has expired
+		return nil, keyFenced
+	}
+	f.id, f.committedAt, f.markedAt, f.reason = m.nextFileID+1, m.now, live, "merge"
+	for i := range batches {
+		answer.Batches = append(answer.Batches, replace(f, i))
+		m.changed = m.changed || answer.Batches[i].Error == noError
 	}
 	if m.references()[f.id] > 0 {
 		f.merge = &mergeReplay{r, answer}
@@ -88,7 +90,7 @@ func (m *Model) mergeNew(r mergeRequest) mergeAnswer {
 		m.files = append(m.files, f)
 	}
 	m.markFiles()
-	return answer
+	return answer, ""
 }
 
 // mergeBatch replaces batches by one, or returns why it cannot.
@@ -106,7 +108,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	}
 	old := l.batches[from : from+int(b.Replaced)]
 	into := old[0]
-	if into.merges == maxMerges || old[len(old)-1].merges != into.merges {
+	if into.merges >= maxMerges || old[len(old)-1].merges != into.merges {
 		return offsetOutOfRange
 	}
 	into.byteSize = 0
@@ -136,6 +138,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	if b.ByteOffset != inPlace {
 		into.fileID, into.byteOffset = f.id, b.ByteOffset
 	}
+	m.topics[b.TopicID].noteDirtySince(l)
 	m.nextBatchID++
 	into.id = m.nextBatchID
 	into.merges++
@@ -151,7 +154,9 @@ func (g *Gen) mergeBatches(m *Model) any {
 	r := mergeRequest{ObjectKey: g.key(m), Format: 1, Uploader: int32(g.r.Intn(3)), FileSize: g.upTo(10_000), Batches: []mergeBatch{}}
 	if len(m.files) > 0 && g.one(6) { // the same again
 		if f := pick(g, m.files...); f.merge != nil {
-			return f.merge.request
+			if again, ok := f.merge.request.(mergeRequest); ok {
+				return again
+			}
 		}
 	}
 	offset := int64(0)

@@ -76,6 +76,7 @@ type topic struct {
 	deletedAt int64
 	purgeAt   int64 // 0 unless it can be restored
 	finalAt   int64 // when it was queued for the purge
+	markedAt  int64 // for compaction; 0 if it is not
 	config    map[string]string
 	logs      map[partition]*log
 	parts     map[partition]*registration
@@ -88,6 +89,7 @@ type log struct {
 	batches                             []batch
 	producers                           map[int64]*producer
 	open, aborted                       []span
+	compacted                           *compaction // never changed in place
 }
 
 type batch struct {
@@ -231,6 +233,9 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"describe-transactions":           decoded((*Model).describeTransactions),
 	"expire-transactions":             decoded((*Model).expireTransactions),
 	"expire-aborts":                   decoded((*Model).expireAborts),
+	"find-logs-to-compact":            decoded((*Model).findLogsToCompact),
+	"begin-compaction":                decoded((*Model).beginCompaction),
+	"compact-batches":                 decoded((*Model).compactBatches),
 }
 
 func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any, string) {

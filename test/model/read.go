@@ -198,6 +198,8 @@ type logInfo struct {
 	DisklessStart int64  `json:"diskless_start_offset"`
 	ByteSize      int64  `json:"byte_size"`
 	RemoteStart   int64  `json:"remote_log_start_offset"`
+	CompactedAt   int64  `json:"compacted_at,omitempty"`
+	DirtyBytes    int64  `json:"dirty_bytes,omitempty"`
 }
 
 func (m *Model) getLogInfo(r requests[target]) (any, string) {
@@ -207,9 +209,9 @@ func (m *Model) getLogInfo(r requests[target]) (any, string) {
 func (m *Model) logInfo(at target) logInfo {
 	l := m.log(at)
 	if l == nil {
-		return logInfo{at, unknownPartition, none, none, none, none, none}
+		return logInfo{at, unknownPartition, none, none, none, none, none, 0, 0}
 	}
-	return logInfo{at, noError, l.start, l.highWatermark, l.disklessStart, l.byteSize(), l.remoteStart}
+	return logInfo{at, noError, l.start, l.highWatermark, l.disklessStart, l.byteSize(), l.remoteStart, 0, 0}
 }
 
 type producerAnswer struct {

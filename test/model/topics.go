@@ -25,6 +25,7 @@ type createTopic struct {
 	NumPartitions  partition         `json:"num_partitions"`
 	Config         map[string]string `json:"config"`
 	Unset          []string          `json:"unset,omitempty"`
+	Compact        bool              `json:"compact,omitempty"`
 }
 
 type createTopicAnswer struct {
@@ -41,12 +42,15 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 			}
 		}
 	}
-	if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(r.Topics, func(t createTopic) bool { return len(t.Unset) > 0 }) {
+	if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(r.Topics, func(t createTopic) bool { return len(t.Unset) > 0 || t.Compact }) {
 		return nil, unsupportedLevel
 	}
 	answer := topicsOf[createTopicAnswer]{Topics: []createTopicAnswer{}}
 	for _, t := range r.Topics {
 		item := createTopicAnswer{t.TopicID, m.checkCreate(t), none}
+		if item.Error == noError {
+			item.Error = m.checkCompaction(t)
+		}
 		if item.Error == noError {
 			item.Created = m.createTopic(t)
 		}
@@ -107,7 +111,7 @@ func legalConfig(key, value string) bool {
 	case "diskless.enable", "remote.storage.enable", "unclean.leader.election.enable":
 		return value == "true" || value == "false"
 	}
-	return false
+	return slices.Contains(compactionConfigs[key], value) // other values are not modelled
 }
 
 func (m *Model) createTopic(r createTopic) (created int) {
@@ -118,7 +122,11 @@ func (m *Model) createTopic(r createTopic) (created int) {
 		}
 		t = m.addTopic(r.TopicID, r.Name)
 	}
+	hadPolicy := hasPolicy(t.config, "compact")
 	m.mergeConfig(t, r.Config)
+	if r.Compact || !hadPolicy {
+		m.markTopic(t)
+	}
 	for _, key := range r.Unset {
 		if _, set := t.config[key]; set {
 			delete(t.config, key)
@@ -141,6 +149,9 @@ func (m *Model) mergeConfig(t *topic, config map[string]string) {
 			t.config[key] = value
 			m.changed = true
 		}
+	}
+	if !hasPolicy(t.config, "compact") {
+		t.markedAt = 0
 	}
 }
 
@@ -206,6 +217,7 @@ type topicRow struct {
 	DeletedAt  int64             `json:"deleted_at"`
 	Config     map[string]string `json:"config"`
 	PurgeAt    int64             `json:"purge_at,omitempty"`
+	MarkedAt   int64             `json:"compacted_since,omitempty"`
 }
 
 type listTopicsAnswer struct {
@@ -233,7 +245,7 @@ func (m *Model) listTopics(r listRequest) (any, string) {
 }
 
 func (t *topic) row() topicRow {
-	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt}
+	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt, t.markedAt}
 }
 
 type topicRef struct {
@@ -261,7 +273,11 @@ func (m *Model) describeTopic(r topicRef) (any, string) {
 	}
 	answer := describeAnswer{noError, t.row(), []logInfo{}}
 	for _, p := range slices.Sorted(maps.Keys(t.logs)) {
-		answer.Logs = append(answer.Logs, m.logInfo(target{t.id, p}))
+		info := m.logInfo(target{t.id, p})
+		if t.markedAt != 0 && t.deletedAt == live {
+			info.CompactedAt, info.DirtyBytes = t.logs[p].compaction().endedAt, t.logs[p].dirtyBytes()
+		}
+		answer.Logs = append(answer.Logs, info)
 	}
 	return answer, ""
 }

@@ -40,7 +40,9 @@ func (l *log) lastStable() int64 {
 }
 
 func (l *log) abortedBetween(from, end int64) []span {
-	return slices.DeleteFunc(slices.SortedFunc(slices.Values(l.aborted), byFirst), func(s span) bool { return s.Last < from || s.First >= end })
+	return slices.DeleteFunc(slices.SortedFunc(slices.Values(l.aborted), byFirst), func(s span) bool {
+		return s.Last < max(from, l.compaction().abortsFrom) || s.First >= end
+	})
 }
 
 // admit checks a batch against transactions.
@@ -193,7 +195,7 @@ func (m *Model) expireAborts(expireRequest) (any, string) {
 	var answer expireAnswer
 	for _, l := range mapped(m.allLogs(), m.anyLog) {
 		before := len(l.aborted)
-		l.aborted = slices.DeleteFunc(l.aborted, func(s span) bool { return s.Last < l.start })
+		l.aborted = slices.DeleteFunc(l.aborted, func(s span) bool { return s.Last < max(l.start, l.compaction().abortsFrom) })
 		answer.Removed += before - len(l.aborted)
 	}
 	m.changed = answer.Removed > 0

@@ -166,11 +166,13 @@ type cleanable struct {
 // measure goes on from the first dirty row, at which c stands.
 func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable {
 	d, clean, bytes := cleanable{ratioAt: never, segmentAt: never}, l.Compaction().CleanBytes, int64(0)
+	at := int64(0) // since when a pass may take the row, and those before it
 	for more := true; more; more = c.Next() {
 		b := c.Batch()
-		at := after(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs)
 		if r.minLagMs == 0 { // a record from the future holds up nothing then
-			at = min(b.LogAppendTimestamp, r.nowMs)
+			at = max(at, min(b.LogAppendTimestamp, r.nowMs))
+		} else {
+			at = max(at, after(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs))
 		}
 		if b.LastOffset >= l.LastStableOffset() || at > r.nowMs {
 			break

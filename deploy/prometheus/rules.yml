@@ -269,6 +269,16 @@ groups:
           action: >-
             Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
+      - alert: CpnodeCompactionBehind
+        expr: max by (job) (cpnode_compactor_delay_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a partition has been due for compaction for {{ $value | humanizeDuration }}"
+          action: >-
+            Its topic grows in the meantime. Check the node logs for compactor errors, and "cpnode cluster status" for clocks in doubt.
+            Otherwise raise compaction.max.bytes.per.second or compaction.memory.bytes, or add brokers.
+
       - alert: CpnodeTransactionOpenTooLong
         expr: min by (job) (cpnode_transaction_oldest_age_seconds) > 600
         for: 1m

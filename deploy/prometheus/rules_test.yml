@@ -291,6 +291,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMergingBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
+  - name: compaction falls behind; a long pass is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_compactor_delay_seconds{job="bad", instance="a"}', values: '0+60x90'}
+      - {series: 'cpnode_compactor_delay_seconds{job="good", instance="a"}', values: '0+60x45 0+60x45'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 62m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 80m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCompactionBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
   - name: the object store fails
     interval: 5s
     input_series:

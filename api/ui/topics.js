@@ -1,10 +1,11 @@
 // @ts-check
 // Topics, by size.
-/** @import {Described, Overview, View} from './types.js' */
+/** @import {Described, Log, Overview, View} from './types.js' */
+/** @import {Child} from './dom.js' */
 import { read } from './api.js';
-import { h } from './dom.js';
+import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { about, count, exact, perSecond, size } from './format.js';
+import { about, count, exact, perSecond, size, span } from './format.js';
 import { groupTable } from './groups.js';
 import { empty, facts, from, heading, link, name, prose, search, section, share, table, to } from './parts.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
@@ -45,12 +46,32 @@ const summary = o => o.topics.map(t => h('section.card.figures', facts([
   ['Records produced/s', perSecond(t.records_written, o.window_ms)], ['Partitions', exact(t.partitions)],
 ])));
 
-/** @param {string} topic @param {Described} described @param {number} skip */
-function partitions(topic, { logs }, skip) {
+/** @param {number | undefined} ms @param {number} now by the cluster's clock */
+const lastCompacted = (ms, now) => (ms ? set(h('span', `${span(Math.max(now - ms, 0))} ago`), { title: new Date(ms).toLocaleString() }) : 'not yet');
+
+/** @param {Described} t @param {number} now */
+function compaction(t, now) {
+  if (!t.config['cleanup.policy']?.includes('compact')) return false;
+  if (!t.compacted_since) {
+    return section('Compaction', false, empty(prose(t.origin === 'diskless' && t.config['remote.storage.enable'] !== 'true'
+      ? `Not marked for compaction, so it keeps every record. \`cpnode topic compact ${t.topic_name}\` marks it.`
+      : 'Not compacted: it has `remote.storage.enable`, or partitions of other brokers.')));
+  }
+  const dirty = t.logs.reduce((sum, l) => sum + (l.dirty_bytes ?? 0), 0), all = t.logs.reduce((sum, l) => sum + l.byte_size, 0);
+  return section('Compaction', 'Records are dirty until a pass has taken them', h('div.card.figures', facts([
+    ['Last compacted', lastCompacted(t.logs.reduce((last, l) => Math.max(last, l.compacted_at ?? 0), 0), now)],
+    ['Dirty', size(dirty)], ['Dirty ratio', `${Math.round(100 * dirty / Math.max(all, 1))}%`],
+  ])));
+}
+
+/** @param {Described} described @param {number} skip @param {number} now */
+function partitions({ topic_name: topic, compacted_since: marked, logs }, skip, now) {
   const rows = logs.slice(skip, skip + listRows), largest = logs.reduce((most, l) => Math.max(most, l.byte_size), 0);
+  /** @type {[string, (l: Log) => Child, string][]} */
+  const ofCompaction = [['Dirty', l => size(l.dirty_bytes ?? 0), 'num.wide'], ['Last compacted', l => lastCompacted(l.compacted_at, now), 'num.wide']];
   return section('Partitions', false, rows.length === 0 ? empty('No partition has a diskless log.') : table(rows, [
     ['Partition', l => String(l.partition)], ['Size', l => h('b', size(l.byte_size)), 'num'],
-    ['Relative size', l => share(l.byte_size, largest), 'wide'],
+    ['Relative size', l => share(l.byte_size, largest), 'wide'], ...(marked ? ofCompaction : []),
     ['Start offset', l => exact(l.log_start_offset), 'num'], ['End offset', l => exact(l.high_watermark), 'num'],
   ]), logs.length > skip + listRows && h('p.more', link(to('topic', { name: topic, from: String(skip + listRows) }), 'Next partitions')));
 }
@@ -64,10 +85,11 @@ export function topicView(query) {
   const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic });
   /** @type {Feed<Described>} The answer has all partitions, so a topic with thousands is asked less often. */
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
+  const now = () => survey.value?.now_ms ?? Date.now();
   const draw = () => [heading(name(topic)), described.value && described.value.error !== 'NONE' ? empty('Topic not found.') : [
     h('div', surveyed(survey, summary)),
     section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group has committed offsets for this topic.'))),
-    from(described, t => [partitions(topic, t, Number(query.get('from')) || 0), settings(t)]),
+    from(described, t => [compaction(t, now()), partitions(t, Number(query.get('from')) || 0, now()), settings(t)]),
   ]];
   return { title: `Topic ${topic}`, feeds: [survey, described], draw };
 }

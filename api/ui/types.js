@@ -28,9 +28,9 @@
  * @typedef {{error: string, now_ms: number, summary: Group[], partitions: PartitionLag[],
  *   next: {topic_id: string, partition: number}[]}} GroupLag
  * @typedef {{partition: number, error: string, log_start_offset: number, high_watermark: number,
- *   byte_size: number}} Log
+ *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
  * @typedef {{error: string, topic_id: string, origin: string, partitions: number, config: Record<string, string>,
- *   logs: Log[]}} Described
+ *   topic_name: string, compacted_since?: number, logs: Log[]}} Described
  */
 
 /**

@@ -31,6 +31,8 @@ const beat = 100 * time.Millisecond
 // topics are produced to with about this many records per tick.
 var topics = map[string]float64{"clicks": 60, "orders": 20, "payments": 8, "stock-levels": 3}
 
+var configs = map[string]map[string]*string{"stock-levels": {"cleanup.policy": new("compact"), "segment.ms": new("2000")}}
+
 // readers are group members, each of which consumes at most this many records per tick.
 var readers = []struct {
 	group, topic string
@@ -55,7 +57,7 @@ func (c *clients) work(ctx context.Context) {
 	producer := c.connect(kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	admin := kadm.NewClient(producer)
 	for topic, records := range topics {
-		must.Get(admin.CreateTopic(ctx, 6, -1, nil, topic))
+		must.Get(admin.CreateTopic(ctx, 6, -1, configs[topic], topic))
 		c.working.Go(func() { produce(ctx, producer, topic, records) })
 	}
 	for _, r := range readers {
@@ -74,10 +76,10 @@ func (c *clients) work(ctx context.Context) {
 // produce varies its rate, so that the charts are not flat.
 func produce(ctx context.Context, producer *kgo.Client, topic string, records float64) {
 	for n := 0.0; sleep.For(ctx, beat) == nil; n++ {
-		for range int(records * (1 + math.Sin(n/40)/3)) {
+		for i := range int(records * (1 + math.Sin(n/40)/3)) {
 			value := make([]byte, 300)
 			_, _ = rand.Read(value) // it never fails
-			producer.TryProduce(ctx, &kgo.Record{Topic: topic, Value: value}, nil)
+			producer.TryProduce(ctx, &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Value: value}, nil)
 		}
 	}
 }
@@ -88,6 +90,13 @@ func (c *clients) abandon(ctx context.Context, group string) {
 	defer cancel()
 	consumer := c.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics("payments"), kgo.DisableAutoCommit())
 	must.Do(errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx)))
+}
+
+// leaveOpen begins a transaction, and does not end it.
+func (c *clients) leaveOpen(ctx context.Context, id string) {
+	producer := c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Minute))
+	must.Do(producer.BeginTransaction())
+	must.Do(producer.ProduceSync(ctx, &kgo.Record{Topic: "payments", Value: []byte("refund")}).FirstErr())
 }
 
 // grow adds 100,000 partitions.

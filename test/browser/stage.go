@@ -57,6 +57,8 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 		s.clients.work(ctx)
 	case "abandon":
 		s.clients.abandon(ctx, argument)
+	case "open":
+		s.clients.leaveOpen(ctx, argument)
 	case "grow":
 		s.clients.grow(ctx)
 	default:

@@ -107,9 +107,18 @@ await tell({
     await picture('topic');
   },
 
+  async 'a compacted topic says how far it is'() {
+    await go('Topics');
+    await page.getByText('stock-levels').click();
+    await sees('.figures', /Last compacted.*\d+ s agoDirty[\d.]+ (Ki)?B/);
+    await picture('compacted');
+  },
+
   async 'numbers lead to what lies behind them'() {
+    await cue('open', 'refunds-1');
     for (const [name, tile, selector, text] of [
       ['waiting', 'To be purged', 'tr', /old-carts.*due in 24 h/],
+      ['transaction', 'Open transactions', 'tr', /refunds-1.*times out in/],
       ['node', 'serves this page', '.pairs', new URL(here.url).host],
       ['traffic', 'Produce latency', 'tr', /Writing to the raft log.* ms/],
     ]) {

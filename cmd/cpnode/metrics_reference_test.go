@@ -52,6 +52,7 @@ var sections = []section{
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},
 	{"Orphan scanner", "Only with an object store (`object.store.type`).", []string{"orphan_scanner"}},
 	{"Merger", "On every node with a Kafka listener (`kafka.listen.addr`), whether or not it is the leader.", []string{"merger"}},
+	{"Compactor", "On the same nodes, unless `compaction.enable` is false.", []string{"compactor"}},
 	{"Small writes", "Inline records, and the gatherer, which flushes them to the object store if there is one.", []string{"inline", "gatherer"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
 	{"Consolidation pruner", "", []string{"consolidation_pruner"}},
@@ -94,17 +95,34 @@ func referencePage(exported families) string {
 		if s.text != "" {
 			fmt.Fprintf(&page, "%s\n", s.text)
 		}
-		page.WriteString("\n| metric | type | labels | meaning | in Inkless |\n| --- | --- | --- | --- | --- |\n")
-		for _, name := range mine {
-			f := exported[name]
-			fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", name, strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp(), inklessNames[name])
-		}
+		writeMetrics(&page, s.title, mine, exported)
 	}
 	page.WriteString("\n## Operations in Inkless\n`<Query>` above, by operation; others have none.\n\n| operation | `<Query>` |\n| --- | --- |\n")
 	for _, name := range slices.Sorted(maps.Keys(inklessQueries)) {
 		fmt.Fprintf(&page, "| `%s` | `%s` |\n", name, inklessQueries[name])
 	}
 	return page.String()
+}
+
+// writeMetrics only names those that all workers have, and the topic purger's table explains.
+func writeMetrics(page *strings.Builder, title string, names []string, exported families) {
+	var common []string
+	page.WriteString("\n| metric | type | labels | meaning | in Inkless |\n| --- | --- | --- | --- | --- |\n")
+	for _, name := range names {
+		f := exported[name]
+		explained := slices.ContainsFunc(slices.Collect(maps.Keys(exported)), func(other string) bool {
+			ending, ok := strings.CutPrefix(other, "cpnode_topic_purger")
+			return ok && strings.HasSuffix(name, ending) && exported[other].GetHelp() == f.GetHelp() && labelsOf(exported[other]) == labelsOf(f)
+		})
+		if explained && title != "Topic purger" && inklessNames[name] == "" {
+			common = append(common, "`"+name+"`")
+			continue
+		}
+		fmt.Fprintf(page, "| `%s` | %s | %s | %s | %s |\n", name, strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp(), inklessNames[name])
+	}
+	if len(common) > 0 {
+		fmt.Fprintf(page, "\nAs for the [topic purger](#topic-purger): %s.\n", strings.Join(common, ", "))
+	}
 }
 
 // holds says whether the words of a name begin with those of a prefix.

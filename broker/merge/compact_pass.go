@@ -55,7 +55,7 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	p.output.begin(p)
-	err := p.source.scan(ctx, p, p.Position, p.EndOffset, func(w *window, r *sourceRow, from int64) error { return p.filterRow(ctx, w, r, from) })
+	err := p.source.scan(ctx, p, offsetRange{p.Position, p.EndOffset}, func(w *window, r *sourceRow, from int64) error { return p.filterRow(ctx, w, r, from) })
 	if err != nil && !errors.Is(err, errUnreadableEnd) {
 		return err
 	}
@@ -64,7 +64,7 @@ func (p *pass) run(ctx context.Context) error {
 
 func (p *pass) indexKeys(ctx context.Context) error {
 	add := func(from, to int64) error {
-		return p.source.scan(ctx, p, from, to, func(w *window, r *sourceRow, from int64) error { return p.indexRow(ctx, w, r, from, to) })
+		return p.source.scan(ctx, p, offsetRange{from, to}, func(w *window, r *sourceRow, from int64) error { return p.indexRow(ctx, w, r, from, to) })
 	}
 	p.index.Reset(max(p.EndOffset-p.KeysFrom, 0))
 	err := add(p.KeysFrom, p.EndOffset)

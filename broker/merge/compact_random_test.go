@@ -51,7 +51,7 @@ func newRandomLog(t *testing.T, seed uint64) *randomLog {
 		visible: map[int64]record{}, open: map[string][]record{}, stale: map[int64]time.Time{}}
 	l.keys = []int{5, 40, 300}[seed%3]
 	if seed%5 != 4 { // so that these few records fill rows, windows and objects
-		l.compactor.sizes = compactSizes{window: 4 << 10, row: 1 << 10, object: 3 << 10, items: 5}
+		l.compactor.sizes = compactSizes{window: 1 << 10, row: 1 << 10, object: 3 << 10, items: 5}
 	}
 	return l
 }

@@ -15,8 +15,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// windowRows bounds the rows of a window.
-const windowRows = 10_000
+const (
+	// windowsAtOnce are in memory: one is filtered while the others are read.
+	windowsAtOnce = 4
+	// windowRows bounds the rows of a window.
+	windowRows = 10_000
+)
 
 var errForeign = errors.New("the object was not written by a cpnode broker")
 
@@ -24,7 +28,7 @@ var errForeign = errors.New("the object was not written by a cpnode broker")
 type source struct {
 	*Compactor
 	minIndex uint64 // of the log: the passes have begun
-	memory   []byte // two windows
+	memory   []byte // for windowsAtOnce
 }
 
 // window is consecutive rows of a log, with what one view of the state says about their records.
@@ -81,7 +85,7 @@ func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, e
 	var windows []*window
 	room := int64(len(s.memory))
 	for _, p := range passes {
-		w, err := s.list(ctx, p, p.Position, p.EndOffset, room)
+		w, err := s.list(ctx, p, offsetRange{p.Position, p.EndOffset}, room, false)
 		switch {
 		case err != nil && !errors.Is(err, errPassLost):
 			return nil, err
@@ -106,83 +110,96 @@ func (w *window) missesObject() bool {
 	return slices.ContainsFunc(w.rows, func(r *sourceRow) bool { return errors.Is(r.damage, objectstore.ErrNotFound) })
 }
 
-// scan calls fn with each row that has offsets of a range, while the next ones are read. fn also gets the offset to go on
-// from: merging may have joined a row to one that fn has had.
-func (s *source) scan(ctx context.Context, p *pass, from, to int64, fn func(w *window, r *sourceRow, from int64) error) error {
-	each := func(w *window) error {
-		for _, r := range w.rows {
-			if p.lost.Load() {
-				return fmt.Errorf("%w: the control plane has refused it", errPassLost)
-			}
-			if r.end > from && r.base < to {
-				if err := fn(w, r, from); err != nil {
-					return err
-				}
-				from = r.end
-			}
-		}
-		return ctx.Err()
-	}
-	if from >= to {
-		return nil
-	}
+// rowFunc takes a row and the offset to go on from: merging may have joined the row to one that it has had.
+type rowFunc func(w *window, r *sourceRow, from int64) error
+
+var errMissing = errors.New("an object is missing")
+
+// scan calls fn with each row that has offsets of a range. An object that is gone may have been merged since, so it
+// counts as lost only if the leader lists it too.
+func (s *source) scan(ctx context.Context, p *pass, left offsetRange, fn rowFunc) error {
 	if p.loaded != nil {
-		return each(p.loaded)
+		return p.loaded.each(ctx, p, &left, fn)
 	}
-	var err error
-	reading, stop := context.WithCancel(ctx)
-	defer stop()
-	windows := make(chan *window) // without a buffer, so that a half is read into only after fn is done with it
-	go func(from int64) {
-		defer close(windows)
-		for half := int64(0); from < to && err == nil; half = 1 - half {
-			var w *window
-			if w, err = s.fetch(reading, p, from, to, s.memory[half*s.sizes.window:][:s.sizes.window]); err == nil {
-				from = w.end()
-				windows <- w
+	err := s.stream(ctx, p, left, false, func(w *window) error {
+		if w.missesObject() {
+			return errMissing
+		}
+		return w.each(ctx, p, &left, fn)
+	})
+	if !errors.Is(err, errMissing) {
+		return err
+	}
+	return s.stream(ctx, p, left, true, func(w *window) error { return w.each(ctx, p, &left, fn) })
+}
+
+// each moves the start of the range on.
+func (w *window) each(ctx context.Context, p *pass, left *offsetRange, fn rowFunc) error {
+	for _, r := range w.rows {
+		if p.lost.Load() {
+			return fmt.Errorf("%w: the control plane has refused it", errPassLost)
+		}
+		if max(r.base, left.from) < min(r.end, left.to) {
+			if err := fn(w, r, left.from); err != nil {
+				return err
 			}
+			left.from = r.end
 		}
-	}(from)
-	var failure error
-	for w := range windows {
-		if failure == nil {
-			if failure = each(w); failure != nil {
-				stop()
+	}
+	return ctx.Err()
+}
+
+// reading is a window whose GETs are under way.
+type reading struct {
+	*window
+	done chan error
+}
+
+// stream calls fn with the windows of a range in order, while the next ones are read.
+func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLeader bool, fn func(*window) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var queue []reading
+	defer func() {
+		cancel()
+		for _, r := range queue {
+			<-r.done
+		}
+	}()
+	for n := int64(0); left.from < left.to || len(queue) > 0; {
+		for ; left.from < left.to && len(queue) < windowsAtOnce; n++ {
+			w, err := s.list(ctx, p, left, s.sizes.window, fromLeader)
+			if err != nil {
+				return err
 			}
+			memory := s.memory[n%windowsAtOnce*s.sizes.window:][:s.sizes.window]
+			if w.bytes > s.sizes.window { // a single row
+				memory = make([]byte, w.bytes)
+			}
+			r := reading{w, make(chan error, 1)}
+			go func() { r.done <- s.read(ctx, []*window{w}, memory) }()
+			left.from, queue = w.end(), append(queue, r)
+		}
+		next := queue[0]
+		queue = queue[1:]
+		if err := <-next.done; err != nil {
+			return err
+		}
+		if err := fn(next.window); err != nil {
+			return err
 		}
 	}
-	if failure != nil {
-		return failure
-	}
-	return err
+	return nil
 }
 
-// fetch lists and reads a window. An object that is gone may have been merged since, which the leader knows.
-func (s *source) fetch(ctx context.Context, p *pass, from, to int64, memory []byte) (w *window, err error) {
-	for _, opts := range [][]api.Option{{api.Stale(), api.MinIndex(s.minIndex)}, nil} {
-		// The row that crosses the limit is listed too.
-		if w, err = s.listWith(ctx, p, from, to, int64(len(memory)-s.sizes.row+1), opts); err != nil {
-			return nil, err
-		}
-		if w.bytes > int64(len(memory)) {
-			memory = make([]byte, w.bytes)
-		}
-		if err = s.read(ctx, []*window{w}, memory); err != nil || !w.missesObject() {
-			break
-		}
-	}
-	return w, err
-}
-
-func (s *source) list(ctx context.Context, p *pass, from, to, bytes int64) (*window, error) {
-	return s.listWith(ctx, p, from, to, bytes, []api.Option{api.Stale(), api.MinIndex(s.minIndex)})
-}
-
-// listWith returns a window with at least one row.
-func (s *source) listWith(ctx context.Context, p *pass, from, to, bytes int64, opts []api.Option) (*window, error) {
+// list returns a window from the start of a range: its first row, and more of them up to a size.
+func (s *source) list(ctx context.Context, p *pass, of offsetRange, bytes int64, fromLeader bool) (*window, error) {
 	r := &ops.FindBatchesRequest{
-		Requests:      []ops.FindBatches{{TopicID: p.TopicID, Partition: p.Partition, StartingOffset: from, MaxPartitionFetchBytes: int32(bytes)}},
+		Requests:      []ops.FindBatches{{TopicID: p.TopicID, Partition: p.Partition, StartingOffset: of.from, MaxPartitionFetchBytes: int32(bytes)}},
 		FetchMaxBytes: int32(bytes), MaxBatchesPerPartition: windowRows, Inline: true, ReadCommitted: true,
+	}
+	opts := []api.Option{api.Stale(), api.MinIndex(s.minIndex)}
+	if fromLeader {
+		opts = nil
 	}
 	for again := true; ; again = false {
 		answer, err := s.keeper.FindBatches(ctx, r, opts...)
@@ -190,25 +207,28 @@ func (s *source) listWith(ctx context.Context, p *pass, from, to, bytes int64, o
 			return nil, fmt.Errorf("finding batches to compact: %w", err)
 		}
 		found := &answer.Responses[0]
-		if again && found.Error == ops.OffsetOutOfRange && found.LogStartOffset > from {
+		if again && found.Error == ops.OffsetOutOfRange && found.LogStartOffset > of.from {
 			r.Requests[0].StartingOffset = found.LogStartOffset
 			continue
 		}
-		if len(found.Batches) == 0 || found.Batches[0].BaseOffset >= to {
+		if len(found.Batches) == 0 || found.Batches[0].BaseOffset >= of.to {
 			return nil, fmt.Errorf("%w: its records were deleted", errPassLost)
 		}
-		return s.windowOf(found, to), nil
+		return s.windowOf(found, of.to, bytes), nil
 	}
 }
 
-func (s *source) windowOf(found *ops.FoundBatches, to int64) *window {
+func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 	w := &window{logStart: found.LogStartOffset, epochs: found.LeaderEpochs, aborted: map[int64][]store.Abort{}}
 	for _, a := range found.Aborted {
 		w.aborted[a.ProducerID] = append(w.aborted[a.ProducerID], a)
 	}
 	prefix, foreign := s.prefix(), map[string]bool{"": false} // markers have no key
-	for i := 0; i < len(found.Batches) && found.Batches[i].BaseOffset < to; i++ {
+	for i := range found.Batches {
 		b := &found.Batches[i]
+		if b.BaseOffset >= to || i > 0 && b.ByteSize > bytes-w.bytes {
+			break
+		}
 		r := &sourceRow{base: b.BaseOffset, end: b.LastOffset + 1, key: b.ObjectKey, inline: len(b.Bytes) > 0}
 		r.BatchToMerge = &ops.BatchToMerge{ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Offsets: r.end - r.base,
 			LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType}

@@ -55,12 +55,12 @@ type Compactor struct {
 
 // compactSizes are the bounds of what a compactor reads and writes at a time.
 type compactSizes struct {
-	window      int64 // of a log that is read while the one before is filtered
+	window      int64 // of a log; see windowsAtOnce
 	row, object int
 	items       int // of a swap
 }
 
-var defaultCompactSizes = compactSizes{window: 16 << 20, row: rowBytes, object: 32 << 20, items: 1000}
+var defaultCompactSizes = compactSizes{window: 8 << 20, row: rowBytes, object: 32 << 20, items: 1000}
 
 // CompactTotals is what one cycle did.
 type CompactTotals struct {
@@ -157,7 +157,7 @@ func (c *Compactor) look(ctx context.Context) (due []ops.LogToCompact, err error
 func (c *Compactor) together(due []ops.LogToCompact) int {
 	var bytes, rows int64
 	for n, l := range due {
-		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 && (n == ops.MaxPassesAtOnce || bytes > 2*c.sizes.window || rows > jobRows) {
+		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 && (n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > jobRows) {
 			return n
 		}
 	}

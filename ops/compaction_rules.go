@@ -88,6 +88,9 @@ func leased(p *store.CompactionPass, nowMs int64) bool {
 // backlog thus end, and grow geometrically, so that together they read it a few times only.
 const passBytes = 16 << 30
 
+// retryUnreadMs is after how long a log with unreadable batches is due again.
+const retryUnreadMs = 3_600_000
+
 // compactionRules say when the logs of a topic are due.
 type compactionRules struct {
 	nowMs, markedAt            int64
@@ -129,26 +132,40 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 			p.since, p.expiredBelow = min(p.since, at), h.Below
 		}
 	}
+	if state.Unread < p.end { // the object store may only have been unavailable
+		p.since = min(p.since, after(state.CompactedAt, retryUnreadMs))
+	}
 	c := tx.DirtyBatches(l)
 	if c.Next() {
-		oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
-		waited, overdue := after(oldest, r.waitMs), after(oldest, r.maxLagMs)
-		dirty := l.DirtyBytes()
-		if min(p.since, overdue) <= r.nowMs || r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes) {
-			d := r.measure(&c, l)
-			p.rowsRead += d.rows
-			if d.oldEnd > 0 {
-				p.since, p.end = min(p.since, overdue, max(waited, d.ratioAt)), d.oldEnd
-			}
-			if d.segmentAt != never {
-				p.since, p.end = min(p.since, d.segmentAt), d.end
-			}
+		// Dirty rows go along only if they are due themselves: their tombstones would make the next pass due, whatever the ratio.
+		dirty := r.nextOfDirty(&c, l)
+		if p.rowsRead += dirty.rowsRead; dirty.since <= r.nowMs {
+			p.since, p.end = min(p.since, dirty.since), dirty.end
 		}
 	}
 	if p.since <= r.nowMs {
 		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)
 	}
 	return p, c.Err()
+}
+
+// nextOfDirty goes on from the first dirty row, at which c stands.
+func (r *compactionRules) nextOfDirty(c *store.BatchCursor, l *store.Log) duePass {
+	state, dirty := l.Compaction(), l.DirtyBytes()
+	oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
+	waited, overdue := after(oldest, r.waitMs), after(oldest, r.maxLagMs)
+	if overdue > r.nowMs && !(r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes)) {
+		return duePass{since: never}
+	}
+	d := r.measure(c, l)
+	p := duePass{since: never, rowsRead: d.rows}
+	if d.oldEnd > 0 {
+		p.since, p.end = min(overdue, max(waited, d.ratioAt)), d.oldEnd
+	}
+	if d.segmentAt != never {
+		p.since, p.end = min(p.since, d.segmentAt), d.end
+	}
+	return p
 }
 
 func (r *compactionRules) reachesRatio(dirty, clean int64) bool {

@@ -131,9 +131,9 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	if err != nil || !ok || leaves {
 		return trimmed{exists: ok, logStart: l.LogStartOffset}, err
 	}
-	retained, whole := l.ByteSize, c.keptWhole(&tx.ReadTx, &l)
+	retained, whole, compacted := l.ByteSize, c.keptWhole(&tx.ReadTx, &l), l.DirtyBytes() < l.ByteSize
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, func(b *store.Batch) bool {
-		gone := c.drops(retained, b.Timestamp()) && (whole <= 0 || c.dropsAll(retained, b))
+		gone := c.drops(retained, b.Timestamp()) && (whole <= 0 || c.dropsAll(retained, b, compacted))
 		retained -= b.ByteSize
 		whole--
 		return gone
@@ -170,7 +170,7 @@ func (c *retainLog) expired(tx *store.ReadTx, l *store.Log) (bool, error) {
 		return due, nil
 	}
 	b, ok, err := firstBatch(tx, l)
-	return ok && c.dropsAll(l.ByteSize, &b), err
+	return ok && c.dropsAll(l.ByteSize, &b, l.DirtyBytes() < l.ByteSize), err
 }
 
 // keptWhole is how many of the oldest batches stay until all of their records are due. Merged ones always do: a
@@ -185,9 +185,14 @@ func (c *retainLog) keptWhole(tx *store.ReadTx, l *store.Log) int64 {
 	return l.Batches() - l.BatchesOfLevel(0)
 }
 
-// dropsAll says whether even the last byte of a batch is due.
-func (c *retainLog) dropsAll(retained int64, b *store.Batch) bool {
-	return c.drops(retained-b.ByteSize+1, b.Timestamp())
+// dropsAll says whether even the last byte of a batch is due. One that compaction has left no record of has the time 0,
+// and goes by that of its commit: a consumer may stand in its gap, and would be out of range.
+func (c *retainLog) dropsAll(retained int64, b *store.Batch, compacted bool) bool {
+	timestamp := b.Timestamp()
+	if compacted && timestamp == 0 {
+		timestamp = b.LogAppendTimestamp
+	}
+	return c.drops(retained-b.ByteSize+1, timestamp)
 }
 
 // drops says whether a batch goes: retained is the size from it on.

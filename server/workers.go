@@ -145,7 +145,7 @@ func (w *workerSet) startCompactor() {
 	case !c.Node.Settings.Compaction:
 		w.unavailable(compactor, "is off; set compaction.enable on all nodes and restart them")
 	default:
-		c.Compact.MaxItems = c.Node.Settings.Limits.Batches
+		c.Compact.MaxItems, c.Compact.MaxMessageBytes = c.Node.Settings.Limits.Batches, c.Kafka.MaxMessageBytes
 		m := merge.NewCompactor(c.Compact, w.plane, w.guarded, w.objectPrefix, w.deps)
 		onRequest(w, compactor, m, compactTotals)
 		w.onceReady(m.Run)

@@ -148,6 +148,7 @@ var compressors = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompressio
 
 func encodeBatch(t testing.TB, header kmsg.RecordBatch, records []record) []byte {
 	header.Magic, header.NumRecords, header.LastOffsetDelta, header.FirstTimestamp = 2, int32(len(records)), int32(len(records)-1), records[0].time
+	header.MaxTimestamp = recordbatch.NoTimestamp
 	for i, r := range records {
 		encoded := kmsg.Record{OffsetDelta: int32(i), TimestampDelta64: r.time - records[0].time, Key: bytesOf(r.key), Value: bytesOf(r.value)}
 		if r.header != "" {

@@ -32,8 +32,9 @@ type output struct {
 
 	rowFrom    int // in the object
 	rowRecords int
-	rowTime    int64 // of the row's first record, or of an older record if that is later
-	latestTime int64 // of the pass's records so far
+	rowSource  *sourceRow // of its last record
+	rowTime    int64      // of the row's first record, or of an older record if that is later
+	latestTime int64      // of the pass's records so far
 }
 
 // pieceTimes is the largest timestamp of records, and the latest commit of records that have none.
@@ -41,7 +42,7 @@ type pieceTimes struct{ records, untimed int64 }
 
 var noTimes = pieceTimes{recordbatch.NoTimestamp, recordbatch.NoTimestamp}
 
-// max is the timestamp of the row. Without records it is 0, so that no look-up by time and no retention stops there.
+// max is the timestamp of the row. Without records it is 0, so that no look-up by time stops there.
 func (t pieceTimes) max() int64 {
 	switch {
 	case t == noTimes:
@@ -101,9 +102,9 @@ func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) 
 
 // makeRoom opens a piece that can take a batch.
 func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error {
-	open, span := o.piece.Replaced > 0, o.pass.MaxSpanMs
+	open := o.piece.Replaced > 0
 	size := len(o.body) - o.rowFrom + o.builder.Size() + 2*recordbatch.HeaderBytes + len(f.Batch)
-	full := o.rowRecords > 0 && f.count > 0 && (size > o.sizes.row || span > 0 && f.maxTime > o.rowTime && f.maxTime-o.rowTime > span)
+	full := o.rowRecords > 0 && f.count > 0 && (size > o.sizes.row || o.spansTooLong(r, f))
 	if open && !full && (r == o.lastRow || o.piece.Replaced < ops.MaxReplaced) {
 		return nil
 	}
@@ -122,13 +123,32 @@ func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error 
 	return nil
 }
 
+// spansTooLong reports whether a batch would keep retention from the row's first records for too long.
+func (o *output) spansTooLong(r *sourceRow, f *filtered) bool {
+	latest := f.maxTime
+	switch {
+	case o.pass.MaxSpanMs == 0:
+		return false
+	case latest != recordbatch.NoTimestamp:
+	case r == o.rowSource:
+		return false
+	case o.rowSource.end <= o.pass.KeysFrom: // nothing says how old the first record of a clean row is
+		return true
+	default:
+		latest = r.LogAppendTimestamp
+	}
+	return latest > o.rowTime && latest-o.rowTime > o.pass.MaxSpanMs
+}
+
 // noteTimes measures a row's span from its first record, and not from a batch's time: joining makes that ever later.
 func (o *output) noteTimes(r *sourceRow, f *filtered) {
 	if f.count == 0 {
 		return
 	}
-	if o.rowRecords == 0 {
-		o.rowTime = max(f.firstTime, o.latestTime)
+	if o.rowSource = r; o.rowRecords == 0 {
+		if o.rowTime = max(f.firstTime, o.latestTime); f.maxTime == recordbatch.NoTimestamp {
+			o.rowTime = r.LogAppendTimestamp
+		}
 	}
 	o.rowRecords, o.latestTime = o.rowRecords+f.count, max(o.latestTime, f.maxTime)
 	if o.times.records = max(o.times.records, f.maxTime); f.maxTime == recordbatch.NoTimestamp {

@@ -40,6 +40,7 @@ const maxUnindexed = 1024
 
 func newPass(w *workspace, plan ops.CompactionPass) *pass {
 	p := &pass{CompactionPass: plan, workspace: w, unread: plan.UnreadOffset}
+	p.MaxMessageBytes = min(p.MaxMessageBytes, int64(w.config.MaxMessageBytes)) // the broker's holds for a topic without its own
 	if p.unread == store.Absent {
 		p.unread = store.AllRead
 	}

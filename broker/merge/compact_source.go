@@ -66,12 +66,13 @@ type sourceBatch struct {
 	base, end int64
 }
 
-// batches yields those of a sound row that begin in a range of offsets.
+// batches yields those of a sound row that have offsets of a range. The lowest unread offset, from which a pass indexes,
+// may lie inside a batch that a later worker has joined.
 func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
 	return func(yield func(sourceBatch) bool) {
 		for b, rest := (sourceBatch{end: r.base}), r.content; len(rest) > 0 && b.end < to; {
 			b.Batch, rest, _ = recordbatch.Cut(rest)
-			if b.base, b.end = b.end, b.end+int64(b.LastDelta())+1; b.base >= from && !yield(b) {
+			if b.base, b.end = b.end, b.end+int64(b.LastDelta())+1; b.end > from && !yield(b) {
 				return
 			}
 		}

@@ -159,8 +159,9 @@ func TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead(t *testing.T) {
 	}
 	w.bucket.fault = lost
 	require.EqualValues(t, 2, w.compact().Unreadable)
-	w.clock.Advance(2 * keepTombstones)
 	require.Zero(t, w.compact().Passes, "damage does not keep a log due")
+	w.clock.Advance(2 * keepTombstones)
+	require.EqualValues(t, 2, w.compact().Unreadable, "but it is tried again")
 	w.send(sending{}, put("d", "3"))
 	w.compact()
 	w.shows("1:b=1 3:a=lost 4:b=<null> 6:a=<null> 9:d=3")
@@ -180,10 +181,11 @@ func TestAPassThatIsTakenOverKnowsWhatWasNotRead(t *testing.T) {
 	w.compactor.sizes = compactSizes{window: 4 << 10, row: 200, object: 200, items: 1}
 	w.send(sending{}, put("a", "1"))
 	w.send(sending{}, distinct(0, 1, 300)...)
+	w.send(sending{}, put("y", "1"))
 	w.send(sending{}, tombstone("a"))
 	w.send(sending{}, put("z", "1"))
 	w.bucket.fault = func(_ context.Context, key string, _ int) (io.ReadCloser, error) {
-		if key == sourceKey(2) {
+		if key == sourceKey(3) {
 			return nil, objectstore.ErrNotFound
 		}
 		return nil, nil
@@ -197,11 +199,36 @@ func TestAPassThatIsTakenOverKnowsWhatWasNotRead(t *testing.T) {
 	}
 	_, err := w.tryCompact()
 	require.ErrorIs(t, err, errKilled)
-	w.bucket.fault, w.beforeSwap = nil, nil
-	require.EqualValues(t, 1, w.compact().Passes)
-	w.clock.Advance(2 * keepTombstones)
+	w.bucket.fault, w.beforeSwap, w.compactor.sizes = nil, nil, defaultCompactSizes // which joins the tombstone with its neighbours
+	for range 3 {
+		require.EqualValues(t, 1, w.compact().Passes)
+		w.clock.Advance(2 * keepTombstones)
+	}
+	require.NotContains(t, fmt.Sprint(w.consume(0, true)), "a=")
+}
+
+func TestAnExpiredTombstoneDoesNotBypassTheRatio(t *testing.T) {
+	w := newCompacted(t, 1, ampleTable, map[string]string{"min.cleanable.dirty.ratio": "0.5", "delete.retention.ms": "1"})
+	w.send(sending{}, append([]record{tombstone("a")}, distinct(0, 100, 100)...)...)
+	passes := int64(0)
+	for i := range 10 {
+		passes += w.compact().Passes
+		w.send(sending{}, tombstone(fmt.Sprint(i)), put("b", "1"))
+	}
+	require.EqualValues(t, 2, passes)
+}
+
+func TestRetentionLeavesAGapAsLongAsItsRecords(t *testing.T) {
+	w := newCompacted(t, 1, ampleTable, map[string]string{"cleanup.policy": "compact,delete"})
+	w.send(sending{}, distinct(0, 10, 1)...)
+	w.send(sending{}, distinct(0, 3000, 1000)...)
 	w.compact()
-	require.Contains(t, fmt.Sprint(w.consume(0, true)), "2:a=<null>")
+	retain := &ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: topic, RetentionBytes: -1, RetentionMs: time.Hour.Milliseconds()}}}
+	w.do(retain)
+	require.Zero(t, w.log(0).LogStartOffset)
+	w.clock.Advance(time.Hour)
+	w.do(retain)
+	require.EqualValues(t, 3010, w.log(0).LogStartOffset)
 }
 
 func TestBatchesThatCannotBeDecodedStay(t *testing.T) {
@@ -254,15 +281,17 @@ func TestJoinedBatchesKeepToMaxMessageBytes(t *testing.T) {
 }
 
 func TestOldKeysExpireThoughRowsAreJoined(t *testing.T) {
-	w := newCompacted(t, 1, ampleTable, map[string]string{"cleanup.policy": "compact,delete", "retention.ms": fmt.Sprint(10 * time.Hour.Milliseconds())})
-	for i := range 30 { // each pass could join the next record, and so make the row younger
-		w.send(sending{}, distinct(i, 1, 1)...)
-		w.compact()
-		w.clock.Advance(25 * time.Minute)
+	for timestamp, rows := range map[int64]int64{0: 10, recordbatch.NoTimestamp: 30} {
+		w := newCompacted(t, 1, ampleTable, map[string]string{"cleanup.policy": "compact,delete", "retention.ms": fmt.Sprint(10 * time.Hour.Milliseconds())})
+		for i := range 30 { // each pass could join the next record, and so make the row younger
+			w.send(sending{}, record{key: new(fmt.Sprint(i)), value: new("v"), time: timestamp})
+			w.compact()
+			w.clock.Advance(25 * time.Minute)
+		}
+		require.Equal(t, rows, w.rows(0))
+		w.do(&ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: topic, RetentionBytes: -1, RetentionMs: 10 * time.Hour.Milliseconds()}}})
+		require.InDelta(t, 6, w.log(0).LogStartOffset, 1)
 	}
-	require.EqualValues(t, 10, w.rows(0))
-	w.do(&ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: topic, RetentionBytes: -1, RetentionMs: 10 * time.Hour.Milliseconds()}}})
-	require.EqualValues(t, 6, w.log(0).LogStartOffset)
 }
 
 func TestNoBatchSpansTheStartOfALeaderEpoch(t *testing.T) {

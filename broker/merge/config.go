@@ -59,6 +59,8 @@ type CompactConfig struct {
 	MaxBytesPerSecond int64
 	// MaxItems is the control plane's ops.Limits.Batches.
 	MaxItems int
+	// MaxMessageBytes is that of the broker.
+	MaxMessageBytes int
 }
 
 // The bounds of CompactConfig.MemoryBytes. A full table must fit into one PUT.
@@ -66,7 +68,8 @@ const MinCompactMemory, MaxCompactMemory = int64(latest.MinMemory), 2 << 30
 
 // DefaultCompactConfig is what docs/configuration.md says.
 func DefaultCompactConfig() CompactConfig {
-	return CompactConfig{Interval: 5 * time.Second, MaxWait: time.Hour, MemoryBytes: 128 << 20, MaxBytesPerSecond: 64 << 20, MaxItems: ops.DefaultLimits().Batches}
+	return CompactConfig{Interval: 5 * time.Second, MaxWait: time.Hour, MemoryBytes: 128 << 20, MaxBytesPerSecond: 64 << 20,
+		MaxItems: ops.DefaultLimits().Batches, MaxMessageBytes: joinedBytes}
 }
 
 // Validate names the first field that is wrong.

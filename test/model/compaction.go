@@ -23,6 +23,7 @@ const (
 const (
 	invalidConfig = "INVALID_CONFIG"
 	leaseMs       = 15_000
+	retryUnreadMs = 3_600_000
 	passBytes     = 16 << 30
 	never         = math.MaxInt64
 )
@@ -182,18 +183,24 @@ func (t *topic) nextPass(l *log, maxWait, now int64) pass {
 	}
 	maxLag := number(t.config, "max.compaction.lag.ms")
 	wait := min(number(t.config, "segment.ms"), maxLag, maxWait)
-	all, old := t.cleanable(l, now), true
+	if c.unread < p.end {
+		p.dueSince = min(p.dueSince, later(c.endedAt, retryUnreadMs))
+	}
+	all, old, dirty := t.cleanable(l, now), true, pass{dueSince: never}
 	for _, b := range all {
 		oldest := min(all[0].appendTimestamp, cmp.Or(c.dirtySince, never))
 		if old = old && later(b.appendTimestamp, wait/2) <= now; old {
-			p.dueSince, p.end = min(p.dueSince, later(oldest, maxLag)), b.lastOffset+1
+			dirty.dueSince, dirty.end = min(dirty.dueSince, later(oldest, maxLag)), b.lastOffset+1
 		}
 		if b.ratio && later(all[0].appendTimestamp, wait/2) <= now {
-			p.dueSince = min(p.dueSince, max(b.since, later(oldest, wait)))
+			dirty.dueSince = min(dirty.dueSince, max(b.since, later(oldest, wait)))
 		}
 		if b.segment {
-			p.dueSince, p.end = min(p.dueSince, b.since), b.lastOffset+1
+			dirty.dueSince, dirty.end = min(dirty.dueSince, b.since), b.lastOffset+1
 		}
+	}
+	if dirty.dueSince <= now {
+		p.dueSince, p.end = min(p.dueSince, dirty.dueSince), dirty.end
 	}
 	if p.dueSince <= now {
 		p.dueSince = min(max(p.dueSince, t.markedAt, c.endedAt), now)

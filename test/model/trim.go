@@ -230,9 +230,13 @@ func (m *Model) expired(l *log, q retention, keepAtLeast bool) int {
 	if m.knowsTiers() {
 		now = m.asked
 	}
+	compacted := l.above(maxMerges) > 0
 	return countWhile(l.batches, func(b batch) bool {
 		tooLarge := q.Bytes >= 0 && retained > q.Bytes
 		tooOld := q.Ms >= 0 && b.timestamp() < now-q.Ms
+		if compacted && b.timestamp() == 0 && (keepAtLeast || b.merges > 0) { // a gap
+			tooOld = tooOld && b.appendTimestamp < now-q.Ms
+		}
 		retained -= b.byteSize
 		if (keepAtLeast || b.merges > 0 && m.cfg.FeatureLevel >= inlineLevel) && retained < q.Bytes {
 			tooLarge = false

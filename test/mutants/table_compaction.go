@@ -31,8 +31,10 @@ var compactionMutations = []mutation.Row{
 		"min(l.CleanEnd(), state.Unread)", "l.CleanEnd()", test("./broker/merge", "TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead")},
 	{"compaction: the next worker is not told what was not read", compactPass,
 		"p.unread = min(p.unread, r.from)", "", test("./broker/merge", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
+	{"compaction: a joined batch hides keys that were not read", "broker/merge/compact_source.go",
+		"b.end > from && !yield(b)", "b.base >= from && !yield(b)", test("./broker/merge", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
 	{"compaction: a batch spans two leader epochs", compactOutput,
 		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge", "TestNoBatchSpansTheStartOfALeaderEpoch")},
 	{"compaction: joined rows never expire", compactOutput,
-		"if o.rowRecords == 0 {", "if o.rowRecords >= 0 {", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
+		"o.rowRecords == 0 {", "o.rowRecords >= 0 {", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
 }

@@ -1,6 +1,6 @@
 // Differential sends the same seeded requests to cpnode and to Apache Kafka, and compares the responses: error
 // codes, offsets, configs and whatever else does not name a particular cluster. It covers every request and version
-// that both serve. The script run, beside it, starts the two brokers.
+// that both serve, and what compaction leaves. The script run, beside it, starts the two brokers.
 //
 // Each must be a single broker that creates no topics by itself and has no initial rebalance delay. Kafka needs its
 // StandardAuthorizer, with the anonymous user as a super user.
@@ -35,7 +35,7 @@ func main() {
 		fmt.Printf("FAILED: %d kinds of differences in %d requests\n", len(r.seen), r.requests)
 		os.Exit(1)
 	}
-	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses\n", r.requests, len(r.versions))
+	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses; compaction left the same %d records\n", r.requests, len(r.versions), r.compacted)
 }
 
 type step struct {
@@ -80,6 +80,9 @@ func runSequence(r *report, ours, theirs string, seed uint64) error {
 			break // all later offsets and epochs may differ
 		}
 	}
+	if err := compareCompaction(r, cpnode, kafka, seed); err != nil {
+		return err
+	}
 	return errors.Join(cpnode.tearDown(), kafka.tearDown())
 }
 
@@ -101,10 +104,11 @@ func plan(kinds map[kmsg.Key]kind, cpnode, kafka *side, seed uint64) (steps []st
 
 // report prints the first difference of each kind.
 type report struct {
-	requests int
-	versions map[[2]int16]bool // by key and version
-	verbose  bool
-	seen     map[string]int
+	requests  int
+	versions  map[[2]int16]bool // by key and version
+	compacted int               // records that were compared
+	verbose   bool
+	seen      map[string]int
 }
 
 func (r *report) compare(where string, request kmsg.Request, got, want facts) (same bool) {

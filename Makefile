@@ -108,12 +108,16 @@ jepsen-compaction:
 	go run ./jepsen/compaction --for 30m $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
-# Connect follow. Without ADDR they also meet crashes and a restore, and responses are compared with those of Apache Kafka.
+# Connect follow. Without ADDR they also meet crashes, a restore and compaction, and responses are compared with those of Apache Kafka.
 clients: build
 	test/clients/run "$(ADDR)"
 	test/clients/applications "$(ADDR)"
 	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/clients/applications)
 	$(if $(ADDR),,test/clients/restore)
+	$(if $(ADDR),,test/clients/compacted)
+	$(if $(ADDR),,test/clients/upgrade)
+	$(if $(ADDR),,test/clients/connect)
+	$(if $(ADDR),,test/clients/wordcount 60 3)
 	$(if $(ADDR),,test/differential/run)
 
 # The object stores' acceptance suite, and a node, on SeaweedFS, Azurite and fake-gcs-server.

@@ -30,9 +30,21 @@ var (
 )
 
 func main() {
-	if len(os.Args) == 4 {
-		follow(os.Args[2], os.Args[3])
+	switch args := os.Args[2:]; {
+	case len(args) == 0:
+		takeSteps()
+	case len(args) == 1:
+		readCompacted(args[0])
+	case args[0] == "prepare":
+		prepareCompacted(args[1])
+	case args[1] == "lines":
+		writeLines(args[0])
+	default:
+		follow(args[0], args[1])
 	}
+}
+
+func takeSteps() {
 	for _, s := range []struct {
 		name string
 		take func()
@@ -59,10 +71,10 @@ func createTopic() {
 	must(err)
 }
 
+var codecs = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
+
 func produceWithEveryCodec() {
-	for _, codec := range []kgo.CompressionCodec{
-		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
-	} {
+	for _, codec := range codecs {
 		write(codec, batch)
 	}
 }

@@ -1,23 +1,10 @@
-// kafkajs takes the steps that every client here takes, in the same order. It has gzip alone;
-// the other codecs are packages that are plugged in.
+// kafkajs takes the steps that every client here takes, in the same order.
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Zstd } from '@hpcc-js/wasm-zstd'
 import kafkajs from 'kafkajs'
-import snappy from 'kafkajs-snappy'
-import lz4 from 'lz4-napi'
+import './codecs.mjs'
 
-const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = kafkajs
-const zstd = await Zstd.load()
-CompressionCodecs[CompressionTypes.Snappy] = snappy
-CompressionCodecs[CompressionTypes.LZ4] = () => ({
-  compress: encoder => lz4.compressFrame(encoder.buffer),
-  decompress: buffer => lz4.decompressFrame(buffer),
-})
-CompressionCodecs[CompressionTypes.ZSTD] = () => ({
-  compress: async encoder => Buffer.from(zstd.compress(encoder.buffer)),
-  decompress: async buffer => Buffer.from(zstd.decompress(buffer)),
-})
+const { CompressionTypes, Kafka, logLevel } = kafkajs
 
 const partitions = 4
 const batch = 100 // records written at a time

@@ -28,6 +28,10 @@ var (
 )
 
 func main() {
+	if len(os.Args) == 3 {
+		readCompacted(os.Args[2])
+		return
+	}
 	for _, s := range []struct {
 		name string
 		take func()

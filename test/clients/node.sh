@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# What the scripts share that run one node with a directory as its bucket. They set port, and work in this folder.
+cpnode=$PWD/../../bin/cpnode
+# shellcheck disable=SC2154
+addr=127.0.0.1:$port http=127.0.0.1:$((port + 1)) raft=127.0.0.1:$((port + 2))
+work=$(mktemp -d)
+node= children=()
+stop() {
+	{ kill -9 $node "${children[@]}" && wait; } 2>/dev/null || true
+	rm -rf "$work"
+}
+trap stop EXIT
+mkdir "$work/bucket"
+
+fail() {
+	tail -n 5 "$work"/*.*
+	echo "FAILED: $1"
+	exit 1
+}
+
+await() { # WHAT COMMAND...
+	for _ in $(seq 600); do
+		! "${@:2}" >/dev/null 2>&1 || return 0
+		sleep 0.2
+	done
+	fail "not after 2 minutes: $1"
+}
+
+ask() { "$cpnode" "$@" --endpoints "http://$http"; }
+
+self=(--data-dir "$work/data" --node-id a --raft-advertise "$raft" --object.store.type directory --object.store.directory "$work/bucket")
+serve() { # FLAG...
+	"$cpnode" serve "${self[@]}" --raft-addr "$raft" --http-addr "$http" --kafka.listen.addr "$addr" "$@" >>"$work/node.log" 2>&1 &
+	node=$!
+	await "the node is ready" ask topic list
+}

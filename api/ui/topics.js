@@ -40,9 +40,9 @@ export function topicsView(query) {
   return { title: 'Topics', feeds: [survey], draw };
 }
 
-/** @param {Overview} o */
-const summary = o => o.topics.map(t => h('section.card.figures', facts([
-  ['Size', size(t.bytes)], ['Records', about(t.records)],
+/** The state counts offsets, of which compaction leaves some without a record. @param {Overview} o @param {boolean} compacted */
+const summary = (o, compacted) => o.topics.map(t => h('section.card.figures', facts([
+  ['Size', size(t.bytes)], [compacted ? 'Offsets' : 'Records', about(t.records)],
   ['Records produced/s', perSecond(t.records_written, o.window_ms)], ['Partitions', exact(t.partitions)],
 ])));
 
@@ -87,7 +87,7 @@ export function topicView(query) {
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
   const now = () => survey.value?.now_ms ?? Date.now();
   const draw = () => [heading(name(topic)), described.value && described.value.error !== 'NONE' ? empty('Topic not found.') : [
-    h('div', surveyed(survey, summary)),
+    h('div', surveyed(survey, o => summary(o, Boolean(described.value?.compacted_since)))),
     section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group has committed offsets for this topic.'))),
     from(described, t => [compaction(t, now()), partitions(t, Number(query.get('from')) || 0, now()), settings(t)]),
   ]];

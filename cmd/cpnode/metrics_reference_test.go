@@ -107,7 +107,7 @@ func referencePage(exported families) string {
 // writeMetrics only names those that all workers have, and the topic purger's table explains.
 func writeMetrics(page *strings.Builder, title string, names []string, exported families) {
 	var common []string
-	page.WriteString("\n| metric | type | labels | meaning | in Inkless |\n| --- | --- | --- | --- | --- |\n")
+	rows := [][]string{{"metric", "type", "labels", "meaning", "in Inkless"}, slices.Repeat([]string{"---"}, 5)}
 	for _, name := range names {
 		f := exported[name]
 		explained := slices.ContainsFunc(slices.Collect(maps.Keys(exported)), func(other string) bool {
@@ -118,11 +118,25 @@ func writeMetrics(page *strings.Builder, title string, names []string, exported 
 			common = append(common, "`"+name+"`")
 			continue
 		}
-		fmt.Fprintf(page, "| `%s` | %s | %s | %s | %s |\n", name, strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp(), inklessNames[name])
+		rows = append(rows, []string{"`" + name + "`", strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp(), inklessNames[name]})
 	}
+	writeTable(page, rows)
 	if len(common) > 0 {
 		fmt.Fprintf(page, "\nAs for the [topic purger](#topic-purger): %s.\n", strings.Join(common, ", "))
 	}
+}
+
+// writeTable leaves out the columns that have nothing below their two rows of header.
+func writeTable(page *strings.Builder, rows [][]string) {
+	for _, row := range rows {
+		page.WriteString("\n|")
+		for i, cell := range row {
+			if slices.ContainsFunc(rows[2:], func(other []string) bool { return other[i] != "" }) {
+				page.WriteString(" " + cell + " |")
+			}
+		}
+	}
+	page.WriteString("\n")
 }
 
 // holds says whether the words of a name begin with those of a prefix.

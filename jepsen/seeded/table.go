@@ -112,7 +112,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 `,
 		calm(25, checker.CheckGaps)},
 	{"careless: a batch's largest timestamp is believed", "broker/batch.go",
-		"	b.SetCreateTime(times.Max)\n", "", calm(8, checker.CheckKept, "--careless")},
+		"	b.SetCreateTime(found.Max)\n", "", calm(8, checker.CheckKept, "--careless")},
 	{"careless: a batch's records are not read", "broker/batch.go",
 		"	case err != nil:\n", "	case err != nil && a.appendTime:\n", calm(5, checker.CheckValidated, "--careless")},
 	{"careless: a sequence of -1 fails the batches of other producers", "broker/batch.go",

@@ -15,7 +15,7 @@ var recordMutations = []mutation.Row{
 	{"records: deltas added to an append time", "broker/internal/recordbatch/records.go",
 		`if appendTime {`, `if appendTime && false {`, test("./broker/internal/recordbatch", "TestEveryRecordHasTheAppendTime")},
 	{"produce: the header's largest timestamp is believed", "broker/batch.go",
-		`b.SetCreateTime(times.Max)`, `b.SetCreateTime(b.MaxTimestamp())`, test("./broker", "TestTheLargestTimestampIsTheRecords")},
+		`b.SetCreateTime(found.Max)`, `b.SetCreateTime(b.MaxTimestamp())`, test("./broker", "TestTheLargestTimestampIsTheRecords")},
 	{"produce: a sequence of -1 passes the port", "broker/batch.go",
 		`b.Sequence() < 0:`, `b.Sequence() < -1:`, test("./broker", "TestWhateverThePortAccepts")},
 	{"produce: a batch is not checked alone", "broker/internal/write/writer.go",

@@ -13,7 +13,7 @@ var transactionReadMutations = []mutation.Row{
 	{"txn reads: aborted list of the rows, not of the response", "broker/internal/read/isolation.go",
 		"a.FirstOffset >= end ||", "end < 0 ||", test(readPath, "TestAbortedListIsThatOfTheResponse")},
 	{"txn reads: a partition at its last stable offset stays active", "broker/internal/read/session.go",
-		"case p.offset >= p.end():", "case p.offset >= p.highWatermark:", test(readPath, "TestPartitionAtTheLastStableOffsetCostsNoLook")},
+		"case p.fetchOffset >= p.end():", "case p.fetchOffset >= p.highWatermark:", test(readPath, "TestPartitionAtTheLastStableOffsetCostsNoLook")},
 	{"txn reads: a session keeps its partitions parked under a new isolation level", "broker/internal/read/fetch.go",
 		"f.accessVersion, f.isolation = version, level\n\t\tf.session.each(f.session.activate)", "f.accessVersion, f.isolation = version, level",
 		test(readPath, "TestIsolationLevelChangesWithinASession")},

@@ -210,7 +210,7 @@ func TestWhenAPassIsDue(t *testing.T) {
 		{"ratio and segment.bytes", "segment.bytes=300", []int64{1, 1, 1}, first + 2000, 40, 0},
 		{"maximum lag", "min.cleanable.dirty.ratio=1 max.compaction.lag.ms=3000", []int64{1, 1, 1}, first + 3000, 30, 0},
 		{"expired tombstone", "delete.retention.ms=4000 min.cleanable.dirty.ratio=1", []int64{1}, startMs + 4000, 10, 10},
-		{"expired tombstone and old records", "delete.retention.ms=4000 min.cleanable.dirty.ratio=1 segment.ms=5000", []int64{1, 1}, startMs + 4000, 20, 10},
+		{"expired tombstone, and records that are not due", "delete.retention.ms=4000 min.cleanable.dirty.ratio=1 segment.ms=5000", []int64{1, 1}, startMs + 4000, 10, 10},
 		{"minimum lag by the commit", eager + "min.compaction.lag.ms=5000", []int64{1, 1}, first + 5000, 20, 0},
 		{"minimum lag by the record, and none behind it", eager + "min.compaction.lag.ms=5000", []int64{9000, 1}, 14_000, 30, 0},
 		{"a record from the future, without a lag", eager, []int64{math.MaxInt64}, first, 20, 0},

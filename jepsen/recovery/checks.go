@@ -27,6 +27,7 @@ const (
 	shortWindow   = "the window cannot be restored"
 	holeSkipped   = "a hole was skipped"
 	floorTooHigh  = "the floor passed the restored entry"
+	lastValueLost = "the last value of a key is lost"
 	notMerged     = "objects of earlier clusters are not merged"
 )
 
@@ -97,9 +98,9 @@ func (s *scenario) checkLosses(ctx context.Context, next *generation, lostAt tim
 	for i := range s.acks.all() {
 		kept[i.kind]++
 	}
-	must.Hold(len(kept) == 3, "records, group offsets or users were never acknowledged: %v", kept)
-	s.say("  restored index %d with %d records, %d group offsets and %d users; %d later ones are lost, from %s before the loss on",
-		next.from.Index, kept[kindRecord], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
+	must.Hold(len(kept) == 4, "records, updates, group offsets or users were never acknowledged: %v", kept)
+	s.say("  restored index %d with %d records, %d updates, %d group offsets and %d users; %d later ones are lost, from %s before the loss on",
+		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
 }
 
 // checkEnd waits for a cluster that outlived its restore to notice, and then destroys it.
@@ -117,12 +118,12 @@ func (s *scenario) checkEnd(ctx context.Context, next *generation) {
 	must.Hold(v.Objects.Complete(), "%s: after the old cluster's end: %+v", objectGone, v.Objects)
 }
 
-// unmerged counts the live objects of earlier clusters that no merger wrote.
+// unmerged counts the live objects of earlier clusters that no merger or compactor wrote.
 func unmerged(ctx context.Context, g *generation) (n int) {
 	for after := ""; ; {
 		page := must.Get(g.client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"}))
 		for _, f := range page.Files {
-			if !strings.HasPrefix(f.ObjectKey, g.id) && !strings.Contains(f.ObjectKey, "/merged/") {
+			if !strings.HasPrefix(f.ObjectKey, g.id) && !strings.Contains(f.ObjectKey, "/merged/") && !strings.Contains(f.ObjectKey, "/compacted/") {
 				n++
 			}
 		}

@@ -34,6 +34,8 @@ var pace = []string{
 	"--merge.interval.ms", "500", "--merge.min.age.ms", "1500", "--retention.enforcement.interval.ms", "500", "--clock.settle.ms", "1000",
 	"--produce.commit.interval.ms", "100", "--produce.inline.max.bytes", strconv.Itoa(largeBytes / 2), "--inline.gather.max.age.ms", "1000",
 	"--broker.session.timeout.ms", "3000",
+	// The low rate keeps a pass under way most of the time.
+	"--compaction.interval.ms", "200", "--compaction.max.bytes.per.second", "32KiB",
 }
 
 // generation is one cluster, from its start or restore to the loss of its disks.
@@ -43,6 +45,8 @@ type generation struct {
 	client *api.Client
 	from   archive.Point // that it was restored from
 	load   *load
+	// insidePass says that a compaction pass was under way there.
+	insidePass bool
 	// disturbed says that a fault may have left a hole in the archive, or moved the window.
 	disturbed bool
 }
@@ -82,6 +86,7 @@ func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) 
 
 // grow starts the restored node, and has the others join it.
 func (g *generation) grow(ctx context.Context) {
+	g.insidePass = insidePass(g.Nodes[0].Dir)
 	for _, n := range g.Nodes {
 		must.Do(n.Start())
 	}

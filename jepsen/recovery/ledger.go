@@ -19,6 +19,7 @@ import (
 
 const (
 	kindRecord = "record"
+	kindUpdate = "update" // of the compacted topic
 	kindOffset = "group offset"
 	kindUser   = "user"
 )
@@ -32,12 +33,16 @@ type item struct {
 }
 
 func recordItem(r *kgo.Record) item {
-	return item{kindRecord, string(r.Key), r.Partition, r.Offset, crc32.ChecksumIEEE(r.Value)}
+	kind := kindRecord
+	if r.Topic == compactedTopic {
+		kind = kindUpdate
+	}
+	return item{kind, string(r.Key), r.Partition, r.Offset, crc32.ChecksumIEEE(r.Value)}
 }
 
 func (i item) String() string {
-	if i.kind == kindRecord {
-		return fmt.Sprintf("record %s at offset %d of partition %d", i.name, i.offset, i.partition)
+	if i.kind == kindRecord || i.kind == kindUpdate {
+		return fmt.Sprintf("%s %s at offset %d of partition %d", i.kind, i.name, i.offset, i.partition)
 	}
 	return i.kind + " " + i.name
 }
@@ -101,6 +106,7 @@ func readAll(ctx context.Context, g *generation, acks *ledger) map[item]bool {
 	client := newKafkaClient(g.KafkaAddrs(), kgo.ConsumeTopics(keptTopic))
 	defer client.Close()
 	held := readRecords(ctx, client)
+	readUpdates(ctx, g, acks, held)
 	for _, u := range must.Get(g.client.ListUsers(ctx, &ops.ListUsersRequest{})).Users {
 		held[item{kind: kindUser, name: u.Name}] = true
 	}

@@ -57,14 +57,16 @@ func createTopics(ctx context.Context, g *generation) {
 	admin := kadm.NewClient(client)
 	must.Get(admin.CreateTopic(ctx, partitions, -1, nil, keptTopic))
 	must.Get(admin.CreateTopic(ctx, partitions, -1, map[string]*string{"retention.ms": new("1000")}, agedTopic))
+	must.Get(admin.CreateTopic(ctx, 1, -1, compactedConfig, compactedTopic))
 }
 
 func startLoad(ctx context.Context, g *generation, acks *ledger) *load {
 	l := &load{brokers: g.KafkaAddrs()}
 	l.ctx, l.cancel = context.WithCancel(ctx)
-	l.produce(acks, g.id, keptTopic, 0, 20*time.Millisecond)
-	l.produce(acks, g.id, keptTopic, largeBytes, 100*time.Millisecond)
-	l.produce(acks, g.id, agedTopic, largeBytes, 100*time.Millisecond)
+	l.produce(acks, 20*time.Millisecond, uniqueRecords(g.id, keptTopic, 0))
+	l.produce(acks, 100*time.Millisecond, uniqueRecords(g.id, keptTopic, largeBytes))
+	l.produce(acks, 100*time.Millisecond, uniqueRecords(g.id, agedTopic, largeBytes))
+	l.produce(acks, 30*time.Millisecond, randomUpdate)
 	l.commitOffsets(acks)
 	l.addUsers(acks, g.client)
 	l.every(200*time.Millisecond, func() { l.sample(g.client) })
@@ -94,16 +96,24 @@ func (l *load) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-func (l *load) produce(acks *ledger, clusterID, topic string, size int, pause time.Duration) {
-	client, partition := l.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0)), int32(0)
-	l.every(pause, func() {
+// uniqueRecords go to the partitions in turn.
+func uniqueRecords(clusterID, topic string, size int) func(number int64) *kgo.Record {
+	var partition int32
+	return func(number int64) *kgo.Record {
 		partition = (partition + 1) % partitions
-		r := &kgo.Record{Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "%s-%d", clusterID, acks.number()), Value: kafka.Ballast(size)}
+		return &kgo.Record{Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "%s-%d", clusterID, number), Value: kafka.Ballast(size)}
+	}
+}
+
+func (l *load) produce(acks *ledger, pause time.Duration, next func(number int64) *kgo.Record) {
+	client := l.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	l.every(pause, func() {
+		r := next(acks.number())
 		sent, done := time.Now(), make(chan error, 1)
 		client.Produce(l.ctx, r, func(_ *kgo.Record, err error) { done <- err })
 		select {
 		case err := <-done:
-			if err == nil && topic == keptTopic {
+			if err == nil && r.Topic != agedTopic {
 				acks.add(recordItem(r), sent)
 			}
 		case <-l.ctx.Done():

@@ -2,9 +2,9 @@
 //
 //	go run ./jepsen/recovery [--store s3|directory] [--faults loss,race] [--rounds 3] [--seed N] DIR
 //
-// Three nodes serve Kafka clients while merging and retention run. Each fault ends with the loss of all disks and
-// `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged, and meets the next
-// fault. One consumer runs through all of it.
+// Three nodes serve Kafka clients while merging, compaction and retention run. Each fault ends with the loss of all
+// disks and `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged, and meets
+// the next fault. One consumer runs through all of it.
 //
 // DIR must not exist yet; it is left with the logs of every cluster. The exit code is 1 after any finding.
 package main

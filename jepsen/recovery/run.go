@@ -24,6 +24,7 @@ type scenario struct {
 	consumer *consumer
 	current  *generation
 	all      []*generation
+	inPasses int // restores to a point inside a compaction pass
 }
 
 // run leaves no process behind.
@@ -50,7 +51,8 @@ func run(ctx context.Context, o options, out io.Writer) {
 			})
 		}
 	}
-	s.say("no violation in %d restores; the consumer was told of %d truncations", o.rounds*len(o.faults), s.consumer.stop())
+	s.say("no violation in %d restores, %d of them inside a compaction pass; the consumer was told of %d truncations",
+		o.rounds*len(o.faults), s.inPasses, s.consumer.stop())
 }
 
 func (s *scenario) say(format string, args ...any) {
@@ -66,9 +68,10 @@ func (s *scenario) begin(ctx context.Context) {
 	s.current, s.consumer = g, startConsumer(g.KafkaAddrs())
 }
 
-// awaitDeletion keeps a fault from meeting a cluster that has not yet deleted anything.
+// awaitDeletion keeps a fault from meeting a cluster that has not yet deleted or compacted anything.
 func (s *scenario) awaitDeletion(ctx context.Context) {
 	must.Await(ctx, "objects to be deleted", func() bool { return s.current.metric(ctx, "cpnode_file_cleaner_objects_deleted_total") > 0 })
+	must.Await(ctx, "a compaction pass", func() bool { return s.current.metric(ctx, "cpnode_compactor_records_removed_total") > 0 })
 }
 
 // loseDisks is how most faults end.
@@ -92,6 +95,9 @@ func (s *scenario) destroy(ctx context.Context) (at time.Time) {
 
 // goOnWith checks a restored cluster, and moves the clients to it. The objective counts from lostAt, unless that is zero.
 func (s *scenario) goOnWith(ctx context.Context, next *generation, lostAt time.Time) {
+	if next.insidePass {
+		s.inPasses++
+	}
 	s.checkOwner(ctx, next)
 	s.checkLosses(ctx, next, lostAt)
 	inherited := unmerged(ctx, next)

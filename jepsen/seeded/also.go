@@ -39,3 +39,8 @@ func withoutWritersCheck(by tool) mutation.Catcher {
 func withoutReadersFilter(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "broker/internal/read/isolation.go", Old: " || a.LastOffset < p.offset })", New: " })"}, by}
 }
+
+// withoutStableListing lets find-batches list rows beyond the last stable offset. Brokers end a response there by themselves.
+func withoutStableListing(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "ops/find_batches.go", Old: "end = a.LastStableOffset", New: "end = l.HighWatermark"}, by}
+}

@@ -91,6 +91,11 @@ func transactions(step, says string) tool {
 	return tool{"./jepsen/transactions", []string{"--franz-go", "--steps", step}, says}
 }
 
+// compaction finds a bug with the scripts of that scenario, or under its load.
+func compaction(says string) tool {
+	return tool{"./jepsen/compaction", []string{"--steps", "calm"}, says}
+}
+
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {
 	return tool{simulator, []string{"--seed", "1", "--seeds", fmt.Sprint(count), "--tries", "0"}, says}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"github.com/cpnode/cpnode/jepsen/checker"
+	compacted "github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 	"github.com/cpnode/cpnode/test/mutation"
@@ -220,4 +221,18 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"txn: restore without fencing", "raftnode/datadir/lineage.go",
 		"return ops.FenceTransactions(tx, from, rowsPerStep)", "_, err := ops.FenceTransactions(tx, from, 0)\n		return nil, err",
 		transactions("restore", verify.FencedCommit)},
+	{"compaction: tombstone dropped in its first pass", "broker/merge/compact_pass.go",
+		"r.Offset < p.ExpiredBelow", "r.Offset < p.EndOffset", compaction(compacted.EarlyTombstone)},
+	{"compaction: aborted records in the table", "broker/merge/compact_pass.go",
+		"b.IsControl() || w.isAborted(b)", "b.IsControl()", compaction(compacted.LostValue)},
+	{"compaction: open records in the table", "ops/compaction_rules.go",
+		"l.LastStableOffset()", "l.HighWatermark", withoutStableListing(compaction(compacted.LostValue))},
+	{"compaction: abort kept without marker", "ops/compact_batches.go",
+		"min(b.EndOffset, p.Unread))", "0)", compaction(compacted.LostValue)},
+	{"compaction: gap not covered", "broker/merge/compact_output.go",
+		"offset-o.covered)", "0)", compaction(compacted.StuckReader)},
+	{"compaction: old topic marked", "ops/create_topics.go",
+		"|| !wasCompact)", "|| !wasCompact || changed)", compaction(compacted.OldCompacted)},
+	{"compaction: the rest of a cut row taken for clean", "ops/compact_batches.go",
+		"return r, r.Part > 0 &&", "r.Whole, r.Part = r.Whole+1, 0\n			return r, true ||", compaction(compacted.LostValue)},
 }

@@ -234,5 +234,5 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"compaction: old topic marked", "ops/create_topics.go",
 		"|| !wasCompact)", "|| !wasCompact || changed)", compaction(compacted.OldCompacted)},
 	{"compaction: the rest of a cut row taken for clean", "ops/compact_batches.go",
-		"return r, r.Part > 0 &&", "r.Whole, r.Part = r.Whole+1, 0\n			return r, true ||", compaction(compacted.LostValue)},
+		"return r, r.Part > 0 &&", "r.Whole, r.Part = r.Whole+1, 0\n			return r, true ||", compaction(compacted.StuckReader)},
 }

@@ -210,7 +210,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"txn: the number of an EndTxn is ignored", "ops/end_transaction.go",
 		"case t.Open() && r.Number != t.Number:", "case t.Open() && r.Number < 0:", transactions("late-end", verify.Torn)},
 	{"txn: aborted list from the row's first offset", "ops/find_batches.go",
-		"r.StartingOffset, endOf(0),", "a.Batches[0].BaseOffset, endOf(0),", withoutReadersFilter(transactions("merge", verify.LostWrite))},
+		"max(r.StartingOffset, abortsFrom)", "max(a.Batches[0].BaseOffset, abortsFrom)", withoutReadersFilter(transactions("merge", verify.LostWrite))},
 	{"txn: no cut inside a row", "broker/internal/read/isolation.go",
 		"return b.offset < p.end()", "return b.offset < p.highWatermark", transactions("merge", verify.OpenRead)},
 	{"txn: no marker in the trash", "ops/transaction_ending.go",

@@ -90,7 +90,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 		return nil
 	}
 	question = printable(question)
-	if f, ok := cmd.InOrStdin().(*os.File); ok && !isTerminal(f) {
+	if !canPrompt(cmd) {
 		return usagef("%s Cannot prompt for confirmation without a terminal: use --yes", question)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
@@ -103,6 +103,11 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 		return fmt.Errorf("aborted; nothing was changed")
 	}
 	return nil
+}
+
+func canPrompt(cmd *cobra.Command) bool {
+	f, isFile := cmd.InOrStdin().(*os.File)
+	return !isFile || isTerminal(f)
 }
 
 // awaitInput ends with the context too: whoever presses Ctrl-C at a question wants no further one.

@@ -38,11 +38,7 @@ make retention or compaction delete records, it says so and asks for confirmatio
 		if err != nil {
 			return err
 		}
-		loss, err := recordsLost(ctx, s.Client, topic, config)
-		if err == nil && loss != "" {
-			err = confirmed(s.cmd, *yes, loss+"Continue?")
-		}
-		if err != nil {
+		if err := confirmLoss(ctx, s, *yes, topic, config); err != nil {
 			return err
 		}
 		answer, err := alterTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config}, *unset)
@@ -58,20 +54,32 @@ make retention or compaction delete records, it says so and asks for confirmatio
 	})
 }
 
-// recordsLost says what a change of config deletes of a topic's records; empty if nothing.
-func recordsLost(ctx context.Context, client *api.Client, t *ops.DescribeTopicResponse, config map[string]string) (loss string, err error) {
-	before, err := beyondRetention(ctx, client, t, nil)
+// confirmLoss asks before a change of config that deletes records. A script that adds compact is only warned: released
+// versions did not ask it.
+func confirmLoss(ctx context.Context, s *session, yes bool, t *ops.DescribeTopicResponse, config map[string]string) error {
+	before, err := beyondRetention(ctx, s.Client, t, nil)
 	if err != nil {
-		return "", err
+		return err
 	}
-	after, err := beyondRetention(ctx, client, t, config)
+	after, err := beyondRetention(ctx, s.Client, t, config)
+	if err != nil {
+		return err
+	}
+	loss := ""
 	if after > before {
 		loss = fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s. ", counted(after, "record"), t.TopicName)
 	}
-	if ops.HasCleanupPolicy(config, "compact") && !ops.HasCleanupPolicy(t.Config, "compact") && byteSize(t) > 0 {
+	switch {
+	case !ops.HasCleanupPolicy(config, "compact") || ops.HasCleanupPolicy(t.Config, "compact") || byteSize(t) == 0:
+	case canPrompt(s.cmd):
 		loss += compactionEffect(t) + " "
+	case !yes:
+		fmt.Fprintln(s.cmd.ErrOrStderr(), "warning:", printable(compactionEffect(t)))
 	}
-	return loss, err
+	if loss == "" {
+		return nil
+	}
+	return confirmed(s.cmd, yes, loss+"Continue?")
 }
 
 // alterTopic removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below

@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,4 +69,12 @@ func TestAlterAsksBeforeRecordsAreCompacted(t *testing.T) {
 	require.NotContains(t, topic(exitOK, "describe orders"), "compact")
 	topic(exitOK, "alter orders --config cleanup.policy=compact --yes")
 	require.Contains(t, topic(exitOK, "describe orders"), "not compacted yet; 900 B of 900 B dirty\n")
+
+	topic(exitOK, "alter orders --config cleanup.policy=delete")
+	script, err := os.Open(os.DevNull)
+	require.NoError(t, err)
+	defer script.Close()
+	var out strings.Builder
+	require.Equal(t, exitOK, run(t.Context(), strings.Fields("topic alter orders --config cleanup.policy=compact --endpoints="+n.URL()), script, &out, &out))
+	require.Contains(t, out.String(), "warning: Compaction permanently deletes")
 }

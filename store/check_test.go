@@ -206,7 +206,7 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"producer of no log", add(bucketProducers, appendProducerKey(nil, 2000, 1), appendProducer(nil, &Producer{})), "producer 1 of log 2000"},
 
 		{"topic name missing", drop(bucketTopicNames), "bucket topic_names, key"},
-		{"topic name too many", add(bucketTopicNames, []byte("zz"), make([]byte, 16)), "bucket topic_names has 5 rows, should have 4"},
+		{"topic name too many", add(bucketTopicNames, []byte("zz"), make([]byte, 16)), "bucket topic_names has 6 rows, should have 5"},
 		{"topic name of another", add(bucketTopicNames, []byte("topic-0"), make([]byte, 16)), "row holds 0000"},
 		{"deleted log missing", drop(bucketDeletedLogs), "bucket deleted_logs, key"},
 		{"deleted log too many", add(bucketDeletedLogs, appendDeletedLogKey(nil, 1, busy), nil), "bucket deleted_logs has 3 rows, should have 2"},

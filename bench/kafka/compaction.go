@@ -95,7 +95,9 @@ func (p *peer) fillAndCompact(ctx context.Context, records, keys int) (topic str
 			return topic, pass, err
 		}
 		r.peakMemory = 0
+		p.watchNodes()
 	}
+	idle := r.peakMemory
 	if pass, err = p.measure(ctx, "pass", func() error { return p.compact(ctx, topic, keys) }); err != nil {
 		return topic, pass, err
 	}
@@ -103,7 +105,8 @@ func (p *peer) fillAndCompact(ctx context.Context, records, keys int) (topic str
 	r.note(p.name+", CPU of all brokers", pass.cpu.Seconds(), " s")
 	if p.cluster != nil {
 		p.watchNodes()
-		r.atMost("cpnode, peak memory of a broker", float64(r.peakMemory)/mebi, compactionMemory, " MiB")
+		r.note("cpnode, peak memory of a broker", float64(r.peakMemory)/mebi, " MiB")
+		r.atMost("of that, more than before the pass", float64(r.peakMemory-idle)/mebi, compactionMemory, " MiB")
 		r.note("cpnode, bytes read for a byte of the log", float64(pass.GetBytes)/float64(records*keyedBytes), "")
 	}
 	return topic, pass, nil

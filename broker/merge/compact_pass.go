@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -92,15 +94,34 @@ func (p *pass) indexRow(ctx context.Context, w *window, r *sourceRow, from, to i
 			p.unread = min(p.unread, b.base)
 			continue
 		}
-		for i := range records {
-			if key := records[i].Key(); key != nil {
-				if err := p.index.Add(ctx, key, records[i].Offset); err != nil {
-					return err
-				}
+		for record, key := range p.hashed(records) {
+			if record.Key() == nil {
+				continue
+			}
+			if err := p.index.Add(ctx, key, record.Offset); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// hashed yields records with the hashes of their keys, whose slots in the index are then at hand.
+func (p *pass) hashed(records []recordbatch.Record) iter.Seq2[*recordbatch.Record, latest.Key] {
+	return func(yield func(*recordbatch.Record, latest.Key) bool) {
+		var keys [64]latest.Key
+		for some := range slices.Chunk(records, len(keys)) {
+			for i := range some {
+				keys[i] = p.index.Hash(some[i].Key())
+			}
+			p.index.Warm(keys[:len(some)])
+			for i := range some {
+				if !yield(&some[i], keys[i]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func (p *pass) leaveOut(r offsetRange) {
@@ -204,9 +225,8 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 		return whole, nil
 	}
 	f.records = records[:0]
-	for i := range records {
-		r := &records[i]
-		if keeps, err := p.keeps(ctx, w, r); err != nil {
+	for r, key := range p.hashed(records) {
+		if keeps, err := p.keeps(ctx, w, r, key); err != nil {
 			return f, err
 		} else if keeps {
 			f.records, f.size, f.maxTime = append(f.records, *r), f.size+r.Size(), max(f.maxTime, r.Timestamp)
@@ -220,9 +240,8 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 	return f, nil
 }
 
-func (p *pass) keeps(ctx context.Context, w *window, r *recordbatch.Record) (bool, error) {
-	key := r.Key()
-	if key == nil || r.Offset < w.logStart {
+func (p *pass) keeps(ctx context.Context, w *window, r *recordbatch.Record, key latest.Key) (bool, error) {
+	if r.Key() == nil || r.Offset < w.logStart {
 		return r.Offset >= w.logStart, nil
 	}
 	if replaced, err := p.index.Replaced(ctx, key, r.Offset); err != nil || replaced {

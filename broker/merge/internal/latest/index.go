@@ -32,8 +32,9 @@ type Index struct {
 	scratch Scratch
 	secret  [2]uint64
 
-	table table
-	runs  []run
+	table  table
+	runs   []run
+	warmed int64 // keeps the compiler from dropping the reads of Warm
 
 	// Once it is sealed, if it has spilled:
 	last *merged[int64] // the last offsets of all keys, increasing
@@ -56,9 +57,25 @@ func (x *Index) Reset(records int64) {
 	x.runs, x.last = nil, nil
 }
 
+// Key is the hash of a record's key, for one Index.
+type Key struct{ hi, lo uint64 }
+
+// Hash is the first step for each record.
+func (x *Index) Hash(key []byte) Key {
+	hi, lo := siphash.Hash128(x.secret[0], x.secret[1], key)
+	return Key{hi, lo}
+}
+
+// Warm brings the slots of keys into the processor's cache. Nearly each is a miss, and in a loop of their own they overlap.
+func (x *Index) Warm(keys []Key) {
+	for i := 0; i < len(keys) && x.last == nil; i++ {
+		x.warmed += x.table.slots[x.table.home(keys[i].hi)].end
+	}
+}
+
 // Add notes a record. The order does not matter.
-func (x *Index) Add(ctx context.Context, key []byte, offset int64) error {
-	e := x.entryOf(key, offset)
+func (x *Index) Add(ctx context.Context, key Key, offset int64) error {
+	e := entry{key.hi, key.lo, offset + 1}
 	if x.table.put(e) {
 		return nil
 	}
@@ -68,11 +85,6 @@ func (x *Index) Add(ctx context.Context, key []byte, offset int64) error {
 	x.table = newTable(view[entry](x.memory))
 	x.table.put(e)
 	return nil
-}
-
-func (x *Index) entryOf(key []byte, offset int64) entry {
-	hi, lo := siphash.Hash128(x.secret[0], x.secret[1], key)
-	return entry{hi, lo, offset + 1}
 }
 
 func (x *Index) spill(ctx context.Context) error {
@@ -136,9 +148,9 @@ func (x *Index) sortLastOffsets(ctx context.Context) (runs []run, err error) {
 }
 
 // Replaced reports whether a record with the same key and a higher offset was added. Offsets must increase from call to call.
-func (x *Index) Replaced(ctx context.Context, key []byte, offset int64) (bool, error) {
+func (x *Index) Replaced(ctx context.Context, key Key, offset int64) (bool, error) {
 	if x.last == nil {
-		e := x.entryOf(key, offset)
+		e := entry{key.hi, key.lo, offset + 1}
 		return x.table.slot(&e).end > e.end, nil
 	}
 	for x.next < offset {

@@ -32,9 +32,14 @@ func newTable(slots []entry) table {
 	return table{slots, len(slots) * 9 / 10}
 }
 
+func (t *table) home(hash uint64) uint64 {
+	i, _ := bits.Mul64(hash, uint64(len(t.slots)))
+	return i
+}
+
 // slot is that of a key, or the free one where it would go.
 func (t *table) slot(e *entry) *entry {
-	for i, _ := bits.Mul64(e.hi, uint64(len(t.slots))); ; i++ {
+	for i := t.home(e.hi); ; i++ {
 		if i == uint64(len(t.slots)) {
 			i = 0
 		}

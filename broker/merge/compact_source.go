@@ -153,13 +153,14 @@ func (w *window) each(ctx context.Context, p *pass, left *offsetRange, fn rowFun
 // reading is a window whose GETs are under way.
 type reading struct {
 	*window
-	done chan error
+	done chan struct{}
+	err  error
 }
 
 // stream calls fn with the windows of a range in order, while the next ones are read.
 func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLeader bool, fn func(*window) error) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var queue []reading
+	var queue []*reading
 	defer func() {
 		cancel()
 		for _, r := range queue {
@@ -176,14 +177,17 @@ func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLead
 			if w.bytes > s.sizes.window { // a single row
 				memory = make([]byte, w.bytes)
 			}
-			r := reading{w, make(chan error, 1)}
-			go func() { r.done <- s.read(ctx, []*window{w}, memory) }()
+			r := &reading{window: w, done: make(chan struct{})}
+			go func() {
+				defer close(r.done)
+				r.err = s.read(ctx, []*window{w}, memory)
+			}()
 			left.from, queue = w.end(), append(queue, r)
 		}
 		next := queue[0]
 		queue = queue[1:]
-		if err := <-next.done; err != nil {
-			return err
+		if <-next.done; next.err != nil {
+			return next.err
 		}
 		if err := fn(next.window); err != nil {
 			return err

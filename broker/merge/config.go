@@ -64,7 +64,10 @@ type CompactConfig struct {
 }
 
 // The bounds of CompactConfig.MemoryBytes. A full table must fit into one PUT.
-const MinCompactMemory, MaxCompactMemory = int64(latest.MinMemory), 2 << 30
+const (
+	MinCompactMemory = int64(latest.MinMemory)
+	MaxCompactMemory = 2 << 30
+)
 
 // DefaultCompactConfig is what docs/configuration.md says.
 func DefaultCompactConfig() CompactConfig {

@@ -11,9 +11,11 @@ import (
 type uploads struct {
 	*Compactor
 	totals *CompactTotals
-	halves [2][]byte
+	// An object begins in spare, and moves to whole once the one before has left that.
+	spare, whole []byte
+	moved        bool
 
-	body    []byte // begins in halves[0], which a huge batch may outgrow
+	body    []byte // a huge batch may outgrow its memory
 	request *ops.CompactBatchesRequest
 	items   []swapItem
 
@@ -32,28 +34,41 @@ type uploaded struct {
 }
 
 func newUploads(c *Compactor, totals *CompactTotals, memory []byte) uploads {
-	half := len(memory) / 2
-	u := uploads{Compactor: c, totals: totals, halves: [2][]byte{memory[:0:half], memory[half:half]}}
+	u := uploads{Compactor: c, totals: totals, whole: memory[:0:c.sizes.object], spare: memory[c.sizes.object:c.sizes.object]}
 	u.next()
 	return u
 }
 
 func (u *uploads) next() {
-	u.halves[0], u.halves[1] = u.halves[1], u.halves[0]
-	u.body, u.request, u.items = u.halves[0], &ops.CompactBatchesRequest{UploaderBrokerID: none}, nil
+	u.body, u.moved, u.request, u.items = u.spare, false, &ops.CompactBatchesRequest{UploaderBrokerID: none}, nil
+}
+
+// move waits for the upload before: that frees its memory, and keeps the swaps in order.
+func (u *uploads) move() error {
+	if u.moved {
+		return nil
+	}
+	err := u.await()
+	u.body, u.moved = append(u.whole, u.body...), true
+	return err
 }
 
 // ensure begins another object unless this one has room for a batch of a size.
 func (u *uploads) ensure(ctx context.Context, bytes int) error {
-	if len(u.request.Batches) < u.sizes.items && len(u.body)+bytes <= u.sizes.object {
-		return nil
+	if len(u.request.Batches) >= u.sizes.items || len(u.body)+bytes > u.sizes.object {
+		if err := u.send(ctx); err != nil {
+			return err
+		}
 	}
-	return u.send(ctx)
+	if len(u.body)+bytes > cap(u.spare) {
+		return u.move()
+	}
+	return nil
 }
 
-// send starts the upload, once the one before has ended: swaps must be in order. If that has failed, this one is dropped.
+// send starts the upload. If the one before has failed, this one is dropped.
 func (u *uploads) send(ctx context.Context) error {
-	err := u.await()
+	err := u.move()
 	if err == nil && len(u.request.Batches) > 0 {
 		u.request.ObjectKey, u.request.FileSize, u.inFlight = u.nextKey(), int64(len(u.body)), make(chan uploaded, 1)
 		go func(r *ops.CompactBatchesRequest, body []byte, items []swapItem, done chan<- uploaded) {

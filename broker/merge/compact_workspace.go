@@ -30,7 +30,7 @@ type workspace struct {
 func (c *Compactor) newWorkspace(begunAt uint64, totals *CompactTotals) (w *workspace, err error) {
 	table, windows := int(c.config.MemoryBytes), windowsAtOnce*int(c.sizes.window)
 	w = &workspace{Compactor: c, totals: totals, scratch: scratch{Compactor: c}}
-	if w.memory, err = allocate(table + windows + 2*c.sizes.object); err != nil {
+	if w.memory, err = allocate(table + windows + c.sizes.object + 2*c.sizes.row); err != nil {
 		return nil, fmt.Errorf("allocating memory for compaction: %w", err)
 	}
 	w.index = latest.New(w.memory[:table:table], &w.scratch)

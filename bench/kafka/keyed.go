@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/sleep"
 )
 
 // A keyed record has 100 bytes, and a batch of them just under 1 MB. They are encoded here, since a producer would take
@@ -69,7 +72,7 @@ func (p *peer) sendBatches(ctx context.Context, topic string, batches int, batch
 		defer c.Close()
 		topics, err := kadm.NewClient(c).ListTopics(ctx, topic)
 		if err != nil {
-			return err
+			return errors.Join(senders.Wait(), err)
 		}
 		for range inFlight {
 			senders.Go(func() error {
@@ -94,11 +97,17 @@ func produceBatch(ctx context.Context, c *kgo.Client, topic kadm.TopicDetail, pa
 	request.Acks, request.TimeoutMillis = -1, 60_000
 	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic.Topic, TopicID: topic.ID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}}}
-	response, err := request.RequestWith(ctx, c.Broker(int(topic.Partitions[partition].Leader)))
-	if err != nil {
-		return err
+	for {
+		response, err := request.RequestWith(ctx, c.Broker(int(topic.Partitions[partition].Leader)))
+		if err != nil {
+			return err
+		}
+		// Apache Kafka names a leader before that has created the partition.
+		err = kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+		if !errors.Is(err, kerr.NotLeaderForPartition) && !errors.Is(err, kerr.UnknownTopicOrPartition) || sleep.For(ctx, 100*time.Millisecond) != nil {
+			return err
+		}
 	}
-	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
 }
 
 // fillKeyed writes so many records, a multiple of keyedPerBatch: each key once, and then keys drawn at random.

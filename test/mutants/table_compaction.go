@@ -36,5 +36,5 @@ var compactionMutations = []mutation.Row{
 	{"compaction: a batch spans two leader epochs", compactOutput,
 		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge", "TestNoBatchSpansTheStartOfALeaderEpoch")},
 	{"compaction: joined rows never expire", compactOutput,
-		"o.rowRecords == 0 {", "o.rowRecords >= 0 {", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
+		"max(f.firstTime, o.latestTime)", "max(f.maxTime, o.latestTime)", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
 }

@@ -74,19 +74,25 @@ func TestCommitOutcomes(t *testing.T) {
 	require.EqualValues(t, 3, h.plane.offset("g", 0))
 }
 
-// Who is given a partition finds what was committed before, also when nobody waited for that.
-func TestCommitBeforeAssignment(t *testing.T) {
-	h := newCluster(t)
-	a := h.consumer()
-	h.gather(a)
-	reached, release := make(chan struct{}, 10), make(chan struct{})
-	h.plane.fail(func(request any) (error, bool) {
+// holdCommits lets each commit report that it has reached the control plane, and wait there until release is closed.
+func holdCommits(fail func(func(any) (error, bool))) (reached, release chan struct{}) {
+	reached, release = make(chan struct{}, 10), make(chan struct{})
+	fail(func(request any) (error, bool) {
 		if _, ok := request.(*ops.CommitOffsetsRequest); ok {
 			reached <- struct{}{}
 			<-release
 		}
 		return nil, true
 	})
+	return reached, release
+}
+
+// Who is given a partition finds what was committed before, also when nobody waited for that.
+func TestCommitBeforeAssignment(t *testing.T) {
+	h := newCluster(t)
+	a := h.consumer()
+	h.gather(a)
+	reached, release := holdCommits(h.plane.fail)
 	settled := a.commit(1)
 	receive(t, reached)
 	a.joined(a.join())
@@ -104,14 +110,7 @@ func TestCommitBeforeStaticTakeover(t *testing.T) {
 	h := newCluster(t)
 	old := h.static("i")
 	h.gather(old)
-	reached, release := make(chan struct{}, 10), make(chan struct{})
-	h.plane.fail(func(request any) (error, bool) {
-		if _, ok := request.(*ops.CommitOffsetsRequest); ok {
-			reached <- struct{}{}
-			<-release
-		}
-		return nil, true
-	})
+	reached, release := holdCommits(h.plane.fail)
 	settled := old.commit(1)
 	receive(t, reached)
 	next := h.static("i")

@@ -203,7 +203,7 @@ func TestLargestTimestampBehindAnOverstatedRowIsTheFirstOfItsKind(t *testing.T) 
 // A binary search that took an empty row for an early one would pass the match.
 func TestLongLookupDoesNotLeapOverAMatchBeforeAnEmptyRow(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it commits more than a thousand rows")
+		t.Skip("-short: commits more than a thousand rows")
 	}
 	t.Parallel()
 	h := newGaps(t, 1)

@@ -67,11 +67,11 @@ func (n *Node) Ready() error {
 	if err := n.serving(); err != nil {
 		return err
 	}
-	switch self := n.identity.Load(); {
+	switch self, waiting := n.identity.Load(), n.members.waiting.Load(); {
 	case self.Removed:
 		return errRemoved
-	case !self.Joined && n.members.waiting.Load() != nil:
-		return fmt.Errorf("not part of a cluster yet: %s", *n.members.waiting.Load())
+	case !self.Joined && waiting != nil:
+		return fmt.Errorf("not part of a cluster yet: %s", *waiting)
 	case !self.Joined:
 		return fmt.Errorf("not part of a cluster yet: waiting for its peers to respond, %s", peerList(n.config.Peers))
 	}

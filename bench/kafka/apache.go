@@ -17,19 +17,34 @@ import (
 	"github.com/cpnode/cpnode/internal/loopback"
 )
 
-// onKafka measures a new cluster of Apache Kafka, whose script gets more environment.
-func (r *run) onKafka(ctx context.Context, m measure, env ...string) error {
-	p, err := r.newPeer("Apache Kafka")
-	if err != nil {
-		return err
+// onKafka measures a cluster of Apache Kafka: the one that the previous work left, or a new one, whose script gets more
+// environment.
+func (r *run) onKafka(ctx context.Context, m measure, env ...string) (err error) {
+	p := r.warmKafka
+	if r.warmKafka = nil; p == nil {
+		if p, err = r.newPeer("Apache Kafka"); err != nil {
+			return err
+		}
+		err = p.startKafka(ctx, env)
 	}
-	defer p.close()
+	if p.run = r; err == nil {
+		err = m(ctx, p)
+	}
+	if err == nil && r.leaveKafka {
+		r.warmKafka = p
+	} else {
+		p.close()
+	}
+	return err
+}
+
+func (p *peer) startKafka(ctx context.Context, env []string) error {
 	port, err := freePorts(2 * len(zones))
 	if err != nil {
 		return err
 	}
 	p.onClose(p.stopKafka) // also after a start that failed halfway
-	addrs, err := r.script(ctx, env, "start", p.dir, strconv.Itoa(port), strconv.Itoa(len(zones)))
+	addrs, err := p.run.script(ctx, env, "start", p.dir, strconv.Itoa(port), strconv.Itoa(len(zones)))
 	if err != nil {
 		return err
 	}
@@ -37,10 +52,7 @@ func (r *run) onKafka(ctx context.Context, m measure, env ...string) error {
 	if p.pids, err = readPIDs(p.dir); err != nil {
 		return err
 	}
-	if err := p.awaitMetadata(ctx); err != nil {
-		return err
-	}
-	return m(ctx, p)
+	return p.awaitMetadata(ctx)
 }
 
 func (p *peer) stopKafka() {

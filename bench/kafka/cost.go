@@ -24,7 +24,7 @@ func cost(ctx context.Context, r *run) error {
 	r.setting("`merge.min.age.ms=" + minAge + "`")
 	for _, rate := range size(r, []float64{1, 10, 100}, []float64{1}) {
 		err := r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-			l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: inZone("a", 2), settings: []clientSetting{linger(100 * time.Millisecond)}}, zones[1:]...)
+			l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: inZone("a", 2), settings: []clientSetting{linger(100 * time.Millisecond)}}, zones[1:]...)
 			if err != nil {
 				return err
 			}

@@ -39,6 +39,11 @@ func objectsDirectory() string {
 
 // onCpnode measures a new cluster with these flags, on a new bucket.
 func (r *run) onCpnode(ctx context.Context, m measure, flags ...string) error {
+	return r.onNodes(ctx, func(*peer) {}, m, flags...)
+}
+
+// onNodes is onCpnode with nodes that adjust changes before they start.
+func (r *run) onNodes(ctx context.Context, adjust func(*peer), m measure, flags ...string) error {
 	p, err := r.newPeer("cpnode")
 	if err != nil {
 		return err
@@ -50,6 +55,7 @@ func (r *run) onCpnode(ctx context.Context, m measure, flags ...string) error {
 	if err := p.prepareNodes(); err != nil {
 		return err
 	}
+	adjust(p)
 	if err := p.restart(ctx, flags...); err != nil {
 		return err
 	}
@@ -106,7 +112,9 @@ func (p *peer) restart(ctx context.Context, flags ...string) error {
 	if err := p.cluster.Stop(); err != nil {
 		return err
 	}
-	p.cluster.Flags = slices.Concat(flags, p.run.flags)
+	if p.cluster.Flags = flags; !p.baseline {
+		p.cluster.Flags = slices.Concat(flags, p.run.flags)
+	}
 	if err := p.cluster.Start(ctx); err != nil {
 		return err
 	}
@@ -136,7 +144,9 @@ func (p *peer) watchNodes() {
 	p.pids, p.stopWatch = pids, func() {
 		cancel()
 		watcher.Wait()
-		p.run.peakMemory = max(p.run.peakMemory, peak)
+		if !p.baseline {
+			p.run.peakMemory = max(p.run.peakMemory, peak)
+		}
 	}
 }
 
@@ -163,6 +173,44 @@ func scrape(ctx context.Context, nodes []*localcluster.Node, series ...string) (
 		}
 	}
 	return sum, nil
+}
+
+// counters are sums over the processes of cpnode, and zero for Apache Kafka.
+type counters struct {
+	produced, inline float64 // bytes of records
+	terms            float64 // of raft: an election adds one on each node
+}
+
+// logShare is the percentage of the bytes that went through the raft log.
+func (c counters) logShare() float64 { return 100 * ratio(c.inline, c.produced) }
+
+// count returns what the counters grew by while do ran.
+func (p *peer) count(ctx context.Context, do func() error) (counters, error) {
+	before, err := p.counters(ctx)
+	if err != nil {
+		return counters{}, err
+	}
+	if err := do(); err != nil {
+		return counters{}, err
+	}
+	after, err := p.counters(ctx)
+	return counters{after.produced - before.produced, after.inline - before.inline, after.terms - before.terms}, err
+}
+
+func (p *peer) counters(ctx context.Context) (c counters, _ error) {
+	if p.cluster == nil {
+		return c, nil
+	}
+	for _, n := range p.cluster.Nodes {
+		metrics, err := n.Metrics(ctx)
+		if err != nil {
+			return c, err
+		}
+		c.produced += metrics["cpnode_kafka_produced_bytes_total"]
+		c.inline += metrics["cpnode_kafka_inline_bytes_total"]
+		c.terms += metrics["cpnode_raft_term"]
+	}
+	return c, nil
 }
 
 // gauge is a figure of the replicated state, which every node has.

@@ -15,7 +15,7 @@ func headline(ctx context.Context, r *run) error {
 	const partitions = 100
 	r.describe("headline: %d partitions written in two zones and read in the third", partitions)
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: []string{"a", "a", "c", "c"},
+		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: []string{"a", "a", "c", "c"},
 			settings: []clientSetting{linger(100 * time.Millisecond)}}, "b")
 		if err != nil {
 			return err

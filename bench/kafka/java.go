@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const javaPartitions = 48
@@ -56,30 +57,41 @@ func javaProducer(ctx context.Context, r *run) error {
 	return nil
 }
 
+var javaEnv = []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}
+
+// javaArguments have the script of --kafka run ProducerPerformance at full speed.
+func (p *peer) javaArguments(topic string, records int64, properties []string) ([]string, error) {
+	// With --record-size the tool spends its time on drawing random bytes.
+	payload, config := filepath.Join(p.dir, "payload"), filepath.Join(p.dir, "producer.config")
+	err := errors.Join(os.WriteFile(payload, []byte(strings.Repeat("x", recordBytes)+"\n"), 0o600),
+		os.WriteFile(config, []byte("bootstrap.servers="+strings.Join(p.addrs, ",")+"\n"+strings.Join(properties, "\n")), 0o600))
+	return []string{"tool", "org.apache.kafka.tools.ProducerPerformance",
+		"--topic", topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config}, err
+}
+
 // javaSummary matches the tool's last line, the only one with percentiles.
 var javaSummary = regexp.MustCompile(`records sent, ([0-9.]+) records/sec .* 99th`)
 
 // producerPerformance writes so many MB to a new topic, in transactions of that length unless it is 0.
 func (p *peer) producerPerformance(ctx context.Context, phase string, total float64, properties []string, transaction time.Duration) (result javaResult, err error) {
-	topic, err := p.createTopic(ctx, javaPartitions, transaction == 0)
+	route, records := viaBucket, recordsIn(total)
+	if transaction > 0 {
+		route = byDefault
+	}
+	topic, err := p.createTopic(ctx, javaPartitions, route)
 	if err != nil {
 		return result, err
 	}
-	// With --record-size the tool spends its time on drawing random bytes.
-	payload, config, records := filepath.Join(p.dir, "payload"), filepath.Join(p.dir, "producer.config"), recordsIn(total)
-	err = errors.Join(os.WriteFile(payload, []byte(strings.Repeat("x", recordBytes)+"\n"), 0o600),
-		os.WriteFile(config, []byte("bootstrap.servers="+strings.Join(p.addrs, ",")+"\n"+strings.Join(properties, "\n")), 0o600))
+	args, err := p.javaArguments(topic.Topic, records, properties)
 	if err != nil {
 		return result, err
 	}
-	args := []string{"tool", "org.apache.kafka.tools.ProducerPerformance",
-		"--topic", topic.Topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config}
 	if transaction > 0 {
 		args = append(args, "--transactional-id", topic.Topic, "--transaction-duration-ms", fmt.Sprint(transaction.Milliseconds()))
 	}
 	var out string
 	result.phase, err = p.measure(ctx, phase, func() (err error) {
-		out, err = p.run.script(ctx, []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}, args...)
+		out, err = p.run.script(ctx, javaEnv, args...)
 		return err
 	})
 	if err != nil {
@@ -97,6 +109,13 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	return result, errors.Join(err, p.verifyCount(ctx, topic.Topic, records))
 }
 
+// storedRecords is the sum of the topic's end offsets.
+func storedRecords(ctx context.Context, c *kgo.Client, topic string) (stored int64, _ error) {
+	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
+	ends.Each(func(end kadm.ListedOffset) { stored += end.Offset })
+	return stored, errors.Join(err, ends.Error())
+}
+
 // verifyCount is needed because the tool exits with 0 though records failed.
 func (p *peer) verifyCount(ctx context.Context, topic string, records int64) error {
 	c, err := p.client(anyZone)
@@ -104,12 +123,10 @@ func (p *peer) verifyCount(ctx context.Context, topic string, records int64) err
 		return err
 	}
 	defer c.Close()
-	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
-	if err = errors.Join(err, ends.Error()); err != nil {
+	stored, err := storedRecords(ctx, c, topic)
+	if err != nil {
 		return err
 	}
-	var stored int64
-	ends.Each(func(end kadm.ListedOffset) { stored += end.Offset })
 	if stored != records {
 		return fmt.Errorf("%s has %d records, but %d were sent", p.name, stored, records)
 	}

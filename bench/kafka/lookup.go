@@ -16,7 +16,7 @@ func timeLookup(ctx context.Context, r *run) error {
 	answer := func(partition int32) int64 { return int64(int(partition) * each / partitions) }
 	r.describe("look-up by time in %d partitions, cold", partitions)
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		s, err := p.stream(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1],
+		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones[:1],
 			timestamp: func(partition int32, n int64) time.Time {
 				return wanted.Add(time.Duration(n-answer(partition)) * time.Millisecond)
 			}})

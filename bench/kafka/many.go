@@ -20,7 +20,7 @@ func groupCommits(ctx context.Context, r *run) error {
 	c := committers{groups: size(r, 1000, 50), partitions: 10, interval: size(r, 5*time.Second, time.Second)}
 	r.describe("%s consumers commit %d partitions every %s s", number(c.groups), c.partitions, number(c.interval.Seconds()))
 	return r.onBoth(ctx, func(ctx context.Context, p *peer) error {
-		topic, err := p.createTopic(ctx, int(c.partitions), false)
+		topic, err := p.createTopic(ctx, int(c.partitions), byDefault)
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func metadata(ctx context.Context, r *run) error {
 	r.describe("metadata of %s partitions", number(topics*partitions))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
 		for range topics {
-			if _, err := p.createTopic(ctx, partitions, false); err != nil {
+			if _, err := p.createTopic(ctx, partitions, byDefault); err != nil {
 				return err
 			}
 		}

@@ -22,7 +22,7 @@ func merging(ctx context.Context, r *run) error {
 	r.describe("merging, %s partitions, %s MB/s for %s s", number(partitions), number(rate), number(length.Seconds()))
 	r.setting(fmt.Sprintf("`merge.min.age.ms=%d`", minAge.Milliseconds()))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		s, err := p.stream(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1], settings: []clientSetting{linger(100 * time.Millisecond)}})
+		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones[:1], settings: []clientSetting{linger(100 * time.Millisecond)}})
 		if err != nil {
 			return err
 		}

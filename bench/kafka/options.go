@@ -31,6 +31,7 @@ import (
 type Options struct {
 	Script   string        // runs Apache Kafka; optional
 	Binary   string        // of cpnode; empty builds it from this module
+	Baseline string        // binary of an earlier release to compare with; optional
 	Only     string        // comma-separated workloads; empty selects the default ones
 	Quick    bool          // small sizes, as a smoke test
 	Duration time.Duration // of a measured phase; 0 is the workload's default
@@ -40,7 +41,7 @@ type Options struct {
 	Serve    string        // space-separated extra flags of cpnode serve
 }
 
-// AddFlags binds all options but Quick to flags.
+// AddFlags binds all options but Quick and Baseline to flags.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Script, "kafka", "", "`script` that runs Apache Kafka and its tools")
 	flags.StringVar(&o.Binary, "cpnode", "", "`binary` of the brokers (default: this cpnode, or one built from the checkout)")
@@ -64,7 +65,7 @@ func (o Options) resolve() (options, error) {
 	}
 	works, err := selectWorks(o.Only)
 	return options{
-		kafka: o.Script, binary: o.Binary, works: works, quick: o.Quick, duration: o.Duration,
+		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
 	}, err
 }
@@ -73,6 +74,7 @@ func (o Options) resolve() (options, error) {
 type options struct {
 	kafka    string // script that runs Apache Kafka
 	binary   string // of cpnode
+	baseline string // binary of an earlier release
 	works    []work
 	quick    bool
 	duration time.Duration // of a measured phase; 0: the work's own
@@ -105,12 +107,23 @@ func Run(ctx context.Context, given Options) (*Report, error) {
 	}
 	defer os.RemoveAll(binary)
 	o.binary = binary
+	return o.runWorks(ctx, dir)
+}
+
+func (o options) runWorks(ctx context.Context, dir string) (_ *Report, err error) {
 	results := &table{quick: o.quick}
-	for _, w := range o.works {
+	r := &run{}
+	defer func() {
+		if r.warmKafka != nil { // the run was interrupted
+			r.warmKafka.close()
+		}
+	}()
+	for i, w := range o.works {
 		if ctx.Err() != nil {
 			break
 		}
-		r := &run{options: o, work: w, dir: filepath.Join(dir, w.name), table: results}
+		r = &run{options: o, work: w, dir: filepath.Join(dir, w.name), table: results,
+			warmKafka: r.warmKafka, leaveKafka: i+1 < len(o.works) && o.works[i+1].follows == w.name}
 		if failed := r.execute(ctx); failed != nil { // the other works are measured all the same
 			reason, _, _ := strings.Cut(failed.Error(), "\n")
 			r.report("failed", strings.ReplaceAll(reason, "|", "/"), target{missed: true})

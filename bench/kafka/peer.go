@@ -33,6 +33,7 @@ type peer struct {
 
 	// The remaining fields are nil for Apache Kafka.
 	cluster    *localcluster.Cluster
+	baseline   bool // it runs an earlier release
 	bucket     *s3sim.Server
 	pprofAddrs []string
 	stopWatch  func()
@@ -85,13 +86,23 @@ func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 	return c, err
 }
 
-// createTopic returns when every broker knows the topic. With bucketOnly, cpnode writes none of
-// its records inline.
-func (p *peer) createTopic(ctx context.Context, partitions int, bucketOnly bool) (kadm.CreateTopicResponse, error) {
+// route is a topic's diskless.latency. Apache Kafka ignores it.
+type route string
+
+const (
+	byDefault route = "inline"
+	viaBucket route = "bucket"
+	viaLog    route = "low"
+)
+
+func (r route) String() string { return "`diskless.latency=" + string(r) + "`" }
+
+// createTopic returns when every broker knows the topic.
+func (p *peer) createTopic(ctx context.Context, partitions int, route route) (kadm.CreateTopicResponse, error) {
 	configs := map[string]*string{}
-	if bucketOnly && p.cluster != nil {
-		configs["diskless.latency"] = new("bucket")
-		p.run.setting("`diskless.latency=bucket`")
+	if route != "" && route != byDefault && p.cluster != nil {
+		configs["diskless.latency"] = new(string(route))
+		p.run.setting(route.String())
 	}
 	return p.createTopicWith(ctx, partitions, configs)
 }

@@ -22,8 +22,16 @@ type phase struct {
 	s3sim.Stats             // of records
 	billed      s3sim.Stats // with the archive and the probes
 	took        time.Duration
-	cpu         time.Duration // of all brokers
-	diskBytes   int64         // written by all brokers
+	cpu         time.Duration    // of all brokers
+	used        []procstat.Usage // CPU time and bytes written, by process
+}
+
+// diskBytes were written by all brokers.
+func (p phase) diskBytes() (sum int64) {
+	for _, u := range p.used {
+		sum += u.Written
+	}
+	return sum
 }
 
 // cpuPercent is of one core.
@@ -41,17 +49,32 @@ func (p *peer) measure(ctx context.Context, name string, do func() error) (measu
 	if p.bucket != nil {
 		p.bucket.Reset()
 	}
-	before, beforeErr := procstat.Of(p.pids...)
+	before, beforeErr := p.usage()
 	began := time.Now()
 	err = do()
 	measured.took = time.Since(began)
-	after, afterErr := procstat.Of(p.pids...)
-	measured.cpu, measured.diskBytes = after.CPU-before.CPU, after.Written-before.Written
+	after, afterErr := p.usage()
+	for i := range min(len(before), len(after)) {
+		used := procstat.Usage{CPU: after[i].CPU - before[i].CPU, Written: after[i].Written - before[i].Written}
+		measured.cpu, measured.used = measured.cpu+used.CPU, append(measured.used, used)
+	}
 	if p.bucket != nil {
 		measured.billed = p.bucket.Stats()
 		measured.Stats = measured.billed.Matching(func(key string) bool { return !ops.IsArchiveKey(key) })
 	}
 	return measured, errors.Join(err, beforeErr, afterErr, saveProfiles())
+}
+
+// usage is that of each process so far.
+func (p *peer) usage() (all []procstat.Usage, _ error) {
+	for _, pid := range p.pids {
+		used, err := procstat.Of(pid)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, used)
+	}
+	return all, nil
 }
 
 // startProfiles starts a CPU profile on each node, if --profile asks for that. save ends them,

@@ -70,7 +70,7 @@ func (s *stream) reportReplayRate(measured phase, read int64, figure string, lea
 // backlog writes so many MB into full objects, by producers in one zone. Each has five batches a
 // partition in flight, so few partitions need many producers.
 func (p *peer) backlog(ctx context.Context, partitions, producers int, megabytes float64) (*stream, error) {
-	s, err := p.stream(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: inZone("a", producers),
+	s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: inZone("a", producers),
 		settings: []clientSetting{linger(100 * time.Millisecond), {"10,000 buffered records (the backlog)", kgo.MaxBufferedRecords(10_000)}}})
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func replayUnmerged(ctx context.Context, r *run) error {
 	partitions, total := size(r, 1000, 50), size(r, 60.0, 3)
 	r.describe("cold replay of %s partitions, not merged yet, %s MB", number(partitions), number(total))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		s, err := p.stream(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones})
+		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones})
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func replayMerged(ctx context.Context, r *run) error {
 	partitions, total := size(r, 1000, 50), size(r, 460.0, 20)
 	r.describe("cold replay of %s merged partitions, %s MB", number(partitions), number(total))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		s, err := p.stream(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1]})
+		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones[:1]})
 		if err != nil {
 			return err
 		}

@@ -22,6 +22,10 @@ type run struct {
 	peers    int    // started so far
 	// peakMemory is the most anonymous memory that a broker of cpnode had, in bytes.
 	peakMemory int64
+
+	// leaveKafka has onKafka leave its cluster in warmKafka, for the next work.
+	leaveKafka bool
+	warmKafka  *peer
 }
 
 // mostPhases is how many timed phases a work has at most.

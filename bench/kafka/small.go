@@ -29,7 +29,7 @@ func smallWrites(ctx context.Context, r *run) error {
 func smallBesideLarge(ctx context.Context, r *run) error {
 	r.describe("%d records a second, beside three of 1 MB a second for another topic", smallRate)
 	return r.onBoth(ctx, func(ctx context.Context, p *peer) error {
-		topic, err := p.createTopic(ctx, len(zones), false)
+		topic, err := p.createTopic(ctx, len(zones), byDefault)
 		if err != nil {
 			return err
 		}
@@ -116,8 +116,8 @@ func (p *peer) plainCommits(ctx context.Context, length time.Duration) (took lat
 // traffic measures each rate on a new cluster, with inline writes and without.
 func traffic(ctx context.Context, r *run) error {
 	for _, rate := range size(r, []int64{10, 100, 1000, 3000}, []int64{100}) {
-		for _, route := range []string{"inline", "bucket"} {
-			r.describe("%s KiB/s, `diskless.latency=%s`", number(rate), route)
+		for _, route := range []route{byDefault, viaBucket} {
+			r.describe("%s KiB/s, %s", number(rate), route)
 			err := r.onCpnode(ctx, func(ctx context.Context, p *peer) error { return trafficAt(ctx, p, rate, route) })
 			if err != nil {
 				return err
@@ -127,19 +127,19 @@ func traffic(ctx context.Context, r *run) error {
 	return nil
 }
 
-func trafficAt(ctx context.Context, p *peer, rate int64, route string) error {
+func trafficAt(ctx context.Context, p *peer, rate int64, route route) error {
 	r, config := p.run, everyZone()
-	config.bucketOnly = route == "bucket"
+	config.route = route
 	l, err := p.live(ctx, config)
 	if err != nil {
 		return err
 	}
-	f, err := l.flow(ctx, fmt.Sprint(route, "-", rate), rate, r.length(70*time.Second, time.Second))
+	f, err := l.flow(ctx, fmt.Sprint(string(route), "-", rate), rate, r.length(70*time.Second, time.Second))
 	if err != nil {
 		return err
 	}
 	r.withRequests(f.phase).noteLatency("produce", f.produce)
 	r.note("PUTs a minute", float64(f.Puts)/f.took.Minutes(), "")
-	r.note("disk of a node", float64(f.diskBytes)/1e3/f.took.Seconds()/float64(len(p.pids)), " KB/s")
+	r.note("disk of a node", float64(f.diskBytes())/1e3/f.took.Seconds()/float64(len(p.pids)), " KB/s")
 	return l.verify(ctx, "b", l.partitions)
 }

@@ -18,7 +18,7 @@ import (
 // streamConfig describes a topic and its producers.
 type streamConfig struct {
 	partitions int
-	bucketOnly bool
+	route      route
 	producers  []string // the zone of each
 	settings   []clientSetting
 	// sticky is how many records in a row go to one partition; 0 is 1.
@@ -70,7 +70,7 @@ type stream struct {
 
 // stream creates a topic and its producers.
 func (p *peer) stream(ctx context.Context, config streamConfig) (*stream, error) {
-	topic, err := p.createTopic(ctx, config.partitions, config.bucketOnly)
+	topic, err := p.createTopic(ctx, config.partitions, config.route)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func tailAcrossZones(ctx context.Context, r *run, partitions int, sticky int64, 
 		r.describe("%s, %d records in a row to each partition", r.title, sticky)
 	}
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1], sticky: sticky}, zones[1:]...)
+		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones[:1], sticky: sticky}, zones[1:]...)
 		if err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func tailBesideReplay(ctx context.Context, r *run) error {
 		if err != nil {
 			return err
 		}
-		l, err := p.live(ctx, streamConfig{partitions: partitions, bucketOnly: true, producers: zones[:1]}, zone)
+		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones[:1]}, zone)
 		if err != nil {
 			return err
 		}

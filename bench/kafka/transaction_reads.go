@@ -19,7 +19,7 @@ func abortedReads(ctx context.Context, r *run) error {
 	r.describe("cold replay of %s MB in transactions of %s records, a tenth of them aborted", number(megabytes(total)), number(records))
 	r.setting("no merging")
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		topic, err := p.createTopic(ctx, partitions, false)
+		topic, err := p.createTopic(ctx, partitions, byDefault)
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func transactionRows(ctx context.Context, r *run) error {
 	r.describe("%d transactions a second into one partition, for %.0f s", perSecond, length.Seconds())
 	flags := size(r, nil, []string{"--inline.gather.max.age.ms", "4000", "--merge.min.age.ms", "0", "--merge.interval.ms", "1000"})
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		topic, err := p.createTopic(ctx, 1, true)
+		topic, err := p.createTopic(ctx, 1, viaBucket)
 		if err != nil {
 			return err
 		}

@@ -160,24 +160,18 @@ func comparisons(r *run) []*comparison {
 	partitions := size(r, 1000, 20)
 	all = append(all, &comparison{title: fmt.Sprintf("EndTxn over %s partitions, p99", number(partitions)), unit: " ms",
 		measure: func(ctx context.Context, p *peer) (float64, error) { return p.wideEnds(ctx, partitions) }})
-	small(size(r, 64, 4)) // last, since it changes a setting
+	small(size(r, 64, 4))
 	return all
 }
 
 // inlineWindow is the time over which a broker averages its rate of inline records.
 const inlineWindow = 10 * time.Second
 
-// transactionRate gives many producers a whole inlineWindow, and a rate of inline records that they do not reach.
+// transactionRate gives many producers a whole inlineWindow.
 func (p *peer) transactionRate(ctx context.Context, producers, version int) (float64, error) {
 	length := inlineWindow / 2
 	if producers > 1 {
 		length = inlineWindow
-	}
-	if producers > 1 && p.cluster != nil {
-		p.run.setting("with many producers, `produce.inline.rate.bytes` of 16 MiB")
-		if err := p.restart(ctx, "--produce.inline.rate.bytes", fmt.Sprint(16*mebi)); err != nil {
-			return 0, err
-		}
 	}
 	measured, committed, err := p.smallTransactions(ctx, producers, version, p.run.length(length, time.Second/2))
 	if err == nil && p.cluster != nil {
@@ -189,7 +183,7 @@ func (p *peer) transactionRate(ctx context.Context, producers, version int) (flo
 // smallTransactions has producers commit one record after the other, and then reads them all.
 func (p *peer) smallTransactions(ctx context.Context, producers, version int, length time.Duration) (_ phase, committed int64, _ error) {
 	const partitions = 6
-	topic, err := p.createTopic(ctx, partitions, false)
+	topic, err := p.createTopic(ctx, partitions, byDefault)
 	if err != nil {
 		return phase{}, 0, err
 	}
@@ -231,7 +225,7 @@ func each(all []*transactor, do func(*transactor) error) error {
 // commitToConsumer times from the call that commits until a waiting consumer has the record.
 func commitToConsumer(ctx context.Context, p *peer) (float64, error) {
 	const partitions, pause = 3, 5 * time.Millisecond // so that the consumer's next fetch is parked
-	topic, err := p.createTopic(ctx, partitions, false)
+	topic, err := p.createTopic(ctx, partitions, byDefault)
 	if err != nil {
 		return 0, err
 	}
@@ -256,7 +250,7 @@ func commitToConsumer(ctx context.Context, p *peer) (float64, error) {
 
 // wideEnds times EndTxn alone. Apache Kafka answers it before it has written the markers.
 func (p *peer) wideEnds(ctx context.Context, partitions int) (float64, error) {
-	topic, err := p.createTopic(ctx, partitions, false)
+	topic, err := p.createTopic(ctx, partitions, byDefault)
 	if err != nil {
 		return 0, err
 	}

@@ -37,7 +37,7 @@ func idleConsumers(ctx context.Context, r *run) error {
 	r.describe("%d records a second, and %s idle consumers of another topic", smallRate, number(consumers))
 	r.setting("idle consumers have a partition each, a fetch session if they get one, and `fetch.max.wait.ms=500`")
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		quiet, err := p.createTopic(ctx, consumers, false)
+		quiet, err := p.createTopic(ctx, consumers, byDefault)
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func wideConsumer(ctx context.Context, r *run) error {
 	partitions := size(r, 9000, 300)
 	r.describe("%d records a second to a consumer of %s partitions, against one of %d", smallRate, number(partitions), smallStream.partitions)
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		quiet, err := p.createTopic(ctx, partitions-smallStream.partitions, false)
+		quiet, err := p.createTopic(ctx, partitions-smallStream.partitions, byDefault)
 		if err != nil {
 			return err
 		}

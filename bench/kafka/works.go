@@ -13,6 +13,8 @@ type work struct {
 	limit time.Duration
 	// extra workloads run only when they are named.
 	extra bool
+	// follows names a work that ends with Apache Kafka, as this one begins. Run in that order, they share its cluster.
+	follows string
 }
 
 // works are in the order of the table.
@@ -29,11 +31,15 @@ var works = []work{
 	{name: "time-lookup", measure: timeLookup, limit: 2 * time.Minute},
 	{name: "merging", measure: merging, limit: 5 * time.Minute},
 	{name: "java", measure: javaProducer, limit: 8 * time.Minute},
+	{name: "untuned", measure: untuned, limit: 10 * time.Minute},
+	{name: "low-latency", measure: lowLatency, limit: 6 * time.Minute, follows: "untuned"},
+	{name: "small-beside-bulk", measure: smallBesideBulk, limit: 3 * time.Minute},
 	{name: "cost", measure: cost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 4 * time.Minute},
 
 	{name: "small", measure: smallWrites, limit: 6 * time.Minute, extra: true},
 	{name: "small-beside-large", measure: smallBesideLarge, limit: 6 * time.Minute, extra: true},
+	{name: "small-cpu", measure: smallCPU, limit: 4 * time.Minute, extra: true},
 	{name: "traffic", measure: traffic, limit: 15 * time.Minute, extra: true},
 	{name: "ramp", measure: ramp, limit: 8 * time.Minute, extra: true},
 	{name: "outage", measure: outage, limit: 15 * time.Minute, extra: true},

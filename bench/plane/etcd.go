@@ -26,16 +26,25 @@ type etcd struct {
 	urls    []string
 }
 
-// startEtcd builds and starts it. The caller kills what has started, also after a failure.
-func (t *trial) startEtcd() *etcd {
-	dir := try(t, func() (string, error) { return filepath.Abs(t.dir) })
-	_, err := os.Stat(etcdModule)
-	t.expect(err == nil, "etcd is built from %s: run this in a checkout of cpnode", etcdModule)
-	e := &etcd{trial: t, binary: filepath.Join(dir, "etcdpeer")}
-	if !t.failed() {
-		out, err := exec.CommandContext(t.ctx, "go", "build", "-C", etcdModule, "-o", e.binary).CombinedOutput()
-		t.expect(err == nil, "build etcd: %w: %s", err, out)
+// etcdBinary is the given one, or else builds it.
+func (r *runner) etcdBinary() string {
+	if r.options.PeerBinary != "" {
+		return r.options.PeerBinary
 	}
+	r.step("etcd: building it")
+	r.options.PeerBinary = try(r.trial, func() (string, error) { return filepath.Abs(filepath.Join(r.dir, "etcdpeer")) })
+	_, err := os.Stat(etcdModule)
+	r.expect(err == nil, "etcd is built from %s: run this in a checkout of cpnode, or give --peer-binary", etcdModule)
+	if !r.failed() {
+		out, err := exec.CommandContext(r.ctx, "go", "build", "-C", etcdModule, "-o", r.options.PeerBinary).CombinedOutput()
+		r.expect(err == nil, "build etcd: %w: %s", err, out)
+	}
+	return r.options.PeerBinary
+}
+
+// startEtcd starts a new cluster. The caller kills what has started, also after a failure.
+func (t *trial) startEtcd(binary string) *etcd {
+	e, dir := &etcd{trial: t, binary: binary}, t.tempDir("etcd-")
 	var members []string
 	for i := range 3 {
 		forClients, forPeers := try(t, loopback.FreeAddr), try(t, loopback.FreeAddr)

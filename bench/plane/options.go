@@ -16,6 +16,12 @@ type Options struct {
 	// Peer adds a comparison with another system, [PeerEtcd], and workloads whose nodes are processes of this
 	// program. Work may then be empty.
 	Peer string
+	// PeerWork selects among those workloads: commits, reads, mixes and growth. Empty is all.
+	PeerWork []string
+	// PeerBinary is a build of tools/etcdpeer. If it is empty, that is built.
+	PeerBinary string
+	// Baseline, if set, is the binary of an earlier release, whose nodes take turns in the commits beside the peer.
+	Baseline string
 	// Nodes are the cluster sizes to measure, of 1 and 3.
 	Nodes []int
 	// Sync is the nodes' state.sync, from [SyncModes]. "both" is interval, with additional commit measurements for
@@ -80,7 +86,7 @@ const (
 
 // DefaultOptions measure everything at full size.
 func DefaultOptions() Options {
-	return Options{Work: WorkNames(), Nodes: []int{1, 3}, Sync: raftnode.StateSyncInterval, Duration: FullDuration, Scale: FullScale()}
+	return Options{Work: WorkNames(), PeerWork: names(peerWorks), Nodes: []int{1, 3}, Sync: raftnode.StateSyncInterval, Duration: FullDuration, Scale: FullScale()}
 }
 
 // Bounds of Options.
@@ -100,6 +106,11 @@ func (o Options) Validate() error {
 	for _, name := range o.Work {
 		if !slices.Contains(WorkNames(), name) {
 			return fmt.Errorf("work: %q is not known; allowed are %s", name, strings.Join(WorkNames(), ", "))
+		}
+	}
+	for _, name := range o.PeerWork {
+		if !slices.Contains(names(peerWorks), name) {
+			return fmt.Errorf("peer-work: %q is not known; allowed are %s", name, strings.Join(names(peerWorks), ", "))
 		}
 	}
 	if len(o.Nodes) == 0 {

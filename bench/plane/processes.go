@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// processes are three nodes that run this program, and an HTTP client for them.
+// processes are three nodes that run this program or an earlier release, and an HTTP client for them.
 type processes struct {
 	*trial
 	*children.Cluster
@@ -20,9 +20,13 @@ type processes struct {
 }
 
 func (r *runner) withProcesses(fn func(*processes)) {
-	self, dir := try(r.trial, os.Executable), r.tempDir("processes-")
+	r.withProcessesOf(try(r.trial, os.Executable), fn)
+}
+
+func (r *runner) withProcessesOf(binary string, fn func(*processes)) {
+	dir := r.tempDir("processes-")
 	defer os.RemoveAll(dir)
-	c := try(r.trial, func() (*children.Cluster, error) { return children.New(self, dir, "n1", "n2", "n3") })
+	c := try(r.trial, func() (*children.Cluster, error) { return children.New(binary, dir, "n1", "n2", "n3") })
 	if r.failed() {
 		return
 	}

@@ -36,9 +36,18 @@ var works = []work{
 	{"size", (*runner).size},
 }
 
+// peerWorks run before those if there is a peer. Their nodes are processes.
+var peerWorks = []work{
+	{"commits", (*runner).commitsBesideEtcd},
+	{"reads", (*runner).readsBesideEtcd},
+	{"mixes", (*runner).mixes},
+	{"growth", (*runner).growth},
+}
+
 // WorkNames are the names that Options.Work may hold, in the order in which they run.
-func WorkNames() []string {
-	var names []string
+func WorkNames() []string { return names(works) }
+
+func names(works []work) (names []string) {
 	for _, w := range works {
 		names = append(names, w.name)
 	}
@@ -47,11 +56,17 @@ func WorkNames() []string {
 
 // chosen returns the workloads of a run.
 func (o Options) chosen() []work {
-	chosen := slices.DeleteFunc(slices.Clone(works), func(w work) bool { return !slices.Contains(o.Work, w.name) })
-	if o.Peer == "" {
-		return chosen
+	switch {
+	case o.Peer == "":
+		return named(works, o.Work)
+	case len(o.PeerWork) == 0:
+		return slices.Concat(peerWorks, named(works, o.Work))
 	}
-	return append([]work{{PeerEtcd, (*runner).besideEtcd}, {"mixes", (*runner).mixes}, {"growth", (*runner).growth}}, chosen...)
+	return slices.Concat(named(peerWorks, o.PeerWork), named(works, o.Work))
+}
+
+func named(works []work, names []string) []work {
+	return slices.DeleteFunc(slices.Clone(works), func(w work) bool { return !slices.Contains(names, w.name) })
 }
 
 // runner is one run.

@@ -10,18 +10,52 @@ const PeerEtcd = "etcd"
 // aheadOfEtcd is the goal for the rate of commits over that of etcd's equal transactions, by clients.
 var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2, manyClients: 3, mostClients: 4}
 
-// besideEtcd runs the same loads alternately on three processes of each system.
-func (r *runner) besideEtcd() {
-	r.step("etcd: building it")
-	peer := r.startEtcd()
+// besideEtcd starts three processes of each system.
+func (r *runner) besideEtcd(fn func(*processes, topic, *etcd)) {
+	peer := r.startEtcd(r.etcdBinary())
 	defer peer.kill()
-	r.withProcesses(func(p *processes) {
-		t := p.createTopic(usualPartitions)
-		for _, clients := range r.options.Scale.Clients {
-			r.step("etcd: commits of %s", clientsText(clients))
-			s := r.inTurns(peer.turn("txn", clients), p.commits(t, clients), peer.turn("put", clients))
-			r.addCommitsBesideEtcd(clients, s[1], s[0], s[2])
+	r.withProcesses(func(p *processes) { fn(p, p.createTopic(usualPartitions), peer) })
+}
+
+// commitsBesideEtcd runs the same load alternately on this release, on etcd, and on the baseline if there is one.
+func (r *runner) commitsBesideEtcd() {
+	r.besideEtcd(func(p *processes, t topic, peer *etcd) {
+		if r.options.Baseline == "" {
+			r.compareCommits(p, t, peer, nil)
+			return
 		}
+		r.withProcessesOf(r.options.Baseline, func(baseline *processes) { r.compareCommits(p, t, peer, baseline) })
+	})
+}
+
+// compareCommits takes a nil baseline if there is none.
+func (r *runner) compareCommits(p *processes, t topic, peer *etcd, baseline *processes) {
+	var baselineTopic topic
+	if baseline != nil {
+		baselineTopic = baseline.createTopic(usualPartitions)
+	}
+	for _, clients := range r.options.Scale.Clients {
+		r.step("etcd: commits of %s", clientsText(clients))
+		turns := []turn{peer.turn("txn", clients), p.commits(t, clients), peer.turn("put", clients)}
+		if baseline != nil {
+			turns = append(turns, baseline.commits(baselineTopic, clients))
+		}
+		s := r.inTurns(turns...)
+		if r.addCommitsBesideEtcd(clients, s[1], s[0], s[2]); baseline != nil {
+			r.addCommitsBesideBaseline(clients, s[1], s[3], s[0])
+		}
+	}
+}
+
+func (r *runner) addCommitsBesideBaseline(clients int, ours, baseline, txn sample) {
+	line := r.add(PeerEtcd, "commits, "+clientsText(clients), "files/s", ours.figures()).against("the baseline", baseline.figures())
+	line.atLeast("at least the baseline's rate", line.Floor.RateRatio, 1)
+	line.Note = fmt.Sprintf("the baseline has %.2fx the rate of etcd's transactions, and takes %s of processor time",
+		baseline.rate()/txn.rate(), latency(baseline.cpuEach()))
+}
+
+func (r *runner) readsBesideEtcd() {
+	r.besideEtcd(func(p *processes, t topic, peer *etcd) {
 		for _, clients := range []int{1, manyClients} {
 			r.step("etcd: reads of %s", clientsText(clients))
 			s := r.inTurns(p.turn(clients, p.read(t)), peer.turn("get", clients))

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -32,6 +33,7 @@ type Benchmark struct {
 	suite      string
 	quick      bool
 	markdown   string
+	baseline   string
 	cpuProfile string
 	plane      plane.Options
 	kafka      kafka.Options
@@ -44,6 +46,7 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&b.suite, "suite", "", "what to measure: plane, kafka or all (default: the suites whose flags are given, else "+b.Default+")")
 	flags.BoolVar(&b.quick, "quick", false, "small sizes and short measurements")
 	flags.StringVar(&b.markdown, "markdown", "", "also write the report to this file, as Markdown")
+	flags.StringVar(&b.baseline, "baseline", "", "`binary` of an earlier release, which takes turns with this one in small-cpu and in the commits beside etcd")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of the run to this file")
 	_ = flags.MarkHidden("cpuprofile") // fails only for an unknown flag
 
@@ -51,6 +54,8 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	o, own := &b.plane, pflag.NewFlagSet(Plane, pflag.ContinueOnError)
 	own.StringSliceVar(&o.Work, "work", o.Work, "control plane workloads to run")
 	own.StringVar(&o.Peer, "peer", "", "compare the control plane with this system: etcd")
+	own.StringSliceVar(&o.PeerWork, "peer-work", o.PeerWork, "workloads to run with a peer")
+	own.StringVar(&o.PeerBinary, "peer-binary", "", "`binary` of tools/etcdpeer (default: one built from the checkout)")
 	own.IntSliceVar(&o.Nodes, "nodes", o.Nodes, "cluster sizes, of 1 and 3")
 	own.StringVar(&o.Sync, "sync", o.Sync, "state.sync of the nodes: "+strings.Join(plane.SyncModes(), ", ")+" (interval, plus always for commit)")
 	own.DurationVar(&o.Duration, "duration", o.Duration, "length of each control plane measurement")
@@ -69,6 +74,12 @@ func (b *Benchmark) Resolve(args []string) error {
 	if err := b.selectSuite(); err != nil {
 		return err
 	}
+	if b.baseline != "" {
+		if _, err := exec.LookPath(b.baseline); err != nil {
+			return fmt.Errorf("--baseline must name a cpnode binary: %w", err)
+		}
+	}
+	b.kafka.Baseline, b.plane.Baseline = b.baseline, b.baseline
 	if b.quick {
 		b.kafka.Quick, b.plane.Scale = true, plane.QuickScale()
 		if !b.planeFlags.Changed("duration") {
@@ -80,6 +91,9 @@ func (b *Benchmark) Resolve(args []string) error {
 	}
 	if err := b.plane.Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
+	}
+	if b.plane.Peer == "" && (b.planeFlags.Changed("peer-work") || b.plane.PeerBinary != "") {
+		return errors.New("--peer-work and --peer-binary need --peer etcd")
 	}
 	if b.plane.Peer != "" && b.Self == "" {
 		return errors.New("--peer starts this program as a node: use `cpnode bench --peer`")

@@ -33,6 +33,9 @@ func TestBadArguments(t *testing.T) {
 		"tail":                      "select workloads with --work or --only",
 		"--suite both":              "choose from plane, kafka, all",
 		"--suite plane --only tail": "--only does not apply to --suite plane",
+		"--baseline ./missing":      "--baseline must name a cpnode binary",
+		"--peer-work all":           `--peer-work: "all" is not known; allowed are commits, reads,`,
+		"--peer-work commits":       "need --peer etcd",
 		"--peer etcd":               "use `cpnode bench --peer`",
 	} {
 		_, err := resolve(t, args)

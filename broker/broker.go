@@ -88,7 +88,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		Transactions: b.readsTransactions, Inline: b.readsInline, InService: b.brokers.InService, LeaderEpoch: b.leaderEpoch, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.writer = write.New(plane, objects, write.Config{
-		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes,
+		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes, InlineBudgetBytes: config.inlineBudget(),
 		KeyPrefix: ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.topics = cluster.NewTopics(plane)

@@ -42,6 +42,9 @@ type Config struct {
 	// It needs an InlinePlane whose settings have InlineBytes.
 	InlineMaxBytes  int
 	InlineRateBytes int64
+	// InlineBudgetBytes a second go inline beyond that rate, for producers that their requests in flight would hold back;
+	// 0: none do (produce.inline.budget.bytes). Negative means 16 MiB, or 0 if InlineRateBytes is not the default.
+	InlineBudgetBytes int64
 	// MaxMessageBytes bounds one batch of records (max.message.bytes).
 	MaxMessageBytes int
 	// MaxTimestampAhead is how far in the future a record's time may be; a wrong one would
@@ -86,7 +89,7 @@ func DefaultConfig() Config {
 	return Config{
 		BrokerID: 1, ClusterID: "cpnode",
 		CommitInterval: 250 * time.Millisecond, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
-		InlineMaxBytes: 64 << 10, InlineRateBytes: 384 << 10,
+		InlineMaxBytes: 64 << 10, InlineRateBytes: defaultInlineRate, InlineBudgetBytes: -1,
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxGroupMembers: 10_000,
@@ -94,7 +97,23 @@ func DefaultConfig() Config {
 	}
 }
 
-const defaultMaxTransactionTimeout = 15 * time.Minute
+const (
+	defaultMaxTransactionTimeout = 15 * time.Minute
+	defaultInlineRate            = 384 << 10
+	// DefaultInlineBudget is what a negative Config.InlineBudgetBytes stands for.
+	DefaultInlineBudget = 16 << 20
+)
+
+// inlineBudget lets a rate that was chosen before there were budgets remain the bound.
+func (c *Config) inlineBudget() int64 {
+	switch {
+	case c.InlineBudgetBytes >= 0:
+		return c.InlineBudgetBytes
+	case c.InlineRateBytes != defaultInlineRate:
+		return 0
+	}
+	return DefaultInlineBudget
+}
 
 func (c *Config) maxTransactionTimeout() time.Duration {
 	return cmp.Or(c.MaxTransactionTimeout, defaultMaxTransactionTimeout)

@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
@@ -41,8 +42,10 @@ type connection struct {
 	end       sync.Once
 	// consumer is made by the first Fetch; for the writer alone.
 	consumer *read.Consumer
-	// transactions are for the reader alone.
+	// These are for the reader alone.
 	transactions transactionNumbers
+	sender       write.Sender
+	mutedUntil   time.Time // the next request is not read before
 
 	mu         sync.Mutex
 	unanswered int // requests
@@ -138,6 +141,7 @@ func (c *connection) read(ctx context.Context) error {
 		if c.login.failed {
 			return errNotLetIn
 		}
+		time.Sleep(time.Until(c.mutedUntil))
 	}
 }
 

@@ -61,7 +61,10 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			}
 		}
 	}
-	b.writer.Add(p.batches)
+	c.conn.sender.ClientID = c.clientID
+	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
+		c.conn.mutedUntil = time.Now().Add(delay)
+	}
 	return p.respond
 }
 
@@ -120,8 +123,8 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if problem != nil {
 		return nil, problem
 	}
-	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, AppendTime: accepted.appendTime,
-		BucketOnly: !ops.TakesInline(info.Config), Deadline: p.deadline}
+	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Topic: info.TopicName, Records: records,
+		AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}
 	if records.OfTransaction() {
 		return p.inTransaction(batch)
 	}

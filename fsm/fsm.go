@@ -77,6 +77,7 @@ type FSM struct {
 	clock   atomic.Int64  // of the state, by the last entry that was answered
 	events  atomic.Uint64 // number of the last event that was answered
 	shown   atomic.Uint64 // number of the last event that readers see
+	inline  atomic.Int64  // bytes of records in the state that readers see
 	access  atomic.Uint64 // version of the users and rights that readers see
 
 	lineage atomic.Pointer[store.Lineage] // that readers see
@@ -323,6 +324,7 @@ func (f *FSM) commit() error {
 		}
 	}
 	f.shown.Store(events)
+	f.inline.Store(tx.Meta().Totals.InlineBytes)
 	f.advance(h.entries[len(h.entries)-1].Index)
 	f.changes.add(tx.Meta().AppliedIndex, tx.ChangedLogs())
 	for _, c := range h.checkpoints {
@@ -413,6 +415,9 @@ func (f *FSM) AccessVersion() uint64 { return f.access.Load() }
 
 // Lineage is the state's lineage row as readers see it.
 func (f *FSM) Lineage() store.Lineage { return *f.lineage.Load() }
+
+// InlineBytes is how many bytes of records the last transaction left in the state.
+func (f *FSM) InlineBytes() int64 { return f.inline.Load() }
 
 // ClockMs is the state's clock, Unix ms.
 func (f *FSM) ClockMs() int64 { return f.clock.Load() }

@@ -12,10 +12,32 @@ const DefaultInlineBytes = 256 << 20
 const (
 	keyLatency    = "diskless.latency"
 	latencyBucket = "bucket"
+	latencyLow    = "low"
 )
 
+// Latency is a topic's diskless.latency: which of its records go through the log.
+type Latency int8
+
+// The values of diskless.latency.
+const (
+	LatencyInline Latency = iota // those for which the broker finds the object store too slow
+	LatencyBucket                // none
+	LatencyLow                   // all
+)
+
+// LatencyOf reads a topic's config.
+func LatencyOf(config map[string]string) Latency {
+	switch config[keyLatency] {
+	case latencyBucket:
+		return LatencyBucket
+	case latencyLow:
+		return LatencyLow
+	}
+	return LatencyInline
+}
+
 // TakesInline says whether the records of a topic with this config may enter the log.
-func TakesInline(config map[string]string) bool { return config[keyLatency] != latencyBucket }
+func TakesInline(config map[string]string) bool { return LatencyOf(config) != LatencyBucket }
 
 func (r *CommitFileRequest) inline() bool { return len(r.Bytes) > 0 }
 

@@ -63,6 +63,10 @@ const TransactionsLevel = 7
 // CompactionLevel is the level from which on a topic can be marked for compaction.
 const CompactionLevel = 7
 
+// BulkLevel is the level from which on brokers send records through the log at any rate, and the state keeps large
+// inline files in large rows.
+const BulkLevel = store.LargeChunkLevel
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -86,7 +86,7 @@ var configKeys = map[string]TopicConfigKey{
 	keyDisklessEnable:      truth("false"),
 	keyRemoteStorageEnable: truth("false"),
 	keyUncleanElection:     truth("false"),
-	keyLatency:             oneOf("inline", "inline", latencyBucket),
+	keyLatency:             oneOf("inline", "inline", latencyBucket, latencyLow),
 
 	"compression.gzip.level":                  whole(IntConfig, "-1", -1, 9),
 	"compression.lz4.level":                   whole(IntConfig, "9", 1, 17),
@@ -220,6 +220,9 @@ var laterKeys = []string{"errors.deadletterqueue.group.enable", "max.decompresse
 func laterConfig(config map[string]string) string {
 	if policy, set := config["cleanup.policy"]; set && policy == "" {
 		return `config["cleanup.policy"] without a value`
+	}
+	if LatencyOf(config) == LatencyLow {
+		return `config["diskless.latency"] of low`
 	}
 	for _, k := range laterKeys {
 		if _, set := config[k]; set {

@@ -44,6 +44,8 @@ type Node struct {
 	flusher     flusher
 	syncedFrom  atomic.Uint64 // the applied index when the last sync point began
 	due         chan struct{} // many transactions were made since the last sync point
+	gathered    chan struct{} // a transaction has dropped many inline records
+	inlineBytes atomic.Int64  // after the last transaction
 
 	raftEnded  chan struct{} // closed when nothing of raft's runs any more
 	raftError  error         // of its end
@@ -72,7 +74,7 @@ func Open(config Config) (*Node, error) {
 
 func newNode(config Config) *Node {
 	c := newCore(config)
-	n := &Node{core: c, due: make(chan struct{}, 1), flusher: newFlusher()}
+	n := &Node{core: c, due: make(chan struct{}, 1), gathered: make(chan struct{}, 1), flusher: newFlusher()}
 	n.leadership = newLeadership(c)
 	n.members = newMembers(c, n.leadership)
 	n.clocks = &clocks{core: c, leadership: n.leadership, members: n.members}

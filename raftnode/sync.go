@@ -23,15 +23,21 @@ func (c *Config) stateOptions() store.Options {
 }
 
 // syncState takes sync points, as long as the node runs: after an interval, or when
-// due says that there were many transactions. Where nothing was changed there is
+// due says that there were many transactions. One is taken early when inline records have
+// just been gathered, because those still there are written to the file in vain. Where nothing was changed there is
 // nothing to do. What cannot be synced has stopped the node already.
 func (n *Node) syncState() {
 	tick := time.NewTicker(n.config.StateSyncInterval)
 	defer tick.Stop()
-	for {
+	for last := time.Now(); ; {
 		select {
 		case <-tick.C:
 		case <-n.due:
+		case <-n.gathered:
+			if time.Since(last) < n.config.StateSyncInterval/2 {
+				continue
+			}
+			tick.Reset(n.config.StateSyncInterval)
 		case <-n.ctx.Done():
 			return
 		}
@@ -39,22 +45,28 @@ func (n *Node) syncState() {
 			continue
 		}
 		n.syncedFrom.Store(n.fsm.Applied())
-		start := time.Now()
+		last = time.Now()
 		if err := n.fsm.Sync(); err != nil {
 			n.logger.Warn("cannot sync the state to disk", "error", err)
 			continue
 		}
-		n.metrics.syncTime.Observe(time.Since(start).Seconds())
+		n.metrics.syncTime.Observe(time.Since(last).Seconds())
 	}
 }
 
 // committed is fsm.Owner's Committed.
 func (n *Node) committed() {
+	if inline := n.fsm.InlineBytes(); n.inlineBytes.Swap(inline)-inline >= gatheredBytes {
+		wake.One(n.gathered)
+	}
 	_, due := n.store.Buffered()
 	if due || max(n.store.Unrecorded(), n.bufferedEntries()/entriesPerTransaction) >= uint64(n.config.StateSyncMaxTransactions) {
 		wake.One(n.due)
 	}
 }
+
+// gatheredBytes are worth an early sync point.
+const gatheredBytes = 256 << 10
 
 // entriesPerTransaction is how many buffered entries count as one transaction for StateSyncMaxTransactions, which
 // thereby bounds what a start must apply again alike with either StateSync.

@@ -18,8 +18,11 @@ func (c *checker) checkInline() {
 	})
 	c.scan(bucketInlineBytes, chunkKeySize, func(key, payload []byte) error {
 		id, number := decodeChunkKey(key)
-		f := c.inline[id]
-		if f == nil || f.bytes != number*chunkBytes || len(payload) > chunkBytes {
+		f, cut := c.inline[id], smallChunks
+		if number >= firstLargeChunk {
+			cut = largeChunks
+		}
+		if f == nil || f.bytes != (number-cut.first)*cut.bytes || int64(len(payload)) > cut.bytes {
 			return corrupt(bucketInlineBytes, key, "the chunk does not continue an inline file")
 		}
 		f.bytes += int64(len(payload))

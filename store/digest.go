@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/bits"
+	"sync"
 
 	"github.com/zeebo/xxh3"
 )
@@ -53,8 +54,22 @@ func (d *Digest) sub(h Digest) {
 func rowHash(b bucket, key, payload []byte) Digest {
 	var room [256]byte
 	buf := binary.AppendUvarint(room[:0], uint64(len(key)))
-	buf = append(append(buf, key...), payload...)
-	h := xxh3.Hash128Seed(buf, uint64(b))
+	buf = append(buf, key...)
+	if len(buf)+len(payload) > cap(buf) {
+		return longRowHash(b, buf, payload)
+	}
+	h := xxh3.Hash128Seed(append(buf, payload...), uint64(b))
+	return Digest{hi: h.Hi, lo: h.Lo}
+}
+
+var longRows = sync.Pool{New: func() any { return new([]byte) }}
+
+// longRowHash joins a row in a buffer that is used again: records would leave their own size in garbage.
+func longRowHash(b bucket, head, payload []byte) Digest {
+	buf := longRows.Get().(*[]byte)
+	defer longRows.Put(buf)
+	*buf = append(append((*buf)[:0], head...), payload...)
+	h := xxh3.Hash128Seed(*buf, uint64(b))
 	return Digest{hi: h.Hi, lo: h.Lo}
 }
 

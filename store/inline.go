@@ -9,12 +9,36 @@ import (
 // is gone. Its row stays for a while after that, so that its commit can be answered again.
 //
 //	key of a chunk  | file id 8 | number 4 |
+//
+// The chunks of a large file are large too, and are numbered from firstLargeChunk.
 const (
 	chunkKeySize = fileKeySize + 4
 	// chunkBytes lets four rows fill a page of 4 KiB. bbolt never splits a leaf of four rows,
 	// and writes one that overflows its page again as a whole.
 	chunkBytes = 984
+	// largeChunkBytes makes bulk cost by its bytes and not by its rows. Such rows seldom live to be written to the file.
+	largeChunkBytes = 16<<10 - 64
+	firstLargeChunk = 1 << 31
+
+	// LargeChunkLevel is the feature level from which on there are large chunks.
+	LargeChunkLevel = 7
 )
+
+// chunking is how the content of a file is cut.
+type chunking struct{ first, bytes int64 }
+
+var smallChunks, largeChunks = chunking{0, chunkBytes}, chunking{firstLargeChunk, largeChunkBytes}
+
+func (c chunking) count(size int64) int64 { return (size + c.bytes - 1) / c.bytes }
+
+// chunkingOf looks for the first small chunk, which is cheap to read.
+func (tx *ReadTx) chunkingOf(fileID uint64) (chunking, error) {
+	_, small, err := tx.get(bucketInlineBytes, appendChunkKey(tx.key[:0], fileID, 0))
+	if small {
+		return smallChunks, err
+	}
+	return largeChunks, err
+}
 
 func appendChunkKey(b []byte, fileID uint64, number int64) []byte {
 	return binary.BigEndian.AppendUint32(appendID(b, fileID), uint32(number))
@@ -23,8 +47,6 @@ func appendChunkKey(b []byte, fileID uint64, number int64) []byte {
 func decodeChunkKey(key []byte) (fileID uint64, number int64) {
 	return decodeID(key), int64(binary.BigEndian.Uint32(key[fileKeySize:]))
 }
-
-func chunksOf(size int64) int64 { return (size + chunkBytes - 1) / chunkBytes }
 
 // CreateInlineFile is CreateFile for a file whose content the state keeps. logs are those that have
 // batches in it.
@@ -68,8 +90,12 @@ func (tx *WriteTx) putInline(f *File, content []byte, logs []LogKey) {
 		row = appendLogKey(row, k)
 	}
 	tx.putNew(bucketInlineFiles, appendID(tx.arena.Buf(fileKeySize), id), row)
-	number := int64(0)
-	for chunk := range slices.Chunk(content, chunkBytes) {
+	c := smallChunks
+	if len(content) > 4*chunkBytes && tx.meta.FeatureLevel >= LargeChunkLevel {
+		c = largeChunks
+	}
+	number := c.first
+	for chunk := range slices.Chunk(content, int(c.bytes)) {
 		tx.putNew(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), id, number), chunk)
 		number++
 	}
@@ -79,8 +105,12 @@ func (tx *WriteTx) putInline(f *File, content []byte, logs []LogKey) {
 func (tx *WriteTx) dropInline(f *File) error {
 	tx.meta.Totals.FilesInline--
 	tx.meta.Totals.InlineBytes -= f.Size
-	for number := range chunksOf(f.storedBytes()) {
-		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), f.ID, number)); err != nil {
+	c, err := tx.chunkingOf(f.ID)
+	if err != nil {
+		return err
+	}
+	for i := range c.count(f.storedBytes()) {
+		if err := tx.delete(bucketInlineBytes, appendChunkKey(tx.arena.Buf(chunkKeySize), f.ID, c.first+i)); err != nil {
 			return err
 		}
 	}
@@ -104,14 +134,18 @@ func (tx *ReadTx) IsInline(b *Batch) (bool, error) {
 
 // AppendInline appends the bytes of an inline batch to dst.
 func (tx *ReadTx) AppendInline(dst []byte, b *Batch) ([]byte, error) {
+	c, err := tx.chunkingOf(b.FileID)
+	if err != nil {
+		return nil, err
+	}
 	dst = slices.Grow(dst, int(b.ByteSize))
 	for at, end := b.ByteOffset, b.ByteOffset+b.ByteSize; at < end; {
-		key := appendChunkKey(tx.key[:0], b.FileID, at/chunkBytes)
+		key := appendChunkKey(tx.key[:0], b.FileID, c.first+at/c.bytes)
 		chunk, _, err := tx.get(bucketInlineBytes, key)
 		if err != nil {
 			return nil, err
 		}
-		from := at % chunkBytes
+		from := at % c.bytes
 		n := min(end-at, int64(len(chunk))-from)
 		if n <= 0 {
 			return nil, corrupt(bucketInlineBytes, key, "bytes of a batch are missing")

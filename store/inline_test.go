@@ -39,6 +39,29 @@ func TestInlineBytesAreReadAcrossChunks(t *testing.T) {
 	})
 }
 
+func TestLargeFilesHaveLargeChunksFromTheirLevelOn(t *testing.T) {
+	content := bytes.Repeat([]byte("0123456"), largeChunkBytes/3)
+	update(t, openTest(t), func(tx *WriteTx) {
+		before := tx.Meta().Digest
+		var files []File
+		for _, level := range []uint64{LargeChunkLevel - 1, LargeChunkLevel} {
+			tx.SetFeatureLevel(level)
+			files = append(files, File{ID: level, Size: int64(len(content))})
+			tx.putInline(&files[len(files)-1], content, []LogKey{{}})
+		}
+		for i, expected := range []chunking{smallChunks, largeChunks} {
+			cut, err := tx.chunkingOf(files[i].ID)
+			require.NoError(t, err)
+			require.Equal(t, expected, cut)
+			got, err := tx.AppendInline(nil, &Batch{FileID: files[i].ID, ByteOffset: 5, ByteSize: files[i].Size - 5})
+			require.NoError(t, err)
+			require.Equal(t, content[5:], got)
+			require.NoError(t, tx.dropInline(&files[i]))
+		}
+		require.Equal(t, before, tx.Meta().Digest, "no chunk is left")
+	})
+}
+
 func TestCheckFindsLostInlineBytes(t *testing.T) {
 	s, err := Open(t.TempDir()+"/state.db", Options{Sync: SyncNever})
 	require.NoError(t, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -29,6 +30,11 @@ var _ GatherPlane = (*api.Embedded)(nil)
 const (
 	// gatherInterval lies between two looks at the state, which cost a few rows.
 	gatherInterval = time.Second
+	// busyInterval takes its place for busyFor after enough bytes had piled up: what is gathered soon never reaches the
+	// state file.
+	busyInterval, busyFor = 25 * time.Millisecond, 3 * time.Second
+	// gatheredAtOnce objects are put side by side, since one put carries less than the log does.
+	gatheredAtOnce = 4
 	// putTimeout gives up on a store that stands still.
 	putTimeout = time.Minute
 	// expireRows are forgotten in a cycle: many times what brokers commit in that time.
@@ -45,6 +51,8 @@ type Gatherer struct {
 	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
 	oldest uint64
 	seen   time.Time
+	// busyUntil is in Unix nanoseconds. Run reads it between cycles, beside RunOnce.
+	busyUntil atomic.Int64
 
 	lines lograte.Lines
 
@@ -77,6 +85,9 @@ func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, obje
 func (g *Gatherer) Run(ctx context.Context) {
 	g.worker.Repeat(ctx, func() (time.Duration, error) {
 		_, err := g.cycle(ctx, false)
+		if g.worker.Clock.Now().UnixNano() < g.busyUntil.Load() {
+			return busyInterval, err
+		}
 		return gatherInterval, err
 	})
 }
@@ -97,8 +108,7 @@ func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, er
 // gather writes objects until nothing is due of what was there when it began.
 func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error {
 	for last := uint64(0); ; {
-		// Twice what is due: the object takes along what has come since.
-		next := gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		var round []*gathering
 		err := g.state(ctx, func(tx *store.ReadTx) error {
 			if last == 0 {
 				last = tx.Meta().LastFileID
@@ -107,15 +117,32 @@ func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error 
 			if err != nil || oldest.ID == 0 || oldest.ID > last || !all && !g.isDue(&oldest, tx.Meta().Totals.InlineBytes) {
 				return err
 			}
-			return next.fill(tx)
+			round, err = g.read(tx)
+			return err
 		})
-		if err != nil || len(next.batches) == 0 {
+		if err != nil || len(round) == 0 {
 			return err
 		}
-		if moved, err := g.swap(ctx, &next, t); err != nil || !moved {
+		if moved, err := g.move(ctx, round, t); err != nil || !moved {
 			return err
 		}
 	}
+}
+
+// read fills the objects of a round, each of which continues the one before.
+func (g *Gatherer) read(tx *store.ReadTx) (round []*gathering, err error) {
+	progress := taken{logs: map[store.LogKey]uint64{}}
+	for len(round) < gatheredAtOnce {
+		// Twice what is due: the object takes along what has come since.
+		next := &gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		if err := next.fill(tx, &progress); err != nil || len(next.batches) == 0 {
+			return round, err
+		}
+		if round = append(round, next); len(next.batches) == next.maxBatches || tx.Meta().Totals.InlineBytes-progress.bytes < g.config.Bytes {
+			break
+		}
+	}
+	return round, nil
 }
 
 func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
@@ -128,25 +155,43 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	if room := g.keeper.Settings().InlineBytes; room > 0 { // without any there are still markers, which need none
 		enough = min(enough, room/2)
 	}
+	if held >= enough {
+		g.busyUntil.Store(now.Add(busyFor).UnixNano())
+	}
 	return age >= g.config.MaxAge || held >= enough
 }
 
-// swap writes the object and has it committed. It says whether any batch was taken.
-func (g *Gatherer) swap(ctx context.Context, next *gathering, t *GatherTotals) (moved bool, err error) {
-	key, before := g.nextKey(), t.Objects
-	defer func() {
-		if len(next.body) > 0 && t.Objects == before {
-			g.discard(ctx, key)
+// move puts the objects of a round at once, and has them committed in order. It says whether any batch was taken.
+func (g *Gatherer) move(ctx context.Context, round []*gathering, t *GatherTotals) (moved bool, err error) {
+	keys, puts := make([]string, len(round)), make([]chan error, len(round))
+	for i, next := range round {
+		keys[i], puts[i] = g.nextKey(), make(chan error, 1)
+		go func() { puts[i] <- g.put(ctx, keys[i], next.body) }()
+	}
+	for i, next := range round {
+		before := t.Objects
+		if failed := <-puts[i]; err == nil && failed != nil {
+			err = fmt.Errorf("writing inline records: %w", failed)
 		}
-	}()
+		if err == nil {
+			var some bool
+			some, err = g.swap(ctx, keys[i], next, t)
+			moved = moved || some
+		}
+		if len(next.body) > 0 && t.Objects == before {
+			g.discard(ctx, keys[i])
+		}
+	}
+	return moved, err
+}
+
+// swap has an object committed. It says whether any batch was taken.
+func (g *Gatherer) swap(ctx context.Context, key string, next *gathering, t *GatherTotals) (moved bool, err error) {
 	if next.damage != nil {
 		g.damaged.Add(float64(next.damaged))
 		g.lines.Say("damage", func() {
 			g.worker.Logger.Warn("corrupt inline batches are stored unchanged and unmerged", "batches", next.damaged, "first", next.damage)
 		})
-	}
-	if err := g.put(ctx, key, next.body); err != nil {
-		return false, fmt.Errorf("writing inline records: %w", err)
 	}
 	answer, err := g.commit(ctx, next.request(key))
 	return err == nil && g.count(next, answer, t), err

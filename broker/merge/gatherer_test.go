@@ -3,6 +3,8 @@ package merge
 import (
 	"context"
 	"fmt"
+	"io"
+	"sync"
 	"testing"
 	"time"
 
@@ -62,6 +64,32 @@ func TestBacklogIsGatheredInBoundedObjects(t *testing.T) {
 	w.inline(200, 64<<10, 0)
 	require.Equal(t, GatherTotals{Objects: 2, Bytes: 200 << 16, Replaced: 200}, w.gather(0))
 	w.verify(0, 0)
+}
+
+// countedPuts holds each put until a number of them is under way.
+type countedPuts struct {
+	objectstore.Store
+	together *sync.WaitGroup
+}
+
+func (c countedPuts) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	c.together.Done()
+	c.together.Wait()
+	return c.Store.Put(ctx, key, body, size)
+}
+
+func TestObjectsOfABacklogArePutAtOnce(t *testing.T) {
+	w := newWorld(t, 2, nil)
+	for range 3 {
+		w.inline(16, 256<<10, 0, 1)
+		w.commit(100, 1)
+	}
+	puts := countedPuts{w.objects, new(sync.WaitGroup)}
+	puts.together.Add(3)
+	w.objects = puts
+	require.Equal(t, GatherTotals{Objects: 3, Bytes: 24 << 20, Replaced: 96}, w.gather(0))
+	w.verify(0, 0)
+	w.verify(1, 0)
 }
 
 // fewBatches takes short requests only.

@@ -29,15 +29,25 @@ type gathering struct {
 	damage  error // the first
 }
 
-// fill reads rows and bytes, sorted by partition.
-func (g *gathering) fill(tx *store.ReadTx) error {
-	upTo := map[store.LogKey]uint64{} // the newest of the files in which a log has batches
+// taken is what the earlier objects of a round have.
+type taken struct {
+	file  uint64                  // the newest
+	logs  map[store.LogKey]uint64 // the newest of those files in which a log has batches
+	bytes int64
+}
+
+// fill reads the rows and bytes that follow those taken, sorted by partition.
+func (g *gathering) fill(tx *store.ReadTx, before *taken) error {
+	upTo := map[store.LogKey]uint64{} // as taken.logs
 	size, files := int64(0), 0
 	err := tx.InlineFiles(func(f *store.File, logs []store.LogKey) bool {
+		if f.ID <= before.file {
+			return true
+		}
 		for _, k := range logs {
 			upTo[k] = f.ID
 		}
-		size, files = size+f.Size, files+1
+		size, files, before.file = size+f.Size, files+1, f.ID
 		return size < g.maxBytes && files < gatheredFiles && len(upTo) < g.maxBatches
 	})
 	if err != nil {
@@ -45,16 +55,18 @@ func (g *gathering) fill(tx *store.ReadTx) error {
 	}
 	g.body = make([]byte, 0, size)
 	for _, k := range slices.SortedFunc(maps.Keys(upTo), store.LogKey.Compare) {
-		if err := g.addLog(tx, k, upTo[k]); err != nil {
+		if err := g.addLog(tx, k, before.logs[k], upTo[k]); err != nil {
 			return err
 		}
 	}
+	maps.Copy(before.logs, upTo)
+	before.bytes += size
 	return nil
 }
 
-// addLog adds the batches of a log that were never merged, up to those of a file. Only the oldest of them can
-// be replaced, so those in objects are named too, and stay where they are.
-func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, upTo uint64) error {
+// addLog adds the batches of a log that were never merged, behind those of one file and up to those of another. Only
+// the oldest can be replaced, so those in objects are named too, and stay where they are.
+func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, after, upTo uint64) error {
 	l, ok, err := tx.Log(k)
 	if err != nil || !ok {
 		return err
@@ -62,6 +74,9 @@ func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, upTo uint64) error 
 	c := tx.LevelBatches(&l, 0)
 	for len(g.batches) < g.maxBatches && c.Next() && c.Batch().FileID <= upTo {
 		b, at := c.Batch(), int64(none)
+		if b.FileID <= after {
+			continue
+		}
 		inline, err := tx.IsInline(b)
 		if err == nil && inline {
 			at, err = g.copy(tx, b)

@@ -26,7 +26,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + archiveBegins + transactionsBegin + compaction, err
+	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + compaction, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -37,6 +37,12 @@ file.cleaner.retention.period.ms is set.
 
 const transactionsBegin = `Kafka clients will be able to use transactions. Programs that call find-batches themselves then need
 read_committed, or they serve aborted records.
+`
+
+const heldBackUseTheLog = `Producers that their requests in flight hold back, such as Java's with its defaults, will go through the log:
+up to 16 MiB/s for each broker, unless produce.inline.budget.bytes or produce.inline.rate.bytes is set. Those
+records are written to every node's disk and to the archive, and cross zones two or three times: on AWS,
+$0.04 to $0.06 for each GB.
 `
 
 const retentionKeepsAtLeast = `A partition will keep at least retention.bytes, as in Kafka: up to one batch more than now.

@@ -1,7 +1,8 @@
 // Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them
-// as one object (writer.go, upload.go) and commits it (commit.go). Small batches travel in their commits
-// instead (inline.go); route.go keeps a partition in order over both. limits.go keeps one producer from having
-// a shared commit refused.
+// as one object (writer.go, upload.go) and commits it (commit.go). Some batches travel in their commits
+// instead (inline.go, lane.go): small ones, those of topics that ask for it, and those of producers that the bucket
+// would hold back (sender.go, held_back.go). route.go keeps a partition in order over all ways. limits.go keeps one
+// producer from having a shared commit refused.
 package write
 
 import (
@@ -22,11 +23,12 @@ type Plane interface {
 	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
 }
 
-// Config configures a Writer. The first three fields are those of broker.Config.
+// Config configures a Writer. The first four fields are those of broker.Config.
 type Config struct {
-	CommitInterval  time.Duration
-	InlineMaxBytes  int
-	InlineRateBytes int64
+	CommitInterval    time.Duration
+	InlineMaxBytes    int
+	InlineRateBytes   int64
+	InlineBudgetBytes int64
 	// KeyPrefix begins the key of every object.
 	KeyPrefix string
 	// Self returns this broker's id, and whether the control plane assigned it.
@@ -40,6 +42,7 @@ type Config struct {
 // Batch is a validated record batch that is not committed yet.
 type Batch struct {
 	Log     ops.LogRef
+	Topic   string // its name
 	Records recordbatch.Batch
 	// TransactionalID is empty unless the batch is transactional. With AddsPartition the commit adds the partition to
 	// the transaction, and sequences begin at 0 (transaction version 2).
@@ -47,14 +50,17 @@ type Batch struct {
 	AddsPartition   bool
 	// AppendTime gives the records the time of their commit.
 	AppendTime bool
-	// BucketOnly keeps the records out of the control plane's log.
-	BucketOnly bool
+	// Latency is the topic's diskless.latency.
+	Latency ops.Latency
 	// Deadline is when the producer gives up, and sends the batch again.
 	Deadline time.Time
 	// Done is called once, with the result.
 	Done func(Result)
 
-	ticket uint64 // numbers the batches in the order in which they were added
+	sender    *Sender
+	claimsLog bool   // its topic or its producer takes it through the log, whatever the traffic
+	tiny      bool   // its request has at most tinyRequest bytes
+	ticket    uint64 // numbers the batches in the order in which they were added
 	// session ends when the writer is suspended or closed. Nothing is sent for the batch after that.
 	session context.Context
 }

@@ -3,6 +3,7 @@ package write
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,15 +15,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// committer asks the control plane for the offsets of objects, one after the other. It keeps the
-// batches of idempotent producers in their order, though one of them may fail.
+// committer asks the control plane for the offsets of objects and buffers. A partition is in one commit at a time. It
+// keeps the batches of idempotent producers in their order, though one of them may fail.
 type committer struct {
 	writer *Writer
 	ctx    context.Context
 	stop   context.CancelFunc
 
-	// turn is full while a commit is in flight, which alone uses early.
-	turn chan struct{}
+	mu sync.Mutex
 	// early are batches that did not follow what the state holds, refused once.
 	early map[sequenceOf]time.Time
 }
@@ -43,7 +43,7 @@ func producer(b *Batch) producerOf {
 }
 
 func newCommitter(w *Writer) *committer {
-	c := &committer{writer: w, turn: make(chan struct{}, 1), early: map[sequenceOf]time.Time{}}
+	c := &committer{writer: w, early: map[sequenceOf]time.Time{}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
@@ -58,8 +58,6 @@ type file struct {
 // commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
 // batches without an answer. None of them is committed, or ever will be under this key.
 func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		if placed = c.wanted(placed); len(placed) == 0 {
 			return nil, nil
@@ -68,6 +66,9 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		response, err := c.send(ctx, c.request(f, placed))
 		if err == nil {
 			c.writer.metrics.inline.Add(float64(len(f.bytes)))
+			if f.bytes == nil {
+				c.writer.noteAnswered(placed)
+			}
 			c.respond(placed, response)
 			return nil, nil
 		}
@@ -109,6 +110,8 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: f.size, Bytes: f.bytes,
 		Batches: make([]ops.CommitBatch, len(placed))}
 	appendTime := c.appendTime()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b, appendTime)
 		_, again := c.early[sequenceOf{producer(b.Batch), b.Records.Sequence()}]
@@ -158,7 +161,7 @@ const maxRepeated = 5 * time.Minute
 // appendTime is the timestamp with which LogAppendTime batches are committed, and so what a duplicate of one is told.
 // Without one the state remembers its own clock; at lower levels this broker's comes closest.
 func (c *committer) appendTime() int64 {
-	if plane := c.writer.inline.plane; plane != nil && plane.FeatureLevel() >= ops.AppendTimeLevel {
+	if c.writer.inline.hasLevel(ops.AppendTimeLevel) {
 		return recordbatch.NoTimestamp
 	}
 	return time.Now().UnixMilli()
@@ -178,6 +181,8 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 }
 
 func (c *committer) respond(placed []placedBatch, response *ops.CommitFileResponse) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for i, b := range placed {
 		a := &response.Batches[i]
 		switch {

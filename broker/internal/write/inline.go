@@ -2,7 +2,6 @@ package write
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -18,110 +17,83 @@ type InlinePlane interface {
 }
 
 const (
-	// inlineInterval lies between two inline commits: the smallest one writes 14 KB on every node.
+	// inlineInterval lies between two commits of small batches: the smallest one writes 14 KB on every node.
 	inlineInterval = 5 * time.Millisecond
-	// maxBuffers wait for their turn. More is a burst, which an object takes faster.
-	maxBuffers = 8
+	// smallBuffers wait for their turn. More is a burst, which an object takes faster.
+	smallBuffers = 8
+
+	// bulkInterval is about the time in which a producer refills its requests in flight.
+	bulkInterval = 2 * time.Millisecond
+	// bulkBytes fill a buffer. All other commits of the cluster wait while one is replicated.
+	bulkBytes = 512 << 10
+	// bulkBuffers take the log about as long as an object takes. With more it does not keep up.
+	bulkBuffers = 64
+	// tinyRequest is the most that a producer of the bulk lane may send through the other one.
+	tinyRequest = 4 << 10
+
 	// refusedFor is how long nothing goes inline after a refusal.
 	refusedFor = 5 * time.Second
 )
 
-// inlineLane is the buffers that travel in their commits, one after the other.
-type inlineLane struct {
+// inlineWay decides which batches travel in their commits. It has two lanes, so that no small batch waits behind bulk.
+type inlineWay struct {
 	plane    InlinePlane   // nil: there is none
-	maxBytes int           // of a buffer; 0: nothing goes inline
 	repeated time.Duration // for how long a commit may be repeated
 	refusals lograte.Lines
 
 	// These need the writer's mu.
-	rate    rate // of the batches that suit, whichever way they take
-	refused time.Time
-	buffers []*object     // not sent yet
-	last    chan struct{} // over of the newest one
-	running bool          // a goroutine sends them
+	small, bulk lane
+	rate        rate // of the small batches that have no claim to the log, whichever way they take
+	refused     time.Time
 }
 
-func newInlineLane(plane Plane, config *Config) *inlineLane {
-	l := &inlineLane{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
-	if l.plane, _ = plane.(InlinePlane); l.plane == nil {
-		return l
+func newInlineWay(plane Plane, config *Config) *inlineWay {
+	way := &inlineWay{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
+	if way.plane, _ = plane.(InlinePlane); way.plane == nil {
+		return way
 	}
-	if s := l.plane.Settings(); s.InlineBytes > 0 {
-		l.maxBytes, l.repeated = config.InlineMaxBytes, min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	s := way.plane.Settings()
+	if s.InlineBytes == 0 || config.InlineMaxBytes == 0 {
+		return way
 	}
-	return l
+	room := entryRoom(s.Limits)
+	way.repeated = min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	way.small = lane{maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval)}
+	way.bulk = lane{number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval)}
+	return way
 }
 
-// supported reports whether every node understands requests about inline batches.
-func (l *inlineLane) supported() bool {
-	return l.plane != nil && l.plane.FeatureLevel() >= ops.InlineLevel
+// hasLevel reports whether every node follows the rules of a feature level.
+func (way *inlineWay) hasLevel(level uint64) bool {
+	return way.plane != nil && way.plane.FeatureLevel() >= level
 }
 
-func (l *inlineLane) suits(b *Batch) bool { return !b.BucketOnly && len(b.Records) <= l.maxBytes }
-
-func (l *inlineLane) isOpen(now time.Time) bool {
-	return !l.rate.high && now.Sub(l.refused) >= refusedFor && l.supported()
+// isSmall reports whether a batch goes inline while there are few like it.
+func (way *inlineWay) isSmall(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && len(b.Records) <= way.small.maxBytes
 }
 
-// addInline says whether there was room for the batch. It needs mu.
-func (w *Writer) addInline(b *Batch) bool {
-	l := w.inline
-	if n := len(l.buffers); n == 0 || !w.hasRoom(l.buffers[n-1], b, l.maxBytes) {
-		if n == maxBuffers {
-			return false
+// mayClaim reports whether a batch can go inline however many there are.
+func (way *inlineWay) mayClaim(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && way.bulk.fitsEntry(len(b.Records), b.weight()) && way.hasLevel(ops.BulkLevel)
+}
+
+// laneFor is the lane that a batch should take; nil if it belongs in an object.
+func (way *inlineWay) laneFor(b *Batch, p *route, now time.Time) *lane {
+	switch {
+	case now.Sub(way.refused) < refusedFor:
+		return nil
+	case b.claimsLog:
+		if !b.tiny || !way.isSmall(b) || len(way.small.buffers) > 1 {
+			return &way.bulk
 		}
-		l.last = make(chan struct{})
-		l.buffers = append(l.buffers, &object{key: w.nextKey(), inline: true, over: l.last})
-	}
-	l.buffers[len(l.buffers)-1].add(b)
-	if !l.running {
-		l.running = true
-		go w.sendInline()
-	}
-	return true
-}
-
-// sendInline commits buffers until none waits.
-func (w *Writer) sendInline() {
-	for o := w.nextBuffer(); o != nil; o = w.nextBuffer() {
-		sent := time.Now()
-		w.writeInline(o)
-		w.mu.Lock()
-		w.complete(o)
-		w.mu.Unlock()
-		time.Sleep(min(inlineInterval, w.config.CommitInterval) - time.Since(sent))
-	}
-}
-
-func (w *Writer) nextBuffer() *object {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	l := w.inline
-	if l.running = len(l.buffers) > 0; !l.running {
-		w.idle.Broadcast()
+	case !way.isSmall(b) || way.rate.high || !way.hasLevel(ops.InlineLevel):
 		return nil
 	}
-	o := l.buffers[0]
-	l.buffers = slices.Delete(l.buffers, 0, 1)
-	return o
-}
-
-// writeInline answers every batch of a buffer. One that is refused becomes an object without leaving the
-// lane, so nothing overtakes it.
-func (w *Writer) writeInline(o *object) {
-	body, placed := o.layOut()
-	left, refusal := w.committer.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
-	if refusal == nil {
-		return
+	if p.inline > 0 { // a small batch follows its partition
+		return p.lane
 	}
-	w.metrics.inlineRefused.Inc()
-	w.inline.refusals.Say("", func() {
-		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", refusal)
-	})
-	w.mu.Lock()
-	w.inline.refused, o.key = time.Now(), w.nextKey() // the old one may be fenced
-	w.mu.Unlock()
-	w.write(o, body, left)
+	return &way.small
 }
 
 // refusesBytes says whether the same records may be taken in an object.

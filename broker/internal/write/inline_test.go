@@ -74,14 +74,22 @@ func (p *keepingPlane) apply(r *ops.CommitFileRequest) (*ops.CommitFileResponse,
 type lanes struct {
 	*Writer
 	plane *keepingPlane
+	store *slowStore
 	sent  map[int32][]int64
 }
 
 func newLanes() *lanes {
+	l := newBulkLanes(0)
+	l.plane.level = ops.InlineLevel
+	return l
+}
+
+func newBulkLanes(budget int64) *lanes {
 	w := newWritten()
+	w.config.InlineBudgetBytes = budget
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
-	p := &keepingPlane{level: ops.InlineLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
-	return &lanes{New(p, w.store, w.config), p, map[int32][]int64{}}
+	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
+	return &lanes{New(p, w.store, w.config), p, w.store, map[int32][]int64{}}
 }
 
 // send gives the writer the next batch of a partition, of no idempotent producer: the state would not
@@ -90,12 +98,14 @@ func (l *lanes) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
 	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
-	l.Add([]*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: began.Add(time.Hour), BucketOnly: partition == bucketPartition,
+	l.Add(&Sender{}, []*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: began.Add(time.Hour), Latency: latencyOf[partition],
 		Done: func(Result) { took <- time.Since(began) }}})
 	return took
 }
 
-const bucketPartition, largeBatch = 3, 100 << 10
+const bucketPartition, lowPartition, largeBatch = 3, 4, 100 << 10
+
+var latencyOf = map[int32]ops.Latency{bucketPartition: ops.LatencyBucket, lowPartition: ops.LatencyLow}
 
 // steadily sends a batch every 10 ms, and says whether the last one was answered without a put.
 func (l *lanes) steadily(size int, length time.Duration) bool {
@@ -125,6 +135,48 @@ func TestSmallBatchesPassThoseOfOtherPartitionsOnly(t *testing.T) {
 		require.Greater(t, min(<-behind, <-bucket), 300*time.Millisecond)
 		l.verify(t)
 	})
+}
+
+func TestSmallBatchesDoNotWaitBehindBulk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(0)
+		l.plane.meddle = func(r *ops.CommitFileRequest) error {
+			time.Sleep(time.Duration(len(r.Bytes)>>17) * time.Millisecond)
+			return nil
+		}
+		var last <-chan time.Duration
+		for range bulkBuffers {
+			last = l.send(lowPartition, bulkBytes-1<<10)
+		}
+		require.Zero(t, <-l.send(0, 10))
+		require.Less(t, <-last, 300*time.Millisecond)
+		require.Zero(t, l.store.puts)
+		l.verify(t)
+	})
+}
+
+func TestBulkThatTheLogCannotTakeGoesToTheBucket(t *testing.T) {
+	for name, test := range map[string]struct {
+		batches, size, puts int
+		refusal             error
+	}{
+		"too large for an entry": {1, 1 << 20, 1, nil},
+		"too many":               {bulkBuffers + 10, bulkBytes - 1<<10, 1, nil},
+		"refused":                {32, bulkBytes - 1<<10, 2, ops.Errorf(ops.InlineRefused, "full")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newBulkLanes(0)
+			l.plane.meddle = func(*ops.CommitFileRequest) error {
+				time.Sleep(time.Millisecond)
+				return test.refusal
+			}
+			for range test.batches {
+				l.send(lowPartition, test.size)
+			}
+			l.verify(t)
+			require.Equal(t, test.puts, l.store.puts, name)
+		})
+	}
 }
 
 func TestHighTrafficGoesByTheBucket(t *testing.T) {
@@ -161,14 +213,19 @@ func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
 func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
-			l, load, faults, late := newLanes(), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1)), ""
+			l, load, faults := newBulkLanes(0), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
+			var late sync.Map // by key
+			var drawing sync.Mutex
 			l.plane.meddle = func(r *ops.CommitFileRequest) error {
-				switch n := faults.IntN(100); {
-				case n == 0 || r.ObjectKey == late && n < 50:
+				drawing.Lock()
+				n, after := faults.IntN(100), time.Duration(faults.IntN(300))*time.Millisecond
+				drawing.Unlock()
+				switch _, repeated := late.Load(r.ObjectKey); {
+				case n == 0 || repeated && n < 50:
 					return ops.Errorf(ops.InlineRefused, "full")
 				case n < 6:
-					late = r.ObjectKey
-					time.AfterFunc(time.Duration(faults.IntN(300))*time.Millisecond, func() { _, _ = l.plane.apply(r) })
+					late.Store(r.ObjectKey, nil)
+					time.AfterFunc(after, func() { _, _ = l.plane.apply(r) })
 					return ops.Errorf(ops.OutcomeUnknown, "no answer")
 				case n < 12:
 					time.Sleep(time.Second)
@@ -176,7 +233,7 @@ func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
 				return nil
 			}
 			for range 1500 {
-				l.send(load.Int32N(4), []int{10, 10, 10, 10, 10, 10, 10, 40 << 10, 40 << 10, largeBatch}[load.IntN(10)])
+				l.send(load.Int32N(5), []int{10, 10, 10, 10, 10, 10, 10, 40 << 10, 40 << 10, largeBatch}[load.IntN(10)])
 				time.Sleep(time.Duration(load.IntN(100)) * time.Millisecond)
 			}
 			l.verify(t)

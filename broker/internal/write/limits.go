@@ -1,6 +1,10 @@
 package write
 
-import "github.com/cpnode/cpnode/ops"
+import (
+	"cmp"
+
+	"github.com/cpnode/cpnode/ops"
+)
 
 // What one object takes: more would be a long put, or a long log entry.
 const (
@@ -24,6 +28,12 @@ func maxBatches(plane Plane) int {
 	}
 	l := limited.Settings().Limits
 	return max(1, min(objectBatches, l.Batches, (l.EntryBytes-commitBytes)/entryBatchBytes, (l.RequestBytes-commitBytes)/requestBatchBytes))
+}
+
+// entryRoom is what a commit has for records and their batches within the control plane's limits. As JSON they take more.
+func entryRoom(l ops.Limits) int {
+	l = cmp.Or(l, ops.DefaultLimits())
+	return min(l.EntryBytes, l.RequestBytes*entryBatchBytes/requestBatchBytes) - commitBytes
 }
 
 // weight is for how many plain batches a batch counts in a commit: each one carries its transactional ID, and JSON may

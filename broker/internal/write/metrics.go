@@ -3,11 +3,14 @@ package write
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 type metrics struct {
 	produced, notCommitted, hedged prometheus.Counter
 	inline, inlineRefused          prometheus.Counter
+	heldBack                       *prometheus.CounterVec
 	putTime, written               prometheus.Histogram
 }
 
@@ -27,6 +30,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Help: "Time to upload an object of records to the object store, including retries."}),
 		written: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_size_bytes", Buckets: prometheus.ExponentialBuckets(1<<10, 4, 8),
 			Help: "Size of uploaded objects. Most object stores charge per request, whatever the size."}),
+		heldBack: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_held_back_bytes_total",
+			Help: "Records sent through the log, and so to every node, because their producer is held back by its requests in flight. " +
+				ops.BucketAdvice + " moves it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}

@@ -9,14 +9,15 @@ import (
 // route is how the batches of one partition travel that have no result yet. They are committed in the order in
 // which they came, whichever way each takes:
 //   - an object is committed after the inline buffers with earlier batches of its partitions;
-//   - no batch goes inline while an earlier one of its partition is in an object.
+//   - no batch enters a lane while an earlier one of its partition is in an object, or in the other lane.
 //
 // So an inline buffer never waits for an object. All of it needs the writer's mu.
 type route struct {
 	inline, inObjects int     // batches
+	lane              *lane   // of the inline ones
 	object            *object // that took one last
-	// held are small batches behind an object that takes no more. They must wait for its commit anyway. If they
-	// began the next object, a partition that is written steadily would never come back from the bucket.
+	// held are batches for a lane behind an object that takes no more, or behind the other lane. They must wait for that
+	// commit anyway. If they followed it, a partition that is written steadily would never change its way.
 	held    []*Batch
 	settled uint64 // the latest ticket that has a result
 }
@@ -28,15 +29,16 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 		p = &route{}
 		w.routes[b.Log] = p
 	}
-	if w.inline.suits(b) && w.inline.isOpen(now) {
-		if p.inObjects == 0 && w.addInline(b) {
-			p.inline++
+	switch l := w.inline.laneFor(b, p, now); {
+	case l == nil:
+	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.lane == l):
+		if w.addInline(l, b) {
+			p.inline, p.lane = p.inline+1, l
 			return
 		}
-		if p.inObjects > 0 && p.object != w.open {
-			p.held = append(p.held, b)
-			return
-		}
+	case p.inObjects == 0 || p.object != w.open:
+		p.held = append(p.held, b)
+		return
 	}
 	for _, earlier := range p.held {
 		w.addToObject(earlier, p)
@@ -55,7 +57,7 @@ func (w *Writer) complete(o *object) {
 		} else {
 			p.inObjects--
 		}
-		if p.inObjects == 0 {
+		if p.inline+p.inObjects == 0 {
 			w.release(b.Log, p, now)
 		}
 	}
@@ -64,7 +66,7 @@ func (w *Writer) complete(o *object) {
 	w.idle.Broadcast()
 }
 
-// release lets go what was held behind the objects of a partition.
+// release lets go what was held behind the other batches of a partition.
 func (w *Writer) release(log ops.LogRef, p *route, now time.Time) {
 	held := p.held
 	p.held, p.object = nil, nil

@@ -24,8 +24,8 @@ const maxInFlight = 8
 
 // Writer gathers the batches of all connections and partitions in one object at a time. While
 // it is put, the next one fills; they are committed one after the other, in the order in which
-// they were filled, so that the batches of a producer stay in theirs. Small batches pass them
-// in the inline lane where that changes the order of no partition: see route.
+// they were filled, so that the batches of a producer stay in theirs. Inline batches pass them
+// where that changes the order of no partition: see route.
 type Writer struct {
 	plane      Plane
 	uploader   *uploader
@@ -37,7 +37,7 @@ type Writer struct {
 	failures   lograte.Lines
 
 	committer *committer
-	inline    *inlineLane
+	inline    *inlineWay
 
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
@@ -50,6 +50,8 @@ type Writer struct {
 	inFlight   int
 	idle       *sync.Cond // something has arrived
 	routes     map[ops.LogRef]*route
+	budget     budget
+	heldBack   heldBackTable
 	// broken are producers of which a batch was not committed, with the last ticket that had
 	// been given by then: what was taken up to there would leave a gap.
 	broken map[producerOf]uint64
@@ -60,12 +62,12 @@ type object struct {
 	key     string
 	batches []*Batch
 	bytes   int
-	weight  int             // of its batches
-	inline  bool            // it is a buffer of the inline lane
-	overdue bool            // its time has come, and others were in flight
-	before  <-chan struct{} // over of the one before
-	behind  <-chan struct{} // over of an inline buffer that must be committed first
-	over    chan struct{}   // closed when its commit has an answer, or will never be asked for
+	weight  int                        // of its batches
+	inline  bool                       // it is a buffer of a lane
+	overdue bool                       // its time has come, and others were in flight
+	before  <-chan struct{}            // over of the one before
+	behind  [laneCount]<-chan struct{} // over of the inline buffers that must be committed first
+	over    chan struct{}              // closed when its commit has an answer, or will never be asked for
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
@@ -82,7 +84,8 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
-		inline: newInlineLane(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
+		inline: newInlineWay(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
+		budget: budget{perSecond: config.InlineBudgetBytes}, heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	w.idle = sync.NewCond(&w.mu)
@@ -109,23 +112,47 @@ func (w *Writer) Resume() {
 	}
 }
 
-// Add takes batches in their order. Each one's Done is called, once.
-func (w *Writer) Add(batches []*Batch) {
+// Add takes the batches of a request in their order. Each one's Done is called, once. The sender's next request
+// must wait for the delay.
+func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now := time.Now()
+	now, heldBack := time.Now(), false
+	r, bytes := w.sumUp(batches)
+	if r.bytes > 0 && w.budget.perSecond > 0 || r.large {
+		heldBack, delay = w.judge(s, r, now)
+	}
 	for _, b := range batches {
 		if committable(b) != nil {
 			b.Done(refused(kerr.InvalidRecord))
 			continue
 		}
 		w.ticket++
-		b.ticket, b.session = w.ticket, w.session
-		if w.inline.suits(b) {
+		b.ticket, b.session, b.sender, b.tiny = w.ticket, w.session, s, bytes <= tinyRequest
+		switch b.claimsLog = (heldBack || b.Latency == ops.LatencyLow) && w.inline.mayClaim(b); {
+		case !b.claimsLog && w.inline.isSmall(b):
 			w.inline.rate.add(len(b.Records), now)
+		case b.claimsLog && b.Latency != ops.LatencyLow:
+			w.heldBack.add(s.ClientID, b.Topic, len(b.Records), now)
 		}
 		w.dispatch(b, now)
 	}
+	return delay
+}
+
+// sumUp describes the batches that leave their way to the broker, and returns the size of all.
+func (w *Writer) sumUp(batches []*Batch) (r request, bytes int) {
+	for _, b := range batches {
+		if bytes += len(b.Records); b.Latency != ops.LatencyInline {
+			continue
+		}
+		r.large = r.large || !w.inline.isSmall(b) && b.Records.Count() > 1
+		r.transactional = r.transactional || b.TransactionalID != ""
+		if w.inline.mayClaim(b) {
+			r.bytes += len(b.Records)
+		}
+	}
+	return r, bytes
 }
 
 // addToObject needs mu, as nextKey does.
@@ -139,7 +166,7 @@ func (w *Writer) addToObject(b *Batch, p *route) {
 	w.open.add(b)
 	p.inObjects, p.object = p.inObjects+1, w.open
 	if p.inline > 0 {
-		w.open.behind = w.inline.last
+		w.open.behind[p.lane.number] = p.lane.last
 	}
 }
 
@@ -208,8 +235,10 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	if o.before != nil {
 		<-o.before
 	}
-	if o.behind != nil {
-		<-o.behind
+	for _, over := range o.behind {
+		if over != nil {
+			<-over
+		}
 	}
 	if err != nil {
 		if session.Err() == nil {
@@ -260,7 +289,7 @@ func (w *Writer) Close(ctx context.Context) {
 	defer stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.routes) > 0 || w.inline.running {
+	for len(w.routes) > 0 || w.inline.small.running || w.inline.bulk.running {
 		if w.open != nil {
 			w.send()
 		}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
@@ -34,7 +35,8 @@ const (
 // Default returns the default of every key.
 func Default() Config {
 	c := Config{Config: server.DefaultConfig(), LogLevel: slog.LevelInfo, LogFormat: LogText}
-	c.Merge.MaxBytesPerSecond = 32 << 20 // released as the key's default, and not applied: see Server
+	c.Merge.MaxBytesPerSecond = 32 << 20                   // released as the key's default, and not applied: see Server
+	c.Kafka.InlineBudgetBytes = broker.DefaultInlineBudget // Load knows whether the rate was set
 	return c
 }
 

@@ -20,6 +20,9 @@ var kafkaKeys = []Key{
 	{"produce.inline.rate.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineRateBytes, 1, gib) },
 		"Rate of small batches per second, averaged over 10 s, above which this broker uploads them as objects too; inline " +
 			"writes resume below half this rate."},
+	{"produce.inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineBudgetBytes, 0, gib) },
+		"Bytes per second that this broker stores inline beyond that rate, for producers that are held back by their requests in " +
+			"flight. 0 disables this, and is the default if produce.inline.rate.bytes is set. Requires feature level 7."},
 	{"max.message.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxMessageBytes, 1024, gib) },
 		"Maximum size of a record batch, as sent (after compression)."},
 	{"message.timestamp.after.max.ms", false, func(c *Config) value { return millis(&c.Kafka.MaxTimestampAhead, 0, 10*year) },

@@ -99,6 +99,9 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 	if l.Origins["file.cleaner.retention.period.ms"] != "default" {
 		l.ArchiveWindow = 0 // the key is the window
 	}
+	if l.Origins["produce.inline.rate.bytes"] != "default" && l.Origins["produce.inline.budget.bytes"] == "default" {
+		l.Kafka.InlineBudgetBytes = 0 // the rate was chosen as the bound
+	}
 	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
 	if err := l.resolveObjectStore(); err != nil {
 		return nil, err

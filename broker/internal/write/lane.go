@@ -1,0 +1,116 @@
+package write
+
+import (
+	"slices"
+	"time"
+)
+
+// laneCount is the small lane and the bulk lane.
+const laneCount = 2
+
+// lane is buffers that travel in their commits, one after the other. The zero lane takes no batch.
+type lane struct {
+	number     int
+	maxBytes   int // of a buffer, unless it has one batch only
+	room       int // in a log entry
+	maxBuffers int
+	interval   time.Duration // between two commits, unless a full buffer waits
+
+	// These need the writer's mu.
+	buffers []*object     // not sent yet
+	last    chan struct{} // over of the newest one
+	running bool          // a goroutine sends them
+}
+
+func (l *lane) fitsEntry(bytes, weight int) bool { return bytes+weight*entryBatchBytes <= l.room }
+
+// addInline says whether there was room for the batch. It needs mu.
+func (w *Writer) addInline(l *lane, b *Batch) bool {
+	if n := len(l.buffers); n == 0 || !w.takes(l, l.buffers[n-1], b) {
+		if n == l.maxBuffers {
+			return false
+		}
+		l.last = make(chan struct{})
+		l.buffers = append(l.buffers, &object{key: w.nextKey(), inline: true, over: l.last})
+	}
+	l.buffers[len(l.buffers)-1].add(b)
+	if !l.running {
+		l.running = true
+		go w.sendInline(l)
+	}
+	return true
+}
+
+func (w *Writer) takes(l *lane, o *object, b *Batch) bool {
+	return w.hasRoom(o, b, l.maxBytes) && l.fitsEntry(o.bytes+len(b.Records), o.weight+b.weight())
+}
+
+// sendInline commits buffers until none waits.
+func (w *Writer) sendInline(l *lane) {
+	for o := w.nextBuffer(l); o != nil; o = w.nextBuffer(l) {
+		sent := time.Now()
+		written := w.writeInline(l, o)
+		w.mu.Lock()
+		for _, o := range written {
+			w.complete(o)
+		}
+		backlog := l == &w.inline.bulk && len(l.buffers) > 1
+		w.mu.Unlock()
+		if !backlog {
+			time.Sleep(l.interval - time.Since(sent))
+		}
+	}
+}
+
+func (w *Writer) nextBuffer(l *lane) *object {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.running = len(l.buffers) > 0; !l.running {
+		w.idle.Broadcast()
+		return nil
+	}
+	return l.shift()
+}
+
+func (l *lane) shift() *object {
+	o := l.buffers[0]
+	l.buffers = slices.Delete(l.buffers, 0, 1)
+	return o
+}
+
+// writeInline answers every batch of a buffer, and returns the buffers that are done. One that is refused becomes an
+// object without leaving the lane, so nothing overtakes it.
+func (w *Writer) writeInline(l *lane, o *object) (written []*object) {
+	body, placed := o.layOut()
+	left, refusal := w.committer.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
+	if refusal == nil {
+		return []*object{o}
+	}
+	w.metrics.inlineRefused.Inc()
+	w.inline.refusals.Say("", func() {
+		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", refusal)
+	})
+	instead, along := w.replace(l, left)
+	body, placed = instead.layOut()
+	w.write(instead, body, placed)
+	return append([]*object{o}, along...)
+}
+
+// replace makes an object of refused batches. It takes along the buffers behind them, which would wait for a put each.
+func (w *Writer) replace(l *lane, refused []placedBatch) (instead *object, along []*object) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.inline.refused = time.Now()
+	instead = &object{key: w.nextKey()} // the old key may be fenced
+	for _, b := range refused {
+		instead.add(b.Batch)
+	}
+	for len(l.buffers) > 0 && instead.bytes+l.buffers[0].bytes <= objectBytes && instead.weight+l.buffers[0].weight <= w.maxBatches {
+		o := l.shift()
+		for _, b := range o.batches {
+			instead.add(b)
+		}
+		along = append(along, o)
+	}
+	return instead, along
+}

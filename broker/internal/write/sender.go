@@ -1,0 +1,134 @@
+package write
+
+import "time"
+
+// Sender is the producer of one connection. It is held back if the requests that it may have in flight limit it to less
+// than it has to send: a producer of small batches gets a few of them through for each put. Such a producer goes
+// through the log, within the broker's budget.
+//
+// On the bucket it shows by stalls: it sends nothing until an object is committed, and then at once, and its last
+// request before the next stall is no smaller than the first. It stays on the log if it proves faster there.
+//
+// The zero Sender is ready. All but ClientID needs the writer's mu.
+type Sender struct {
+	ClientID string
+
+	arrived  time.Time // its last request
+	answered time.Time // when an object last gave one of its batches a result
+	round    round
+
+	heldBack bool
+	// owes are the bytes that it has yet to send by trialEnds, to prove that the log makes it faster.
+	owes      int
+	trialEnds time.Time
+
+	notBefore time.Time     // until then it is not taken for held back
+	pause     time.Duration // after the last failed trial
+}
+
+// round is the requests between two silences.
+type round struct {
+	began                time.Time
+	stalled              bool // before it
+	bytes, largest, last int
+}
+
+// request is what a Sender is judged by.
+type request struct {
+	bytes         int  // that could go through the log
+	large         bool // a batch shows that the producer can gather more records than go inline
+	transactional bool
+}
+
+const (
+	// speedUp is how much faster the log must make a producer within trialTime.
+	speedUp   = 1.5
+	trialTime = 2 * time.Second
+	// After a failed trial the next one waits, twice as long each time.
+	leastPause, mostPause = 10 * time.Second, 10 * time.Minute
+	// largeFor is how long one large batch keeps its producer on the bucket.
+	largeFor = time.Minute
+	// silence ends a round. It is longer than a producer lingers by default, and shorter than a put.
+	silence = 50 * time.Millisecond
+	// mostDelay is the time for each of five requests in flight on the bucket. If the budget makes one wait longer, the
+	// log is no faster.
+	mostDelay = 70 * time.Millisecond
+)
+
+// judge takes a request in, and reports whether it goes through the log as that of a producer which is held back. The
+// sender's next request must wait for the delay.
+func (w *Writer) judge(s *Sender, r request, now time.Time) (heldBack bool, delay time.Duration) {
+	ended := s.advance(r.bytes, now)
+	switch {
+	case r.large:
+		s.heldBack, s.notBefore = false, now.Add(max(largeFor, s.notBefore.Sub(now)))
+	case s.heldBack:
+		s.prove(r.bytes, now)
+	case now.Before(s.notBefore) || w.budget.delay(r.bytes, now) > mostDelay/2:
+	case r.transactional && w.inline.rate.high: // it waits for its records before each commit
+		s.heldBack, s.owes = true, 0
+	case ended.stalled && s.round.stalled && 2*ended.last >= ended.largest:
+		onBucket := float64(ended.bytes) / now.Sub(ended.began).Seconds()
+		s.heldBack, s.owes, s.trialEnds = true, int(speedUp*onBucket*trialTime.Seconds()), now.Add(trialTime)
+	}
+	if s.heldBack && w.budget.delay(r.bytes, now) > mostDelay {
+		s.giveUp(now)
+	}
+	if !s.heldBack {
+		return false, 0
+	}
+	return true, w.budget.spend(r.bytes, now)
+}
+
+// noteAnswered must come before the results of an object's batches, upon which their producers send again.
+func (w *Writer) noteAnswered(placed []placedBatch) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now()
+	for _, b := range placed {
+		b.sender.answered = now
+	}
+}
+
+// advance adds a request to the round. After a silence it begins the next one, and returns the one that has ended.
+func (s *Sender) advance(bytes int, now time.Time) (ended round) {
+	if gap := now.Sub(s.arrived); gap >= silence {
+		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.answered) < gap/4}
+	}
+	s.arrived = now
+	s.round.bytes, s.round.largest, s.round.last = s.round.bytes+bytes, max(s.round.largest, bytes), bytes
+	return ended
+}
+
+func (s *Sender) prove(bytes int, now time.Time) {
+	if s.owes > 0 && now.After(s.trialEnds) {
+		s.giveUp(now)
+	}
+	s.owes = max(s.owes-bytes, 0)
+}
+
+// giveUp leaves the producer to the bucket for a while.
+func (s *Sender) giveUp(now time.Time) {
+	s.pause = min(max(2*s.pause, leastPause), mostPause)
+	s.heldBack, s.notBefore = false, now.Add(s.pause)
+}
+
+// budget paces the producers that are held back.
+type budget struct {
+	perSecond int64     // bytes; 0: there is none
+	paid      time.Time // when all that was spent is paid for
+}
+
+// burst is for how long a budget that is not used adds up.
+const burst = 250 * time.Millisecond
+
+// delay is how long it would take from now to pay for more bytes; negative while some are saved up.
+func (b *budget) delay(bytes int, now time.Time) time.Duration {
+	return max(b.paid.Sub(now), -burst) + time.Duration(bytes)*time.Second/time.Duration(b.perSecond)
+}
+
+func (b *budget) spend(bytes int, now time.Time) time.Duration {
+	delay := b.delay(bytes, now)
+	b.paid = now.Add(delay)
+	return max(delay, 0)
+}

@@ -1,0 +1,201 @@
+package write
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// client is a model of a Kafka producer with records of 1 KiB.
+type client struct {
+	perSecond     int // records; the producer sends at most one request a millisecond
+	inFlight      int
+	batchRecords  int
+	partitions    int
+	linger        time.Duration
+	transactional bool
+	latency       ops.Latency
+}
+
+var (
+	java    = client{perSecond: 1000, inFlight: 5, batchRecords: 16, partitions: 1, linger: 5 * time.Millisecond}
+	franzGo = client{perSecond: 1000, inFlight: 5, batchRecords: 1000, partitions: 1, linger: 10 * time.Millisecond}
+)
+
+func (c client) with(change func(*client)) client {
+	change(&c)
+	return c
+}
+
+// outcome counts what was acknowledged, in records.
+type outcome struct{ records, slow atomic.Int64 }
+
+// produce runs a client on its own partitions until ctx ends.
+func (l *lanes) produce(ctx context.Context, c client, number int) *outcome {
+	var o outcome
+	go func() {
+		var inFlight atomic.Int64
+		s, began, sentAt, sent := &Sender{ClientID: fmt.Sprint("client-", number)}, time.Now(), time.Now(), 0
+		for sleep.For(ctx, time.Millisecond) == nil {
+			due := int(time.Since(began).Seconds()*float64(c.perSecond)) - sent
+			if due == 0 || inFlight.Load() == int64(c.inFlight) || due < c.batchRecords*c.partitions && time.Since(sentAt) < c.linger {
+				continue
+			}
+			sentAt = time.Now()
+			inFlight.Add(1)
+			batches := c.request(number, due, &o, func() { inFlight.Add(-1) })
+			for _, b := range batches {
+				sent += int(b.Records.Count())
+			}
+			time.Sleep(l.Add(s, batches))
+		}
+	}()
+	return &o
+}
+
+func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
+	var pending atomic.Int64
+	batches, began := make([]*Batch, min(due, c.partitions)), time.Now()
+	pending.Store(int64(len(batches)))
+	records := min(due/len(batches), c.batchRecords)
+	content := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.NumRecords = 7, int32(records) }), make([]byte, records<<10)...)
+	for i := range batches {
+		batches[i] = &Batch{Log: ops.LogRef{Partition: int32(number*1000 + i)}, Topic: "orders", Records: content, Latency: c.latency, Deadline: began.Add(time.Hour),
+			Done: func(Result) {
+				if o.records.Add(int64(records)); time.Since(began) >= 100*time.Millisecond {
+					o.slow.Add(int64(records))
+				}
+				if pending.Add(-1) == 0 {
+					answered()
+				}
+			}}
+		if c.transactional {
+			batches[i].TransactionalID = "id"
+		}
+	}
+	return batches
+}
+
+// steadyState runs clients, and returns the records a second of all, and the share of them that waited for a put, once
+// the broker has had time to judge them.
+func (l *lanes) steadyState(t *testing.T, clients ...client) (perSecond, slow float64) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer l.Close(t.Context())
+	defer time.Sleep(mostDelay) // for the clients to end
+	defer cancel()
+	outcomes := make([]*outcome, len(clients))
+	for i, c := range clients {
+		outcomes[i] = l.produce(ctx, c, i)
+	}
+	count := func() (records, slow float64) {
+		for _, o := range outcomes {
+			records, slow = records+float64(o.records.Swap(0)), slow+float64(o.slow.Swap(0))
+		}
+		return records, slow
+	}
+	time.Sleep(8 * time.Second)
+	count()
+	time.Sleep(4 * time.Second)
+	perSecond, slow = count()
+	return perSecond / 4, slow / perSecond
+}
+
+func TestWhoGoesThroughTheLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		client    client
+		log       bool
+		perSecond float64
+	}{
+		"Java":                  {java, true, 1000},
+		"Java, ten partitions":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 5000 }), true, 5000},
+		"Java over the budget":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 50_000 }), true, 16 << 10},
+		"Java, single records":  {java.with(func(c *client) { c.batchRecords, c.perSecond = 1, 600 }), true, 600},
+		"one request at a time": {java.with(func(c *client) { c.inFlight = 1 }), true, 1000},
+		"Java, tuned":           {java.with(func(c *client) { c.batchRecords, c.linger = 1000, 100*time.Millisecond }), false, 1000},
+		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
+		"franz-go":              {franzGo, false, 1000},
+		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
+		"bucket":                {java.with(func(c *client) { c.latency = ops.LatencyBucket }), false, 160},
+		"low, large batches":    {franzGo.with(func(c *client) { c.latency, c.perSecond = ops.LatencyLow, 20_000 }), true, 20_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				perSecond, slow := newBulkLanes(defaultBudget).steadyState(t, test.client)
+				require.InEpsilon(t, test.perSecond, perSecond, 0.15)
+				require.InDelta(t, map[bool]float64{true: 0, false: 1}[test.log], slow, 0, "the share that waited for a put")
+			})
+		})
+	}
+}
+
+const defaultBudget = 16 << 20
+
+func TestRateIsTheBoundWithoutABudgetOrTheLevel(t *testing.T) {
+	for _, budget := range []int64{0, defaultBudget} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newBulkLanes(budget)
+			if budget > 0 {
+				l.plane.level = ops.BulkLevel - 1
+			}
+			perSecond, _ := l.steadyState(t, java.with(func(c *client) { c.perSecond = 5000 }))
+			require.Less(t, perSecond, 1000.0)
+			require.Empty(t, l.HeldBack())
+		})
+	}
+}
+
+func TestSmallTransactionsNeverWaitForAPut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, clients := newBulkLanes(defaultBudget), make([]client, 16)
+		for i := range clients {
+			clients[i] = client{perSecond: 50, inFlight: 1, batchRecords: 1, partitions: 1, transactional: true}
+		}
+		perSecond, _ := l.steadyState(t, clients...)
+		require.InEpsilon(t, 800, perSecond, 0.01)
+		require.Zero(t, l.store.puts)
+	})
+}
+
+func TestProducerThatIsNoFasterOnTheLogGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(defaultBudget)
+		l.inline.rate.limit = 1
+		_, slow := l.steadyState(t, franzGo.with(func(c *client) { c.inFlight, c.perSecond = 1, 100 }))
+		require.InDelta(t, 1, slow, 0)
+		require.NotZero(t, l.plane.inline, "it was tried")
+	})
+}
+
+func TestHeldBackProducersAreNamedWithinBounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(defaultBudget)
+		l.steadyState(t, java, franzGo.with(func(c *client) { c.perSecond = 1 }))
+		named := l.HeldBack()
+		require.Len(t, named, 1)
+		require.Equal(t, [2]string{"client-0", "orders"}, [2]string{named[0].ClientID, named[0].Topic})
+		require.InEpsilon(t, 1<<20, named[0].BytesPerSecond, 0.3)
+
+		for i := range 3 * maxNamed {
+			l.heldBack.add(fmt.Sprint(i, strings.Repeat("\xff", 1000)), "orders", 100, time.Now())
+		}
+		require.Len(t, l.HeldBack(), ops.MaxHeldBack)
+		require.Equal(t, maxNamed+1, testutil.CollectAndCount(l.metrics.heldBack))
+		time.Sleep(namedFor)
+		require.Empty(t, l.HeldBack())
+		l.heldBack.add("late", "orders", 100, time.Now())
+		require.Equal(t, 2, testutil.CollectAndCount(l.metrics.heldBack))
+	})
+}

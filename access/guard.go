@@ -33,8 +33,9 @@ type Config struct {
 
 // Guard decides for one node. It may be used from any goroutine.
 type Guard struct {
-	state      State
-	superUsers map[string]bool // by name
+	state      State    // nil with a mirror
+	mirror     *Mirror  // nil for the guard of a node
+	superUsers []string // of a node, by name
 	logger     *slog.Logger
 	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
@@ -49,21 +50,26 @@ type Guard struct {
 }
 
 // New guards the node with that state.
-func New(state State, config Config) *Guard {
-	g := &Guard{state: state, superUsers: map[string]bool{}, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
+func New(state State, config Config) *Guard { return newGuard(state, nil, config) }
+
+func newGuard(state State, mirror *Mirror, config Config) *Guard {
+	g := &Guard{state: state, mirror: mirror, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
 	for _, principal := range config.SuperUsers {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
-			g.superUsers[name] = true
+			g.superUsers = append(g.superUsers, name)
 		}
 	}
 	g.sessions.byHash, g.strangers.seen = map[string]session{}, map[visit]*Stranger{}
-	g.loaded.Store(&rules{})
+	g.loaded.Store(newRules(&Snapshot{SuperUsers: g.superUsers}))
 	g.refusals = newMetrics(config.Registerer, g)
 	return g
 }
 
 // rules are those of the state as readers see it now.
 func (g *Guard) rules() *rules {
+	if g.mirror != nil {
+		return g.mirror.rules()
+	}
 	if r := g.loaded.Load(); r.Version == g.state.AccessVersion() {
 		return r
 	}
@@ -73,15 +79,22 @@ func (g *Guard) rules() *rules {
 	if r.Version == g.state.AccessVersion() {
 		return r
 	}
-	if err := g.state.ViewNow(func(tx *store.ReadTx) (err error) { r, err = readRules(tx); return err }); err != nil {
-		return &rules{Access: store.Access{On: true}} // the node has stopped and says why; it lets no user in
+	var s *Snapshot
+	if err := g.state.ViewNow(func(tx *store.ReadTx) (err error) { s, err = g.Snapshot(tx); return err }); err != nil {
+		return newRules(&Snapshot{Access: store.Access{On: true}, SuperUsers: g.superUsers}) // the node has stopped and says why; it lets no user in
 	}
+	r = newRules(s)
 	g.loaded.Store(r)
 	return r
 }
 
 // Version changes whenever users or ACLs do, so that a caller can cache what Allows said.
-func (g *Guard) Version() uint64 { return g.state.AccessVersion() }
+func (g *Guard) Version() uint64 {
+	if g.mirror != nil {
+		return g.mirror.lease.Load().rules.Version
+	}
+	return g.state.AccessVersion()
+}
 
 // Summary is whether access is on, and how many users and ACLs there are.
 func (g *Guard) Summary() (on bool, users, acls int64) {
@@ -116,9 +129,9 @@ func (g *Guard) unlimited(r *rules, id *Identity) bool {
 	case Anonymous, Owner, Node:
 		return true
 	case ByPassword, ByToken:
-		return r.users[id.Name].Admin || g.superUsers[id.Name]
+		return r.users[id.Name].Admin || r.superUsers[id.Name]
 	}
-	return g.superUsers[id.Name]
+	return r.superUsers[id.Name]
 }
 
 // Authorize is Allows for something that a client asked for. A refusal is counted and logged, and is UNAUTHENTICATED

@@ -121,11 +121,11 @@ func TestStrangersAreRememberedUntilAccessIsOn(t *testing.T) {
 	w := newWorld(t)
 	nobody, err := w.Unnamed(client)
 	require.NoError(t, err)
-	for i := range maxStrangers + 1 {
+	for i := range MaxStrangers + 1 {
 		require.NoError(t, w.Authorize(nobody, Write.Topic(fmt.Sprint(i))))
 	}
 	all, more := w.Strangers()
-	require.Len(t, all, maxStrangers)
+	require.Len(t, all, MaxStrangers)
 	require.True(t, more)
 	_, err = w.Unnamed(Peer{Asked: true})
 	require.ErrorContains(t, err, reasonNoUser)

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"errors"
 	"iter"
 	"net/netip"
 	"time"
@@ -13,8 +12,9 @@ import (
 // rules are the users and ACLs of one version of the state. They never change.
 type rules struct {
 	store.Access
-	users  map[string]*store.User
-	tokens map[string]token // by hash
+	superUsers map[string]bool // by name
+	users      map[string]*store.User
+	tokens     map[string]token // by hash
 	// acls are found by what they are about, so a decision costs the same however many others there are.
 	acls map[subject]*grants
 }
@@ -38,10 +38,18 @@ type grant struct {
 	network netip.Prefix
 }
 
-func readRules(tx *store.ReadTx) (_ *rules, err error) {
-	r := &rules{users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{}}
-	r.Access, err = tx.Access()
-	return r, errors.Join(err, tx.Users(r.addUser), tx.ACLs(r.addACL))
+func newRules(s *Snapshot) *rules {
+	r := &rules{Access: s.Access, superUsers: map[string]bool{}, users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{}}
+	for _, name := range s.SuperUsers {
+		r.superUsers[name] = true
+	}
+	for name, u := range s.Users {
+		r.addUser(name, u)
+	}
+	for _, acl := range s.ACLs {
+		r.addACL(acl)
+	}
+	return r
 }
 
 func (r *rules) addUser(name string, u *store.User) {

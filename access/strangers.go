@@ -17,7 +17,8 @@ type Stranger struct {
 }
 
 const (
-	maxStrangers = 500
+	// MaxStrangers is how many a guard keeps.
+	MaxStrangers = 500
 	// strangerStays is how long a stranger keeps its place when they are scarce.
 	strangerStays = time.Minute
 )
@@ -54,11 +55,11 @@ func (s *strangers) saw(id *Identity, right Right) {
 }
 
 func (s *strangers) makeRoom(now time.Time) bool {
-	if len(s.seen) >= maxStrangers && now.Sub(s.swept) > time.Second {
+	if len(s.seen) >= MaxStrangers && now.Sub(s.swept) > time.Second {
 		s.swept = now
 		maps.DeleteFunc(s.seen, func(_ visit, old *Stranger) bool { return now.Sub(time.UnixMilli(old.LastSeenAt)) > strangerStays })
 	}
-	return len(s.seen) < maxStrangers
+	return len(s.seen) < MaxStrangers
 }
 
 // Strangers are those whom this node has let in since its start, in no order. more says that some of the last minute

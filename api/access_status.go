@@ -36,6 +36,7 @@ type note struct {
 func (e *Embedded) note() json.RawMessage {
 	var n note
 	n.Strangers, n.More = e.guard.Strangers()
+	e.strangers.addTo(&n)
 	text, _ := json.Marshal(n) // strings and numbers
 	return text
 }

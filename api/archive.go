@@ -82,20 +82,17 @@ func (e *Embedded) archiveHooks() (*ArchiveHooks, error) {
 
 // ReadOnly returns why this cluster accepts no records, or nil if it does. It reads no state, so a broker can ask
 // before each upload.
-func (e *Embedded) ReadOnly() error {
-	if node, ok := e.node.(interface{ Lineage() store.Lineage }); ok {
-		return ops.NotOwner(node.Lineage())
-	}
-	return nil
-}
+func (e *Embedded) ReadOnly() error { return ops.NotOwner(e.lineage()) }
 
 // LeaderEpoch returns the leader epoch that the latest restore or recovery began in all partitions, or 0. It reads no
 // state.
-func (e *Embedded) LeaderEpoch() int32 {
+func (e *Embedded) LeaderEpoch() int32 { return e.lineage().LeaderEpoch }
+
+func (e *Embedded) lineage() store.Lineage {
 	if node, ok := e.node.(interface{ Lineage() store.Lineage }); ok {
-		return node.Lineage().LeaderEpoch
+		return node.Lineage()
 	}
-	return 0
+	return store.Lineage{}
 }
 
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.

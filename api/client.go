@@ -86,6 +86,7 @@ type Client struct {
 	config     ClientConfig
 	http       *http.Client
 	route      *router
+	pin        *pin        // nil but for a Remote
 	gatherings []gathering // by endpoint
 	// doubled calls ask more than one node at this moment.
 	doubled atomic.Int32
@@ -106,7 +107,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, http: config.HTTP, route: newRouter(config.Endpoints)}
+	c := clientOver(config, config.HTTP)
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, maxIdleConns
@@ -114,9 +115,13 @@ func NewClient(config ClientConfig) (*Client, error) {
 		transport.DialTLSContext, transport.TLSClientConfig = c.dialTLS, config.TLS.Clone() // the latter for the way through a proxy
 		c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
-	c.gatherings = make([]gathering, len(config.Endpoints))
-	c.Operations = Operations{c}
 	return c, nil
+}
+
+func clientOver(config ClientConfig, http *http.Client) *Client {
+	c := &Client{config: config, http: http, route: newRouter(config.Endpoints), gatherings: make([]gathering, len(config.Endpoints))}
+	c.Operations = Operations{c}
+	return c
 }
 
 // Close lets go of idle connections.
@@ -130,29 +135,33 @@ type call struct {
 	body  []byte
 }
 
-// do carries out one call, in as many attempts as it takes and is safe. What must not be sent twice would wait for a
-// frozen node, so a client that has not heard of any node finds one that answers first.
 func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
 	v := verbs[name]
 	o, err := optionsOf(v, opts)
 	if err != nil {
 		return nil, err
 	}
-	cl := call{verb: v, query: protocol.QueryOf(o.read), stale: o.read.Level == raftnode.Stale}
-	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
-		return nil, protocol.RefusedField(err)
-	}
-	r := retries{client: c, call: &cl, began: time.Now()}
-	if c.config.RetryFor > 0 && !r.repeatable() && !c.route.heard() {
-		if _, err := c.ClusterStatus(ctx, &ClusterStatusRequest{}, Stale()); errors.Is(err, ErrNoAnswer) {
-			return nil, err // nothing was done
-		}
-	}
-	answer, info, err := r.run(ctx)
+	answer, info, err := c.call(ctx, v, req, o.read)
 	if o.info != nil {
 		*o.info = info
 	}
 	return answer, err
+}
+
+// call carries out one call, in as many attempts as it takes and is safe. What must not be sent twice would wait for a
+// frozen node, so a client that has not heard of any node finds one that answers first.
+func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
+	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale}
+	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
+		return nil, Info{}, protocol.RefusedField(err)
+	}
+	r := retries{client: c, call: &cl, began: time.Now()}
+	if c.config.RetryFor > 0 && !r.repeatable() && !c.route.heard() {
+		if _, err := c.ClusterStatus(ctx, &ClusterStatusRequest{}, Stale()); errors.Is(err, ErrNoAnswer) {
+			return nil, Info{}, err // nothing was done
+		}
+	}
+	return r.run(ctx)
 }
 
 // encodeRequest allocates the body once, at its size. It is not reused: an attempt may outlast its call.

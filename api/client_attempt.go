@@ -36,6 +36,10 @@ func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info
 		c.lost(ctx, endpoint)
 		return nil, Info{}, unansweredError(cl, err)
 	}
+	if err := c.pin.check(resp, endpoint); err != nil {
+		c.route.lost(endpoint)
+		return nil, Info{}, ops.Errorf(ops.NoLeader, "%v", err)
+	}
 	c.route.learn(endpoint, resp.Header.Get(protocol.HeaderNode), resp.Header.Get(protocol.HeaderLeader))
 	return c.answer(cl, resp, body)
 }
@@ -60,6 +64,9 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	mediaType := protocol.MediaTypes[c.config.Format]
 	req.Header["Content-Type"], req.Header["Accept"] = []string{mediaType}, []string{mediaType}
 	c.addCredentials(req)
+	if c.pin.mark(req); cl.verb.write {
+		c.pin.stamp(req, endpoint)
+	}
 	return req, nil
 }
 

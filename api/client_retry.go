@@ -106,6 +106,9 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, o.err)))
 			}
 		case <-next.C:
+			if r.overslept() {
+				return nil, Info{}, r.giveUp(unansweredError(r.call, errors.New("the clock has jumped past the time for retries")))
+			}
 			next.Reset(r.another(ctx))
 		case <-r.resting(ctx):
 			return nil, Info{}, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, r.failed)))
@@ -188,6 +191,12 @@ func (r *retries) resting(ctx context.Context) <-chan struct{} {
 // inTime says whether an attempt may begin after a pause.
 func (r *retries) inTime(pause time.Duration) bool {
 	return time.Since(r.began)+pause <= r.client.config.RetryFor
+}
+
+// overslept reports whether the machine has slept for long during the call, which the monotonic clock does not count. A
+// commit that is repeated after its key was forgotten would count twice.
+func (r *retries) overslept() bool {
+	return time.Since(r.began.Round(0))-time.Since(r.began) > time.Minute
 }
 
 // repeatable says whether more than one node may carry out the call.

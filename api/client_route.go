@@ -18,6 +18,7 @@ type router struct {
 	failed   []bool      // by endpoint: it did not answer under this leader
 	lostAt   []time.Time // by endpoint: when it did not answer, zero since it has
 	next     int         // the endpoint that leads, or is asked to find out
+	home     int         // the endpoint that stale reads try first
 }
 
 func newRouter(endpoints []string) *router {
@@ -32,7 +33,9 @@ func (r *router) first(stale bool) int {
 	if !stale {
 		return r.next
 	}
-	for endpoint, at := range r.lostAt {
+	for i := range r.lostAt {
+		endpoint := (r.home + i) % len(r.lostAt)
+		at := r.lostAt[endpoint]
 		if at.IsZero() {
 			return endpoint
 		}
@@ -41,7 +44,14 @@ func (r *router) first(stale bool) int {
 			return endpoint
 		}
 	}
-	return 0
+	return r.home
+}
+
+// prefer has stale reads begin with an endpoint.
+func (r *router) prefer(endpoint int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.home = endpoint
 }
 
 // after is the endpoint to ask after or beside the last one, and none of those that are being

@@ -69,6 +69,8 @@ type EmbeddedConfig struct {
 	Clock clockwork.Clock
 	// SuperUsers may do everything: User:NAME, several with semicolons between them, as in Kafka.
 	SuperUsers string
+	// Rack is the node's zone, whose brokers without disks prefer it; empty is that of the node's own broker.
+	Rack string
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -93,12 +95,27 @@ type Embedded struct {
 	sessions   *sessions.Sessions
 	surveyor   *survey.Surveyor
 	workers    atomic.Pointer[Workers]
+	rack       string
+	cluster    atomic.Pointer[string] // its id, once there is one
+	strangers  fedStrangers
 }
 
 // Moved returns a channel that is closed once stale reads of this node may see something new.
 // To wait for a record, call Moved first, then read; if the record is not there, wait for the
 // channel and begin again.
 func (e *Embedded) Moved() <-chan struct{} { return e.node.Moved() }
+
+// clusterID is empty until the node is part of a cluster.
+func (e *Embedded) clusterID() string {
+	if id := e.cluster.Load(); id != nil {
+		return *id
+	}
+	id := e.node.Status().ClusterID
+	if id != "" {
+		e.cluster.Store(&id)
+	}
+	return id
+}
 
 // operation is a verb with what is counted of it.
 type operation struct {
@@ -114,7 +131,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	config.Limits = cmp.Or(config.Limits, node.Settings().Limits, ops.DefaultLimits())
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	e := &Embedded{
-		node: node, id: node.Status().NodeID, limits: config.Limits, logger: config.Logger,
+		node: node, id: node.Status().NodeID, rack: config.Rack, limits: config.Limits, logger: config.Logger,
 		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},
 	}
 	e.self = access.Identity{Kind: access.Node, Name: e.id}

@@ -72,8 +72,9 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
+	answer.MergeLagMs = e.sessions.MergeLagMs()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
-		answer.MergeLagMs = w.MergeLag().Milliseconds()
+		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())
 	}
 	if w := e.workers.Load(); w != nil && w.Archive.Status != nil {
 		answer.Archive = w.Archive.Status()

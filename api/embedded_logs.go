@@ -35,12 +35,7 @@ func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
 		var changes raftnode.LogChanges
 		var logs []ops.LogRef
 		for {
-			if node, ok := e.node.(changingNode); ok {
-				changes = node.LogChanges(changes.Position, changes.Logs[:0])
-			} else {
-				changes = raftnode.LogChanges{Reset: true, More: e.node.Moved()}
-			}
-			logs = logs[:0]
+			changes, logs = e.logChanges(changes), logs[:0]
 			for _, k := range changes.Logs {
 				logs = append(logs, ops.LogRef{TopicID: k.Topic, Partition: k.Partition})
 			}
@@ -49,4 +44,13 @@ func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
 			}
 		}
 	}
+}
+
+// logChanges returns the changes after the last ones, whose slice it reuses. The zero value begins with a reset.
+func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
+	if node, ok := e.node.(changingNode); ok {
+		return node.LogChanges(last.Position, last.Logs[:0])
+	}
+	moved := e.node.Moved()
+	return raftnode.LogChanges{Reset: true, Index: e.node.Status().AppliedIndex, More: moved}
 }

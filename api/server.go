@@ -40,6 +40,7 @@ type Server struct {
 	routes   map[string]route // by path
 	http     http.Server
 	hosts    hosts
+	clock    nodeClock
 	sites    *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
 	// closing ends when Shutdown begins, and with it the watches.
 	closing   context.Context
@@ -63,7 +64,7 @@ const (
 func NewServer(e *Embedded, config ServerConfig) *Server {
 	s := &Server{embedded: e, config: config, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
 	closing, end := context.WithCancel(context.Background())
-	s.closing = closing
+	s.closing, s.clock = closing, newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
 	var protocols http.Protocols
@@ -126,7 +127,9 @@ func (s *Server) makeRoutes() map[string]route {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.setCommon(w.Header())
 	rt, ok := s.routes[r.URL.Path]
-	switch {
+	switch foreign := s.checkCluster(w, r); {
+	case foreign != nil:
+		s.refuse(w, r, foreign)
 	case !s.hosts.allow(r):
 		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: %q is not an allowed host name: use the node's address, or add "+
 			"the name to http.allowed.hosts", hostName(r.Host)))

@@ -49,6 +49,9 @@ func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation
 	op.done(started, a.code)
 	s.setLeader(w.Header()) // the call may have waited through an election
 	setInfo(w.Header(), &c, a)
+	if len(w.Header()[protocol.HeaderCluster]) > 0 {
+		w.Header().Set(protocol.HeaderClock, s.clock.now())
+	}
 	challenge(w, r, a.code)
 	send(w, c.out, a)
 }
@@ -97,7 +100,7 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 			return ops.Errorf(ops.InvalidRequest, "body: %v", err)
 		}
 	}
-	return nil
+	return s.refuseDelayed(r)
 }
 
 func (s *Server) readBody(w http.ResponseWriter, r *http.Request, b *buffers) (body []byte, refused *ops.Error) {

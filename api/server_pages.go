@@ -36,6 +36,8 @@ func pages() []page {
 			"topics, brokers and partitions.",
 			MediaType: watchMediaType, Refuses: true, Parameters: []string{protocol.ParamFromIndex, protocol.HeaderLastEventID},
 			Item: reflect.TypeFor[ops.WatchEvent]()}, (*Server).watch, true},
+		{reference.Page{Path: protocol.FeedPath, Summary: "What a broker without disks chooses its node by.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true,
+			Also: map[string]string{http.MethodPost: "Stream changes to a broker without disks, in binary frames. Use api.Remote."}}, (*Server).brokerFeed, true},
 		{reference.Page{Path: sessionPath, Summary: "The authenticated user.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
 			http.MethodPost: "Exchange Basic authentication credentials for a session token that this node accepts for 12 hours.", http.MethodDelete: "End the session of a token.",
 		}}, (*Server).session, false},

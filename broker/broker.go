@@ -77,7 +77,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer)
 	b.brokers = cluster.NewRegistry(plane, cluster.Config{
-		NodeID: config.NodeID, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
+		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
 	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
@@ -217,7 +217,7 @@ func (b *Broker) open(conn net.Conn, listener net.Addr) {
 	c.login.guard, c.login.listener = b.guard, listener
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.finishing { // until then clients are answered, and sent to other brokers
+	if b.finishing || !c.login.decidable() { // until it finishes clients are answered, and sent to other brokers
 		Refuse(conn)
 		return
 	}

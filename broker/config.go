@@ -19,6 +19,9 @@ type Config struct {
 	// NodeID is the node of the control plane that this broker is part of. The control plane gives it
 	// its number, and tells brokers of each other. Empty: this broker is alone, and has no consumer groups.
 	NodeID string
+	// Transient says that this broker is no node, and NodeID only its name. It gets a new number whenever it joins, and
+	// its registration goes when it leaves or its session ends.
+	Transient bool
 	// BrokerID is the number by which clients know a broker that is alone.
 	BrokerID int32
 	// Rack is the zone that this broker is in (broker.rack).
@@ -142,6 +145,9 @@ func (c *Config) Validate() error {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)
 		}
+	}
+	if c.Transient && c.NodeID == "" {
+		return fmt.Errorf("NodeID: a transient broker requires a name")
 	}
 	if c.ClusterID == "" {
 		return fmt.Errorf("ClusterID: is required")

@@ -41,7 +41,7 @@ func startCounted(t testing.TB, options ...func(*raftnode.Config, *Config)) *cou
 	require.Eventually(t, func() bool { return node.Ready() == nil }, patience, time.Millisecond)
 	b := &countedBroker{node: node, registry: prometheus.NewRegistry(), bucket: &countedStore{Store: objectstore.NewMemory(nil)}}
 	b.embedded = api.NewEmbedded(node, api.EmbeddedConfig{Registerer: b.registry})
-	b.Broker, err = New(b.embedded, b.bucket, config)
+	b.Broker, err = New(planeOf(t, b.embedded), b.bucket, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { b.Close() })
 	l, err := net.Listen("tcp", "127.0.0.1:0")

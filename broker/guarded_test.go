@@ -50,7 +50,7 @@ func startGuarded(t testing.TB, objects objectstore.Store) *guardedBroker {
 	config := DefaultConfig()
 	config.NodeID, config.CommitInterval, config.AutoCreateTopics, config.CacheBytes = "n", time.Millisecond, true, 0
 	config.Policy.AskBeyondLoopback = true
-	g.Broker, err = New(g.embedded, objects, config)
+	g.Broker, err = New(planeOf(t, g.embedded), objects, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { g.Close() })
 	g.addr = g.listen(t, func(l net.Listener) net.Listener { return l })

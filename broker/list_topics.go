@@ -35,7 +35,10 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 // seenTopics is those of listTopics that a client may know of.
 func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
 	c.lists(c.needs.topic.Topic)
-	all, _ := b.listTopics(ctx, c) // it is in the log
+	all, err := b.listTopics(ctx, c)
+	if err != nil { // an empty list would be taken for the truth
+		c.conn.close()
+	}
 	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })
 }
 

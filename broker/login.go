@@ -67,8 +67,15 @@ func (l *login) owed() bool {
 	return l.guard != nil && l.user.Load() == nil && (l.begun.Load() || l.guard.Asks(l.peer))
 }
 
+// decidable is false while a broker without disks does not know the cluster's users and ACLs. It then closes connections
+// without an answer, so that clients go to another broker: they would take a refusal for final.
+func (l *login) decidable() bool { return l.guard == nil || l.guard.Current() }
+
 // holds says whether the connection may stay open.
 func (l *login) holds() bool {
+	if !l.decidable() {
+		return false
+	}
 	if user := l.user.Load(); user != nil {
 		return l.guard.Check(user) == nil
 	}
@@ -78,6 +85,8 @@ func (l *login) holds() bool {
 // admit is who sends a request; nil where that does not matter.
 func (l *login) admit(s *served) (*access.Identity, error) {
 	switch user := l.user.Load(); {
+	case !l.decidable():
+		return nil, errNotLetIn
 	case user != nil:
 		return user, l.guard.Check(user)
 	case l.guard == nil || s.needs.nothing:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -33,6 +34,19 @@ type ControlPlane interface {
 }
 
 var _ ControlPlane = (*api.Embedded)(nil)
+
+// A broker without disks does all that a node's broker does.
+var _ interface {
+	ControlPlane
+	InlinePlane
+	TransactionPlane
+	Accounts
+	Trash
+	quorumPlane
+	read.LogFollower
+	LeaderEpoch() int32
+	ReadOnly() error
+} = (*api.Remote)(nil)
 
 // InlinePlane is a ControlPlane through which a broker can write and read records that lie in the state.
 // With any other it writes objects only, and reads inline records once they are gathered.

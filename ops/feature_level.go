@@ -67,6 +67,9 @@ const CompactionLevel = 7
 // inline files in large rows.
 const BulkLevel = store.LargeChunkLevel
 
+// TransientLevel is the level that brings brokers of cpnode that are no nodes.
+const TransientLevel = 7
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,7 +34,7 @@ type FindBatchesToMergeResponse struct {
 	Partitions []PartitionToMerge `json:"partitions" doc:"By topic id and partition."`
 	Files      []FileToMerge      `json:"files" doc:"The files of these batches."`
 	Next       string             `json:"next"`
-	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, by broker id. They share the merging."`
+	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, and the names of transient brokers, by broker id. They share the merging."`
 	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
 }
 
@@ -115,7 +116,7 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	answer := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
 		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
 	err = tx.Brokers(func(_ int32, b *store.Broker) bool {
-		if b.NodeID != "" && !b.Fenced {
+		if b.NodeID != "" && !b.Fenced && !slices.Contains(answer.NodeIDs, b.NodeID) { // two of one name do the same share
 			answer.NodeIDs = append(answer.NodeIDs, b.NodeID)
 		}
 		return true

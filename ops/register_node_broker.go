@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/cpnode/cpnode/store"
@@ -9,12 +10,15 @@ import (
 // RegisterNodeBrokerRequest registers the broker that a node of the control plane is, as
 // register-broker does for others. The state gives it its number, once for each node. A node has
 // one broker at a time: a new one ends the session of the one before, which may have been killed.
+// A transient broker is no node: it gets a new number each time, and its registration is removed when it is fenced.
 type RegisterNodeBrokerRequest struct {
 	NodeID        string   `json:"node_id" maxlen:"256" doc:"ID of the node; not empty."`
 	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Generated each time the broker starts; not empty."`
 	Rack          string   `json:"rack" default:"" maxlen:"256"`
 	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Advertised address for clients, host:port."`
 	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Advertised TLS address; requires feature level 5. A registered incarnation may add it and keeps its epoch."`
+	Transient     bool     `json:"transient,omitzero" default:"false" doc:"The broker is no node, and node_id is its name. It is unfenced at once. Requires feature level 7."`
+	Restarted     bool     `json:"restarted,omitzero" default:"false" doc:"With transient: this is the first registration of a process, which replaces a transient broker of the same name and addresses."`
 }
 
 // RegisterNodeBrokerResponse carries the number and the epoch of the registration, -1 when it was refused.
@@ -31,6 +35,8 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 		return invalid("node_id", "must not be empty")
 	case r.IncarnationID == "":
 		return invalid("incarnation_id", "must not be empty")
+	case r.Restarted && !r.Transient:
+		return invalid("restarted", "requires transient")
 	}
 	return atMost("endpoints", len(r.Endpoints), lim.Items)
 }
@@ -38,12 +44,17 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 // Begin logs one entry, or none for an incarnation that is registered.
 func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps {
 	steps := logWhole(r)
-	steps.guard = func(tx *store.ReadTx) error { return needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != "") }
+	steps.guard = func(tx *store.ReadTx) error {
+		return cmp.Or(needsLevel(tx, TransientLevel, "transient", r.Transient), needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != ""))
+	}
 	return steps
 }
 
 // decide goes by the rules of register-broker, for a broker without disks.
 func (r *RegisterNodeBrokerRequest) decide(tx *store.ReadTx, _ int64) (change[*RegisterNodeBrokerResponse], error) {
+	if r.Transient {
+		return r.decideTransient(tx)
+	}
 	id, old, err := nodeBroker(tx, r.NodeID)
 	answer := &RegisterNodeBrokerResponse{Error: None, BrokerID: id, BrokerEpoch: old.Epoch}
 	if err == nil && old.IncarnationID == r.IncarnationID && old.TLSEndpoint == "" && r.TLSEndpoint != "" {
@@ -63,18 +74,20 @@ func (r *RegisterNodeBrokerRequest) decide(tx *store.ReadTx, _ int64) (change[*R
 const firstNodeBroker = 1_000_001
 
 // nodeBroker is the broker of a node, or without a row the number that it gets: one above
-// all that were ever registered, or where a program took the last there is, the first free one.
+// all that were ever registered but the transient ones, or where a program took the last there is, the first free one.
 func nodeBroker(tx *store.ReadTx, nodeID string) (id int32, b store.Broker, err error) {
 	above, free := int64(firstNodeBroker), int32(firstNodeBroker)
 	err = tx.Brokers(func(other int32, row *store.Broker) bool {
-		if row.NodeID == nodeID {
+		if row.NodeID == nodeID && !row.Transient {
 			id, b = other, *row
 			return false
 		}
 		if other == free {
 			free++
 		}
-		above = max(above, int64(other)+1)
+		if !row.Transient || int64(other) == above {
+			above = max(above, int64(other)+1)
+		}
 		return true
 	})
 	switch {

@@ -35,6 +35,7 @@ type WatchedBroker struct {
 	Fenced        bool     `json:"fenced"`
 	NodeID        string   `json:"node_id,omitzero" doc:"The control plane node that runs this broker; absent for an externally registered broker."`
 	TLSEndpoint   string   `json:"tls_endpoint,omitzero" doc:"Advertised TLS address of a node's broker."`
+	Transient     bool     `json:"transient,omitzero" doc:"A broker without disks, whose name is node_id. Once it is fenced, its registration is gone."`
 }
 
 // WatchedPartition is a registered partition, without the producers of its seal, which
@@ -59,7 +60,19 @@ func (e *WatchEvent) rows() int {
 }
 
 func (e *WatchEvent) addBroker(id int32, b *store.Broker) {
-	e.Brokers = append(e.Brokers, WatchedBroker{id, b.Epoch, b.IncarnationID, b.Rack, b.Endpoints, b.Fenced, b.NodeID, b.TLSEndpoint})
+	e.Brokers = append(e.Brokers, WatchedBroker{id, b.Epoch, b.IncarnationID, b.Rack, b.Endpoints, b.Fenced, b.NodeID, b.TLSEndpoint, b.Transient})
+}
+
+// LiveBrokers is an event with the brokers of cpnode, as a state has them: those of nodes, and the transient ones.
+func LiveBrokers(tx *store.ReadTx) (WatchEvent, error) {
+	rows := WatchEvent{Kind: WatchRows, Index: int64(tx.Meta().AppliedIndex)}
+	err := tx.Brokers(func(id int32, b *store.Broker) bool {
+		if b.NodeID != "" {
+			rows.addBroker(id, b)
+		}
+		return true
+	})
+	return rows, err
 }
 
 func (e *WatchEvent) addPartition(k store.LogKey, origin store.Origin, r *store.Registration) {
@@ -107,6 +120,9 @@ func (c *WatchCursor) Behind(tx *store.ReadTx) uint64 {
 	return tx.Meta().LastEventSeq - min(tx.Meta().LastEventSeq, max(c.seq, c.began))
 }
 
+// Lost reports whether changes after the cursor are no longer retained, so that Read would begin a reset.
+func (c *WatchCursor) Lost(tx *store.ReadTx) bool { return c.index < tx.Meta().EventsFrom }
+
 // Read returns what is next, and whether there is more in this state. A reset is read
 // from several states: the rows of one page, then what changed since and the rows of
 // the next. So all that was read is always as of one index.
@@ -115,7 +131,7 @@ func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, er
 	if !c.ready {
 		c.began, c.ready = meta.LastEventSeq, true
 	}
-	if c.index < meta.EventsFrom {
+	if c.Lost(tx) {
 		c.reset, c.index, c.seq = &resetScan{}, meta.AppliedIndex, meta.LastEventSeq
 		events = append(events, WatchEvent{Kind: WatchReset, Index: int64(meta.EventsFrom)})
 	}

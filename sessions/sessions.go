@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -56,6 +57,8 @@ type session struct {
 	// events is the node's number at which the broker was seen unfenced under its
 	// epoch: it still is while the number stays.
 	events uint64
+	// mergeLagMs is what its last heartbeat reported.
+	mergeLagMs int64
 }
 
 // New keeps sessions on node, while Run runs.
@@ -79,7 +82,7 @@ func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest)
 		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds()}, 0, nil
 	}
 	s.metrics.state.Inc()
-	seen := session{epoch: r.BrokerEpoch, events: s.node.Events()} // before it is asked: what changes meanwhile counts
+	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs} // before it is asked: what changes meanwhile counts
 	result, err := s.node.Propose(ctx, r)
 	if err != nil {
 		return nil, 0, err
@@ -100,7 +103,7 @@ func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
 	if !ok || known.epoch != r.BrokerEpoch {
 		return false
 	}
-	known.heard = s.config.Clock.Now()
+	known.heard, known.mergeLagMs = s.config.Clock.Now(), r.MergeLagMs
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }
@@ -112,6 +115,16 @@ func (s *Sessions) remember(id int32, seen session) {
 		seen.heard = s.config.Clock.Now()
 		s.brokers[id] = seen
 	}
+}
+
+// MergeLagMs is the longest that a broker in service reports; 0 unless this node leads.
+func (s *Sessions) MergeLagMs() (longest int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, known := range s.brokers {
+		longest = max(longest, known.mergeLagMs)
+	}
+	return longest
 }
 
 // Run keeps sessions until ctx ends. The node must lead, and its state must hold all
@@ -159,12 +172,11 @@ func (s *Sessions) look(ctx context.Context) error {
 func (s *Sessions) silent(tx *store.ReadTx) (ended []ops.FenceSilentBroker, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.config.Clock.Now()
+	now, live := s.config.Clock.Now(), map[int32]bool{}
 	err = tx.Brokers(func(id int32, b *store.Broker) bool {
 		known, ok := s.brokers[id]
-		switch {
+		switch live[id] = !b.Fenced; {
 		case b.Fenced:
-			delete(s.brokers, id)
 		case !ok || known.epoch != b.Epoch:
 			s.brokers[id] = session{epoch: b.Epoch, heard: now}
 		case now.Sub(known.heard) > s.config.Timeout:
@@ -172,6 +184,9 @@ func (s *Sessions) silent(tx *store.ReadTx) (ended []ops.FenceSilentBroker, err 
 		}
 		return true
 	})
+	if err == nil { // the row of a transient broker is gone
+		maps.DeleteFunc(s.brokers, func(id int32, _ session) bool { return !live[id] })
+	}
 	return ended, err
 }
 

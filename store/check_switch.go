@@ -17,7 +17,10 @@ func (c *checker) checkBrokers() {
 		if b.Fenced == (b.Walk.Kind == WalkUnfence) && b.Walk.Kind != WalkNone {
 			c.problem("broker %d: walk %s with fenced %t", id, b.Walk.Kind, b.Fenced)
 		}
-		if b.NodeID == "" {
+		if b.Transient && b.Fenced {
+			c.problem("broker %d: is transient, and has a row though it is fenced", id)
+		}
+		if b.NodeID == "" || b.Transient {
 			return
 		}
 		if other, twice := nodes[b.NodeID]; twice || b.Walk.Kind != WalkNone {

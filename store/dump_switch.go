@@ -26,6 +26,9 @@ func brokerValues(key, payload []byte) (values, error) {
 	if b.TLSEndpoint != "" {
 		v["tls_endpoint"] = b.TLSEndpoint
 	}
+	if b.Transient {
+		v["transient"] = true
+	}
 	if b.Walk.Kind != WalkNone {
 		v["walk"] = values{"kind": b.Walk.Kind.String(), "next_topic_id": b.Walk.Next.Topic.String(), "next_partition": b.Walk.Next.Partition}
 	}

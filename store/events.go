@@ -64,9 +64,10 @@ type RowChange struct {
 
 // rowRef names a row that watchers follow.
 type rowRef struct {
-	kind   Kind
-	log    LogKey // of topics and registrations
-	broker int32
+	kind    Kind
+	log     LogKey // of topics and registrations
+	broker  int32
+	removed *Broker // the last row of a transient broker
 }
 
 func compareRefs(a, b rowRef) int {
@@ -88,8 +89,8 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 	if len(refs) == 0 || tx.meta.FeatureLevel < EventLevel {
 		return nil
 	}
-	slices.SortFunc(refs, compareRefs)
-	return tx.putEvent(index, slices.Compact(refs))
+	slices.SortStableFunc(refs, compareRefs) // so that a removal stands for an earlier change that is amended
+	return tx.putEvent(index, slices.CompactFunc(refs, func(a, b rowRef) bool { return compareRefs(a, b) == 0 }))
 }
 
 // AmendLastEntry records the transaction's changes as part of the entry that was applied last, for watchers that
@@ -107,7 +108,11 @@ func (tx *WriteTx) AmendLastEntry() error {
 		tx.meta.LastEventSeq-- // its event is replaced
 	}
 	for _, c := range last.Changes {
-		tx.changed(rowRef{kind: c.Kind, log: LogKey{c.Topic, c.Partition}, broker: c.BrokerID})
+		if c.Broker != nil {
+			tx.changed(brokerRef(c.BrokerID, c.Broker))
+		} else {
+			tx.changed(rowRef{kind: c.Kind, log: LogKey{c.Topic, c.Partition}})
+		}
 	}
 	return tx.SetApplied(index, tx.meta.AppliedTerm)
 }
@@ -130,6 +135,9 @@ func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 
 // changedRow is the key and the row of a change, as it is now.
 func (tx *WriteTx) changedRow(ref rowRef) (key, row []byte, err error) {
+	if ref.removed != nil {
+		return appendBrokerKey(nil, ref.broker), appendBroker(nil, ref.removed), nil
+	}
 	if ref.kind == KindBroker {
 		broker, _, err := tx.Broker(ref.broker)
 		return appendBrokerKey(nil, ref.broker), appendBroker(nil, &broker), err

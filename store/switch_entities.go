@@ -16,6 +16,8 @@ type Broker struct {
 	NodeID string
 	// TLSEndpoint is where clients reach a node's broker over TLS; empty for nowhere.
 	TLSEndpoint string
+	// Transient is a broker of cpnode that is no node; NodeID is its name. It has a row only while it is in service.
+	Transient bool
 }
 
 // KeepsReplicas says whether the broker can be asked to: it lives, and is not a node's.

@@ -17,8 +17,11 @@ func appendBroker(b []byte, v *Broker) []byte {
 	}
 	if v.NodeID != "" { // a row without is what earlier releases wrote
 		b = appendString(b, v.NodeID)
-		if v.TLSEndpoint != "" {
+		if v.TLSEndpoint != "" || v.Transient {
 			b = appendString(b, v.TLSEndpoint)
+		}
+		if v.Transient {
+			b = appendBool(b, true)
 		}
 	}
 	return b
@@ -44,6 +47,9 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 	}
 	if len(r.buf) > 0 {
 		v.TLSEndpoint = r.string()
+	}
+	if len(r.buf) > 0 {
+		v.Transient = r.byte() == 1
 	}
 	return v, r.done(bucketBrokers, key)
 }

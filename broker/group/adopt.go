@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -41,7 +42,7 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 			}
 		}
 		return nil
-	})
+	}, api.Stale()) // every broker does this, and the claim decides
 	if err != nil {
 		return fmt.Errorf("adopt consumer groups without a coordinator: %w", err)
 	}
@@ -55,10 +56,10 @@ func (c *Coordinator) wake(id string) { c.enter(id, func(*group, int16) {}) }
 const listedAtOnce = 1000
 
 // eachPage calls do with all groups that there are, many at a time. do may change the page.
-func (c *Coordinator) eachPage(ctx context.Context, do func([]ops.GroupInfo) error) error {
+func (c *Coordinator) eachPage(ctx context.Context, do func([]ops.GroupInfo) error, options ...api.Option) error {
 	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: int64(min(listedAtOnce, c.limits.Items))}
 	for {
-		page, err := c.plane.ListGroups(ctx, request)
+		page, err := c.plane.ListGroups(ctx, request, options...)
 		if err != nil {
 			return err
 		}

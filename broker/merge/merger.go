@@ -30,6 +30,7 @@ type SharedPlane interface {
 var (
 	_ SharedPlane = (*api.Embedded)(nil)
 	_ SharedPlane = (*api.Client)(nil)
+	_ SharedPlane = (*api.Remote)(nil)
 )
 
 // StateReader calls fn with the state as this node has it: a stale read of its node.
@@ -95,6 +96,11 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 		lines: lograte.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
 	}
 	m.metrics = newMetrics(names, m.Lag)
+	if remote, ok := plane.(interface {
+		ReportMergeLag(lag func() time.Duration)
+	}); ok { // the leader may have no merger
+		remote.ReportMergeLag(m.Lag)
+	}
 	m.transfer = transfer{objects: objects, gets: m.metrics.gets, bytesRead: m.metrics.read, stallAfter: stallAfter, failing: map[string]failures{}}
 	return m
 }

@@ -13,6 +13,7 @@ const (
 	BackupPath    = OperationPath + BackupName
 	WatchName     = "watch"
 	WatchPath     = OperationPath + WatchName
+	FeedPath      = OperationPath + "broker-feed"
 )
 
 // The headers of answers, in the form in which net/http keeps them.
@@ -24,6 +25,14 @@ const (
 	HeaderStaleness    = "X-Cpnode-Staleness-Ms"
 	HeaderFeatureLevel = "X-Cpnode-Feature-Level"
 	HeaderHeartbeat    = "X-Cpnode-Heartbeat-Ms" // how long a watch is silent at most
+)
+
+// A request that names a cluster in ParamCluster is refused by the nodes of any other. Its answer names the node's cluster,
+// and the time on the node's clock. A write that names such a time is refused if that is long ago.
+const (
+	ParamCluster  = "cluster_id"
+	HeaderCluster = "X-Cpnode-Cluster"
+	HeaderClock   = "X-Cpnode-Clock"
 )
 
 // A watch begins after the index in its query parameter; the header, which a client that comes back sends, wins over it.

@@ -30,15 +30,25 @@ func (l *Lookup) Find(ctx context.Context, c *Topics, name string, id store.Topi
 	if t := c.cached(name, id, partition); t != nil {
 		return t, nil
 	}
+	if _, known := l.known[refOf(name, id)]; c.lazy && !known && l.err == nil && possible(name, id) {
+		var t *ops.TopicInfo
+		if t, l.err = c.load(ctx, name, id, partition); t != nil {
+			return t, nil
+		}
+	}
 	return l.Current(ctx, c, name, id)
+}
+
+func refOf(name string, id store.TopicID) topicRef {
+	if name != "" {
+		return topicRef{name: name}
+	}
+	return topicRef{id: id}
 }
 
 // Current is [Topics.Current]: it sees all that was committed before the request came.
 func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.TopicID) (*ops.TopicInfo, error) {
-	ref := topicRef{id: id}
-	if name != "" {
-		ref = topicRef{name: name}
-	}
+	ref := refOf(name, id)
 	if t, ok := l.known[ref]; ok || !possible(name, id) {
 		return t, nil
 	}

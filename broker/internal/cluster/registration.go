@@ -27,25 +27,29 @@ func (r *Registry) Start(ctx context.Context) {
 	}
 }
 
+func newIncarnation() string {
+	id := make([]byte, 16)
+	_, _ = rand.Read(id) // it never fails
+	return hex.EncodeToString(id)
+}
+
 func (r *Registry) run(ctx context.Context) {
 	if r.config.NodeID == "" {
 		r.standAlone()
 		return
 	}
-	incarnation := make([]byte, 16)
-	_, _ = rand.Read(incarnation) // it never fails
-	request := &ops.RegisterNodeBrokerRequest{NodeID: r.config.NodeID, IncarnationID: hex.EncodeToString(incarnation), Rack: r.config.Rack,
-		Endpoints: r.endpoints(), TLSEndpoint: r.config.TLSAdvertisedAddr}
+	request := &ops.RegisterNodeBrokerRequest{NodeID: r.config.NodeID, IncarnationID: r.incarnation, Rack: r.config.Rack,
+		Endpoints: r.endpoints(), TLSEndpoint: r.config.TLSAdvertisedAddr, Transient: r.config.Transient, Restarted: r.config.Transient}
 	logged := ""
 	for ctx.Err() == nil {
 		response, pending, err := r.register(ctx, request)
 		switch {
 		case err == nil && response.Error == ops.None:
-			logged = ""
+			logged, request.Restarted = "", false // or two brokers of one name and address would evict each other for ever
 			r.heartbeat(ctx, newBroker(response.BrokerID, response.BrokerEpoch, request.Rack, request.Endpoints, request.TLSEndpoint), pending)
 			sleep.For(ctx, retryInterval)
 			continue
-		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}):
+		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) && !r.config.Transient:
 			r.standAlone()
 		case errors.Is(err, &ops.Error{Code: ops.NoLeader}): // the node itself says why
 			sleep.For(ctx, noLeaderInterval)

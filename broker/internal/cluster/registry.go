@@ -22,6 +22,7 @@ type RegistryPlane interface {
 // Config identifies this broker. The fields are those of broker.Config.
 type Config struct {
 	NodeID            string
+	Transient         bool
 	BrokerID          int32
 	Rack              string
 	TLSAdvertisedAddr string
@@ -36,6 +37,8 @@ type Registry struct {
 	logger  *slog.Logger
 	addr    func() string              // where clients find this broker
 	changed func(self Broker, in bool) // called when it comes into service, and when it is out
+
+	incarnation string
 
 	mu     sync.Mutex
 	others map[int32]Broker // in service, as this node's state has them; this one may be among them
@@ -58,6 +61,7 @@ type Registry struct {
 // plaintext address; changed is called when it comes into service or drops out.
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
 	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, nodes: map[string]int32{}, known: make(chan struct{})}
+	r.incarnation = newIncarnation()
 	r.over = time.AfterFunc(forever, r.notify)
 	return r
 }
@@ -113,9 +117,15 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	}
 	for i := range e.Brokers {
 		b := &e.Brokers[i]
-		r.nodes[b.NodeID] = b.BrokerID
+		if !b.Transient {
+			r.nodes[b.NodeID] = b.BrokerID
+		}
 		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
 			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints, b.TLSEndpoint)
+			if b.NodeID == r.config.NodeID && r.config.Transient && b.IncarnationID != r.incarnation && r.self.Epoch > 0 && b.BrokerEpoch > r.self.Epoch {
+				r.logger.Warn("kafka: another broker has registered under this one's name, and both will merge the same records; give each its own name",
+					"name", b.NodeID, "other", b.BrokerID)
+			}
 		}
 	}
 	if e.Kind == ops.WatchResetEnd {

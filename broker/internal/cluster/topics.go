@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -22,6 +23,9 @@ type TopicPlane interface {
 // linearizably, and the control plane refuses operations on a topic that is deleted but still cached.
 type Topics struct {
 	plane TopicPlane
+	// lazy is for a control plane whose watch does not begin with the topics: the cache has those that were asked for.
+	lazy  bool
+	loads singleflight.Group
 
 	mu     sync.RWMutex
 	byName map[string]*ops.TopicInfo
@@ -32,14 +36,15 @@ type Topics struct {
 
 // NewTopics returns an empty cache, which Apply fills.
 func NewTopics(plane TopicPlane) *Topics {
-	return &Topics{plane: plane, byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}}
+	remote, ok := plane.(interface{ Stateless() bool })
+	return &Topics{plane: plane, lazy: ok && remote.Stateless(), byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}}
 }
 
 // Apply updates the cache from an event of the watch.
 func (c *Topics) Apply(e *ops.WatchEvent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.Kind == ops.WatchReset {
+	if e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd && c.lazy { // one that was loaded in between may lack changes
 		clear(c.byName)
 		clear(c.byID)
 	}
@@ -47,7 +52,9 @@ func (c *Topics) Apply(e *ops.WatchEvent) {
 		c.drop(id)
 	}
 	for _, t := range e.Topics {
-		c.put(t)
+		if !c.lazy || c.byID[t.TopicID] != nil || c.byName[t.TopicName] != nil {
+			c.put(t)
+		}
 	}
 	if e.Kind == ops.WatchChange || e.Kind == ops.WatchResetEnd {
 		c.index = e.Index
@@ -93,10 +100,29 @@ func (c *Topics) drop(id store.TopicID) {
 // Find returns a topic by name or, if that is empty, by id; nil if there is none. A cached topic without
 // the partition is looked up again, since partitions may have been added.
 func (c *Topics) Find(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
-	if t := c.cached(name, id, partition); t != nil {
+	return new(Lookup).Find(ctx, c, name, id, partition)
+}
+
+// load reads a topic for a lazy cache from a state that may lag, once for all who ask at a time. It is nil if that state
+// has none with the partition.
+func (c *Topics) load(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
+	loaded, err, _ := c.loads.Do(name+"/"+string(id[:]), func() (any, error) {
+		if t := c.cached(name, id, 0); t != nil {
+			return t, nil
+		}
+		var read api.Info
+		t, err := c.describe(ctx, name, id, api.Stale(), api.Observe(&read))
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if t != nil && int64(read.AppliedIndex) >= c.index { // else a change of it may have passed
+			c.put(*t)
+		}
+		return t, err
+	})
+	if t := loaded.(*ops.TopicInfo); t != nil && int64(partition) < t.Partitions {
 		return t, nil
 	}
-	return c.Current(ctx, name, id)
+	return nil, err
 }
 
 func (c *Topics) cached(name string, id store.TopicID, partition int32) *ops.TopicInfo {

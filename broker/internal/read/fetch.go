@@ -321,6 +321,9 @@ func (r *Reader) relocate(ctx context.Context, cursors []*cursor) bool {
 		return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort)
 	})
 	if len(lost) > 0 {
+		if r.tails != nil {
+			r.tails.forget(lost)
+		}
 		r.query(ctx, lost, r.depthOf(len(lost), 0))
 	}
 	return len(lost) > 0

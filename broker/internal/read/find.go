@@ -130,7 +130,7 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 			request.Requests[i] = ops.FindBatches{TopicID: c.log.TopicID, Partition: c.log.Partition, StartingOffset: c.offset,
 				MaxPartitionFetchBytes: int32(min(max(int64(c.maxBytes), 1)+d.bytes, math.MaxInt32))}
 		}
-		response, err := r.plane.FindBatches(ctx, request, options...)
+		response, err := r.findBatches(ctx, request, options)
 		for i, c := range some {
 			if err != nil {
 				c.fail(kerr.NotLeaderForPartition.Code) // the client refreshes its metadata, and retries
@@ -140,6 +140,14 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 			found += len(c.rows)
 		}
 	}
+}
+
+// findBatches has the tails answer the stale look-ups of fetches, which alone ask for the last stable offset.
+func (r *Reader) findBatches(ctx context.Context, request *ops.FindBatchesRequest, options []api.Option) (*ops.FindBatchesResponse, error) {
+	if r.tails != nil && len(options) > 0 && request.LastStable && request.FetchMaxBytes > 0 {
+		return r.tails.find(ctx, request)
+	}
+	return r.plane.FindBatches(ctx, request, options...)
 }
 
 func (c *cursor) set(found *ops.FoundBatches, withTransactions bool) {

@@ -33,6 +33,7 @@ func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
 type notifier struct {
 	mu          sync.Mutex
 	subscribers map[ops.LogRef][]*partition
+	tails       *tails // is told which logs have subscribers; nil in a node
 }
 
 // subscription is the part of a partition that needs the notifier's mu.
@@ -83,6 +84,9 @@ func (n *notifier) subscribe(p *partition, log ops.LogRef) {
 	defer n.mu.Unlock()
 	p.log, p.subscribed, p.slot = log, true, len(n.subscribers[log])
 	n.subscribers[log] = append(n.subscribers[log], p)
+	if n.tails != nil && p.slot == 0 {
+		n.tails.want(log, true)
+	}
 }
 
 func (n *notifier) unsubscribe(p *partition) {
@@ -97,6 +101,9 @@ func (n *notifier) unsubscribe(p *partition) {
 	all[last], p.subscribed = nil, false
 	if n.subscribers[p.log] = all[:last]; last == 0 {
 		delete(n.subscribers, p.log)
+		if n.tails != nil {
+			n.tails.want(p.log, false)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@
 //	notifier.go  wakes the sessions of the partitions that changed
 //	fetch.go     one Fetch: wait for records, read them, respond
 //	find.go      asks the control plane for the rows of partitions
+//	tails.go     shares those look-ups among consumers where the control plane is remote; tail.go is the end of one log
 //	plan.go      turns rows into ranges of objects; readahead.go decides how much to read
 //	cache.go     those ranges in memory, within its bounds; load.go gets them from the store
 //	row.go       checks a row's record batches, and gives them their offsets
@@ -68,6 +69,7 @@ type Reader struct {
 	metrics  *metrics
 	cache    *cache
 	notifier *notifier
+	tails    *tails // nil unless the plane is a LogFollower
 	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
 	watched    bool
 	unreadable lograte.Lines // by object key: a consumer that is stuck at one asks again and again
@@ -87,6 +89,11 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: lograte.Lines{For: time.Minute}, stop: stop}
 	r.metrics = newMetrics(config.Registerer, r)
 	r.cache = newCache(ctx, config.CacheBytes, newLoader(objects, r.metrics).load, r.metrics)
+	if follower, ok := plane.(LogFollower); ok {
+		r.watched = true
+		r.startTails(ctx, follower)
+		return r
+	}
 	watcher, watched := plane.(LogWatcher)
 	if r.watched = watched; !watched {
 		watcher = coarseWatcher{plane}

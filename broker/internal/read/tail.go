@@ -1,0 +1,134 @@
+package read
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// tail is the end of one log as one isolation level sees it: its offsets, and its latest rows. It needs the mu of tails.
+type tail struct {
+	followed  *followed
+	committed bool
+
+	head   ops.FoundBatches // without rows
+	seen   uint64           // index of the state that head is of; 0 before the first look
+	pieces []*piece         // without a gap, up to next
+	next   int64            // where the next look begins; noOffset finds only the end
+
+	flight *flight // that will bring the next look; nil without
+	asked  uint64  // the index that it sees at least, once it is sent
+}
+
+// noOffset is out of the range of every log.
+const noOffset = -1
+
+// piece is the rows that one look has added to a tail.
+type piece struct {
+	tail    *tail // nil once it is dropped
+	from    int64
+	rows    []ops.FoundBatch
+	aborted []store.Abort
+	bytes   int64
+	found   time.Time
+}
+
+// rowOverhead is about what a row takes beside its inline records.
+const rowOverhead = 320
+
+// from is the first offset that the tail has.
+func (t *tail) from() int64 {
+	if len(t.pieces) > 0 {
+		return t.pieces[0].from
+	}
+	return t.next
+}
+
+func (t *tail) end() int64 {
+	if t.committed {
+		return t.head.LastStableOffset
+	}
+	return t.head.HighWatermark
+}
+
+// settled reports whether another look would add nothing for a reader that needs an index.
+func (t *tail) settled(need uint64) bool {
+	return t.seen >= need && (t.head.Error != ops.None || t.next >= t.end())
+}
+
+// forget drops the rows. The next look begins at an offset.
+func (t *tail) forget(next int64) {
+	for _, c := range t.pieces {
+		c.tail = nil
+	}
+	t.pieces, t.next = nil, next
+}
+
+// extend takes in a look from an offset, and returns the piece that it adds, if any.
+func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *piece {
+	t.head, t.seen = *found, seen
+	t.head.Batches, t.head.Aborted = nil, nil
+	switch {
+	case found.Error == ops.OffsetOutOfRange:
+		t.head.Error = ops.None
+		t.forget(t.end())
+	case found.Error != ops.None:
+		t.forget(noOffset)
+	}
+	if len(found.Batches) == 0 {
+		return nil
+	}
+	// The rows overlap after a merge, or where the last stable offset lay inside a row.
+	if from != t.next || found.Batches[0].BaseOffset < from {
+		t.forget(from)
+	}
+	c := &piece{tail: t, from: from, rows: found.Batches, aborted: found.Aborted, found: time.Now()}
+	for i := range c.rows {
+		c.bytes += rowOverhead + int64(len(c.rows[i].Bytes))
+	}
+	t.pieces, t.next = append(t.pieces, c), min(c.rows[len(c.rows)-1].LastOffset+1, t.end())
+	return c
+}
+
+// answer is what find-batches would say, from a state that has the index need. ok is false where the tail cannot tell.
+// whole is false if the log has more rows within the limits.
+func (t *tail) answer(ask *ops.FindBatches, maxRows int, need uint64) (found ops.FoundBatches, whole, ok bool) {
+	found, offset := t.head, ask.StartingOffset
+	if t.seen < need || found.Error != ops.None || offset < found.LogStartOffset || offset > found.HighWatermark {
+		return found, false, false
+	}
+	if offset >= t.end() {
+		return found, true, true
+	}
+	if offset < t.from() || offset >= t.next {
+		return found, false, false
+	}
+	full := t.collect(&found, offset, maxRows, int64(ask.MaxPartitionFetchBytes))
+	slices.SortFunc(found.Aborted, func(a, b store.Abort) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	found.Aborted = slices.Compact(found.Aborted)
+	return found, full || t.next >= t.end(), len(found.Batches) > 0
+}
+
+// collect adds the rows from an offset on, and reports whether a limit has ended them.
+func (t *tail) collect(found *ops.FoundBatches, offset int64, maxRows int, bytes int64) (full bool) {
+	first, _ := slices.BinarySearchFunc(t.pieces, offset+1, func(c *piece, offset int64) int { return cmp.Compare(c.from, offset) })
+	for _, c := range t.pieces[first-1:] {
+		found.Aborted = append(found.Aborted, c.aborted...)
+		for i := range c.rows {
+			switch r := &c.rows[i]; {
+			case r.LastOffset < offset:
+			case r.LastOffset >= t.next && t.next < t.end(): // which transactions were aborted in its rest is not known
+				return false
+			default:
+				found.Batches, bytes = append(found.Batches, *r), bytes-r.ByteSize
+				if len(found.Batches) >= maxRows || bytes <= 0 {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}

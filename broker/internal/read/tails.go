@@ -1,0 +1,323 @@
+package read
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// LogFollower is a Plane in another process, which tells only of the partitions that it is asked to.
+type LogFollower interface {
+	FollowLogs(notify func(api.LogChanges)) *api.LogSubscription
+}
+
+const (
+	// maxTailBytes bounds the rows of all tails, with their inline records.
+	maxTailBytes = 32 << 20
+	// keepRows is how long a row is served after it was found. A merge may have replaced it meanwhile, whose sources
+	// stay much longer.
+	keepRows = 10 * time.Second
+	// keepFollowing is how long a log is followed after its last consumer: one without a fetch session comes and goes with
+	// each request.
+	keepFollowing = 30 * time.Second
+	sweepEvery    = 2 * time.Second
+)
+
+// tails answers the stale look-ups of consumers that are at or near the end of their logs, where each would be a round
+// trip. One call at a time, for each isolation level, brings up to date all tails that have changed and are wanted. So
+// calls grow with commits and not with consumers, and inline records cross the network once.
+type tails struct {
+	plane        Plane
+	subscription *api.LogSubscription
+	maxItems     int
+
+	mu     sync.Mutex
+	logs   map[ops.LogRef]*followed
+	lanes  [2]tailLane // for read_uncommitted and read_committed
+	pieces []*piece    // the oldest first
+	bytes  int64
+}
+
+// followed is a log whose changes the control plane reports.
+type followed struct {
+	log     ops.LogRef
+	changed uint64    // index of the latest, at least 1
+	idle    time.Time // since when it has no consumer; zero while it has
+	tails   [2]*tail  // as lanes
+}
+
+type tailLane struct {
+	queued *flight // not sent yet; nil without
+	wake   chan struct{}
+}
+
+// flight is one look at tails.
+type flight struct {
+	tails []*tail
+	done  chan struct{}
+	err   error
+}
+
+// startTails has the notifier wake consumers after the tails know of a change.
+func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
+	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followed{}}
+	r.tails, r.notifier.tails = ts, ts
+	ts.subscription = follower.FollowLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.note(changes)}) })
+	for i := range ts.lanes {
+		ts.lanes[i].wake = make(chan struct{}, 1)
+		r.running.Go(func() { ts.fly(ctx, &ts.lanes[i]) })
+	}
+	r.running.Go(func() {
+		defer ts.subscription.Close()
+		for sleep.For(ctx, sweepEvery) == nil {
+			ts.sweep(time.Now())
+		}
+	})
+}
+
+// want says whether a log has consumers.
+func (ts *tails) want(log ops.LogRef, wanted bool) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	f := ts.logs[log]
+	if f == nil {
+		f = &followed{log: log, changed: 1}
+		ts.logs[log] = f
+		ts.subscription.Add(log)
+	}
+	if f.idle = (time.Time{}); !wanted {
+		f.idle = time.Now()
+	}
+}
+
+// note returns the logs for which the changes are news: the broker's own commits are reported twice.
+func (ts *tails) note(changes api.LogChanges) (news []ops.LogRef) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	mark := func(f *followed) {
+		if f != nil && f.changed < changes.Index {
+			f.changed, news = changes.Index, append(news, f.log)
+		}
+	}
+	if changes.Reset {
+		for _, f := range ts.logs {
+			mark(f)
+		}
+	}
+	for _, log := range changes.Logs {
+		mark(ts.logs[log])
+	}
+	return news
+}
+
+// forget drops the rows of logs, which may name objects that are gone.
+func (ts *tails) forget(cursors []*cursor) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, c := range cursors {
+		if f := ts.logs[c.log]; f != nil {
+			for _, t := range f.tails {
+				if t != nil {
+					t.forget(t.next)
+				}
+			}
+		}
+	}
+}
+
+func (ts *tails) sweep(now time.Time) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.trim(now)
+	for log, f := range ts.logs {
+		if !f.idle.IsZero() && now.Sub(f.idle) >= keepFollowing {
+			delete(ts.logs, log)
+			ts.subscription.Remove(log)
+		}
+	}
+}
+
+// trim needs mu. The oldest piece of all is the first of its tail.
+func (ts *tails) trim(now time.Time) {
+	for len(ts.pieces) > 0 && (ts.bytes > maxTailBytes || now.Sub(ts.pieces[0].found) >= keepRows) {
+		c := ts.pieces[0]
+		ts.pieces[0], ts.pieces, ts.bytes = nil, ts.pieces[1:], ts.bytes-c.bytes
+		if t := c.tail; t != nil {
+			t.pieces[0], t.pieces = nil, t.pieces[1:]
+		}
+	}
+}
+
+// waiter is a partition of a request that waits for a flight.
+type waiter struct {
+	at     int // in the request
+	tail   *tail
+	need   uint64
+	flight *flight
+}
+
+// find is a stale find-batches for a fetch. What the tails cannot answer it asks of the control plane.
+func (ts *tails) find(ctx context.Context, r *ops.FindBatchesRequest) (*ops.FindBatchesResponse, error) {
+	response := &ops.FindBatchesResponse{Responses: make([]ops.FoundBatches, len(r.Requests))}
+	waiters, rest := ts.answerOrQueue(r, response.Responses)
+	for _, w := range waiters {
+		if err := wake.Wait(ctx, w.flight.done); err != nil {
+			return nil, err
+		}
+		if w.flight.err != nil {
+			return nil, w.flight.err
+		}
+	}
+	if rest = append(rest, ts.answerWaiters(r, response.Responses, waiters)...); len(rest) == 0 {
+		return response, nil
+	}
+	slices.Sort(rest) // limits apply in the order of the request
+	direct := *r
+	direct.Requests = make([]ops.FindBatches, len(rest))
+	for i, at := range rest {
+		direct.Requests[i] = r.Requests[at]
+	}
+	found, err := ts.plane.FindBatches(ctx, &direct, api.Stale())
+	if err != nil {
+		return nil, err
+	}
+	for i, at := range rest {
+		response.Responses[at] = found.Responses[i]
+	}
+	return response, nil
+}
+
+// answerOrQueue returns the partitions that it has not answered: those for which a flight may help, and the rest.
+func (ts *tails) answerOrQueue(r *ops.FindBatchesRequest, found []ops.FoundBatches) (waiters []waiter, rest []int) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for i := range r.Requests {
+		ask := &r.Requests[i]
+		f := ts.logs[ops.LogRef{TopicID: ask.TopicID, Partition: ask.Partition}]
+		if f == nil {
+			rest = append(rest, i)
+			continue
+		}
+		t := f.tailFor(r.ReadCommitted)
+		answer, whole, ok := t.answer(ask, int(r.MaxBatchesPerPartition), f.changed)
+		switch {
+		case ok && whole:
+			found[i] = answer
+		case ask.StartingOffset < t.from() || t.settled(f.changed):
+			rest = append(rest, i)
+		default:
+			waiters = append(waiters, waiter{i, t, f.changed, ts.queue(t)})
+		}
+	}
+	return waiters, rest
+}
+
+func laneOf(committed bool) int {
+	if committed {
+		return 1
+	}
+	return 0
+}
+
+func (f *followed) tailFor(committed bool) *tail {
+	t := &f.tails[laneOf(committed)]
+	if *t == nil {
+		*t = &tail{followed: f, committed: committed, next: noOffset}
+	}
+	return *t
+}
+
+// queue needs mu. It returns a flight that sees the latest change of the tail's log.
+func (ts *tails) queue(t *tail) *flight {
+	l := &ts.lanes[laneOf(t.committed)]
+	if t.flight != nil && (t.flight == l.queued || t.asked >= t.followed.changed) {
+		return t.flight
+	}
+	if l.queued == nil {
+		l.queued = &flight{done: make(chan struct{})}
+		wake.One(l.wake)
+	}
+	t.flight, l.queued.tails = l.queued, append(l.queued.tails, t)
+	return t.flight
+}
+
+// answerWaiters takes what their flights have brought, and returns those for which that is nothing.
+func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatches, waiters []waiter) (rest []int) {
+	if len(waiters) == 0 {
+		return nil
+	}
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, w := range waiters {
+		t, ask, ok := w.tail, &r.Requests[w.at], false
+		if found[w.at], _, ok = t.answer(ask, int(r.MaxBatchesPerPartition), w.need); ok {
+			continue
+		}
+		if rest = append(rest, w.at); ask.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
+			t.forget(noOffset)
+		}
+	}
+	return rest
+}
+
+// fly carries out the flights of a lane until ctx ends.
+func (ts *tails) fly(ctx context.Context, l *tailLane) {
+	for wake.Wait(ctx, l.wake) == nil {
+		f, due, asks, need := ts.depart(l)
+		for at := 0; at < len(due) && f.err == nil; at += ts.maxItems {
+			end := min(at+ts.maxItems, len(due))
+			f.err = ts.look(ctx, due[at:end], asks[at:end], need)
+		}
+		ts.mu.Lock()
+		for _, t := range f.tails {
+			if t.flight == f {
+				t.flight = nil
+			}
+		}
+		ts.mu.Unlock()
+		close(f.done)
+	}
+}
+
+// depart takes the queued flight, and those of its tails that the one before has left to do.
+func (ts *tails) depart(l *tailLane) (f *flight, due []*tail, asks []ops.FindBatches, need uint64) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	f, l.queued = l.queued, nil
+	for _, t := range f.tails {
+		if t.asked = t.followed.changed; !t.settled(t.asked) {
+			log := t.followed.log
+			due, need = append(due, t), max(need, t.asked)
+			asks = append(asks, ops.FindBatches{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32})
+		}
+	}
+	return f, due, asks, need
+}
+
+// look extends tails of one lane from a state that has the index need.
+func (ts *tails) look(ctx context.Context, due []*tail, asks []ops.FindBatches, need uint64) error {
+	var info api.Info
+	response, err := ts.plane.FindBatches(ctx, &ops.FindBatchesRequest{
+		Requests: asks, FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(due), fewestRows), mostRows)),
+		Inline: true, Objects: true, LastStable: true, ReadCommitted: due[0].committed,
+	}, api.Stale(), api.MinIndex(need), api.Observe(&info))
+	if err != nil {
+		return err
+	}
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for i, t := range due {
+		if c := t.extend(asks[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, need)); c != nil {
+			ts.pieces, ts.bytes = append(ts.pieces, c), ts.bytes+c.bytes
+		}
+	}
+	ts.trim(time.Now())
+	return nil
+}

@@ -116,6 +116,7 @@ clients: build
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/clients/compacted)
 	$(if $(ADDR),,test/clients/upgrade)
+	$(if $(ADDR),,test/clients/latency)
 	$(if $(ADDR),,test/clients/connect)
 	$(if $(ADDR),,test/clients/wordcount 60 3)
 	$(if $(ADDR),,test/differential/run)

@@ -34,3 +34,12 @@ serve() { # FLAG...
 	node=$!
 	await "the node is ready" ask topic list
 }
+
+follow() { # CLIENT HOME TOPIC ROLE
+	cd "$2" || exit
+	case $1 in
+	java) exec java -Xmx128m -cp 'lib/*' Follow.java "$addr" "$3" "$4" ;;
+	confluent-kafka) PYTHONPATH=lib exec python3 follow.py "$addr" "$3" "$4" ;;
+	franz-go) exec ./client "$addr" "$3" "$4" ;;
+	esac
+}

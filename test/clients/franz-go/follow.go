@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"fmt"
 	"strconv"
 	"time"
@@ -8,14 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// follow prints "record VALUE OFFSET" for each record, until it is killed. The role is produce, assign or group.
+// follow prints "record VALUE OFFSET" for each record, until it is killed. The role is produce, load, assign or group.
 func follow(topic, role string) {
-	if role == "produce" {
-		producer := client(kgo.DefaultProduceTopic(topic), kgo.StopProducerOnDataLossDetected())
-		for n := 0; ; n++ {
-			producer.Produce(ctx, kgo.StringRecord(strconv.Itoa(n)), show)
-			time.Sleep(20 * time.Millisecond)
-		}
+	switch role {
+	case "produce":
+		keepProducing(topic, 20*time.Millisecond, func(n int) *kgo.Record { return kgo.StringRecord(strconv.Itoa(n)) })
+	case "load":
+		keepProducing(topic, time.Millisecond, padded, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	options := []kgo.Opt{kgo.ConsumeTopics(topic)}
 	if role == "group" {
@@ -26,6 +26,21 @@ func follow(topic, role string) {
 		fetches.EachError(func(_ string, _ int32, err error) { show(nil, err) })
 		fetches.EachRecord(func(r *kgo.Record) { show(r, nil) })
 	}
+}
+
+func keepProducing(topic string, pause time.Duration, nth func(int) *kgo.Record, options ...kgo.Opt) {
+	producer := client(append(options, kgo.DefaultProduceTopic(topic), kgo.StopProducerOnDataLossDetected())...)
+	for n := 0; ; n++ {
+		producer.Produce(ctx, nth(n), show)
+		time.Sleep(pause)
+	}
+}
+
+// padded is the nth record of ../latency.
+func padded(n int) *kgo.Record {
+	padding := make([]byte, 1024)
+	rand.Read(padding)
+	return &kgo.Record{Partition: int32(n % 3), Value: fmt.Append(nil, "franz-go:", n), Headers: []kgo.RecordHeader{{Key: "padding", Value: padding}}}
 }
 
 func show(r *kgo.Record, err error) {

@@ -1,5 +1,7 @@
 import java.util.List;
 import java.util.Properties;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntFunction;
 import java.time.Duration;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -8,26 +10,37 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Follow ADDR TOPIC produce|assign|group prints "record VALUE OFFSET" for each record, until it is killed. */
+/** Follow ADDR TOPIC produce|load|assign|group prints "record VALUE OFFSET" for each record, until it is killed. */
 public class Follow {
     public static void main(String[] args) throws Exception {
         var config = new Properties();
         config.put("bootstrap.servers", args[0]);
         if (args[2].equals("produce")) {
-            produce(config, args[1]);
+            produce(config, 20, n -> new ProducerRecord<>(args[1], Integer.toString(n)));
+        } else if (args[2].equals("load")) {
+            produce(config, 1, n -> padded(args[1], n));
         } else {
             consume(config, args[1], args[2].equals("group"));
         }
     }
 
-    static void produce(Properties config, String topic) throws Exception {
+    /** The nth record of ../latency. */
+    static ProducerRecord<String, String> padded(String topic, int n) {
+        var record = new ProducerRecord<String, String>(topic, n % 3, null, "java:" + n);
+        var padding = new byte[1024];
+        ThreadLocalRandom.current().nextBytes(padding);
+        record.headers().add("padding", padding);
+        return record;
+    }
+
+    static void produce(Properties config, int pauseMs, IntFunction<ProducerRecord<String, String>> nth) throws Exception {
         config.put("enable.idempotence", "true");
         var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
         for (int n = 0; ; n++) {
-            var value = Integer.toString(n);
-            producer.send(new ProducerRecord<>(topic, value), (sent, error) ->
-                System.out.println(error == null ? "record " + value + " " + sent.offset() : "error " + error));
-            Thread.sleep(20);
+            var record = nth.apply(n);
+            producer.send(record, (sent, error) ->
+                System.out.println(error == null ? "record " + record.value() + " " + sent.offset() : "error " + error));
+            Thread.sleep(pauseMs);
         }
     }
 
@@ -40,7 +53,7 @@ public class Follow {
         if (inGroup) {
             consumer.subscribe(List.of(topic));
         } else {
-            consumer.assign(List.of(new TopicPartition(topic, 0)));
+            consumer.assign(consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList());
         }
         while (true) {
             consumer.poll(Duration.ofSeconds(1)).forEach(r -> System.out.println("record " + r.value() + " " + r.offset()));

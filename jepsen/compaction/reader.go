@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -122,11 +123,18 @@ func (r *round) keepScanning(ctx context.Context, n *localcluster.Node) {
 // consume reads a log with a new consumer, until it has reached an offset, fails, or its time is over.
 func (r *round) consume(ctx context.Context, p partition, committed bool, end int64, patience time.Duration) (read verify.Read, err error) {
 	read = verify.Read{Log: p.String(), Reader: "a consumer", Committed: committed, Begin: time.Now()}
-	client := r.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{p.topic: {p.index: kgo.NoResetOffset().AtStart()}}),
-		kgo.FetchIsolationLevel(isolation[committed]), kgo.KeepControlRecords())
+	client := r.newClient(kgo.FetchIsolationLevel(isolation[committed]), kgo.KeepControlRecords())
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+	// The start is noted here, because the fetch may go to a broker that lags, and names an earlier one.
+	starts, err := kadm.NewClient(client).ListStartOffsets(ctx, p.topic)
+	if start, listed := starts.Lookup(p.topic, p.index); err == nil && (!listed || start.Err != nil) {
+		err = errors.Join(errors.New("the log start offset was not listed"), start.Err)
+	} else if err == nil {
+		read.LogStart = start.Offset
+		client.AddConsumePartitions(map[string]map[int32]kgo.Offset{p.topic: {p.index: kgo.NoResetOffset().At(start.Offset)}})
+	}
 	for err == nil && read.Next < end {
 		fetches := client.PollFetches(ctx)
 		fetches.EachPartition(func(f kgo.FetchTopicPartition) { take(&read, &f.FetchPartition) })

@@ -45,6 +45,7 @@ type MemberStatus struct {
 	DiskFreeBytes int64  `json:"disk_free_bytes"`
 	Problem       string `json:"problem" doc:"The member's problem; empty if it is healthy."`
 	StoreProblem  string `json:"object_store_problem,omitzero" doc:"Which of its requests to the object store fail and why, or that its store is not that of the other nodes."`
+	StoreMarker   string `json:"object_store_marker,omitzero" doc:"Content of its marker in the object store, by which a broker recognizes the cluster's store."`
 }
 
 // ClusterJoinRequest adds a node, started with an empty directory and with peers of

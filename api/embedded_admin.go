@@ -84,10 +84,18 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr, HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
 			LastContactMs: protocol.Millis(m.LastContact), LastIndex: int64(m.LastIndex), CommitIndex: int64(m.CommitIndex), AppliedIndex: int64(m.AppliedIndex),
 			ClockOffsetMs: m.ClockOffset.Milliseconds(), FeatureLevel: int64(m.FeatureLevel), DiskFreeBytes: m.DiskFreeBytes, Problem: m.Problem,
-			StoreProblem: m.Store.Problem,
+			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store),
 		}
 	}
 	return answer, nil
+}
+
+// markerOf is empty for a node with the wrong store, which must not lead brokers there.
+func markerOf(r raftnode.StoreReport) string {
+	if r.Mismatch {
+		return ""
+	}
+	return r.Token
 }
 
 // ownStatus is what this node knows without asking anybody.
@@ -114,6 +122,9 @@ func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 			m.LastIndex, m.CommitIndex, m.AppliedIndex = int64(s.LastIndex), int64(s.CommitIndex), int64(s.AppliedIndex)
 			if err := e.node.Ready(); err != nil {
 				m.Problem = err.Error()
+			}
+			if node, ok := e.node.(*raftnode.Node); ok && markerOf(node.StoreReport()) != "" {
+				m.Instance, m.StoreMarker = node.Instance(), markerOf(node.StoreReport())
 			}
 		}
 		answer.Members = append(answer.Members, m)

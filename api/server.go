@@ -38,7 +38,7 @@ type Server struct {
 	embedded *Embedded
 	config   ServerConfig
 	routes   map[string]route // by path
-	http     http.Server
+	http     *http.Server
 	hosts    hosts
 	clock    nodeClock
 	sites    *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
@@ -67,23 +67,29 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s.closing, s.clock = closing, newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
-	var protocols http.Protocols
-	protocols.SetHTTP1(true)
-	protocols.SetHTTP2(true)
-	protocols.SetUnencryptedHTTP2(true)
-	s.http = http.Server{
-		Handler: s, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
-		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, BaseContext: withEntrance,
-		ConnState: connlimit.HTTP, // who waits for an answer need not make room for others
-	}
+	s.http = newHTTPServer(s)
 	s.http.RegisterOnShutdown(end)
 	return s
 }
 
+func newHTTPServer(h http.Handler) *http.Server {
+	var protocols http.Protocols
+	protocols.SetHTTP1(true)
+	protocols.SetHTTP2(true)
+	protocols.SetUnencryptedHTTP2(true)
+	return &http.Server{
+		Handler: h, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
+		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, BaseContext: withEntrance,
+		ConnState: connlimit.HTTP, // who waits for an answer need not make room for others
+	}
+}
+
 // Serve answers on l until Shutdown, after which it returns nil.
-func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+func (s *Server) Serve(l net.Listener) error { return serveUntilShutdown(s.http, l) }
+
+func serveUntilShutdown(server *http.Server, l net.Listener) error {
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
 	}
 	return nil
@@ -91,10 +97,12 @@ func (s *Server) Serve(l net.Listener) error {
 
 // Shutdown takes no more connections, ends watches, and waits until what is being answered has
 // been, or ctx ends: then it cuts the rest off and returns ctx's error.
-func (s *Server) Shutdown(ctx context.Context) error {
-	err := s.http.Shutdown(ctx)
+func (s *Server) Shutdown(ctx context.Context) error { return shutDown(ctx, s.http) }
+
+func shutDown(ctx context.Context, server *http.Server) error {
+	err := server.Shutdown(ctx)
 	if err != nil {
-		return errors.Join(err, s.http.Close())
+		return errors.Join(err, server.Close())
 	}
 	return nil
 }
@@ -131,8 +139,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case foreign != nil:
 		s.refuse(w, r, foreign)
 	case !s.hosts.allow(r):
-		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Host: %q is not an allowed host name: use the node's address, or add "+
-			"the name to http.allowed.hosts", hostName(r.Host)))
+		s.refuse(w, r, errHost(r))
 	case !ok && serveUI(w, r):
 	case !ok:
 		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
@@ -151,6 +158,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	e, _ := protocol.ErrorFor(err)
 	s.embedded.metrics.requests.WithLabelValues(unknownName, string(e.Code)).Inc()
+	sendRefusal(w, r, e)
+}
+
+func sendRefusal(w http.ResponseWriter, r *http.Request, e *ops.Error) {
 	out, _ := protocol.AnswerFormat(r.Header, wire.JSON)
 	challenge(w, r, e.Code)
 	send(w, out, failed(out, nil, e))

@@ -36,8 +36,10 @@ func entranceOf(r *http.Request) entrance {
 	return e
 }
 
-func (s *Server) peerOf(r *http.Request) access.Peer {
-	return s.config.Access.Peer(access.PortHTTP, entranceOf(r).addr, r.RemoteAddr, r.TLS)
+func (s *Server) peerOf(r *http.Request) access.Peer { return s.config.peerOf(r) }
+
+func (c *ServerConfig) peerOf(r *http.Request) access.Peer {
+	return c.Access.Peer(access.PortHTTP, entranceOf(r).addr, r.RemoteAddr, r.TLS)
 }
 
 // logIn says who asks.
@@ -45,9 +47,12 @@ func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
 	if entranceOf(r).owner {
 		return &access.Identity{Kind: access.Owner, Name: s.embedded.id, Port: access.PortHTTP}, nil
 	}
-	guard, peer := s.embedded.guard, s.peerOf(r)
+	return logInAt(s.embedded.guard, s.peerOf(r), r)
+}
+
+func logInAt(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Identity, error) {
 	// Where there never was a user, credentials are meant for a proxy on the way.
-	if !hasCredentials(r) || s.embedded.node.AccessVersion() == 0 && !guard.Asks(peer) {
+	if !hasCredentials(r) || guard.Version() == 0 && !guard.Asks(peer) {
 		return guard.Unnamed(peer)
 	}
 	if name, password, ok := r.BasicAuth(); ok {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // hosts are the names by which a listener on loopback may be called. Any web page can point a name of its own at
@@ -39,4 +40,8 @@ func (h hosts) allow(r *http.Request) bool {
 	}
 	_, err := netip.ParseAddr(name)
 	return err == nil
+}
+
+func errHost(r *http.Request) error {
+	return ops.Errorf(ops.InvalidRequest, "Host: %q is not an allowed host name: use the node's address, or add the name to http.allowed.hosts", hostName(r.Host))
 }

@@ -51,6 +51,10 @@ func (c *Config) ValidateObjectStore() error {
 	if least := c.FileCleaner.LongestDeletion().Milliseconds(); c.Node.Settings.ForgottenKeyRetentionMs < least {
 		return fmt.Errorf("forgotten.key.retention.ms: must be at least %d on a node that deletes objects: a deletion can take that long, and its key must not be reused meanwhile", least)
 	}
+	return c.validateStoreName()
+}
+
+func (c *Config) validateStoreName() error {
 	if c.Objects != nil {
 		return nil
 	}

@@ -13,6 +13,8 @@
 //	}
 //	plane := node.Plane()
 //
+// [StartBroker] runs a Kafka broker without a node, as `cpnode broker` does.
+//
 // Parts are left out through [Config]: a listener with an empty address is not opened, and DisabledWorkers names the
 // workers that do not run.
 //

@@ -16,24 +16,32 @@ const shutdownTimeout = 5 * time.Second
 
 // startHTTP serves the API on the HTTP listeners, and on the Unix socket in the data directory.
 func (s *Server) startHTTP() error {
-	c := &s.config
-	server := api.NewServer(s.plane, api.ServerConfig{
-		Version: c.Version, Gatherer: s.registry, Access: networkPolicy(c.Insecure || c.HTTPInsecure), AllowedHosts: c.allowedHosts(),
-	})
-	serve := func(with func(net.Listener) error, l net.Listener) {
-		if err := with(l); err != nil {
-			s.fail(fmt.Errorf("serving HTTP on %s: %w", l.Addr(), err))
-		}
-	}
-	if l, err := ownersocket.Listen(c.Node.DataDir); err != nil { // some file systems have no sockets
+	server := api.NewServer(s.plane, s.httpConfig())
+	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets
 		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
 	} else {
-		go serve(server.ServeOwner, l)
+		go s.serveOrFail(server.ServeOwner, l)
 	}
-	for _, l := range s.listeners.forHTTP() {
-		go serve(server.Serve, s.listeners.wrap(l, l.tcp, s.registry))
+	s.serveHTTP(server)
+	return nil
+}
+
+func (h *host) httpConfig() api.ServerConfig {
+	c := &h.config
+	return api.ServerConfig{Version: c.Version, Gatherer: h.registry, Access: networkPolicy(c.Insecure || c.HTTPInsecure), AllowedHosts: c.allowedHosts()}
+}
+
+// httpServer is that of a node, or of a broker.
+type httpServer interface {
+	Serve(net.Listener) error
+	Shutdown(context.Context) error
+}
+
+func (h *host) serveHTTP(server httpServer) {
+	for _, l := range h.listeners.forHTTP() {
+		go h.serveOrFail(server.Serve, h.listeners.wrap(l, l.tcp, h.registry))
 	}
-	s.onClose(func() error {
+	h.onClose(func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 		defer cancel()
 		if err := server.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) { // slow requests are cut off
@@ -41,5 +49,10 @@ func (s *Server) startHTTP() error {
 		}
 		return nil
 	})
-	return nil
+}
+
+func (h *host) serveOrFail(serve func(net.Listener) error, l net.Listener) {
+	if err := serve(l); err != nil {
+		h.fail(fmt.Errorf("serving HTTP on %s: %w", l.Addr(), err))
+	}
 }

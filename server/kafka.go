@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -22,58 +23,67 @@ func (s *Server) CloseKafka() { s.stopKafka() }
 
 // startKafka serves Kafka clients once the node is ready.
 func (s *Server) startKafka() error {
-	all := s.listeners.forKafka()
-	s.stopKafka = s.background(func(ctx context.Context) {
+	s.serveKafka(len(s.config.Node.Peers) > 1, func() (*broker.Broker, error) {
+		c := s.brokerConfig(s.node.Status().ClusterID)
+		c.NodeID = cmp.Or(c.NodeID, s.config.Node.NodeID)
+		return broker.New(brokerPlane(s.plane), s.guarded, c)
+	})
+	s.withdrawKafka(s.node)
+	return nil
+}
+
+// serveKafka opens a broker once the host is ready, and gives it the Kafka listeners.
+func (h *host) serveKafka(otherBrokers bool, open func() (*broker.Broker, error)) {
+	all := h.listeners.forKafka()
+	h.stopKafka = h.background(func(ctx context.Context) {
 		if len(all) == 0 {
 			return
 		}
 		defer closeListeners(all)
-		if err := s.serveKafka(ctx, all); err != nil {
-			s.logger.Error("the Kafka listener has stopped", "error", err)
+		if err := h.runBroker(ctx, all, otherBrokers, open); err != nil {
+			h.kafkaFailed(err)
 		}
 	})
-	return nil
 }
 
-// withdrawInterval is how often a node checks whether it may still serve.
+// withdrawInterval is how often a host checks whether it may still serve.
 const withdrawInterval = 100 * time.Millisecond
 
-// withdrawKafka closes the Kafka listeners once the cluster has ended, or a node that was serving turns out to have
+// withdrawKafka closes the Kafka listeners once the cluster has ended, or a host that was serving turns out to have
 // the wrong object store. Its clients then look for another broker.
-func (s *Server) withdrawKafka() error {
-	s.background(func(ctx context.Context) {
-		for served := false; sleep.For(ctx, withdrawInterval) == nil; served = served || s.Ready() == nil {
-			if s.node.Lineage().Archive == store.ArchiveEnded {
-				s.logger.Error("closing the Kafka listeners and rejecting all writes", "reason", ops.NotOwner(s.node.Lineage()))
-			} else if !served || !s.node.StoreReport().Mismatch {
+func (h *host) withdrawKafka(member storehealth.Member) {
+	h.background(func(ctx context.Context) {
+		for served := false; sleep.For(ctx, withdrawInterval) == nil; served = served || h.ready() == nil {
+			if member.Lineage().Archive == store.ArchiveEnded {
+				h.logger.Error("closing the Kafka listeners and rejecting all writes", "reason", ops.NotOwner(member.Lineage()))
+			} else if !served || !member.StoreReport().Mismatch {
 				continue
 			}
-			s.CloseKafka()
+			h.stopKafka()
 			return
 		}
 	})
-	return nil
 }
 
-func (s *Server) serveKafka(ctx context.Context, all []*listener) error {
+func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool, open func() (*broker.Broker, error)) error {
 	ready := make([]net.Listener, len(all))
 	var waiting errgroup.Group
 	for i, l := range all {
 		waiting.Go(func() (err error) {
-			ready[i], err = l.awaitReady(ctx, s.Ready, len(s.config.Node.Peers) > 1)
+			ready[i], err = l.awaitReady(ctx, h.ready, otherBrokers)
 			return err
 		})
 	}
-	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the node may stop before it was ready
+	if err := waiting.Wait(); err != nil || ctx.Err() != nil { // the host may stop before it was ready
 		return err
 	}
-	b, err := broker.New(brokerPlane(s.plane), s.guarded, s.brokerConfig())
+	b, err := open()
 	if err != nil {
 		return err
 	}
 	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
 	for i, l := range all {
-		wrapped := s.listeners.wrap(l, ready[i], s.registry)
+		wrapped := h.listeners.wrap(l, ready[i], h.registry)
 		serving.Go(func() error {
 			if err := b.Serve(wrapped); !errors.Is(err, broker.ErrClosed) {
 				return err
@@ -85,15 +95,15 @@ func (s *Server) serveKafka(ctx context.Context, all []*listener) error {
 	return errors.Join(b.Close(), serving.Wait())
 }
 
-func (s *Server) brokerConfig() broker.Config {
-	c := s.config.Kafka
-	c.NodeID, c.ClusterID = cmp.Or(c.NodeID, s.config.Node.NodeID), s.node.Status().ClusterID
-	c.Policy = cmp.Or(c.Policy, networkPolicy(s.config.Insecure || s.config.KafkaInsecure))
-	c.Logger = cmp.Or(c.Logger, s.logger)
+func (h *host) brokerConfig(clusterID string) broker.Config {
+	c := h.config.Kafka
+	c.ClusterID = clusterID
+	c.Policy = cmp.Or(c.Policy, networkPolicy(h.config.Insecure || h.config.KafkaInsecure))
+	c.Logger = cmp.Or(c.Logger, h.logger)
 	if c.Registerer == nil {
-		c.Registerer = s.registry
+		c.Registerer = h.registry
 	}
-	c.AdvertisedAddr, c.TLSAdvertisedAddr = s.listeners.kafka.advertised, s.listeners.kafkaTLS.advertised
+	c.AdvertisedAddr, c.TLSAdvertisedAddr = h.listeners.kafka.advertised, h.listeners.kafkaTLS.advertised
 	return c
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/tlsport"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
 // Address is the host:port that a listener is bound to, and the one that clients are given. Both are empty for a
@@ -27,8 +26,9 @@ type Address struct{ Listen, Advertised string }
 type Addresses struct{ HTTP, HTTPS, Kafka, KafkaTLS Address }
 
 // Addresses returns the addresses of the client listeners, with the ports that were picked.
-func (s *Server) Addresses() Addresses {
-	l := s.listeners
+func (s *Server) Addresses() Addresses { return s.listeners.addresses() }
+
+func (l *listeners) addresses() Addresses {
 	return Addresses{l.http.address(), l.https.address(), l.kafka.address(), l.kafkaTLS.address()}
 }
 
@@ -59,30 +59,33 @@ type listeners struct {
 }
 
 // listen binds all client listeners.
-func (s *Server) listen() error {
-	c := &s.config
-	keys, err := c.watchTLS(s.logger)
+func (h *host) listen() error {
+	c := &h.config
+	keys, err := c.watchTLS(h.logger)
 	if err != nil {
 		return err
 	}
 	l := &listeners{
 		http: listener{name: "http"}, https: listener{name: "https", secure: true, protocols: []string{"h2", "http/1.1"}},
 		kafka: listener{name: "kafka"}, kafkaTLS: listener{name: "kafka_tls", secure: true},
-		keys: keys, clientAuth: c.TLS.clientAuthType(), logger: s.logger,
+		keys: keys, clientAuth: c.TLS.clientAuthType(), logger: h.logger,
 	}
-	s.listeners = l
-	s.onClose(func() error {
+	h.listeners = l
+	h.onClose(func() error {
 		closeListeners(append(l.forHTTP(), l.forKafka()...))
 		return nil
 	})
-	err = l.kafka.open(c, "kafka.listen.addr", c.KafkaAddr, c.Kafka.AdvertisedAddr)
+	err = l.kafka.open(h, "kafka.listen.addr", c.KafkaAddr, c.Kafka.AdvertisedAddr)
+	if err != nil && h.anyKafkaPort {
+		err = l.kafka.open(h, "kafka.listen.addr", anyLoopbackPort, c.Kafka.AdvertisedAddr)
+	}
 	if err != nil && c.KafkaOptional {
-		s.logger.Warn("starting without a Kafka listener", "reason", err)
+		h.logger.Warn("starting without a Kafka listener", "reason", err)
 		err = nil
 	}
-	err = cmp.Or(l.http.open(c, "http.addr", c.HTTPAddr, c.HTTPAdvertise), err,
-		l.https.open(c, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise),
-		l.kafkaTLS.open(c, "kafka.tls.listen.addr", c.KafkaTLSAddr, c.Kafka.TLSAdvertisedAddr))
+	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise), err,
+		l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise),
+		l.kafkaTLS.open(h, "kafka.tls.listen.addr", c.KafkaTLSAddr, c.Kafka.TLSAdvertisedAddr))
 	if err != nil {
 		return err
 	}
@@ -93,7 +96,7 @@ func (s *Server) listen() error {
 }
 
 // open does nothing without an address.
-func (l *listener) open(c *Config, key, addr, advertised string) error {
+func (l *listener) open(h *host, key, addr, advertised string) error {
 	if addr == "" {
 		return nil
 	}
@@ -102,7 +105,10 @@ func (l *listener) open(c *Config, key, addr, advertised string) error {
 		return explainAddress(err, key, addr)
 	}
 	l.tcp = socket.(*net.TCPListener)
-	l.advertised = cmp.Or(advertised, reachableAddr(c.Node, socket.Addr().String()))
+	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) { // which no client can dial
+		_, port, _ := net.SplitHostPort(l.advertised)
+		l.advertised = net.JoinHostPort(h.publicHost(), port)
+	}
 	return nil
 }
 
@@ -123,10 +129,10 @@ func (l *listeners) wrap(of *listener, tcp net.Listener, r prometheus.Registerer
 }
 
 // watchCertificate warns before the certificate of the client listeners expires.
-func (s *Server) watchCertificate() error {
-	expiry := &keyfiles.Expiry{Ends: func() time.Time { return s.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: s.logger}
-	s.background(expiry.Run)
-	return s.registry.Register(expiry.Metric("cpnode_tls_certificate_end_timestamp_seconds"))
+func (h *host) watchCertificate() error {
+	expiry := &keyfiles.Expiry{Ends: func() time.Time { return h.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: h.logger}
+	h.background(expiry.Run)
+	return h.registry.Register(expiry.Metric("cpnode_tls_certificate_end_timestamp_seconds"))
 }
 
 func closeListeners(all []*listener) {
@@ -142,11 +148,9 @@ func explainAddress(err error, key, addr string) error {
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-// reachableAddr replaces a wildcard host, which no client can dial, by the host of the node's Raft address.
-func reachableAddr(c raftnode.Config, bound string) string {
-	if !hostport.Wildcard(bound) {
-		return bound
-	}
+// raftHost is the host of the node's Raft address.
+func (s *Server) raftHost() string {
+	c := &s.config.Node
 	raftAddr := cmp.Or(c.RaftAdvertise, c.RaftAddr)
 	for _, p := range c.Peers {
 		if p.ID == c.NodeID {
@@ -154,6 +158,5 @@ func reachableAddr(c raftnode.Config, bound string) string {
 		}
 	}
 	host, _, _ := net.SplitHostPort(raftAddr) // validated
-	_, port, _ := net.SplitHostPort(bound)
-	return net.JoinHostPort(host, port)
+	return host
 }

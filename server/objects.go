@@ -15,13 +15,13 @@ import (
 // errComparingStores keeps a node from serving before it knows that its object store is that of the others.
 var errComparingStores = errors.New("this node is comparing its object store with that of the other nodes")
 
-func (s *Server) openObjects() (err error) {
-	if given := s.config.Objects; given != nil {
-		s.objects = objectstore.NewLazy(func(context.Context) (objectstore.Store, error) { return given, nil })
+func (h *host) openObjects() (err error) {
+	if given := h.config.Objects; given != nil {
+		h.objects = objectstore.NewLazy(func(context.Context) (objectstore.Store, error) { return given, nil })
 		return nil
 	}
-	if s.objects, err = s.config.LazyObjectStore(); s.objects != nil {
-		s.onClose(s.objects.Close)
+	if h.objects, err = h.config.LazyObjectStore(); h.objects != nil {
+		h.onClose(h.objects.Close)
 	}
 	return err
 }
@@ -35,14 +35,28 @@ func (s *Server) watchObjects() error {
 	if s.objects == nil {
 		return nil
 	}
-	s.observed = s.objects
 	if s.config.durableStore() && !s.config.PrivateObjects {
 		s.monitor = storehealth.NewMonitor(s.node, s.objects, s.config.StoreProbeInterval, s.logger, s.registry)
-		s.observed = objectstore.Intercept(s.objects, s.monitor.Observe)
-		s.background(s.monitor.Run)
 	}
-	s.guarded = objectstore.Intercept(s.observed, s.requireOwner)
+	s.guardObjects(s.node)
 	return nil
+}
+
+// guardObjects runs the monitor, if there is one, and keeps a cluster that does not own its prefix from changing it.
+func (h *host) guardObjects(member storehealth.Member) {
+	h.observed = h.objects
+	if h.monitor != nil {
+		h.observed = objectstore.Intercept(h.objects, h.monitor.Observe)
+		h.background(h.monitor.Run)
+	}
+	h.guarded = objectstore.Intercept(h.observed, func(_ context.Context, kind objectstore.Request, do func() error) error {
+		if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
+			if err := ops.NotOwner(member.Lineage()); err != nil {
+				return err
+			}
+		}
+		return do()
+	})
 }
 
 // missingStore is the report of a node without a durable store, which is a problem once its cluster has one.
@@ -64,16 +78,6 @@ func (s *Server) reportMissingStore(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// requireOwner keeps a cluster that does not own its prefix from changing it.
-func (s *Server) requireOwner(_ context.Context, kind objectstore.Request, do func() error) error {
-	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
-		if err := ops.NotOwner(s.node.Lineage()); err != nil {
-			return err
-		}
-	}
-	return do()
 }
 
 // stepDownOnMismatch hands leadership on while this node has the wrong store: the leader archives and deletes.

@@ -5,48 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
-	"slices"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/storehealth"
-	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// ErrClosed is the Err of a server after Close.
-var ErrClosed = errors.New("the server is closed")
-
-// readyInterval is how often a starting node is polled for readiness.
-const readyInterval = 10 * time.Millisecond
-
 // Server is a running node. Its methods are safe for concurrent use.
 type Server struct {
-	config    Config
-	logger    *slog.Logger
-	registry  *prometheus.Registry
-	listeners *listeners
-	objects   *objectstore.Lazy    // nil without an object store
-	observed  objectstore.Store    // objects behind the monitor, for the archiver
-	guarded   objectstore.Store    // observed behind the check of ownership, for all others
-	monitor   *storehealth.Monitor // nil for a private store, or one in memory
-	node      *raftnode.Node
-	plane     *api.Embedded
-	archiver  *archive.Archiver // nil without a durable object store
-
-	running   context.Context // ends with the reason that Err reports
-	fail      context.CancelCauseFunc
-	stopKafka func()
-	closers   []func() error // in the order of starting
-	close     func() error
+	*host
+	node     *raftnode.Node
+	plane    *api.Embedded
+	archiver *archive.Archiver // nil without a durable object store
 }
 
 // Start opens the listeners and the data directory, and starts all parts. It does not wait for the other nodes: see
@@ -55,20 +28,15 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	if err := cmp.Or(ctx.Err(), config.Validate()); err != nil {
 		return nil, err
 	}
-	config.ResolveObjectStore()
-	config.Logger = cmp.Or(config.Logger, slog.Default())
-	s := &Server{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
-	s.running, s.fail = context.WithCancelCause(context.Background())
-	s.close = sync.OnceValue(s.closeAll)
+	s := &Server{host: newHost(config)}
+	s.ready, s.publicHost = s.Ready, s.raftHost
 	for _, warning := range config.Warnings() {
 		s.logger.Warn(warning)
 	}
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
-	for _, start := range []func() error{s.listen, s.watchCertificate, s.openObjects, s.openNode, s.watchObjects, s.startWorkers, s.startHTTP, s.startKafka, s.withdrawKafka} {
-		if err := start(); err != nil {
-			return nil, errors.Join(err, s.Close())
-		}
+	if err := s.start(s.listen, s.watchCertificate, s.openObjects, s.openNode, s.watchObjects, s.startWorkers, s.startHTTP, s.startKafka); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -97,23 +65,7 @@ func (s *Server) Ready() error {
 }
 
 // WaitReady blocks until Ready returns nil, the server stops, or ctx ends.
-func (s *Server) WaitReady(ctx context.Context) error {
-	poll := time.NewTicker(readyInterval)
-	defer poll.Stop()
-	for {
-		waiting := s.Ready()
-		if waiting == nil {
-			return nil
-		}
-		select {
-		case <-poll.C:
-		case <-s.Done():
-			return s.Err()
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), waiting)
-		}
-	}
-}
+func (s *Server) WaitReady(ctx context.Context) error { return s.waitReady(ctx) }
 
 // Done is closed when the server stops serving: on Close, or by itself after an error of its storage or HTTP listener. Close must
 // be called in either case.
@@ -125,32 +77,6 @@ func (s *Server) Err() error { return context.Cause(s.running) }
 // Close completes the requests in progress, stops all parts, transfers leadership and closes the files. Further calls
 // return the first call's result.
 func (s *Server) Close() error { return s.close() }
-
-func (s *Server) closeAll() (err error) {
-	s.fail(ErrClosed)
-	for _, closer := range slices.Backward(s.closers) {
-		err = errors.Join(err, closer())
-	}
-	return err
-}
-
-func (s *Server) onClose(closer func() error) { s.closers = append(s.closers, closer) }
-
-// background runs work until Close, or until stop is called. Both wait for it to return.
-func (s *Server) background(work func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { work(ctx) })
-	stop = func() {
-		cancel()
-		running.Wait()
-	}
-	s.onClose(func() error {
-		stop()
-		return nil
-	})
-	return stop
-}
 
 func (s *Server) openNode() (err error) {
 	c := &s.config

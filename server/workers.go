@@ -45,6 +45,8 @@ var workerNames = []string{
 	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, compactor, archiver, transactionAborter, transactionExpirer,
 }
 
+const noObjectStore = "has no object store; set object.store.type on all nodes and restart them"
+
 func (c *Config) runs(worker string) bool { return !slices.Contains(c.DisabledWorkers, worker) }
 
 // workerSet collects a server's workers while they are started.
@@ -112,7 +114,7 @@ func (w *workerSet) startObjectWorkers() {
 	if w.objects == nil {
 		w.logger.Info("objects are not deleted: object.store.type is none")
 		for _, name := range []string{fileCleaner, orphanScanner, gatherer} {
-			w.unavailable(name, "has no object store; set object.store.type on all nodes and restart them")
+			w.unavailable(name, noObjectStore)
 		}
 		return
 	}
@@ -123,42 +125,52 @@ func (w *workerSet) startObjectWorkers() {
 	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.guarded, w.objectPrefix, w.deps), gatherTotals)
 }
 
-// startMerger runs this broker's share of the merging, on followers too.
+// startMerger runs this broker's share of the merging, on followers too. A node without a Kafka listener merges on
+// request only.
 func (w *workerSet) startMerger() {
 	c := &w.config
-	if w.objects == nil || !c.ServesKafka() || !c.runs(merger) {
-		w.unavailable(merger, "merges the records of Kafka clients; set kafka.listen.addr on all nodes and restart them")
+	if w.objects == nil || !c.runs(merger) {
+		w.unavailable(merger, noObjectStore)
 		return
 	}
-	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.guarded, w.objectPrefix, w.deps)
+	m := merge.NewShared(c.Merge, w.plane, c.Node.NodeID, w.guarded, w.objectPrefix, w.brokerDeps())
 	onRequest(w, merger, m, mergeTotals)
-	w.hooks.MergeLag = m.Lag
-	w.onceReady(m.Run)
-}
-
-// startCompactor runs this broker's share of the compaction, on followers too.
-func (w *workerSet) startCompactor() {
-	c := &w.config
-	switch {
-	case w.objects == nil || !c.ServesKafka() || !c.runs(compactor):
-		w.unavailable(compactor, "compacts the records of Kafka clients; set kafka.listen.addr on all nodes and restart them")
-	case !c.Node.Settings.Compaction:
-		w.unavailable(compactor, "is off; set compaction.enable on all nodes and restart them")
-	default:
-		c.Compact.MaxItems, c.Compact.MaxMessageBytes = c.Node.Settings.Limits.Batches, c.Kafka.MaxMessageBytes
-		m := merge.NewCompactor(c.Compact, w.plane, w.guarded, w.objectPrefix, w.deps)
-		onRequest(w, compactor, m, compactTotals)
+	if c.ServesKafka() {
+		w.hooks.MergeLag = m.Lag
 		w.onceReady(m.Run)
 	}
 }
 
-// onceReady waits because until then the cluster may have no id for the object keys.
-func (w *workerSet) onceReady(run func(context.Context)) {
-	w.background(func(ctx context.Context) {
-		if w.WaitReady(ctx) == nil {
-			run(ctx)
+// startCompactor runs this broker's share of the compaction, on followers too. A node without a Kafka listener compacts
+// on request only.
+func (w *workerSet) startCompactor() {
+	switch c := &w.config; {
+	case w.objects == nil || !c.runs(compactor):
+		w.unavailable(compactor, noObjectStore)
+	case !c.Node.Settings.Compaction:
+		w.unavailable(compactor, "is off; set compaction.enable on all nodes and restart them")
+	default:
+		m := w.newCompactor(w.plane, c.Node.Settings.Limits, w.objectPrefix, w.brokerDeps())
+		onRequest(w, compactor, m, compactTotals)
+		if c.ServesKafka() {
+			w.onceReady(m.Run)
 		}
-	})
+	}
+}
+
+// brokerDeps are for the workers of brokers. Where they do not run, their metrics would look like those of stalled ones.
+func (w *workerSet) brokerDeps() worker.Deps {
+	deps := w.deps
+	if !w.config.ServesKafka() {
+		deps.Registerer = nil
+	}
+	return deps
+}
+
+func (h *host) newCompactor(plane merge.CompactPlane, limits ops.Limits, prefix func() string, deps worker.Deps) *merge.Compactor {
+	c := h.config.Compact
+	c.MaxItems, c.MaxMessageBytes = limits.Batches, h.config.Kafka.MaxMessageBytes
+	return merge.NewCompactor(c, plane, h.guarded, prefix, deps)
 }
 
 // runner is a worker whose cycle returns a T.

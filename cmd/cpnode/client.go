@@ -40,36 +40,48 @@ type clientFlags struct {
 
 func addClientFlags(c *cobra.Command) *clientFlags {
 	f := &clientFlags{output: addOutputFlag(c), patience: patience}
-	endpoints := []string{defaultEndpoint}
+	f.addEndpoints(c, defaultEndpoint)
+	f.login.addDataDir(c)
+	c.ValidArgsFunction = f.completeArgument
+	return f
+}
+
+// addEndpoints adds the flags that say where the cluster is, and who calls it.
+func (f *clientFlags) addEndpoints(c *cobra.Command, endpoints ...string) {
 	if list := textfile.Getenv(config.EndpointsEnv); list != "" {
 		endpoints = strings.Split(list, ",")
 	}
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of any nodes of the cluster; env "+config.EndpointsEnv)
 	f.tls.add(c)
 	f.login.add(c)
-	c.ValidArgsFunction = f.completeArgument
-	return f
 }
 
 // connect makes a client that tries for so long when no node answers.
 func (f *clientFlags) connect(retry time.Duration) (*api.Client, error) {
-	for i, url := range f.endpoints {
-		f.endpoints[i] = strings.TrimSpace(url)
-	}
-	secure, err := f.tls.config()
+	c, err := f.clientConfig(retry)
 	if err != nil {
 		return nil, err
 	}
-	c := api.DefaultClientConfig(f.endpoints...)
-	c.RetryFor, c.TLS, c.AttemptTimeout = retry, secure, cmp.Or(f.attempt, c.AttemptTimeout)
+	return api.NewClient(c)
+}
+
+func (f *clientFlags) clientConfig(retry time.Duration) (c api.ClientConfig, err error) {
+	for i, url := range f.endpoints {
+		f.endpoints[i] = strings.TrimSpace(url)
+	}
+	c = api.DefaultClientConfig(f.endpoints...)
+	c.RetryFor, c.AttemptTimeout = retry, cmp.Or(f.attempt, c.AttemptTimeout)
+	if c.TLS, err = f.tls.config(); err != nil {
+		return c, err
+	}
 	if err := f.login.configure(&c); err != nil {
-		return nil, err
+		return c, err
 	}
-	client, err := api.NewClient(c)
+	err = c.Validate()
 	if wrong, ok := errors.AsType[*configerr.Error](err); ok {
-		return nil, usageError{wrong.Renamed(map[configerr.Name]string{"Endpoints": "--endpoints or " + config.EndpointsEnv})}
+		return c, usageError{wrong.Renamed(map[configerr.Name]string{"Endpoints": "--endpoints or " + config.EndpointsEnv})}
 	}
-	return client, err
+	return c, err
 }
 
 // refused is the error of an item, nil for NONE.

@@ -31,6 +31,9 @@ func (l *loginFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&l.passwordFile, "password-file", textfile.Path(os.Getenv(config.PasswordFileEnv)), "file with the password of --user, instead of a prompt; env "+
 		config.PasswordFileEnv)
 	c.Flags().StringVar(&l.tokenFile, "token-file", textfile.Path(os.Getenv(config.TokenFileEnv)), "log in with the token in this file; env "+config.TokenFileEnv)
+}
+
+func (l *loginFlags) addDataDir(c *cobra.Command) {
 	c.Flags().StringVar(&l.dataDir, "data-dir", "", "connect to the node running in this data directory as its owner, with all permissions")
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"log/slog"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -33,4 +34,16 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 		return nil, usagef("--cert-file, --key-file: %w", err)
 	}
 	return &tls.Config{RootCAs: trusted.Pool, Certificates: own.Certificates}, nil
+}
+
+// reload makes a long-running client present the certificate that is in the files now.
+func (f *tlsFlags) reload(c *tls.Config, logger *slog.Logger) error {
+	if f.cert == "" {
+		return nil
+	}
+	keys, err := keyfiles.Files{CertFile: f.cert, KeyFile: f.key}.Watch("TLS to the control plane", logger, func(*keyfiles.TLS) error { return nil })
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return &keys.Current().Certificates[0], nil
+	}
+	return err
 }

@@ -34,6 +34,7 @@ func TestMonitoring(t *testing.T) {
 	t.Parallel()
 	c, addrs := startBrokers(t)
 	exported := awaitMetrics(t, c)
+	addBrokerMetrics(t, exported)
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
 	t.Run("names", func(t *testing.T) { testNames(t, exported) })
 	t.Run("prometheus", func(t *testing.T) { testPrometheus(t, c, addrs) })
@@ -77,6 +78,17 @@ func awaitMetrics(t *testing.T, c *cluster) (all families) {
 		all[f.GetName()] = f
 	}
 	return all
+}
+
+// addBrokerMetrics adds those that only a broker without a disk exports.
+func addBrokerMetrics(t *testing.T, all families) {
+	found, err := scrape(startDiskless(t, "a").readyBroker().URL())
+	require.NoError(t, err)
+	for name, f := range found {
+		if all[name] == nil && strings.HasPrefix(name, "cpnode_") {
+			all[name] = f
+		}
+	}
 }
 
 func scrape(url string) (families, error) {

@@ -29,7 +29,7 @@ and decides when an object can be deleted: three nodes, one raft log, no databas
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
-	addCommands(root, "Run a node:", serveCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
+	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
 	addCommands(root, "Manage a cluster:", clusterCommand(), topicCommand(), txnCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())

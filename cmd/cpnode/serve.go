@@ -23,46 +23,75 @@ const heapFloor = 48 << 20
 
 // serve runs a node until the command's context ends or the node stops by itself. readerGone is called when the
 // reader of its output has exited.
-func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone func()) (err error) {
+func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone func()) error {
+	return runService(cmd, c, readerGone, func(ctx context.Context, c config.Config) (service, error) {
+		if err := raftmetrics.Register(c.Registry); err != nil {
+			return service{}, err
+		}
+		node, err := server.Start(ctx, c.Server())
+		if err != nil {
+			return service{}, err
+		}
+		return service{
+			lifecycle: node, announceReady: announce(cmd.OutOrStdout(), c, node),
+			describe: func() []any { return []any{"role", node.Node().Status().Role} },
+		}, nil
+	})
+}
+
+// lifecycle is what a node and a broker have in common.
+type lifecycle interface {
+	WaitReady(context.Context) error
+	Done() <-chan struct{}
+	Err() error
+	Close() error
+}
+
+// service is a node or a broker that has started.
+type service struct {
+	lifecycle
+	announceReady func()
+	describe      func() []any // attributes of the log line at its stop
+}
+
+// runService sets up what belongs to the process, and runs what start returns.
+func runService(cmd *cobra.Command, c config.Config, readerGone func(), start func(context.Context, config.Config) (service, error)) (err error) {
 	defer runtime.KeepAlive(make([]byte, heapFloor))
 	log := sayThrough(cmd, linesMissing(c), readerGone)
 	c.Logger, c.Version = newLogger(log, c), release()
 	for _, warning := range c.InputWarnings {
 		c.Logger.Warn(warning)
 	}
-	if c.Registry, err = newRegistry(log); err != nil {
-		return err
-	}
+	c.Registry = newRegistry(log)
 	stopProfiles, err := serveProfiles(c.PprofAddr)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopProfiles()) }()
-	node, err := server.Start(context.WithoutCancel(cmd.Context()), c.Server()) // an early signal is a clean stop too
+	s, err := start(context.WithoutCancel(cmd.Context()), c) // an early signal is a clean stop too
 	if err != nil {
 		return err
 	}
 	notify(c.Logger, stateListening)
-	announceReady := announce(cmd.OutOrStdout(), c, node)
-	if node.WaitReady(cmd.Context()) == nil {
-		announceReady()
+	if s.WaitReady(cmd.Context()) == nil {
+		s.announceReady()
 		notify(c.Logger, stateServing)
 	}
 	select {
 	case <-cmd.Context().Done():
-		c.Logger.Info("stopping", "role", node.Node().Status().Role)
-	case <-node.Done():
-		err = node.Err()
+		c.Logger.Info("stopping", s.describe()...)
+	case <-s.Done():
+		err = s.Err()
 	}
 	notify(c.Logger, stateStopping)
-	return errors.Join(err, node.Close())
+	return errors.Join(err, s.Close())
 }
 
-// newRegistry has the metrics that exist once in a process: those of Go, the system, the log and hashicorp/raft.
-func newRegistry(log *asyncwriter.Writer) (*prometheus.Registry, error) {
+// newRegistry has the metrics that exist once in a process: those of Go, the system and the log.
+func newRegistry(log *asyncwriter.Writer) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), countMissing(log))
-	return r, raftmetrics.Register(r)
+	return r
 }
 
 func newLogger(w io.Writer, c config.Config) *slog.Logger {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -38,6 +39,7 @@ type Cluster struct {
 	// PipeLog, if set, is called at each start of a node to put a pipe in front of its log file, which it takes over.
 	PipeLog func(log *os.File) (LogPipe, error)
 
+	brokers []*Node
 	dropped []*Node
 	binary  string // of cpnode
 	dir     string // holds a directory and a log file for each node
@@ -89,6 +91,18 @@ func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
 		return n, c.Network.Connect(c)
 	}
 	return n, nil
+}
+
+// AddBroker creates a `cpnode broker` with free addresses, without starting it. It gets flags, and not those of the
+// cluster. Of the cluster-wide methods only Close concerns it.
+func (c *Cluster) AddBroker(id string, flags ...string) (b *Node, err error) {
+	b = &Node{ID: id, Log: filepath.Join(c.dir, id+".log"), Endpoints: c.URLs(), Flags: flags, Env: map[string]string{}, Binary: c.binary, cluster: c}
+	if b.HTTPAddr, err = loopback.FreeAddr(); err != nil {
+		return nil, err
+	}
+	c.brokers = append(c.brokers, b)
+	b.KafkaAddr, err = loopback.FreeAddr()
+	return b, err
 }
 
 // Drop excludes a node from the cluster-wide methods, except Close.
@@ -178,7 +192,7 @@ func (c *Cluster) alike(ctx context.Context) (bool, error) {
 
 // Close kills all processes. It is idempotent.
 func (c *Cluster) Close() {
-	for _, n := range slices.Concat(c.Nodes, c.dropped) {
+	for _, n := range slices.Concat(c.brokers, c.Nodes, c.dropped) {
 		n.Kill()
 	}
 	if c.Network != nil {

@@ -31,6 +31,9 @@ type Node struct {
 
 	LogPipe LogPipe // of the latest process; nil without Cluster.PipeLog
 
+	// Endpoints makes it a broker without a node, of the nodes at these URLs.
+	Endpoints []string
+
 	cluster *Cluster
 	process *os.Process // nil while it is down
 	exited  chan struct{}
@@ -42,6 +45,10 @@ func (n *Node) URL() string { return "http://" + n.HTTPAddr }
 
 // Start starts the node unless it runs; AwaitReady waits for it.
 func (n *Node) Start() error {
+	if len(n.Endpoints) > 0 {
+		args := []string{"broker", "--endpoints", strings.Join(n.Endpoints, ","), "--http-addr", n.HTTPAddr, "--kafka.listen.addr", n.KafkaAddr}
+		return n.Run(append(args, n.Flags...)...)
+	}
 	args := []string{"serve", "--node-id", n.ID, "--data-dir", n.Dir, "--http-addr", n.HTTPAddr, "--raft-addr", n.RaftAddr}
 	if n.KafkaAddr != "" {
 		args = append(args, "--kafka.listen.addr", n.KafkaAddr)

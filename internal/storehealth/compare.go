@@ -30,18 +30,18 @@ const (
 	evidenceTimeout = 10 * time.Second
 )
 
-// comparison is the state of compareStores.
+// comparison compares a node's store with those of the other nodes.
 type comparison struct {
 	*Monitor
+	node *raftnode.Node
 	seen map[string]bool // tokens that were found; they need not be read again
 	// conclusive says that the last round had all the evidence that waiting can bring.
 	conclusive bool
 }
 
-func (m *Monitor) compareStores(ctx context.Context) {
-	c := comparison{Monitor: m}
-	done := sync.OnceFunc(func() { close(m.compared) })
-	for m.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
+func (c *comparison) run(ctx context.Context) {
+	done := sync.OnceFunc(func() { close(c.compared) })
+	for c.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
 	}
 	accepted, differing, began := false, 0, time.Now()
 	for ctx.Err() == nil {
@@ -49,13 +49,13 @@ func (m *Monitor) compareStores(ctx context.Context) {
 		if differing++; !differs {
 			differing = 0
 		}
-		if differs && differing < confirmations || !differs && !m.Compared() && !c.conclusive && time.Since(began) < evidenceTimeout {
+		if differs && differing < confirmations || !differs && !c.Compared() && !c.conclusive && time.Since(began) < evidenceTimeout {
 			sleep.For(ctx, confirmPause)
 			continue
 		}
-		m.update(func() {
-			if m.report.Mismatch = outrankedBy != ""; m.report.Mismatch {
-				m.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
+		c.update(func() {
+			if c.report.Mismatch = outrankedBy != ""; c.report.Mismatch {
+				c.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
 			}
 		})
 		done()
@@ -63,7 +63,7 @@ func (m *Monitor) compareStores(ctx context.Context) {
 			return
 		}
 		accepted = outrankedBy == ""
-		sleep.For(ctx, m.interval)
+		sleep.For(ctx, c.interval)
 	}
 }
 
@@ -101,8 +101,8 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	own := raftnode.MemberStore{Instance: c.node.Instance(), StoreReport: c.node.StoreReport()}
 	own.Agreeing = agreeing
 	if len(others) > 0 {
-		var known bool
-		if own.HasClaim, known = c.hasClaim(ctx); !known {
+		var err error
+		if own.HasClaim, err = c.hasClaim(ctx, c.node.Status().ClusterID); err != nil {
 			return false, ""
 		}
 	}
@@ -116,11 +116,10 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	return len(others) > 0, ""
 }
 
-// hasClaim looks in this node's store for the cluster's claim on its prefix.
-func (c *comparison) hasClaim(ctx context.Context) (has, known bool) {
-	owners, err := archive.Owners(ctx, c.objects)
-	cluster := c.node.Status().ClusterID
-	return slices.ContainsFunc(owners, func(o archive.Owner) bool { return o.ClusterID == cluster }), err == nil
+// hasClaim looks in the store for a cluster's claim on its prefix.
+func (m *Monitor) hasClaim(ctx context.Context, cluster string) (bool, error) {
+	owners, err := archive.Owners(ctx, m.objects)
+	return slices.ContainsFunc(owners, func(o archive.Owner) bool { return o.ClusterID == cluster }), err
 }
 
 // outranks decides between two nodes with different stores: that which holds the cluster's claim is right, else that

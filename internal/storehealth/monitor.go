@@ -35,9 +35,18 @@ const (
 	probeSpacing = 10
 )
 
-// Monitor watches a node's object store, and publishes what it finds in the node's report.
+// Member is the node or broker whose store is watched.
+type Member interface {
+	Lineage() store.Lineage
+	StoreReport() raftnode.StoreReport
+	SetStoreReport(raftnode.StoreReport)
+}
+
+// Monitor watches a member's object store, and publishes what it finds in the member's report.
 type Monitor struct {
-	node     *raftnode.Node
+	member   Member
+	marker   func() string         // the key of its marker; empty for a broker, which would leave one behind
+	compare  func(context.Context) // finds out whether the store is the cluster's
 	objects  objectstore.Store
 	interval time.Duration
 	logger   *slog.Logger
@@ -60,9 +69,16 @@ type failures struct {
 
 // NewMonitor returns a monitor that does nothing until it runs.
 func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *Monitor {
+	m := newMonitor(node, raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, objects, interval, logger, r)
+	m.marker = func() string { return markerPrefix + node.Instance() }
+	m.compare = (&comparison{Monitor: m, node: node}).run
+	return m
+}
+
+func newMonitor(member Member, first raftnode.StoreReport, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *Monitor {
 	m := &Monitor{
-		node: node, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
-		report: raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, failures: map[objectstore.Request]*failures{},
+		member: member, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
+		report: first, failures: map[objectstore.Request]*failures{},
 	}
 	m.errors = promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
 		Help: "Failed requests to the object store, by kind: put, get, list or delete. Probes are not counted."}, []string{"request"})
@@ -70,16 +86,16 @@ func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Du
 		m.errors.WithLabelValues(string(kind))
 		m.failures[kind] = &failures{}
 	}
-	node.SetStoreReport(m.report)
-	RegisterFailing(node, r)
+	member.SetStoreReport(m.report)
+	RegisterFailing(member, r)
 	return m
 }
 
-// RegisterFailing exports whether the node's StoreReport has a problem. NewMonitor calls it.
-func RegisterFailing(node *raftnode.Node, r prometheus.Registerer) {
+// RegisterFailing exports whether the member's StoreReport has a problem. NewMonitor calls it.
+func RegisterFailing(member Member, r prometheus.Registerer) {
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_object_store_failing",
 		Help: "1 while this node's requests to the object store fail, or its store is not that of the other nodes."}, func() float64 {
-		if node.StoreReport().Problem != "" {
+		if member.StoreReport().Problem != "" {
 			return 1
 		}
 		return 0
@@ -90,7 +106,7 @@ func RegisterFailing(node *raftnode.Node, r prometheus.Registerer) {
 func (m *Monitor) Run(ctx context.Context) {
 	var comparing sync.WaitGroup
 	defer comparing.Wait()
-	comparing.Go(func() { m.compareStores(ctx) })
+	comparing.Go(func() { m.compare(ctx) })
 	for full := true; ; {
 		writes := m.mayWrite()
 		var problem string
@@ -103,9 +119,11 @@ func (m *Monitor) Run(ctx context.Context) {
 			return
 		}
 		m.update(func() { m.probed = problem })
-		full = m.pause(ctx) || problem != "" || full && !writes || m.node.StoreReport().Token == ""
+		full = m.pause(ctx) || problem != "" || full && !writes || m.lacksMarker()
 	}
 }
+
+func (m *Monitor) lacksMarker() bool { return m.marker() != "" && m.member.StoreReport().Token == "" }
 
 // pause waits for the next probe, and reports whether a request has failed meanwhile.
 func (m *Monitor) pause(ctx context.Context) (failed bool) {
@@ -117,15 +135,15 @@ func (m *Monitor) pause(ctx context.Context) (failed bool) {
 
 // mayWrite is false in a cluster that does not own its prefix, or does not know yet.
 func (m *Monitor) mayWrite() bool {
-	lineage := m.node.Lineage()
+	lineage := m.member.Lineage()
 	return lineage.Archive != store.ArchiveRestored && ops.NotOwner(lineage) == nil
 }
 
 func (m *Monitor) probeAll(ctx context.Context) (problem string) {
-	if m.node.StoreReport().Token == "" { // first, because the other nodes may be waiting for it
+	if m.lacksMarker() { // first, because the other nodes may be waiting for it
 		token := rand.Text()
 		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
-		err := m.objects.Put(bounded, markerPrefix+m.node.Instance(), strings.NewReader(token), int64(len(token)))
+		err := m.objects.Put(bounded, m.marker(), strings.NewReader(token), int64(len(token)))
 		cancel()
 		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
 			return Problem([]Result{{Request: objectstore.RequestPut, Err: err}})
@@ -141,7 +159,7 @@ func (m *Monitor) probeAll(ctx context.Context) (problem string) {
 func (m *Monitor) probeGet(ctx context.Context) (problem string) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	_, err := read(ctx, m.objects, markerPrefix+m.node.Instance())
+	_, err := read(ctx, m.objects, cmp.Or(m.marker(), probePrefix+"absent"))
 	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
 		m.update(func() { m.report.Token = "" })
 		return ""
@@ -156,7 +174,7 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 		if err := wake.Wait(ctx, m.compared); err != nil {
 			return err
 		}
-		if report := m.node.StoreReport(); report.Mismatch {
+		if report := m.member.StoreReport(); report.Mismatch {
 			return errors.New(report.Problem)
 		}
 	}
@@ -193,12 +211,13 @@ func (m *Monitor) update(change func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change()
-	before, after := m.node.StoreReport(), m.report
+	before, after := m.member.StoreReport(), m.report
 	if !after.Mismatch {
 		after.Problem = cmp.Or(m.probed, m.repeatedFailures())
 	}
-	m.node.SetStoreReport(after)
+	m.member.SetStoreReport(after)
 	switch {
+	case after.Mismatch && m.marker() == "": // a broker logs why it is not ready
 	case after.Mismatch && !before.Mismatch:
 		m.logger.Error("this node accepts no records", "reason", after.Problem)
 	case after.Problem != "" && before.Problem == "":

@@ -1,5 +1,5 @@
-// Package storehealth finds out whether a node's object store works, and whether it is the one that the other nodes
-// use. [Probe] tries each kind of request once; a [Monitor] keeps watching.
+// Package storehealth finds out whether the object store of a node or broker works, and whether it is the cluster's.
+// [Probe] tries each kind of request once; a [Monitor] keeps watching.
 package storehealth
 
 import (

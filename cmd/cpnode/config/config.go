@@ -51,11 +51,14 @@ func (c *Config) Server() server.Config {
 }
 
 // Validate checks what no single key can check.
-func (c *Config) Validate() error {
+func (c *Config) Validate() error { return c.ValidateWith(c.Config.Validate) }
+
+// ValidateWith is Validate for a process whose server is checked by validate.
+func (c *Config) ValidateWith(validate func() error) error {
 	if c.PprofAddr != "" && !hostport.Loopback(c.PprofAddr) {
 		return fmt.Errorf("pprof.addr: %s is not a loopback address, and profiles expose memory contents; use 127.0.0.1 and a tunnel", c.PprofAddr)
 	}
-	err := c.Config.Validate()
+	err := validate()
 	if err != nil && len(c.InputWarnings) > 0 {
 		return fmt.Errorf("%w (%s)", err, strings.Join(c.InputWarnings, "; "))
 	}

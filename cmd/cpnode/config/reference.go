@@ -16,6 +16,7 @@ func Reference() string {
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", k.Name, k.Type(), code(k.Value(&defaults)), k.Allowed(), k.Meaning)
 		}
 	}
+	b.WriteString(brokerReference())
 	return b.String()
 }
 

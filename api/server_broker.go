@@ -1,0 +1,103 @@
+package api
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// BrokerServer is the HTTP side of a broker without a node: /healthz (or /livez), /readyz and /metrics, under the
+// rules of a node's Server.
+type BrokerServer struct {
+	remote *Remote
+	ready  func() error
+	config ServerConfig
+	hosts  hosts
+	http   *http.Server
+}
+
+// NewBrokerServer serves the probes of the broker that uses remote. ready says why it is not.
+func NewBrokerServer(remote *Remote, ready func() error, config ServerConfig) *BrokerServer {
+	s := &BrokerServer{remote: remote, ready: ready, config: config, hosts: newHosts(strings.Split(config.AllowedHosts, ","))}
+	s.http = newHTTPServer(s)
+	return s
+}
+
+// Serve answers on l until Shutdown, after which it returns nil.
+func (s *BrokerServer) Serve(l net.Listener) error { return serveUntilShutdown(s.http, l) }
+
+// Shutdown is as for Server.
+func (s *BrokerServer) Shutdown(ctx context.Context) error { return shutDown(ctx, s.http) }
+
+// ServeHTTP answers one request.
+func (s *BrokerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := s.route(w, r); err != nil {
+		e, _ := protocol.ErrorFor(err)
+		sendRefusal(w, r, e)
+	}
+}
+
+func (s *BrokerServer) route(w http.ResponseWriter, r *http.Request) error {
+	switch path := r.URL.Path; {
+	case !s.hosts.allow(r):
+		return errHost(r)
+	case path != "/healthz" && path != "/livez" && path != "/readyz" && (path != metricsPath || s.config.Gatherer == nil):
+		return ops.Errorf(ops.UnknownOperation, "no such route %q: this is a broker, which serves /healthz, /readyz and /metrics; use the address of a node", path)
+	case r.Method != http.MethodGet && r.Method != http.MethodHead:
+		w.Header().Set("Allow", "GET, HEAD")
+		return ops.Errorf(ops.MethodNotAllowed, "%s accepts only GET or HEAD", path)
+	case path == metricsPath:
+		if err := s.admitObserver(r); err != nil {
+			return err
+		}
+		promhttp.HandlerFor(s.config.Gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	case path == "/readyz":
+		sendHealth(w, r, s.readiness(r))
+	default:
+		sendHealth(w, r, health{OK: true})
+	}
+	return nil
+}
+
+func (s *BrokerServer) readiness(r *http.Request) health {
+	err := s.ready()
+	if err == nil {
+		return health{OK: true}
+	}
+	guard := s.remote.Guard()
+	probe := guard.Current() && !hasCredentials(r) && guard.Asks(s.config.peerOf(r)) // which is no failed login
+	switch {
+	case !probe && s.admitObserver(r) == nil:
+		return health{Reason: err.Error()}
+	case !guard.Current():
+		return health{Reason: "not ready: " + errNoRules.Message}
+	}
+	return health{Reason: "not ready"}
+}
+
+var errNoRules = ops.Errorf(ops.NoLeader, "this broker has no control plane, and cannot verify credentials; its log says why")
+
+// admitObserver refuses a client that may not see reasons and metrics. Before its first contact a broker has nothing of
+// its cluster's to show, like a node with an empty state.
+func (s *BrokerServer) admitObserver(r *http.Request) error {
+	peer, guard := s.config.peerOf(r), s.remote.Guard()
+	if s.remote.ClusterID() == "" && !peer.Asked {
+		return nil
+	}
+	if !guard.Current() {
+		return errNoRules
+	}
+	by, err := logInAt(guard, peer, r)
+	if err != nil || slices.ContainsFunc(forObservers, func(o access.Operation) bool { return guard.Allows(by, o.Cluster()) }) {
+		return err
+	}
+	return guard.Authorize(by, forObservers[0].Cluster())
+}

@@ -1,0 +1,47 @@
+package config
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/cpnode/cpnode/server"
+)
+
+// brokerKeyNames are the keys of `cpnode broker` beyond the groups Kafka, TLS for clients and Object store.
+var brokerKeyNames = []string{
+	"http.addr", "http.insecure", "http.allowed.hosts", "insecure", "pprof.addr", "log.level", "log.format",
+	"merge.interval.ms", "merge.min.age.ms", "merge.max.bytes.per.second", "merge.max.object.bytes",
+	"compaction.enable", "compaction.interval.ms", "compaction.max.wait.ms", "compaction.memory.bytes", "compaction.max.bytes.per.second",
+}
+
+func (k Key) ofBroker() bool {
+	same := func(other Key) bool { return other.Name == k.Name }
+	return slices.Contains(brokerKeyNames, k.Name) || slices.ContainsFunc(slices.Concat(kafkaKeys, tlsKeys, objectStoreKeys), same)
+}
+
+// DefaultBroker returns the default of every key for `cpnode broker`.
+func DefaultBroker() Config {
+	c := Default()
+	c.HTTPAddr = server.DefaultBrokerConfig().HTTPAddr
+	return c
+}
+
+// AddBrokerFlags adds the flags of a broker's keys, and that of the file.
+func AddBrokerFlags(flags *pflag.FlagSet) {
+	addFlags(flags, DefaultBroker(), slices.DeleteFunc(slices.Clone(Keys), func(k Key) bool { return !k.ofBroker() }))
+}
+
+// OnlyOfNodes reports whether flag is one of `cpnode serve` that a broker does not have.
+func OnlyOfNodes(flag string) bool {
+	return slices.ContainsFunc(Keys, func(k Key) bool { return k.Flag() == flag && !k.ofBroker() })
+}
+
+func brokerReference() string {
+	return "\n## Brokers without disks\n\n" +
+		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, TLS for clients and Object store, and\n`" +
+		strings.Join(brokerKeyNames, "`, `") + "`.\n" +
+		"It ignores the other keys in a file or the environment, so it can share them with the nodes, and rejects them as flags.\n" +
+		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" + server.DefaultKafkaAddr + "`, or a free port if that is in use.\n"
+}

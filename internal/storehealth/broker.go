@@ -1,0 +1,171 @@
+package storehealth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// A broker without a node has no say in which store is the cluster's: it must find a node's marker in its own, or
+// where no node has put one, the cluster's claim.
+
+// Cluster is what a broker knows of its cluster.
+type Cluster interface {
+	Ready() error
+	ClusterID() string
+	Lineage() store.Lineage
+}
+
+// StatusReader asks the nodes for their markers.
+type StatusReader interface {
+	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
+}
+
+// BrokerStore is the Monitor of a broker without a node, and its Member.
+type BrokerStore struct {
+	*Monitor
+	cluster   Cluster
+	nodes     StatusReader
+	published atomic.Pointer[raftnode.StoreReport]
+	verdict   atomic.Pointer[error]
+}
+
+var (
+	errVerifying  = errors.New("this broker is checking that its object store is the cluster's")
+	errOtherStore = errors.New("this broker's object store is not that of its cluster: give it the object.store.* settings of the nodes, the prefix included, and restart it")
+	errNoMarker   = errors.New("no node reports an object store that brokers can share: check the nodes' object.store.* settings with cpnode store check")
+)
+
+// NewBrokerStore returns a monitor that does nothing until it runs.
+func NewBrokerStore(cluster Cluster, nodes StatusReader, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *BrokerStore {
+	b := &BrokerStore{cluster: cluster, nodes: nodes}
+	b.verdict.Store(&errVerifying)
+	b.Monitor = newMonitor(b, raftnode.StoreReport{}, objects, interval, logger, r)
+	b.marker, b.compare = func() string { return "" }, b.verify
+	return b
+}
+
+// Lineage implements Member. Until the cluster is known, it is one under which nothing is written.
+func (b *BrokerStore) Lineage() store.Lineage {
+	if b.cluster.ClusterID() == "" {
+		return store.Lineage{Archive: store.ArchiveRestored}
+	}
+	return b.cluster.Lineage()
+}
+
+// StoreReport implements Member.
+func (b *BrokerStore) StoreReport() raftnode.StoreReport { return *b.published.Load() }
+
+// SetStoreReport implements Member.
+func (b *BrokerStore) SetStoreReport(r raftnode.StoreReport) { b.published.Store(&r) }
+
+// Verified returns nil once the store is known to be the cluster's, and otherwise why it is not.
+func (b *BrokerStore) Verified() error { return *b.verdict.Load() }
+
+// verify keeps the verdict up to date. Once the store was verified, only proof of a difference takes that back.
+func (b *BrokerStore) verify(ctx context.Context) {
+	done := sync.OnceFunc(func() { close(b.compared) })
+	for differing, pause := 0, confirmPause; ctx.Err() == nil; {
+		for b.cluster.Ready() != nil && sleep.For(ctx, memberPoll) == nil {
+		}
+		err, verified := b.round(ctx), b.Verified() == nil
+		if differing++; !errors.Is(err, errOtherStore) {
+			differing = 0
+		}
+		switch {
+		case differing > 0 && differing < confirmations:
+			pause = confirmPause
+		case err == nil:
+			b.publish(nil)
+			done()
+			pause = b.interval
+		case differing > 0 && verified: // its Kafka listeners are closed for good
+			b.publish(err)
+			return
+		case !verified:
+			b.publish(err)
+		}
+		sleep.For(ctx, pause)
+		pause = min(2*pause, b.interval)
+	}
+}
+
+func (b *BrokerStore) publish(verdict error) {
+	b.update(func() {
+		if b.report.Mismatch = errors.Is(verdict, errOtherStore); b.report.Mismatch {
+			b.report.Problem = verdict.Error()
+		}
+	})
+	b.verdict.Store(&verdict)
+}
+
+// round first asks one node about itself, which costs the leader nothing and waits for no node that is down.
+func (b *BrokerStore) round(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if b.findMarker(ctx, api.Stale()) == nil {
+		return nil
+	}
+	if err = b.findMarker(ctx); errors.Is(err, errNoMarker) {
+		return b.findClaim(ctx)
+	}
+	return err
+}
+
+func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error {
+	status, err := b.nodes.ClusterStatus(ctx, &api.ClusterStatusRequest{}, opts...)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errVerifying, err)
+	}
+	if status.ClusterID != b.cluster.ClusterID() {
+		return fmt.Errorf("%w: an endpoint is a node of another cluster, %s", errVerifying, status.ClusterID)
+	}
+	verdict := errNoMarker
+	for _, node := range status.Members {
+		if node.StoreMarker == "" {
+			continue
+		}
+		switch token, err := read(ctx, b.objects, markerPrefix+node.Instance); {
+		case err == nil && token == node.StoreMarker:
+			return nil
+		case err != nil && !errors.Is(err, objectstore.ErrNotFound):
+			return unreadable(objectstore.RequestGet, err)
+		}
+		verdict = errOtherStore
+	}
+	return verdict
+}
+
+// findClaim looks for the claim of the prefix's owner. The nodes of a read-only cluster put no markers.
+func (b *BrokerStore) findClaim(ctx context.Context) error {
+	owner, lineage := b.cluster.ClusterID(), b.cluster.Lineage()
+	if ops.NotOwner(lineage) != nil {
+		owner = lineage.Other
+	} else if lineage.Claim == 0 {
+		return errNoMarker
+	}
+	switch found, err := b.hasClaim(ctx, owner); {
+	case err != nil:
+		return unreadable(objectstore.RequestList, err)
+	case !found:
+		return errOtherStore
+	}
+	return nil
+}
+
+func unreadable(kind objectstore.Request, err error) error {
+	return errors.New("this broker cannot use its object store: " + Problem([]Result{{Request: kind, Err: err}}))
+}

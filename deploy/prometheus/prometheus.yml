@@ -1,4 +1,4 @@
-# Use one job per cluster: the rules and the dashboard aggregate nodes by job.
+# Use one job per cluster: the rules and the dashboard aggregate nodes and brokers by job.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -14,3 +14,6 @@ scrape_configs:
     authorization: {credentials_file: prometheus.token}
     static_configs:
       - targets: ["cpnode-a:7443", "cpnode-b:7443", "cpnode-c:7443"]
+      # Brokers without disks belong to the same job, with this label. Discover them if they come and go:
+      # - targets: ["cpnode-broker-1:7443"]
+      #   labels: {role: broker}

@@ -1,4 +1,5 @@
-# Alerts of a cpnode cluster. All targets of one job are the nodes of one cluster.
+# Alerts of a cpnode cluster. All targets of one job are the nodes and brokers of one cluster;
+# those of "cpnode broker" have the label role="broker".
 # docs/metrics.md describes each metric. The tests are in rules_test.yml.
 groups:
   - name: cpnode-cluster
@@ -15,7 +16,7 @@ groups:
             quorum is permanently lost, follow "Recover from quorum loss" in docs/operating.md.
 
       - alert: CpnodeNodeDown
-        expr: up{job=~".*cpnode.*"} < 1
+        expr: up{job=~".*cpnode.*", role!="broker"} < 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -233,6 +234,15 @@ groups:
 
   - name: cpnode-kafka
     rules:
+      - alert: CpnodeBrokerNotReady
+        expr: cpnode_broker_ready < 1 or up{job=~".*cpnode.*", role="broker"} < 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the broker is down, or accepts no records"
+          action: >-
+            Its log and its /readyz give the reason; see docs/scaling.md. Its clients use the other brokers.
+
       - alert: CpnodeKafkaPutsSlow
         expr: histogram_quantile(0.9, sum by (job, le) (rate(cpnode_kafka_object_put_duration_seconds_bucket[5m]))) > 2
         for: 5m
@@ -317,8 +327,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the object store"
           action: >-
-            "cpnode cluster status" says which requests fail and why, or that the node has another store than the others. Small writes
-            still succeed until inline storage is full.
+            "cpnode cluster status" says which requests fail and why, or that the node has another store than the others; for a broker
+            without a disk, its log does. Small writes still succeed until inline storage is full.
 
       - alert: CpnodeArchiveBehind
         expr: max by (job) (cpnode_archive_lag_seconds) > 60

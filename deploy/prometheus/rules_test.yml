@@ -33,6 +33,22 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertname="CpnodeNoLeader", alertstate="firing"}', eval_time: 10m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeNoLeader", alertstate="firing", job="cpnode", severity="critical"}', value: 1}]}
 
+  - name: brokers that are not ready, down, or scaled away
+    interval: 15s
+    input_series:
+      - {series: 'cpnode_raft_leader{job="cpnode", instance="a"}', values: '1x44'}
+      - {series: 'cpnode_broker_ready{job="cpnode", role="broker", instance="refused"}', values: '0x44'}
+      - {series: 'cpnode_broker_ready{job="cpnode", role="broker", instance="started"}', values: '0x2 1x42'}
+      - {series: 'up{job="cpnode", role="broker", instance="down"}', values: '1x4 0x40'}
+      - {series: 'up{job="cpnode", role="broker", instance="gone"}', values: '1x4 0x2 stale'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="CpnodeBrokerNotReady", instance="refused"}', value: 1}
+          - {labels: '{alertname="CpnodeBrokerNotReady", instance="down"}', value: 1}
+
   - name: certificate that ends
     interval: 1h
     input_series:

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction clients stores page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction clients stores page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -107,12 +107,18 @@ jepsen-transactions:
 jepsen-compaction:
 	go run ./jepsen/compaction --for 30m $(RUN)
 
+# Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour.
+jepsen-scaling:
+	go run ./jepsen/brokers --test scaling --for 15m $(RUN)
+
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
-# Connect follow. Without ADDR they also meet crashes, a restore and compaction, and responses are compared with those of Apache Kafka.
+# Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, and responses are
+# compared with those of Apache Kafka.
 clients: build
 	test/clients/run "$(ADDR)"
 	test/clients/applications "$(ADDR)"
 	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/clients/applications)
+	$(if $(ADDR),,test/clients/scaling)
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/clients/compacted)
 	$(if $(ADDR),,test/clients/upgrade)
@@ -148,7 +154,7 @@ release:
 
 # Holds the manifests against the schemas that Kubernetes publishes; needs Python.
 manifests: bin/venv/bin/kubernetes-validate
-	$< --strict deploy/kubernetes/cpnode.yaml
+	$< --strict deploy/kubernetes/*.yaml
 
 bin/venv/bin/kubernetes-validate:
 	python3 -m venv bin/venv

@@ -1,7 +1,7 @@
 // Command brokers tests the Kafka port of three real processes under faults, with clients that
 // others wrote.
 //
-//	go run ./jepsen/brokers --test leaders|coordinator|objects|small [--for 10m] [--seed N] DIR
+//	go run ./jepsen/brokers --test leaders|coordinator|objects|small|scaling|scaling-quick [--for 10m] [--seed N] DIR
 //
 // leaders: producers of Java, librdkafka and franz-go write while the puts of one broker take 2 s, it
 // is fenced and comes back, and the raft leader is killed; then again when nobody remembers them.
@@ -9,6 +9,8 @@
 // objects: consumers change brokers while one is 5 s behind, and objects vanish under them.
 // small: records go inline and by the bucket while commits come late, topics are cut and deleted during a
 // gathering, and leaders are killed between its put and its entry.
+// scaling: the nodes have no Kafka port, and brokers without disks go from 1 to 8 to 2 by SIGTERM and SIGKILL, and are
+// cut off from the nodes, which have faults too. scaling-quick is one round of it with fewer clients.
 //
 // DIR must not exist yet. It is left with history, faults, logs and data, and can be judged again by
 // go run ./jepsen/check DIR. The exit code is 1 when anything is wrong.
@@ -38,16 +40,24 @@ type test struct {
 	run     func(*running, context.Context)
 	flags   []string  // of the nodes
 	options []kgo.Opt // of franz-go, beyond its defaults
+	fleet   bool      // the brokers are not the nodes
 }
 
 // byTheBucket is for tests of slow puts and vanishing objects, which small records would not meet.
 var byTheBucket = []string{"--produce.inline.max.bytes", "0"}
 
+// eager clients find a broker that has come or gone within a round.
+var eager = []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(500 * time.Millisecond)}
+
+const quickTest = "scaling-quick"
+
 var tests = map[string]test{
-	"leaders":     {(*running).leaders, byTheBucket, []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(500 * time.Millisecond)}},
-	"coordinator": {(*running).coordinator, nil, nil},
-	"objects":     {(*running).objects, slices.Concat(vanishing, byTheBucket), nil},
-	"small":       {(*running).small, slices.Concat(vanishing, kafka.BothWays), nil},
+	"leaders":     {run: (*running).leaders, flags: byTheBucket, options: eager},
+	"coordinator": {run: (*running).coordinator},
+	"objects":     {run: (*running).objects, flags: slices.Concat(vanishing, byTheBucket)},
+	"small":       {run: (*running).small, flags: slices.Concat(vanishing, kafka.BothWays)},
+	"scaling":     {run: (*running).scaling, flags: scalingFlags, options: eager, fleet: true},
+	quickTest:     {run: (*running).scalingQuick, flags: scalingFlags, options: eager, fleet: true},
 }
 
 // options are what the command line says.

@@ -36,6 +36,7 @@ type running struct {
 	clients  *kafka.Clients
 	admin    *kafka.Admin
 	runtimes runtimes.Installed
+	fleet    *fleet // nil where the nodes are the brokers
 
 	foreigners []*foreign
 	topics     []string // that are read at the end
@@ -60,15 +61,22 @@ func (r *running) record(ctx context.Context) (err error) {
 	r.equip()
 	defer r.cluster.Close()
 	must.Do(r.cluster.Start(ctx))
+	if r.fleet != nil {
+		defer r.fleet.links.Close()
+		r.fleet.growTo(1)
+		r.fleet.awaitReady(ctx)
+	}
 	r.control = must.Get(r.cluster.Client())
 	defer r.control.Close()
 	r.recorder = must.Get(history.Create(r.path(checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
 	must.Do(os.WriteFile(r.path(checker.FaultsFile), nil, 0o600))
-	r.clients = kafka.New(r.recorder, r.cluster.KafkaAddrs(), tests[r.test].options...)
+	r.clients = kafka.New(r.recorder, r.kafkaAddrs(), tests[r.test].options...)
 	r.admin = must.Get(r.clients.Admin())
 	defer r.admin.Close()
-	r.runtimes = runtimes.Provide(ctx, "brokers", r.path("java"), r.out)
+	if r.test != quickTest {
+		r.runtimes = runtimes.Provide(ctx, "brokers", r.path("java"), r.out)
+	}
 	defer func() {
 		for _, f := range r.foreigners {
 			f.kill()
@@ -82,6 +90,11 @@ func (r *running) record(ctx context.Context) (err error) {
 
 // stop ends the nodes, whose files must be clean.
 func (r *running) stop(ctx context.Context) {
+	if r.fleet != nil {
+		for _, b := range r.fleet.up {
+			must.Do(b.Stop())
+		}
+	}
 	must.Do(r.cluster.Stop())
 	for _, n := range r.cluster.Nodes {
 		found := must.Get(r.cluster.Check(ctx, n))
@@ -91,22 +104,38 @@ func (r *running) stop(ctx context.Context) {
 	}
 }
 
-// equip makes the nodes. Each is a broker in a zone of its own, and has the same directory for objects.
+// equip makes the nodes. Unless the test has a fleet, each is a broker in a zone of its own. All have the same
+// directory for objects.
 func (r *running) equip() {
 	r.cluster = must.Get(localcluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"))
 	r.cluster.Flags = cluster.Judged
 	must.Do(cluster.Interpose(r.cluster))
 	objects := r.path("records")
 	must.Do(os.Mkdir(objects, 0o700))
+	flags := append([]string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects}, tests[r.test].flags...)
+	if tests[r.test].fleet {
+		r.equipFleet(flags)
+		return
+	}
 	for _, n := range r.cluster.Nodes {
 		cluster.AllowDelays(n)
 		n.KafkaAddr = must.Get(loopback.FreeAddr())
-		n.Flags = slices.Concat(n.Flags, []string{"--broker.rack", n.ID,
-			"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects}, tests[r.test].flags)
+		n.Flags = slices.Concat(n.Flags, []string{"--broker.rack", n.ID}, flags)
 	}
 }
 
-func (r *running) bootstrapList() string { return strings.Join(r.cluster.KafkaAddrs(), ",") }
+// kafkaAddrs are where brokers listen, when they run.
+func (r *running) kafkaAddrs() (addrs []string) {
+	if r.fleet == nil {
+		return r.cluster.KafkaAddrs()
+	}
+	for _, b := range r.fleet.slots {
+		addrs = append(addrs, b.KafkaAddr)
+	}
+	return addrs
+}
+
+func (r *running) bootstrapList() string { return strings.Join(r.kafkaAddrs(), ",") }
 
 // more says whether there is time for another round of faults.
 func (r *running) more() bool { return time.Duration(r.recorder.Now()) < r.length }
@@ -120,7 +149,11 @@ func (r *running) createTopic(ctx context.Context, topic history.Topic) {
 // readAll reads what every broker has.
 func (r *running) readAll(ctx context.Context) {
 	must.Get(r.cluster.Settle(ctx))
-	for _, n := range r.cluster.Nodes {
+	brokers := r.cluster.Nodes
+	if r.fleet != nil {
+		brokers = r.fleet.up
+	}
+	for _, n := range brokers {
 		for _, topic := range r.topics {
 			must.Do(r.clients.ReadAll(ctx, n.ID, n.KafkaAddr, topic))
 		}

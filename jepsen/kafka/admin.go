@@ -71,12 +71,21 @@ func (a *Admin) AlterTopic(ctx context.Context, topic history.Topic) error {
 			return nil
 		}
 		ms := strconv.FormatInt(topic.RetentionMs, 10)
-		changed, err := a.client.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: retention, Value: &ms}}, topic.Name)
-		if err != nil {
-			return err
-		}
-		return changed[0].Err
+		return a.alterConfig(ctx, topic.Name, kadm.AlterConfig{Op: kadm.SetConfig, Name: retention, Value: &ms})
 	})
+}
+
+// SetConfig asks until a config is changed that the history knows nothing of.
+func (a *Admin) SetConfig(ctx context.Context, topic string, change kadm.AlterConfig) error {
+	return insist(ctx, change.Name+" of "+topic, nil, func(ctx context.Context) error { return a.alterConfig(ctx, topic, change) })
+}
+
+func (a *Admin) alterConfig(ctx context.Context, topic string, change kadm.AlterConfig) error {
+	changed, err := a.client.AlterTopicConfigs(ctx, []kadm.AlterConfig{change}, topic)
+	if err != nil {
+		return err
+	}
+	return changed[0].Err
 }
 
 // DeleteTopic deletes a topic, with all that was acknowledged.
@@ -152,4 +161,21 @@ func (a *Admin) Committed(ctx context.Context, group, topic string) error {
 		a.clients.done(&history.Record{Client: a.id, Op: history.KafkaCommitted, Logs: at(topic, p), Invoke: begin}, &history.GroupRef{Group: group}, &history.CommittedOffset{Group: group, Offset: o.At}, nil)
 	}
 	return nil
+}
+
+// AwaitCommitted waits until a group has read and committed all of a topic.
+func (a *Admin) AwaitCommitted(ctx context.Context, group, topic string) error {
+	return until(ctx, "group "+group+" to read to the end of "+topic, func() (bool, error) {
+		starts, ends, err := a.Ends(ctx, topic)
+		if err != nil {
+			return false, err
+		}
+		committed, err := a.client.FetchOffsets(ctx, group)
+		for p, end := range ends {
+			if o, known := committed.Lookup(topic, p); end > starts[p] && (!known || o.At < end) {
+				return false, err
+			}
+		}
+		return err == nil, err
+	})
 }

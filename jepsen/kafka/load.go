@@ -231,19 +231,7 @@ func (l *Load) readToEnd(ctx context.Context) error {
 		return err
 	}
 	defer m.Leave()
-	return until(ctx, "group "+seat.Group+" to read to the end of "+seat.Topic, func() (bool, error) {
-		starts, ends, err := l.admin.Ends(ctx, seat.Topic)
-		if err != nil {
-			return false, err
-		}
-		committed, err := l.admin.client.FetchOffsets(ctx, seat.Group)
-		for p, end := range ends {
-			if o, known := committed.Lookup(seat.Topic, p); end > starts[p] && (!known || o.At < end) {
-				return false, err
-			}
-		}
-		return err == nil, err
-	})
+	return l.admin.AwaitCommitted(ctx, seat.Group, seat.Topic)
 }
 
 // awaitGone waits until retention has removed what it is to remove.

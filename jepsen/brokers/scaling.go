@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/cpnode/cpnode/jepsen/checker"
+	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/test/must"
+)
+
+// scalingFlags let a light load go every way, and be merged and cleaned up within a round.
+var scalingFlags = []string{
+	"--produce.inline.max.bytes", fmt.Sprint(kafka.LargeBytes), "--inline.gather.max.age.ms", "1000", "--broker.session.timeout.ms", "3000",
+	"--merge.interval.ms", "1000", "--merge.min.age.ms", "2000", "--retention.enforcement.interval.ms", "1000", "--topic.purger.interval.ms", "1000",
+	"--file.cleaner.interval.ms", "1000", "--file.cleaner.retention.period.ms", "10000", "--topic.undelete.window.ms", "2000",
+	"--fetch.cache.max.bytes", "131072", "--group.initial.rebalance.delay.ms", "500",
+}
+
+// latencies are the values of diskless.latency. Each has a topic of its name.
+var latencies = []string{"low", "inline", "bucket"}
+
+// changingTopic goes from one latency to the next while it is written.
+const changingTopic = "changing"
+
+// scaling has the brokers go from 1 to 8 to 2 and back, under the clients of the main harness too.
+func (r *running) scaling(ctx context.Context) {
+	var lasting []kafka.Broker // they come and go like the others, and run at the end
+	for i, b := range r.fleet.slots[:len(kafka.Zones)] {
+		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i)})
+	}
+	load := must.Get(r.clients.Start(ctx, lasting))
+	stop := r.loadLatencies(ctx)
+	foreign := r.startWriters()
+	for _, w := range foreign {
+		w.Turn(changingTopic)
+	}
+	r.scale(ctx, "kill,pause,cut,transfer,restart")
+	for _, b := range r.fleet.slots[:len(lasting)] {
+		r.fleet.start(b)
+	}
+	r.fleet.awaitReady(ctx)
+	var err error
+	for _, w := range foreign {
+		err = errors.Join(err, patiently(ctx, w.Stop))
+	}
+	must.Do(errors.Join(err, stop(), load.Stop(ctx)))
+	must.Do(load.ReadAll(ctx))
+	r.checkScaled(ctx)
+}
+
+// scalingQuick is one round with franz-go alone.
+func (r *running) scalingQuick(ctx context.Context) {
+	r.length = 0
+	stop := r.loadLatencies(ctx)
+	r.scale(ctx, "kill")
+	must.Do(stop())
+	r.checkScaled(ctx)
+}
+
+// loadLatencies gives each topic writers and a group. stop ends them once the groups have read everything.
+func (r *running) loadLatencies(ctx context.Context) (stop func() error) {
+	var writers []*kafka.Writer
+	var members []*kafka.Member
+	for i, topic := range append([]string{changingTopic}, latencies...) {
+		r.createTopic(ctx, history.Topic{Name: topic, Partitions: writtenPartitions})
+		r.setLatency(ctx, topic, latencies[max(i-1, 0)])
+		for _, w := range []kafka.Writing{{Name: "anywhere", Every: 50 * time.Millisecond}, {Name: "zonal", Every: 100 * time.Millisecond, Zone: zoneOf(i)}} {
+			w.Name, w.Topic, w.Mixed = w.Name+"-of-"+topic, topic, true
+			writers = append(writers, must.Get(r.clients.Write(w)))
+			members = append(members, must.Get(r.clients.Join(kafka.Membership{Group: topic, Name: w.Name, Topic: topic, Zone: w.Zone, Session: franzGoSession})))
+		}
+	}
+	return func() (err error) {
+		for _, w := range writers {
+			err = errors.Join(err, patiently(ctx, w.Stop))
+		}
+		for _, topic := range r.topics {
+			err = errors.Join(err, patiently(ctx, func(ctx context.Context) error { return r.admin.AwaitCommitted(ctx, topic, topic) }))
+		}
+		for _, m := range members {
+			m.Leave()
+		}
+		return err
+	}
+}
+
+func (r *running) setLatency(ctx context.Context, topic, latency string) {
+	must.Do(r.admin.SetConfig(ctx, topic, kadm.AlterConfig{Op: kadm.SetConfig, Name: "diskless.latency", Value: &latency}))
+}
+
+// scale does round after round. Each fault of the nodes comes while brokers join, are cut off, or have just died.
+func (r *running) scale(ctx context.Context, nodeFaults string) {
+	f := r.fleet
+	n := &nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.recorder.Now, Kinds: must.Get(nemesis.Select(nodeFaults))}
+	nodeFault := func() {
+		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error { return nemesis.Append(r.path(checker.FaultsFile), f) }))
+	}
+	steady := func() { // long enough for clients to use the brokers that there are
+		f.awaitReady(ctx)
+		r.setLatency(ctx, changingTopic, latencies[r.random.IntN(len(latencies))])
+		must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.length/10, 6*time.Second)))
+	}
+	for round := 1; round == 1 || r.more(); round++ {
+		f.shrinkTo(ctx, 1)
+		steady()
+		f.growTo(mostBrokers)
+		if round%2 == 0 {
+			nodeFault()
+		}
+		steady()
+		f.cutOff(ctx, nodeFault)
+		f.shrinkTo(ctx, 2)
+		if round%2 == 0 {
+			nodeFault()
+		}
+		steady()
+		fmt.Fprintf(r.out, "%7.1fs  %d rounds, %d operations, %d rows of brokers\n", time.Duration(r.recorder.Now()).Seconds(), round, r.recorder.Count(), f.rows(ctx))
+	}
+}
+
+// checkScaled checks that the run has met what it is for, and that brokers leave nothing behind.
+func (r *running) checkScaled(ctx context.Context) {
+	for _, kind := range []string{"gathered", "merged"} {
+		must.Await(ctx, "an object that was "+kind, func() bool { return len(must.Get(filepath.Glob(r.path("records/*/"+kind+"/*/*")))) > 0 })
+	}
+	r.fleet.checkRows(ctx)
+}

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -76,8 +75,7 @@ func (p *peer) startBucket() error {
 }
 
 func (p *peer) prepareNodes() (err error) {
-	s3, secret := p.bucket.S3Config(), filepath.Join(p.dir, "s3.secret")
-	if err := os.WriteFile(secret, []byte(s3.SecretKey), 0o600); err != nil {
+	if err := os.WriteFile(p.secretFile(), []byte(p.bucket.S3Config().SecretKey), 0o600); err != nil {
 		return err
 	}
 	if p.cluster, err = localcluster.New(p.run.binary, p.dir, zones...); err != nil {
@@ -92,19 +90,32 @@ func (p *peer) prepareNodes() (err error) {
 		}
 	})
 	for _, n := range p.cluster.Nodes {
-		kafkaAddr, kafkaErr := loopback.FreeAddr()
-		pprofAddr, pprofErr := loopback.FreeAddr()
-		if err := errors.Join(kafkaErr, pprofErr); err != nil {
+		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
 			return err
 		}
-		n.KafkaAddr, p.pprofAddrs = kafkaAddr, append(p.pprofAddrs, pprofAddr)
-		n.Flags = append(n.Flags, "--broker.rack", n.ID, "--pprof.addr", pprofAddr,
-			"--object.store.type", "s3", "--object.store.endpoint", s3.Endpoint, "--object.store.bucket", s3.Bucket,
-			"--object.store.access.key", s3.AccessKey, "--object.store.secret.key.file", secret)
+		if err := p.equip(n, n.ID); err != nil {
+			return err
+		}
 	}
 	p.addrs = p.cluster.KafkaAddrs()
 	return nil
 }
+
+func (p *peer) secretFile() string { return filepath.Join(p.dir, "s3.secret") }
+
+// equip gives the next of the processes its zone, the bucket and a listener for profiles.
+func (p *peer) equip(n *localcluster.Node, zone string) error {
+	pprofAddr, err := loopback.FreeAddr()
+	s3 := p.bucket.S3Config()
+	p.pprofAddrs = append(p.pprofAddrs, pprofAddr)
+	n.Flags = append(n.Flags, "--broker.rack", zone, "--pprof.addr", pprofAddr,
+		"--object.store.type", "s3", "--object.store.endpoint", s3.Endpoint, "--object.store.bucket", s3.Bucket,
+		"--object.store.access.key", s3.AccessKey, "--object.store.secret.key.file", p.secretFile())
+	return err
+}
+
+// processes are the nodes, and then the brokers without disks.
+func (p *peer) processes() []*localcluster.Node { return slices.Concat(p.cluster.Nodes, p.brokers) }
 
 // restart gives the brokers these flags and empty caches.
 func (p *peer) restart(ctx context.Context, flags ...string) error {
@@ -122,12 +133,12 @@ func (p *peer) restart(ctx context.Context, flags ...string) error {
 	return p.awaitMetadata(ctx)
 }
 
-// watchNodes samples the memory of the nodes' processes until stopWatch.
+// watchNodes samples the memory of the processes until stopWatch.
 func (p *peer) watchNodes() {
 	const interval = 100 * time.Millisecond
 	p.stopWatch()
 	var pids []int
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.processes() {
 		pids = append(pids, n.PID())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -178,6 +189,7 @@ func scrape(ctx context.Context, nodes []*localcluster.Node, series ...string) (
 // counters are sums over the processes of cpnode, and zero for Apache Kafka.
 type counters struct {
 	produced, inline float64 // bytes of records
+	commits          float64 // of files, as the nodes count them
 	terms            float64 // of raft: an election adds one on each node
 }
 
@@ -194,20 +206,23 @@ func (p *peer) count(ctx context.Context, do func() error) (counters, error) {
 		return counters{}, err
 	}
 	after, err := p.counters(ctx)
-	return counters{after.produced - before.produced, after.inline - before.inline, after.terms - before.terms}, err
+	return counters{after.produced - before.produced, after.inline - before.inline, after.commits - before.commits, after.terms - before.terms}, err
 }
 
 func (p *peer) counters(ctx context.Context) (c counters, _ error) {
 	if p.cluster == nil {
 		return c, nil
 	}
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.processes() {
 		metrics, err := n.Metrics(ctx)
 		if err != nil {
 			return c, err
 		}
 		c.produced += metrics["cpnode_kafka_produced_bytes_total"]
 		c.inline += metrics["cpnode_kafka_inline_bytes_total"]
+		if !slices.Contains(p.brokers, n) {
+			c.commits += metrics[`cpnode_requests_total{operation="commit-file",outcome="OK"}`]
+		}
 		c.terms += metrics["cpnode_raft_term"]
 	}
 	return c, nil

@@ -102,7 +102,7 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 		return result, fmt.Errorf("ProducerPerformance printed no summary: %s", out)
 	}
 	perSecond, err := strconv.ParseFloat(match[1], 64)
-	result.rate, result.efficiency = megabytes(int64(perSecond)), ratio(total, result.cpu.Seconds())
+	result.rate, result.efficiency = megabytes(int64(perSecond)), result.phase.efficiency(records)
 	if transaction > 0 { // markers have offsets too, and a commit fails with any of its records
 		return result, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"sync"
 	"time"
 )
 
@@ -35,6 +36,16 @@ func (p *peer) live(ctx context.Context, config streamConfig, consumerZones ...s
 	}
 	_, _, err = l.drain(ctx)
 	return l, err
+}
+
+// close ends its clients, which would otherwise be a load on what is measured next.
+func (l *live) close() {
+	var closing sync.WaitGroup
+	for _, c := range l.consumers {
+		closing.Go(c.close)
+	}
+	l.closeProducers()
+	closing.Wait()
 }
 
 // drain waits for the consumers, and returns the ages of what they got since the last time.

@@ -24,18 +24,19 @@ const anyZone = ""
 
 // peer is three brokers, of cpnode or of Apache Kafka.
 type peer struct {
-	run    *run
-	name   string
-	dir    string
-	addrs  []string
-	pids   []int
-	topics int // created so far
+	run                *run
+	name               string
+	dir                string
+	addrs              []string
+	pids               []int
+	topics, partitions int // created so far
 
 	// The remaining fields are nil for Apache Kafka.
 	cluster    *localcluster.Cluster
 	baseline   bool // it runs an earlier release
 	bucket     *s3sim.Server
-	pprofAddrs []string
+	brokers    []*localcluster.Node // without disks
+	pprofAddrs []string             // of processes
 	stopWatch  func()
 
 	cleanups []func()
@@ -113,7 +114,7 @@ func (p *peer) createTopicWith(ctx context.Context, partitions int, configs map[
 		return kadm.CreateTopicResponse{}, err
 	}
 	defer c.Close()
-	p.topics++
+	p.topics, p.partitions = p.topics+1, p.partitions+partitions
 	topic, err := kadm.NewClient(c).CreateTopic(ctx, int32(partitions), -1, configs, fmt.Sprint("topic-", p.topics))
 	if err != nil {
 		return topic, fmt.Errorf("creating a topic of %d partitions: %w", partitions, err)

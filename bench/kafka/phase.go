@@ -40,6 +40,9 @@ func (p phase) cpuPercent() float64 { return 100 * ratio(p.cpu, p.took) }
 // rate is the MB/s of so many records in this phase.
 func (p phase) rate(records int64) float64 { return megabytes(records) / p.took.Seconds() }
 
+// efficiency is the MB of so many records for a second of this phase's CPU time.
+func (p phase) efficiency(records int64) float64 { return ratio(megabytes(records), p.cpu.Seconds()) }
+
 // measure runs one phase. Its name goes into those of the profiles.
 func (p *peer) measure(ctx context.Context, name string, do func() error) (measured phase, _ error) {
 	saveProfiles, err := p.startProfiles(ctx, name)
@@ -83,7 +86,7 @@ func (p *peer) startProfiles(ctx context.Context, phase string) (save func() err
 	var profiles []*net.TCPConn
 	save = func() (err error) {
 		for i, cpu := range profiles {
-			path := filepath.Join(p.run.profiles, fmt.Sprintf("%s-%s-%s", p.run.work.name, phase, zones[i]))
+			path := filepath.Join(p.run.profiles, fmt.Sprintf("%s-%s-%s", p.run.work.name, phase, p.processes()[i].ID))
 			// A half-close cancels the request: the node ends the profile early, and still sends it.
 			err = errors.Join(err, cpu.CloseWrite(), saveProfile(cpu, path+".cpu"))
 			heap, dialErr := requestProfile(ctx, p.pprofAddrs[i], "heap")

@@ -34,6 +34,7 @@ var works = []work{
 	{name: "untuned", measure: untuned, limit: 10 * time.Minute},
 	{name: "low-latency", measure: lowLatency, limit: 6 * time.Minute, follows: "untuned"},
 	{name: "small-beside-bulk", measure: smallBesideBulk, limit: 3 * time.Minute},
+	{name: "brokers", measure: brokersWithoutDisks, limit: 10 * time.Minute},
 	{name: "cost", measure: cost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 4 * time.Minute},
 

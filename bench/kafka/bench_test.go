@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
@@ -63,6 +64,10 @@ func TestUnmeasuredFiguresMiss(t *testing.T) {
 	require.True(t, atMost(flow{delivery: latencies{time.Millisecond}, missing: 1}.deliveryP99(), 900, "").missed)
 	require.True(t, atMost(ratio(0, 0), 1.25, "").missed)
 	require.True(t, atLeast(math.NaN(), 200, "").missed)
+	inMemory := flow{phase: phase{used: make([]procstat.Usage, 3)}, produce: latencies{time.Millisecond}}
+	require.True(t, atMost(inMemory.diskAmplification(), 1.5, "").missed)
+	inMemory.used[1].Written, inMemory.used[2].Written = 2*recordBytes, recordBytes
+	require.InDelta(t, 2, inMemory.diskAmplification(), 1e-9, "the highest node counts")
 }
 
 func TestRowsLevelOff(t *testing.T) {

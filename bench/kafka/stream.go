@@ -42,6 +42,9 @@ func inZone(zone string, n int) []string { return slices.Repeat([]string{zone}, 
 
 func (c streamConfig) String() string {
 	text := "1 producer in zone " + c.producers[0]
+	if c.producers[0] == anyZone {
+		text = "1 producer without a zone"
+	}
 	if len(c.producers) > 1 {
 		text = fmt.Sprintf("%d producers in zone %s", len(c.producers), strings.Join(slices.Compact(slices.Sorted(slices.Values(c.producers))), ", "))
 	}

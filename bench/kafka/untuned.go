@@ -24,17 +24,16 @@ type untunedResult struct {
 
 // untuned gives each turn of cpnode a new cluster, so that none inherits inline records. Apache Kafka keeps its warm one.
 func untuned(ctx context.Context, r *run) error {
-	r.describe("Java's producer with its defaults")
-	if r.kafka == "" {
-		r.report("not measured", "needs `--kafka`", target{})
-		return nil
-	}
 	warmUp, length := size(r, 5*time.Second, time.Second), r.length(10*time.Second, time.Second)
-	r.setting(fmt.Sprintf("Kafka's ProducerPerformance, counted for %s after its first %s; one more run warms up Apache Kafka", length, warmUp))
+	r.setting(fmt.Sprintf("counted for %s after the producer's first %s", length, warmUp))
+	title := "Java's producer with its defaults, partitions: %d"
+	if r.kafka == "" {
+		title = "franz-go with the batches of Java's producer, partitions: %d"
+	}
 	widths, routes, least := []int{1, 10}, []route{byDefault, viaLog}, map[route]float64{byDefault: 1, viaLog: 1.5}
 	rates := map[int]map[route]float64{}
 	for _, partitions := range widths {
-		r.describe("Java's producer with its defaults, partitions: %d", partitions)
+		r.describe(title, partitions)
 		rates[partitions] = map[route]float64{}
 		for _, route := range routes {
 			err := r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
@@ -50,12 +49,16 @@ func untuned(ctx context.Context, r *run) error {
 			}
 		}
 	}
+	if r.kafka == "" {
+		return nil
+	}
+	r.setting("Kafka's ProducerPerformance, after a longer run that warms up Apache Kafka")
 	return r.onKafka(ctx, func(ctx context.Context, p *peer) error {
 		if _, err := p.untunedTurn(ctx, widths[1], byDefault, warmUp, 3*length); err != nil {
 			return fmt.Errorf("warming up %s: %w", p.name, err)
 		}
 		for _, partitions := range widths {
-			r.describe("Java's producer with its defaults, partitions: %d", partitions)
+			r.describe(title, partitions)
 			result, err := p.untunedTurn(ctx, partitions, byDefault, warmUp, length)
 			if err != nil {
 				return err
@@ -76,32 +79,50 @@ func (r *run) reportUntuned(name string, result untunedResult) {
 // untunedTurn runs the producer without end, and counts by the topic's end offsets. Each system so gets the same time,
 // whatever its rate, and the start of the producer's JVM does not count.
 func (p *peer) untunedTurn(ctx context.Context, partitions int, route route, warmUp, length time.Duration) (result untunedResult, _ error) {
-	topic, err := p.createTopic(ctx, partitions, route)
-	if err != nil {
-		return result, err
-	}
-	args, argsErr := p.javaArguments(topic.Topic, math.MaxInt32, nil)
+	topic, produce, producerErr := p.untunedProducer(ctx, partitions, route)
 	c, clientErr := p.client(anyZone)
-	if err := errors.Join(argsErr, clientErr); err != nil {
+	if err := errors.Join(producerErr, clientErr); err != nil {
 		return result, err
 	}
 	defer c.Close()
 	flushDisks()
 	group, running := errgroup.WithContext(ctx)
 	running, stop := context.WithCancel(running)
-	group.Go(func() error {
-		if out, err := p.run.script(running, javaEnv, args...); running.Err() == nil {
+	group.Go(func() error { return produce(running) })
+	group.Go(func() (err error) {
+		defer stop()
+		result, err = p.watchRate(running, c, topic, fmt.Sprint(string(route), "-", partitions), warmUp, length)
+		return err
+	})
+	err := group.Wait()
+	return result, err
+}
+
+// untunedProducer creates a topic. produce writes to it at full speed until its context ends. Without the script of
+// --kafka, which has Java's producer, franz-go stands in for it.
+func (p *peer) untunedProducer(ctx context.Context, partitions int, route route) (topic string, produce func(context.Context) error, _ error) {
+	if p.run.kafka == "" {
+		const batchBytes = 16 << 10
+		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: route, producers: []string{anyZone}, sticky: batchBytes/recordBytes - 1,
+			settings: []clientSetting{linger(5 * time.Millisecond), {"batches of 16 KiB", kgo.ProducerBatchMaxBytes(batchBytes)}}})
+		if err != nil {
+			return "", nil, err
+		}
+		return s.topic, func(ctx context.Context) error {
+			for ctx.Err() == nil {
+				s.send(ctx)
+			}
+			return nil
+		}, nil
+	}
+	created, topicErr := p.createTopic(ctx, partitions, route)
+	args, argsErr := p.javaArguments(created.Topic, math.MaxInt32, nil)
+	return created.Topic, func(ctx context.Context) error {
+		if out, err := p.run.script(ctx, javaEnv, args...); ctx.Err() == nil {
 			return errors.Join(fmt.Errorf("ProducerPerformance ended early: %s", out), err)
 		}
 		return nil
-	})
-	group.Go(func() (err error) {
-		defer stop()
-		result, err = p.watchRate(running, c, topic.Topic, fmt.Sprint(string(route), "-", partitions), warmUp, length)
-		return err
-	})
-	err = group.Wait()
-	return result, err
+	}, errors.Join(topicErr, argsErr)
 }
 
 // watchRate measures how fast a topic grows, from warmUp after its first record.

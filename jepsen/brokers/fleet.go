@@ -13,7 +13,6 @@ import (
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/network"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -74,19 +73,37 @@ func (f *fleet) growTo(brokers int) {
 	}
 }
 
-// shrinkTo ends any brokers, by SIGTERM and SIGKILL in turns.
+// shrinkTo ends any brokers.
 func (f *fleet) shrinkTo(ctx context.Context, brokers int) {
 	for len(f.up) > brokers {
-		b, kill := f.any(), f.stopped[true] < f.stopped[false]
-		f.up = slices.DeleteFunc(f.up, func(other *localcluster.Node) bool { return other == b })
-		if f.stopped[kill]++; kill {
-			must.Get(b.NotReady(ctx)) // it must not have ended by itself
-			f.note("broker killed", b, b.Kill)
-		} else {
-			f.note("broker stopped", b, func() { must.Do(b.Stop()) })
-		}
-		must.Sleep(ctx, f.run.between(0, time.Second))
+		f.end(ctx, f.any())
 	}
+}
+
+// keepOnly has exactly these brokers run.
+func (f *fleet) keepOnly(ctx context.Context, kept []*localcluster.Node) {
+	for _, b := range kept {
+		f.start(b)
+	}
+	f.awaitReady(ctx)
+	for _, b := range slices.Clone(f.up) {
+		if !slices.Contains(kept, b) {
+			f.end(ctx, b)
+		}
+	}
+}
+
+// end uses SIGTERM and SIGKILL in turns.
+func (f *fleet) end(ctx context.Context, b *localcluster.Node) {
+	kill := f.stopped[true] < f.stopped[false]
+	f.up = slices.DeleteFunc(f.up, func(other *localcluster.Node) bool { return other == b })
+	if f.stopped[kill]++; kill {
+		must.Get(b.NotReady(ctx)) // it must not have ended by itself
+		f.note("broker killed", b, b.Kill)
+	} else {
+		f.note("broker stopped", b, func() { must.Do(b.Stop()) })
+	}
+	must.Sleep(ctx, f.run.between(0, time.Second))
 }
 
 func (f *fleet) any() *localcluster.Node { return f.up[f.run.random.IntN(len(f.up))] }
@@ -127,14 +144,8 @@ func (f *fleet) cutOff(ctx context.Context, meanwhile func()) {
 
 // rows counts the brokers that the state has, in service or not.
 func (f *fleet) rows(ctx context.Context) (rows int) {
-	for event, err := range f.run.control.Watch(ctx, 0) {
-		must.Do(err)
-		if event.Kind == ops.WatchReset {
-			rows = 0
-		}
-		if rows += len(event.Brokers); event.Kind == ops.WatchResetEnd {
-			break
-		}
+	for _, n := range f.run.cluster.Nodes {
+		rows = max(rows, int(must.Get(n.Metrics(ctx))["cpnode_brokers"]))
 	}
 	return rows
 }

@@ -43,10 +43,7 @@ func (r *running) scaling(ctx context.Context) {
 		w.Turn(changingTopic)
 	}
 	r.scale(ctx, "kill,pause,cut,transfer,restart")
-	for _, b := range r.fleet.slots[:len(lasting)] {
-		r.fleet.start(b)
-	}
-	r.fleet.awaitReady(ctx)
+	r.fleet.keepOnly(ctx, r.fleet.slots[:len(lasting)])
 	var err error
 	for _, w := range foreign {
 		err = errors.Join(err, patiently(ctx, w.Stop))
@@ -106,7 +103,7 @@ func (r *running) scale(ctx context.Context, nodeFaults string) {
 	steady := func() { // long enough for clients to use the brokers that there are
 		f.awaitReady(ctx)
 		r.setLatency(ctx, changingTopic, latencies[r.random.IntN(len(latencies))])
-		must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.length/10, 6*time.Second)))
+		must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.length/10, 4*time.Second)))
 	}
 	for round := 1; round == 1 || r.more(); round++ {
 		f.shrinkTo(ctx, 1)
@@ -122,7 +119,7 @@ func (r *running) scale(ctx context.Context, nodeFaults string) {
 			nodeFault()
 		}
 		steady()
-		fmt.Fprintf(r.out, "%7.1fs  %d rounds, %d operations, %d rows of brokers\n", time.Duration(r.recorder.Now()).Seconds(), round, r.recorder.Count(), f.rows(ctx))
+		fmt.Fprintf(r.out, "%7.1fs  %d rounds, %d rows of brokers\n", time.Duration(r.recorder.Now()).Seconds(), round, f.rows(ctx))
 	}
 }
 

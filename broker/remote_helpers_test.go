@@ -24,6 +24,7 @@ import (
 )
 
 // planeOf is the control plane of a test's broker. With CPNODE_TEST_REMOTE=1 these tests run over HTTP instead.
+// Those that read the node's audit log or count its calls then fail.
 func planeOf(t testing.TB, embedded *api.Embedded) ControlPlane {
 	if os.Getenv("CPNODE_TEST_REMOTE") == "" {
 		return embedded

@@ -1,0 +1,271 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+func remoteAt(t *testing.T, token string, endpoints ...string) *Remote {
+	config := DefaultClientConfig(endpoints...)
+	config.Token, config.RetryFor = token, 0
+	client, err := NewClient(config)
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	r := NewRemote(client, RemoteConfig{})
+	t.Cleanup(r.Close)
+	return r
+}
+
+// requireProblem waits for Ready to say something; "<nil>" is that it is ready.
+func requireProblem(t *testing.T, r *Remote, text string) {
+	t.Helper()
+	eventually(t, text, func() bool { return strings.Contains(fmt.Sprint(r.Ready()), text) })
+}
+
+// atLevel is a node that says it is at a feature level.
+type atLevel struct {
+	*raftnode.Node
+	level atomic.Uint64
+}
+
+func (n *atLevel) FeatureLevel() uint64 { return n.level.Load() }
+
+// earlierRelease answers as a5dc3e1 does to a route or a query parameter that it does not know.
+func earlierRelease(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set(protocol.HeaderNode, "old")
+	refusal := ops.Errorf(ops.InvalidRequest, "a write accepts no query parameters")
+	if r.URL.Path == protocol.FeedPath {
+		refusal = ops.Errorf(ops.UnknownOperation, "no such route")
+	}
+	send(w, wire.JSON, failed(wire.JSON, nil, refusal))
+}
+
+func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	old, stranger := httptest.NewServer(http.HandlerFunc(earlierRelease)), httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(old.Close)
+	t.Cleanup(stranger.Close)
+	gone := httptest.NewServer(http.NotFoundHandler())
+	gone.Close()
+	for text, endpoints := range map[string][]string{
+		"is unreachable":      {gone.URL},
+		"not a cpnode server": {stranger.URL},
+		"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
+	} {
+		r := remoteAt(t, "", endpoints...)
+		requireProblem(t, r, text)
+		_, err := r.CommitFile(t.Context(), commitOf("k", 1))
+		requireCode(t, err, ops.NoLeader)
+		require.False(t, r.Guard().Current())
+		require.False(t, r.Guard().Allows(&access.Identity{}, access.Read.Topic("t")))
+	}
+
+	node := &atLevel{Node: s.node}
+	node.level.Store(6)
+	behind := httptest.NewServer(NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
+	t.Cleanup(behind.Close)
+	r := remoteAt(t, "", behind.URL)
+	requireProblem(t, r, "at feature level 6, and brokers without disks require 7; run cpnode cluster upgrade")
+	node.level.Store(7)
+	requireProblem(t, r, "<nil>")
+	require.Equal(t, s.node.Settings(), r.Settings())
+
+	r.client.config.Endpoints[0] = old.URL // nothing reads it while the feed is open
+	_, err := r.CommitFile(t.Context(), commitOf("k", 1))
+	requireCode(t, err, ops.NoLeader)
+	require.ErrorContains(t, err, "too old")
+}
+
+func TestOnlyAdministratorsAreFed(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	credentials, err := access.Credentials("open sesame")
+	require.NoError(t, err)
+	_, err = s.embedded.PutUser(t.Context(), &ops.PutUserRequest{Name: "b", Credentials: credentials})
+	require.NoError(t, err)
+	token, request := access.NewToken("b", time.Now().Add(time.Hour))
+	_, err = s.embedded.CreateToken(t.Context(), request)
+	require.NoError(t, err)
+	_, err = s.embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
+	require.NoError(t, err)
+	allow := func(operation access.Operation) {
+		_, err := s.embedded.CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName,
+			PatternType: "LITERAL", Principal: "User:b", Host: "*", Operation: string(operation), Permission: ops.Allow}}})
+		require.NoError(t, err)
+	}
+	requireProblem(t, remoteAt(t, "", s.url), "give the broker a valid token")
+	requireProblem(t, remoteAt(t, "wrong", s.url), "give the broker a valid token")
+	r := remoteAt(t, token, s.url)
+	requireProblem(t, r, "lacks the permission CLUSTER_ACTION")
+	allow(access.ClusterAction)
+	requireProblem(t, r, "lacks the permission ALTER")
+	s.send(t, http.MethodPost, protocol.FeedPath, nil, "Authorization", "Bearer "+token).requireCode(t, http.StatusForbidden, ops.Unauthorized, "ALTER")
+	allow(access.Alter)
+	requireProblem(t, r, "<nil>")
+	_, err = s.embedded.DeleteToken(t.Context(), &ops.DeleteTokenRequest{User: "b", TokenID: request.TokenID})
+	require.NoError(t, err)
+	requireProblem(t, r, "give the broker a valid token")
+	require.False(t, r.Guard().Current())
+}
+
+func TestRemoteRefusesEndpointsOfTwoClusters(t *testing.T) {
+	t.Parallel()
+	a, b := single(t, nil), single(t, nil)
+	eventually(t, "both answer in time", func() bool {
+		r := remoteAt(t, "", a.url, b.url)
+		defer r.Close()
+		eventually(t, "it has tried", func() bool { return !strings.Contains(fmt.Sprint(r.Ready()), "connecting") })
+		return strings.Contains(fmt.Sprint(r.Ready()), "different clusters")
+	})
+}
+
+func TestWriteThatWasLongOnItsWayIsRefused(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	r := remoteAt(t, "", s.url)
+	requireProblem(t, r, "<nil>")
+	_, err := r.CreateTopics(t.Context(), newTopic(1))
+	require.NoError(t, err)
+	server := r.client.pin.clocks[0]
+	require.NotEmpty(t, server.id)
+	late := NewServer(s.embedded, ServerConfig{})
+	late.clock = nodeClock{server.id, server.origin.Add(-2 * maxTransit)} // as if it was frozen since the request was sent
+	frozen := httptest.NewServer(late)
+	t.Cleanup(frozen.Close)
+	r.client.config.Endpoints[0] = frozen.URL
+	_, err = r.CommitFile(t.Context(), commitOf("k", 1))
+	require.ErrorContains(t, err, "took more than")
+	_, err = r.CommitFile(t.Context(), commitOf("k", 1))
+	require.NoError(t, err, "the refusal has told the time")
+}
+
+func TestFeedNamesSubscribedLogsOnce(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	topic := newTopic(2)
+	_, err := s.embedded.CreateTopics(t.Context(), topic)
+	require.NoError(t, err)
+	f, log := s.embedded.newFeed(), ops.LogRef{TopicID: topic.Topics[0].TopicID}
+	var commits int
+	after := func(n int) feedFrame {
+		var done Info
+		for range n {
+			commits++
+			_, err := s.embedded.CommitFile(t.Context(), commitOf(fmt.Sprint(commits), 1), Observe(&done))
+			require.NoError(t, err)
+		}
+		eventually(t, "the changes are visible", func() bool { return s.node.LogChanges(0, nil).Index >= done.Index })
+		frame, err := f.next(t.Context(), 0)
+		require.NoError(t, err)
+		return frame
+	}
+	first := after(1)
+	require.True(t, first.Reset && first.AllLogs)
+	require.Empty(t, first.Events[0].Topics)
+	require.Empty(t, after(1).Logs)
+	f.subscribe(&brokerFrame{Subscribe: []ops.LogRef{log}})
+	require.Equal(t, []ops.LogRef{log}, after(0).Logs, "it may have changed since the broker looked")
+	require.Equal(t, []ops.LogRef{log}, after(5).Logs)
+	f.subscribe(&brokerFrame{Unsubscribe: []ops.LogRef{log}})
+	require.Empty(t, after(1).Logs)
+	f.subscribe(&brokerFrame{Subscribe: make([]ops.LogRef, maxFeedLogs+1)})
+	require.Contains(t, after(1).Logs, log, "too many subscriptions stand for all")
+}
+
+func TestMalformedFrameEndsAFeed(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	for _, frame := range [][]byte{{0xff, 0xff, 0xff, 0xff}, {0, 0, 0, 1, 0xc1}} {
+		rest, out := io.Pipe()
+		resp, err := http.Post(s.url+protocol.FeedPath, feedMediaType, io.MultiReader(bytes.NewReader(frame), rest))
+		require.NoError(t, err)
+		_, err = io.Copy(io.Discard, resp.Body)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		require.NoError(t, out.Close())
+	}
+}
+
+func TestSlowWatcherOfARemoteGetsAReset(t *testing.T) {
+	var w remoteWatchers
+	var position uint64
+	add := func(index int64, fenced bool) {
+		w.add([]ops.WatchEvent{{Index: index, Brokers: []ops.WatchedBroker{{BrokerID: int32(index / 2), NodeID: "b", Transient: true, Fenced: fenced}}}}, index == 0)
+	}
+	add(0, false)
+	events, _ := w.since(&position)
+	require.Equal(t, ops.WatchReset, events[0].Kind)
+	add(1, true)
+	events, _ = w.since(&position)
+	require.Len(t, events, 1)
+	for index := range int64(keptEvents + 1) {
+		add(index+2, index%2 == 1)
+	}
+	events, _ = w.since(&position)
+	require.Equal(t, ops.WatchReset, events[0].Kind)
+	require.Len(t, events[1].Brokers, 1)
+}
+
+// lagging is a node whose stale reads say for which index they would wait.
+type lagging struct {
+	*raftnode.Node
+	mu       sync.Mutex
+	minIndex uint64
+}
+
+func (n *lagging) View(ctx context.Context, o raftnode.ReadOptions, fn func(*store.ReadTx) error) (raftnode.ReadInfo, error) {
+	n.mu.Lock()
+	n.minIndex = max(n.minIndex, o.MinIndex)
+	n.mu.Unlock()
+	return n.Node.View(ctx, o, fn)
+}
+
+func TestStaleReadsOfARemoteWaitForItsCommits(t *testing.T) {
+	t.Parallel()
+	node := &lagging{Node: single(t, nil).node}
+	server := httptest.NewServer(NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
+	t.Cleanup(server.Close)
+	r := remoteAt(t, "", server.URL)
+	requireProblem(t, r, "<nil>")
+	_, err := r.CreateTopics(t.Context(), newTopic(1))
+	require.NoError(t, err)
+	var done Info
+	_, err = r.CommitFile(t.Context(), commitOf("k", 1), Observe(&done))
+	require.NoError(t, err)
+	_, err = r.ListTopics(t.Context(), &ops.ListTopicsRequest{}, Stale())
+	require.NoError(t, err)
+	node.mu.Lock()
+	defer node.mu.Unlock()
+	require.Equal(t, done.Index, node.minIndex)
+}
+
+// Brokers and nodes of different releases read these: a field may be added, but none renamed.
+func TestFeedKeepsItsFieldNames(t *testing.T) {
+	text := jsonText([]any{feedFacts{}, access.Snapshot{ACLs: make([]store.ACL, 1),
+		Users: map[string]*store.User{"u": {Credentials: make([]store.Credential, 1), Tokens: make([]store.Token, 1)}}}})
+	for name := range strings.FieldsSeq(`FeatureLevel Leads Settings Limits Batches Items Partitions ObjectKey AnswerRows EntryBytes RequestBytes ListedMaximum
+		ForgottenKeyRetentionMs ObjectFenceRetentionMs BrokerSessionMs InlineBytes Compaction Lineage LeaderEpoch Archive Other
+		Access Version On DecoyKey Users Created PasswordSet Admin Credentials Mechanism Iterations Salt StoredKey ServerKey Tokens Hash ExpiresAt
+		ACLs ResourceType ResourceName PatternType Principal Host Operation Permission SuperUsers`) {
+		require.Contains(t, text, `"`+name+`":`)
+	}
+}

@@ -29,15 +29,19 @@ func moved(op *operation, read raftnode.ReadOptions, err error) bool {
 
 // askLeader has the leader carry out a decoded request.
 func (e *Embedded) askLeader(ctx context.Context, by *access.Identity, op *operation, req ops.Request) (any, Info, error) {
-	body, err := wire.Append(wire.Msgpack, nil, req)
+	format := wire.Msgpack
+	if e.node.FeatureLevel() >= feedLevel { // every leader reads it
+		format = wire.MsgpackRaw
+	}
+	body, err := wire.Append(format, nil, req)
 	if err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	a, err := e.forward(ctx, &wireCall{op: op, by: by, in: wire.Msgpack, out: wire.Msgpack, body: body})
+	a, err := e.forward(ctx, &wireCall{op: op, by: by, in: format, out: format, body: body})
 	if err != nil {
 		return nil, Info{}, err
 	}
-	answer, err := op.decodeAnswer(wire.Msgpack, a.code != "", a.body)
+	answer, err := op.decodeAnswer(format, a.code != "", a.body)
 	return answer, a.info, err
 }
 

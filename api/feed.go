@@ -17,7 +17,7 @@ import (
 
 const (
 	feedMediaType = "application/vnd.cpnode.feed"
-	// feedLevel is the feature level from which on every node serves the feed, and knows transient brokers.
+	// feedLevel is the feature level from which on every node serves the feed, reads wire.MsgpackRaw, and knows transient brokers.
 	feedLevel = ops.TransientLevel
 	// feedBeat is how long a node's side of the feed is silent at most.
 	feedBeat = time.Second

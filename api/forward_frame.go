@@ -46,7 +46,7 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 		return "", c, errForwardFrame
 	}
 	c.in, c.out = wire.Format(frame[1]), wire.Format(frame[2])
-	if c.in > wire.Msgpack || c.out > wire.Msgpack {
+	if c.in > wire.MsgpackRaw || c.out > wire.MsgpackRaw {
 		return "", c, errForwardFrame
 	}
 	name := frame[forwardCallHead:][:frame[3]]

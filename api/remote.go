@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -66,7 +67,7 @@ const remoteRetryFor = 5 * time.Second
 func NewRemote(client *Client, config RemoteConfig) *Remote {
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	own := client.config
-	own.RetryFor = min(own.RetryFor, remoteRetryFor)
+	own.Format, own.RetryFor = wire.MsgpackRaw, min(own.RetryFor, remoteRetryFor)
 	r := &Remote{client: clientOver(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
 	r.Operations, r.client.pin = Operations{r}, &pin{clocks: map[int]nodeClock{}}
 	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer})

@@ -3,6 +3,9 @@ package api
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,11 +24,16 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 func remoteAt(t *testing.T, token string, endpoints ...string) *Remote {
 	config := DefaultClientConfig(endpoints...)
 	config.Token, config.RetryFor = token, 0
+	return remoteWith(t, config)
+}
+
+func remoteWith(t *testing.T, config ClientConfig) *Remote {
 	client, err := NewClient(config)
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
@@ -125,6 +133,24 @@ func TestOnlyAdministratorsAreFed(t *testing.T) {
 	require.NoError(t, err)
 	requireProblem(t, r, "give the broker a valid token")
 	require.False(t, r.Guard().Current())
+}
+
+func TestRemoteAuthenticatesWithACertificate(t *testing.T) {
+	t.Parallel()
+	embedded := NewEmbedded(single(t, nil).node, EmbeddedConfig{SuperUsers: "User:CN=broker"})
+	_, err := embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
+	require.NoError(t, err)
+	authority := certs.New(t)
+	own := authority.Issue(t.TempDir()).Client(t)
+	server := httptest.NewUnstartedServer(NewServer(embedded, ServerConfig{}))
+	server.TLS = &tls.Config{Certificates: own.Certificates, ClientCAs: own.RootCAs, ClientAuth: tls.VerifyClientCertIfGiven}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	for name, text := range map[string]string{"broker": "<nil>", "shop": "User:CN=shop lacks the permission"} {
+		config := DefaultClientConfig(server.URL)
+		config.TLS = authority.Issue(t.TempDir(), func(c *x509.Certificate) { c.Subject = pkix.Name{CommonName: name} }).Client(t)
+		requireProblem(t, remoteWith(t, config), text)
+	}
 }
 
 func TestRemoteRefusesEndpointsOfTwoClusters(t *testing.T) {
@@ -268,4 +294,20 @@ func TestFeedKeepsItsFieldNames(t *testing.T) {
 		ACLs ResourceType ResourceName PatternType Principal Host Operation Permission SuperUsers`) {
 		require.Contains(t, text, `"`+name+`":`)
 	}
+}
+
+func TestRawFormatCarriesBytesAsTheyAre(t *testing.T) {
+	type body struct {
+		Bytes   ops.Bytes   `json:"bytes"`
+		Content ops.Content `json:"content"`
+	}
+	sent := body{bytes.Repeat([]byte{0xff}, 70_000), "\xfe\x00"}
+	encoded, err := wire.Append(wire.MsgpackRaw, nil, &sent)
+	require.NoError(t, err)
+	require.Less(t, len(encoded), 70_100)
+	var got body
+	require.Error(t, wire.Decode(wire.Msgpack, encoded, &got, wire.Limits{}), "plain msgpack stays as it was released")
+	require.NoError(t, wire.Decode(wire.MsgpackRaw, encoded, &got, wire.Limits{}))
+	clear(encoded)
+	require.Equal(t, sent, got)
 }

@@ -75,7 +75,9 @@ func TestRemoteBrokerEnforcesAccess(t *testing.T) {
 	_, err = p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "broker"})
 	require.NoError(t, err)
 	super.requireEnd("the broker itself is revoked")
-	until(t, "it says why", func() bool { return b.remote.Ready() != nil && strings.Contains(b.remote.Ready().Error(), "valid token") })
+	until(t, "it says why", func() bool {
+		return b.remote.Ready() != nil && strings.Contains(b.remote.Ready().Error(), "valid token")
+	})
 	b.requireRefused(t)
 }
 
@@ -88,7 +90,7 @@ func TestRemoteBrokerThatIsCutOffLetsNobodyIn(t *testing.T) {
 	b.requireRefused(t)
 	b.reconnect(p)
 	awaitReady(t, b.remote)
-	require.NoError(t, dialAs(t, b.addr, "super").errorOf(&kmsg.MetadataRequest{Version: 9}))
+	require.NoError(t, dialAs(t, b.addr, "super").errorOf(&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{}}))
 }
 
 func TestAnonymousRemoteBrokerStopsWhenAccessIsTurnedOn(t *testing.T) {

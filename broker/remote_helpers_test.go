@@ -160,6 +160,8 @@ type cable struct {
 	to       string // empty while it is pulled
 	conns    []net.Conn
 	received int64 // from nodes
+
+	frozen sync.RWMutex // while it is locked, nothing comes from the node
 }
 
 func newCable(t testing.TB, to string) *cable {
@@ -192,6 +194,8 @@ func (c *cable) carry(conn net.Conn) {
 }
 
 func (c *cable) Write(p []byte) (int, error) {
+	c.frozen.RLock()
+	defer c.frozen.RUnlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.received += int64(len(p))

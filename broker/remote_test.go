@@ -96,6 +96,23 @@ func TestRemoteChoosesAFollowerInItsZone(t *testing.T) {
 	until(t, "the brokers leave the new leader", func() bool { return feeds(p.nodes[follower]) == 0 })
 }
 
+// A commit that the frozen node never tells of wakes the consumer all the same.
+func TestRemoteLeavesAFrozenNode(t *testing.T) {
+	t.Parallel()
+	p := startNodes(t, 3)
+	p.addTopic(t, "orders", 1)
+	reader := p.startBroker(t, "reader")
+	feeder := slices.IndexFunc(p.nodes, func(n *planeNode) bool { return metric(t, n.registry, "cpnode_watch_broker_feeds") == 1 })
+	writer, l := dialLine(t, p.startBroker(t, "writer").addr), dialLine(t, reader.addr)
+	require.NoError(t, l.errorOf(fetchFrom("orders", 0, 0, 0)))
+	reader.cables[feeder].frozen.Lock()
+	defer reader.cables[feeder].frozen.Unlock()
+	request := fetchFrom("orders", 0, 0, patience)
+	l.send(request)
+	require.Zero(t, writer.produce("orders", batchtest.Of(1, nil)).ErrorCode)
+	require.NotEmpty(t, fetched(l.receive(request)).RecordBatches)
+}
+
 func TestTwentyRemoteBrokersStartAtOnce(t *testing.T) {
 	t.Parallel()
 	p := startNodes(t, 3)
@@ -334,7 +351,7 @@ func TestRemoteBrokersMergeAndReportTheirLag(t *testing.T) {
 	id := p.addTopic(t, "orders", 1)
 	b := p.startBroker(t, "b", func(_ *api.ClientConfig, c *Config) { c.InlineMaxBytes, c.InlineBudgetBytes = 0, 0 })
 	l := dialLine(t, b.addr)
-	for range 20 {
+	for range 32 {
 		require.Zero(t, l.produce("orders", batchtest.Of(1, nil)).ErrorCode)
 	}
 	want := fetched(l.ask(fetchFrom("orders", 0, 0, 0))).RecordBatches

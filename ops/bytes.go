@@ -14,6 +14,9 @@ func (b *Bytes) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
+// Opaque implements wire.Opaque.
+func (Bytes) Opaque() {}
+
 // Content is Bytes in a struct that can be compared with ==.
 type Content string
 
@@ -27,3 +30,6 @@ func (c *Content) UnmarshalText(text []byte) error {
 	*c = Content(b)
 	return err
 }
+
+// Opaque implements wire.Opaque.
+func (Content) Opaque() {}

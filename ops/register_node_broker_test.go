@@ -75,3 +75,35 @@ func TestTLSEndpointOfNodeBroker(t *testing.T) {
 	n.later(registersNode("a", "y", 1_000_001, 2))
 	require.Empty(t, n.broker(1_000_001).TLSEndpoint)
 }
+
+func TestRegisterTransientBroker(t *testing.T) {
+	joins := func(incarnation, address string, restarted bool, epoch int) step {
+		request := fmt.Sprintf(`{"node_id": "a", "incarnation_id": %q, "endpoints": [%q], "transient": true, "restarted": %t}`, incarnation, address, restarted)
+		return step{"register-node-broker", request, fmt.Sprintf(`{"error": "NONE", "broker_id": %d, "broker_epoch": %d}`, 2_000_000+epoch, epoch), 1}
+	}
+	gone := func(epoch int) step {
+		return heartbeats(2_000_000+epoch, epoch).wants(`{"error": "BROKER_ID_NOT_REGISTERED", "fenced": true, "session_ms": -1}`).logs(0)
+	}
+	n := newNode(t, ops.DefaultSettings())
+	n.level(ops.TransientLevel - 1)
+	n.refusesUnlogged(&ops.RegisterNodeBrokerRequest{NodeID: "a", IncarnationID: "x", Transient: true}, "transient: requires feature level 7")
+	n.level(ops.TransientLevel)
+	n.play(startMs,
+		joins("x", "h:1", true, 1),
+		joins("x", "h:1", true, 1).logs(0),
+		heartbeats(2_000_001, 1).logs(0),
+		registersNode("a", "x", 1_000_001, 2), // neither its name nor its number counts for a node
+		joins("y", "h:2", true, 3),
+		joins("z", "h:1", false, 4),
+		heartbeats(2_000_001, 1).logs(0),
+		joins("w", "h:2", true, 5),
+		gone(3),
+		fences(2_000_001),
+		gone(1),
+		registers(2_000_007, "program", true),
+		joins("x", "h:1", false, 8), // its id is new, and one that is taken is passed over
+	)
+	require.True(t, n.broker(2_000_004).Transient)
+	_, code := n.do("register-node-broker", startMs, []byte(`{"node_id": "a", "incarnation_id": "x", "endpoints": [], "restarted": true}`))
+	require.Equal(t, ops.InvalidRequest, code)
+}

@@ -100,7 +100,7 @@ func (s *Server) openNode() (err error) {
 	s.background(s.watchNode)
 	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
 		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
-		Logger: s.logger, Registerer: s.registry,
+		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack,
 	})
 	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty
 		return os.MkdirAll(c.ObjectStore.Directory, 0o700)

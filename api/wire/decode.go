@@ -37,11 +37,12 @@ type decoder struct {
 	json     jsonReader
 	msgpack  msgpackReader
 	strict   bool
+	raw      bool // the format is MsgpackRaw
 	maxItems int
 }
 
 func (d *decoder) reset(f Format, data []byte) {
-	if f == Msgpack {
+	if d.raw = f == MsgpackRaw; f != JSON {
 		d.msgpack.data = data
 		d.reader = &d.msgpack
 		return
@@ -79,7 +80,7 @@ func (d *decoder) value(p *plan, v reflect.Value) error {
 		return err
 	}
 	switch {
-	case k == p.kind, k == bin && p.binary:
+	case k == p.kind, k == bin && (p.binary || p.opaque && d.raw):
 	case k == null && !d.strict:
 		v.Set(p.zero)
 		return d.skip()
@@ -132,6 +133,12 @@ func (d *decoder) setText(p *plan, v reflect.Value, k kind) error {
 	switch {
 	case err != nil:
 		return err
+	case k == bin && p.opaque && v.Kind() == reflect.String:
+		v.SetString(string(b))
+		return nil
+	case k == bin && p.opaque:
+		v.SetBytes(append([]byte(nil), b...))
+		return nil
 	case p.marshaled:
 		return unmarshal(v, b, k)
 	}

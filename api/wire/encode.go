@@ -20,7 +20,7 @@ type writer interface {
 	text(dst, s []byte) ([]byte, error)
 }
 
-var writers = [...]writer{JSON: jsonWriter{}, Msgpack: msgpackWriter{}}
+var writers = [...]writer{JSON: jsonWriter{}, Msgpack: msgpackWriter{}, MsgpackRaw: msgpackWriter{}}
 
 type encoder struct {
 	writer
@@ -46,6 +46,9 @@ func (e *encoder) value(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
 }
 
 func (e *encoder) string(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
+	if p.opaque && e.format == MsgpackRaw {
+		return appendBin(dst, v), nil
+	}
 	e.scratch = e.scratch[:0]
 	if !p.marshaled {
 		e.scratch = append(e.scratch, v.String()...)

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"math"
+	"reflect"
 	"unicode/utf8"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
@@ -253,6 +254,15 @@ func (msgpackWriter) text(dst, s []byte) ([]byte, error) {
 		dst = appendLength(dst, len(s), msgpcode.Str8, msgpcode.Str16, msgpcode.Str32)
 	}
 	return append(dst, s...), nil
+}
+
+// appendBin writes the bytes of a string or a slice.
+func appendBin(dst []byte, v reflect.Value) []byte {
+	dst = appendLength(dst, v.Len(), msgpcode.Bin8, msgpcode.Bin16, msgpcode.Bin32)
+	if v.Kind() == reflect.String {
+		return append(dst, v.String()...)
+	}
+	return append(dst, v.Bytes()...)
 }
 
 // appendLength writes a length after the code for its width; code8 is 0 for what has no form of one byte.

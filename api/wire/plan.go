@@ -38,6 +38,7 @@ type plan struct {
 	kind      kind // boolean, integer, text, array or object
 	marshaled bool // text by the type's own methods
 	binary    bool // marshaled, and takes msgpack bin
+	opaque    bool // marshaled, and is its own bytes in MsgpackRaw
 
 	min    int64    // integer: lower bound
 	maxLen int      // text: most bytes; 0 = any
@@ -58,7 +59,7 @@ type field struct {
 	optional bool  // has a default
 	omitZero bool
 	doc      string
-	encoded  [2][]byte // the name as it is written, by Format; JSON with its colon
+	encoded  [len(writers)][]byte // the name as it is written, by Format; JSON with its colon
 }
 
 func (f *field) of(v reflect.Value) reflect.Value {
@@ -106,6 +107,7 @@ func compile(t reflect.Type, tag reflect.StructTag) *plan {
 	switch {
 	case ptr.Implements(textUnmarshaler) && ptr.Implements(textMarshaler):
 		p.kind, p.marshaled, p.binary = text, true, ptr.Implements(binaryUnmarshaler)
+		p.opaque = ptr.Implements(reflect.TypeFor[Opaque]())
 	case t.Kind() == reflect.Bool:
 		p.kind = boolean
 	case t.Kind() == reflect.String:

@@ -30,11 +30,16 @@ import (
 // Format is an encoding of bodies.
 type Format int
 
-// The formats. Both carry objects with the same keys.
+// The formats. All carry objects with the same keys.
 const (
 	JSON Format = iota
 	Msgpack
+	// MsgpackRaw writes the value of an [Opaque] type as bin, not as its text. Nodes running a5dc3e1 or older do not know it.
+	MsgpackRaw
 )
+
+// Opaque marks a string or slice type of arbitrary bytes, with a text form for the formats that need one.
+type Opaque interface{ Opaque() }
 
 // Limits bound what a request may ask to be decoded.
 type Limits struct {

@@ -23,7 +23,7 @@ var groupGenerators = []generator{
 }
 
 func (g *Gen) registerNodeBroker(m *Model) any {
-	r := registerNodeBroker{pick(g, "a", "b", "c"), fmt.Sprint("i-", m.lastEpoch), []string{"b:1"}}
+	r := registerNodeBroker{pick(g, "a", "b", "c"), fmt.Sprint("i-", m.lastEpoch), []string{"b:1"}, m.cfg.FeatureLevel >= transientLevel && g.one(4)}
 	for _, id := range m.nodeBrokers() {
 		if b := m.brokers[id]; b.node == r.Node && g.one(3) {
 			r.Incarnation = b.incarnation

@@ -11,11 +11,12 @@ import (
 const groupsLevel = 4
 
 const (
-	notCoordinator  = "NOT_COORDINATOR"
-	groupNotFound   = "GROUP_ID_NOT_FOUND"
-	nonEmptyGroup   = "NON_EMPTY_GROUP"
-	unknownTopicID  = "UNKNOWN_TOPIC_ID"
-	firstNodeBroker = 1_000_001
+	notCoordinator       = "NOT_COORDINATOR"
+	groupNotFound        = "GROUP_ID_NOT_FOUND"
+	nonEmptyGroup        = "NON_EMPTY_GROUP"
+	unknownTopicID       = "UNKNOWN_TOPIC_ID"
+	firstNodeBroker      = 1_000_001
+	firstTransientBroker = 2_000_000
 )
 
 type group struct {
@@ -46,10 +47,14 @@ type groupInfo struct {
 	EmptySince  int64  `json:"empty_since"`
 }
 
+// transientLevel is the feature level that added brokers which are no nodes.
+const transientLevel = 7
+
 type registerNodeBroker struct {
 	Node        string   `json:"node_id"`
 	Incarnation string   `json:"incarnation_id"`
 	Endpoints   []string `json:"endpoints"`
+	Transient   bool     `json:"transient,omitzero"`
 }
 
 type registeredNodeBroker struct {
@@ -63,11 +68,13 @@ func (m *Model) registerNodeBroker(r registerNodeBroker) (any, string) {
 		return nil, invalidRequest
 	}
 	id := int32(firstNodeBroker)
-	for other := range m.brokers {
-		id = max(id, other+1)
+	for other, b := range m.brokers {
+		if !b.transient {
+			id = max(id, other+1)
+		}
 	}
 	for other, b := range m.brokers {
-		if b.node != r.Node {
+		if b.node != r.Node || b.transient != r.Transient {
 			continue
 		}
 		if id = other; b.incarnation == r.Incarnation {
@@ -75,7 +82,10 @@ func (m *Model) registerNodeBroker(r registerNodeBroker) (any, string) {
 		}
 	}
 	m.lastEpoch++
-	m.brokers[id] = &broker{m.lastEpoch, r.Incarnation, true, r.Node}
+	if r.Transient {
+		id = firstTransientBroker + int32(m.lastEpoch)
+	}
+	m.brokers[id] = &broker{m.lastEpoch, r.Incarnation, !r.Transient, r.Node, r.Transient}
 	m.changed = true
 	return registeredNodeBroker{noError, id, m.lastEpoch}, ""
 }

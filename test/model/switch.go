@@ -13,6 +13,7 @@ type broker struct {
 	incarnation string
 	fenced      bool
 	node        string // of its control plane node; such a broker has no replicas
+	transient   bool   // it is no node, and is forgotten when it is fenced
 }
 
 // registration is a partition with replicas. seal is noSwitch, pending or the offset.
@@ -161,7 +162,7 @@ func (m *Model) registerBroker(r registerBroker) (any, string) {
 		return registeredBroker{"DUPLICATE_BROKER_REGISTRATION", none}, ""
 	}
 	m.lastEpoch++
-	m.brokers[r.ID] = &broker{m.lastEpoch, r.Incarnation, true, ""}
+	m.brokers[r.ID] = &broker{epoch: m.lastEpoch, incarnation: r.Incarnation, fenced: true}
 	m.changed = true
 	if !r.Clean {
 		m.takeOut(r.ID, true)
@@ -186,6 +187,9 @@ func (m *Model) setFenced(id int32, fenced bool) plainAnswer {
 	switch b := m.brokers[id]; {
 	case b == nil:
 		return plainAnswer{"BROKER_ID_NOT_REGISTERED"}
+	case fenced && b.transient:
+		delete(m.brokers, id)
+		m.changed = true
 	case fenced && !b.fenced:
 		m.takeOut(id, false)
 	case !fenced && b.fenced:

@@ -11,7 +11,7 @@ import (
 )
 
 var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, epochMutations, accessMutations, inlineMutations, portMutations, readMutations,
-	recordMutations, mergeMutations, compactionMutations, transactionMutations, transactionReadMutations, transactionPortMutations, storeHealthMutations)
+	recordMutations, mergeMutations, compactionMutations, transactionMutations, transactionReadMutations, transactionPortMutations, storeHealthMutations, remoteMutations)
 
 func main() { mutation.Main(mutations, 2) }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // MediaTypes are the names of the formats in Content-Type and Accept.
-var MediaTypes = [...]string{wire.JSON: "application/json", wire.Msgpack: "application/msgpack"}
+var MediaTypes = [...]string{wire.JSON: "application/json", wire.Msgpack: "application/msgpack", wire.MsgpackRaw: "application/vnd.cpnode.raw+msgpack"}
 
 // FormatOf is the format of that media type, which has no parameters.
 func FormatOf(mediaType string) (wire.Format, bool) {

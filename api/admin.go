@@ -11,19 +11,20 @@ type ClusterStatusRequest struct{}
 // ClusterStatusResponse is the cluster as its leader sees it, or as one node does,
 // which is among the members even while it is none.
 type ClusterStatusResponse struct {
-	Complete           bool           `json:"complete" doc:"True if the leader polled all members; otherwise this is one node's local view."`
-	ClusterID          string         `json:"cluster_id" doc:"Empty until the cluster is formed."`
-	LeaderID           string         `json:"leader_id" doc:"Empty when none is known."`
-	Term               int64          `json:"term"`
-	ConfigurationIndex int64          `json:"configuration_index" doc:"Log index of the membership configuration; -1 if unknown."`
-	FeatureLevel       int64          `json:"feature_level" doc:"Feature level of the cluster."`
-	FailuresTolerated  int64          `json:"failures_tolerated" doc:"How many more voters can fail without losing quorum; -1 if unknown."`
-	StateClockAheadMs  int64          `json:"state_clock_ahead_ms" doc:"How far the cluster clock is ahead of the responding node's clock; 0 if it is not ahead."`
-	DeletionWaitsMs    int64          `json:"deletion_waits_ms" doc:"Expected time until time-based retention resumes; 0 if it is not paused."`
-	DeletionWaitsFor   string         `json:"deletion_waits_for" doc:"Why time-based retention is paused; empty if it is not."`
-	Members            []MemberStatus `json:"members"`
-	MergeLagMs         int64          `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
-	Archive            ArchiveStatus  `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
+	Complete           bool                   `json:"complete" doc:"True if the leader polled all members; otherwise this is one node's local view."`
+	ClusterID          string                 `json:"cluster_id" doc:"Empty until the cluster is formed."`
+	LeaderID           string                 `json:"leader_id" doc:"Empty when none is known."`
+	Term               int64                  `json:"term"`
+	ConfigurationIndex int64                  `json:"configuration_index" doc:"Log index of the membership configuration; -1 if unknown."`
+	FeatureLevel       int64                  `json:"feature_level" doc:"Feature level of the cluster."`
+	FailuresTolerated  int64                  `json:"failures_tolerated" doc:"How many more voters can fail without losing quorum; -1 if unknown."`
+	StateClockAheadMs  int64                  `json:"state_clock_ahead_ms" doc:"How far the cluster clock is ahead of the responding node's clock; 0 if it is not ahead."`
+	DeletionWaitsMs    int64                  `json:"deletion_waits_ms" doc:"Expected time until time-based retention resumes; 0 if it is not paused."`
+	DeletionWaitsFor   string                 `json:"deletion_waits_for" doc:"Why time-based retention is paused; empty if it is not."`
+	Members            []MemberStatus         `json:"members"`
+	MergeLagMs         int64                  `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
+	Archive            ArchiveStatus          `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
+	HeldBack           []ops.HeldBackProducer `json:"held_back,omitzero" doc:"The busiest producers whose records go through the log because their requests in flight hold them back."`
 }
 
 // MemberStatus is one member. Numbers that are not known are -1.

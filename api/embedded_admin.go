@@ -72,7 +72,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
-	answer.MergeLagMs = e.sessions.MergeLagMs()
+	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())
 	}

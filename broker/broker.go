@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.
@@ -78,6 +79,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.metrics = newMetrics(config.Registerer)
 	b.brokers = cluster.NewRegistry(plane, cluster.Config{
 		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
+		HeldBack: func() []ops.HeldBackProducer { return b.writer.HeldBack() },
 	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,

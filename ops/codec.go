@@ -22,10 +22,10 @@ import (
 // they go on, and entries that they wrote are short of it.
 type later struct{ pointer any }
 
-// hashed is a field whose bytes are hashed when they are read.
+// hashed is a field whose bytes are kept when they are read, to be hashed.
 type hashed struct {
 	pointer any
-	digest  **[digestSize]byte
+	logged  *[]byte
 }
 
 // membersOf points to the fields of a struct, for a command that has them as its own.
@@ -190,8 +190,7 @@ func (r *logReader) fields(fields []any) error {
 			return err
 		}
 		if h, ok := f.(hashed); ok {
-			digest := digestOf(r.in.data[start:r.in.at])
-			*h.digest = &digest
+			*h.logged = r.in.data[start:r.in.at]
 		}
 	}
 	return nil
@@ -320,15 +319,15 @@ func (r *logReader) pairs(v reflect.Value) error {
 
 const digestSize = 16
 
-// requestDigest is a hash of a request, a struct, as it is logged.
-func requestDigest(request any) ([digestSize]byte, error) {
+// asLogged encodes a request, a struct, as an entry has it.
+func asLogged(request any) ([]byte, error) {
 	var buf bytes.Buffer
 	enc := msgpack.GetEncoder()
 	defer msgpack.PutEncoder(enc)
 	enc.Reset(&buf)
 	enc.UseCompactInts(true)
 	err := logWriter{enc}.value(reflect.ValueOf(request).Elem())
-	return digestOf(buf.Bytes()), err
+	return buf.Bytes(), err
 }
 
 func digestOf(logged []byte) [digestSize]byte {

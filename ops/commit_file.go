@@ -137,13 +137,13 @@ type commitFile struct {
 	replayRetentionMs int64
 	inlineBytes       int64
 
-	digest *[digestSize]byte // of the request, once it is known; not logged
+	logged []byte // the request as the entry has it, once that is known
 }
 
 func (*commitFile) Op() string { return "commit-file" }
 
 func (c *commitFile) fields() []any {
-	return []any{hashed{&c.request, &c.digest}, &c.coalesce, &c.replayRetentionMs, later{&c.inlineBytes}}
+	return []any{hashed{&c.request, &c.logged}, &c.coalesce, &c.replayRetentionMs, later{&c.inlineBytes}}
 }
 
 // Apply gives the batches their offsets in order. It is one pass: each batch is

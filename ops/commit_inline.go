@@ -102,6 +102,6 @@ func (p *commitPlan) written() (logs []store.LogKey) {
 // withoutRecords has zeros in their place.
 func (c *commitFile) withoutRecords() any {
 	hidden := *c
-	hidden.request.Bytes, hidden.digest = make(Bytes, len(c.request.Bytes)), nil
+	hidden.request.Bytes, hidden.logged = make(Bytes, len(c.request.Bytes)), nil
 	return &hidden
 }

@@ -94,6 +94,23 @@ func TestGatheredCommitIsAnsweredAgainUntilItIsForgotten(t *testing.T) {
 	require.Equal(t, store.Totals{Topics: 1, LiveLogs: 1, Batches: 1, FilesUploaded: 1, Replays: 1}, n.meta().Totals)
 }
 
+func TestBulkCommitIsAnsweredAgainAcrossAnUpgrade(t *testing.T) {
+	bulk := func(key, content string) *ops.CommitFileRequest {
+		r := small(key)
+		r.Bytes, r.FileSize = bytes.Repeat([]byte(content), 50_000), 50_000
+		return r
+	}
+	n := inlineNode(t, ops.BulkLevel-1, nil)
+	n.settings.InlineBytes = 1 << 20
+	n.takes(bulk("before", "a"), startMs)
+	n.level(ops.BulkLevel)
+	n.takes(bulk("after", "a"), startMs)
+	for _, key := range []string{"before", "after"} {
+		require.True(t, n.takes(bulk(key, "a"), startMs).(*ops.CommitFileResponse).Replayed, key)
+		n.refusesUnlogged(bulk(key, "b"), "with different content")
+	}
+}
+
 // The batch that grows is the first and the last of blocks and of timestamp groups, which closing recounts.
 func TestGatheredBatchGrowsOverEntries(t *testing.T) {
 	n := inlineNode(t, ops.InlineLevel, nil)

@@ -296,7 +296,7 @@ func (p *commitPlan) write(tx *store.WriteTx) error {
 	if err := p.writeParts(tx); err != nil {
 		return err
 	}
-	digest, err := p.cmd.requestDigest()
+	digest, err := p.cmd.requestDigest(tx.Meta().FeatureLevel)
 	if err != nil {
 		return err
 	}

@@ -1,19 +1,27 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/zeebo/xxh3"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // requestDigest tells the identical request from another one with the same
-// object key: it is a hash of the request as it is logged.
-func (c *commitFile) requestDigest() ([digestSize]byte, error) {
-	if c.digest == nil {
-		digest, err := requestDigest(&c.request)
-		if err != nil {
-			return digest, err
+// object key: it is a hash of the request as it is logged. Over records SHA-256 would be most of
+// what an entry costs to apply, so from BulkLevel on they get a hash that only finds accidents.
+func (c *commitFile) requestDigest(level uint64) (_ [digestSize]byte, err error) {
+	if c.logged == nil {
+		if c.logged, err = asLogged(&c.request); err != nil {
+			return [digestSize]byte{}, err
 		}
-		c.digest = &digest
 	}
-	return *c.digest, nil
+	if level >= BulkLevel && len(c.request.Bytes) > bulkDigestBytes {
+		return xxh3.Hash128(c.logged).Bytes(), nil
+	}
+	return digestOf(c.logged), nil
 }
+
+const bulkDigestBytes = 4 << 10
 
 // settled is the result of a commit whose object key is known or fenced, or whose bytes
 // are refused; nil when the commit is still to be made.
@@ -46,7 +54,10 @@ func (c *commitFile) replay(tx *store.ReadTx, f *store.File, nowMs int64) (any, 
 	if err != nil {
 		return nil, err
 	}
-	digest, err := c.requestDigest()
+	digest, err := c.requestDigest(tx.Meta().FeatureLevel)
+	if err == nil && digest != p.Digest { // the level may have risen since
+		digest, err = c.requestDigest(InlineLevel)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -55,6 +55,7 @@ func TestConfigKeysAreUnset(t *testing.T) {
 		change(`"unset": ["retention.ms"]`, "UNSUPPORTED_FEATURE_LEVEL", 0),
 		change(`"config": {"cleanup.policy": ""}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
 		change(`"config": {"remote.copy.lag.ms": "1"}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
+		change(`"config": {"diskless.latency": "low"}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
 		step{"commit-offsets", `{"commits": [{"group_id": "g", "group_epoch": 1, "sequence": 1, "offsets": [{"topic_id": "@a", "partition": 0, "offset": -2}]}]}`,
 			"UNSUPPORTED_FEATURE_LEVEL", 0},
 	)

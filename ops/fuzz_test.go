@@ -25,7 +25,7 @@ func FuzzDecode(f *testing.F) {
 		again, err := Decode(data)
 		require.NoError(t, err)
 		if c, ok := e.Command.(*commitFile); ok {
-			c.digest = again.Command.(*commitFile).digest // of bytes that may have been longer than they need to be
+			c.logged = again.Command.(*commitFile).logged // they may have been longer than they need to be
 		}
 		require.Equal(t, e, again)
 		twice, err := Encode(again.Command, again.NowMs)

@@ -150,10 +150,11 @@ func (s *swapSteps[B]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		}
 	}
 	if s.progress.digest == "" {
-		digest, err := requestDigest(s.request)
+		logged, err := asLogged(s.request)
 		if err != nil {
 			return nil, err
 		}
+		digest := digestOf(logged)
 		s.progress.digest = hex.EncodeToString(digest[:])
 	}
 	for len(s.progress.before) < len(s.batches) {

@@ -57,8 +57,9 @@ type session struct {
 	// events is the node's number at which the broker was seen unfenced under its
 	// epoch: it still is while the number stays.
 	events uint64
-	// mergeLagMs is what its last heartbeat reported.
+	// These are what its last heartbeat reported.
 	mergeLagMs int64
+	heldBack   []ops.HeldBackProducer
 }
 
 // New keeps sessions on node, while Run runs.
@@ -82,7 +83,7 @@ func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest)
 		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds()}, 0, nil
 	}
 	s.metrics.state.Inc()
-	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs} // before it is asked: what changes meanwhile counts
+	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs, heldBack: r.HeldBack} // before it is asked: what changes meanwhile counts
 	result, err := s.node.Propose(ctx, r)
 	if err != nil {
 		return nil, 0, err
@@ -103,7 +104,7 @@ func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
 	if !ok || known.epoch != r.BrokerEpoch {
 		return false
 	}
-	known.heard, known.mergeLagMs = s.config.Clock.Now(), r.MergeLagMs
+	known.heard, known.mergeLagMs, known.heldBack = s.config.Clock.Now(), r.MergeLagMs, r.HeldBack
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }
@@ -125,6 +126,16 @@ func (s *Sessions) MergeLagMs() (longest int64) {
 		longest = max(longest, known.mergeLagMs)
 	}
 	return longest
+}
+
+// HeldBack is the busiest producers that brokers in service report; none unless this node leads.
+func (s *Sessions) HeldBack() (all []ops.HeldBackProducer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, known := range s.brokers {
+		all = append(all, known.heldBack...)
+	}
+	return ops.BusiestHeldBack(all)
 }
 
 // Run keeps sessions until ctx ends. The node must lead, and its state must hold all

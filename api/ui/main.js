@@ -12,13 +12,13 @@ import { metrics } from './metrics.js';
 import { link, name, tag, to } from './parts.js';
 import { surveyFeed } from './survey.js';
 import { topicsSection, topicsView, topicView } from './topics.js';
-import { trafficSection, trafficView } from './traffic.js';
+import { heldBackSection, trafficSection, trafficView } from './traffic.js';
 import { waitingSection, waitingView } from './waiting.js';
 
 /** @returns {View} */
 function homeView() {
   const survey = surveyFeed({ limit: 5 });
-  const parts = [verdictPanel, nodesSection, trafficSection, groupsSection, waitingSection, topicsSection];
+  const parts = [verdictPanel, nodesSection, trafficSection, heldBackSection, groupsSection, waitingSection, topicsSection];
   // All parts need the same right, so its lack is said once.
   const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => part(survey)));
   return { title: 'Overview', feeds: [survey], draw };

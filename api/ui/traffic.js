@@ -6,9 +6,9 @@
 /** @import {Overview, View} from './types.js' */
 import { h, set } from './dom.js';
 import { about, count, dash, flow, latency, perSecond, span } from './format.js';
-import { otherNodes, thisNode } from './health.js';
+import { health, otherNodes, thisNode } from './health.js';
 import { metrics, reads, servesKafka, writes } from './metrics.js';
-import { chart, empty, from, heading, section, table, tag, to } from './parts.js';
+import { chart, empty, from, heading, link, name, prose, section, table, tag, to } from './parts.js';
 import { surveyed, surveyFeed } from './survey.js';
 
 const slotSeconds = 2;
@@ -53,6 +53,18 @@ const writeTime = () => from(metrics, ({ now, history }) => tile('traffic', 'Pro
 export const trafficSection = survey => section('Current traffic', 'Headline figures cover the last 10 s',
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
+/** Shown only while there are any. */
+export function heldBackSection() {
+  const s = health.value?.status, copies = (s?.members.length ?? 1) - 1;
+  return !!s?.held_back && section('Held-back producers', 'whole cluster, last 10 s',
+    h('p.note.lead', prose('Their requests in flight would hold them back on the object store, so their records go through the log. '
+      + 'The client settings `batch.size=1048576` and `linger.ms=100` move them to the object store.')),
+    table(s.held_back, [
+      ['Client id', p => name(p.client_id)], ['Topic', p => link(to('topic', { name: p.topic }), name(p.topic))],
+      ['Through the log', p => flow(p.bytes_per_second), 'num.wide'], ['Across zones', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num'],
+    ]));
+}
+
 /** @typedef {[title: string, histogram: string, labels?: Record<string, string>]} Timed */
 
 /** @type {Timed[]} */
@@ -93,6 +105,7 @@ export function trafficView() {
   const draw = () => [
     heading('Traffic', ['Each node measures its own clients. ', otherNodes('See also ')]),
     trafficSection(survey),
+    heldBackSection(),
     from(metrics, ({ now }) => [
       section('Produce latency breakdown', `${thisNode()} only`, times(now, 'Step', steps)),
       servesKafka(now) && section('Kafka requests', `${thisNode()} only; Fetch includes the wait for records`,

@@ -51,6 +51,8 @@ type Gatherer struct {
 	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
 	oldest uint64
 	seen   time.Time
+	// expired is when nothing was left to forget. Busy cycles would log an entry each.
+	expired time.Time
 	// busyUntil is in Unix nanoseconds. Run reads it between cycles, beside RunOnce.
 	busyUntil atomic.Int64
 
@@ -97,7 +99,13 @@ func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) { return g
 
 func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, err error) {
 	err = g.worker.Once(ctx, func(ctx context.Context) error {
-		return errors.Join(g.gather(ctx, all, &totals), g.expire(ctx, &totals))
+		err := g.gather(ctx, all, &totals)
+		if now := g.worker.Clock.Now(); all || now.Sub(g.expired).Abs() >= gatherInterval/2 {
+			if err = errors.Join(err, g.expire(ctx, &totals)); totals.Forgotten < expireRows {
+				g.expired = now
+			}
+		}
+		return err
 	})
 	if totals.Replaced > 0 {
 		g.worker.Logger.Debug("flushed inline batches to object storage", "batches", totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)

@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -44,4 +46,29 @@ func TestInlineRecordsAndTheTools(t *testing.T) {
 	state, err := os.ReadFile(filepath.Join(restored, "state.db"))
 	require.NoError(t, err)
 	require.True(t, strings.Contains(string(state), value) && !strings.Contains(string(state), "kept out"))
+}
+
+// The client id is not UTF-8, which a heartbeat could not carry.
+func TestProducerThatIsHeldBackIsNamed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: it waits for puts and for a broker's heartbeat")
+	}
+	addr, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr="+addr, "--produce.commit.interval.ms=250")
+	producer := kafkaClient(t, addr, kgo.ClientID("\xff"+strings.Repeat("é", 100)), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+	go func() {
+		for value := make([]byte, 1000); t.Context().Err() == nil; {
+			producer.Produce(t.Context(), &kgo.Record{Value: value}, nil)
+		}
+	}()
+	var named []ops.HeldBackProducer
+	require.Eventually(t, func() bool {
+		status, err := n.client.ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+		if err == nil {
+			named = status.HeldBack
+		}
+		return len(named) == 1
+	}, time.Minute, 100*time.Millisecond)
+	require.Equal(t, [2]string{strings.Repeat("é", 100), "orders"}, [2]string{named[0].ClientID, named[0].Topic})
 }

@@ -99,6 +99,17 @@ func (c *clients) leaveOpen(ctx context.Context, id string) {
 	must.Do(producer.ProduceSync(ctx, &kgo.Record{Topic: "payments", Value: []byte("refund")}).FirstErr())
 }
 
+// holdBack sends a burst in batches as small as those of Java's producer.
+func (c *clients) holdBack(ctx context.Context, clientID string) {
+	producer := c.connect(kgo.ClientID(clientID), kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	must.Get(kadm.NewClient(producer).CreateTopic(ctx, 1, -1, nil, "imports"))
+	records := make([]*kgo.Record, 20_000)
+	for i := range records {
+		records[i] = &kgo.Record{Topic: "imports", Value: make([]byte, 1000)}
+	}
+	must.Do(producer.ProduceSync(ctx, records...).FirstErr())
+}
+
 // grow adds 100,000 partitions.
 func (c *clients) grow(ctx context.Context) {
 	admin := kadm.NewClient(c.connect())

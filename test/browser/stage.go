@@ -59,6 +59,8 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 		s.clients.abandon(ctx, argument)
 	case "open":
 		s.clients.leaveOpen(ctx, argument)
+	case "hold-back":
+		s.clients.holdBack(ctx, argument)
 	case "grow":
 		s.clients.grow(ctx)
 	default:

@@ -140,6 +140,12 @@ await tell({
     await go('Overview');
   },
 
+  async 'a producer that is held back is named'() {
+    await cue('hold-back', 'nightly-import');
+    await sees('tr', /nightly-importimports.*B\/s/);
+    await picture('held-back');
+  },
+
   async 'the leader dies, and another takes over'() {
     dead = await leader();
     if (dead === here) await visit(nodes.find(n => n !== dead));

@@ -77,7 +77,11 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 	for {
 		sent := time.Now()
 		asking, cancel := context.WithTimeout(ctx, session)
-		response, err := r.plane.BrokerHeartbeat(asking, &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch})
+		beat := &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch}
+		if r.config.HeldBack != nil {
+			beat.HeldBack = r.config.HeldBack()
+		}
+		response, err := r.plane.BrokerHeartbeat(asking, beat)
 		cancel()
 		switch {
 		case err != nil:

@@ -27,6 +27,8 @@ type Config struct {
 	Rack              string
 	TLSAdvertisedAddr string
 	Logger            *slog.Logger
+	// HeldBack, unless nil, is what heartbeats report.
+	HeldBack func() []ops.HeldBackProducer
 }
 
 // Registry has the live brokers. This one is in service as long as the control plane answers its

@@ -1,10 +1,8 @@
 package write
 
 import (
-	"cmp"
 	"log/slog"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +38,7 @@ type heldBackRow struct {
 }
 
 func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
-	k := clientTopic{strings.ToValidUTF8(clientID[:min(len(clientID), ops.MaxReportedClientID)], ""), topic}
+	k := clientTopic{label(clientID), label(topic)}
 	row := t.named[k]
 	if row == nil && !t.hasRoom(now) {
 		t.series.WithLabelValues("", "").Add(float64(bytes))
@@ -57,6 +55,11 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 		t.logger.Info("kafka: a producer is held back by its requests in flight, so its records go through the log and cross zones",
 			"client_id", k.client, "topic", k.topic, "bytes", row.bytes, "within", now.Sub(row.rate.began).Round(time.Millisecond), "to_use_the_bucket", ops.BucketAdvice)
 	}
+}
+
+// label makes a name fit for a heartbeat, which one client must not have refused.
+func label(name string) string {
+	return strings.ToValidUTF8(name[:min(len(name), ops.MaxHeldBackName)], "")
 }
 
 func (t *heldBackTable) hasRoom(now time.Time) bool {
@@ -79,6 +82,5 @@ func (w *Writer) HeldBack() (producers []ops.HeldBackProducer) {
 			producers = append(producers, ops.HeldBackProducer{ClientID: k.client, Topic: k.topic, BytesPerSecond: row.rate.sum / rateSeconds})
 		}
 	}
-	slices.SortFunc(producers, func(a, b ops.HeldBackProducer) int { return cmp.Compare(b.BytesPerSecond, a.BytesPerSecond) })
-	return producers[:min(len(producers), ops.MaxHeldBack)]
+	return ops.BusiestHeldBack(producers)
 }

@@ -393,3 +393,14 @@ func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
 		require.EqualValues(t, 32<<20, l.Merge.MaxBytesPerSecond)
 	}
 }
+
+func TestRateThatIsSetStaysTheBoundOfInlineWrites(t *testing.T) {
+	const rate = "CPNODE_PRODUCE_INLINE_RATE_BYTES=384KiB"
+	for want, environ := range map[int64][]string{16 << 20: nil, 0: {rate}, 1 << 20: {rate, "CPNODE_PRODUCE_INLINE_BUDGET_BYTES=1MiB"}} {
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		config.AddFlags(flags, config.Default())
+		l, err := config.Load(config.Default(), flags, environ)
+		require.NoError(t, err)
+		require.Equal(t, want, l.Server().Kafka.InlineBudgetBytes)
+	}
+}

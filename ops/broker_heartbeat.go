@@ -8,7 +8,7 @@ type BrokerHeartbeatRequest struct {
 	BrokerID    int32              `json:"broker_id"`
 	BrokerEpoch int64              `json:"broker_epoch" doc:"As returned by register-broker."`
 	MergeLagMs  int64              `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status. Nodes running a5dc3e1 or older reject this field."`
-	HeldBack    []HeldBackProducer `json:"held_back,omitzero" default:"" doc:"Producers that this broker sends through the log, for cluster-status; at most 10. Nodes running a5dc3e1 or older reject this field."`
+	HeldBack    []HeldBackProducer `json:"held_back,omitzero" default:"[]" doc:"Producers that this broker sends through the log, for cluster-status; at most 10. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // BrokerHeartbeatResponse says how the broker stands; SessionMs is -1 when it failed.

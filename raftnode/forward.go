@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -38,6 +39,7 @@ const maxLeaders = 4
 
 const (
 	forwardSlack       = 64 << 10  // a request's frame beyond the body limit
+	readAhead          = 2 << 10   // lets one read take a small frame
 	forwardAnswerLimit = 256 << 20 // an answer of 100,000 rows takes a fifth of it
 )
 
@@ -155,11 +157,12 @@ func exchange(ctx context.Context, raw net.Conn, payload []byte, silent *time.Ti
 	if err := peer.WriteFrame(conn, payload); err != nil {
 		return nil, fmt.Errorf("%w: %w", errCutShort, err)
 	}
+	in := bufio.NewReaderSize(conn, readAhead) // nothing follows the answer
 	for led := [1]byte{stillAtWork}; led[0] == stillAtWork; {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if _, err := io.ReadFull(conn, led[:]); err != nil {
+		if _, err := io.ReadFull(in, led[:]); err != nil {
 			return nil, err
 		}
 		silent.Reset(leaderSilence)
@@ -168,7 +171,7 @@ func exchange(ctx context.Context, raw net.Conn, payload []byte, silent *time.Ti
 		}
 	}
 	silent.Stop()
-	return peer.ReadFrame(conn, forwardAnswerLimit)
+	return peer.ReadFrame(in, forwardAnswerLimit)
 }
 
 // HandleForwarded sets what answers requests that other nodes forward to this one
@@ -181,8 +184,8 @@ func (n *Node) HandleForwarded(handler func(ctx context.Context, payload []byte)
 
 // serveForwarded answers requests until the connection ends.
 func (f *forwarding) serveForwarded(conn net.Conn, _ peer.Party) {
-	for {
-		payload, err := peer.ReadFrame(conn, f.forwardRequestLimit())
+	for in := bufio.NewReaderSize(conn, readAhead); ; {
+		payload, err := peer.ReadFrame(in, f.forwardRequestLimit())
 		if err != nil || f.answerForwarded(conn, payload) != nil {
 			return
 		}
@@ -198,27 +201,42 @@ func (f *forwarding) answerForwarded(conn net.Conn, payload []byte) error {
 	}
 	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
-	answered := make(chan []byte, 1)
-	go func() { answered <- (*handler)(ctx, payload) }()
-	signs := time.NewTicker(workSign)
-	defer signs.Stop()
-	for {
-		select {
-		case answer := <-answered:
-			if answer == nil {
-				_, err := patient.Write([]byte{answeredNotLead})
-				return err
+	stop := giveSigns(patient, cancel)
+	answer := (*handler)(ctx, payload)
+	if err := stop(); err != nil {
+		return err
+	}
+	if answer == nil {
+		_, err := patient.Write([]byte{answeredNotLead})
+		return err
+	}
+	return peer.WriteFrameBehind(patient, []byte{answeredByLeader}, answer)
+}
+
+// giveSigns says that this node is at work until stop returns, and calls gone if that cannot be sent. Most requests
+// are answered before it needs a goroutine.
+func giveSigns(conn io.Writer, gone func()) (stop func() error) {
+	answered, ended := make(chan struct{}), make(chan error, 1)
+	first := time.AfterFunc(workSign, func() {
+		for signs := time.Tick(workSign); ; {
+			if _, err := conn.Write([]byte{stillAtWork}); err != nil {
+				gone()
+				ended <- err
+				return
 			}
-			if _, err := patient.Write([]byte{answeredByLeader}); err != nil {
-				return err
-			}
-			return peer.WriteFrame(patient, answer)
-		case <-signs.C:
-			if _, err := patient.Write([]byte{stillAtWork}); err != nil {
-				cancel()
-				<-answered
-				return err
+			select {
+			case <-signs:
+			case <-answered:
+				ended <- nil
+				return
 			}
 		}
+	})
+	return func() error {
+		if first.Stop() {
+			return nil
+		}
+		close(answered)
+		return <-ended
 	}
 }

@@ -1,21 +1,27 @@
 package peer
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
+	"slices"
 )
+
+// joinedBytes of a payload are written together with what precedes them: each write wakes the other side.
+const joinedBytes = 4 << 10
 
 // WriteFrame writes a length of four bytes and the payload. After an error the other side
 // cannot have all of it.
-func WriteFrame(w io.Writer, payload []byte) error {
-	frame := net.Buffers{binary.BigEndian.AppendUint32(nil, uint32(len(payload)))}
-	if len(payload) > 0 {
-		frame = append(frame, payload)
+func WriteFrame(w io.Writer, payload []byte) error { return WriteFrameBehind(w, nil, payload) }
+
+// WriteFrameBehind writes some bytes and then a frame.
+func WriteFrameBehind(w io.Writer, before, payload []byte) error {
+	joined := min(len(payload), joinedBytes)
+	head := append(make([]byte, 0, len(before)+4+joined), before...)
+	_, err := w.Write(append(binary.BigEndian.AppendUint32(head, uint32(len(payload))), payload[:joined]...))
+	if err == nil && joined < len(payload) {
+		_, err = w.Write(payload[joined:])
 	}
-	_, err := frame.WriteTo(w)
 	return err
 }
 
@@ -30,9 +36,16 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	if n > limit {
 		return nil, fmt.Errorf("frame of %d bytes exceeds the limit of %d", n, limit)
 	}
-	payload := bytes.NewBuffer(make([]byte, 0, min(n, 64<<10)))
-	if _, err := io.CopyN(payload, r, int64(n)); err != nil {
-		return nil, fmt.Errorf("truncated frame: %w", err)
+	payload := make([]byte, 0, min(n, firstReadBytes))
+	for len(payload) < n {
+		payload = slices.Grow(payload, min(n-len(payload), 3*len(payload)))
+		more := payload[len(payload):min(n, cap(payload))]
+		if _, err := io.ReadFull(r, more); err != nil {
+			return nil, fmt.Errorf("truncated frame: %w", err)
+		}
+		payload = payload[:len(payload)+len(more)]
 	}
-	return payload.Bytes(), nil
+	return payload, nil
 }
+
+const firstReadBytes = 128 << 10

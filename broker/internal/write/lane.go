@@ -16,6 +16,8 @@ type lane struct {
 	maxBuffers int
 	interval   time.Duration // between two commits, unless a full buffer waits
 
+	next time.Time // of a commit at the earliest; for the goroutine that sends them
+
 	// These need the writer's mu.
 	buffers []*object     // not sent yet
 	last    chan struct{} // over of the newest one
@@ -47,29 +49,28 @@ func (w *Writer) takes(l *lane, o *object, b *Batch) bool {
 
 // sendInline commits buffers until none waits.
 func (w *Writer) sendInline(l *lane) {
-	for o := w.nextBuffer(l); o != nil; o = w.nextBuffer(l) {
-		sent := time.Now()
-		written := w.writeInline(l, o)
+	for more := true; more; {
+		time.Sleep(time.Until(l.next))
 		w.mu.Lock()
-		for _, o := range written {
-			w.complete(o)
-		}
-		backlog := l == &w.inline.bulk && len(l.buffers) > 1
+		o := l.shift()
 		w.mu.Unlock()
-		if !backlog {
-			time.Sleep(l.interval - time.Since(sent))
-		}
+		l.next = time.Now().Add(l.interval)
+		more = w.finish(l, w.writeInline(l, o))
 	}
 }
 
-func (w *Writer) nextBuffer(l *lane) *object {
+// finish completes buffers, and reports whether another one waits.
+func (w *Writer) finish(l *lane, written []*object) (more bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if l.running = len(l.buffers) > 0; !l.running {
-		w.idle.Broadcast()
-		return nil
+	for _, o := range written {
+		w.complete(o)
 	}
-	return l.shift()
+	if l == &w.inline.bulk && len(l.buffers) > 1 {
+		l.next = time.Time{}
+	}
+	l.running = len(l.buffers) > 0
+	return l.running
 }
 
 func (l *lane) shift() *object {

@@ -87,6 +87,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 				want := other.Value(&defaults)
 				if other.Name == k.Name {
 					want = sample
+				} else if k.Name == "produce.inline.rate.bytes" && other.Name == "produce.inline.budget.bytes" {
+					want = "0" // a rate that is set stays the bound
 				}
 				require.Equal(t, want, other.Value(&got.Config), "%s from %s, seen at %s", k.Name, source, other.Name)
 			}

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -24,14 +24,24 @@ test:
 test-all:
 	@$(MAKE) --no-print-directory test SHORT=
 
+# make test and make lint do the vetting.
+RACE := go test -race -short -vet=off -ldflags=-w
+
 race:
-	go test -race -short $(PACKAGES)
+	$(RACE) $(PACKAGES)
 
 # Where goroutines meet and a run is short: what the gate takes.
+RACY := ./api ./broker ./fsm ./pruner ./purger ./raftnode/peer ./sessions ./switch ./worker
+
 race-some:
-	@$(MAKE) --no-print-directory race PACKAGES="./api ./broker ./fsm ./pruner ./purger ./raftnode/peer ./sessions ./switch ./worker"
-	go test -race -short -run 'Reads|Close|Overload|Answer|SameState' ./raftnode
-	go test -race -short -run 'Stream|Snapshot|Close|Received|Readers' ./store
+	$(RACE) $(RACY)
+	$(RACE) -run 'Reads|Close|Overload|Answer|SameState' ./raftnode
+	$(RACE) -run 'Stream|Snapshot|Close|Received|Readers' ./store
+
+# Fills the build cache for race-some and test.
+precompile:
+	go list -race -export -test $(RACY) ./raftnode ./store >/dev/null
+	go list -export -test ./... >/dev/null
 
 lint: $(LINTER)
 	go vet ./...

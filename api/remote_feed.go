@@ -69,7 +69,7 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	stall := time.AfterFunc(feedStall, cancel)
 	defer stall.Stop()
 	requests, out := io.Pipe()
-	context.AfterFunc(ctx, func() { out.Close() })
+	context.AfterFunc(ctx, func() { _ = out.Close() }) // it never fails
 	query := protocol.QueryOf(raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: r.floor.Load()})
 	resp, err := r.requestFeed(ctx, o.endpoint, http.MethodPost, query, requests)
 	if err != nil {

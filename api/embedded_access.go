@@ -95,6 +95,9 @@ func (e *Embedded) run(ctx context.Context, by *access.Identity, op *operation, 
 	if err := e.authorize(ctx, by, op, req); err != nil {
 		return nil, Info{}, err
 	}
+	if read.Level == raftnode.Stale {
+		e.noteReader(req)
+	}
 	answer, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, by), e, req, read)
 	if !op.write && err == nil && e.node.AccessVersion() != version {
 		// The read may have waited for a newer state, such as the first one of a wiped node.

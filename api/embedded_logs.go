@@ -54,3 +54,13 @@ func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
 	moved := e.node.Moved()
 	return raftnode.LogChanges{Reset: true, Index: e.node.Status().AppliedIndex, More: moved}
 }
+
+// noteReader keeps the state as fresh for who polls the logs as for who waits for them.
+func (e *Embedded) noteReader(req ops.Request) {
+	switch req.(type) {
+	case *ops.FindBatchesRequest, *ops.ListOffsetsRequest:
+		if node, ok := e.node.(interface{ NoteReader() }); ok {
+			node.NoteReader()
+		}
+	}
+}

@@ -51,6 +51,13 @@ func (f *FSM) LogChanges(position uint64, buf []store.LogKey) Changes {
 	return since
 }
 
+// LogsIndex is that of the last transaction which has changed a log.
+func (f *FSM) LogsIndex() uint64 {
+	f.changes.mu.Lock()
+	defer f.changes.mu.Unlock()
+	return f.changes.index
+}
+
 // add must follow the commit that makes the changes visible: a reader that is woken looks only once.
 func (c *changes) add(index uint64, logs []store.LogKey) {
 	if len(logs) == 0 {

@@ -14,7 +14,10 @@ func (n *Node) Events() uint64 { return n.fsm.Events() }
 
 // Moved returns a channel that is closed once a View with Stale may show something new. Call it
 // before looking, so that no change is missed.
-func (n *Node) Moved() <-chan struct{} { return n.fsm.Moved() }
+func (n *Node) Moved() <-chan struct{} {
+	n.NoteReader()
+	return n.fsm.Moved()
+}
 
 // LogChanges is what happened to logs since a position.
 type LogChanges = fsm.Changes
@@ -22,6 +25,7 @@ type LogChanges = fsm.Changes
 // LogChanges returns the logs that were written since a position, appended to buf; a View with Stale shows these
 // changes. Position 0 gives a reset. Positions are this process's own.
 func (n *Node) LogChanges(position uint64, buf []store.LogKey) LogChanges {
+	n.NoteReader()
 	return n.fsm.LogChanges(position, buf)
 }
 

@@ -45,7 +45,8 @@ type Node struct {
 	syncedFrom  atomic.Uint64 // the applied index when the last sync point began
 	due         chan struct{} // many transactions were made since the last sync point
 	gathered    chan struct{} // a transaction has dropped many inline records
-	inlineBytes atomic.Int64  // after the last transaction
+	readers     readers
+	inlineBytes atomic.Int64 // after the last transaction
 
 	raftEnded  chan struct{} // closed when nothing of raft's runs any more
 	raftError  error         // of its end
@@ -75,6 +76,7 @@ func Open(config Config) (*Node, error) {
 func newNode(config Config) *Node {
 	c := newCore(config)
 	n := &Node{core: c, due: make(chan struct{}, 1), gathered: make(chan struct{}, 1), flusher: newFlusher()}
+	n.readers.opened = time.Now()
 	n.leadership = newLeadership(c)
 	n.members = newMembers(c, n.leadership)
 	n.clocks = &clocks{core: c, leadership: n.leadership, members: n.members}

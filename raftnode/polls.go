@@ -141,6 +141,7 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, line *poll) {
 	began := time.Now()
 	r, sent, err := m.askReport(ctx, id, line)
 	now := time.Now()
+	m.transport.SetUnread(id, err == nil && r.Unread)
 	m.polls.done(id, line, func(p *poll) {
 		p.asked = began
 		p.absence.heard(m.logger, peer.NameOf(id), err, now)

@@ -35,7 +35,7 @@ func (n *Node) Propose(ctx context.Context, w ops.Write) (Result, error) {
 	if leads == nil {
 		return Result{}, ErrNotLeader
 	}
-	p := proposer{node: n, ctx: ctx, leads: leads}
+	p := proposer{node: n, ctx: ctx, leads: leads, frequent: ops.Frequent(w)}
 	out, err := p.run(w)
 	if out.FromRead {
 		err = p.confirm(out, err)
@@ -53,7 +53,8 @@ type proposer struct {
 	leads *tenure // when the write began
 	index uint64  // of the latest entry that was answered
 	// aged: the write goes by how old things are, which could be told when it began.
-	aged bool
+	aged     bool
+	frequent bool // see ops.Frequent
 }
 
 // errClockSet is that of a write that went by how old things are when that could no longer
@@ -72,7 +73,7 @@ func (n *Node) settings() ops.Settings {
 // run carries w out. While nobody can tell how old things are, nothing is deleted for its
 // age, and what may have ended holds.
 func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
-	settings, frequent := p.node.settings(), ops.Frequent(w)
+	settings, frequent := p.node.settings(), p.frequent
 	p.aged = ops.GoesByAge(w)
 	if !p.aged {
 		return p.carryOut(w, settings, frequent)
@@ -154,7 +155,7 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 	answered := make(chan outcome, 1)
 	go func() {
 		defer n.inFlight.remove(len(entry))
-		answered <- n.apply(entry)
+		answered <- n.apply(entry, p.frequent)
 	}()
 	o := p.wait(answered)
 	if drain {
@@ -218,14 +219,18 @@ func (p *proposer) wait(answered <-chan outcome) outcome {
 }
 
 // apply hands the entry to raft and waits until raft answers, however long.
-func (n *Node) apply(entry []byte) outcome {
+func (n *Node) apply(entry []byte, frequent bool) outcome {
 	future := n.raft.Apply(entry, n.config.OutcomeTimeout)
 	err := future.Error()
 	n.health.progress.outcome(time.Now(), err == nil)
 	if err != nil {
 		return outcome{err: applyError(err)}
 	}
-	n.transport.Committed(n.raft)
+	if frequent {
+		n.transport.CommittedForReaders(n.raft)
+	} else {
+		n.transport.Committed(n.raft)
+	}
 	result := future.Response().(fsm.Result)
 	if result.Err != nil {
 		return outcome{err: unknown("entry %d: %v", result.Index, result.Err)}

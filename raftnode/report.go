@@ -29,6 +29,7 @@ type nodeReport struct {
 	SteadyMs     *int64        `json:"steady_ms,omitempty"` // for how long its clock was not set; older releases do not say
 	DiskFree     int64         `json:"disk_free_bytes"`
 	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not lead
+	Unread       bool          `json:"unread,omitempty"`      // see readers
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // the latest
 
 	Store      StoreReport `json:"object_store,omitzero"`
@@ -87,7 +88,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(), Leader: leader,
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),
-		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(),
+		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(), Unread: n.unread(),
 		MayNotForm: n.config.MayForm != nil && !n.members.mayForm.Load(),
 	}
 	if reason := n.health.hostUnfit(time.Now()); reason != nil {

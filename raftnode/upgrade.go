@@ -117,7 +117,7 @@ func (n *Node) beginLevel(ctx context.Context) error {
 			if err != nil {
 				return nil, err
 			}
-			o := n.apply(entry)
+			o := n.apply(entry, false)
 			return o.result.Value, o.err
 		})
 		if err != nil {

@@ -113,6 +113,9 @@ func (n *Node) awaitConfirmed(ctx context.Context) error {
 // MaxStaleness. Before its first entry, which every cluster begins with, a state
 // knows nothing of the cluster, and would say that all its topics are unknown.
 func (n *Node) awaitFresh(ctx context.Context, o ReadOptions) (time.Duration, error) {
+	if o.MinIndex > 0 || o.MaxStaleness > 0 {
+		n.NoteReader()
+	}
 	least := max(1, o.MinIndex)
 	if n.leadership.leading() != nil {
 		// Nobody who wrote through this node expects to miss it here.

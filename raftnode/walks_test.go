@@ -41,7 +41,7 @@ func TestWalkOfALostLeaderIsFinished(t *testing.T) {
 	}))
 	entry, err := ops.Encode(first, leader.clock())
 	require.NoError(t, err)
-	require.NoError(t, leader.apply(entry).err)
+	require.NoError(t, leader.apply(entry, false).err)
 	c.stop(old)
 
 	next := c.nodes[c.leader()]

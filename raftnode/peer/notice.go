@@ -20,14 +20,29 @@ type Leader interface {
 }
 
 // Committed has the followers, if there are any, hear of the leader's commit index soon.
-func (t *Transport) Committed(leader Leader) {
-	t.pipelines.Range(func(p, _ any) bool {
-		select {
-		case p.(*pipeline).committed <- leader:
-		default:
+func (t *Transport) Committed(leader Leader) { t.tell(leader, true) }
+
+// CommittedForReaders is Committed, but for the followers that have no readers.
+func (t *Transport) CommittedForReaders(leader Leader) { t.tell(leader, false) }
+
+func (t *Transport) tell(leader Leader, all bool) {
+	for key := range t.pipelines.Range {
+		if p := key.(*pipeline); all || !p.unread.Load() {
+			select {
+			case p.committed <- leader:
+			default:
+			}
 		}
-		return true
-	})
+	}
+}
+
+// SetUnread says whether a follower is without readers. A new connection assumes that it has some.
+func (t *Transport) SetUnread(id raft.ServerID, unread bool) {
+	for p, to := range t.pipelines.Range {
+		if to == id {
+			p.(*pipeline).unread.Store(unread)
+		}
+	}
 }
 
 func (p *pipeline) giveNotices() {

@@ -24,7 +24,7 @@ func TestNoticeOfACommit(t *testing.T) {
 		require.NoError(t, err)
 		<-p.Consumer()
 		told := func(l leaderAt) uint64 {
-			transport.Committed(l)
+			transport.CommittedForReaders(l)
 			select {
 			case f := <-p.Consumer():
 				require.True(t, f.Response().Success)
@@ -35,6 +35,9 @@ func TestNoticeOfACommit(t *testing.T) {
 		}
 		require.Zero(t, told(leaderAt{8, 5}), "another leader may have committed other entries there")
 		require.Zero(t, told(leaderAt{7, 6}), "the follower may hold another entry 6")
+		transport.SetUnread("b", true)
+		require.Zero(t, told(leaderAt{7, 5}), "nobody reads there")
+		transport.SetUnread("b", false)
 		require.EqualValues(t, 5, told(leaderAt{7, 5}))
 		require.Zero(t, told(leaderAt{7, 5}), "it knows")
 	})

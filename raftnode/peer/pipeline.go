@@ -23,6 +23,7 @@ type pipeline struct {
 	once    sync.Once
 	closed  chan struct{}
 
+	unread    atomic.Bool               // see SetUnread
 	committed chan Leader               // of one element
 	sending   chan struct{}             // full while a message is written: no mutex, in which no simulated time passes
 	sent      raft.AppendEntriesRequest // see send
@@ -35,7 +36,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	p := newPipeline(inner)
-	t.pipelines.Store(p, nil)
+	t.pipelines.Store(p, id)
 	go func() {
 		defer t.pipelines.Delete(p)
 		p.giveNotices()

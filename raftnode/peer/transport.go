@@ -22,7 +22,7 @@ type Transport struct {
 	*raft.NetworkTransport
 	layer     *streamLayer
 	consumer  chan raft.RPC
-	pipelines sync.Map // the open ones, as keys
+	pipelines sync.Map // the open ones, to their followers' ids
 	done      sync.WaitGroup
 	// moves says whether a heartbeat of a term would change what this node votes by; beside
 	// is raft's handler of those that do not.

@@ -47,6 +47,7 @@ type target struct {
 	counter   *prometheus.CounterVec
 	gauge     *prometheus.GaugeVec
 	histogram prometheus.ObserverVec
+	known     sync.Map // of series, by moreOf
 }
 
 func newSink() *sink {
@@ -107,13 +108,18 @@ func (t *target) values(given []metrics.Label) (values []string) {
 	if t.more == "" {
 		return values
 	}
+	return append(values, t.moreOf(given))
+}
+
+// moreOf is the value of the label that raft gives.
+func (t *target) moreOf(given []metrics.Label) string {
 	value := "unknown"
 	for _, l := range given {
 		if l.Name == t.from {
 			value, _, _ = strings.Cut(l.Value, "/")
 		}
 	}
-	return append(values, value)
+	return value
 }
 
 // take notes one measurement.
@@ -135,15 +141,27 @@ func (s *sink) take(key []string, v float32, labels []metrics.Label) {
 	if t.kind == timer || t.kind == gaugeMs {
 		value /= 1000
 	}
-	values := t.values(labels)
-	switch {
-	case t.counter != nil:
-		t.counter.WithLabelValues(values...).Add(value)
-	case t.gauge != nil:
-		t.gauge.WithLabelValues(values...).Set(value)
-	default:
-		t.histogram.WithLabelValues(values...).Observe(value)
+	t.series(labels)(value)
+}
+
+// series returns what takes the values of one series. raft reports some thirty for each entry, and looking a series up in
+// its vector costs more than the rest.
+func (t *target) series(labels []metrics.Label) func(float64) {
+	more := t.moreOf(labels)
+	if take, ok := t.known.Load(more); ok {
+		return take.(func(float64))
 	}
+	var take func(float64)
+	switch values := t.values(labels); {
+	case t.counter != nil:
+		take = t.counter.WithLabelValues(values...).Add
+	case t.gauge != nil:
+		take = t.gauge.WithLabelValues(values...).Set
+	default:
+		take = t.histogram.WithLabelValues(values...).Observe
+	}
+	t.known.Store(more, take)
+	return take
 }
 
 // Describe implements prometheus.Collector.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"sync"
+	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -33,7 +34,9 @@ func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
 type notifier struct {
 	mu          sync.Mutex
 	subscribers map[ops.LogRef][]*partition
-	tails       *tails // is told which logs have subscribers; nil in a node
+	tails       *tails        // is told which logs have subscribers; nil in a node
+	lastLeft    time.Time     // when the last subscriber did
+	wanted      chan struct{} // the first subscriber has come
 }
 
 // subscription is the part of a partition that needs the notifier's mu.
@@ -50,7 +53,30 @@ type inbox struct {
 	wake  chan struct{}
 }
 
-func newNotifier() *notifier { return &notifier{subscribers: map[ops.LogRef][]*partition{}} }
+func newNotifier() *notifier {
+	return &notifier{subscribers: map[ops.LogRef][]*partition{}, lastLeft: time.Now(), wanted: make(chan struct{}, 1)}
+}
+
+// watch passes changes on until ctx ends. It pauses without subscribers, because a node that nobody watches is told of
+// commits at less cost. Each watch begins with a reset, so none is missed.
+func (n *notifier) watch(ctx context.Context, watcher LogWatcher) {
+	for err := error(nil); err == nil; err = wake.Wait(ctx, n.wanted) {
+		for changes := range watcher.WatchLogs(ctx) {
+			if n.notify(changes); n.deserted() {
+				break
+			}
+		}
+	}
+}
+
+func (n *notifier) deserted() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.subscribers) == 0 && time.Since(n.lastLeft) >= watchOn
+}
+
+// watchOn outlasts the pauses of a consumer without a fetch session, which leaves with each response.
+const watchOn = 5 * time.Second
 
 func (n *notifier) notify(changes api.LogChanges) {
 	n.mu.Lock()
@@ -82,6 +108,9 @@ func (n *notifier) subscribe(p *partition, log ops.LogRef) {
 	n.unsubscribe(p)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if len(n.subscribers) == 0 {
+		wake.One(n.wanted)
+	}
 	p.log, p.subscribed, p.slot = log, true, len(n.subscribers[log])
 	n.subscribers[log] = append(n.subscribers[log], p)
 	if n.tails != nil && p.slot == 0 {
@@ -101,6 +130,7 @@ func (n *notifier) unsubscribe(p *partition) {
 	all[last], p.subscribed = nil, false
 	if n.subscribers[p.log] = all[:last]; last == 0 {
 		delete(n.subscribers, p.log)
+		n.lastLeft = time.Now()
 		if n.tails != nil {
 			n.tails.want(p.log, false)
 		}

@@ -98,11 +98,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	if r.watched = watched; !watched {
 		watcher = coarseWatcher{plane}
 	}
-	r.running.Go(func() {
-		for changes := range watcher.WatchLogs(ctx) {
-			r.notifier.notify(changes)
-		}
-	})
+	r.running.Go(func() { r.notifier.watch(ctx, watcher) })
 	return r
 }
 

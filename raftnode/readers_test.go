@@ -1,0 +1,29 @@
+package raftnode
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReaderCountsWhileItWaits(t *testing.T) {
+	t.Parallel()
+	n := openNode(t, testConfig(t, "a"))
+	ready(t, n)
+	createTopic(t, n)
+	flushed(t, n)
+	longAgo := func() { n.readers.at.Add(-int64(readersStay)) }
+
+	n.LogChanges(0, nil)
+	longAgo()
+	require.False(t, n.unread(), "no log has changed")
+	mustCommit(t, n, "one", 0)
+	flushed(t, n)
+	require.True(t, n.unread(), "it has not come back")
+
+	n.Moved()
+	mustCommit(t, n, "two", 0)
+	flushed(t, n)
+	n.readers.at.Add(int64(readersStay)) // however long the commit took
+	require.False(t, n.unread(), "it may not have woken yet")
+}

@@ -61,7 +61,6 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			}
 		}
 	}
-	c.conn.sender.ClientID = c.clientID
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
@@ -123,8 +122,8 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if problem != nil {
 		return nil, problem
 	}
-	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Topic: info.TopicName, Records: records,
-		AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}
+	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records,
+		ClientID: p.call.clientID, Topic: info.TopicName, AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}
 	if records.OfTransaction() {
 		return p.inTransaction(batch)
 	}

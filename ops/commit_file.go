@@ -77,6 +77,9 @@ func (r *CommitFileRequest) Begin(s Settings) Steps {
 	if !r.inline() { // the entry is one that earlier releases read
 		c.request.Bytes, c.inlineBytes = nil, 0
 	}
+	if len(r.Bytes) > smallCommitBytes {
+		c.inlineBytes -= c.inlineBytes / reservedPart
+	}
 	return &commitSteps{command: c}
 }
 

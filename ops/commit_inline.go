@@ -9,6 +9,10 @@ import (
 // DefaultInlineBytes is Settings.InlineBytes of a cpnode that has an object store.
 const DefaultInlineBytes = 256 << 20
 
+// One part in reservedPart of Settings.InlineBytes is kept for commits of at most smallCommitBytes, which then outlast an
+// outage of the object store beside bulk.
+const reservedPart, smallCommitBytes = 4, 8 << 10
+
 const (
 	keyLatency    = "diskless.latency"
 	latencyBucket = "bucket"
@@ -70,7 +74,7 @@ func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
 		return Errorf(InlineRefused, "bytes: the leader has no object store to flush them to, or inline.max.bytes is 0"+cure), nil
 	}
 	if held := tx.Meta().Totals.InlineBytes; c.request.FileSize > c.inlineBytes-held {
-		return Errorf(InlineRefused, "bytes: %d are already stored inline, the limit is %d (inline.max.bytes)"+cure, held, c.inlineBytes), nil
+		return Errorf(InlineRefused, "bytes: %d are already stored inline, the limit is %d (inline.max.bytes, or three quarters of it for over 8 KiB)"+cure, held, c.inlineBytes), nil
 	}
 	var seen store.TopicID
 	for i := range c.request.Batches {

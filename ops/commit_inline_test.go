@@ -109,6 +109,9 @@ func TestBulkCommitIsAnsweredAgainAcrossAnUpgrade(t *testing.T) {
 		require.True(t, n.takes(bulk(key, "a"), startMs).(*ops.CommitFileResponse).Replayed, key)
 		n.refusesUnlogged(bulk(key, "b"), "with different content")
 	}
+	n.settings.InlineBytes = 160_000
+	n.refusesUnlogged(bulk("reserved", "a"), "the limit is 120000")
+	n.takes(small("small"), startMs)
 }
 
 // The batch that grows is the first and the last of blocks and of timestamp groups, which closing recounts.

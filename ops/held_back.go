@@ -19,7 +19,7 @@ const (
 	// MaxHeldBackName is where their client ids and topics are cut.
 	MaxHeldBackName = 256
 	// BucketAdvice is the client settings that move one to the object store.
-	BucketAdvice = "batch.size=1048576 linger.ms=100"
+	BucketAdvice = "batch.size=1048576, linger.ms=100 and a buffer.memory of 2 MiB for each partition"
 )
 
 // BusiestHeldBack adds up the rates of each client and topic, and returns the MaxHeldBack highest.

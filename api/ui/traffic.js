@@ -58,7 +58,8 @@ export function heldBackSection() {
   const s = health.value?.status, copies = (s?.members.length ?? 1) - 1;
   return !!s?.held_back && section('Held-back producers', 'whole cluster, last 10 s',
     h('p.note.lead', prose('Their requests in flight would hold them back on the object store, so their records go through the log. '
-      + 'The client settings `batch.size=1048576` and `linger.ms=100` move them to the object store.')),
+      + 'The client settings `batch.size=1048576`, `linger.ms=100` and a `buffer.memory` of 2 MiB for each partition '
+      + 'move them to the object store.')),
     table(s.held_back, [
       ['Client id', p => name(p.client_id)], ['Topic', p => link(to('topic', { name: p.topic }), name(p.topic))],
       ['Through the log', p => flow(p.bytes_per_second), 'num.wide'], ['Across zones', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num'],

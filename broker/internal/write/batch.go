@@ -42,8 +42,9 @@ type Config struct {
 // Batch is a validated record batch that is not committed yet.
 type Batch struct {
 	Log     ops.LogRef
-	Topic   string // its name
 	Records recordbatch.Batch
+	// ClientID and Topic name a producer that is held back.
+	ClientID, Topic string
 	// TransactionalID is empty unless the batch is transactional. With AddsPartition the commit adds the partition to
 	// the transaction, and sequences begin at 0 (transaction version 2).
 	TransactionalID string

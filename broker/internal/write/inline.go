@@ -31,7 +31,7 @@ const (
 	// tinyRequest is the most that a producer of the bulk lane may send through the other one.
 	tinyRequest = 4 << 10
 
-	// refusedFor is how long nothing goes inline after a refusal.
+	// refusedFor is how long a lane takes nothing after a refusal.
 	refusedFor = 5 * time.Second
 )
 
@@ -44,7 +44,6 @@ type inlineWay struct {
 	// These need the writer's mu.
 	small, bulk lane
 	rate        rate // of the small batches that have no claim to the log, whichever way they take
-	refused     time.Time
 }
 
 func newInlineWay(plane Plane, config *Config) *inlineWay {
@@ -80,20 +79,19 @@ func (way *inlineWay) mayClaim(b *Batch) bool {
 
 // laneFor is the lane that a batch should take; nil if it belongs in an object.
 func (way *inlineWay) laneFor(b *Batch, p *route, now time.Time) *lane {
+	l := &way.small
 	switch {
-	case now.Sub(way.refused) < refusedFor:
+	case b.claimsLog && (!b.tiny || !way.isSmall(b) || len(way.small.buffers) > 1):
+		l = &way.bulk
+	case !b.claimsLog && (!way.isSmall(b) || way.rate.high || !way.hasLevel(ops.InlineLevel)):
 		return nil
-	case b.claimsLog:
-		if !b.tiny || !way.isSmall(b) || len(way.small.buffers) > 1 {
-			return &way.bulk
-		}
-	case !way.isSmall(b) || way.rate.high || !way.hasLevel(ops.InlineLevel):
+	case p.inline > 0: // a small batch follows its partition
+		l = p.lane
+	}
+	if now.Sub(l.refused) < refusedFor {
 		return nil
 	}
-	if p.inline > 0 { // a small batch follows its partition
-		return p.lane
-	}
-	return &way.small
+	return l
 }
 
 // refusesBytes says whether the same records may be taken in an object.

@@ -155,6 +155,21 @@ func TestSmallBatchesDoNotWaitBehindBulk(t *testing.T) {
 	})
 }
 
+func TestRefusalOfBulkLeavesSmallWritesAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(0)
+		l.plane.meddle = func(r *ops.CommitFileRequest) error {
+			if len(r.Bytes) > largeBatch {
+				return ops.Errorf(ops.InlineRefused, "full")
+			}
+			return nil
+		}
+		require.GreaterOrEqual(t, <-l.send(lowPartition, largeBatch), 300*time.Millisecond)
+		require.Zero(t, <-l.send(0, 10))
+		l.verify(t)
+	})
+}
+
 func TestBulkThatTheLogCannotTakeGoesToTheBucket(t *testing.T) {
 	for name, test := range map[string]struct {
 		batches, size, puts int

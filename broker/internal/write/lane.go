@@ -21,7 +21,8 @@ type lane struct {
 	// These need the writer's mu.
 	buffers []*object     // not sent yet
 	last    chan struct{} // over of the newest one
-	running bool          // a goroutine sends them
+	refused time.Time
+	running bool // a goroutine sends them
 }
 
 func (l *lane) fitsEntry(bytes, weight int) bool { return bytes+weight*entryBatchBytes <= l.room }
@@ -101,7 +102,7 @@ func (w *Writer) writeInline(l *lane, o *object) (written []*object) {
 func (w *Writer) replace(l *lane, refused []placedBatch) (instead *object, along []*object) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.inline.refused = time.Now()
+	l.refused = time.Now()
 	instead = &object{key: w.nextKey()} // the old key may be fenced
 	for _, b := range refused {
 		instead.add(b.Batch)

@@ -32,7 +32,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Help: "Size of uploaded objects. Most object stores charge per request, whatever the size."}),
 		heldBack: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_held_back_bytes_total",
 			Help: "Records sent through the log, and so to every node, because their producer is held back by its requests in flight. " +
-				ops.BucketAdvice + " moves it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
+				ops.BucketAdvice + " move it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}

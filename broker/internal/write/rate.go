@@ -26,3 +26,15 @@ func (r *rate) add(bytes int, now time.Time) {
 	perSecond := r.sum / rateSeconds
 	r.high = perSecond > r.limit || r.high && perSecond >= r.limit/2
 }
+
+// remove takes out, and empties, a rate that has counted some of the same bytes since the same beginning.
+func (r *rate) remove(part *rate, now time.Time) {
+	part.began = r.began
+	part.add(0, now)
+	r.add(0, now)
+	for i, bytes := range part.bytes {
+		r.bytes[i], r.sum = r.bytes[i]-bytes, r.sum-bytes
+	}
+	*part = rate{}
+	r.add(0, now)
+}

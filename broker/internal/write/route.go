@@ -34,6 +34,9 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.lane == l):
 		if w.addInline(l, b) {
 			p.inline, p.lane = p.inline+1, l
+			if b.claimsLog && b.Latency != ops.LatencyLow {
+				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
+			}
 			return
 		}
 	case p.inObjects == 0 || p.object != w.open:

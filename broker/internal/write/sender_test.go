@@ -47,7 +47,7 @@ func (l *lanes) produce(ctx context.Context, c client, number int) *outcome {
 	var o outcome
 	go func() {
 		var inFlight atomic.Int64
-		s, began, sentAt, sent := &Sender{ClientID: fmt.Sprint("client-", number)}, time.Now(), time.Now(), 0
+		s, began, sentAt, sent := &Sender{}, time.Now(), time.Now(), 0
 		for sleep.For(ctx, time.Millisecond) == nil {
 			due := int(time.Since(began).Seconds()*float64(c.perSecond)) - sent
 			if due == 0 || inFlight.Load() == int64(c.inFlight) || due < c.batchRecords*c.partitions && time.Since(sentAt) < c.linger {
@@ -72,7 +72,8 @@ func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
 	records := min(due/len(batches), c.batchRecords)
 	content := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.NumRecords = 7, int32(records) }), make([]byte, records<<10)...)
 	for i := range batches {
-		batches[i] = &Batch{Log: ops.LogRef{Partition: int32(number*1000 + i)}, Topic: "orders", Records: content, Latency: c.latency, Deadline: began.Add(time.Hour),
+		batches[i] = &Batch{Log: ops.LogRef{Partition: int32(number*1000 + i)}, ClientID: fmt.Sprint("client-", number), Topic: "orders",
+			Records: content, Latency: c.latency, Deadline: began.Add(time.Hour),
 			Done: func(Result) {
 				if o.records.Add(int64(records)); time.Since(began) >= 100*time.Millisecond {
 					o.slow.Add(int64(records))
@@ -133,7 +134,9 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				perSecond, slow := newBulkLanes(defaultBudget).steadyState(t, test.client)
+				l := newBulkLanes(defaultBudget)
+				perSecond, slow := l.steadyState(t, test.client)
+				require.Equal(t, test.log && test.client.latency != ops.LatencyLow, len(l.heldBack.named) > 0, "whether it was ever tried")
 				require.InEpsilon(t, test.perSecond, perSecond, 0.15)
 				require.InDelta(t, map[bool]float64{true: 0, false: 1}[test.log], slow, 0, "the share that waited for a put")
 			})
@@ -177,6 +180,46 @@ func TestProducerThatIsNoFasterOnTheLogGoesBack(t *testing.T) {
 		require.InDelta(t, 1, slow, 0)
 		require.NotZero(t, l.plane.inline, "it was tried")
 	})
+}
+
+func TestNarrowProducerGetsItsShareOfTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(4 << 20)
+		ctx, cancel := context.WithCancel(t.Context())
+		l.produce(ctx, java.with(func(c *client) { c.partitions, c.perSecond = 4, 10_000 }), 1)
+		defer time.Sleep(time.Second)
+		defer cancel()
+		perSecond, _ := l.steadyState(t, java.with(func(c *client) { c.perSecond = 10_000 }))
+		require.InEpsilon(t, 2<<10, perSecond, 0.15)
+	})
+}
+
+func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(defaultBudget)
+		ctx, cancel := context.WithCancel(t.Context())
+		l.produce(ctx, java.with(func(c *client) { c.perSecond = 4000 }), 1)
+		time.Sleep(3 * time.Second)
+		require.LessOrEqual(t, <-l.send(0, 10), inlineInterval)
+		cancel()
+		time.Sleep(mostDelay)
+		l.Close(t.Context())
+	})
+}
+
+func TestProofThatTheLogIsNeededExpires(t *testing.T) {
+	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{pause: mostPause}, time.Now()
+	w.holdBack(s, 1000, now)
+	for _, step := range []struct {
+		after    time.Duration
+		bytes    int
+		heldBack bool
+	}{{time.Second, 3000, true}, {50 * time.Second, 60_000, true}, {50 * time.Second, 10, true}, {20 * time.Second, 10, false}} {
+		now = now.Add(step.after)
+		heldBack, _ := w.judge(s, request{bytes: step.bytes}, now)
+		require.Equal(t, step.heldBack, heldBack, step)
+	}
+	require.Zero(t, s.pause)
 }
 
 func TestHeldBackProducersAreNamedWithinBounds(t *testing.T) {

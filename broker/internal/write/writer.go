@@ -85,7 +85,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
 		inline: newInlineWay(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
-		budget: budget{perSecond: config.InlineBudgetBytes}, heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
+		budget: budget{perSecond: config.InlineBudgetBytes, began: time.Now()}, heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	w.idle = sync.NewCond(&w.mu)
@@ -128,12 +128,12 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 			continue
 		}
 		w.ticket++
+		s.sent = w.ticket
 		b.ticket, b.session, b.sender, b.tiny = w.ticket, w.session, s, bytes <= tinyRequest
-		switch b.claimsLog = (heldBack || b.Latency == ops.LatencyLow) && w.inline.mayClaim(b); {
-		case !b.claimsLog && w.inline.isSmall(b):
+		if b.claimsLog = (heldBack || b.Latency == ops.LatencyLow) && w.inline.mayClaim(b); !b.claimsLog && w.inline.isSmall(b) {
+			s.small.began = w.inline.rate.began
+			s.small.add(len(b.Records), now)
 			w.inline.rate.add(len(b.Records), now)
-		case b.claimsLog && b.Latency != ops.LatencyLow:
-			w.heldBack.add(s.ClientID, b.Topic, len(b.Records), now)
 		}
 		w.dispatch(b, now)
 	}

@@ -17,7 +17,7 @@ import (
 
 // A segment's object:
 //
-//	| segmentHeader | zstd frame of entries | CRC-32C 4 over all before it |
+//	| segmentHeader | zstd frames of entries | CRC-32C 4 over all before it |
 //	entry: | type 1 | term uvarint | length uvarint | data |
 type segmentHeader struct {
 	Magic       [7]byte
@@ -34,6 +34,8 @@ const (
 	segmentBytes = 16 << 20
 	// maxSegmentBytes allows for one more entry of the largest size.
 	maxSegmentBytes = segmentBytes + 65<<20
+	// frameBytes of entries are compressed at a time. A whole segment at once would keep a core from commits for long.
+	frameBytes = 512 << 10
 	// compressionWindow bounds the memory of zstd, on both sides.
 	compressionWindow = 1 << 20
 )
@@ -57,19 +59,21 @@ var (
 // pendingSegment collects committed entries until they are uploaded.
 type pendingSegment struct {
 	segment
-	entries     []byte
-	changes     bool // an entry is worth a put
+	frames      []byte // of the first entries
+	framed      int    // their size before
+	entries     []byte // the others
+	changes     bool   // an entry is worth a put
 	digestIndex uint64
 	digest      store.Digest
 }
 
-func (p *pendingSegment) full() bool { return len(p.entries) >= segmentBytes }
+func (p *pendingSegment) full() bool { return p.framed+len(p.entries) >= segmentBytes }
 
-// reset keeps the buffer for the next segment, unless the load has dropped.
+// reset keeps the buffers for the next segment, unless the load has dropped.
 func (p *pendingSegment) reset() {
-	buffer := p.entries
-	if *p = (pendingSegment{}); cap(buffer) <= min(4*len(buffer), 2*segmentBytes) {
-		p.entries = buffer[:0]
+	frames, entries := p.frames, p.entries
+	if *p = (pendingSegment{}); len(frames) > 0 && cap(frames) <= min(4*len(frames), 2*segmentBytes) {
+		p.frames, p.entries = frames[:0], entries[:0]
 	}
 }
 
@@ -86,11 +90,14 @@ func (p *pendingSegment) add(entry *raft.Log) error {
 		p.first = entry.Index
 	}
 	p.last = entry.Index
-	if need := len(entry.Data) + 1 + 2*binary.MaxVarintLen64; cap(p.entries)-len(p.entries) < need {
-		p.entries = slices.Grow(p.entries, max(need, min(len(p.entries), segmentBytes/2))) // append grows by only a quarter
-	}
 	p.entries = binary.AppendUvarint(append(p.entries, byte(entry.Type)), entry.Term)
 	p.entries = append(binary.AppendUvarint(p.entries, uint64(len(entry.Data))), entry.Data...)
+	if len(p.entries) >= frameBytes {
+		if cap(p.frames)-len(p.frames) < len(p.entries) { // append grows by only a quarter
+			p.frames = slices.Grow(p.frames, max(len(p.entries), min(len(p.frames), segmentBytes/2)))
+		}
+		p.frames, p.framed, p.entries = segmentEncoder().EncodeAll(p.entries, p.frames), p.framed+len(p.entries), p.entries[:0]
+	}
 	return nil
 }
 
@@ -98,8 +105,8 @@ func (p *pendingSegment) encode(at location) []byte {
 	h := segmentHeader{Magic: segmentMagic, Format: format, First: p.first, Last: p.last, DigestIndex: p.digestIndex}
 	copy(h.Cluster[:], at)
 	copy(h.Digest[:], p.digest.String())
-	content, _ := binary.Append(nil, binary.BigEndian, h) // h has a fixed size
-	content = segmentEncoder().EncodeAll(p.entries, content)
+	content, _ := binary.Append(make([]byte, 0, len(p.frames)+len(p.entries)+1<<10), binary.BigEndian, h) // h has a fixed size
+	content = segmentEncoder().EncodeAll(p.entries, append(content, p.frames...))
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 

@@ -25,9 +25,9 @@ func TestSegmentBufferIsReusedWhileTheLoadLasts(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	roundTrip(100)
+	roundTrip(2000)
 	buffer := &p.entries[:1][0]
-	roundTrip(90)
+	roundTrip(1900)
 	require.Same(t, buffer, &p.entries[:1][0])
 	roundTrip(1)
 	require.Zero(t, cap(p.entries))

@@ -17,6 +17,9 @@ import (
 const (
 	// relistInterval is how often the archive is listed again, to find what others have deleted from it.
 	relistInterval = time.Hour
+	// maxSegmentWeight is the most that a segment counts towards the next base. The rest is inline records, which are
+	// quick to replay, and would cause a base every few seconds.
+	maxSegmentWeight = 2 << 20
 	// maxBasePause bounds the pause after a failed base, which doubles: each attempt reads the whole state.
 	maxBasePause = 5 * time.Minute
 )
@@ -156,7 +159,7 @@ func (w *writer) review() {
 	newest, _ := w.catalog.newestBase(func(base) bool { return true })
 	since, size := w.catalog.chain(newest.index), int64(0)
 	for _, s := range since {
-		size += s.size
+		size += min(s.size, maxSegmentWeight)
 	}
 	hole := w.end == 0 || w.end < w.uploaded()
 	w.baseDue = hole || size > max(newest.size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments

@@ -69,11 +69,11 @@ type pendingSegment struct {
 
 func (p *pendingSegment) full() bool { return p.framed+len(p.entries) >= segmentBytes }
 
-// reset keeps the buffers for the next segment, unless the load has dropped.
+// reset keeps the buffer of a frame for the next segment, unless the load has dropped.
 func (p *pendingSegment) reset() {
-	frames, entries := p.frames, p.entries
-	if *p = (pendingSegment{}); len(frames) > 0 && cap(frames) <= min(4*len(frames), 2*segmentBytes) {
-		p.frames, p.entries = frames[:0], entries[:0]
+	buffer, busy := p.entries, p.framed > 0
+	if *p = (pendingSegment{}); busy && cap(buffer) <= 4*frameBytes {
+		p.entries = buffer[:0]
 	}
 }
 

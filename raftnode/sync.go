@@ -23,21 +23,24 @@ func (c *Config) stateOptions() store.Options {
 }
 
 // syncState takes sync points, as long as the node runs: after an interval, or when
-// due says that there were many transactions. One is taken early when inline records have
-// just been gathered, because those still there are written to the file in vain. Where nothing was changed there is
+// due says that there were many transactions. Where nothing was changed there is
 // nothing to do. What cannot be synced has stopped the node already.
+//
+// Inline records are written to the file in vain, and are fewest right after some were gathered. While that happens
+// often, a point waits for the next such moment, for up to another interval.
 func (n *Node) syncState() {
-	tick := time.NewTicker(n.config.StateSyncInterval)
+	interval := n.config.StateSyncInterval
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for last := time.Now(); ; {
 		select {
 		case <-tick.C:
 		case <-n.due:
 		case <-n.gathered:
-			if time.Since(last) < n.config.StateSyncInterval/2 {
+			tick.Reset(interval)
+			if buffered, _ := n.store.Buffered(); time.Since(last) < interval && buffered < nearlyDue {
 				continue
 			}
-			tick.Reset(n.config.StateSyncInterval)
 		case <-n.ctx.Done():
 			return
 		}
@@ -65,8 +68,12 @@ func (n *Node) committed() {
 	}
 }
 
-// gatheredBytes are worth an early sync point.
-const gatheredBytes = 256 << 10
+const (
+	// gatheredBytes are worth moving a sync point for.
+	gatheredBytes = 256 << 10
+	// nearlyDue leaves room for the next object's records before buffered changes force a point.
+	nearlyDue = 11 << 20
+)
 
 // entriesPerTransaction is how many buffered entries count as one transaction for StateSyncMaxTransactions, which
 // thereby bounds what a start must apply again alike with either StateSync.

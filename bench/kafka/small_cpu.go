@@ -58,7 +58,7 @@ func (t *cpuTally) turn(ctx context.Context, p *peer) error {
 	if err != nil {
 		return err
 	}
-	busy, err := l.warmFlow(ctx, name+"busy", smallRate, size(r, 2*time.Second, time.Second/2), r.length(8*time.Second, time.Second))
+	busy, err := l.warmFlow(ctx, name+"busy", smallRate, size(r, 4*time.Second, time.Second/2), r.length(8*time.Second, time.Second))
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ type inbox struct {
 }
 
 func newNotifier() *notifier {
-	return &notifier{subscribers: map[ops.LogRef][]*partition{}, lastLeft: time.Now(), wanted: make(chan struct{}, 1)}
+	return &notifier{subscribers: map[ops.LogRef][]*partition{}, wanted: make(chan struct{}, 1)}
 }
 
 // watch passes changes on until ctx ends. It pauses without subscribers, because a node that nobody watches is told of
@@ -76,7 +76,7 @@ func (n *notifier) deserted() bool {
 }
 
 // watchOn outlasts the pauses of a consumer without a fetch session, which leaves with each response.
-const watchOn = 5 * time.Second
+const watchOn = 2 * time.Second
 
 func (n *notifier) notify(changes api.LogChanges) {
 	n.mu.Lock()

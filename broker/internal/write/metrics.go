@@ -22,7 +22,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return with.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_" + name, Help: help})
 	}
-	return &metrics{
+	m := &metrics{
 		produced:     counter("produced_bytes_total", "Produced records that were committed."),
 		notCommitted: counter("batches_not_committed_total", "Record batches that were accepted but not committed; the producer received an error."),
 		hedged:       counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
@@ -36,4 +36,6 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
+	m.heldBack.WithLabelValues("", "")
+	return m
 }

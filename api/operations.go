@@ -448,6 +448,7 @@ func (o Operations) RegisterBroker(ctx context.Context, r *ops.RegisterBrokerReq
 // RegisterNodeBroker registers the broker that a node of the control plane is, as
 // register-broker does for others. The state gives it its number, once for each node. A node has
 // one broker at a time: a new one ends the session of the one before, which may have been killed.
+// A transient broker is no node: it gets a new number each time, and its registration is removed when it is fenced.
 func (o Operations) RegisterNodeBroker(ctx context.Context, r *ops.RegisterNodeBrokerRequest, opts ...Option) (*ops.RegisterNodeBrokerResponse, error) {
 	return do[ops.RegisterNodeBrokerResponse](ctx, o.by, "register-node-broker", r, opts)
 }

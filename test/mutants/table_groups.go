@@ -20,7 +20,7 @@ var groupMutations = []mutation.Row{
 		"above = max(above, int64(other)+1)", "above = max(above, int64(other))",
 		test("./ops", "TestRegisterNodeBroker")},
 	{"node gets another number each time", "ops/register_node_broker.go",
-		"if row.NodeID == nodeID {", "if row.NodeID == nodeID && !row.Fenced {",
+		"if row.NodeID == nodeID &&", "if row.NodeID == nodeID && !row.Fenced &&",
 		test("./ops", "TestRegisterNodeBroker")},
 	{"node's broker elected", "store/switch_entities.go",
 		`return !b.Fenced && b.NodeID == ""`, "return !b.Fenced", test("./ops", "TestNodeBrokersKeepNoReplicas")},

@@ -5,10 +5,11 @@ import "github.com/cpnode/cpnode/store"
 // BrokerHeartbeatRequest says that a broker is alive. It is logged only when it
 // unfences the broker.
 type BrokerHeartbeatRequest struct {
-	BrokerID    int32              `json:"broker_id"`
-	BrokerEpoch int64              `json:"broker_epoch" doc:"As returned by register-broker."`
-	MergeLagMs  int64              `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status. Nodes running a5dc3e1 or older reject this field."`
-	HeldBack    []HeldBackProducer `json:"held_back,omitzero" default:"[]" doc:"Producers that this broker sends through the log, for cluster-status; at most 10. Nodes running a5dc3e1 or older reject this field."`
+	BrokerID    int32 `json:"broker_id"`
+	BrokerEpoch int64 `json:"broker_epoch" doc:"As returned by register-broker."`
+	MergeLagMs  int64 `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status. Nodes running a5dc3e1 or older reject this field."`
+	// HeldBack is text because programs compare these requests, which a slice would forbid.
+	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // BrokerHeartbeatResponse says how the broker stands; SessionMs is -1 when it failed.
@@ -18,10 +19,8 @@ type BrokerHeartbeatResponse struct {
 	SessionMs int64 `json:"session_ms" doc:"Session timeout in milliseconds, after which the broker is fenced."`
 }
 
-// Validate bounds what the leader keeps in memory.
-func (r *BrokerHeartbeatRequest) Validate(Limits) error {
-	return atMost("held_back", len(r.HeldBack), MaxHeldBack)
-}
+// Validate has nothing to check beyond the fields' bounds.
+func (*BrokerHeartbeatRequest) Validate(Limits) error { return nil }
 
 // Begin logs an entry only for a broker that is fenced, and then as unfence-broker does.
 func (r *BrokerHeartbeatRequest) Begin(s Settings) Steps {

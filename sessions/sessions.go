@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -59,7 +60,7 @@ type session struct {
 	events uint64
 	// These are what its last heartbeat reported.
 	mergeLagMs int64
-	heldBack   []ops.HeldBackProducer
+	heldBack   string
 }
 
 // New keeps sessions on node, while Run runs.
@@ -133,7 +134,10 @@ func (s *Sessions) HeldBack() (all []ops.HeldBackProducer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, known := range s.brokers {
-		all = append(all, known.heldBack...)
+		var reported []ops.HeldBackProducer
+		if json.Unmarshal([]byte(known.heldBack), &reported) == nil { // most brokers report nothing
+			all = append(all, reported...)
+		}
 	}
 	return ops.BusiestHeldBack(all)
 }

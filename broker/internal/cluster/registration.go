@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"time"
 
@@ -77,10 +78,7 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 	for {
 		sent := time.Now()
 		asking, cancel := context.WithTimeout(ctx, session)
-		beat := &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch}
-		if r.config.HeldBack != nil {
-			beat.HeldBack = r.config.HeldBack()
-		}
+		beat := &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch, HeldBack: r.heldBack()}
 		response, err := r.plane.BrokerHeartbeat(asking, beat)
 		cancel()
 		switch {
@@ -107,6 +105,19 @@ const (
 	leastSession    = time.Second // until the first answer says how long one is
 	beatsPerSession = 4
 )
+
+// heldBack is empty without such producers, so that earlier releases take the heartbeat.
+func (r *Registry) heldBack() string {
+	var producers []ops.HeldBackProducer
+	if r.config.HeldBack != nil {
+		producers = r.config.HeldBack()
+	}
+	if len(producers) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(producers) // strings and numbers
+	return string(text)
+}
 
 // endpoints are the plain ones of this broker.
 func (r *Registry) endpoints() []string {

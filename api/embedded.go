@@ -141,6 +141,9 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}
 	}
 	e.surveyor = newSurveyor(node)
+	if config.Registerer != nil {
+		config.Registerer.MustRegister(e.surveyor.LagMetrics(func() bool { return node.LeaderID() == e.id }))
+	}
 	e.backups = e.metrics.of(protocol.BackupName)
 	e.watches = newWatchMetrics(e.metrics, config.Registerer)
 	e.sessions = sessions.New(node, sessions.Config{Timeout: time.Duration(node.Settings().BrokerSessionMs) * time.Millisecond,

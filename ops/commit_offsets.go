@@ -189,7 +189,7 @@ func (c *OffsetCommit) carryOut(tx *store.ReadTx, to *store.WriteTx, nowMs int64
 		case counts && to == nil:
 			return answer, true, nil
 		case counts:
-			if err := to.PutGroupOffset(g.ID, k, c.row(o, nowMs)); err != nil {
+			if err := putOffset(to, g.ID, k, c.row(o, nowMs)); err != nil {
 				return nil, false, err
 			}
 		}

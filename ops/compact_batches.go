@@ -152,6 +152,11 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 		if row.FileID == f.ID || b.ByteSize > math.MaxInt64-l.ByteSize {
 			break
 		}
+		if r.Whole == 0 {
+			if err := noteAppendedFrom(tx, l, &row, &r.Into); err != nil {
+				return r, false, err
+			}
+		}
 		r.Into.LogAppendTimestamp = max(r.Into.LogAppendTimestamp, row.LogAppendTimestamp)
 		if row.LastOffset >= b.EndOffset {
 			return r, r.Part > 0 && r.Part < row.ByteSize && row.ByteOffset <= math.MaxInt64-r.Part, nil

@@ -70,6 +70,9 @@ const BulkLevel = store.LargeChunkLevel
 // TransientLevel is the level that brings brokers of cpnode that are no nodes.
 const TransientLevel = 7
 
+// LagLevel is the level from which on merged batches and committed offsets keep the times that bound a group's lag.
+const LagLevel = 7
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

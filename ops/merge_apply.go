@@ -111,7 +111,11 @@ func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 				m.outcome = mergeInvalid
 				return m, err
 			}
-			return m, f.join(&m, &c, b)
+			first := *c.Batch()
+			if err := f.join(&m, &c, b); err != nil || b.ByteOffset == inPlace {
+				return m, err
+			}
+			return m, noteAppendedFrom(tx, &l, &first, &m.into)
 		}
 		if c.Err() != nil {
 			return m, c.Err()

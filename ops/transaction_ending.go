@@ -149,7 +149,7 @@ func commitPending(tx *store.WriteTx, k store.PendingKey, nowMs int64) error {
 		return err
 	}
 	pending.CommittedAt = nowMs
-	return tx.PutGroupOffset(k.Group, k.Log, pending)
+	return putOffset(tx, k.Group, k.Log, pending)
 }
 
 // marker returns Kafka's control batch that ends a transaction. Its offset and leader epoch are set when it is fetched.

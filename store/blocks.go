@@ -16,6 +16,8 @@ import (
 //	       | byte offset | byte size | magic 1 | timestamp type 1
 //	       | log append timestamp (delta) | batch max timestamp - log append timestamp |
 //
+// A batch with AppendedFrom begins with | 0 | log append timestamp - appended from |: no two batches have the same id.
+//
 // Integers are varints, deltas are to the batch before in the block, or to zero.
 // The key holds the base offset of the first batch that the block ever held: it
 // stays when batches are cut from the front, so a cut rewrites only the value.
@@ -24,6 +26,9 @@ import (
 const blockRows = 32
 
 func appendBlockBatch(b []byte, prev, x *Batch) []byte {
+	if x.AppendedFrom != 0 {
+		b = binary.AppendVarint(append(b, 0), x.LogAppendTimestamp-x.AppendedFrom)
+	}
 	b = binary.AppendVarint(b, int64(x.ID-prev.ID))
 	b = binary.AppendUvarint(b, uint64(x.LastOffset-x.BaseOffset))
 	b = binary.AppendVarint(b, int64(x.FileID-prev.FileID))
@@ -53,6 +58,11 @@ func (r *blockReader) next() bool {
 		return false
 	}
 	b := &r.batch
+	spans, span := r.buf[0] == 0, int64(0)
+	if spans {
+		r.byte()
+		span = r.int()
+	}
 	b.ID += uint64(r.int())
 	b.BaseOffset = b.LastOffset + 1
 	b.LastOffset = b.BaseOffset + int64(r.uint())
@@ -62,6 +72,9 @@ func (r *blockReader) next() bool {
 	b.Magic, b.TimestampType = int8(r.byte()), int8(r.byte())
 	b.LogAppendTimestamp += r.int()
 	b.BatchMaxTimestamp = b.LogAppendTimestamp + r.int()
+	if b.AppendedFrom = 0; spans {
+		b.AppendedFrom = b.LogAppendTimestamp - span
+	}
 	if b.LastOffset < b.BaseOffset {
 		r.bad = true
 	}

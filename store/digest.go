@@ -76,7 +76,7 @@ func longRowHash(b bucket, head, payload []byte) Digest {
 // batchHash hashes one batch by its content, so that the digest does not depend
 // on how batches are packed into blocks.
 func batchHash(logID uint64, b *Batch) Digest {
-	var buf [74]byte
+	var buf [82]byte
 	for i, v := range [9]uint64{
 		logID, b.ID, uint64(b.BaseOffset), uint64(b.LastOffset), b.FileID, uint64(b.ByteOffset), uint64(b.ByteSize),
 		uint64(b.LogAppendTimestamp), uint64(b.BatchMaxTimestamp),
@@ -84,7 +84,11 @@ func batchHash(logID uint64, b *Batch) Digest {
 		binary.LittleEndian.PutUint64(buf[i*8:], v)
 	}
 	buf[72], buf[73] = byte(b.Magic), byte(b.TimestampType)
-	h := xxh3.Hash128Seed(buf[:], uint64(bucketBatches))
+	row := buf[:74]
+	if b.AppendedFrom != 0 {
+		row = binary.LittleEndian.AppendUint64(row, uint64(b.AppendedFrom))
+	}
+	h := xxh3.Hash128Seed(row, uint64(bucketBatches))
 	return Digest{hi: h.Hi, lo: h.Lo}
 }
 

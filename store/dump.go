@@ -100,12 +100,15 @@ func dumpBlock(key, payload []byte, row func(Row) error) error {
 	r := newBlockReader(key, payload)
 	for r.next() {
 		b := &r.batch
-		err := row(Row{Bucket: bucketBatches.String(), Key: values{"log_id": logID, "base_offset": b.BaseOffset}, Value: values{
+		v := values{
 			"batch_id": b.ID, "last_offset": b.LastOffset, "file_id": b.FileID, "byte_offset": b.ByteOffset, "byte_size": b.ByteSize,
 			"magic": b.Magic, "timestamp_type": b.TimestampType,
 			"log_append_timestamp": b.LogAppendTimestamp, "batch_max_timestamp": b.BatchMaxTimestamp,
-		}})
-		if err != nil {
+		}
+		if b.AppendedFrom != 0 {
+			v["appended_from"] = b.AppendedFrom
+		}
+		if err := row(Row{Bucket: bucketBatches.String(), Key: values{"log_id": logID, "base_offset": b.BaseOffset}, Value: v}); err != nil {
 			return err
 		}
 	}

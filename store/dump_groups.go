@@ -30,8 +30,12 @@ func groupStateValues(_, payload []byte) (values, error) {
 
 func groupOffsetValues(key, payload []byte) (values, error) {
 	o, err := decodeGroupOffset(key, payload)
-	return values{
+	v := values{
 		"offset": o.Offset, "leader_epoch": o.LeaderEpoch, "metadata": o.Metadata, "committed_at": o.CommittedAt,
 		"group_epoch": o.GroupEpoch, "sequence": o.Sequence,
-	}, err
+	}
+	if o.UnreadSince != 0 {
+		v["unread_since"] = o.UnreadSince
+	}
+	return v, err
 }

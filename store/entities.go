@@ -110,6 +110,9 @@ type Batch struct {
 	TimestampType      int8 // 0 CreateTime, 1 LogAppendTime, -1 none
 	LogAppendTimestamp int64
 	BatchMaxTimestamp  int64
+	// AppendedFrom is when the oldest record of a merged or compacted batch was appended; LogAppendTimestamp is that of
+	// the newest. It is 0 for other batches, and for those merged below feature level 7.
+	AppendedFrom int64
 }
 
 // TimestampTypeLogAppend is Kafka's code of LogAppendTime.

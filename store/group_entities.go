@@ -26,6 +26,10 @@ type GroupOffset struct {
 	// GroupEpoch and Sequence are those of the commit that wrote the row.
 	GroupEpoch int64
 	Sequence   int64
+
+	// UnreadSince is a time before which the record at Offset was not appended; 0 if none is known. Merging
+	// forgets the times of single batches, so the commit notes it.
+	UnreadSince int64
 }
 
 // groupOffsetKey names one partition of one group.

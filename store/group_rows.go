@@ -29,11 +29,18 @@ func appendGroupOffset(b []byte, o *GroupOffset) []byte {
 	b = appendString(b, o.Metadata)
 	b = binary.AppendVarint(b, o.CommittedAt)
 	b = binary.AppendVarint(b, o.GroupEpoch)
-	return binary.AppendVarint(b, o.Sequence)
+	b = binary.AppendVarint(b, o.Sequence)
+	if o.UnreadSince != 0 { // a row without is what earlier releases wrote
+		b = binary.AppendVarint(b, o.CommittedAt-o.UnreadSince)
+	}
+	return b
 }
 
 func decodeGroupOffset(key, payload []byte) (GroupOffset, error) {
 	r := rowReader{buf: payload}
 	o := GroupOffset{Offset: r.int(), LeaderEpoch: int32(r.int()), Metadata: r.string(), CommittedAt: r.int(), GroupEpoch: r.int(), Sequence: r.int()}
+	if len(r.buf) > 0 {
+		o.UnreadSince = o.CommittedAt - r.int()
+	}
 	return o, r.done(bucketGroupOffsets, key)
 }

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -15,7 +16,7 @@ type GroupLag struct {
 	Partitions     int64  `json:"partitions"`
 	LagRecords     int64  `json:"lag_records" doc:"The sum over its partitions."`
 	LagMs          int64  `json:"lag_ms" doc:"The maximum over its partitions."`
-	Estimated      bool   `json:"estimated" doc:"True if the lag of any of its partitions is an estimate."`
+	Estimated      bool   `json:"estimated" doc:"True if the lag of any of its partitions is an upper bound."`
 	WorstTopic     string `json:"worst_topic" doc:"With worst_partition: the partition with the highest lag; empty if there is no lag."`
 	WorstPartition int32  `json:"worst_partition"`
 	Trend          string `json:"trend" doc:"Trend of lag_ms within window_ms: growing, shrinking or steady; empty if not yet known."`
@@ -24,7 +25,11 @@ type GroupLag struct {
 
 	read   int64 // the sum of its offsets
 	topics []string
+	lags   []topicLag // of those
 }
+
+// topicLag is how far a group is behind in one topic.
+type topicLag struct{ records, ms int64 }
 
 // PartitionLag is how far a group is behind in one partition.
 type PartitionLag struct {
@@ -33,8 +38,8 @@ type PartitionLag struct {
 	Offset        int64  `json:"offset" doc:"The committed offset."`
 	HighWatermark int64  `json:"high_watermark"`
 	LagRecords    int64  `json:"lag_records" doc:"Excludes records that were deleted before being consumed."`
-	LagMs         int64  `json:"lag_ms" doc:"Age of the oldest unconsumed batch in diskless storage; 0 if there is none."`
-	Estimated     bool   `json:"estimated" doc:"lag_ms is an estimate: the oldest unconsumed record was merged with newer ones, or is in another tier."`
+	LagMs         int64  `json:"lag_ms" doc:"Age of the oldest unconsumed record; 0 if there is none."`
+	Estimated     bool   `json:"estimated" doc:"lag_ms is an upper bound: the oldest unconsumed record was merged with others, or is in another tier."`
 	CommittedAt   int64  `json:"committed_at" doc:"Unix ms."`
 }
 
@@ -58,7 +63,7 @@ func Lags(tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs in
 			return true, err
 		}
 		p := PartitionLag{TopicName: topic.Name, Partition: k.Partition, Offset: o.Offset, HighWatermark: l.HighWatermark, CommittedAt: o.CommittedAt}
-		if err = p.measure(tx, &l, nowMs); err == nil {
+		if err = p.measure(tx, &topic, &l, o, nowMs); err == nil {
 			fn(p)
 		}
 		return true, err
@@ -67,7 +72,7 @@ func Lags(tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs in
 }
 
 // measure goes by the cluster's clock, since producers may put any time into their records.
-func (p *PartitionLag) measure(tx *store.ReadTx, l *store.Log, nowMs int64) error {
+func (p *PartitionLag) measure(tx *store.ReadTx, t *store.Topic, l *store.Log, o *store.GroupOffset, nowMs int64) error {
 	start := l.LogStartOffset
 	if l.RemoteLogStartOffset != store.Absent {
 		start = min(start, l.RemoteLogStartOffset)
@@ -76,30 +81,35 @@ func (p *PartitionLag) measure(tx *store.ReadTx, l *store.Log, nowMs int64) erro
 	if unread >= l.HighWatermark {
 		return nil
 	}
-	p.LagRecords = l.HighWatermark - unread
-	batches := tx.Batches(l, unread)
-	if !batches.Next() {
-		p.Estimated = true
-		return batches.Err()
+	earliest, latest, err := appendedBetween(tx, l, unread)
+	if earliest == 0 {
+		earliest = t.CreatedAt
 	}
-	b := batches.Batch()
-	merged, err := wasMerged(tx, l, b)
-	written := b.LogAppendTimestamp
-	if merged && p.Offset > b.BaseOffset {
-		// A merged batch has the time of its newest record, perhaps hours later. The record before
-		// the unread one was there when the group committed it.
-		written = min(written, p.CommittedAt)
-	}
-	p.LagMs, p.Estimated = max(0, nowMs-written), merged || unread < b.BaseOffset
+	earliest = min(max(earliest, o.UnreadSince), latest, nowMs)
+	p.LagRecords, p.LagMs, p.Estimated = l.HighWatermark-unread, nowMs-earliest, earliest < latest && earliest < nowMs
 	return err
 }
 
-func wasMerged(tx *store.ReadTx, l *store.Log, b *store.Batch) (bool, error) {
-	if l.BatchesOfLevel(0) == l.Batches() {
-		return false, nil
+// appendedBetween bounds the time at which a record was appended; earliest is 0 if the log does not tell.
+func appendedBetween(tx *store.ReadTx, l *store.Log, offset int64) (earliest, latest int64, err error) {
+	batches := tx.Batches(l, offset)
+	if !batches.Next() {
+		return 0, math.MaxInt64, batches.Err()
 	}
-	f, _, err := tx.File(b.FileID)
-	return f.Reason == store.FileReasonMerge, err
+	b := *batches.Batch()
+	if offset < b.BaseOffset { // it is in another tier
+		return 0, b.LogAppendTimestamp, nil
+	}
+	if earliest, err = tx.AppendedFrom(l, &b); err != nil || earliest != 0 {
+		if offset == b.BaseOffset {
+			return earliest, earliest, err
+		}
+		return earliest, b.LogAppendTimestamp, err
+	}
+	if batches = tx.Batches(l, max(0, b.BaseOffset-1)); batches.Next() && batches.Batch().ID != b.ID {
+		earliest = batches.Batch().LogAppendTimestamp
+	}
+	return earliest, b.LogAppendTimestamp, batches.Err()
 }
 
 func (g *GroupLag) add(p PartitionLag) {
@@ -112,8 +122,10 @@ func (g *GroupLag) add(p PartitionLag) {
 		g.LagMs, g.WorstTopic, g.WorstPartition = p.LagMs, p.TopicName, p.Partition
 	}
 	if n := len(g.topics); n == 0 || g.topics[n-1] != p.TopicName {
-		g.topics = append(g.topics, p.TopicName)
+		g.topics, g.lags = append(g.topics, p.TopicName), append(g.lags, topicLag{})
 	}
+	lag := &g.lags[len(g.lags)-1]
+	lag.records, lag.ms = lag.records+p.LagRecords, max(lag.ms, p.LagMs)
 }
 
 func (w *walk) groups() error {

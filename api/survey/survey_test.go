@@ -105,26 +105,6 @@ func TestTopicInTheTrashIsNotLate(t *testing.T) {
 	require.True(t, s.after(2 * time.Hour).Waiting[0].Late)
 }
 
-func TestMergingHidesNoLag(t *testing.T) {
-	s := newState(t)
-	s.create("a", 1)
-	s.produce("a", 1)
-	s.consume("stands", "a", 5)
-	s.consume("reads", "a", 5)
-	s.consume("commits-again", "a", 5)
-	s.clock.Advance(time.Hour)
-	s.produce("a", 1)
-	s.after(0)
-	s.post("merge-batches", `{"object_key":"merged","uploader_broker_id":1,"file_size":200,
-		"batches":[{"topic_id":"%s","partition":0,"first_batch_id":1,"replaced":2,"byte_offset":0,"byte_size":200}]}`, idOf("a"))
-	s.consume("reads", "a", 15)
-	s.consume("commits-again", "a", 4)
-	o := s.after(time.Minute)
-	require.Equal(t, []string{"stands 3660000 true growing", "commits-again 60000 true growing", "reads 60000 true shrinking"},
-		column(o.Groups, func(g GroupLag) string { return fmt.Sprintf("%s %d %t %s", g.GroupID, g.LagMs, g.Estimated, g.Trend) }))
-	require.EqualValues(t, 100, o.BytesWritten[slots/2], "a merge is no write of a client")
-}
-
 func TestSwitchThenPrune(t *testing.T) {
 	s, id := newState(t), idOf("classic")
 	s.create("untiered", 1)

@@ -17,6 +17,8 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	switchover "github.com/cpnode/cpnode/switch"
 )
@@ -33,6 +35,7 @@ const (
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
 	c, addrs := startBrokers(t)
+	fallBehind(t, addrs)
 	exported := awaitMetrics(t, c)
 	addBrokerMetrics(t, exported)
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
@@ -40,12 +43,25 @@ func TestMonitoring(t *testing.T) {
 	t.Run("prometheus", func(t *testing.T) { testPrometheus(t, c, addrs) })
 }
 
+// fallBehind makes a consumer group that has not read a record.
+func fallBehind(t *testing.T, addrs []string) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
+	require.NoError(t, err)
+	defer c.Close()
+	admin, start := kadm.NewClient(c), kadm.Offsets{}
+	_, err = admin.CreateTopic(t.Context(), 1, -1, nil, "unread")
+	require.NoError(t, err)
+	require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "unread"}).FirstErr())
+	start.AddOffset("unread", 0, 0, -1)
+	require.NoError(t, admin.CommitAllOffsets(t.Context(), "behind", start))
+}
+
 // families are metrics by name.
 type families map[string]*dto.MetricFamily
 
 // lateMetrics have no series before members have talked to each other, or before a broker serves.
 var lateMetrics = []string{
-	"cpnode_kafka_connections",
+	"cpnode_kafka_connections", "cpnode_consumer_group_lag_seconds",
 	"cpnode_peer_log_margin_entries", "cpnode_hashicorp_raft_net_duration_seconds",
 	"cpnode_hashicorp_raft_replication_duration_seconds", "cpnode_hashicorp_raft_replication_entries_total",
 }

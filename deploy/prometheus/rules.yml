@@ -261,6 +261,18 @@ groups:
           action: >-
             Search the node logs for "kafka:": the object store or the control plane is not accepting records in time.
 
+      # A group without members may have been stopped on purpose: remove the last line to hear of those too.
+      - alert: CpnodeConsumerGroupBehind
+        expr: |
+          max by (job, group, topic) (cpnode_consumer_group_lag_seconds) > 600
+            and on (job, group) cpnode_consumer_group_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          action: >-
+            "cpnode group describe" shows the partitions that lag, and the members that have them. Add consumers, or restart those that are stuck.
+
       - alert: CpnodeMergingBehind
         expr: max by (job) (cpnode_merger_lag_seconds) > 300
         for: 5m

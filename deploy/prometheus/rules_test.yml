@@ -298,6 +298,19 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeKafkaRecordsNotCommitted", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
+  - name: a consumer group falls behind; one that catches up or was stopped is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_consumer_group_lag_seconds{job="bad", instance="a", group="stuck", topic="t"}', values: '0+60x40'}
+      - {series: 'cpnode_consumer_group_members{job="bad", instance="a", group="stuck"}', values: '2x40'}
+      - {series: 'cpnode_consumer_group_lag_seconds{job="bad", instance="a", group="stopped", topic="t"}', values: '0+60x40'}
+      - {series: 'cpnode_consumer_group_members{job="bad", instance="a", group="stopped"}', values: '0x40'}
+      - {series: 'cpnode_consumer_group_lag_seconds{job="good", instance="a", group="replays", topic="t"}', values: '3000-300x10 2x30'}
+      - {series: 'cpnode_consumer_group_members{job="good", instance="a", group="replays"}', values: '2x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeConsumerGroupBehind", alertstate="firing", group="stuck", job="bad", severity="warning", topic="t"}', value: 1}]}
+
   - name: merging falls behind; a takeover is no matter
     interval: 1m
     input_series:

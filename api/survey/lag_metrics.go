@@ -1,0 +1,108 @@
+package survey
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+const (
+	// MaxLagSeries is how many pairs of a group and a topic have metrics: those with the highest lag.
+	MaxLagSeries = 2000
+	// scrapePatience is how long a scrape waits for the walk that it started.
+	scrapePatience = 2 * time.Second
+)
+
+var (
+	lagRecords = prometheus.NewDesc("cpnode_consumer_group_lag_records",
+		"Records after a group's committed offsets in a topic. On the leader only, for the 2,000 pairs with the highest lag.", []string{"group", "topic"}, nil)
+	lagSeconds = prometheus.NewDesc("cpnode_consumer_group_lag_seconds",
+		"Age of the oldest of those records, or an upper bound of it.", []string{"group", "topic"}, nil)
+	lagMembers = prometheus.NewDesc("cpnode_consumer_group_members",
+		"Members of each group that has lag metrics.", []string{"group"}, nil)
+	lagOmitted = prometheus.NewDesc("cpnode_consumer_group_lag_omitted",
+		"Pairs of a group and a topic that have no lag metrics because 2,000 others have more lag.", nil, nil)
+)
+
+// LagMetrics exports the lag of consumer groups while exports returns true: one node does, so that the bound on the
+// series holds for the cluster.
+func (s *Surveyor) LagMetrics(exports func() bool) prometheus.Collector {
+	return &lagCollector{s, exports, MaxLagSeries}
+}
+
+type lagCollector struct {
+	surveyor *Surveyor
+	exports  func() bool
+	limit    int
+}
+
+// Describe implements prometheus.Collector.
+func (*lagCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{lagRecords, lagSeconds, lagMembers, lagOmitted} {
+		to <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		if m, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, value, labels...); err == nil { // else a name is not UTF-8
+			to <- m
+		}
+	}
+	var pairs []lagPair
+	var ageMs int64
+	if c.exports() {
+		last := c.surveyor.fresh()
+		pairs, ageMs = last.lagPairs(), max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
+	}
+	gauge(lagOmitted, float64(max(0, len(pairs)-c.limit)))
+	counted := map[*GroupLag]bool{}
+	for _, p := range pairs[:min(len(pairs), c.limit)] {
+		if p.records > 0 {
+			p.ms += ageMs // it may have stood still since
+		}
+		gauge(lagRecords, float64(p.records), p.group.GroupID, p.topic)
+		gauge(lagSeconds, float64(p.ms)/1000, p.group.GroupID, p.topic)
+		if !counted[p.group] {
+			counted[p.group] = true
+			gauge(lagMembers, float64(p.group.Members), p.group.GroupID)
+		}
+	}
+}
+
+// fresh is Latest for a caller who asks seldom, and would otherwise get the survey of its previous call.
+func (s *Surveyor) fresh() *Survey {
+	if done := s.start(); done != nil {
+		select {
+		case <-done:
+		case <-s.clock.After(scrapePatience):
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last
+}
+
+type lagPair struct {
+	group *GroupLag
+	topic string
+	topicLag
+}
+
+// lagPairs has the highest lag first.
+func (s *Survey) lagPairs() (pairs []lagPair) {
+	for i := range s.all.Groups {
+		g := &s.all.Groups[i]
+		seen := make(map[string]bool, len(g.topics))
+		for j, topic := range g.topics {
+			if !seen[topic] { // between the transactions of a walk a topic may be replaced by another of its name
+				seen[topic], pairs = true, append(pairs, lagPair{g, topic, g.lags[j]})
+			}
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b lagPair) int { return cmp.Or(cmp.Compare(b.ms, a.ms), cmp.Compare(b.records, a.records)) })
+	return pairs
+}

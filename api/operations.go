@@ -118,6 +118,11 @@ func (o Operations) AlterPartition(ctx context.Context, r *ops.AlterPartitionReq
 	return do[ops.AlterPartitionResponse](ctx, o.by, "alter-partition", r, opts)
 }
 
+// AlterQuota sets or removes the byte rates that each Kafka broker allows a user, a client id, or both.
+func (o Operations) AlterQuota(ctx context.Context, r *ops.AlterQuotaRequest, opts ...Option) (*ops.AlterQuotaResponse, error) {
+	return do[ops.AlterQuotaResponse](ctx, o.by, "alter-quota", r, opts)
+}
+
 // BeginCompaction begins a compaction pass over each partition that is due, takes over passes whose lease has
 // ended, or renews leases.
 func (o Operations) BeginCompaction(ctx context.Context, r *ops.BeginCompactionRequest, opts ...Option) (*ops.BeginCompactionResponse, error) {
@@ -388,6 +393,11 @@ func (o Operations) ListGroups(ctx context.Context, r *ops.ListGroupsRequest, op
 // ListOffsets asks for offsets by time, or for special ones such as the latest.
 func (o Operations) ListOffsets(ctx context.Context, r *ops.ListOffsetsRequest, opts ...Option) (*ops.ListOffsetsResponse, error) {
 	return do[ops.ListOffsetsResponse](ctx, o.by, "list-offsets", r, opts)
+}
+
+// ListQuotas lists all client quotas.
+func (o Operations) ListQuotas(ctx context.Context, r *ops.ListQuotasRequest, opts ...Option) (*ops.ListQuotasResponse, error) {
+	return do[ops.ListQuotasResponse](ctx, o.by, "list-quotas", r, opts)
 }
 
 // ListTopics lists topics by id, also those that wait to be purged.

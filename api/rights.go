@@ -43,11 +43,11 @@ var needs = []struct {
 	{forObservers, false, []string{
 		"cluster-status", "list-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
-		"list-users", "describe-acls", "access-status", "cluster-health", "get-overview", "get-group-lag",
+		"list-users", "list-quotas", "describe-acls", "access-status", "cluster-health", "get-overview", "get-group-lag",
 		"describe-transactions", "list-transactions",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},
-	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic", "abort-transaction"}},
+	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic", "abort-transaction", "alter-quota"}},
 	{forAdministrators, true, []string{
 		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",

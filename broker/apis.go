@@ -46,6 +46,7 @@ func init() {
 	answered(0, 0, needs{cluster: access.Describe}, (*Broker).listPartitionReassignments)
 	answered(0, 1, needs{cluster: access.Alter}, (*Broker).alterPartitionReassignments)
 	answered(0, 1, needs{cluster: access.AlterConfigs}, (*Broker).alterClientQuotas)
+	answered(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).describeClientQuotas)
 	answered(0, 2, needs{cluster: access.Alter}, (*Broker).updateFeatures)
 	answered(0, 0, needs{cluster: access.Alter}, (*Broker).unregisterBroker)
 	answered(0, 0, needs{topic: access.Read}, (*Broker).describeProducers)

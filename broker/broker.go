@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/loglimit"
 	"github.com/cpnode/cpnode/broker/internal/memory"
+	"github.com/cpnode/cpnode/broker/internal/quota"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
@@ -39,6 +41,8 @@ type Broker struct {
 	reader  *read.Reader
 	memory  *memory.Pool
 	metrics *metrics
+
+	produceQuotas, fetchQuotas *quota.Limiter
 
 	ctx     context.Context // of all that is done for clients
 	stop    context.CancelFunc
@@ -67,6 +71,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		config: config, plane: plane, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
 		audits:    loglimit.Limiter{Burst: auditBurst, Every: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
+		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
 	b.transactions, _ = plane.(TransactionPlane)
 	if guarded, ok := plane.(Guarded); ok {
@@ -79,7 +84,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.metrics = newMetrics(config.Registerer)
 	b.brokers = cluster.NewRegistry(plane, cluster.Config{
 		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
-		HeldBack: func() []ops.HeldBackProducer { return b.writer.HeldBack() },
+		NamedEndpoints: config.namedEndpoints(), HeldBack: func() []ops.HeldBackProducer { return b.writer.HeldBack() },
 	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
@@ -95,6 +100,9 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	})
 	b.topics = cluster.NewTopics(plane)
 	b.running.Go(func() { b.follow(b.ctx) })
+	if quotas, ok := plane.(QuotaPlane); ok {
+		b.running.Go(func() { b.followQuotas(b.ctx, quotas) })
+	}
 	return b, nil
 }
 
@@ -161,14 +169,22 @@ func (b *Broker) address() string {
 var ErrClosed = errors.New("broker: closed")
 
 // Serve answers the clients that come to l until Close, which closes it. It is called once for each listener.
-func (b *Broker) Serve(l net.Listener) error {
+// Clients are told the brokers' AdvertisedAddr, or their TLSAdvertisedAddr if they use TLS.
+func (b *Broker) Serve(l net.Listener) error { return b.ServeListener(l, ops.Listener{}) }
+
+// ServeListener is Serve for a named listener: its clients are told each broker's address for the listener of that name.
+// The caller adds TLS to l if the protocol has it.
+func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
+	if as.RequiresSASL() && b.guard == nil {
+		return errors.Join(errors.New("broker: a SASL listener needs a control plane that implements broker.Guarded"), l.Close())
+	}
 	b.mu.Lock()
 	if b.closing {
 		b.mu.Unlock()
 		return errors.Join(ErrClosed, l.Close())
 	}
 	b.listeners[l] = struct{}{}
-	if b.advertised == "" && b.config.TLSAdvertisedAddr == "" {
+	if b.advertised == "" && b.config.TLSAdvertisedAddr == "" && b.config.NamedListeners == "" {
 		b.advertised = l.Addr().String()
 	}
 	b.adopting.Do(func() { b.running.Go(func() { b.adopt(b.ctx) }) })
@@ -177,7 +193,7 @@ func (b *Broker) Serve(l net.Listener) error {
 	for {
 		conn, err := l.Accept()
 		if err == nil {
-			b.open(conn, l.Addr())
+			b.open(conn, l.Addr(), as)
 			continue
 		}
 		if b.ctx.Err() != nil || b.isClosing() {
@@ -214,9 +230,10 @@ func Refuse(conn net.Conn) {
 	_ = conn.Close()
 }
 
-func (b *Broker) open(conn net.Conn, listener net.Addr) {
+func (b *Broker) open(conn net.Conn, listener net.Addr, as ops.Listener) {
 	c := newConnection(b, conn)
-	c.login.guard, c.login.listener = b.guard, listener
+	c.listener = cmp.Or(as.Name, b.defaultListener(conn))
+	c.login.guard, c.login.listener, c.login.requiresSASL = b.guard, listener, as.RequiresSASL()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.finishing || !c.login.decidable() { // until it finishes clients are answered, and sent to other brokers

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,6 +35,9 @@ type Config struct {
 	// TLSAdvertisedAddr is what clients are told whose connection is a *tls.Conn (kafka.tls.advertised.addr).
 	// With it, an empty AdvertisedAddr says that this broker has no plain listener.
 	TLSAdvertisedAddr string
+	// NamedListeners advertises further listeners, which ServeListener serves: the [ops.Listener.Endpoint] of each, with
+	// commas between them. With any, an empty AdvertisedAddr says that this broker has no listener PLAINTEXT.
+	NamedListeners string
 	// Policy says which listeners ask for a user before access is on, and where passwords are taken (kafka.insecure).
 	Policy access.Policy
 
@@ -122,6 +126,10 @@ func (c *Config) maxTransactionTimeout() time.Duration {
 	return cmp.Or(c.MaxTransactionTimeout, defaultMaxTransactionTimeout)
 }
 
+func (c *Config) namedEndpoints() []string {
+	return strings.FieldsFunc(c.NamedListeners, func(r rune) bool { return r == ',' })
+}
+
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.AdvertisedAddr); c.AdvertisedAddr != "" && err != nil {
@@ -129,6 +137,12 @@ func (c *Config) Validate() error {
 	}
 	if _, _, err := net.SplitHostPort(c.TLSAdvertisedAddr); c.TLSAdvertisedAddr != "" && err != nil {
 		return fmt.Errorf("TLSAdvertisedAddr: %q must be host:port", c.TLSAdvertisedAddr)
+	}
+	for _, endpoint := range c.namedEndpoints() {
+		_, addr, _ := strings.Cut(endpoint, "://")
+		if _, _, err := net.SplitHostPort(addr); err != nil {
+			return fmt.Errorf("NamedListeners: %q must be NAME:PROTOCOL://host:port", endpoint)
+		}
 	}
 	for _, f := range []struct {
 		name         string

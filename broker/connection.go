@@ -34,12 +34,16 @@ const writeTimeout = 30 * time.Second
 type connection struct {
 	broker    *Broker
 	conn      net.Conn
+	listener  string // its name
 	login     login
 	allowance memory.Allowance
 	answers   chan *answer
 	greeted   bool          // a request was taken; for the reader alone
 	ended     chan struct{} // closed when no more requests are read
 	end       sync.Once
+	throttle  throttle
+	unmuted   chan struct{} // closed when the connection or the broker closes
+	unmute    func()
 	// consumer is made by the first Fetch; for the writer alone.
 	consumer *read.Consumer
 	// These are for the reader alone.
@@ -62,14 +66,19 @@ type answer struct {
 }
 
 func newConnection(b *Broker, conn net.Conn) *connection {
-	return &connection{broker: b, conn: conn, answers: make(chan *answer, maxPipelined), ended: make(chan struct{})}
+	c := &connection{broker: b, conn: conn, answers: make(chan *answer, maxPipelined), ended: make(chan struct{}), unmuted: make(chan struct{})}
+	c.unmute = sync.OnceFunc(func() { close(c.unmuted) })
+	return c
 }
 
 // finishTime is for requests that are on their way when a broker closes.
 const finishTime = 200 * time.Millisecond
 
 // finish lets the connection take no more requests, but for those on their way; all are answered.
-func (c *connection) finish() { _ = c.conn.SetReadDeadline(time.Now().Add(finishTime)) }
+func (c *connection) finish() {
+	_ = c.conn.SetReadDeadline(time.Now().Add(finishTime))
+	c.unmute()
+}
 
 // took and answered count requests. A connection without any may have to make room for another client.
 func (c *connection) took() {
@@ -88,7 +97,10 @@ func (c *connection) answered() {
 	}
 }
 
-func (c *connection) close() { c.end.Do(func() { _ = c.conn.Close() }) }
+func (c *connection) close() {
+	c.end.Do(func() { _ = c.conn.Close() })
+	c.unmute()
+}
 
 // serve answers the client until it goes, or sends what it should not.
 func (c *connection) serve(ctx context.Context) {
@@ -96,6 +108,7 @@ func (c *connection) serve(ctx context.Context) {
 	writing.Go(c.write)
 	err := c.read(ctx)
 	close(c.ended)
+	c.unmute()
 	close(c.answers)
 	writing.Wait()
 	if c.consumer != nil {
@@ -127,6 +140,10 @@ func (c *connection) read(ctx context.Context) error {
 	}
 	in := bufio.NewReaderSize(c.conn, 4<<10)
 	for {
+		if _, err := in.Peek(1); err != nil { // a client that leaves while it is muted frees its connection
+			return err
+		}
+		c.throttle.wait(c.unmuted) // before the request takes any memory
 		frame, lease, err := c.frame(ctx, in)
 		if err != nil {
 			return err
@@ -185,7 +202,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
 	}
-	r := &call{Request: request, clientID: text(client), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
+	r := &call{Request: request, clientID: text(client), size: frameSizeBytes + len(frame), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
 	return &answer{request: request, id: id, came: came, time: c.broker.metrics.requests.WithLabelValues(served.name), response: served.handle(c.broker, ctx, r)}, nil
 }
 
@@ -193,6 +210,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 type call struct {
 	kmsg.Request
 	clientID string
+	size     int // on the wire
 	conn     *connection
 	lease    *memory.Lease
 	lookup   cluster.Lookup

@@ -132,7 +132,7 @@ func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTop
 		return
 	}
 	c.reserve(ctx, len(topicKeys)/2, 0) // these entries are small
-	for _, e := range b.config.topicEntries(topic.Config) {
+	for _, e := range b.config.topicEntries(ops.WithDefaults(topic.Config, b.topicDefaults())) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: e.Name, Value: e.Value, Source: int8(e.Source)})
 	}
 }

@@ -76,7 +76,7 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 		} else if name != strconv.Itoa(int(id)) {
 			return nil, because(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
 		}
-		return b.config.brokerEntries(id), verdict{}
+		return b.config.brokerEntries(id, b.topicDefaults()), verdict{}
 	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
 		return nil, verdict{}
 	default:
@@ -107,8 +107,8 @@ func (c *Config) topicEntries(config map[string]string) []configEntry {
 }
 
 // brokerEntries are the settings of this broker that Kafka has a name for. Clients cannot change them.
-func (c *Config) brokerEntries(id int32) []configEntry {
-	entries, defaults := c.brokerValues(id), new(DefaultConfig()).brokerValues(-1)
+func (c *Config) brokerEntries(id int32, newTopics map[string]string) []configEntry {
+	entries, defaults := c.brokerValues(id, newTopics), new(DefaultConfig()).brokerValues(-1, nil)
 	for i := range entries {
 		e := &entries[i]
 		if e.ReadOnly, e.Source = true, kmsg.ConfigSourceStaticBrokerConfig; *e.Value == *defaults[i].Value {
@@ -119,7 +119,7 @@ func (c *Config) brokerEntries(id int32) []configEntry {
 	return entries
 }
 
-func (c *Config) brokerValues(id int32) (entries []configEntry) {
+func (c *Config) brokerValues(id int32, newTopics map[string]string) (entries []configEntry) {
 	add := func(name string, kind kmsg.ConfigType, value any) {
 		entries = append(entries, configEntry{Name: name, Value: new(fmt.Sprint(value)), ConfigType: kind})
 	}
@@ -139,7 +139,7 @@ func (c *Config) brokerValues(id int32) (entries []configEntry) {
 	add("socket.request.max.bytes", kmsg.ConfigTypeInt, c.MaxRequestBytes)
 	add("transaction.max.timeout.ms", kmsg.ConfigTypeInt, millis(c.maxTransactionTimeout()))
 	for key, name := range brokerKeys {
-		add(name, configTypes[topicKeys[key].Kind], c.topicDefault(key))
+		add(name, configTypes[topicKeys[key].Kind], c.topicValue(newTopics, key))
 	}
 	slices.SortFunc(entries, func(x, y configEntry) int { return cmp.Compare(x.Name, y.Name) })
 	return entries

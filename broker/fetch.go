@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/quota"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -14,11 +15,29 @@ import (
 // fetch begins when the connection's earlier responses are sent, so that no more than one waits in memory.
 func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func() kmsg.Response {
 	return func() kmsg.Response {
-		if c.conn.consumer == nil {
+		first := c.conn.consumer == nil
+		if first {
 			c.conn.consumer = b.reader.NewConsumer(c.conn.ended)
+		}
+		if q, limited := b.fetchQuotas.Find(c.quotaClient()); limited {
+			return b.fetchWithin(ctx, c, r, q, first)
 		}
 		return c.conn.consumer.Fetch(ctx, fetchClient{b, c}, r)
 	}
+}
+
+// fetchWithin responds with one second of the quota at most, or one batch. Kafka drops the records of a response that
+// exceeds the quota; here they are sent and paid for afterwards, since reading them again may cost a GET.
+func (b *Broker) fetchWithin(ctx context.Context, c *call, r *kmsg.FetchRequest, q quota.Quota, first bool) kmsg.Response {
+	throttle := &c.conn.throttle
+	if first { // reconnecting does not cancel a debt
+		throttle.charge(q, 0, b.metrics.fetchThrottled)
+	}
+	throttle.wait(c.conn.unmuted) // a pipelined fetch was read before the one ahead of it was charged
+	r.MaxBytes = int32(min(int64(r.MaxBytes), q.Rate()))
+	response := c.conn.consumer.Fetch(ctx, fetchClient{b, c}, r)
+	response.SetThrottle(throttle.charge(q, response.Size(), b.metrics.fetchThrottled))
+	return response
 }
 
 // readsTransactions reports whether every node understands requests for last stable offsets.

@@ -29,12 +29,13 @@ const (
 
 // login is who the client of a connection is. That is settled once: by SASL, or else by its first other request.
 type login struct {
-	guard    *access.Guard // nil: nobody is asked
-	listener net.Addr
-	peer     access.Peer
-	deadline time.Time
-	user     atomic.Pointer[access.Identity] // nil until it is settled
-	begun    atomic.Bool                     // the client chose SASL, and cannot go on without
+	guard        *access.Guard // nil: nobody is asked
+	listener     net.Addr
+	requiresSASL bool // by the listener's security protocol
+	peer         access.Peer
+	deadline     time.Time
+	user         atomic.Pointer[access.Identity] // nil until it is settled
+	begun        atomic.Bool                     // the client chose SASL, and cannot go on without
 
 	// For the reader alone:
 	exchange access.Exchange // while one goes on
@@ -59,6 +60,9 @@ func (c *connection) meet(ctx context.Context) error {
 		state = new(secure.ConnectionState())
 	}
 	c.login.peer = c.broker.config.Policy.Peer(access.PortKafka, c.login.listener, c.conn.RemoteAddr().String(), state)
+	if c.login.requiresSASL { // as in Kafka, a certificate does not stand in for the login
+		c.login.peer.Asked, c.login.peer.Subject = true, ""
+	}
 	return nil
 }
 

@@ -6,6 +6,8 @@ import "github.com/prometheus/client_golang/prometheus"
 type metrics struct {
 	connections prometheus.Gauge
 	requests    *prometheus.HistogramVec
+
+	produceThrottled, fetchThrottled prometheus.Counter
 }
 
 // latencies reach from a read out of memory to a producer's patience.
@@ -18,11 +20,14 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_kafka_request_duration_seconds", Buckets: latencies,
 			Help: "Kafka request latency; for Fetch, including the time spent waiting for records."}, []string{"request"}),
 	}
+	throttled := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_throttle_seconds_total",
+		Help: "Throttle time imposed on clients that exceeded their quota, by request: Produce or Fetch."}, []string{"request"})
+	m.produceThrottled, m.fetchThrottled = throttled.WithLabelValues("Produce"), throttled.WithLabelValues("Fetch")
 	for _, served := range apis {
 		m.requests.WithLabelValues(served.name)
 	}
 	if r != nil {
-		r.MustRegister(m.connections, m.requests)
+		r.MustRegister(m.connections, m.requests, throttled)
 	}
 	return m
 }

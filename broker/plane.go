@@ -72,6 +72,14 @@ func (b *Broker) planeLimits() ops.Limits {
 	return ops.DefaultLimits()
 }
 
+// topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
+func (b *Broker) topicDefaults() map[string]string {
+	if plane, ok := b.plane.(interface{ Settings() ops.Settings }); ok && b.featureLevel() >= ops.TopicDefaultsLevel {
+		return plane.Settings().NewTopics.Config()
+	}
+	return nil
+}
+
 // featureLevel is the cluster's; 0 if the control plane does not tell.
 func (b *Broker) featureLevel() uint64 {
 	if plane, ok := b.plane.(interface{ FeatureLevel() uint64 }); ok {

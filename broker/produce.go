@@ -44,6 +44,9 @@ type produceCall struct {
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout), mostTimeout)
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
+	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited { // with acks=0 the mute alone holds the client back
+		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
+	}
 	p.refusal = p.checkTransaction()
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {

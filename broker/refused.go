@@ -17,18 +17,6 @@ func (c *call) refuse(why string) verdict {
 	return because(kerr.InvalidRequest, why)
 }
 
-func (b *Broker) alterClientQuotas(_ context.Context, c *call, r *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
-	response, v := kmsg.NewPtrAlterClientQuotasResponse(), c.refuse("client quotas are not supported")
-	for _, asked := range r.Entries {
-		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.why}
-		for _, e := range asked.Entity {
-			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
-		}
-		response.Entries = append(response.Entries, entry)
-	}
-	return response
-}
-
 func (b *Broker) updateFeatures(_ context.Context, c *call, _ *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	v := c.refuse("all features follow " + featureName + "; raise it with cpnode cluster upgrade")
 	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.why}

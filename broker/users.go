@@ -16,18 +16,9 @@ import (
 func init() {
 	answered(0, 0, needs{cluster: access.Describe}, (*Broker).describeUsers)
 	answered(0, 0, needs{cluster: access.Alter}, (*Broker).alterUsers)
-	answered(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).describeClientQuotas)
 }
 
 var scramMechanisms = words[int8]{unknownWord, ops.ScramSHA256, ops.ScramSHA512}
-
-// describeClientQuotas says that there are none. kafka-configs asks before it describes users.
-func (b *Broker) describeClientQuotas(_ context.Context, c *call, _ *kmsg.DescribeClientQuotasRequest) *kmsg.DescribeClientQuotasResponse {
-	if !c.mayCluster() {
-		return &kmsg.DescribeClientQuotasResponse{ErrorCode: clusterRefused, ErrorMessage: c.lacks()}
-	}
-	return &kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}} // Java takes no null
-}
 
 type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo
 

@@ -72,6 +72,9 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 			}
 			return &once[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
 				command.marks = s.Compaction && tx.Meta().FeatureLevel >= CompactionLevel && (t.Compact || HasCleanupPolicy(t.Config, "compact"))
+				if tx.Meta().FeatureLevel >= TopicDefaultsLevel {
+					command.defaults = s.NewTopics.Config()
+				}
 				return nil
 			}}
 		},
@@ -99,7 +102,8 @@ func (r *CreateTopicsRequest) laterField() string {
 type createTopic struct {
 	topic         CreateTopic
 	maxPartitions int64
-	marks         bool // the topic may get the mark of compaction
+	marks         bool              // the topic may get the mark of compaction
+	defaults      map[string]string // for a topic that does not exist when the entry is applied
 }
 
 func (*createTopic) Op() string { return "create-topics" }
@@ -107,7 +111,7 @@ func (*createTopic) Op() string { return "create-topics" }
 func (c *createTopic) fields() []any {
 	t := &c.topic
 	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset},
-		later{&c.marks}, later{&t.Compact}}
+		later{&c.marks}, later{&t.Compact}, later{&c.defaults}}
 }
 
 // Apply creates the partitions that are missing, at most maxPartitions.
@@ -134,7 +138,7 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 	if !known {
 		t = newTopic(c.topic.TopicName, nil, nowMs)
 	}
-	configured, refused := c.configure(&t, tx.Meta().FeatureLevel, nowMs)
+	configured, refused := c.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
 	if refused != nil {
 		return c.refuse(refused), nil
 	}
@@ -149,8 +153,12 @@ func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
 }
 
 // configure gives t its config and, if its policy gains compact or the request says so, the mark of compaction.
-func (c *createTopic) configure(t *store.Topic, level uint64, nowMs int64) (changed bool, refused *Error) {
-	config, changed := mergedConfig(t.Config, c.topic.Config, c.topic.Unset...)
+func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, refused *Error) {
+	given := c.topic.Config
+	if !known {
+		given = WithDefaults(given, c.defaults)
+	}
+	config, changed := mergedConfig(t.Config, given, c.topic.Unset...)
 	if lagsChange := config[keyMinLag] != t.Config[keyMinLag] || config[keyMaxLag] != t.Config[keyMaxLag]; lagsChange && level >= CompactionLevel {
 		if refused := CheckCompactionLags(config); refused != nil {
 			return false, refused

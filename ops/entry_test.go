@@ -78,6 +78,7 @@ func sampleCommands() []Command {
 		&wholeCommand[CreateAclsRequest, *CreateAclsResponse, *CreateAclsRequest]{CreateAclsRequest{[]ACL{{"TOPIC", "t", "LITERAL", "User:a", "*", "READ", "ALLOW"}}}},
 		&wholeCommand[DeleteAclsRequest, *DeleteAclsResponse, *DeleteAclsRequest]{DeleteAclsRequest{[]ACL{{"GROUP", "g", "PREFIXED", "User:*", "10.0.0.1", "ALL", "DENY"}}}},
 		&wholeCommand[SetAccessRequest, *SetAccessResponse, *SetAccessRequest]{SetAccessRequest{true}},
+		&wholeCommand[AlterQuotaRequest, *AlterQuotaResponse, *AlterQuotaRequest]{AlterQuotaRequest{QuotaEntity{User: "a", DefaultClientID: true}, 1024, RemoveQuota}},
 		&deleteOffsets{"a", 1, []LogRef{{idA, 2}, {idB, 0}}},
 		&deleteGroup{DeleteGroup{"a", 1}, 95},
 		&dropOffsets{1_700_000_000_000, []expiredGroup{{"a", []store.LogKey{key}}, {"b", []store.LogKey{}}}},

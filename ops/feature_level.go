@@ -16,7 +16,7 @@ import (
 // level 6 commits that bring their bytes along;
 // level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
-// compaction.
+// compaction; client quotas; defaults for new topics.
 const FeatureLevel = 7
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -72,6 +72,12 @@ const TransientLevel = 7
 
 // LagLevel is the level from which on merged batches and committed offsets keep the times that bound a group's lag.
 const LagLevel = 7
+
+// QuotasLevel is the level that brings client quotas.
+const QuotasLevel = 7
+
+// TopicDefaultsLevel is the level from which on a new topic gets Settings.NewTopics.
+const TopicDefaultsLevel = 7
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

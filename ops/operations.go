@@ -87,6 +87,10 @@ func init() {
 	read[DescribeAclsRequest, DescribeAclsResponse]("describe-acls", "Describe ACLs.").since(AccessLevel)
 	writeWhole[SetAccessRequest, SetAccessResponse]("set-access", "Enable or disable required authentication on all listeners.").since(AccessLevel).whenFull()
 
+	// Client quotas. The client that fills the disk must be throttled then, too.
+	writeWhole[AlterQuotaRequest, AlterQuotaResponse]("alter-quota", "Set or remove the byte rates of a user or client id.").since(QuotasLevel).whenFull()
+	read[ListQuotasRequest, ListQuotasResponse]("list-quotas", "List client quotas.").since(QuotasLevel)
+
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
 	read[DescribeTopicRequest, DescribeTopicResponse]("describe-topic", "Describe a topic and its logs.")

@@ -71,6 +71,8 @@ type Settings struct {
 	InlineBytes int64
 	// Compaction says whether create-topics marks topics for compaction, and passes begin.
 	Compaction bool
+	// NewTopics is what create-topics copies into a topic that it creates.
+	NewTopics TopicDefaults
 }
 
 // DefaultSettings are those of docs/configuration.md.

@@ -41,7 +41,7 @@ func StartBroker(ctx context.Context, config BrokerConfig) (*Broker, error) {
 	}
 	b := &Broker{host: newHost(config.withKafkaListener()), controlPlane: config.ControlPlane}
 	b.ready, b.publicHost = b.mayServe, sync.OnceValue(func() string { return config.publicHost(ctx) })
-	b.anyKafkaPort = !config.ServesKafka() && config.Kafka.AdvertisedAddr == ""
+	b.anyKafkaPort = !config.ServesKafka() && config.Kafka.AdvertisedAddr == "" && config.KafkaAdvertisedListeners == ""
 	b.kafkaFailed = func(err error) { b.fail(fmt.Errorf("the Kafka listener has stopped: %w", err)) }
 	for _, warning := range config.tlsWarnings() {
 		b.logger.Warn(warning)
@@ -59,6 +59,9 @@ func (b *Broker) Name() string { return b.name }
 
 // Addresses returns the addresses of the listeners, with the ports that were picked.
 func (b *Broker) Addresses() Addresses { return b.listeners.addresses() }
+
+// KafkaListeners returns all Kafka listeners, with the ports that were picked.
+func (b *Broker) KafkaListeners() []KafkaListener { return b.listeners.describeKafka() }
 
 var errNotRegistered = errors.New("this broker is not registered with the control plane, or its session has timed out")
 
@@ -99,7 +102,7 @@ func (b *Broker) Close() error { return b.close() }
 
 func (b *Broker) connect() (err error) {
 	c := &b.config
-	b.name = cmp.Or(c.Kafka.NodeID, defaultName(b.Addresses()))
+	b.name = cmp.Or(c.Kafka.NodeID, defaultName(b.listeners.kafka))
 	if b.objects, err = injectFaults(&c.Node, b.objects); err != nil {
 		return err
 	}

@@ -74,9 +74,13 @@ func (c *BrokerConfig) Validate() error {
 }
 
 // defaultName is the same when a broker restarts at its address, so that it replaces its predecessor at once.
-func defaultName(a Addresses) string {
+func defaultName(kafka []*listener) string {
 	machine, _ := os.Hostname() // the addresses alone tell most brokers apart
-	sum := sha256.Sum256(fmt.Append(nil, machine, a.Kafka, a.KafkaTLS))
+	identity := []byte(machine)
+	for _, l := range kafka {
+		identity = fmt.Append(identity, l.address())
+	}
+	sum := sha256.Sum256(identity)
 	suffix := fmt.Sprintf("-%x", sum[:4])
 	machine = notInName.ReplaceAllString(cmp.Or(machine, "broker"), "-")
 	return machine[:min(len(machine), maxNameLength-len(suffix))] + suffix

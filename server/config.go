@@ -38,13 +38,17 @@ type Config struct {
 
 	// KafkaAddr and KafkaTLSAddr are the Kafka listeners, without and with TLS. They need an object store.
 	KafkaAddr, KafkaTLSAddr string
+	// KafkaListeners are named Kafka listeners beside those two, which have the names PLAINTEXT and SSL:
+	// "INTERNAL://:19092,HOST://:9092". KafkaAdvertisedListeners has the addresses that their clients are told, in the same
+	// form, and KafkaProtocolMap their security protocols: "INTERNAL:PLAINTEXT,HOST:SASL_SSL".
+	KafkaListeners, KafkaAdvertisedListeners, KafkaProtocolMap string
 	// KafkaOptional makes a KafkaAddr that cannot be bound a warning instead of an error.
 	KafkaOptional bool
 	// Kafka configures the broker. Start sets its cluster id, and fills in its node id, logger, registerer, policy
 	// and advertised addresses where they are unset.
 	Kafka broker.Config
 
-	// TLS configures HTTPSAddr and KafkaTLSAddr.
+	// TLS configures HTTPSAddr and the Kafka listeners with TLS.
 	TLS TLS
 	// HTTPInsecure and KafkaInsecure admit clients from beyond loopback without authentication or TLS. Insecure
 	// implies both, and Node.Insecure.
@@ -116,7 +120,9 @@ func DefaultConfig() Config {
 }
 
 // ServesKafka reports whether the node has a Kafka listener.
-func (c *Config) ServesKafka() bool { return c.KafkaAddr != "" || c.KafkaTLSAddr != "" }
+func (c *Config) ServesKafka() bool {
+	return c.KafkaAddr != "" || c.KafkaTLSAddr != "" || len(listItems(c.KafkaListeners)) > 0
+}
 
 // raftConfig is Node with the settings that apply to all listeners.
 func (c *Config) raftConfig() raftnode.Config {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/cpnode/cpnode/internal/keyfiles"
 )
@@ -39,7 +40,10 @@ func (t *TLS) files() keyfiles.Files {
 	return keyfiles.Files{CertFile: t.CertFile, KeyFile: t.KeyFile, CAFile: t.ClientCAFile}
 }
 
-func (c *Config) servesTLS() bool { return c.HTTPSAddr != "" || c.KafkaTLSAddr != "" }
+func (c *Config) servesTLS() bool {
+	kafka, _ := c.kafkaListeners() // validateKafka reports the error
+	return c.HTTPSAddr != "" || c.KafkaTLSAddr != "" || slices.ContainsFunc(kafka, kafkaListenerConfig.UsesTLS)
+}
 
 // watchTLS loads the certificates of the client listeners and follows their files.
 func (c *Config) watchTLS(logger *slog.Logger) (*keyfiles.Watched[*keyfiles.TLS], error) {
@@ -58,7 +62,7 @@ func (c *Config) validateTLS() error {
 	case (t.CertFile == "") != (t.KeyFile == ""):
 		return errors.New("tls.cert.file, tls.key.file: set both or neither")
 	case c.servesTLS() && t.CertFile == "":
-		return errors.New("tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr")
+		return errors.New("tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr, or a listener with SSL or SASL_SSL")
 	case t.clientAuthType() != tls.NoClientCert && t.ClientCAFile == "":
 		return fmt.Errorf("tls.client.ca.file: is required with tls.client.auth %s, to verify client certificates", t.ClientAuth)
 	}

@@ -63,13 +63,14 @@ func (c *Config) validateWorkers() error {
 }
 
 func (c *Config) validateKafka() error {
-	switch {
-	case !c.ServesKafka():
+	if !c.ServesKafka() {
 		return nil
-	case !c.hasObjectStore() && c.KafkaAddr == "":
-		return errors.New("kafka.tls.listen.addr: records are kept in an object store: set object.store.type or object.store.url")
+	}
+	switch listeners, err := c.kafkaListeners(); {
+	case err != nil:
+		return err
 	case !c.hasObjectStore():
-		return errors.New("kafka.listen.addr: records are kept in an object store: set object.store.type or object.store.url")
+		return fmt.Errorf("%s: records are kept in an object store: set object.store.type or object.store.url", listeners[0].key)
 	case c.Kafka.MaxSessionTimeout < c.Kafka.MinSessionTimeout:
 		return errors.New("group.max.session.timeout.ms: must be at least group.min.session.timeout.ms")
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):

@@ -54,7 +54,7 @@ func limitConnections(l net.Listener, name string, limit int, logger *slog.Logge
 		})
 	})
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections", ConstLabels: label,
-		Help: "Open client connections, by listener: http, https, kafka or kafka_tls."}, func() float64 { return float64(limited.Open()) })
+		Help: "Open client connections, by listener: http, https, kafka, kafka_tls, or the name of a Kafka listener."}, func() float64 { return float64(limited.Open()) })
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections_max", ConstLabels: label,
 		Help: "The listener's connection limit, derived from the open file limit."}, func() float64 { return float64(limit) })
 	return limited

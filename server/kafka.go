@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,7 +35,7 @@ func (s *Server) startKafka() error {
 
 // serveKafka opens a broker once the host is ready, and gives it the Kafka listeners.
 func (h *host) serveKafka(otherBrokers bool, open func() (*broker.Broker, error)) {
-	all := h.listeners.forKafka()
+	all := h.listeners.kafka
 	h.stopKafka = h.background(func(ctx context.Context) {
 		if len(all) == 0 {
 			return
@@ -85,7 +86,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 	for i, l := range all {
 		wrapped := h.listeners.wrap(l, ready[i], h.registry)
 		serving.Go(func() error {
-			if err := b.Serve(wrapped); !errors.Is(err, broker.ErrClosed) {
+			if err := b.ServeListener(wrapped, l.kafka); !errors.Is(err, broker.ErrClosed) {
 				return err
 			}
 			return nil
@@ -103,7 +104,19 @@ func (h *host) brokerConfig(clusterID string) broker.Config {
 	if c.Registerer == nil {
 		c.Registerer = h.registry
 	}
-	c.AdvertisedAddr, c.TLSAdvertisedAddr = h.listeners.kafka.advertised, h.listeners.kafkaTLS.advertised
+	var named []string
+	c.AdvertisedAddr, c.TLSAdvertisedAddr = "", ""
+	for _, l := range h.listeners.kafka {
+		switch l.kafka.Name {
+		case ops.ProtocolPlaintext:
+			c.AdvertisedAddr = l.advertised
+		case ops.ProtocolSSL:
+			c.TLSAdvertisedAddr = l.advertised
+		default:
+			named = append(named, l.kafka.Endpoint())
+		}
+	}
+	c.NamedListeners = strings.Join(named, ",")
 	return c
 }
 

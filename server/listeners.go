@@ -16,20 +16,45 @@ import (
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/tlsport"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Address is the host:port that a listener is bound to, and the one that clients are given. Both are empty for a
 // listener that the node does not have.
 type Address struct{ Listen, Advertised string }
 
-// Addresses are those of a node's client listeners.
+// Addresses are those of a node's client listeners. Kafka and KafkaTLS are the first Kafka listener without and with TLS.
 type Addresses struct{ HTTP, HTTPS, Kafka, KafkaTLS Address }
 
 // Addresses returns the addresses of the client listeners, with the ports that were picked.
 func (s *Server) Addresses() Addresses { return s.listeners.addresses() }
 
 func (l *listeners) addresses() Addresses {
-	return Addresses{l.http.address(), l.https.address(), l.kafka.address(), l.kafkaTLS.address()}
+	a := Addresses{HTTP: l.http.address(), HTTPS: l.https.address()}
+	for _, kafka := range slices.Backward(l.kafka) {
+		if kafka.secure {
+			a.KafkaTLS = kafka.address()
+		} else {
+			a.Kafka = kafka.address()
+		}
+	}
+	return a
+}
+
+// KafkaListener is a Kafka listener with its name and its security protocol, as Kafka spells them.
+type KafkaListener struct {
+	Name, Protocol string
+	Address
+}
+
+// KafkaListeners returns all Kafka listeners, with the ports that were picked.
+func (s *Server) KafkaListeners() []KafkaListener { return s.listeners.describeKafka() }
+
+func (l *listeners) describeKafka() (all []KafkaListener) {
+	for _, one := range l.kafka {
+		all = append(all, KafkaListener{one.kafka.Name, one.kafka.Protocol, one.address()})
+	}
+	return all
 }
 
 // listener is one address on which clients are served.
@@ -40,6 +65,7 @@ type listener struct {
 	tcp            *net.TCPListener // nil if the node does not have this listener
 	advertised     string
 	maxConnections int
+	kafka          ops.Listener // zero for HTTP
 }
 
 func (l *listener) address() Address {
@@ -51,7 +77,8 @@ func (l *listener) address() Address {
 
 // listeners are a node's client listeners.
 type listeners struct {
-	http, https, kafka, kafkaTLS listener
+	http, https listener
+	kafka       []*listener // all are open
 
 	keys       *keyfiles.Watched[*keyfiles.TLS]
 	clientAuth tls.ClientAuthType
@@ -67,32 +94,61 @@ func (h *host) listen() error {
 	}
 	l := &listeners{
 		http: listener{name: "http"}, https: listener{name: "https", secure: true, protocols: []string{"h2", "http/1.1"}},
-		kafka: listener{name: "kafka"}, kafkaTLS: listener{name: "kafka_tls", secure: true},
 		keys: keys, clientAuth: c.TLS.clientAuthType(), logger: h.logger,
 	}
 	h.listeners = l
 	h.onClose(func() error {
-		closeListeners(append(l.forHTTP(), l.forKafka()...))
+		closeListeners(append(l.forHTTP(), l.kafka...))
 		return nil
 	})
-	err = l.kafka.open(h, "kafka.listen.addr", c.KafkaAddr, c.Kafka.AdvertisedAddr)
-	if err != nil && h.anyKafkaPort {
-		err = l.kafka.open(h, "kafka.listen.addr", anyLoopbackPort, c.Kafka.AdvertisedAddr)
-	}
-	if err != nil && c.KafkaOptional {
-		h.logger.Warn("starting without a Kafka listener", "reason", err)
-		err = nil
-	}
-	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise), err,
-		l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise),
-		l.kafkaTLS.open(h, "kafka.tls.listen.addr", c.KafkaTLSAddr, c.Kafka.TLSAdvertisedAddr))
+	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise), h.listenForKafka(), l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise))
 	if err != nil {
 		return err
 	}
 	http, kafka := connectionLimits(c.ServesKafka())
 	shareConnections(http, l.forHTTP())
-	shareConnections(kafka, l.forKafka())
+	shareConnections(kafka, l.kafka)
 	return nil
+}
+
+// releasedLabels are the names of two listeners in metrics and the log. All others appear under their own.
+var releasedLabels = map[string]string{ops.ProtocolPlaintext: "kafka", ops.ProtocolSSL: "kafka_tls"}
+
+func (h *host) listenForKafka() error {
+	all, _ := h.config.kafkaListeners() // validated, unless there are none
+	for _, c := range all {
+		l := &listener{name: cmp.Or(releasedLabels[c.Name], c.Name), secure: c.UsesTLS(), kafka: c.Listener}
+		err := l.open(h, c.key, c.listen, c.Addr)
+		if err != nil && h.anyKafkaPort {
+			err = l.open(h, c.key, anyLoopbackPort, c.Addr)
+		}
+		switch {
+		case err == nil:
+			l.completeAdvertised(h)
+			h.listeners.kafka = append(h.listeners.kafka, l)
+		case h.config.KafkaOptional && c.key == kafkaAddrKey:
+			h.logger.Warn("starting without a Kafka listener", "reason", err)
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// completeAdvertised fills in an empty host and port 0 of a Kafka listener's advertised address, as Kafka does.
+func (l *listener) completeAdvertised(h *host) {
+	host, port, _ := net.SplitHostPort(l.advertised) // validated
+	boundHost, boundPort, _ := net.SplitHostPort(l.tcp.Addr().String())
+	if host == "" {
+		if host = boundHost; hostport.Wildcard(l.tcp.Addr().String()) {
+			host = h.publicHost()
+		}
+	}
+	if port == "0" {
+		port = boundPort
+	}
+	l.advertised = net.JoinHostPort(host, port)
+	l.kafka.Addr = l.advertised
 }
 
 // open does nothing without an address.
@@ -112,8 +168,7 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 	return nil
 }
 
-func (l *listeners) forHTTP() []*listener  { return onlyOpen(&l.http, &l.https) }
-func (l *listeners) forKafka() []*listener { return onlyOpen(&l.kafka, &l.kafkaTLS) }
+func (l *listeners) forHTTP() []*listener { return onlyOpen(&l.http, &l.https) }
 
 func onlyOpen(all ...*listener) []*listener {
 	return slices.DeleteFunc(all, func(l *listener) bool { return l.tcp == nil })

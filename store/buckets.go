@@ -45,7 +45,9 @@ const (
 	bucketPendingOffsets     bucket = 36 // group, topic id, partition, producer id -> GroupOffset
 	bucketTransactionOffsets bucket = 37 // producer id, group, topic id, partition -> nothing
 
-	bucketCount = 38
+	bucketQuotas bucket = 38 // QuotaEntity -> Quota; quotaTotalsKey -> QuotaTotals
+
+	bucketCount = 39
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -103,6 +105,8 @@ var bucketTable = [bucketCount]struct {
 	bucketTransactionGroups:  {name: "transaction_groups", logical: true, late: true},
 	bucketPendingOffsets:     {name: "pending_offsets", logical: true, late: true},
 	bucketTransactionOffsets: {name: "transaction_offsets", late: true},
+
+	bucketQuotas: {name: "quotas", logical: true, late: true},
 }
 
 // metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.

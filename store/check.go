@@ -116,6 +116,7 @@ func (c *checker) run() {
 	c.checkGroups()
 	c.checkTransactions()
 	c.checkAccess()
+	c.checkQuotas()
 	c.checkEvents()
 	c.checkIndexes()
 	if c.totals != c.meta.Totals {

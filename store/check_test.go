@@ -40,6 +40,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleSwitch(t, tx)
 		sampleTrash(t, tx)
 		sampleAccess(t, tx)
+		sampleQuotas(t, tx)
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)

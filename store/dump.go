@@ -81,6 +81,7 @@ var dumpTable = [bucketCount]struct {
 	bucketLineage:       {0, func([]byte) values { return values{} }, lineageValues},
 	bucketUsers:         {0, func(k []byte) values { return values{"name": string(k)} }, userValues},
 	bucketACLs:          {0, aclOfKey, noValues},
+	bucketQuotas:        {0, quotaOfKey, quotaValues},
 	bucketInlineFiles:   {fileKeySize, fileOfKey, inlineFileValues},
 	bucketInlineBytes:   {chunkKeySize, chunkOfKey, chunkValues},
 	bucketGatheredFiles: {deletingKeySize, deletingOfKey, noValues},

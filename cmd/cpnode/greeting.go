@@ -3,9 +3,11 @@ package main
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )
 
@@ -17,7 +19,27 @@ func logAddresses(_ io.Writer, c config.Config, s *server.Server) (ready func())
 	a := s.Addresses()
 	c.Logger.Info("serving", "release", release(), "node", c.Node.NodeID, "http", listenerURL("http", a.HTTP), "raft", s.Node().RaftAddr(), "raft_advertised", s.Node().RaftAdvertised(),
 		"kafka", a.Kafka.Listen, "data", c.Node.DataDir, "https", listenerURL("https", a.HTTPS), "kafka_tls", a.KafkaTLS.Advertised)
+	logNamedListeners(c.Logger, s.KafkaListeners())
 	return func() { c.Logger.Info("ready") }
+}
+
+// logNamedListeners adds those that the line "serving" has no field for.
+func logNamedListeners(logger *slog.Logger, all []server.KafkaListener) {
+	for _, l := range all {
+		if l.Name != ops.ProtocolPlaintext && l.Name != ops.ProtocolSSL {
+			logger.Info("Kafka listener", "name", l.Name, "protocol", l.Protocol, "listen", l.Listen, "advertised", l.Advertised)
+		}
+	}
+}
+
+func describeListener(l server.KafkaListener) string {
+	switch l.Name {
+	case ops.ProtocolPlaintext:
+		return l.Listen
+	case ops.ProtocolSSL:
+		return l.Advertised + " with TLS"
+	}
+	return fmt.Sprintf("%s is %s (%s), advertised as %s", l.Listen, l.Name, l.Protocol, l.Advertised)
 }
 
 // listenerURL is empty for a listener that the node does not have.
@@ -34,11 +56,8 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 	http := listenerURL("http", a.HTTP)
 	var text strings.Builder
 	fmt.Fprintf(&text, "cpnode %s: node %s\n", release(), c.Node.NodeID)
-	if a.Kafka.Listen != "" {
-		fmt.Fprintf(&text, "  kafka %s\n", a.Kafka.Listen)
-	}
-	if a.KafkaTLS.Advertised != "" {
-		fmt.Fprintf(&text, "  kafka %s with TLS\n", a.KafkaTLS.Advertised)
+	for _, l := range s.KafkaListeners() {
+		fmt.Fprintf(&text, "  kafka %s\n", describeListener(l))
 	}
 	if https := listenerURL("https", a.HTTPS); https != "" {
 		fmt.Fprintf(&text, "  https %s\n", https)

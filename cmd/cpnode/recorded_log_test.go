@@ -95,6 +95,7 @@ func recordLevel(t *testing.T) {
 	clock.Store(1_800_000_000_000) // after all of them: while the state is ahead nothing expires
 	proposeGroups(t, nodes)
 	propose(t, nodes, &ops.SetAccessRequest{On: true})
+	propose(t, nodes, &ops.AlterQuotaRequest{Entity: ops.QuotaEntity{User: "shop", DefaultClientID: true}, ProducerByteRate: 1 << 20})
 	proposeTrash(t, nodes, clock)
 	proposeInline(t, nodes, clock)
 	proposeRetention(t, nodes)

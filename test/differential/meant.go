@@ -17,7 +17,7 @@ var meant = []*regexp.Regexp{
 	regexp.MustCompile(`^DescribeConfigs.Resources\[BROKER self\].*\.(ReadOnly|Source):`),
 	regexp.MustCompile(`Configs\[min\.insync\.replicas\]\.Source: cpnode "(5|DEFAULT_CONFIG)"`),
 	// What has no meaning here is refused with a reason.
-	regexp.MustCompile(`^(AlterClientQuotas|UpdateFeatures|UnregisterBroker).*ErrorCode: cpnode "INVALID_REQUEST"`),
+	regexp.MustCompile(`^(UpdateFeatures|UnregisterBroker).*ErrorCode: cpnode "INVALID_REQUEST"`),
 }
 
 func isMeant(d difference) bool {

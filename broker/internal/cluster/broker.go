@@ -6,6 +6,8 @@ package cluster
 import (
 	"net"
 	"strconv"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Broker is a broker that clients are told of.
@@ -13,15 +15,16 @@ type Broker struct {
 	ID    int32
 	Epoch int64 // of its registration; -1 if it is not registered
 	Rack  string
-	// Endpoint is the plaintext listener, and TLS the other one.
+	// Listeners has the advertised address of each listener by its name. It is never changed.
+	Listeners map[string]Endpoint
+	// Endpoint is set by whoever has picked one of them for a client.
 	Endpoint
-	TLS Endpoint
 }
 
 func newBroker(id int32, epoch int64, rack string, endpoints []string, secure string) Broker {
-	one := Broker{ID: id, Epoch: epoch, Rack: rack, TLS: EndpointOf(secure)}
-	if len(endpoints) > 0 {
-		one.Endpoint = EndpointOf(endpoints[0])
+	one := Broker{ID: id, Epoch: epoch, Rack: rack, Listeners: map[string]Endpoint{}}
+	for _, l := range ops.BrokerListeners(endpoints, secure) {
+		one.Listeners[l.Name] = EndpointOf(l.Addr)
 	}
 	return one
 }

@@ -119,12 +119,13 @@ func (r *Registry) heldBack() string {
 	return string(text)
 }
 
-// endpoints are the plain ones of this broker.
+// endpoints are those of this broker, but for the listener SSL.
 func (r *Registry) endpoints() []string {
+	all := []string{}
 	if addr := r.addr(); addr != "" {
-		return []string{addr}
+		all = append(all, addr)
 	}
-	return []string{}
+	return append(all, r.config.NamedEndpoints...)
 }
 
 // register leaves out the TLS address where the cluster cannot keep it yet, and then returns the request as pending. A

@@ -26,6 +26,7 @@ type Config struct {
 	BrokerID          int32
 	Rack              string
 	TLSAdvertisedAddr string
+	NamedEndpoints    []string
 	Logger            *slog.Logger
 	// HeldBack, unless nil, is what heartbeats report.
 	HeldBack func() []ops.HeldBackProducer
@@ -142,7 +143,7 @@ func (r *Registry) settle(longEnough bool) {
 	select {
 	case <-r.known:
 	default:
-		if longEnough || r.self != (Broker{}) && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
+		if longEnough || r.self.Listeners != nil && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
 			close(r.known)
 		}
 	}

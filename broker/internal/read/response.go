@@ -1,6 +1,7 @@
 package read
 
 import (
+	"encoding/binary"
 	"net"
 	"sync"
 
@@ -33,6 +34,14 @@ func (r *Response) Buffers(header []byte) (buffers net.Buffers, size int) {
 		buffers = append(buffers, c[:min(r.size-i*chunkBytes, chunkBytes)])
 	}
 	return buffers, r.size
+}
+
+// Size is that of the encoded response.
+func (r *Response) Size() int { return r.size }
+
+// SetThrottle sets the throttle time, which is the first field in every version.
+func (r *Response) SetThrottle(millis int32) {
+	binary.BigEndian.PutUint32(r.chunks[0][:], uint32(millis))
 }
 
 // AppendTo implements kmsg.Response.

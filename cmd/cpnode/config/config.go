@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -16,6 +17,10 @@ type Config struct {
 	server.Config
 	// MergeRateSet reports whether the operator has set Merge.MaxBytesPerSecond.
 	MergeRateSet bool
+	// Retention becomes Node.Settings.NewTopics.RetentionMs.
+	Retention Retention
+	// MessageMaxBytes replaces Kafka.MaxMessageBytes, unless it is 0.
+	MessageMaxBytes int64
 	// PprofAddr is where Go's profiles are served, empty for nowhere.
 	PprofAddr string
 	// LogLevel is the lowest level that is logged.
@@ -44,6 +49,8 @@ func Default() Config {
 // set it: below the producers' rate, the state would grow without bound.
 func (c *Config) Server() server.Config {
 	s := c.Config
+	s.Node.Settings.NewTopics.RetentionMs = c.Retention.millis()
+	s.Kafka.MaxMessageBytes = cmp.Or(int(c.MessageMaxBytes), s.Kafka.MaxMessageBytes)
 	if !c.MergeRateSet {
 		s.Merge.MaxBytesPerSecond = 0
 	}

@@ -7,6 +7,14 @@ var kafkaKeys = []Key{
 		"Address of the plaintext Kafka listener; empty disables it. Requires an object store, the same one on all nodes."},
 	{"kafka.advertised.addr", false, func(c *Config) value { return address(&c.Kafka.AdvertisedAddr, true) },
 		"Address advertised to Kafka clients; empty uses the listen address."},
+	{"listeners", false, func(c *Config) value { return listText(&c.KafkaListeners, "NAME://host:port,...") },
+		"Named Kafka listeners, as in Kafka. Clients are told each broker's address for the listener they connected to. " +
+			"kafka.listen.addr is the listener PLAINTEXT, and kafka.tls.listen.addr the listener SSL."},
+	{"advertised.listeners", false, func(c *Config) value { return listText(&c.KafkaAdvertisedListeners, "NAME://host:port,...") },
+		"Addresses advertised to the clients of each listener; one that is left out uses its listen address."},
+	{"listener.security.protocol.map", false, func(c *Config) value { return listText(&c.KafkaProtocolMap, "NAME:PROTOCOL,...") },
+		"Security protocol of each listener that is not named after one: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. " +
+			"The last two always require a login."},
 	{"kafka.insecure", false, func(c *Config) value { return boolean(&c.KafkaInsecure) },
 		"Allow SASL PLAIN without TLS, and unauthenticated Kafka clients on non-loopback addresses. Until access control is " +
 			"enabled, they have full access."},
@@ -25,6 +33,8 @@ var kafkaKeys = []Key{
 			"flight. 0 disables this, and is the default if produce.inline.rate.bytes is set. Requires feature level 7."},
 	{"max.message.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxMessageBytes, 1024, gib) },
 		"Maximum size of a record batch, as sent (after compression)."},
+	{"message.max.bytes", false, func(c *Config) value { return optional(&c.MessageMaxBytes, bytes(&c.MessageMaxBytes, 1024, gib)) },
+		"Kafka's name for max.message.bytes, which it overrides if set."},
 	{"message.timestamp.after.max.ms", false, func(c *Config) value { return millis(&c.Kafka.MaxTimestampAhead, 0, 10*year) },
 		"How far in the future a record's timestamp may be."},
 	{"socket.request.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxRequestBytes, 1024, gib) },

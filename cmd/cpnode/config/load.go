@@ -56,7 +56,7 @@ func AddObjectStoreFlags(flags *pflag.FlagSet) { addFlags(flags, Default(), obje
 
 func addFlags(flags *pflag.FlagSet, base Config, keys []Key) {
 	for _, k := range keys {
-		f := flags.VarPF(k.field(&base), k.Flag(), "", k.Meaning)
+		f := flags.VarPF(&flagValue{value: k.field(&base)}, k.Flag(), "", k.Meaning)
 		if f.Value.Type() == "bool" {
 			f.NoOptDefVal = "true"
 		}
@@ -91,22 +91,31 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 			}
 		}
 		if f := flags.Lookup(k.Flag()); f != nil && f.Changed {
+			l.warnIfRepeated(k, f)
 			if err := l.set(k, f.Value.String(), "--"+k.Flag()); err != nil {
 				return nil, err
 			}
 		}
 	}
+	l.derive()
+	if err := l.resolveObjectStore(); err != nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+// derive changes the defaults that depend on whether another key was set.
+func (l *Loaded) derive() {
 	if l.Origins["file.cleaner.retention.period.ms"] != "default" {
 		l.ArchiveWindow = 0 // the key is the window
 	}
 	if l.Origins["produce.inline.rate.bytes"] != "default" && l.Origins["produce.inline.budget.bytes"] == "default" {
 		l.Kafka.InlineBudgetBytes = 0 // the rate was chosen as the bound
 	}
-	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
-	if err := l.resolveObjectStore(); err != nil {
-		return nil, err
+	if l.KafkaListeners != "" && l.Origins["kafka.listen.addr"] == "default" {
+		l.KafkaAddr = "" // they replace the listener of cpnode dev
 	}
-	return l, nil
+	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
 }
 
 func (l *Loaded) set(k Key, text, origin string) error {

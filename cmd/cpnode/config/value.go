@@ -129,13 +129,18 @@ func level(to *slog.Level) value {
 // text is a string that Validate checks, where anything is to be checked.
 func text(to *string, allowed string) value { return bind(to, "string", allowed, asWritten, unchecked) }
 
-func address(to *string, optional bool) value {
+// listText is a list that Validate checks.
+func listText(to *string, allowed string) value {
+	return bind(to, "list", allowed, asWritten, unchecked)
+}
+
+func address(to *string, mayBeEmpty bool) value {
 	return bind(to, "address", "host:port", asWritten, func(text string) (string, error) {
 		_, port, err := net.SplitHostPort(text)
 		if err == nil {
 			_, err = net.LookupPort("tcp", port)
 		}
-		if err != nil && (text != "" || !optional) {
+		if err != nil && (text != "" || !mayBeEmpty) {
 			return "", fmt.Errorf("%q is not host:port", text)
 		}
 		return text, nil

@@ -1,0 +1,213 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// QuotaPlane is what a ControlPlane also has if it keeps client quotas.
+type QuotaPlane interface {
+	AlterQuota(context.Context, *ops.AlterQuotaRequest, ...api.Option) (*ops.AlterQuotaResponse, error)
+	ListQuotas(context.Context, *ops.ListQuotasRequest, ...api.Option) (*ops.ListQuotasResponse, error)
+}
+
+var _, _ QuotaPlane = (*api.Embedded)(nil), (*api.Remote)(nil)
+
+// Kafka's entity types and quota keys.
+const (
+	entityUser, entityClientID, entityIP = "user", "client-id", "ip"
+	producerByteRate, consumerByteRate   = "producer_byte_rate", "consumer_byte_rate"
+)
+
+// alterClientQuotas changes each entity by itself. validate_only makes the same checks, but for the number of quotas.
+func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
+	response := kmsg.NewPtrAlterClientQuotasResponse()
+	twice := repeated(r.Entries, func(e *kmsg.AlterClientQuotasRequestEntry) ops.QuotaEntity {
+		entity, _ := quotaEntity(e.Entity)
+		return entity
+	})
+	for i := range r.Entries {
+		change, v := quotaChange(&r.Entries[i])
+		switch {
+		case !c.mayCluster():
+			v = verdict{clusterRefused, c.lacks()}
+		case v.code != 0:
+		case twice[change.Entity]:
+			v = because(kerr.InvalidRequest, "duplicate entity in the request")
+		default:
+			v = b.alterQuota(ctx, change, r.ValidateOnly)
+		}
+		if !r.ValidateOnly {
+			c.audit(v.code, "quota %+v", *change)
+		}
+		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.why}
+		for _, e := range r.Entries[i].Entity {
+			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
+		}
+		response.Entries = append(response.Entries, entry)
+	}
+	return response
+}
+
+func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, validateOnly bool) verdict {
+	plane, ok := b.plane.(QuotaPlane)
+	switch {
+	case !ok:
+		return because(kerr.InvalidRequest, "this broker's control plane does not support client quotas")
+	case b.featureLevel() < ops.QuotasLevel:
+		return because(kerr.InvalidRequest, "client quotas require feature level 7; run cpnode cluster upgrade")
+	case validateOnly:
+		return verdict{}
+	}
+	switch answer, err := plane.AlterQuota(ctx, change); {
+	case err != nil:
+		return unanswered(err)
+	case answer.Error != ops.None:
+		return verdict{errcode.Of(answer.Error), &answer.Message}
+	}
+	return verdict{}
+}
+
+// quotaChange never returns nil.
+func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaRequest, v verdict) {
+	change = &ops.AlterQuotaRequest{}
+	if change.Entity, v = quotaEntity(r.Entity); v.code != 0 {
+		return change, v
+	}
+	rates := map[string]*int64{producerByteRate: &change.ProducerByteRate, consumerByteRate: &change.ConsumerByteRate}
+	for _, op := range r.Ops {
+		switch rate := rates[op.Key]; {
+		case rate == nil && op.Remove: // it is not set
+		case rate == nil:
+			return change, because(kerr.InvalidRequest, fmt.Sprintf("the supported quotas are %s and %s, not %s", producerByteRate, consumerByteRate, op.Key))
+		case *rate != 0:
+			return change, because(kerr.InvalidRequest, "duplicate quota key "+op.Key)
+		case op.Remove:
+			*rate = ops.RemoveQuota
+		case op.Value < 1 || op.Value > math.MaxInt64 || op.Value != math.Trunc(op.Value):
+			return change, because(kerr.InvalidRequest, op.Key+" must be a whole number greater than 0")
+		case op.Value == math.MaxInt64: // which a float rounds up
+			*rate = math.MaxInt64
+		default:
+			*rate = int64(op.Value)
+		}
+	}
+	return change, checked(change, kerr.InvalidRequest)
+}
+
+// quotaEntity reads an entity, in which a null name is the default. It is zero if it is refused.
+func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaEntity, _ verdict) {
+	for _, part := range parts {
+		name, isDefault := &e.User, &e.DefaultUser
+		if part.Type == entityClientID {
+			name, isDefault = &e.ClientID, &e.DefaultClientID
+		}
+		switch {
+		case part.Type != entityUser && part.Type != entityClientID:
+			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "quotas apply to the entity types user and client-id, not "+part.Type)
+		case *name != "" || *isDefault:
+			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "duplicate entity type "+part.Type)
+		case part.Name != nil && *part.Name == "":
+			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "the name of a "+part.Type+" must not be empty")
+		}
+		*name, *isDefault = text(part.Name), part.Name == nil
+	}
+	return e, verdict{}
+}
+
+type (
+	quotaEntry  = kmsg.DescribeClientQuotasResponseEntry
+	quotaPart   = kmsg.DescribeClientQuotasResponseEntryEntity
+	quotaFilter = kmsg.DescribeClientQuotasRequestComponent
+)
+
+// describeClientQuotas lists the quotas that match a filter. kafka-configs also asks before it describes users, so a
+// cluster that cannot have quotas answers that there are none.
+func (b *Broker) describeClientQuotas(ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest) *kmsg.DescribeClientQuotasResponse {
+	refuse := func(v verdict) *kmsg.DescribeClientQuotasResponse {
+		return &kmsg.DescribeClientQuotasResponse{ErrorCode: v.code, ErrorMessage: v.why}
+	}
+	if !c.mayCluster() {
+		return refuse(verdict{clusterRefused, c.lacks()})
+	}
+	if v := checkQuotaFilters(r.Components); v.code != 0 {
+		return refuse(v)
+	}
+	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // Java takes no null
+	plane, ok := b.plane.(QuotaPlane)
+	if !ok || b.featureLevel() < ops.QuotasLevel {
+		return response
+	}
+	listed, err := plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
+	if err != nil {
+		return refuse(unanswered(err))
+	}
+	for _, q := range listed.Quotas {
+		if entry := describeQuota(q); matchesQuota(entry.Entity, r) {
+			c.reserve(ctx, 2, 2*(len(q.Entity.User)+len(q.Entity.ClientID)))
+			response.Entries = append(response.Entries, entry)
+		}
+	}
+	return response
+}
+
+func checkQuotaFilters(filters []quotaFilter) verdict {
+	twice := repeated(filters, func(f *quotaFilter) string { return f.EntityType })
+	for _, f := range filters {
+		switch {
+		case f.EntityType == "" || twice[f.EntityType]:
+			return because(kerr.InvalidRequest, "each filter must have an entity type of its own")
+		case f.EntityType != entityUser && f.EntityType != entityClientID && f.EntityType != entityIP:
+			return because(kerr.UnsupportedVersion, "unsupported entity type "+f.EntityType)
+		case f.MatchType < kmsg.QuotasMatchTypeExact || f.MatchType > kmsg.QuotasMatchTypeAny:
+			return because(kerr.InvalidRequest, "unknown match type")
+		case (f.MatchType == kmsg.QuotasMatchTypeExact) != (f.Match != nil):
+			return because(kerr.InvalidRequest, "an exact match requires a name, and no other match takes one")
+		case f.EntityType == entityIP && len(filters) > 1:
+			return because(kerr.InvalidRequest, "a filter for ip cannot be combined with others")
+		}
+	}
+	return verdict{}
+}
+
+func describeQuota(q ops.Quota) (entry quotaEntry) {
+	addPart := func(kind, name string, isDefault bool) {
+		if isDefault {
+			entry.Entity = append(entry.Entity, quotaPart{Type: kind})
+		} else if name != "" {
+			entry.Entity = append(entry.Entity, quotaPart{Type: kind, Name: &name})
+		}
+	}
+	addRate := func(key string, rate int64) {
+		if rate > 0 {
+			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: float64(rate)})
+		}
+	}
+	addPart(entityUser, q.Entity.User, q.Entity.DefaultUser)
+	addPart(entityClientID, q.Entity.ClientID, q.Entity.DefaultClientID)
+	addRate(producerByteRate, q.ProducerByteRate)
+	addRate(consumerByteRate, q.ConsumerByteRate)
+	return entry
+}
+
+// matchesQuota wants each filter met, and with strict no other part in the entity.
+func matchesQuota(entity []quotaPart, r *kmsg.DescribeClientQuotasRequest) bool {
+	for _, f := range r.Components {
+		if !slices.ContainsFunc(entity, func(p quotaPart) bool {
+			same := (p.Name == nil) == (f.Match == nil) && text(p.Name) == text(f.Match)
+			return p.Type == f.EntityType && (same || f.MatchType == kmsg.QuotasMatchTypeAny)
+		}) {
+			return false
+		}
+	}
+	return !r.Strict || len(entity) == len(r.Components)
+}

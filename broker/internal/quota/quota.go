@@ -1,0 +1,172 @@
+// Package quota limits the bytes per second of Kafka clients on one broker. A [Limiter] finds the quota of a client
+// by Kafka's order of precedence, charges bytes to it, and says for how long the client is to be throttled.
+//
+// Kafka averages over a window of about ten seconds. Here each group of clients has a token bucket that holds one
+// second of its rate, so a client is within its quota after seconds, and has no long pause after its first burst.
+package quota
+
+import (
+	"hash/maphash"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+const (
+	// burst is how much of its rate an idle client saves up.
+	burst = time.Second
+	// maxDebt keeps a throttle time within the protocol's 32 bits.
+	maxDebt = time.Hour
+	// maxBuckets bounds the clients that default quotas track one by one, at about 4 MiB. Those beyond it share one
+	// bucket for each quota, so that inventing client ids cannot exhaust memory.
+	maxBuckets = 50_000
+)
+
+// Client is who sent a request.
+type Client struct{ User, ID string }
+
+// Limiter has the quotas of one direction, produce or fetch. It may be used from any goroutine.
+type Limiter struct {
+	rules atomic.Pointer[map[ops.QuotaEntity]*rule] // nil without quotas
+	seed  maphash.Seed
+
+	mu sync.Mutex
+	// A bucket is the time until which its bytes are paid for. One that is full is as good as none.
+	buckets map[bucketKey]time.Time
+}
+
+// rule is one entity's rate. A new rate is a new rule, with full buckets.
+type rule struct {
+	rate    int64
+	retired chan struct{}
+	shared  time.Time // the bucket of all clients without one of their own; under Limiter.mu
+}
+
+// bucketKey has a hash, because a client id may have 32 KiB.
+type bucketKey struct {
+	rule   *rule
+	client uint64
+}
+
+// NewLimiter returns a limiter without quotas.
+func NewLimiter() *Limiter {
+	return &Limiter{seed: maphash.MakeSeed(), buckets: map[bucketKey]time.Time{}}
+}
+
+// Set replaces the quotas, in bytes per second. Clients keep their debt only where the rate is unchanged.
+func (l *Limiter) Set(rates map[ops.QuotaEntity]int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var old map[ops.QuotaEntity]*rule
+	if rules := l.rules.Load(); rules != nil {
+		old = *rules
+	}
+	rules := map[ops.QuotaEntity]*rule{}
+	for entity, rate := range rates {
+		if r := old[entity]; r != nil && r.rate == rate {
+			rules[entity] = r
+		} else if rate > 0 {
+			rules[entity] = &rule{rate: rate, retired: make(chan struct{})}
+		}
+	}
+	if len(rules) == 0 {
+		l.rules.Store(nil)
+	} else {
+		l.rules.Store(&rules)
+	}
+	for entity, r := range old {
+		if rules[entity] != r {
+			close(r.retired)
+		}
+	}
+}
+
+// Sweep forgets the buckets that are full again, and those of former quotas.
+func (l *Limiter) Sweep(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.buckets, func(key bucketKey, paidUntil time.Time) bool {
+		select {
+		case <-key.rule.retired:
+			return true
+		default:
+			return now.Sub(paidUntil) >= burst
+		}
+	})
+}
+
+// Find returns the quota of a client, if it has one. Without any quotas that takes one atomic load.
+func (l *Limiter) Find(c Client) (Quota, bool) {
+	rules := l.rules.Load()
+	if rules == nil {
+		return Quota{}, false
+	}
+	for _, entity := range [...]ops.QuotaEntity{
+		{User: c.User, ClientID: c.ID}, {User: c.User, DefaultClientID: true}, {User: c.User},
+		{DefaultUser: true, ClientID: c.ID}, {DefaultUser: true, DefaultClientID: true}, {DefaultUser: true},
+		{ClientID: c.ID}, {DefaultClientID: true},
+	} {
+		if r := (*rules)[entity]; r != nil && !precedesItsTurn(entity, c, *rules) {
+			return l.quota(r, entity, c), true
+		}
+	}
+	return Quota{}, false
+}
+
+// precedesItsTurn is for a client without an id: its entity "user and client id" looks like that of the user alone,
+// which comes after the user's default client id.
+func precedesItsTurn(entity ops.QuotaEntity, c Client, rules map[ops.QuotaEntity]*rule) bool {
+	if c.ID != "" || entity.DefaultClientID {
+		return false
+	}
+	entity.DefaultClientID = true
+	return rules[entity] != nil
+}
+
+// quota gives each user and each client id that a default stands for a bucket of its own.
+func (l *Limiter) quota(r *rule, entity ops.QuotaEntity, c Client) Quota {
+	var own Client
+	if entity.DefaultUser {
+		own.User = c.User
+	}
+	if entity.DefaultClientID {
+		own.ID = c.ID
+	}
+	return Quota{l, bucketKey{r, maphash.Comparable(l.seed, own)}, entity.DefaultUser || entity.DefaultClientID}
+}
+
+// Quota is a client's share of a rule.
+type Quota struct {
+	limiter *Limiter
+	key     bucketKey
+	ownsOne bool // the client has a bucket of its own, if there is room
+}
+
+// Rate is in bytes per second.
+func (q Quota) Rate() int64 { return q.key.rule.rate }
+
+// Retired is closed when the quota is changed or removed.
+func (q Quota) Retired() <-chan struct{} { return q.key.rule.retired }
+
+// Charge counts bytes, and returns how long the client must pause to be within its quota again.
+func (q Quota) Charge(bytes int, now time.Time) time.Duration {
+	l, r := q.limiter, q.key.rule
+	cost := time.Duration(min(float64(bytes)/float64(r.rate), maxDebt.Seconds()) * float64(time.Second))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	paidUntil, tracked := l.buckets[q.key]
+	shares := !q.ownsOne || !tracked && len(l.buckets) >= maxBuckets
+	if shares {
+		paidUntil = r.shared
+	}
+	debt := min(max(paidUntil.Sub(now), -burst)+cost, maxDebt)
+	if shares {
+		r.shared = now.Add(debt)
+	} else {
+		l.buckets[q.key] = now.Add(debt)
+	}
+	return max(debt, 0)
+}

@@ -1,0 +1,125 @@
+package quota
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+type rates = map[ops.QuotaEntity]int64
+
+var start = time.Unix(1_800_000_000, 0)
+
+func limiter(r rates) *Limiter {
+	l := NewLimiter()
+	l.Set(r)
+	return l
+}
+
+func find(t *testing.T, l *Limiter, user, id string) Quota {
+	t.Helper()
+	q, ok := l.Find(Client{user, id})
+	require.True(t, ok)
+	return q
+}
+
+func TestPrecedenceIsKafkas(t *testing.T) {
+	order := []ops.QuotaEntity{
+		{User: "u", ClientID: "c"}, {User: "u", DefaultClientID: true}, {User: "u"},
+		{DefaultUser: true, ClientID: "c"}, {DefaultUser: true, DefaultClientID: true}, {DefaultUser: true},
+		{ClientID: "c"}, {DefaultClientID: true},
+	}
+	all := rates{}
+	for i, entity := range order {
+		all[entity] = int64(i + 1)
+	}
+	withoutID := []int64{2, 2, 3, 5, 5, 6, 8, 8}
+	for i, entity := range order {
+		require.EqualValues(t, i+1, find(t, limiter(all), "u", "c").Rate())
+		require.Equal(t, withoutID[i], find(t, limiter(all), "u", "").Rate())
+		all[entity] = 0
+	}
+	_, ok := limiter(all).Find(Client{"u", "c"})
+	require.False(t, ok)
+}
+
+func TestWhoSharesABucket(t *testing.T) {
+	for entity, want := range map[ops.QuotaEntity]struct{ otherID, otherUser bool }{
+		{User: "u"}:                                {otherID: true},
+		{DefaultUser: true}:                        {otherID: true},
+		{ClientID: "c"}:                            {otherUser: true},
+		{DefaultClientID: true}:                    {otherUser: true},
+		{User: "u", DefaultClientID: true}:         {},
+		{DefaultUser: true, ClientID: "c"}:         {},
+		{DefaultUser: true, DefaultClientID: true}: {},
+	} {
+		l := limiter(rates{entity: 100})
+		require.Equal(t, 2*time.Second, find(t, l, "u", "c").Charge(300, start))
+		inDebt := func(c Client) bool {
+			q, ok := l.Find(c)
+			return ok && q.Charge(0, start) > 0
+		}
+		require.Equal(t, want.otherID, inDebt(Client{"u", "other"}), "%+v", entity)
+		require.Equal(t, want.otherUser, inDebt(Client{"other", "c"}), "%+v", entity)
+	}
+}
+
+func TestAClientThatPausesGetsItsRate(t *testing.T) {
+	for _, size := range []int{100, 16 << 10, 5 << 20} {
+		l, now, sent := limiter(rates{{DefaultUser: true}: 1 << 20}), start, 0
+		for ; now.Sub(start) < 20*time.Second; sent += size {
+			now = now.Add(find(t, l, "u", "c").Charge(size, now))
+			l.Sweep(now)
+		}
+		require.InEpsilon(t, 1<<20, float64(sent)/(now.Sub(start)+burst).Seconds(), 0.001, size)
+	}
+}
+
+func TestIdleTimeSavesOneBurstAndDebtIsBounded(t *testing.T) {
+	q := find(t, limiter(rates{{User: "u"}: 1}), "u", "c")
+	require.Zero(t, q.Charge(1, start))
+	require.Equal(t, time.Second, q.Charge(2, start.Add(time.Hour)))
+	require.Equal(t, maxDebt, q.Charge(1<<30, start.Add(time.Hour)))
+}
+
+func TestOnlyAChangedQuotaForgivesDebt(t *testing.T) {
+	l := limiter(rates{{User: "a"}: 10, {User: "b"}: 10})
+	a, b := find(t, l, "a", ""), find(t, l, "b", "")
+	a.Charge(100, start)
+	b.Charge(100, start)
+	l.Set(rates{{User: "a"}: 10, {User: "b"}: 20})
+	require.Equal(t, 9*time.Second, find(t, l, "a", "").Charge(0, start))
+	require.Zero(t, find(t, l, "b", "").Charge(0, start))
+	<-b.Retired()
+	select {
+	case <-a.Retired():
+		t.Fatal("an unchanged quota was retired")
+	default:
+	}
+}
+
+func TestClientIDsCannotExhaustMemory(t *testing.T) {
+	l := limiter(rates{{DefaultClientID: true}: 100})
+	var last time.Duration
+	for i := range maxBuckets + 10 {
+		last = find(t, l, "u", fmt.Sprint(i)).Charge(100, start)
+	}
+	require.Len(t, l.buckets, maxBuckets)
+	require.Equal(t, 9*time.Second, last, "the last ten share a bucket")
+	l.Sweep(start.Add(burst))
+	require.Empty(t, l.buckets)
+}
+
+func TestChargingDoesNotAllocate(t *testing.T) {
+	for _, l := range []*Limiter{NewLimiter(), limiter(rates{{DefaultClientID: true}: 100})} {
+		require.Zero(t, testing.AllocsPerRun(100, func() {
+			if q, ok := l.Find(Client{"u", "c"}); ok {
+				q.Charge(1, start)
+			}
+		}))
+	}
+}

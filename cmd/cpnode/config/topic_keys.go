@@ -1,0 +1,67 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Retention has Kafka's three keys for the retention time of new topics; 0 is unset, and -1 no limit.
+type Retention struct{ Ms, Minutes, Hours int64 }
+
+// millis goes by the key with the smallest unit that is set, as Kafka does.
+func (r Retention) millis() int64 {
+	return max(cmp.Or(r.Ms, r.Minutes*time.Minute.Milliseconds(), r.Hours*time.Hour.Milliseconds()), 0)
+}
+
+var topicKeys = []Key{
+	{"log.retention.ms", false, func(c *Config) value { return retentionTime(&c.Retention.Ms, "ms", time.Millisecond) },
+		"Copied into each new topic as retention.ms, unless it sets its own or its cleanup.policy lacks delete. Existing topics " +
+			"never change. Unset or -1 keeps records forever. The leader's value applies. Requires feature level 7."},
+	{"log.retention.minutes", false, func(c *Config) value { return retentionTime(&c.Retention.Minutes, "min", time.Minute) },
+		"Applies if log.retention.ms is unset."},
+	{"log.retention.hours", false, func(c *Config) value { return retentionTime(&c.Retention.Hours, "hours", time.Hour) },
+		"Applies if log.retention.ms and log.retention.minutes are unset."},
+	{"log.retention.bytes", false, func(c *Config) value {
+		return limit(&c.Node.Settings.NewTopics.RetentionBytes, "bytes", parseBytes, 1<<62)
+	},
+		"Copied into each new topic as retention.bytes, a size per partition, in the same way. Unset or -1 means no limit."},
+}
+
+func retentionTime(to *int64, kind string, unit time.Duration) value {
+	return limit(to, kind, func(text string) (int64, error) { return parseTime(text, unit) }, (1<<63-1)/unit.Milliseconds())
+}
+
+// limit is a positive quantity, or -1 for none. Empty text leaves it unset, which is stored as 0.
+func limit(to *int64, kind string, parse func(string) (int64, error), most int64) value {
+	return bind(to, kind, "-1, or at least 1", formatIfSet, func(text string) (int64, error) {
+		if text = strings.TrimSpace(text); text == "" {
+			return 0, nil
+		}
+		n, err := parse(text)
+		if err != nil || n < -1 || n == 0 || n > most {
+			return 0, fmt.Errorf("%q is not -1 (no limit), or a positive whole number of %s with or without a unit", text, kind)
+		}
+		return n, nil
+	})
+}
+
+func formatIfSet(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// optional lets empty text leave a positive number unset.
+func optional(to *int64, number value) value {
+	return value{number.kind, number.allowed, func(text string) error {
+		if text == "" {
+			*to = 0
+			return nil
+		}
+		return number.set(text)
+	}, func() string { return formatIfSet(*to) }}
+}

@@ -1,0 +1,74 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// maxQuotas bounds the entities with a quota, all of which each broker holds in memory. Apply goes by it, so only a new
+// feature level changes it.
+const maxQuotas = 10_000
+
+// RemoveQuota is the rate that removes a limit.
+const RemoveQuota = -1
+
+// QuotaEntity is whom a quota applies to: a user, a client id, or both.
+type QuotaEntity struct {
+	User            string `json:"user" default:"" maxlen:"512" doc:"User name or certificate subject; ANONYMOUS for clients that do not authenticate."`
+	ClientID        string `json:"client_id" default:"" maxlen:"512"`
+	DefaultUser     bool   `json:"default_user" default:"false" doc:"Instead of user: each user without a more specific quota."`
+	DefaultClientID bool   `json:"default_client_id" default:"false" doc:"Instead of client_id: each client id without a more specific quota."`
+}
+
+// AlterQuotaRequest sets or removes the byte rates that each Kafka broker allows a user, a client id, or both.
+type AlterQuotaRequest struct {
+	Entity           QuotaEntity `json:"entity"`
+	ProducerByteRate int64       `json:"producer_byte_rate" default:"0" min:"-1" doc:"Bytes per second; 0 leaves the limit unchanged, -1 removes it."`
+	ConsumerByteRate int64       `json:"consumer_byte_rate" default:"0" min:"-1" doc:"Bytes per second; 0 leaves the limit unchanged, -1 removes it."`
+}
+
+// AlterQuotaResponse is POLICY_VIOLATION where there would be too many quotas.
+type AlterQuotaResponse struct {
+	Error   Code   `json:"error"`
+	Message string `json:"message,omitzero" default:"" doc:"Human-readable error message."`
+}
+
+// Validate wants an entity that clients can match.
+func (r *AlterQuotaRequest) Validate(Limits) error {
+	switch e := r.Entity; {
+	case e == QuotaEntity{}:
+		return invalid("entity", "must have a user or a client id, or the default of one")
+	case e.User != "" && e.DefaultUser:
+		return invalid("entity.default_user", "excludes user")
+	case e.ClientID != "" && e.DefaultClientID:
+		return invalid("entity.default_client_id", "excludes client_id")
+	}
+	return nil
+}
+
+// Begin logs one entry at most.
+func (r *AlterQuotaRequest) Begin(Settings) Steps { return logWhole(r) }
+
+func (r *AlterQuotaRequest) decide(tx *store.ReadTx, _ int64) (out change[*AlterQuotaResponse], err error) {
+	entity := store.QuotaEntity(r.Entity)
+	old, err := tx.Quota(entity)
+	if err != nil {
+		return out, err
+	}
+	totals, err := tx.QuotaTotals()
+	quota := store.Quota{ProducerByteRate: alteredRate(old.ProducerByteRate, r.ProducerByteRate), ConsumerByteRate: alteredRate(old.ConsumerByteRate, r.ConsumerByteRate)}
+	out.answer = &AlterQuotaResponse{Error: None}
+	switch {
+	case quota == old:
+	case old == store.Quota{} && totals.Entities >= maxQuotas:
+		refused := Errorf(PolicyViolation, "the limit of %d quotas is reached: remove some, or use a default quota", maxQuotas)
+		out.answer = &AlterQuotaResponse{refused.Code, refused.Message}
+	default:
+		out.write = func(tx *store.WriteTx) error { return tx.PutQuota(entity, quota) }
+	}
+	return out, err
+}
+
+func alteredRate(old, asked int64) int64 {
+	if asked == 0 {
+		return old
+	}
+	return max(asked, 0)
+}

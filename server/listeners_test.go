@@ -1,0 +1,107 @@
+package server_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/certs"
+)
+
+// dial returns a connection to one address, which follows no metadata.
+func dial(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Broker {
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.RequestRetries(0))...)
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	return client.SeedBrokers()[0]
+}
+
+// awaitAdvertised waits until every kind of response names these brokers and no others.
+func awaitAdvertised(t *testing.T, at *kgo.Broker, want ...string) {
+	t.Helper()
+	ctx := t.Context()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, at)
+		require.NoError(t, err)
+		cluster, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, at)
+		require.NoError(t, err)
+		require.Len(t, cluster.Brokers, len(metadata.Brokers))
+		var listed []string
+		for i, b := range metadata.Brokers {
+			listed = append(listed, fmt.Sprintf("%s:%d", b.Host, b.Port))
+			require.Equal(t, listed[i], fmt.Sprintf("%s:%d", cluster.Brokers[i].Host, cluster.Brokers[i].Port))
+		}
+		require.ElementsMatch(t, want, listed)
+		found, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{want[0]}}).RequestWith(ctx, at)
+		require.NoError(t, err)
+		require.Contains(t, want, fmt.Sprintf("%s:%d", found.Coordinators[0].Host, found.Coordinators[0].Port))
+	}, 30*time.Second, 20*time.Millisecond)
+}
+
+func TestNamedListeners(t *testing.T) {
+	t.Parallel()
+	keys, c := certs.New(t).Issue(t.TempDir()), testConfig(t)
+	c.TLS = server.TLS{CertFile: keys.CertFile, KeyFile: keys.KeyFile, ClientCAFile: keys.CAFile, ClientAuth: server.ClientAuthRequested}
+	c.KafkaProtocolMap = "inside:PLAINTEXT, OPEN:PLAINTEXT, SECURE:SSL, LOGIN:SASL_SSL, CONTROLLER:PLAINTEXT"
+	b := server.BrokerConfig{Config: c}
+	c.KafkaListeners = "INSIDE://127.0.0.1:0,SECURE://127.0.0.1:0,LOGIN://127.0.0.1:0,OPEN://:0"
+	c.KafkaAdvertisedListeners = "inside://localhost:0"
+	node := startReady(t, c)
+	b.KafkaAddr, b.KafkaListeners = "", "INSIDE://127.0.0.1:0"
+	b.ControlPlane = api.DefaultClientConfig("http://" + node.Addresses().HTTP.Advertised)
+	other := launchBroker(t, b)
+	require.NoError(t, other.WaitReady(t.Context()))
+	require.Len(t, other.KafkaListeners(), 1, "named listeners replace the default one")
+	all, otherInside := node.KafkaListeners(), other.KafkaListeners()[0]
+	plain, inside, secure, login, open := all[0], all[1], all[2], all[3], all[4]
+	require.Regexp(t, `^localhost:[1-9]`, inside.Advertised)
+
+	withTLS := kgo.DialTLSConfig(keys.Client(t))
+	awaitAdvertised(t, dial(t, inside.Listen), inside.Advertised, otherInside.Advertised)
+	awaitAdvertised(t, dial(t, otherInside.Listen), inside.Advertised, otherInside.Advertised)
+	awaitAdvertised(t, dial(t, plain.Listen), plain.Advertised)
+	awaitAdvertised(t, dial(t, secure.Listen, withTLS), secure.Advertised)
+
+	_, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), dial(t, open.Advertised))
+	require.Error(t, err, "a listener beyond loopback requires a login")
+	_, err = kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), dial(t, login.Listen, withTLS))
+	require.Error(t, err, "a SASL listener requires a login, also on loopback and with a certificate")
+	credentials, err := access.Credentials("a long password")
+	require.NoError(t, err)
+	_, err = node.Plane().PutUser(t.Context(), &ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin, Credentials: credentials})
+	require.NoError(t, err)
+	asAda := kgo.SASL(scram.Auth{User: "ada", Pass: "a long password"}.AsSha256Mechanism())
+	awaitAdvertised(t, dial(t, login.Listen, withTLS, asAda), login.Advertised)
+	awaitAdvertised(t, dial(t, open.Advertised, asAda), open.Advertised)
+}
+
+func TestListenersAreChecked(t *testing.T) {
+	t.Parallel()
+	for want, keys := range map[string][3]string{
+		`listeners: "127.0.0.1:1" is not NAME://host:port`: {"127.0.0.1:1"},
+		`listeners: "A://:70000" is not`:                   {"A://:70000"},
+		"listeners: A appears twice":                       {"A://:1,a://:2"},
+		"A and B both listen on :1":                        {"A://:1,B://:1"},
+		"PLAINTEXT is the listener of kafka.listen.addr":   {"PLAINTEXT://:1"},
+		"the listener A has no security protocol":          {"A://:1"},
+		`"A:TLS" is not NAME:PROTOCOL`:                     {"A://:1", "", "A:TLS"},
+		"a listener named SSL cannot use PLAINTEXT":        {"SSL://:1", "", "SSL:PLAINTEXT"},
+		"tls.cert.file, tls.key.file: are required":        {"SASL_SSL://:1"},
+		"advertised.listeners: there is no listener B":     {"", "B://b:1"},
+		"clients cannot connect to 0.0.0.0:1":              {"", "PLAINTEXT://0.0.0.0:1"},
+	} {
+		c := testConfig(t)
+		c.KafkaListeners, c.KafkaAdvertisedListeners, c.KafkaProtocolMap = keys[0], keys[1], keys[2]
+		require.ErrorContains(t, c.Validate(), want)
+	}
+}

@@ -133,6 +133,8 @@ clients: build
 	$(if $(ADDR),,test/clients/compacted)
 	$(if $(ADDR),,test/clients/upgrade)
 	$(if $(ADDR),,test/clients/latency)
+	$(if $(ADDR),,test/clients/listeners)
+	$(if $(ADDR),,test/clients/quotas)
 	$(if $(ADDR),,test/clients/connect)
 	$(if $(ADDR),,test/clients/wordcount 60 3)
 	$(if $(ADDR),,test/differential/run)

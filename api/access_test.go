@@ -74,7 +74,7 @@ func TestEveryRouteAsksForAUserAndARight(t *testing.T) {
 		anonymous, named := s.send(t, http.MethodGet, p.Path, nil), s.send(t, http.MethodGet, p.Path, nil, basic("nobody")...)
 		require.Equal(t, public[p.Path], anonymous.status == http.StatusOK, p.Path)
 		require.Equal(t, public[p.Path], anonymous.header.Get("WWW-Authenticate") == "", p.Path)
-		require.Equal(t, public[p.Path] || p.Path == "/version" || p.Path == sessionPath, named.status == http.StatusOK, p.Path)
+		require.Equal(t, public[p.Path] || p.Path == "/version" || p.Path == brokersPath || p.Path == sessionPath, named.status == http.StatusOK, p.Path)
 	}
 }
 

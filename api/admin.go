@@ -25,6 +25,7 @@ type ClusterStatusResponse struct {
 	MergeLagMs         int64                  `json:"merge_lag_ms,omitzero" doc:"How long batches that are due have been waiting to be merged."`
 	Archive            ArchiveStatus          `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
 	HeldBack           []ops.HeldBackProducer `json:"held_back,omitzero" doc:"The busiest producers whose records go through the log because their requests in flight hold them back."`
+	Brokers            []BrokerStatus         `json:"brokers,omitzero" doc:"The Kafka brokers; absent from one node's local view."`
 }
 
 // MemberStatus is one member. Numbers that are not known are -1.

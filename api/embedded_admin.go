@@ -72,6 +72,9 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
+	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 { // the members matter most when the state cannot be read
+		answer.Brokers = brokers
+	}
 	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())

@@ -29,6 +29,8 @@ func pages() []page {
 		{reference.Page{Path: "/readyz", Summary: "Readiness: whether this node can serve requests, and if not, why.", MediaType: "text/plain", NotReady: true},
 			(*Server).ready, false},
 		{reference.Page{Path: "/version", Summary: "The running version.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true}, (*Server).version, false},
+		{reference.Page{Path: brokersPath, Summary: "The Kafka brokers and their listeners, for any authenticated user.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true},
+			(*Server).listBrokers, false},
 		{reference.Page{Path: metricsPath, Summary: "Metrics in the Prometheus formats.", MediaType: "text/plain", Refuses: true}, (*Server).showMetrics, false},
 		{reference.Page{Path: protocol.BackupPath, Summary: "The state of this node as one stream, for cpnode restore and cpnode check.",
 			MediaType: backupMediaType, Refuses: true}, (*Server).backup, true},

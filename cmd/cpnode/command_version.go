@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"runtime"
 	"runtime/debug"
 
@@ -13,26 +14,22 @@ import (
 // packagedAs is the version of the packages, which tools/release/build gives to the linker.
 var packagedAs string
 
-// release is the version that this binary was built from: a tag, or "devel" with
-// the commit where the go command knew it.
-func release() string {
-	if packagedAs != "" {
-		return packagedAs
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "devel"
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	version := "devel"
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			version += "-" + s.Value[:min(12, len(s.Value))]
+// sourceVersion is the version of this source tree. tools/release/build reads it.
+const sourceVersion = "0.3.0-dev"
+
+// release is the version that this binary was built as.
+func release() string { return cmp.Or(packagedAs, sourceVersion) }
+
+// commit is the one that this binary was built from, empty where the go command did not know it.
+func commit() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				return s.Value[:min(12, len(s.Value))]
+			}
 		}
 	}
-	return version
+	return ""
 }
 
 // versions is the output of `cpnode version -o json`.
@@ -42,6 +39,7 @@ type versions struct {
 	Platform     string `json:"platform"`
 	FeatureLevel int    `json:"feature_level"`
 	StateLayout  int    `json:"state_layout"`
+	Commit       string `json:"commit,omitempty"`
 }
 
 func versionCommand() *cobra.Command {
@@ -52,10 +50,13 @@ func versionCommand() *cobra.Command {
 	}
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		v := versions{release(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, ops.FeatureLevel, store.SchemaVersion}
+		v := versions{release(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, ops.FeatureLevel, store.SchemaVersion, commit()}
 		return output.print(cmd, v, func(p *printer) {
 			p.linef("cpnode %s (%s, %s)", v.Version, v.Go, v.Platform)
 			p.linef("feature level %d, state layout %d", v.FeatureLevel, v.StateLayout)
+			if v.Commit != "" {
+				p.line("commit " + v.Commit)
+			}
 		})
 	}
 	return c

@@ -145,7 +145,7 @@ func TestVersion(t *testing.T) {
 
 func TestVersionFlag(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "cpnode "+release()+"\n", mustRun(t, "--version"))
+	require.Equal(t, "cpnode "+sourceVersion+"\n", mustRun(t, "--version"))
 }
 
 // A person is told that nothing listens, not what that comes to for a program.

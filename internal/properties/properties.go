@@ -91,14 +91,12 @@ func Parse(data []byte) (File, error) {
 	last := map[string]int{}
 	for i := 0; i < len(lines); i++ {
 		line := strings.TrimLeft(lines[i], blanks+"\ufeff") // files that were concatenated have marks within
-		if line == "" || line[0] == '#' || line[0] == '!' {
+		if line == "" || line == `\` || line[0] == '#' || line[0] == '!' {
 			continue
 		}
 		p := Property{Line: i + 1}
 		line, more := joined(line, lines[i+1:])
-		if i += more; line == "" {
-			continue
-		}
+		i += more
 		if p.Key, p.Value, err = split(line); err != nil {
 			return nil, fmt.Errorf("line %d: %w", p.Line, err)
 		}

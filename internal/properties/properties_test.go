@@ -18,7 +18,7 @@ func TestSyntax(t *testing.T) {
 		`a\ b\=c=\t\n\q\u00e9\ud83d\ude00`: {{"a b=c", "\t\nqé😀", 1}},
 		"a=1\nb=2\na=3":                    {{"b", "2", 2}, {"a", "3", 3}},
 		"a=1\rb=2\r\nc=3":                  {{"a", "1", 1}, {"b", "2", 2}, {"c", "3", 3}},
-		"\\\n":                             nil,
+		"\\\n#a=1":                         nil,
 	} {
 		got, err := Parse([]byte(text))
 		require.NoError(t, err, text)

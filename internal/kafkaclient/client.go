@@ -1,0 +1,216 @@
+// Package kafkaclient is the Kafka client of the command line: it connects, produces, consumes and manages consumer
+// groups. It uses the Kafka protocol alone, so it needs the permissions that Kafka's tools need.
+//
+// A [Config] comes from the command line's flags or from a client.properties file; [Connect] makes a [Client] of it.
+package kafkaclient
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+)
+
+// The SASL mechanisms.
+const (
+	plainMechanism = "PLAIN"
+	scram256       = "SCRAM-SHA-256"
+	scram512       = "SCRAM-SHA-512"
+)
+
+const (
+	dialTimeout = 3 * time.Second
+	// connectTimeout covers the dial, TLS, the login and a first request.
+	connectTimeout = 10 * time.Second
+	// closeTimeout is how long a command that is interrupted may take to finish what it has begun.
+	closeTimeout = 10 * time.Second
+)
+
+// Why a broker did not let a client in.
+var (
+	ErrUnreachable = errors.New("no Kafka broker is reachable")
+	ErrHungUp      = errors.New("the broker closed the connection")
+	ErrLogin       = errors.New("the user name or the password is wrong")
+)
+
+// Config says where the brokers are, and who connects.
+type Config struct {
+	Brokers        []string    // host:port
+	TLS            *tls.Config // nil for plaintext
+	User, Password string
+	Mechanism      string // empty: either SCRAM mechanism, so that the password never crosses the network
+	ClientID       string
+}
+
+// Client is connected to a cluster.
+type Client struct {
+	kafka   *kgo.Client
+	admin   *kadm.Client
+	options []kgo.Opt // for the clients that produce and consume
+}
+
+// Connect returns once a broker has answered.
+func Connect(ctx context.Context, c Config) (*Client, error) {
+	if c.User == "" || c.Mechanism != "" {
+		return connect(ctx, c)
+	}
+	c.Mechanism = scram512
+	client, err := connect(ctx, c)
+	if errors.Is(err, ErrLogin) { // Kafka's tools give a user one mechanism at a time
+		c.Mechanism = scram256
+		return connect(ctx, c)
+	}
+	return client, err
+}
+
+func connect(ctx context.Context, c Config) (*Client, error) {
+	options := c.options()
+	kafka, err := kgo.NewClient(options...)
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if err := kafka.Ping(limited); err != nil {
+		kafka.Close()
+		return nil, cmp.Or(ctx.Err(), c.explain(err))
+	}
+	return &Client{kafka, kadm.NewClient(kafka), options}, nil
+}
+
+func (c *Config) options() []kgo.Opt {
+	options := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.ClientID(cmp.Or(c.ClientID, "cpnode")), kgo.DialTimeout(dialTimeout),
+		kgo.DisableClientMetrics(), kgo.MetadataMinAge(250 * time.Millisecond)}
+	if c.TLS != nil {
+		options = append(options, kgo.DialTLSConfig(c.TLS))
+	}
+	if c.User != "" {
+		options = append(options, kgo.SASL(c.mechanism()))
+	}
+	return options
+}
+
+func (c *Config) mechanism() sasl.Mechanism {
+	switch c.Mechanism {
+	case plainMechanism:
+		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism()
+	case scram256:
+		return scram.Auth{User: c.User, Pass: c.Password}.AsSha256Mechanism()
+	}
+	return scram.Auth{User: c.User, Pass: c.Password}.AsSha512Mechanism()
+}
+
+// explain names the cause of a first request that failed.
+func (c *Config) explain(err error) error {
+	at := strings.Join(c.Brokers, ",")
+	dial, _ := errors.AsType[*net.OpError](err)
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return fmt.Errorf("%s: user %s: %w", at, c.User, ErrLogin)
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return fmt.Errorf("%s does not accept the SASL mechanism %s: use SCRAM, or PLAIN over TLS", at, c.Mechanism)
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%s: %w; specify its CA with --ca-file or ssl.truststore.location", at, err)
+	case dial != nil && dial.Op == "dial":
+		return fmt.Errorf("%w at %s: %w", ErrUnreachable, at, dial.Err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w at %s: no response; is it a Kafka listener?", ErrUnreachable, at)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
+		errors.As(err, new(*kgo.ErrFirstReadEOF)):
+		return fmt.Errorf("%s: %w", at, ErrHungUp)
+	}
+	return fmt.Errorf("%s: %w", at, err)
+}
+
+// Close ends the connections.
+func (c *Client) Close() { c.kafka.Close() }
+
+// another is a client of the same cluster with more options.
+func (c *Client) another(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(c.options, options)...)
+}
+
+// ErrNoTopic is a topic that does not exist.
+var ErrNoTopic = errors.New("does not exist")
+
+// metadata describes the named topics. With create, a broker that creates topics automatically does so.
+func (c *Client) metadata(ctx context.Context, create bool, names ...string) ([]kmsg.MetadataResponseTopic, error) {
+	r := kmsg.NewPtrMetadataRequest()
+	r.AllowAutoTopicCreation, r.IncludeTopicAuthorizedOperations, r.Topics = create, true, []kmsg.MetadataRequestTopic{}
+	for _, name := range names {
+		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := r.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	return response.Topics, nil
+}
+
+// topic describes a topic that has all of the given partitions. need is the permission that the caller is about to use.
+func (c *Client) topic(ctx context.Context, name, need string, create bool, partitions ...int32) (*kmsg.MetadataResponseTopic, error) {
+	found, err := c.metadata(ctx, create, name)
+	if err != nil || len(found) != 1 {
+		return nil, cmp.Or(err, fmt.Errorf("topic %s: the broker did not describe it", name))
+	}
+	t := &found[0]
+	switch err := kerr.ErrorForCode(t.ErrorCode); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return nil, fmt.Errorf("topic %s %w", name, ErrNoTopic)
+	case errors.Is(err, kerr.TopicAuthorizationFailed) && create:
+		if _, err := c.topic(ctx, name, need, false); err != nil { // the refusal may be that of creating it
+			return nil, err
+		}
+		return nil, denied(err, need, name, "")
+	case err != nil:
+		return nil, denied(fmt.Errorf("topic %s: %w", name, err), need, name, "")
+	}
+	for _, p := range partitions {
+		if p < 0 || int(p) >= len(t.Partitions) {
+			return nil, fmt.Errorf("topic %s has no partition %d: the last one is %d", name, p, len(t.Partitions)-1)
+		}
+	}
+	return t, nil
+}
+
+// TopicNames are those that the user may describe.
+func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
+	all, err := c.admin.ListTopics(ctx)
+	return all.Names(), err
+}
+
+// denied names the permission that a refused request needs. Other errors stay as they are.
+func denied(err error, need, topic, group string) error {
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("%s: requires the permission %s on topic %s", kerr.TopicAuthorizationFailed.Message, need, topic)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed) && topic != "": // of InitProducerId, which any writable topic allows
+		return fmt.Errorf("%s: requires the permission %s on topic %s", kerr.ClusterAuthorizationFailed.Message, need, topic)
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return fmt.Errorf("%s: requires the permission %s on group %s", kerr.GroupAuthorizationFailed.Message, need, group)
+	}
+	return err
+}
+
+// afterInterrupt outlasts ctx by closeTimeout.
+func afterInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(closeTimeout, cancel) })
+	return longer, func() { stop(); cancel() }
+}

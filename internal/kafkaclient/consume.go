@@ -1,0 +1,337 @@
+package kafkaclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// idleTime is how long a consumer waits for records before it looks for the reason that none come.
+	idleTime = 2 * time.Second
+	// writeBytes is about how much is printed at once.
+	writeBytes = 32 << 10
+	// fetchPartitionBytes is large, because a fetch of old records takes as long as a read of the object store.
+	fetchPartitionBytes = 8 << 20
+)
+
+// ConsumeOptions say what to read.
+type ConsumeOptions struct {
+	Topic         string
+	Partitions    []int32  // empty for all; not with Group
+	From          Position // with Group: where it has no commit
+	Group         string
+	Count         int64 // 0 for no limit
+	UntilEnd      bool  // stop at the end that each partition had at the start
+	ReadCommitted bool
+	Format        func(line []byte, r *kgo.Record) []byte // appends a record
+	Warn          func(string)
+}
+
+// Consume prints records until the options or ctx end it. A group commits the records that were written to out
+// in full, and no others.
+func (c *Client) Consume(ctx context.Context, out io.Writer, o ConsumeOptions) error {
+	r, err := c.newConsumer(ctx, out, o)
+	if err == nil {
+		defer r.close()
+		for err == nil && !r.finished() {
+			err = r.poll(ctx)
+		}
+	}
+	return denied(err, "read", o.Topic, o.Group)
+}
+
+type consumer struct {
+	ConsumeOptions
+	client  *Client
+	kafka   *kgo.Client
+	out     io.Writer
+	spans   map[int32]span
+	starts  map[int32]int64
+	printed int64
+	silent  bool // the user knows that no broker answers
+
+	mu       sync.Mutex      // a group's callbacks change the rest
+	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
+	assigned bool            // next is complete
+	joined   time.Time
+}
+
+func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOptions) (*consumer, error) {
+	if _, err := c.topic(ctx, o.Topic, "read", false, o.Partitions...); err != nil {
+		return nil, err
+	}
+	spans, err := c.spans(ctx, o.ReadCommitted, o.Topic)
+	if err != nil {
+		return nil, err
+	}
+	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}}
+	if r.starts, err = c.resolve(ctx, o.Topic, r.spans, o.From); err != nil {
+		return nil, err
+	}
+	// Transaction markers are not printed, but a partition may end in one.
+	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchIsolationLevel(r.isolation()), kgo.FetchMaxPartitionBytes(fetchPartitionBytes),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	if o.Group != "" {
+		options = append(options, r.groupOptions()...)
+	} else {
+		options = append(options, r.assign())
+	}
+	r.kafka, err = c.another(options...)
+	return r, err
+}
+
+func (r *consumer) isolation() kgo.IsolationLevel {
+	if r.ReadCommitted {
+		return kgo.ReadCommitted()
+	}
+	return kgo.ReadUncommitted()
+}
+
+// assign reads partitions without a group.
+func (r *consumer) assign() kgo.Opt {
+	offsets := map[int32]kgo.Offset{}
+	for p, start := range r.starts {
+		if len(r.Partitions) == 0 || slices.Contains(r.Partitions, p) {
+			r.next[p], offsets[p] = start, kgo.NewOffset().At(start)
+		}
+	}
+	r.assigned = true
+	return kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: offsets})
+}
+
+// close leaves the group, so that it can be reset at once.
+func (r *consumer) close() {
+	r.kafka.AllowRebalance()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if r.Group == "" || r.kafka.LeaveGroupContext(ctx) == nil { // else Close would wait for the coordinator again
+		r.kafka.Close()
+	}
+}
+
+func (r *consumer) counted() bool { return r.Count > 0 && r.printed >= r.Count }
+
+func (r *consumer) finished() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	// A member without partitions may be given some by the next round of a cooperative rebalance.
+	settled := r.assigned && (len(r.next) > 0 || time.Since(r.joined) > handoverTime)
+	return r.counted() || r.UntilEnd && settled && len(r.unfinished()) == 0
+}
+
+// unfinished is the next offset of each partition that is not at its end. The caller holds mu.
+func (r *consumer) unfinished() map[int32]int64 {
+	behind := map[int32]int64{}
+	for p, next := range r.next {
+		if next < r.spans[p].end {
+			behind[p] = next
+		}
+	}
+	return behind
+}
+
+func (r *consumer) poll(ctx context.Context) error {
+	wait, cancel := context.WithTimeout(ctx, r.patience())
+	defer cancel()
+	fetches := r.kafka.PollFetches(wait)
+	defer r.kafka.AllowRebalance()
+	reached, err := r.print(ctx, fetches)
+	if err == nil && wait.Err() != nil && ctx.Err() == nil && len(reached) == 0 {
+		reached, err = r.whenIdle(ctx)
+	}
+	if uncommitted := r.advance(ctx, reached); uncommitted != nil {
+		return uncommitted
+	}
+	if err != nil || r.counted() {
+		return err
+	}
+	return cmp.Or(ctx.Err(), r.fetchError(fetches))
+}
+
+// patience is short while a group's offsets are awaited, since they may be at the end already.
+func (r *consumer) patience() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	waiting := !r.assigned
+	for _, next := range r.next {
+		waiting = waiting || next < 0
+	}
+	if waiting && r.UntilEnd {
+		return idleTime / 20
+	}
+	return idleTime
+}
+
+// fetchError is the first that the client library does not recover from.
+func (r *consumer) fetchError(fetches kgo.Fetches) error {
+	for _, f := range fetches.Errors() {
+		switch {
+		case errors.Is(f.Err, context.DeadlineExceeded):
+		case errors.As(f.Err, new(*kgo.ErrDataLoss)), errors.Is(f.Err, kerr.UnknownMemberID), errors.Is(f.Err, kerr.IllegalGeneration):
+			r.Warn(f.Err.Error())
+		case errors.Is(f.Err, kerr.UnknownTopicID), errors.Is(f.Err, kerr.UnknownTopicOrPartition):
+			return fmt.Errorf("topic %s was deleted", r.Topic)
+		default:
+			return f.Err
+		}
+	}
+	return nil
+}
+
+// print returns the offset that follows the last record that it has written, by partition.
+func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]int64, error) {
+	w := recordWriter{out: r.out, reached: map[int32]int64{}}
+	for record := range fetches.RecordsAll() {
+		if r.counted() || ctx.Err() != nil {
+			break
+		}
+		if end := r.spans[record.Partition].end; r.UntilEnd && record.Offset >= end {
+			w.mark(record.Partition, end)
+			continue
+		}
+		if !record.Attrs.IsControl() {
+			w.text = r.Format(w.text, record)
+			r.printed++
+		}
+		if w.mark(record.Partition, record.Offset+1); len(w.text) >= writeBytes {
+			if err := w.flush(); err != nil {
+				return w.reached, err
+			}
+		}
+	}
+	return w.reached, w.flush()
+}
+
+// advance notes how far partitions were printed, and commits that for a group.
+func (r *consumer) advance(ctx context.Context, reached map[int32]int64) error {
+	for p, offset := range reached {
+		if r.UntilEnd && offset >= r.spans[p].end {
+			r.kafka.PauseFetchPartitions(map[string][]int32{r.Topic: {p}})
+		}
+	}
+	r.mu.Lock()
+	for p, offset := range reached {
+		if next, read := r.next[p]; !read || r.UntilEnd && offset <= next && next >= r.spans[p].end {
+			delete(reached, p) // a group that was beyond the end is not set back
+			continue
+		}
+		r.next[p] = offset
+	}
+	r.mu.Unlock()
+	if r.Group == "" || len(reached) == 0 {
+		return nil
+	}
+	return r.commit(ctx, reached)
+}
+
+// whenIdle finds out why no records come, which the client library does not tell: it retries for ever.
+func (r *consumer) whenIdle(ctx context.Context) (map[int32]int64, error) {
+	t, err := r.client.topic(ctx, r.Topic, "read", false)
+	switch {
+	case err == nil && r.UntilEnd:
+		return r.skipGaps(ctx, t)
+	case errors.Is(err, ErrNoTopic):
+		return nil, fmt.Errorf("topic %s was deleted", r.Topic)
+	case err != nil && (r.UntilEnd || ctx.Err() != nil):
+		return nil, cmp.Or(ctx.Err(), err)
+	case err != nil && !r.silent:
+		r.Warn(err.Error() + "; still trying")
+	}
+	r.silent = err != nil
+	return nil, nil
+}
+
+// skipGaps finds the partitions that have no record left before their end: the last ones were aborted, compacted or deleted.
+func (r *consumer) skipGaps(ctx context.Context, t *kmsg.MetadataResponseTopic) (map[int32]int64, error) {
+	r.mu.Lock()
+	behind := r.unfinished()
+	r.mu.Unlock()
+	reached := map[int32]int64{}
+	for _, p := range t.Partitions {
+		next, ok := behind[p.Partition]
+		if !ok || next < 0 {
+			continue
+		}
+		end := r.spans[p.Partition].end
+		if r.firstVisible(ctx, t, p, next, end) < end {
+			break // the fetches are just slow
+		}
+		reached[p.Partition] = end
+	}
+	return reached, ctx.Err()
+}
+
+// firstVisible is the offset of the first record from next on that a consumer gets, as far as it can be told.
+func (r *consumer) firstVisible(ctx context.Context, t *kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, next, end int64) int64 {
+	for next < end {
+		asked := kmsg.NewFetchRequestTopicPartition()
+		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, next, batchBytes
+		request := kmsg.NewPtrFetchRequest()
+		request.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+		if request.MaxBytes = batchBytes; r.ReadCommitted {
+			request.IsolationLevel = 1
+		}
+		response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(p.Leader)))
+		if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+			break
+		}
+		answer := &response.Topics[0].Partitions[0]
+		found, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: r.isolation(), Topic: r.Topic, Partition: p.Partition},
+			answer, kgo.DefaultDecompressor(), nil)
+		if len(found.Records) > 0 {
+			return found.Records[0].Offset
+		}
+		if errors.Is(found.Err, kerr.OffsetOutOfRange) {
+			spans, _ := r.client.spans(ctx, false, r.Topic) // without them, the next round tries again
+			after = spans[r.Topic][p.Partition].start
+		}
+		if after <= next {
+			break
+		}
+		next = after
+	}
+	return next
+}
+
+// recordWriter knows which records a write that failed halfway has printed.
+type recordWriter struct {
+	out     io.Writer
+	text    []byte
+	marks   []recordEnd
+	reached map[int32]int64
+}
+
+// recordEnd says that a partition is printed up to next once so many bytes are written.
+type recordEnd struct {
+	bytes     int
+	partition int32
+	next      int64
+}
+
+func (w *recordWriter) mark(partition int32, next int64) {
+	w.marks = append(w.marks, recordEnd{len(w.text), partition, next})
+}
+
+func (w *recordWriter) flush() (err error) {
+	written := 0
+	if len(w.text) > 0 {
+		written, err = w.out.Write(w.text)
+	}
+	for _, m := range w.marks {
+		if m.bytes <= written {
+			w.reached[m.partition] = m.next
+		}
+	}
+	w.text, w.marks = w.text[:0], w.marks[:0]
+	return err
+}

@@ -1,0 +1,312 @@
+package kafkaclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Unknown is an offset or a lag that cannot be told.
+const Unknown = -1
+
+// ErrNoGroup is a group that does not exist.
+var ErrNoGroup = errors.New("does not exist")
+
+// Group is a consumer group of either protocol.
+type Group struct {
+	ID           string           `json:"group_id"`
+	Type         string           `json:"type"` // classic or consumer
+	State        string           `json:"state"`
+	ProtocolType string           `json:"protocol_type"`
+	Assignor     string           `json:"assignor"`
+	Coordinator  int32            `json:"coordinator"`
+	LagRecords   int64            `json:"lag_records"` // the sum over its partitions
+	LagMs        int64            `json:"lag_ms"`      // the maximum
+	Members      []Member         `json:"members"`
+	Partitions   []GroupPartition `json:"partitions"` // all of each topic in which it has an assignment or a commit
+}
+
+// Member is a consumer in a group.
+type Member struct {
+	ID         string             `json:"member_id"`
+	InstanceID string             `json:"instance_id"`
+	ClientID   string             `json:"client_id"`
+	Host       string             `json:"host"`
+	Assignment map[string][]int32 `json:"assignment"`
+}
+
+// GroupPartition is how far a group is in a partition. Without a commit, all its records count as lag.
+type GroupPartition struct {
+	Topic      string `json:"topic"`
+	Partition  int32  `json:"partition"`
+	Offset     int64  `json:"offset"`
+	EndOffset  int64  `json:"end_offset"`
+	LagRecords int64  `json:"lag_records"`
+	LagMs      int64  `json:"lag_ms"` // the Kafka protocol tells it only where there is no lag: see SetTimeLag
+	MemberID   string `json:"member_id"`
+}
+
+// GroupIDs are those that the user may describe, sorted.
+func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
+	listed, err := c.admin.ListGroups(ctx)
+	return listed.Groups(), err
+}
+
+// Group describes one group.
+func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
+	found, err := c.Groups(ctx, id)
+	if err != nil || len(found) == 0 {
+		return nil, cmp.Or(denied(err, "describe", "", id), fmt.Errorf("group %s %w", id, ErrNoGroup))
+	}
+	return found[0], nil
+}
+
+// groupsAtOnce bounds a request.
+const groupsAtOnce = 200
+
+// Groups describes those of the groups that exist.
+func (c *Client) Groups(ctx context.Context, ids ...string) ([]*Group, error) {
+	all := []*Group{}
+	for some := range slices.Chunk(ids, groupsAtOnce) {
+		groups, err := c.describe(ctx, some)
+		if err == nil {
+			err = c.addOffsets(ctx, groups)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, groups...)
+	}
+	slices.SortFunc(all, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
+	return all, c.addLag(ctx, all)
+}
+
+// describe asks for classic groups first, and for the rest as groups of the consumer protocol.
+func (c *Client) describe(ctx context.Context, ids []string) (groups []*Group, err error) {
+	classic, err := c.admin.DescribeGroups(ctx, ids...)
+	if err != nil {
+		return nil, firstCause(err)
+	}
+	var others []string
+	for id, d := range classic {
+		switch {
+		case errors.Is(d.Err, kerr.GroupIDNotFound), d.Err == nil && d.State == "Dead":
+			others = append(others, id)
+		case d.Err != nil:
+			return nil, fmt.Errorf("group %s: %w", id, d.Err)
+		default:
+			groups = append(groups, classicGroup(d))
+		}
+	}
+	if len(others) == 0 {
+		return groups, nil
+	}
+	more, err := c.describeConsumerGroups(ctx, others)
+	return append(groups, more...), err
+}
+
+// firstCause unwraps the error of a request that went to several brokers.
+func firstCause(err error) error {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		return shards.Errs[0].Err
+	}
+	return err
+}
+
+func classicGroup(d kadm.DescribedGroup) *Group {
+	g := &Group{ID: d.Group, Type: "classic", State: d.State, ProtocolType: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+	for _, m := range d.Members {
+		var assigned kadm.TopicsSet
+		if a, ok := m.Assigned.AsConsumer(); ok {
+			for _, t := range a.Topics {
+				assigned.Add(t.Topic, t.Partitions...)
+			}
+		}
+		g.Members = append(g.Members, member(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, assigned))
+	}
+	return g
+}
+
+func (c *Client) describeConsumerGroups(ctx context.Context, ids []string) (groups []*Group, err error) {
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
+	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.ConsumerGroupDescribe.Int16() }) {
+		return nil, err
+	}
+	described, err := c.admin.DescribeConsumerGroups(ctx, ids...)
+	for id, d := range described {
+		if errors.Is(d.Err, kerr.GroupIDNotFound) || errors.Is(d.Err, kerr.UnsupportedVersion) {
+			continue
+		}
+		if d.Err != nil {
+			return nil, fmt.Errorf("group %s: %w", id, d.Err)
+		}
+		g := &Group{ID: id, Type: "consumer", State: d.State, ProtocolType: "consumer", Assignor: d.AssignorName, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+		for _, m := range d.Members {
+			g.Members = append(g.Members, member(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, m.Assignment))
+		}
+		groups = append(groups, g)
+	}
+	return groups, firstCause(err)
+}
+
+func member(id string, instance *string, client, host string, assigned kadm.TopicsSet) Member {
+	m := Member{ID: id, ClientID: client, Host: strings.TrimPrefix(host, "/"), Assignment: map[string][]int32{}}
+	if instance != nil {
+		m.InstanceID = *instance
+	}
+	for topic, partitions := range assigned {
+		m.Assignment[topic] = slices.Sorted(maps.Keys(partitions))
+	}
+	return m
+}
+
+// addOffsets lists the partitions of groups.
+func (c *Client) addOffsets(ctx context.Context, groups []*Group) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	ids := make([]string, len(groups))
+	for i, g := range groups {
+		ids[i] = g.ID
+	}
+	fetched := c.admin.FetchManyOffsets(ctx, ids...)
+	for _, g := range groups {
+		if err := cmp.Or(fetched[g.ID].Err, fetched[g.ID].Fetched.Error()); err != nil {
+			return fmt.Errorf("group %s: %w", g.ID, err)
+		}
+		g.setPartitions(fetched[g.ID].Fetched)
+	}
+	return nil
+}
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+func (g *Group) setPartitions(commits kadm.OffsetResponses) {
+	owners := map[topicPartition]string{}
+	commits.Each(func(o kadm.OffsetResponse) { owners[topicPartition{o.Topic, o.Partition}] = "" })
+	for _, m := range g.Members {
+		for topic, partitions := range m.Assignment {
+			for _, p := range partitions {
+				owners[topicPartition{topic, p}] = m.ID
+			}
+		}
+	}
+	g.Partitions = make([]GroupPartition, 0, len(owners))
+	for k, owner := range owners {
+		p := GroupPartition{k.topic, k.partition, Unknown, Unknown, Unknown, Unknown, owner}
+		if commit, ok := commits.Lookup(k.topic, k.partition); ok {
+			p.Offset = commit.At
+		}
+		g.Partitions = append(g.Partitions, p)
+	}
+}
+
+// Topics are those of the group's partitions, sorted.
+func (g *Group) Topics() (names []string) {
+	for _, p := range g.Partitions {
+		names = append(names, p.Topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// addLag leaves it unknown in topics that are deleted, or that the user may not describe.
+func (c *Client) addLag(ctx context.Context, groups []*Group) error {
+	var names, visible []string
+	for _, g := range groups {
+		names = append(names, g.Topics()...)
+	}
+	slices.Sort(names)
+	topics, err := c.metadata(ctx, false, slices.Compact(names)...)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		if t.ErrorCode == 0 {
+			visible = append(visible, *t.Topic)
+		}
+	}
+	spans, err := c.spans(ctx, false, visible...)
+	for _, g := range groups {
+		g.setLag(spans)
+	}
+	return err
+}
+
+// setLag adds the partitions that the group has not reached yet: they would hide most of its lag.
+func (g *Group) setLag(spans map[string]map[int32]span) {
+	listed := map[topicPartition]bool{}
+	for _, p := range g.Partitions {
+		listed[topicPartition{p.Topic, p.Partition}] = true
+	}
+	for _, topic := range g.Topics() {
+		for p := range spans[topic] {
+			if !listed[topicPartition{topic, p}] {
+				g.Partitions = append(g.Partitions, GroupPartition{Topic: topic, Partition: p, Offset: Unknown})
+			}
+		}
+	}
+	slices.SortFunc(g.Partitions, func(a, b GroupPartition) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	for i := range g.Partitions {
+		p := &g.Partitions[i]
+		if s, ok := spans[p.Topic][p.Partition]; ok {
+			p.EndOffset, p.LagRecords = s.end, s.end-s.clamp(p.Offset)
+			g.LagRecords += p.LagRecords
+		}
+	}
+	g.SetTimeLag(func(string, int32) int64 { return Unknown })
+}
+
+// SetTimeLag takes the lag in milliseconds of each partition that is behind from lagMs, which may return Unknown.
+// The group's is the highest that is known.
+func (g *Group) SetTimeLag(lagMs func(topic string, partition int32) int64) {
+	if g.LagMs = 0; g.LagRecords > 0 {
+		g.LagMs = Unknown
+	}
+	for i := range g.Partitions {
+		if p := &g.Partitions[i]; p.LagRecords == 0 {
+			p.LagMs = 0
+		} else {
+			p.LagMs = lagMs(p.Topic, p.Partition)
+			g.LagMs = max(g.LagMs, p.LagMs)
+		}
+	}
+}
+
+// Inactive fails for a group that has members.
+func (g *Group) Inactive() error {
+	if len(g.Members) == 0 {
+		return nil
+	}
+	m := g.Members[0]
+	return fmt.Errorf("%w (%d, such as %s at %s)", errActive(g.ID), len(g.Members), m.ClientID, m.Host)
+}
+
+func errActive(group string) error {
+	return fmt.Errorf("group %s was not changed: stop its consumers first, it has members", group)
+}
+
+// DeleteGroup deletes a group without members, and its offsets.
+func (c *Client) DeleteGroup(ctx context.Context, id string) error {
+	_, err := c.admin.DeleteGroup(ctx, id)
+	switch err = firstCause(err); {
+	case errors.Is(err, kerr.NonEmptyGroup):
+		return errActive(id)
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return fmt.Errorf("group %s %w", id, ErrNoGroup)
+	}
+	return denied(err, "delete", "", id)
+}

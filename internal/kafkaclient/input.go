@@ -1,0 +1,99 @@
+package kafkaclient
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/textfile"
+)
+
+// The formats of an [Input].
+const (
+	FormatLines = "lines" // each line is a value, without its LF or CRLF
+	FormatJSON  = "json"  // each line is a record as AppendJSON writes it
+	FormatRaw   = "raw"   // all of the input is one value
+)
+
+// maxRecordBytes bounds a line of the input.
+const maxRecordBytes = 64 << 20
+
+var errTooLong = errors.New("is larger than 64 MiB")
+
+// Input says how a stream becomes records.
+type Input struct {
+	Format       string
+	Key          []byte // of records that have none
+	KeySeparator string // if not empty, a line is a key, this, and a value
+	Headers      []kgo.RecordHeader
+	Tombstones   bool // an empty value is null
+}
+
+// each calls fn for every record with the number of its line, until it returns false.
+func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) error {
+	if in.Format == FormatRaw {
+		value, err := io.ReadAll(io.LimitReader(from, maxRecordBytes+1))
+		if len(value) > maxRecordBytes {
+			return fmt.Errorf("the input %w", errTooLong)
+		}
+		if err == nil {
+			fn(1, in.complete(&kgo.Record{Value: value}))
+		}
+		return err
+	}
+	lines := bufio.NewScanner(from)
+	lines.Buffer(make([]byte, 64<<10), maxRecordBytes)
+	n := int64(1)
+	for ; lines.Scan(); n++ {
+		r, err := in.parse(lines.Bytes(), n == 1)
+		if err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
+		}
+		if r != nil && !fn(n, in.complete(r)) {
+			return nil
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("line %d: %w", n, errTooLong)
+	}
+	return lines.Err()
+}
+
+// parse returns nil for a line without a record.
+func (in *Input) parse(line []byte, first bool) (_ *kgo.Record, err error) {
+	if first {
+		if line, err = textfile.Text(line); err != nil {
+			return nil, fmt.Errorf("%w, or send the bytes as one record with --input-format raw", err)
+		}
+	}
+	if in.Format == FormatJSON {
+		if len(bytes.TrimSpace(line)) == 0 {
+			return nil, nil
+		}
+		return parseJSON(line)
+	}
+	line = append([]byte{}, line...) // the scanner reuses its buffer, and an empty value is not null
+	if in.KeySeparator == "" {
+		return &kgo.Record{Value: line}, nil
+	}
+	key, value, found := bytes.Cut(line, []byte(in.KeySeparator))
+	if !found {
+		return nil, fmt.Errorf("has no key separator %q", in.KeySeparator)
+	}
+	return &kgo.Record{Key: key, Value: value}, nil
+}
+
+func (in *Input) complete(r *kgo.Record) *kgo.Record {
+	if r.Key == nil {
+		r.Key = in.Key
+	}
+	if in.Tombstones && len(r.Value) == 0 {
+		r.Value = nil
+	}
+	r.Headers = append(r.Headers, in.Headers...)
+	return r
+}

@@ -1,0 +1,121 @@
+package kafkaclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ResetOptions say which offsets of a group move, and where to. Each stays within its partition.
+type ResetOptions struct {
+	Group   string
+	Topics  map[string][]int32 // without partitions: all of them; empty: the topics that the group has committed
+	To      Position
+	ShiftBy int64 // if not 0, it counts from the committed offsets, in place of To
+}
+
+// Reset is a change of a group's offsets.
+type Reset struct {
+	Group      string         `json:"group_id"`
+	NewGroup   bool           `json:"new_group"`
+	Applied    bool           `json:"applied"`
+	Partitions []OffsetChange `json:"partitions"`
+}
+
+// OffsetChange is that of one partition.
+type OffsetChange struct {
+	Topic      string `json:"topic"`
+	Partition  int32  `json:"partition"`
+	Offset     int64  `json:"offset"` // Unknown without a commit
+	NewOffset  int64  `json:"new_offset"`
+	LagRecords int64  `json:"lag_records"` // afterwards
+}
+
+// PlanReset changes nothing. It refuses a group with members. A group that does not exist is created if topics are named.
+func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) {
+	plan := &Reset{Group: o.Group}
+	g, err := c.Group(ctx, o.Group)
+	if plan.NewGroup = errors.Is(err, ErrNoGroup) && len(o.Topics) > 0; plan.NewGroup {
+		g, err = &Group{}, nil
+	}
+	if err == nil {
+		err = g.Inactive()
+	}
+	if err != nil {
+		return nil, err
+	}
+	committed, topics := map[topicPartition]int64{}, map[string][]int32{}
+	for _, p := range g.Partitions {
+		if committed[topicPartition{p.Topic, p.Partition}] = p.Offset; p.EndOffset != Unknown {
+			topics[p.Topic] = nil
+		}
+	}
+	if len(o.Topics) > 0 {
+		topics = o.Topics
+	}
+	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+		changes, err := c.planTopic(ctx, o, topic, committed)
+		if err != nil {
+			return nil, err
+		}
+		plan.Partitions = append(plan.Partitions, changes...)
+	}
+	if len(plan.Partitions) == 0 {
+		return nil, fmt.Errorf("group %s has no committed offsets to move: use --topic with --to", o.Group)
+	}
+	return plan, nil
+}
+
+func (c *Client) planTopic(ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64) (changes []OffsetChange, err error) {
+	named := o.Topics[topic]
+	if _, err := c.topic(ctx, topic, "read", false, named...); err != nil {
+		return nil, err
+	}
+	spans, err := c.spans(ctx, false, topic)
+	if err != nil {
+		return nil, err
+	}
+	targets, err := c.resolve(ctx, topic, spans[topic], o.To)
+	for _, p := range slices.Sorted(maps.Keys(targets)) {
+		s, target := spans[topic][p], targets[p]
+		offset, has := committed[topicPartition{topic, p}]
+		if !has {
+			offset = Unknown
+		}
+		if len(named) > 0 && !slices.Contains(named, p) || o.ShiftBy != 0 && offset == Unknown {
+			continue
+		}
+		if o.ShiftBy != 0 {
+			target = s.clamp(s.clamp(offset) + min(o.ShiftBy, s.end))
+		}
+		changes = append(changes, OffsetChange{topic, p, offset, target, s.end - target})
+	}
+	return changes, err
+}
+
+// ApplyReset commits through the coordinator, which refuses if the group has gained a member since.
+func (c *Client) ApplyReset(ctx context.Context, plan *Reset) error {
+	offsets := kadm.Offsets{}
+	for _, p := range plan.Partitions {
+		offsets.AddOffset(p.Topic, p.Partition, p.NewOffset, -1)
+	}
+	answers, err := c.admin.CommitOffsets(ctx, plan.Group, offsets)
+	if err != nil {
+		return denied(err, "read", strings.Join(slices.Sorted(maps.Keys(offsets)), ", "), plan.Group)
+	}
+	failed := slices.DeleteFunc(answers.Sorted(), func(a kadm.OffsetResponse) bool { return a.Err == nil })
+	if plan.Applied = len(failed) == 0; plan.Applied {
+		return nil
+	}
+	if err = failed[0].Err; errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) {
+		return errActive(plan.Group)
+	}
+	return fmt.Errorf("%d of %d offsets were not changed, the first in %s-%d: %w", len(failed), len(plan.Partitions), failed[0].Topic, failed[0].Partition,
+		denied(err, "read", failed[0].Topic, plan.Group))
+}

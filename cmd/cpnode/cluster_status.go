@@ -24,7 +24,7 @@ func clusterStatusCommand() *cobra.Command {
 		Use: "status",
 
 		SuggestFor: []string{"status", "members", "nodes", "health"},
-		Short:      "Show the status of the cluster's nodes",
+		Short:      "Show the cluster's nodes and Kafka brokers",
 		Long: `Queries the leader, which polls all members. If there is no leader, it shows the
 local view of each endpoint instead and exits 1.`,
 		Example: `  cpnode cluster status
@@ -56,6 +56,7 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 	if s.Archive.State != "" {
 		printArchiveStatus(p, s.Archive)
 	}
+	printBrokers(p, s.Brokers)
 	for _, f := range s.Findings() {
 		if f.NodeID != "" {
 			p.line(f.NodeID + ": " + f.Cause)
@@ -63,6 +64,27 @@ func printCluster(p *printer, s *api.ClusterStatusResponse) {
 			p.linef("%s:\n  %s", f.Title, f.Cause)
 		}
 		printCure(p, f.Cure)
+	}
+}
+
+// printBrokers has a row for each listener.
+func printBrokers(p *printer, brokers []api.BrokerStatus) {
+	for _, b := range brokers {
+		up := "yes"
+		if b.Fenced {
+			up = "NO"
+		}
+		for _, l := range b.Listeners {
+			listener := l.Name
+			if l.Name != l.Protocol {
+				listener += " (" + l.Protocol + ")"
+			}
+			p.row(b.BrokerID, b.Name, up, orDash(b.Rack), l.Addr, listener)
+		}
+	}
+	if len(p.rows) > 0 {
+		p.line("")
+		p.table("BROKER", "NAME", "UP", "ZONE", "KAFKA ADDRESS", "LISTENER")
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 func configCommand() *cobra.Command {
-	return family("config", "Show and validate the configuration", configPrintCommand(), configValidateCommand(), configExampleCommand(), configReferenceCommand())
+	return family("config", "Show and validate the configuration, or import Kafka's",
+		configPrintCommand(), configValidateCommand(), configExampleCommand(), configImportCommand(), configReferenceCommand())
 }
 
 // loadConfig is the configuration that a command was given, checked.

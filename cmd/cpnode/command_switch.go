@@ -16,8 +16,12 @@ import (
 )
 
 func switchCommand() *cobra.Command {
-	return family("switch", "Switch classic topics to diskless",
+	c := family("switch", "For brokers that embed cpnode: switch classic topics to diskless",
 		switchBeginCommand(), switchStatusCommand(), switchOverrideCommand(), switchWatchCommand())
+	c.Long = `These commands are for brokers that embed cpnode as their control plane and keep
+classic topics on local disks. Topics of cpnode's own brokers are always diskless.
+To move topics from Apache Kafka, use MirrorMaker 2.`
+	return c
 }
 
 func switchBeginCommand() *cobra.Command {

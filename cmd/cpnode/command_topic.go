@@ -19,9 +19,9 @@ import (
 )
 
 func topicCommand() *cobra.Command {
-	return family("topic", "Create, describe, alter and delete topics",
+	return family("topic", "Produce and consume records; create, alter and delete topics",
 		topicCreateCommand(), topicListCommand(), topicDescribeCommand(), topicAlterCommand(), topicDeleteCommand(), topicUndeleteCommand(),
-		topicDeleteRecordsCommand(), topicCompactCommand())
+		topicDeleteRecordsCommand(), topicCompactCommand(), topicProduceCommand(), topicConsumeCommand())
 }
 
 func topicCreateCommand() *cobra.Command {
@@ -59,6 +59,7 @@ cpnode topic alter.`,
 		answer, err := createTopic(ctx, s.Client, topic)
 		if err == nil {
 			warnIfUnmarked(ctx, s, topic.TopicID, config)
+			warnIfInert(s.cmd, config)
 		}
 		return s.report(answer, err, func(p *printer) {
 			created := answer.Topics[0]
@@ -135,34 +136,6 @@ func sameConfig(t *ops.DescribeTopicResponse, config map[string]string) error {
 	return fmt.Errorf("topic %s already exists, and nothing was changed: %s%s", t.TopicName, strings.Join(differ, ", "), advice)
 }
 
-func topicListCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use: "list",
-
-		SuggestFor: []string{"topics"},
-		Short:      "List topics, including deleted ones not yet purged",
-		Example:    "  cpnode topic list -o json",
-	}
-	deleted := c.Flags().Bool("deleted", false, "only deleted topics that can be restored")
-	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		all, err := listing.Topics(ctx, s.Client)
-		if err != nil {
-			return err
-		}
-		if *deleted {
-			all.Topics = inTrash(all.Topics)
-			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topics can be restored") })
-		}
-		return s.print(all, func(p *printer) {
-			slices.SortStableFunc(all.Topics, func(a, b ops.TopicInfo) int { return strings.Compare(a.TopicName, b.TopicName) })
-			for _, t := range all.Topics {
-				p.row(t.TopicName, t.TopicID.String(), t.Partitions, t.Origin, at(t.DeletedAt))
-			}
-			p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` creates one", program), "NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED")
-		})
-	})
-}
-
 // pageRows is what a list is asked for at a time.
 const pageRows = listing.PageRows
 
@@ -206,6 +179,9 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
 		p.line("  " + key + "=" + t.Config[key])
+	}
+	if keys := inertKeys(t.Config); len(keys) > 0 && t.Origin != store.OriginClassic.String() {
+		p.line("no effect: " + strings.Join(keys, ", "))
 	}
 	if status := compactionStatus(t); status != "" {
 		p.line(status)

@@ -15,21 +15,31 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/spelling"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 func topicAlterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alter NAME|ID",
-		Short: "Change a topic's configuration",
+		Short: "Change a topic's configuration, or add partitions",
 		Long: `Sets config keys of a topic, or resets them to their defaults. If the change would
-make retention or compaction delete records, it says so and asks for confirmation.`,
+make retention or compaction delete records, it says so and asks for confirmation.
+
+Partitions can only be added. Existing records stay where they are, so the new
+records of a key may go to another partition than its old ones.`,
 		Example: `  cpnode topic alter orders --config retention.ms=86400000
-  cpnode topic alter orders --unset retention.ms`,
+  cpnode topic alter orders --unset retention.ms
+  cpnode topic alter orders --partitions 12`,
 	}
 	set := c.Flags().StringToString("config", nil, "config keys to set, key=value")
 	unset := c.Flags().StringSlice("unset", nil, "config keys to reset to their defaults")
+	partitions := c.Flags().Int32("partitions", 0, "new total number of partitions")
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		grows := s.cmd.Flags().Changed("partitions")
+		if len(*set) == 0 && len(*unset) == 0 && !grows {
+			return usagef("specify --config KEY=VALUE or --unset KEY, or --partitions N")
+		}
 		config, err := alteredConfig(*set, *unset)
 		if err != nil {
 			return err
@@ -38,19 +48,33 @@ make retention or compaction delete records, it says so and asks for confirmatio
 		if err != nil {
 			return err
 		}
-		if err := confirmLoss(ctx, s, *yes, topic, config); err != nil {
-			return err
+		if grows && int(*partitions) < len(topic.Logs) {
+			return fmt.Errorf("topic %s has %s, and none can be removed: --partitions is the new total", topic.TopicName, counted(len(topic.Logs), "partition"))
 		}
-		answer, err := alterTopic(ctx, s.Client, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, Config: config}, *unset)
-		if err == nil {
-			warnIfUnmarked(ctx, s, topic.TopicID, config)
+		return applyAlter(ctx, s, topic, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, NumPartitions: *partitions, Config: config}, *unset, *yes)
+	})
+}
+
+func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string, yes bool) error {
+	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
+		return err
+	}
+	answer, err := alterTopic(ctx, s.Client, change, unset)
+	if err != nil {
+		return err
+	}
+	warnIfUnmarked(ctx, s, topic.TopicID, change.Config)
+	if topic.Origin != store.OriginClassic.String() {
+		warnIfInert(s.cmd, change.Config, unset...)
+	}
+	return s.print(answer, func(p *printer) {
+		p.line("topic " + topic.TopicName + " was updated")
+		if change.NumPartitions > 0 {
+			p.linef("  %s, previously %d", counted(int(change.NumPartitions), "partition"), len(topic.Logs))
 		}
-		return s.report(answer, err, func(p *printer) {
-			p.line("topic " + topic.TopicName + " was updated")
-			for _, key := range slices.Sorted(maps.Keys(config)) {
-				p.line("  " + key + "=" + config[key])
-			}
-		})
+		for _, key := range slices.Sorted(maps.Keys(change.Config)) {
+			p.line("  " + key + "=" + change.Config[key])
+		}
 	})
 }
 
@@ -74,7 +98,7 @@ func confirmLoss(ctx context.Context, s *session, yes bool, t *ops.DescribeTopic
 	case canPrompt(s.cmd):
 		loss += compactionEffect(t) + " "
 	case !yes:
-		fmt.Fprintln(s.cmd.ErrOrStderr(), "warning:", printable(compactionEffect(t)))
+		warn(s.cmd, compactionEffect(t))
 	}
 	if loss == "" {
 		return nil
@@ -102,9 +126,6 @@ func alterTopic(ctx context.Context, client *api.Client, topic ops.CreateTopic, 
 
 // alteredConfig is what keys are to be: a key that is unset is given its default.
 func alteredConfig(set map[string]string, unset []string) (map[string]string, error) {
-	if len(set) == 0 && len(unset) == 0 {
-		return nil, usagef("specify --config KEY=VALUE or --unset KEY")
-	}
 	config, known := topicConfig(set), ops.TopicConfigKeys()
 	if config == nil {
 		config = map[string]string{}

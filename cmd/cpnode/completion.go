@@ -46,12 +46,19 @@ func (f *clientFlags) completeArgument(cmd *cobra.Command, args []string, prefix
 	return f.offer(cmd, source, prefix), cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeFlag panics if the command has no such flag.
 func (f *clientFlags) completeFlag(c *cobra.Command, flag string, source nameSource) {
-	err := c.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	completeFlagWith(c, flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		return f.offer(cmd, source, prefix), cobra.ShellCompDirectiveNoFileComp
 	})
-	if err != nil {
+}
+
+func completeWords(c *cobra.Command, flag string, words ...string) {
+	completeFlagWith(c, flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// completeFlagWith panics if the command has no such flag.
+func completeFlagWith(c *cobra.Command, flag string, complete cobra.CompletionFunc) {
+	if err := c.RegisterFlagCompletionFunc(flag, complete); err != nil {
 		panic(err)
 	}
 }
@@ -70,6 +77,10 @@ func (f *clientFlags) offer(cmd *cobra.Command, source nameSource, prefix string
 	if err != nil {
 		return nil
 	}
+	return offerable(names, prefix)
+}
+
+func offerable(names []string, prefix string) []string {
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) || !plainName.MatchString(name) })
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -126,10 +137,12 @@ func userNames(ctx context.Context, client *api.Client, _ string) ([]string, err
 	return nameEach(all.Users, func(u ops.UserInfo) string { return u.Name }), nil
 }
 
-func nameEach[T any](items []T, name func(T) string) []string {
-	names := make([]string, len(items))
+func nameEach[T any](items []T, name func(T) string) []string { return mapEach(items, name) }
+
+func mapEach[T, U any](items []T, convert func(T) U) []U {
+	converted := make([]U, len(items))
 	for i, item := range items {
-		names[i] = name(item)
+		converted[i] = convert(item)
 	}
-	return names
+	return converted
 }

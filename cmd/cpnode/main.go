@@ -1,4 +1,4 @@
-// Command cpnode is the control plane of a diskless Kafka: a node of a cluster, and
+// Command cpnode is a Kafka broker that stores records in object storage: a node of a cluster, and
 // the tools to try it, to operate it and to look into what it stored.
 package main
 

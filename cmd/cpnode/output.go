@@ -28,6 +28,7 @@ const (
 func addOutputFlag(c *cobra.Command) *outputFormat {
 	o := outputText
 	c.Flags().VarP(&o, "output", "o", "output format: text or json")
+	completeWords(c, "output", string(outputText), string(outputJSON))
 	return &o
 }
 
@@ -164,6 +165,24 @@ func size(bytes int64) string {
 		value, prefix = value/unit, prefix+1
 	}
 	return fmt.Sprintf("%.1f %ciB", value, "KMGTPE"[prefix])
+}
+
+// duration shows seconds in their two largest units, rounded up: 45s, 2m1s, 3h20m, 9d4h.
+func duration(seconds int64) string {
+	minutes, hours := (seconds+59)/60, (seconds+3599)/3600
+	switch {
+	case seconds < 60:
+		return fmt.Sprintf("%ds", seconds)
+	case seconds < 3600:
+		return fmt.Sprintf("%dm%ds", seconds/60, seconds%60)
+	case minutes < 24*60:
+		return fmt.Sprintf("%dh%dm", minutes/60, minutes%60)
+	}
+	return fmt.Sprintf("%dd%dh", hours/24, hours%24)
+}
+
+func warn(cmd *cobra.Command, text string) {
+	fmt.Fprintln(cmd.ErrOrStderr(), "warning:", printable(text))
 }
 
 // known shows a number, - for one that is not known.

@@ -15,12 +15,15 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:     "cpnode",
 		Version: release(),
-		Short:   "The control plane of a diskless Kafka, without a database",
-		Long: `cpnode assigns offsets to record batches, tracks which object contains each batch,
-and decides when an object can be deleted: three nodes, one raft log, no database.`,
-		Example: `  cpnode demo                              run a cluster and kill its leader under load
-  cpnode dev                               run a single node for development
-  cpnode topic create orders --partitions 3`,
+		Short:   "A Kafka broker that stores records in object storage",
+		Long: `cpnode is a Kafka broker that stores records in S3, GCS or Azure Blob Storage.
+Kafka clients and tools connect to it unchanged. It is one binary that runs a
+cluster and manages it, with no ZooKeeper, no database and no partitions to move.`,
+		Example: `  cpnode dev                                     run a broker on 127.0.0.1:9092
+  echo hello | cpnode topic produce greetings    in a second terminal
+  cpnode topic consume greetings --group me --exit
+  cpnode group describe me                       members, offsets and lag
+  cpnode config import server.properties         convert a Kafka configuration`,
 		Args:          unknownCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors: true,
@@ -29,8 +32,9 @@ and decides when an object can be deleted: three nodes, one raft log, no databas
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
+	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), txnCommand())
 	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Manage a cluster:", clusterCommand(), topicCommand(), txnCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
+	addCommands(root, "Manage a cluster:", clusterCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())

@@ -63,10 +63,22 @@ func TestTLSPorts(t *testing.T) {
 	mustRun(t, append([]string{"topic", "create", "orders"}, n.flags(n.user)...)...)
 	require.Contains(t, mustRun(t, append([]string{"cluster", "status", "-o=json"}, n.flags(n.user)...)...), strings.TrimPrefix(n.https, "https://"))
 	t.Run("kafka", n.testKafka)
+	t.Run("Kafka verbs", n.testKafkaVerbs)
 	t.Run("command line", n.testCommandLine)
 	t.Run("Go client", n.testGoClient)
 	t.Run("new certificate", n.testNewCertificate)
 	require.NoError(t, n.Stop())
+}
+
+func (n *tlsNode) testKafkaVerbs(t *testing.T) {
+	own := " " + strings.Join(n.flags(n.user), " ")
+	trusting := "security.protocol=SSL\nbootstrap.servers=" + n.kafka + "\nssl.truststore.type=PEM\nssl.truststore.location=" + n.ca.File
+	store := secretFile(t, string(certs.Read(t, n.user.KeyFile, n.user.CertFile)))
+	runSteps(t, []step{
+		{exitOK, "hello\n", "topic produce secure" + own, "1 record written"},
+		{exitOK, "", "topic consume secure -e --command-config " + secretFile(t, trusting+"\nssl.keystore.location="+store), "^hello\n$"},
+		{exitFailed, "", "topic consume secure -e --command-config " + secretFile(t, "security.protocol=SSL\nbootstrap.servers="+n.kafka), "specify its CA"},
+	})
 }
 
 func (n *tlsNode) testKafka(t *testing.T) {

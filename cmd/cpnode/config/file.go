@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,9 @@ type setting struct {
 // Errors begin with the line.
 func parseFile(data []byte) ([]setting, error) {
 	root, err := onlyDocument(data)
+	if (err != nil || root != nil && root.Kind != yaml.MappingNode) && looksLikeProperties(data) {
+		return nil, errors.New("must be lines of `key: value`, not `key=value`; " + importHint)
+	}
 	if err != nil || root == nil {
 		return nil, err
 	}
@@ -104,7 +108,7 @@ func (r *fileReader) mapping(prefix string, node *yaml.Node) error {
 			continue
 		}
 		if !known {
-			return fmt.Errorf("line %d: %s: unknown key%s", line, name, spelling.Suggest(name, r.names))
+			return fmt.Errorf("line %d: %s: unknown key%s", line, name, cmp.Or(kafkaHint(name), spelling.Suggest(name, r.names)))
 		}
 		text, ok := plainValue(k, value)
 		switch {

@@ -1,0 +1,288 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// registrationPatience is how long the broker of a node that has just started may take to register.
+const registrationPatience = 2 * time.Second
+
+// kafkaFlags are what a verb takes that speaks the Kafka protocol.
+type kafkaFlags struct {
+	*clientFlags
+	bootstrap  []string
+	properties string
+}
+
+// kafkaSession is such a verb under way.
+type kafkaSession struct {
+	*kafkaclient.Client
+	cmd   *cobra.Command
+	flags *kafkaFlags
+	http  *api.Client // nil if only Kafka's address is known
+}
+
+func addKafkaFlags(c *cobra.Command) *kafkaFlags {
+	f := &kafkaFlags{clientFlags: addClientFlags(c)}
+	c.Flags().StringSliceVarP(&f.bootstrap, "bootstrap-server", "b", nil, "Kafka brokers, host:port; default: those that the nodes report")
+	c.Flags().StringVar(&f.properties, "command-config", "", "client.properties file with the TLS and SASL settings for Kafka")
+	c.Flag("data-dir").Usage = "find the brokers through the node running in this data directory; this is no Kafka login"
+	c.Flag("token-file").Usage = "find the brokers with the token in this file; this is no Kafka login; env " + config.TokenFileEnv
+	return f
+}
+
+// run connects, and has act do the verb's work.
+func (f *kafkaFlags) run(cmd *cobra.Command, act func(context.Context, *kafkaSession) error) error {
+	ctx, s := cmd.Context(), &kafkaSession{cmd: cmd, flags: f}
+	c, err := f.kafkaConfig()
+	if err != nil {
+		return err
+	}
+	if len(c.Brokers) == 0 || cmd.Flags().Changed("endpoints") || f.login.dataDir != "" {
+		if s.http, err = f.httpClient(c); err != nil {
+			return err
+		}
+		defer s.http.Close()
+	}
+	if len(c.Brokers) > 0 {
+		s.Client, err = kafkaclient.Connect(ctx, c)
+	} else {
+		s.Client, err = f.discover(ctx, s.http, c)
+	}
+	if err != nil {
+		return f.explain(err, c)
+	}
+	defer s.Close()
+	err = act(ctx, s)
+	switch {
+	case errors.Is(err, kafkaclient.ErrNoTopic):
+		return fmt.Errorf("%w; `%s topic list` lists the topics, and `topic create` adds one", err, program)
+	case errors.Is(err, kafkaclient.ErrNoGroup):
+		return fmt.Errorf("%w; `%s group list` lists the groups", err, program)
+	}
+	return err
+}
+
+func (s *kafkaSession) print(answer any, text func(*printer)) error {
+	return s.flags.output.print(s.cmd, answer, text)
+}
+
+// kafkaConfig lays the flags over the properties file. It has no brokers unless one of them names some.
+func (f *kafkaFlags) kafkaConfig() (c kafkaclient.Config, err error) {
+	if f.properties != "" {
+		c, err = f.readProperties()
+	} else {
+		c, err = f.ownCredentials()
+	}
+	if len(f.bootstrap) > 0 {
+		c.Brokers = f.bootstrap
+	} else if f.login.command.Flags().Changed("endpoints") {
+		c.Brokers = nil
+	}
+	for i, broker := range c.Brokers {
+		scheme, addr, named := strings.Cut(strings.TrimSpace(broker), "://") // Java takes PLAINTEXT://host:port
+		if c.Brokers[i] = addr; !named {
+			c.Brokers[i] = scheme
+		}
+		if _, _, bad := net.SplitHostPort(c.Brokers[i]); bad != nil || named && strings.HasPrefix(scheme, "http") {
+			return c, usagef("--bootstrap-server: %q is not the host:port of a Kafka listener; URLs of nodes go to --endpoints", broker)
+		}
+	}
+	return c, err
+}
+
+func (f *kafkaFlags) readProperties() (c kafkaclient.Config, err error) {
+	file, err := properties.ReadFile(f.properties)
+	if err != nil {
+		return c, usagef("--command-config: %w", err)
+	}
+	if c, err = kafkaclient.FromProperties(file); err != nil {
+		return c, usagef("--command-config: %s: %w", f.properties, err)
+	}
+	for key, flag := range map[string]string{"group.id": "group", "isolation.level": "read-committed", "auto.offset.reset": "offset", "compression.type": "compression"} {
+		if own := f.login.command.Flags().Lookup(flag); own != nil && !own.Changed && file.Get(key) != "" {
+			warn(f.login.command, fmt.Sprintf("%s in %s is ignored: use --%s", key, f.properties, flag))
+		}
+	}
+	return c, nil
+}
+
+// ownCredentials are those that the other verbs send over HTTP, but for a token, which no Kafka listener takes.
+func (f *kafkaFlags) ownCredentials() (c kafkaclient.Config, err error) {
+	if f.tls != (tlsFlags{}) && len(f.bootstrap) > 0 {
+		if c.TLS, err = f.tls.config(); err != nil {
+			return c, err
+		}
+	}
+	l := &f.login
+	if l.user == "" || l.command.Flags().Changed("token-file") {
+		return c, nil
+	}
+	if len(f.bootstrap) == 0 {
+		_, err = f.clientConfig(f.patience) // which settles the spaces around a password
+	}
+	if err == nil && l.password == "" {
+		l.password, err = l.readPassword()
+	}
+	c.User, c.Password = l.user, l.password
+	return c, err
+}
+
+// httpClient uses the credentials of the properties file where the flags have none.
+func (f *kafkaFlags) httpClient(kafka kafkaclient.Config) (*api.Client, error) {
+	c, err := f.clientConfig(f.patience)
+	if err != nil {
+		return nil, err
+	}
+	if f.properties != "" && f.login.dataDir == "" {
+		// SCRAM keeps a password off the network, and so must this.
+		if c.User == "" && c.Token == "" && !slices.ContainsFunc(c.Endpoints, inCleartext) {
+			c.User, c.Password = kafka.User, kafka.Password
+		}
+		if f.tls == (tlsFlags{}) && kafka.TLS != nil {
+			c.TLS = kafka.TLS.Clone()
+		}
+	}
+	return api.NewClient(c)
+}
+
+func inCleartext(endpoint string) bool {
+	addr, plain := strings.CutPrefix(endpoint, "http://")
+	return plain && !hostport.Loopback(strings.TrimSuffix(addr, "/"))
+}
+
+// discover connects to the first of the cluster's listeners that lets this client in.
+func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclient.Config) (*kafkaclient.Client, error) {
+	brokers, err := awaitBrokers(ctx, http)
+	if err != nil {
+		return nil, err
+	}
+	secure, trust := c.TLS != nil, c.TLS
+	if f.properties == "" {
+		secure = f.tls.cert != "" || strings.HasPrefix(f.endpoints[0], "https://")
+		if trust, err = f.tls.config(); err != nil {
+			return nil, err
+		}
+	}
+	routes := listenersToTry(brokers, secure, c.User != "")
+	if f.properties != "" { // the file has chosen the protocol
+		routes = slices.DeleteFunc(routes, func(r route) bool { return r.UsesTLS() != secure })
+	}
+	var failures []error
+	for _, r := range routes {
+		if c.Brokers, c.TLS = r.addrs, nil; r.UsesTLS() {
+			c.TLS = trust
+		}
+		client, err := kafkaclient.Connect(ctx, c)
+		if err == nil || ctx.Err() != nil || errors.Is(err, kafkaclient.ErrLogin) {
+			return client, err
+		}
+		failures = append(failures, fmt.Errorf("listener %s: %w", r.Name, err))
+	}
+	return nil, cmp.Or(errors.Join(failures...), errors.New("no Kafka listener of the cluster has the security.protocol of --command-config"))
+}
+
+func awaitBrokers(ctx context.Context, http *api.Client) ([]api.BrokerStatus, error) {
+	for deadline := time.Now().Add(registrationPatience); ; sleep.For(ctx, 50*time.Millisecond) {
+		brokers, err := http.Brokers(ctx)
+		if ops.HasCode(err, ops.UnknownOperation) {
+			return nil, errors.New("the node runs an earlier release, which does not report its Kafka address: use --bootstrap-server")
+		}
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			return nil, errors.New("--endpoints: the server closed the connection; if that is a Kafka listener, use --bootstrap-server")
+		}
+		if brokers = slices.DeleteFunc(brokers, func(b api.BrokerStatus) bool { return b.Fenced }); err != nil || len(brokers) > 0 {
+			return brokers, err
+		}
+		if time.Now().After(deadline) {
+			return nil, errors.New("the cluster has no Kafka broker in service: start a node with --kafka.listen.addr " +
+				"(cpnode dev has none if another process has port 9092), or use --bootstrap-server")
+		}
+	}
+}
+
+// route is one listener, with its address on each broker.
+type route struct {
+	ops.Listener
+	addrs []string
+}
+
+// listenersToTry puts first those that fit the client. One that uses TLS does not fall back to plaintext, unless the
+// cluster has no TLS listener at all.
+func listenersToTry(brokers []api.BrokerStatus, secure, logsIn bool) (routes []route) {
+	for _, b := range brokers {
+		for _, l := range b.Listeners {
+			i := slices.IndexFunc(routes, func(r route) bool { return r.Name == l.Name && r.Protocol == l.Protocol })
+			if i < 0 {
+				i, routes = len(routes), append(routes, route{Listener: l})
+			}
+			routes[i].addrs = append(routes[i].addrs, l.Addr)
+		}
+	}
+	if secure && slices.ContainsFunc(routes, route.UsesTLS) {
+		routes = slices.DeleteFunc(routes, func(r route) bool { return !r.UsesTLS() })
+	}
+	misfit := func(r route) (n int) {
+		if r.UsesTLS() != secure {
+			n++
+		}
+		if r.RequiresSASL() && !logsIn {
+			n += 2
+		}
+		return n
+	}
+	slices.SortStableFunc(routes, func(a, b route) int { return misfit(a) - misfit(b) })
+	return routes
+}
+
+// explain adds the likely cure where a broker hung up, which is all that it tells a client that it does not know.
+func (f *kafkaFlags) explain(err error, c kafkaclient.Config) error {
+	switch {
+	case !errors.Is(err, kafkaclient.ErrHungUp):
+		return err
+	case f.properties != "" || c.User != "":
+		return fmt.Errorf("%w; check whether the listener uses TLS, and whether it requires SASL or a client certificate", err)
+	case f.login.tokenFile != "" || f.login.dataDir != "":
+		return fmt.Errorf("%w; a token or --data-dir is no login for a Kafka listener: use --user, --cert-file or --command-config", err)
+	}
+	return fmt.Errorf("%w; it may require a login or TLS: use --user, --ca-file, --cert-file or --command-config", err)
+}
+
+// kafkaNames lists what a user may see over the Kafka protocol.
+type kafkaNames func(*kafkaclient.Client, context.Context) ([]string, error)
+
+// completion offers names without needing a permission on the cluster. most is how many arguments the verb takes.
+func (f *kafkaFlags) completion(source kafkaNames, most int) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, prefix string) (names []string, _ cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionPatience)
+		defer cancel()
+		cmd.SetContext(ctx)
+		cmd.SetIn(strings.NewReader("")) // without a terminal, no password is asked for
+		if len(args) < most {
+			_ = f.run(cmd, func(ctx context.Context, s *kafkaSession) (err error) { // the command itself will say what fails
+				names, err = source(s.Client, ctx)
+				return err
+			})
+		}
+		return offerable(names, prefix), cobra.ShellCompDirectiveNoFileComp
+	}
+}

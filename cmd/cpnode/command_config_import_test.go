@@ -1,0 +1,113 @@
+package main
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/test/certs"
+)
+
+const productionProperties = `# broker 3
+process.roles=broker,controller
+node.id = 3
+controller.quorum.voters=1@k1:9093,2@k2:9093,3@k3:9093
+controller.listener.names=CONTROLLER
+listeners=internal://0.0.0.0:9092,\
+    EXTERNAL://0.0.0.0:9094, CONTROLLER://:9093
+advertised.listeners=INTERNAL://k3.example.org:9092,EXTERNAL://kafka-3.example.org:9094
+listener.security.protocol.map=CONTROLLER:SSL,INTERNAL:SASL_PLAINTEXT,EXTERNAL:SASL_SSL
+listener.name.internal.plain.sasl.jaas.config=PlainLoginModule required \
+    username="admin" password="hunter2"
+    user_hunter2="hunter2";
+ssl.keystore.location=/etc/kafka/hunter2.jks
+ssl.keystore.password=hunter2
+hunter2.again
+ssl.client.auth=required
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:admin;User:CN=k3,O=Acme Corp
+broker.rack: eu-1c
+log.dirs=/data/a,/data/b
+log.retention.hours=72
+log.retention.bytes=-1
+message.max.bytes=10485760
+auto.create.topics.enable=FALSE
+log.cleaner.enable true
+num.partitions=${hunter2}
+group.max.size=2147483647
+vendor.plugin.token=hunter2
+`
+
+// importing also has the result pass the check that serve makes.
+func importing(t *testing.T, text string, flags ...string) (imported config.Imported, report string) {
+	args := append([]string{"config", "import", secretFile(t, text), "--data-dir", filepath.Join(t.TempDir(), "data")}, flags...)
+	r, asJSON := cpnode(t, args...), mustRun(t, append(args, "-o=json")...)
+	require.NoError(t, json.Unmarshal([]byte(asJSON), &imported))
+	require.Equal(t, imported.File, r.stdout)
+	require.NotContains(t, r.stderr+asJSON, "hunter2")
+	mustRun(t, "config", "validate", "--config", secretFile(t, r.stdout))
+	return imported, r.stderr
+}
+
+func TestConfigImport(t *testing.T) {
+	t.Parallel()
+	own, store := certs.New(t).Issue(t.TempDir()), "file://"+t.TempDir()
+	imported, report := importing(t, "\ufeff"+strings.ReplaceAll(productionProperties, "\n", "\r\n"),
+		"--tls.cert.file", own.CertFile, "--tls.key.file", own.KeyFile, "--object.store.url", store)
+	delete(imported.Settings, "data.dir")
+	require.Equal(t, map[string]string{
+		"node.id": "3", "broker.rack": "eu-1c", "super.users": "User:admin;User:CN=k3,O=Acme Corp", "object.store.url": store,
+		"listeners":                      "INTERNAL://0.0.0.0:9092,EXTERNAL://0.0.0.0:9094",
+		"advertised.listeners":           "INTERNAL://k3.example.org:9092,EXTERNAL://kafka-3.example.org:9094",
+		"listener.security.protocol.map": "INTERNAL:SASL_PLAINTEXT,EXTERNAL:SASL_SSL",
+		"log.retention.hours":            "72", "log.retention.bytes": "-1", "message.max.bytes": "10485760", "auto.create.topics.enable": "false",
+		"compaction.enable": "true", "tls.cert.file": own.CertFile, "tls.key.file": own.KeyFile,
+	}, imported.Settings)
+	for _, line := range []string{
+		`12 +\(not shown\)`, `14 +ssl.keystore.password`, `20 +log.dirs +records are in the object store`, `num.partitions +its value is a variable`,
+		`group.max.size +group.max.size must be 1 to`, `vendor.plugin.token +cpnode has no such setting`, "TODO: This is a cluster of one node", "cpnode access on",
+	} {
+		require.Regexp(t, line, report)
+	}
+
+	imported, report = importing(t, productionProperties)
+	require.Equal(t, "INTERNAL://0.0.0.0:9092", imported.Settings["listeners"])
+	require.Contains(t, report, "The listener EXTERNAL (SASL_SSL) is left out")
+
+	imported, report = importing(t, "broker.id=0\nzookeeper.connect=localhost:2181\nadvertised.listeners=SSL://a:1")
+	require.Contains(t, report, "SSL is advertised")
+	require.Equal(t, "PLAINTEXT://:9092", imported.Settings["listeners"])
+	require.NotContains(t, imported.Settings, "kafka.insecure")
+	require.Contains(t, report, "cpnode's keeps them")
+}
+
+func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {
+	t.Parallel()
+	ca := certs.New(t)
+	own := ca.Issue(t.TempDir())
+	text := "node.id=1\nlisteners=SSL://localhost:9093\nssl.client.auth=required\nssl.keystore.location=" + secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile)))
+	imported, _ := importing(t, text)
+	require.Empty(t, imported.Settings["listeners"], "no CA could check them")
+	imported, _ = importing(t, text+"\nssl.truststore.location="+ca.File)
+	require.Subset(t, imported.Settings, map[string]string{"listeners": "SSL://localhost:9093", "tls.client.auth": "required", "tls.client.ca.file": ca.File})
+}
+
+func TestKafkaFilesGetHints(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ command, text, says string }{
+		{"import", "process.roles=controller\nnode.id=1", "a controller's file"},
+		{"import", "bootstrap.servers=a:1", "no setting of a Kafka broker"},
+		{"import", "listeners=A://:9092", "has no security protocol"},
+		{"validate --config", productionProperties, "config import"},
+		{"validate --config", "node.id=1\n", "config import"},
+		{"validate --config", "node.id: a\nlog.dirs: /data", "line 2: log.dirs: unknown key; it is Apache Kafka's: .*data.dir"},
+		{"validate --config", "broker.id: 1", "use node.id"},
+		{"validate --config", "nod.id: 1", "did you mean node.id"},
+	} {
+		require.Regexp(t, c.says, typing(t, exitUsage, "", "config "+c.command+" "+secretFile(t, c.text)))
+	}
+}

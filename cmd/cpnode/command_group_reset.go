@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+)
+
+func groupResetCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "reset GROUP --to POSITION",
+
+		SuggestFor: []string{"seek", "reset-offsets", "rewind"},
+		Short:      "Move a group's committed offsets",
+		Long: `Shows the new offsets, asks for confirmation, and commits them. The group must have
+no members. It covers all partitions of the topics that the group has committed;
+with --topic it also creates a group. Requires the permission read on the group
+and the topics.
+
+` + positionHelp,
+		Example: `  cpnode group reset billing --to start
+  cpnode group reset billing --to -1h --dry-run
+  cpnode group reset billing --to 1500 --topic orders:2 --yes
+  cpnode group reset billing --shift-by 1 --topic orders:2     skip a record`,
+	}
+	f, yes, o := addKafkaFlags(c), addYesFlag(c), kafkaclient.ResetOptions{}
+	to := c.Flags().String("to", "", "position to move to")
+	c.Flags().Int64Var(&o.ShiftBy, "shift-by", 0, "move the committed offsets by this many records instead; may be negative")
+	topics := c.Flags().StringArrayP("topic", "t", nil, "only this topic, or its partitions: orders:0,2; may be repeated")
+	dryRun := c.Flags().Bool("dry-run", false, "show the change without making it")
+	c.ValidArgsFunction = f.completion((*kafkaclient.Client).GroupIDs, 1)
+	completeFlagWith(c, "topic", f.completion((*kafkaclient.Client).TopicNames, 2))
+	completeWords(c, "to", "start", "end")
+	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if o.Group = args[0]; (*to == "") == (o.ShiftBy == 0) {
+			return usagef("specify one of --to and --shift-by, such as --to start")
+		}
+		if o.To, err = kafkaclient.ParsePosition(*to, time.Now()); err != nil && *to != "" {
+			return usagef("--to: %w", err)
+		}
+		if o.Topics, err = parseTopicPartitions(*topics); err != nil {
+			return err
+		}
+		return f.run(cmd, func(ctx context.Context, s *kafkaSession) error { return resetGroup(ctx, s, o, *dryRun, *yes) })
+	}
+	return c
+}
+
+// parseTopicPartitions reads TOPIC or TOPIC:0,1,2, as kafka-consumer-groups does.
+func parseTopicPartitions(items []string) (map[string][]int32, error) {
+	topics := map[string][]int32{}
+	for _, item := range items {
+		name, list, some := strings.Cut(item, ":")
+		earlier, repeated := topics[name]
+		if name == "" || strings.Contains(name, ",") || repeated && (earlier == nil || !some) {
+			return nil, usagef("--topic: %q is not another TOPIC or TOPIC:0,1; repeat the flag for several topics", item)
+		}
+		if topics[name] = earlier; !some {
+			continue
+		}
+		for text := range strings.SplitSeq(list, ",") {
+			p, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+			if err != nil {
+				return nil, usagef("--topic: %q is not a partition", text)
+			}
+			topics[name] = append(topics[name], int32(p))
+		}
+	}
+	return topics, nil
+}
+
+func resetGroup(ctx context.Context, s *kafkaSession, o kafkaclient.ResetOptions, dryRun, yes bool) error {
+	plan, err := s.PlanReset(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err := showReset(s, plan, !dryRun && !yes); err != nil {
+		return err
+	}
+	what, outcome := fmt.Sprintf("group %s in %s", plan.Group, counted(len(plan.Partitions), "partition")), "dry run: nothing was changed"
+	if plan.NewGroup {
+		what = "new " + what
+	}
+	if !dryRun {
+		if err := confirmed(s.cmd, yes, "Reset the offsets of "+what+"?"); err != nil {
+			return err
+		}
+		if err := s.ApplyReset(ctx, plan); err != nil {
+			return err
+		}
+		outcome = "reset the offsets of " + what
+	}
+	return s.print(plan, func(p *printer) { p.line(outcome) })
+}
+
+// showReset prints the table. Beside JSON it goes to standard error, and only before a question.
+func showReset(s *kafkaSession, plan *kafkaclient.Reset, asks bool) error {
+	p := printer{w: s.cmd.OutOrStdout()}
+	if *s.flags.output == outputJSON {
+		if p.w = s.cmd.ErrOrStderr(); !asks {
+			return nil
+		}
+	}
+	for _, c := range plan.Partitions {
+		p.row(c.Topic, c.Partition, known(c.Offset), c.NewOffset, knownAs(c.Offset, fmt.Sprintf("%+d", c.NewOffset-c.Offset)), c.LagRecords)
+	}
+	p.table("TOPIC", "PARTITION", "COMMITTED", "NEW", "CHANGE", "NEW LAG")
+	return p.err
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+)
+
+// positionHelp is for the help of the verbs that take one.
+const positionHelp = `A position applies to each partition, and stays within it:
+  start, end              its first record, or after its last
+  1500                    an offset
+  -10                     10 records before the end
+  -1h, -7d                that long ago
+  2026-01-31T08:00:00Z    a timestamp; UTC without a zone; or @UNIX_TIME`
+
+const recordFieldNames = "topic, partition, offset, timestamp, key, headers, value"
+
+func topicConsumeCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "consume NAME",
+
+		SuggestFor: []string{"consume", "read", "tail", "cat"},
+		Short:      "Print the records of a topic",
+		Long: `Prints each record's value on a line, and waits for more until Ctrl-C. Control
+characters are escaped on a terminal only. -o json prints one object per record,
+with base64 for what is not UTF-8.
+
+With --group it continues from the group's offsets, and commits exactly the records
+that it has printed. Requires the permission read on the topic, and on the group.
+
+` + positionHelp,
+		Example: `  cpnode topic consume greetings --exit
+  cpnode topic consume orders --offset -1h --print timestamp,key,value
+  cpnode topic consume orders --partitions 2 --offset 1500 -n 1 -o json
+  cpnode topic consume orders --group billing -n 100
+  cpnode topic consume orders -b kafka:9093 --command-config client.properties`,
+	}
+	f, o := addKafkaFlags(c), kafkaclient.ConsumeOptions{}
+	from := c.Flags().String("offset", "start", "position to start at; with a group, only where it has no commit")
+	fields := c.Flags().StringSlice("print", []string{"value"}, "fields to print, separated by tabs: "+recordFieldNames)
+	c.Flags().Int64VarP(&o.Count, "num", "n", 0, "stop after this many records")
+	c.Flags().BoolVarP(&o.UntilEnd, "exit", "e", false, "stop at the current end of the topic")
+	c.Flags().StringVarP(&o.Group, "group", "g", "", "consume as a member of this consumer group")
+	c.Flags().Int32SliceVarP(&o.Partitions, "partitions", "p", nil, "partitions to read, such as 0,2")
+	c.Flag("partitions").DefValue = "all"
+	c.Flags().BoolVar(&o.ReadCommitted, "read-committed", false, "leave out records of open and aborted transactions")
+	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
+	completeFlagWith(c, "group", f.completion((*kafkaclient.Client).GroupIDs, 2))
+	completeWords(c, "offset", "start", "end")
+	completeWords(c, "print", strings.Split(recordFieldNames, ", ")...)
+	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		o.Topic, o.Warn = args[0], func(text string) { warn(cmd, text) }
+		if o.From, err = kafkaclient.ParsePosition(*from, time.Now()); err != nil {
+			return usagef("--offset: %w", err)
+		}
+		if o.Format, err = recordFormat(*f.output, *fields, isTerminal(cmd.OutOrStdout())); err != nil {
+			return err
+		}
+		if err := checkConsume(cmd, &o, *f.output); err != nil {
+			return err
+		}
+		return f.run(cmd, func(ctx context.Context, s *kafkaSession) error { return consume(ctx, s, o) })
+	}
+	return c
+}
+
+func checkConsume(cmd *cobra.Command, o *kafkaclient.ConsumeOptions, output outputFormat) error {
+	switch given := cmd.Flags().Changed; {
+	case given("num") && o.Count < 1:
+		return usagef("--num: must be > 0")
+	case given("group") && o.Group == "":
+		return usagef("--group: must not be empty")
+	case o.Group != "" && len(o.Partitions) > 0:
+		return usagef("--group, --partitions: use only one of them; a group assigns the partitions")
+	case given("print") && output == outputJSON:
+		return usagef("--print: applies to text; -o json has all fields")
+	case given("offset") && o.Group != "":
+		warn(cmd, fmt.Sprintf("--offset applies only where group %s has no commit; `%s group reset` moves its offsets", o.Group, program))
+	}
+	return nil
+}
+
+// consume ends quietly when the reader of its pipe does, as `head` does. SIGPIPE would end it without leaving the group.
+func consume(ctx context.Context, s *kafkaSession, o kafkaclient.ConsumeOptions) error {
+	pipe := make(chan os.Signal, 1)
+	signal.Notify(pipe, syscall.SIGPIPE)
+	defer signal.Stop(pipe)
+	if err := s.Consume(ctx, s.cmd.OutOrStdout(), o); !errors.Is(err, syscall.EPIPE) {
+		return err
+	}
+	return nil
+}
+
+var recordFields = map[string]func(*kgo.Record) []byte{
+	"topic":     func(r *kgo.Record) []byte { return []byte(r.Topic) },
+	"partition": func(r *kgo.Record) []byte { return strconv.AppendInt(nil, int64(r.Partition), 10) },
+	"offset":    func(r *kgo.Record) []byte { return strconv.AppendInt(nil, r.Offset, 10) },
+	"timestamp": func(r *kgo.Record) []byte { return r.Timestamp.UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z") },
+	"key":       func(r *kgo.Record) []byte { return r.Key },
+	"value":     func(r *kgo.Record) []byte { return r.Value },
+	"headers": func(r *kgo.Record) []byte {
+		return []byte(strings.Join(nameEach(r.Headers, func(h kgo.RecordHeader) string { return h.Key + "=" + string(h.Value) }), ","))
+	},
+}
+
+// recordFormat leaves the bytes of a record as they are, except on a terminal, which would act on some of them.
+func recordFormat(output outputFormat, names []string, terminal bool) (func([]byte, *kgo.Record) []byte, error) {
+	if output == outputJSON && terminal {
+		return func(line []byte, r *kgo.Record) []byte {
+			return appendPrintableJSON(line, kafkaclient.AppendJSON(nil, r))
+		}, nil
+	}
+	if output == outputJSON {
+		return kafkaclient.AppendJSON, nil
+	}
+	if len(names) == 0 {
+		names = []string{""}
+	}
+	for _, name := range names {
+		if recordFields[name] == nil {
+			return nil, usagef("--print: %q is not one of %s", name, recordFieldNames)
+		}
+	}
+	return func(line []byte, r *kgo.Record) []byte {
+		for _, name := range names {
+			switch field := recordFields[name](r); {
+			case !terminal:
+				line = append(line, field...)
+			case field == nil:
+				line = append(line, "<null>"...)
+			default:
+				line = append(line, printable(string(field))...)
+			}
+			line = append(line, '\t')
+		}
+		return append(line[:len(line)-1], '\n')
+	}, nil
+}
+
+// appendPrintableJSON also escapes what JSON allows in a string and a terminal acts on, such as C1 controls.
+func appendPrintableJSON(line, object []byte) []byte {
+	for _, r := range string(object) {
+		if unicode.IsGraphic(r) || r == '\n' {
+			line = utf8.AppendRune(line, r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			line = fmt.Appendf(line, `\u%04x`, unit)
+		}
+	}
+	return line
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// ratePatience is how long a list waits for the second overview scan, from which on there are rates.
+const ratePatience = 2 * time.Second
+
+// topicList is the output of `cpnode topic list -o json`: that of list-topics, and more.
+type topicList struct {
+	Topics   []listedTopic `json:"topics"`
+	Next     string        `json:"next"`
+	WindowMs int64         `json:"window_ms"` // of records_written
+}
+
+// listedTopic has -1 for what is not known.
+type listedTopic struct {
+	ops.TopicInfo
+	Bytes          int64 `json:"bytes"`
+	Records        int64 `json:"records"`
+	RecordsWritten int64 `json:"records_written"`
+}
+
+func topicListCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "list",
+
+		SuggestFor: []string{"topics"},
+		Short:      "List topics with their sizes and rates",
+		Long: `Lists topics, including deleted ones that are not purged yet. Sizes and rates are
+from the node's last overview scan, for the 1,000 largest topics. RECORDS counts
+offsets, so it includes transaction markers and compacted records.`,
+		Example: "  cpnode topic list\n  cpnode topic list -o json",
+	}
+	deleted := c.Flags().Bool("deleted", false, "only deleted topics that can be restored")
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		all, err := listing.Topics(ctx, s.Client)
+		if err != nil {
+			return err
+		}
+		if *deleted {
+			all.Topics = inTrash(all.Topics)
+			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topics can be restored") })
+		}
+		overview, err := overviewWithRates(ctx, s.Client)
+		if err != nil && ctx.Err() == nil && !ops.HasCode(err, ops.UnknownOperation) {
+			warn(s.cmd, "no sizes: "+explainNoAnswer(err).Error())
+		}
+		list := withSizes(all, overview)
+		return s.print(list, list.print)
+	})
+}
+
+// overviewWithRates does not wait in a cluster without records. With an error it is empty.
+func overviewWithRates(ctx context.Context, client *api.Client) (survey.Overview, error) {
+	for deadline := time.Now().Add(ratePatience); ; sleep.For(ctx, 100*time.Millisecond) {
+		o, err := client.GetOverview(ctx, &api.GetOverviewRequest{Limit: survey.MaxRows})
+		if err != nil {
+			return survey.Overview{}, err
+		}
+		if o.WindowMs > 0 || o.SurveyedAt >= 0 && o.Bytes == 0 || time.Now().After(deadline) {
+			return o.Overview, nil
+		}
+	}
+}
+
+func withSizes(all *ops.ListTopicsResponse, o survey.Overview) *topicList {
+	sizes := map[store.TopicID]survey.TopicSize{}
+	for _, t := range o.Topics {
+		sizes[t.TopicID] = t
+	}
+	return &topicList{Next: all.Next, WindowMs: o.WindowMs, Topics: mapEach(all.Topics, func(t ops.TopicInfo) listedTopic {
+		switch s, ok := sizes[t.TopicID]; {
+		case !ok || t.DeletedAt >= 0:
+			return listedTopic{t, -1, -1, -1}
+		case o.WindowMs == 0 && s.Records > 0:
+			return listedTopic{t, s.Bytes, s.Records, -1}
+		default:
+			return listedTopic{t, s.Bytes, s.Records, s.RecordsWritten}
+		}
+	})}
+}
+
+func (l *topicList) print(p *printer) {
+	slices.SortStableFunc(l.Topics, func(a, b listedTopic) int { return strings.Compare(a.TopicName, b.TopicName) })
+	for _, t := range l.Topics {
+		p.row(t.TopicName, t.TopicID.String(), t.Partitions, t.Origin, at(t.DeletedAt),
+			knownAs(t.Bytes, size(t.Bytes)), known(t.Records), knownAs(t.RecordsWritten, perSecond(t.RecordsWritten, l.WindowMs)))
+	}
+	p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` creates one", program),
+		"NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED", "SIZE", "RECORDS", "RECORDS/S")
+}
+
+func perSecond(n, ms int64) string {
+	rate, decimals := float64(n)*1000/float64(max(ms, 1)), 0
+	if n > 0 && rate < 10 {
+		decimals = 2
+	}
+	return strconv.FormatFloat(rate, 'f', decimals, 64)
+}

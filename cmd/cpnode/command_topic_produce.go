@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+)
+
+var inputFormats = []string{kafkaclient.FormatLines, kafkaclient.FormatJSON, kafkaclient.FormatRaw}
+
+func topicProduceCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "produce NAME",
+
+		SuggestFor: []string{"produce", "write", "publish", "send"},
+		Short:      "Write records from standard input to a topic",
+		Long: `Writes each line of standard input as a record, with acks=all and idempotence.
+Keys are partitioned as by the Java client. It stops at the first record that
+fails, says how many were written, and exits 1.
+
+Requires the permission write on the topic. A missing topic is created only if
+the broker has auto.create.topics.enable, as cpnode dev does.`,
+		Example: `  echo hello | cpnode topic produce greetings
+  cpnode topic produce orders --key-separator : -H source=import < orders.txt
+  echo | cpnode topic produce users --key ada --tombstone
+  cpnode topic produce images --input-format raw < logo.png
+  cpnode topic consume a -e -o json | cpnode topic produce b --input-format json`,
+	}
+	f, o := addKafkaFlags(c), kafkaclient.ProduceOptions{}
+	c.Flags().StringP("key", "k", "", "key of every record")
+	c.Flags().StringVarP(&o.KeySeparator, "key-separator", "K", "", `split each line into key and value at the first occurrence of this; \t is a tab`)
+	c.Flags().StringArrayP("header", "H", nil, "header of every record, key=value; may be repeated")
+	c.Flags().Int32VarP(&o.Partition, "partition", "p", -1, "partition to write to; -1 chooses by key")
+	c.Flags().BoolVarP(&o.Tombstones, "tombstone", "Z", false, "write empty values as null")
+	c.Flags().StringVar(&o.Format, "input-format", kafkaclient.FormatLines, "lines; json, as consume prints it; or raw: all input is one record")
+	c.Flags().StringVarP(&o.Compression, "compression", "z", "snappy", "none, gzip, snappy, lz4 or zstd")
+	c.Flags().DurationVar(&o.Timeout, "timeout", time.Minute, "give up when no record is acknowledged for this long")
+	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
+	completeWords(c, "input-format", inputFormats...)
+	completeWords(c, "compression", slices.Sorted(maps.Keys(kafkaclient.Codecs))...)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		o.Topic = args[0]
+		if err := errors.Join(setKeyAndHeaders(cmd, &o.Input), checkProduce(&o)); err != nil {
+			return err
+		}
+		return f.run(cmd, func(ctx context.Context, s *kafkaSession) error { return produce(ctx, s, o) })
+	}
+	return c
+}
+
+func setKeyAndHeaders(cmd *cobra.Command, in *kafkaclient.Input) error {
+	if key := cmd.Flags().Lookup("key"); key.Changed {
+		in.Key = []byte(key.Value.String())
+	}
+	in.KeySeparator = strings.ReplaceAll(in.KeySeparator, `\t`, "\t")
+	headers, err := cmd.Flags().GetStringArray("header")
+	for _, h := range headers {
+		i := strings.IndexAny(h, "=:") // rpk and kafkactl have the colon
+		if i < 1 {
+			return usagef("--header: %q is not key=value", h)
+		}
+		in.Headers = append(in.Headers, kgo.RecordHeader{Key: h[:i], Value: []byte(h[i+1:])})
+	}
+	return err
+}
+
+func checkProduce(o *kafkaclient.ProduceOptions) error {
+	switch _, codec := kafkaclient.Codecs[o.Compression]; {
+	case !slices.Contains(inputFormats, o.Format):
+		return usagef("--input-format: %q is not lines, json or raw", o.Format)
+	case !codec:
+		return usagef("--compression: %q is not none, gzip, snappy, lz4 or zstd", o.Compression)
+	case o.KeySeparator != "" && o.Key != nil:
+		return usagef("--key, --key-separator: use only one of them")
+	case o.KeySeparator != "" && o.Format != kafkaclient.FormatLines:
+		return usagef("--key-separator: requires --input-format lines")
+	case o.Partition < -1:
+		return usagef("--partition: must be >= 0")
+	case o.Timeout < time.Second:
+		return usagef("--timeout: must be at least 1s")
+	}
+	return nil
+}
+
+func produce(ctx context.Context, s *kafkaSession, o kafkaclient.ProduceOptions) error {
+	if terminalOf(s.cmd) != nil {
+		fmt.Fprintln(s.cmd.ErrOrStderr(), "Reading from the terminal. Press Ctrl-D to finish.")
+	}
+	done, err := s.Produce(ctx, s.cmd.InOrStdin(), o)
+	if done == nil {
+		return err
+	}
+	return errors.Join(err, s.print(done, func(p *printer) {
+		text := fmt.Sprintf("%s written to %s", counted(done.Records, "record"), done.Topic)
+		if len(done.Partitions) > 1 {
+			text += ", in " + counted(len(done.Partitions), "partition")
+		} else if done.Records > 0 {
+			text += fmt.Sprintf(", partition %d, %s", done.Partitions[0].Partition, offsetRange(done.Partitions[0]))
+		}
+		if done.Failed > 0 {
+			text += fmt.Sprintf("; %d failed", done.Failed)
+		}
+		p.line(text)
+	}))
+}
+
+func offsetRange(p kafkaclient.ProducedPartition) string {
+	if p.Records == 1 {
+		return fmt.Sprintf("offset %d", p.FirstOffset)
+	}
+	return fmt.Sprintf("offsets %d to %d", p.FirstOffset, p.LastOffset)
+}

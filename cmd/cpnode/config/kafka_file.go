@@ -1,0 +1,122 @@
+package config
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/properties"
+)
+
+// sameKeys mean the same in Kafka's server.properties and here.
+var sameKeys = []string{
+	"broker.rack", "auto.create.topics.enable", "num.partitions", "message.max.bytes", "socket.request.max.bytes", "fetch.max.bytes",
+	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "offsets.retention.minutes",
+	"group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "group.max.session.timeout.ms", "group.max.size",
+	"group.consumer.session.timeout.ms", "group.consumer.heartbeat.interval.ms",
+	"transaction.max.timeout.ms", "transactional.id.expiration.ms", "producer.id.expiration.ms", "super.users",
+}
+
+// renamedKeys have another name here.
+var renamedKeys = map[string]string{
+	"node.id": "node.id", "broker.id": "node.id",
+	"log.message.timestamp.after.max.ms": "message.timestamp.after.max.ms",
+	"log.cleaner.enable":                 "compaction.enable",
+	"log.retention.check.interval.ms":    "retention.enforcement.interval.ms",
+}
+
+// importedAs is the key that has the meaning of one of Kafka's; empty for none.
+func importedAs(kafkaKey string) string {
+	name := renamedKeys[kafkaKey]
+	if slices.Contains(sameKeys, kafkaKey) {
+		name = kafkaKey
+	}
+	if _, known := keyNamed(name); !known {
+		return ""
+	}
+	return name
+}
+
+func keyNamed(name string) (Key, bool) {
+	i := slices.IndexFunc(Keys, func(k Key) bool { return k.Name == name })
+	if i < 0 {
+		return Key{}, false
+	}
+	return Keys[i], true
+}
+
+// otherKeys says why Kafka's other keys have no meaning here. The first pattern that matches counts.
+var otherKeys = []struct {
+	pattern *regexp.Regexp
+	reason  string
+}{
+	{regexp.MustCompile(`^(sasl|listener\.name\..*\.sasl)\.`), "users are stored in the cluster and log in with SCRAM or PLAIN: see cpnode user add"},
+	{regexp.MustCompile(`^(ssl|listener\.name\..*\.ssl)\.`), "all TLS listeners use the PEM files of tls.cert.file, tls.key.file and tls.client.ca.file"},
+	{regexp.MustCompile(`^(authorizer\.|allow\.everyone\.|principal\.builder\.)`), "ACLs are built in, and deny what they do not allow: see cpnode acl and cpnode access"},
+	{regexp.MustCompile(`^(zookeeper\.|controller\.|process\.roles$|metadata\.|broker\.(id\.gen|heartbeat|session)|reserved\.broker\.)`), "the nodes are their own Raft quorum: see peers"},
+	{regexp.MustCompile(`^log\.dirs?$`), "records are in the object store; data.dir has the node's state, and must be a new directory"},
+	{regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log|share\.coordinator)\.`), "there are no internal topics"},
+	{regexp.MustCompile(`^(replica\.|num\.replica\.|default\.replication\.|min\.insync\.|unclean\.leader\.|auto\.leader\.|leader\.imbalance\.|controlled\.shutdown\.)`),
+		"partitions have no replicas"},
+	{regexp.MustCompile(`^(security\.)?inter\.broker\.|^control\.plane\.listener\.`), "brokers do not connect to each other's Kafka listeners"},
+	{regexp.MustCompile(`^log\.(cleanup\.policy|message\.timestamp\.|cleaner\.(delete\.retention|min\.cleanable|m..\.compaction))`),
+		"there is no broker default for it; set it on each topic with cpnode topic alter"},
+	{regexp.MustCompile(`^log\.cleaner\.`), "compaction is tuned with the compaction.* keys"},
+	{regexp.MustCompile(`^(log\.(segment|roll|flush|index|preallocate|local|message)|remote\.log\.|rsm\.|rlmm\.|num\.recovery\.)`), "there are no local log segments"},
+	{regexp.MustCompile(`^compression\.`), "batches are stored as the producer compressed them"},
+	{regexp.MustCompile(`^(num\.(network|io)\.threads|background\.threads|queued\.max\.|socket\.(send|receive|listen)|max\.connection|connections\.max\.)`),
+		"threads, socket buffers and connection limits are sized automatically"},
+	{regexp.MustCompile(`^(metric\.reporters|metrics\.|kafka\.metrics\.|auto\.include\.jmx)`), "metrics are served to Prometheus at /metrics"},
+	{regexp.MustCompile(`^quota\.`), "quotas are set with kafka-configs"},
+	{regexp.MustCompile(`^delete\.topic\.enable$`), "ACLs decide who may delete a topic, and cpnode topic undelete restores it"},
+	{regexp.MustCompile(`^(advertised\.)?(host\.name|port)$`), "use listeners and advertised.listeners"},
+	{regexp.MustCompile(`^(config\.providers|confluent\.|delegation\.token\.|group\.share\.|password\.encoder\.)`), "it is not supported"},
+}
+
+// whyIgnored is empty for a key that is not known as Kafka's.
+func whyIgnored(kafkaKey string) string {
+	for _, other := range otherKeys {
+		if other.pattern.MatchString(kafkaKey) {
+			return other.reason
+		}
+	}
+	return ""
+}
+
+const importHint = "`cpnode config import` converts a server.properties file"
+
+// kafkaHint follows "unknown key" for one of Kafka's; empty for any other.
+func kafkaHint(name string) string {
+	reason := whyIgnored(name)
+	if own := importedAs(name); own != "" {
+		reason = "use " + own
+	}
+	if reason == "" {
+		return ""
+	}
+	return "; it is Apache Kafka's: " + reason + " (" + importHint + ")"
+}
+
+// keyShape is that of the keys of Kafka and its plugins.
+var keyShape = regexp.MustCompile(`^(listeners|port|[a-z][a-z0-9]*(\.[A-Za-z0-9_-]{1,40})+)$`)
+
+// looksLikeProperties is true for a file whose first setting is key=value.
+func looksLikeProperties(data []byte) bool {
+	f, err := properties.Parse(data)
+	if err != nil || len(f) == 0 || !keyShape.MatchString(f[0].Key) {
+		return false
+	}
+	text := strings.ReplaceAll(string(data), "\x00", "") // enough of UTF-16 for a key
+	return regexp.MustCompile(regexp.QuoteMeta(f[0].Key) + `[ \t]*=`).MatchString(text)
+}
+
+// ignored describes a property without its value. A line that lost its backslash turns part of a password or a
+// private key into a key, so a key is named only if it looks like one.
+func ignored(p properties.Property, reason string) Ignored {
+	reason = cmp.Or(reason, whyIgnored(p.Key))
+	if !keyShape.MatchString(p.Key) || reason == "" && p.Value == "" {
+		return Ignored{Line: p.Line, Reason: "it is not a setting; does the line before it lack a backslash at its end?"}
+	}
+	return Ignored{p.Key, p.Line, cmp.Or(reason, "cpnode has no such setting")}
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// effectiveConfigs are the keys of a topic that cpnode's brokers or workers go by. Kafka's others are only stored.
+var effectiveConfigs = []string{
+	"cleanup.policy", "retention.ms", "retention.bytes", "diskless.latency", "max.message.bytes", "max.decompressed.message.bytes",
+	"message.timestamp.type", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms",
+	"delete.retention.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms", "segment.bytes",
+}
+
+// inert says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
+func inert(key, value string) string {
+	switch {
+	case slices.Contains(effectiveConfigs, key), key == "diskless.enable" && value == "true", key == "compression.type" && value == "producer":
+		return ""
+	case key == "diskless.enable":
+		return "every topic of cpnode's brokers is diskless"
+	case strings.HasPrefix(key, "compression."):
+		return "batches are stored as the producer compressed them"
+	case key == "min.insync.replicas", key == "unclean.leader.election.enable", strings.HasSuffix(key, ".throttled.replicas"):
+		return "partitions have no replicas; the object store keeps their records"
+	case strings.HasPrefix(key, "remote."), strings.HasPrefix(key, "local."):
+		return "cpnode's brokers keep all records in the object store"
+	}
+	return "it is stored only so that Kafka's tools find it"
+}
+
+func inertKeys(config map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(config)), func(key string) bool { return inert(key, config[key]) == "" })
+}
+
+// warnIfInert names the keys of a config, other than the unset ones, that have no effect.
+func warnIfInert(cmd *cobra.Command, config map[string]string, unset ...string) {
+	for _, key := range inertKeys(config) {
+		if !slices.Contains(unset, key) {
+			warn(cmd, fmt.Sprintf("%s=%s has no effect: %s", key, config[key], inert(key, config[key])))
+		}
+	}
+}

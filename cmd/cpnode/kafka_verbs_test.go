@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -348,4 +349,29 @@ func TestProduceGivesUpOnABrokerThatIsGone(t *testing.T) {
 	in := io.MultiReader(atEnd(n.Kill), strings.NewReader("a\nb\n"))
 	require.Equal(t, exitFailed, run(t.Context(), strings.Fields("topic produce t --timeout 1s --endpoints "+n.URL()), in, &out, &out))
 	require.Regexp(t, "0 records written to t; 2 failed\n.*did not acknowledge", out.String())
+}
+
+// Until its session ends, clients are sent to a broker that has died.
+func TestGroupDescribeOutlastsADeadBroker(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("-short: starts three processes and waits for a session to end")
+	}
+	c, err := newCluster(t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	c.Flags = append(c.Flags, "--kafka.listen.addr=127.0.0.1:0", "--object.store.url=file://"+t.TempDir(), "--broker.session.timeout.ms=4000")
+	require.NoError(t, c.Start(t.Context()))
+	leader, err := c.leader(t.Context())
+	require.NoError(t, err)
+	at := " --endpoints " + leader.URL()
+	require.Eventually(t, func() bool {
+		brokers, _ := leader.client.Brokers(t.Context())
+		return len(slices.DeleteFunc(brokers, func(b api.BrokerStatus) bool { return b.Fenced })) == 3
+	}, time.Minute, 20*time.Millisecond)
+	typing(t, exitOK, "", "topic create t --partitions 30"+at)
+	typing(t, exitOK, "a\nb\n", "topic produce t"+at)
+	typing(t, exitOK, "", "group reset g --topic t --to start --yes"+at)
+	c.nodes[slices.IndexFunc(c.nodes, func(n *child) bool { return n != leader })].Kill()
+	require.Contains(t, typing(t, exitOK, "", "group describe g"+at), "lag 2 records")
 }

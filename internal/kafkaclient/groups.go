@@ -56,7 +56,7 @@ type GroupPartition struct {
 
 // GroupIDs are those that the user may describe, sorted.
 func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
-	listed, err := c.admin.ListGroups(ctx)
+	listed, err := acrossFailover(ctx, func() (kadm.ListedGroups, error) { return c.admin.ListGroups(ctx) })
 	return listed.Groups(), err
 }
 
@@ -76,10 +76,13 @@ const groupsAtOnce = 200
 func (c *Client) Groups(ctx context.Context, ids ...string) ([]*Group, error) {
 	all := []*Group{}
 	for some := range slices.Chunk(ids, groupsAtOnce) {
-		groups, err := c.describe(ctx, some)
-		if err == nil {
-			err = c.addOffsets(ctx, groups)
-		}
+		groups, err := acrossFailover(ctx, func() ([]*Group, error) {
+			groups, err := c.describe(ctx, some)
+			if err != nil {
+				return nil, err
+			}
+			return groups, c.addOffsets(ctx, groups)
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +96,7 @@ func (c *Client) Groups(ctx context.Context, ids ...string) ([]*Group, error) {
 func (c *Client) describe(ctx context.Context, ids []string) (groups []*Group, err error) {
 	classic, err := c.admin.DescribeGroups(ctx, ids...)
 	if err != nil {
-		return nil, firstCause(err)
+		return nil, err
 	}
 	var others []string
 	for id, d := range classic {
@@ -154,7 +157,7 @@ func (c *Client) describeConsumerGroups(ctx context.Context, ids []string) (grou
 		}
 		groups = append(groups, g)
 	}
-	return groups, firstCause(err)
+	return groups, err
 }
 
 func member(id string, instance *string, client, host string, assigned kadm.TopicsSet) Member {

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -91,11 +92,11 @@ func (c *Client) spans(ctx context.Context, committed bool, topics ...string) (m
 	if committed {
 		listEnds = c.admin.ListCommittedOffsets
 	}
-	starts, err := complete(c.admin.ListStartOffsets(ctx, topics...))
+	starts, err := listOffsets(ctx, c.admin.ListStartOffsets, topics...)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := complete(listEnds(ctx, topics...))
+	ends, err := listOffsets(ctx, listEnds, topics...)
 	for topic, partitions := range ends {
 		all[topic] = map[int32]span{}
 		for p, end := range partitions {
@@ -105,11 +106,12 @@ func (c *Client) spans(ctx context.Context, committed bool, topics ...string) (m
 	return all, err
 }
 
-// complete fails if any partition has.
-func complete(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
-	if err == nil {
-		err = listed.Error()
-	}
+// listOffsets fails if any partition does.
+func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string) (kadm.ListedOffsets, error) {
+	listed, err := acrossFailover(ctx, func() (kadm.ListedOffsets, error) {
+		listed, err := list(ctx, topics...)
+		return listed, cmp.Or(err, listed.Error())
+	})
 	if err != nil {
 		return nil, fmt.Errorf("listing offsets: %w", err)
 	}
@@ -120,7 +122,10 @@ func complete(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) 
 func (c *Client) resolve(ctx context.Context, topic string, spans map[int32]span, at Position) (offsets map[int32]int64, err error) {
 	var byTime kadm.ListedOffsets
 	if at.kind == atTime {
-		if byTime, err = complete(c.admin.ListOffsetsAfterMilli(ctx, at.n, topic)); err != nil {
+		after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+			return c.admin.ListOffsetsAfterMilli(ctx, at.n, topics...)
+		}
+		if byTime, err = listOffsets(ctx, after, topic); err != nil {
 			return nil, err
 		}
 	}

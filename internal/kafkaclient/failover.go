@@ -1,0 +1,39 @@
+package kafkaclient
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+const (
+	// failoverTime is longer than the session of a broker that has died, until the end of which clients are sent to it.
+	failoverTime = 20 * time.Second
+	retryPause   = 300 * time.Millisecond
+)
+
+// acrossFailover repeats a read while a broker that it needs is gone. The client library gives up at a failed dial.
+func acrossFailover[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	for deadline := time.Now().Add(failoverTime); ; sleep.For(ctx, retryPause) {
+		found, err := read()
+		if err = firstCause(err); !transient(err) || time.Now().After(deadline) {
+			return found, err
+		}
+		if ctx.Err() != nil {
+			return found, ctx.Err()
+		}
+	}
+}
+
+func transient(err error) bool {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return false
+	}
+	return kerr.IsRetriable(err) || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)
+}

@@ -101,6 +101,7 @@ func TestKafkaFilesGetHints(t *testing.T) {
 	for _, c := range []struct{ command, text, says string }{
 		{"import", "process.roles=controller\nnode.id=1", "a controller's file"},
 		{"import", "bootstrap.servers=a:1", "no setting of a Kafka broker"},
+		{"import", "process.roles=\"broker\"\nlisteners=\"A://:1\"", "listeners: .*without quotes"},
 		{"import", "listeners=A://:9092", "has no security protocol"},
 		{"validate --config", productionProperties, "config import"},
 		{"validate --config", "node.id=1\n", "config import"},

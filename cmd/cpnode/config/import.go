@@ -43,7 +43,7 @@ func Import(from properties.File, given map[string]string) (*Imported, error) {
 	}) {
 		return nil, errors.New("has no setting of a Kafka broker, such as node.id, listeners or log.dirs")
 	}
-	if roles := from.Get("process.roles"); roles != "" && !slices.Contains(properties.List(roles), "broker") {
+	if from.Get("process.roles") == "controller" {
 		return nil, errors.New("process.roles: this is a controller's file, and cpnode needs no controllers; import a broker's")
 	}
 	m := &importer{Imported{Settings: map[string]string{}, Ignored: []Ignored{}, Todo: []string{}}, from, map[string]string{}}

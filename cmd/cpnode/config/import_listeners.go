@@ -81,8 +81,8 @@ func (m *importer) controllerListeners() []string {
 func (m *importer) namedAddresses(key, fallback string) (all []ops.Listener, err error) {
 	for _, item := range properties.List(cmp.Or(m.from.Get(key), fallback)) {
 		name, addr, _ := strings.Cut(item, "://")
-		if _, _, err := net.SplitHostPort(addr); err != nil || strings.ContainsAny(item, "${} #") {
-			return nil, fmt.Errorf("%s: must be NAME://host:port,... without variables, and without a comment on its line", key)
+		if _, _, err := net.SplitHostPort(addr); err != nil || strings.ContainsAny(item, `${} #"'`) {
+			return nil, fmt.Errorf("%s: must be NAME://host:port,... without quotes, variables or a comment on its line", key)
 		}
 		all = append(all, ops.Listener{Name: strings.ToUpper(name), Addr: addr})
 	}

@@ -14,7 +14,6 @@ var sameKeys = []string{
 	"broker.rack", "auto.create.topics.enable", "num.partitions", "message.max.bytes", "socket.request.max.bytes", "fetch.max.bytes",
 	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "offsets.retention.minutes",
 	"group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "group.max.session.timeout.ms", "group.max.size",
-	"group.consumer.session.timeout.ms", "group.consumer.heartbeat.interval.ms",
 	"transaction.max.timeout.ms", "transactional.id.expiration.ms", "producer.id.expiration.ms", "super.users",
 }
 
@@ -29,7 +28,7 @@ var renamedKeys = map[string]string{
 // importedAs is the key that has the meaning of one of Kafka's; empty for none.
 func importedAs(kafkaKey string) string {
 	name := renamedKeys[kafkaKey]
-	if slices.Contains(sameKeys, kafkaKey) {
+	if slices.Contains(sameKeys, kafkaKey) || strings.HasPrefix(kafkaKey, "group.consumer.") {
 		name = kafkaKey
 	}
 	if _, known := keyNamed(name); !known {

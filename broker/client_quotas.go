@@ -84,13 +84,14 @@ func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaR
 		return change, v
 	}
 	rates := map[string]*int64{producerByteRate: &change.ProducerByteRate, consumerByteRate: &change.ConsumerByteRate}
+	twice := repeated(r.Ops, func(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key })
 	for _, op := range r.Ops {
 		switch rate := rates[op.Key]; {
+		case twice[op.Key]:
+			return change, because(kerr.InvalidRequest, "duplicate quota key "+op.Key)
 		case rate == nil && op.Remove: // it is not set
 		case rate == nil:
 			return change, because(kerr.InvalidRequest, fmt.Sprintf("the supported quotas are %s and %s, not %s", producerByteRate, consumerByteRate, op.Key))
-		case *rate != 0:
-			return change, because(kerr.InvalidRequest, "duplicate quota key "+op.Key)
 		case op.Remove:
 			*rate = ops.RemoveQuota
 		case op.Value < 1 || op.Value > math.MaxInt64 || op.Value != math.Trunc(op.Value):

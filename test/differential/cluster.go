@@ -49,12 +49,22 @@ func (g *generator) unregisterBroker() kmsg.Request {
 	return &kmsg.UnregisterBrokerRequest{BrokerID: 77}
 }
 
-func (g *generator) describeQuotas() kmsg.Request { return &kmsg.DescribeClientQuotasRequest{} }
+// describeQuotas finds none, and has its filters checked.
+func (g *generator) describeQuotas() kmsg.Request {
+	return &kmsg.DescribeClientQuotasRequest{Strict: pick(g, true, false), Components: some(g, func() kmsg.DescribeClientQuotasRequestComponent {
+		return kmsg.DescribeClientQuotasRequestComponent{EntityType: pick(g, "user", "client-id", "ip"),
+			MatchType: pick[kmsg.QuotasMatchType](g, 0, 1, 2), Match: pick(g, nil, new("ada"))}
+	})}
+}
 
+// alterQuotas only validates: a quota would throttle the other requests.
 func (g *generator) alterQuotas() kmsg.Request {
 	return &kmsg.AlterClientQuotasRequest{ValidateOnly: true, Entries: []kmsg.AlterClientQuotasRequestEntry{{
-		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("ada")}},
-		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1000}}}}}
+		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: pick(g, "user", "client-id", "other"), Name: pick(g, nil, new("ada"))}},
+		Ops: some(g, func() kmsg.AlterClientQuotasRequestEntryOp {
+			return kmsg.AlterClientQuotasRequestEntryOp{Key: pick(g, "producer_byte_rate", "consumer_byte_rate", "other"),
+				Value: pick(g, 1000, 1000, 0, -1, 1.5), Remove: g.IntN(4) == 0}
+		})}}}
 }
 
 // saslHandshake comes too late: the connection has been used.

@@ -54,7 +54,7 @@ func (f *feed) subscribe(r *brokerFrame) {
 func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err error) {
 	node, first := f.embedded.node, f.events == nil
 	f.addLogs(&frame)
-	facts := feedFacts{node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage()}
+	facts := feedFacts{node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion()}
 	if facts.Lineage.Floor = 0; first || facts != f.facts { // the floor moves often, and means nothing to a broker
 		f.facts, frame.Facts = facts, jsonText(facts)
 	}
@@ -114,6 +114,14 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 		}
 	}
 	return err
+}
+
+// QuotaVersion is the version that a stale ListQuotas would return, at the cost of an atomic load.
+func (e *Embedded) QuotaVersion() int64 {
+	if node, ok := e.node.(interface{ QuotaVersion() int64 }); ok {
+		return node.QuotaVersion()
+	}
+	return 0
 }
 
 // zone is the configured rack of this node, or else that with which its broker has registered.

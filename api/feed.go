@@ -68,6 +68,7 @@ type feedFacts struct {
 	Leads        bool
 	Settings     ops.Settings
 	Lineage      store.Lineage
+	QuotaVersion int64
 }
 
 const frameHeadBytes = 4

@@ -111,6 +111,9 @@ func (r *Remote) LeaderEpoch() int32 { return r.Lineage().LeaderEpoch }
 // FeatureLevel is the cluster's; 0 until the Remote was ready.
 func (r *Remote) FeatureLevel() uint64 { return r.facts.Load().FeatureLevel }
 
+// QuotaVersion is [Embedded.QuotaVersion] of the node that feeds the Remote.
+func (r *Remote) QuotaVersion() int64 { return r.facts.Load().QuotaVersion }
+
 // Settings are those of the node that feeds the Remote; the defaults until it was ready.
 func (r *Remote) Settings() ops.Settings { return r.facts.Load().Settings }
 

@@ -18,6 +18,8 @@ import (
 type QuotaPlane interface {
 	AlterQuota(context.Context, *ops.AlterQuotaRequest, ...api.Option) (*ops.AlterQuotaResponse, error)
 	ListQuotas(context.Context, *ops.ListQuotasRequest, ...api.Option) (*ops.ListQuotasResponse, error)
+	// QuotaVersion is that of ListQuotas, without a call to a node.
+	QuotaVersion() int64
 }
 
 var _, _ QuotaPlane = (*api.Embedded)(nil), (*api.Remote)(nil)

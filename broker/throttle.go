@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// quotaInterval is how often a broker asks whether quotas have changed, which reads one row of a node's state.
+// quotaInterval is how often a broker checks whether quotas have changed, and forgets idle clients.
 // quotaTimeout is for a node that does not answer.
 const quotaInterval, quotaTimeout = 500 * time.Millisecond, 10 * time.Second
 
@@ -23,7 +23,7 @@ func (b *Broker) followQuotas(ctx context.Context, plane QuotaPlane) {
 	for version := int64(0); ctx.Err() == nil; sleep.For(ctx, quotaInterval) {
 		b.produceQuotas.Sweep(time.Now())
 		b.fetchQuotas.Sweep(time.Now())
-		if b.featureLevel() < ops.QuotasLevel {
+		if plane.QuotaVersion() == version {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, quotaTimeout)

@@ -80,6 +80,7 @@ type FSM struct {
 	inline  atomic.Int64  // bytes of records in the state that readers see
 	access  atomic.Uint64 // version of the users and rights that readers see
 
+	quotas  atomic.Int64                  // version of the client quotas that readers see
 	lineage atomic.Pointer[store.Lineage] // that readers see
 
 	moved   wake.All // when an index moves or the FSM stops
@@ -117,6 +118,11 @@ func (f *FSM) load() error {
 		if err != nil {
 			return err
 		}
+		quotas, err := tx.QuotaTotals()
+		if err != nil {
+			return err
+		}
+		f.quotas.Store(quotas.Version)
 		f.lineage.Store(&lineage)
 		f.access.Store(access.Version)
 		f.level.Store(tx.Meta().FeatureLevel)
@@ -306,6 +312,10 @@ func (f *FSM) commit() error {
 	if err != nil {
 		return err
 	}
+	quotas, err := h.tx.QuotaTotals()
+	if err != nil {
+		return err
+	}
 	tx := h.tx
 	h.tx = nil
 	events := tx.Meta().LastEventSeq
@@ -323,6 +333,7 @@ func (f *FSM) commit() error {
 			return err
 		}
 	}
+	f.quotas.Store(quotas.Version)
 	f.shown.Store(events)
 	f.inline.Store(tx.Meta().Totals.InlineBytes)
 	f.advance(h.entries[len(h.entries)-1].Index)
@@ -412,6 +423,9 @@ func (f *FSM) FeatureLevel() uint64 { return f.level.Load() }
 
 // AccessVersion is store.Access.Version as readers see it. It moves before Applied does.
 func (f *FSM) AccessVersion() uint64 { return f.access.Load() }
+
+// QuotaVersion is store.QuotaTotals.Version as readers see it.
+func (f *FSM) QuotaVersion() int64 { return f.quotas.Load() }
 
 // Lineage is the state's lineage row as readers see it.
 func (f *FSM) Lineage() store.Lineage { return *f.lineage.Load() }

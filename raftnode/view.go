@@ -182,5 +182,8 @@ func (n *Node) readError(ctx context.Context, err error) error {
 // ViewNow calls fn with the state as it is, even an empty one. It waits for nothing.
 func (n *Node) ViewNow(fn func(*store.ReadTx) error) error { return n.view(fn) }
 
+// QuotaVersion is store.QuotaTotals.Version as ViewNow shows it, at the cost of an atomic load.
+func (n *Node) QuotaVersion() int64 { return n.fsm.QuotaVersion() }
+
 // AccessVersion is store.Access.Version as ViewNow shows it, at the cost of an atomic load.
 func (n *Node) AccessVersion() uint64 { return n.fsm.AccessVersion() }

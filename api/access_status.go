@@ -37,7 +37,10 @@ func (e *Embedded) note() json.RawMessage {
 	var n note
 	n.Strangers, n.More = e.guard.Strangers()
 	e.strangers.addTo(&n)
-	text, _ := json.Marshal(n) // strings and numbers
+	text, _ := json.Marshal(struct {
+		note
+		usageNote
+	}{n, e.usageNote()}) // strings and numbers
 	return text
 }
 

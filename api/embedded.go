@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/api/wire"
@@ -95,6 +96,7 @@ type Embedded struct {
 	sessions   *sessions.Sessions
 	surveyor   *survey.Surveyor
 	workers    atomic.Pointer[Workers]
+	usage      atomic.Pointer[func() console.Usage]
 	rack       string
 	cluster    atomic.Pointer[string] // its id, once there is one
 	strangers  fedStrangers

@@ -7,6 +7,7 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -92,6 +93,7 @@ func TestDocumentDescribesTheRoutes(t *testing.T) {
 	var d described
 	require.NoError(t, json.Unmarshal(OpenAPI(), &d))
 	s := NewServer(single(t, nil).embedded, ServerConfig{Gatherer: prometheus.NewRegistry()})
+	maps.DeleteFunc(s.routes, func(path string, _ route) bool { return strings.HasPrefix(path, consolePath) }) // private to the web UI
 	for path, route := range s.routes {
 		for _, method := range route.methods {
 			if method != http.MethodHead {

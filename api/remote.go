@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
@@ -43,6 +44,7 @@ type Remote struct {
 	facts    atomic.Pointer[feedFacts]
 	floor    atomic.Uint64 // the index that stale reads must see
 	mergeLag atomic.Pointer[func() time.Duration]
+	usage    atomic.Pointer[func() console.Usage]
 	barriers barriers
 	watchers remoteWatchers
 	logs     remoteLogs

@@ -72,6 +72,7 @@ func (r *Remote) heartbeat(ctx context.Context, beat ops.BrokerHeartbeatRequest)
 	if lag := r.mergeLag.Load(); lag != nil {
 		beat.MergeLagMs = (*lag)().Milliseconds()
 	}
+	beat.Usage = r.usageText()
 	return &beat, nil
 }
 

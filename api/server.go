@@ -31,6 +31,8 @@ type ServerConfig struct {
 	// AllowedHosts are the names by which a listener on loopback may be called, besides addresses, localhost and
 	// this machine's name, with commas between them; * is any.
 	AllowedHosts string
+	// Console gives the web UI records and the members of groups; nil shows neither.
+	Console *Console
 }
 
 // Server is the HTTP side of a node: HTTP/1.1 and cleartext HTTP/2 on one port.
@@ -128,6 +130,7 @@ func (s *Server) makeRoutes() map[string]route {
 	for name, op := range s.embedded.operations {
 		routes[protocol.OperationPath+name] = route{[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) { s.operation(w, r, op) }}
 	}
+	s.addConsoleRoutes(routes)
 	return routes
 }
 

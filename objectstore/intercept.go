@@ -3,6 +3,7 @@ package objectstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 )
 
@@ -19,6 +20,12 @@ const (
 
 // Interceptor runs around each request. It calls do and returns its error, or refuses the request with another.
 type Interceptor func(ctx context.Context, kind Request, do func() error) error
+
+// Failed reports whether the error of a request is a fault of the store. A missing or short object is none, and neither is the
+// end of a request that was canceled, such as the loser of a hedged one.
+func Failed(ctx context.Context, err error) bool {
+	return err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrShort) && !errors.Is(ctx.Err(), context.Canceled)
+}
 
 // Intercept returns s with an interceptor. Unlike a type that embeds s, it keeps ranged reads efficient.
 func Intercept(s Store, around Interceptor) Store { return &intercepted{s, around} }

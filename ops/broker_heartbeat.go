@@ -10,6 +10,7 @@ type BrokerHeartbeatRequest struct {
 	MergeLagMs  int64 `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status. Nodes running a5dc3e1 or older reject this field."`
 	// HeldBack is text because programs compare these requests, which a slice would forbid.
 	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log. Nodes running a5dc3e1 or older reject this field."`
+	Usage    string `json:"usage,omitzero" default:"" maxlen:"8192" doc:"A JSON object for the web UI: this broker's traffic and its requests to the object store. Nodes running a5dc3e1 or older reject this field."`
 }
 
 // BrokerHeartbeatResponse says how the broker stands; SessionMs is -1 when it failed.

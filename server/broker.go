@@ -118,6 +118,7 @@ func (b *Broker) connect() (err error) {
 	b.store = storehealth.NewBrokerStore(b.plane, b.client, b.objects, c.StoreProbeInterval, b.logger, b.registry)
 	b.monitor = b.store.Monitor
 	b.guardObjects(b.store)
+	b.plane.ReportUsage(b.measureUsage(b.store))
 	return nil
 }
 

@@ -10,9 +10,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/internal/storehealth"
+	"github.com/cpnode/cpnode/internal/usage"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -32,6 +34,7 @@ type host struct {
 	observed  objectstore.Store    // objects behind the monitor, for the archiver
 	guarded   objectstore.Store    // observed behind the check of ownership, for all others
 	monitor   *storehealth.Monitor // nil for a private store, or one in memory
+	meter     *usage.Meter
 
 	// The owner sets these before start.
 	ready        func() error  // nil once Kafka clients may be served
@@ -50,6 +53,7 @@ func newHost(config Config) *host {
 	config.ResolveObjectStore()
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	h := &host{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
+	h.meter = usage.NewMeter(clockwork.NewRealClock())
 	h.running, h.fail = context.WithCancelCause(context.Background())
 	h.kafkaFailed = func(err error) { h.logger.Error("the Kafka listener has stopped", "error", err) }
 	h.close = sync.OnceValue(h.closeAll)

@@ -16,7 +16,10 @@ const shutdownTimeout = 5 * time.Second
 
 // startHTTP serves the API on the HTTP listeners, and on the Unix socket in the data directory.
 func (s *Server) startHTTP() error {
-	server := api.NewServer(s.plane, s.httpConfig())
+	config := s.httpConfig()
+	config.Console = s.console()
+	s.plane.ReportUsage(s.measureUsage(s.node))
+	server := api.NewServer(s.plane, config)
 	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets
 		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
 	} else {

@@ -82,6 +82,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 	if err != nil {
 		return err
 	}
+	h.meter.SetTraffic(b.Traffic)
 	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
 	for i, l := range all {
 		wrapped := h.listeners.wrap(l, ready[i], h.registry)

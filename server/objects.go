@@ -44,9 +44,9 @@ func (s *Server) watchObjects() error {
 
 // guardObjects runs the monitor, if there is one, and keeps a cluster that does not own its prefix from changing it.
 func (h *host) guardObjects(member storehealth.Member) {
-	h.observed = h.objects
+	h.observed = objectstore.Intercept(h.objects, h.meter.Observe)
 	if h.monitor != nil {
-		h.observed = objectstore.Intercept(h.objects, h.monitor.Observe)
+		h.observed = objectstore.Intercept(h.observed, h.monitor.Observe)
 		h.background(h.monitor.Run)
 	}
 	h.guarded = objectstore.Intercept(h.observed, func(_ context.Context, kind objectstore.Request, do func() error) error {

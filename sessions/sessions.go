@@ -61,6 +61,7 @@ type session struct {
 	// These are what its last heartbeat reported.
 	mergeLagMs int64
 	heldBack   string
+	usage      string
 }
 
 // New keeps sessions on node, while Run runs.
@@ -84,7 +85,7 @@ func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest)
 		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds()}, 0, nil
 	}
 	s.metrics.state.Inc()
-	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs, heldBack: r.HeldBack} // before it is asked: what changes meanwhile counts
+	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs, heldBack: r.HeldBack, usage: r.Usage} // before it is asked: what changes meanwhile counts
 	result, err := s.node.Propose(ctx, r)
 	if err != nil {
 		return nil, 0, err
@@ -105,7 +106,7 @@ func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
 	if !ok || known.epoch != r.BrokerEpoch {
 		return false
 	}
-	known.heard, known.mergeLagMs, known.heldBack = s.config.Clock.Now(), r.MergeLagMs, r.HeldBack
+	known.heard, known.mergeLagMs, known.heldBack, known.usage = s.config.Clock.Now(), r.MergeLagMs, r.HeldBack, r.Usage
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }
@@ -140,6 +141,19 @@ func (s *Sessions) HeldBack() (all []ops.HeldBackProducer) {
 		}
 	}
 	return ops.BusiestHeldBack(all)
+}
+
+// Usage is what brokers in service report as theirs, by id; none unless this node leads.
+func (s *Sessions) Usage() map[int32]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[int32]string{}
+	for id, known := range s.brokers {
+		if known.usage != "" {
+			all[id] = known.usage
+		}
+	}
+	return all
 }
 
 // Run keeps sessions until ctx ends. The node must lead, and its state must hold all

@@ -20,6 +20,8 @@ type Overview struct {
 	Bytes          int64 `json:"bytes" doc:"Total size of the batches of live topics."`
 	RecordsWritten int64 `json:"records_written"`
 	RecordsRead    int64 `json:"records_read" doc:"How far groups advanced their committed offsets."`
+	BytesPerSecond int64 `json:"bytes_per_second,omitzero" doc:"The sum over all topics."`
+	MonthBytes     int64 `json:"month_bytes,omitzero" doc:"The sum over all topics."`
 
 	BytesWritten []int64 `json:"bytes_written" doc:"Size of the objects that were committed in each 2 s of up to two minutes, oldest first."`
 

@@ -16,9 +16,12 @@ type TopicSize struct {
 	Bytes          int64         `json:"bytes" doc:"In diskless storage."`
 	Records        int64         `json:"records" doc:"In diskless storage."`
 	RecordsWritten int64         `json:"records_written" doc:"Within window_ms."`
+	BytesPerSecond int64         `json:"bytes_per_second,omitzero" doc:"An estimate: the rate of records_written times the mean size of a stored record."`
+	MonthBytes     int64         `json:"month_bytes,omitzero" doc:"Its mean size over the next 30 days, at that rate and with its retention."`
 
 	written   int64 // ever
 	createdAt int64
+	retention retention
 }
 
 // topicSum is a topic that is being walked, perhaps over several transactions.
@@ -82,7 +85,7 @@ func (w *walk) registrations(tx *store.ReadTx, t *store.Topic, sum *topicSum) er
 }
 
 func (w *walk) addTopic(t *store.Topic, sum *topicSum) {
-	sum.TopicName, sum.Partitions = t.Name, max(t.Logs, t.Registrations)
+	sum.TopicName, sum.Partitions, sum.retention = t.Name, max(t.Logs, t.Registrations), retentionOf(t)
 	w.addWaiting(t, sum)
 	if t.Deleted {
 		return

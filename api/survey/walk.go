@@ -32,6 +32,7 @@ func (w *walk) run() error {
 		w.found.all.Waiting = append(w.found.all.Waiting, w.open.as("transaction"))
 	}
 	w.found.compare(w.before.marks)
+	w.found.all.forecast()
 	w.found.all.TookMs = w.now() - w.found.all.SurveyedAt
 	return nil
 }

@@ -38,3 +38,6 @@ func newMetrics(registerer prometheus.Registerer, r *Reader) *metrics {
 		sessions: with.NewGauge(gauge("fetch_sessions", "Incremental fetch sessions.")),
 	}
 }
+
+// Fetched counts the bytes that were sent to consumers.
+func (r *Reader) Fetched() prometheus.Counter { return r.metrics.fetched }

@@ -13,6 +13,7 @@
 //	response.go  encodes the response
 //	lookup.go    offsets by time; misstamped.go and overstated.go where the timestamp of a row is wrong
 //	epochs.go    leader epochs, by which clients detect that a restore truncated a log
+//	direct.go    single rows outside a Fetch, for package browse
 //
 // DESIGN.md gives the reasons.
 package read

@@ -39,3 +39,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	m.heldBack.WithLabelValues("", "")
 	return m
 }
+
+// Counters count the bytes that were committed, and those of them that were inline.
+func (w *Writer) Counters() (produced, inline prometheus.Counter) {
+	return w.metrics.produced, w.metrics.inline
+}

@@ -1,0 +1,92 @@
+package console
+
+import "github.com/cpnode/cpnode/ops"
+
+// GroupRequest asks for the members of a consumer group.
+type GroupRequest struct {
+	GroupID string `json:"group_id"`
+}
+
+// Group is a consumer group as the state has it. State is empty if there is no such group.
+type Group struct {
+	Type         string `json:"type"`
+	State        string `json:"state"`
+	ProtocolType string `json:"protocol_type"`
+	Assignor     string `json:"assignor"`
+	Epoch        int32  `json:"epoch"`
+	BrokerID     int32  `json:"broker_id"`
+	// Members may be fewer than MemberCount.
+	Members     []Member `json:"members"`
+	MemberCount int      `json:"member_count"`
+}
+
+// Member is a consumer, with its partitions by topic.
+type Member struct {
+	ID         string       `json:"id"`
+	InstanceID string       `json:"instance_id"`
+	ClientID   string       `json:"client_id"`
+	ClientHost string       `json:"client_host"`
+	Assigned   []Assignment `json:"assigned"`
+}
+
+// Assignment is partitions of one topic.
+type Assignment struct {
+	Topic      string  `json:"topic"`
+	Partitions []int32 `json:"partitions"`
+}
+
+// Cluster is the brokers and nodes, with what each has done of late.
+type Cluster struct {
+	Brokers []Broker `json:"brokers"`
+	Nodes   []Node   `json:"nodes"`
+}
+
+// Broker is a registered broker.
+type Broker struct {
+	ID int32 `json:"id"`
+	// Name is the id of its node, or the name of a broker without disks; empty for a broker of another program.
+	Name      string         `json:"name"`
+	Diskless  bool           `json:"diskless"`
+	Zone      string         `json:"zone"`
+	Fenced    bool           `json:"fenced"`
+	Listeners []ops.Listener `json:"listeners"`
+	// Usage is that of its process; nil if it has not reported.
+	Usage *Usage `json:"usage"`
+}
+
+// Node is a member of the control plane. Usage is nil if it has not reported.
+type Node struct {
+	ID    string `json:"id"`
+	Zone  string `json:"zone"`
+	Usage *Usage `json:"usage"`
+}
+
+// Usage is what one process has done.
+type Usage struct {
+	// Store is the kind of its object store, such as s3; none without one.
+	Store        string `json:"store"`
+	StoreProblem string `json:"store_problem,omitempty"`
+	Connections  int64  `json:"connections"`
+	// Recent covers about 10 s. Long covers up to 15 minutes, which evens out merging and archiving.
+	Recent Counts `json:"recent"`
+	Long   Counts `json:"long"`
+}
+
+// Counts are what was counted within Ms.
+type Counts struct {
+	Ms            int64    `json:"ms"`
+	ProducedBytes int64    `json:"produced_bytes"`
+	InlineBytes   int64    `json:"inline_bytes"`
+	FetchedBytes  int64    `json:"fetched_bytes"`
+	Put           Requests `json:"put"`
+	Get           Requests `json:"get"`
+	List          Requests `json:"list"`
+	Delete        Requests `json:"delete"`
+}
+
+// Requests are those of one kind to the object store. Micros is the sum of their durations.
+type Requests struct {
+	Count  int64 `json:"count"`
+	Failed int64 `json:"failed"`
+	Micros int64 `json:"micros"`
+}

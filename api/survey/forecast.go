@@ -1,0 +1,66 @@
+package survey
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	dayMs        = 86_400_000
+	forecastDays = 30
+	// maxForecast keeps the sum over all topics within an int64.
+	maxForecast = 1 << 53
+)
+
+// retention is what bounds the growth of a topic. Negative numbers bound nothing.
+type retention struct {
+	ms, bytesPerPartition int64
+	compacted             bool
+}
+
+func retentionOf(t *store.Topic) retention {
+	number := func(key string) int64 {
+		n, err := strconv.ParseInt(t.Config[key], 10, 64)
+		if err != nil || !ops.HasCleanupPolicy(t.Config, "delete") {
+			return -1
+		}
+		return n
+	}
+	return retention{number("retention.ms"), number("retention.bytes"), t.CompactedSince != 0}
+}
+
+// forecast works out each topic's rate in bytes, and its mean size over the next month if that rate lasts.
+func (o *Overview) forecast() {
+	for i := range o.Topics {
+		t := &o.Topics[i]
+		if t.Records > 0 && o.WindowMs > 0 {
+			t.BytesPerSecond = int64(float64(t.Bytes) / float64(t.Records) * float64(t.RecordsWritten) * 1000 / float64(o.WindowMs))
+		}
+		var sum float64
+		for day := range forecastDays {
+			sum += t.sizeAfter((float64(day)+0.5)*dayMs, float64(o.SurveyedAt-t.createdAt))
+		}
+		t.MonthBytes = int64(min(sum/forecastDays, maxForecast))
+		o.BytesPerSecond, o.MonthBytes = o.BytesPerSecond+t.BytesPerSecond, min(o.MonthBytes+t.MonthBytes, maxForecast)
+	}
+}
+
+// sizeAfter takes the present records to be spread evenly over the topic's age. A compacted topic is taken to have all its keys.
+func (t *TopicSize) sizeAfter(ms, ageMs float64) float64 {
+	size, keptMs := float64(t.Bytes), math.Inf(1)
+	if t.retention.compacted {
+		return size
+	}
+	if t.retention.ms >= 0 {
+		keptMs = float64(t.retention.ms)
+		size *= min(max(keptMs-ms, 0)/max(min(ageMs, keptMs), 1), 1)
+	}
+	size += float64(t.BytesPerSecond) / 1000 * min(ms, keptMs)
+	if t.retention.bytesPerPartition >= 0 {
+		return min(size, float64(t.retention.bytesPerPartition)*float64(t.Partitions))
+	}
+	return size
+}

@@ -1,0 +1,30 @@
+package survey
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+func TestForecastFollowsRetention(t *testing.T) {
+	const daily = 1000 * 86_400 // bytes
+	for name, c := range map[string]struct {
+		topic store.Topic
+		days  float64
+	}{
+		"kept for ever":    {store.Topic{}, 2 + 15},
+		"at its retention": {store.Topic{Config: map[string]string{"retention.ms": "172800000"}}, 2},
+		"still growing":    {store.Topic{Config: map[string]string{"retention.ms": "1036800000"}}, (7*10 + 12*20) / 30.0},
+		"bounded by size":  {store.Topic{Config: map[string]string{"retention.bytes": "43200000"}}, 1},
+		"compacted":        {store.Topic{CompactedSince: 1}, 2},
+	} {
+		o := Overview{SurveyedAt: 2 * dayMs, WindowMs: 20_000, Topics: []TopicSize{
+			{Partitions: 2, Bytes: 2 * daily, Records: 2 * daily / 100, RecordsWritten: 200, retention: retentionOf(&c.topic)},
+		}}
+		o.forecast()
+		require.EqualValues(t, 1000, o.BytesPerSecond, name)
+		require.InEpsilon(t, c.days*daily, o.MonthBytes, 0.001, name)
+	}
+}

@@ -1,0 +1,164 @@
+package browse
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/store"
+)
+
+// recordOverhead is about what a record or a header takes besides its bytes.
+const recordOverhead = 200
+
+var (
+	errMissing   = errors.New("the object is missing from the object store")
+	errTruncated = errors.New("the object is truncated")
+)
+
+// part is a record batch of a row, or the offsets of it that cannot be read.
+type part struct {
+	row         *row
+	batch       recordbatch.Batch
+	first, last int64
+	err         error
+}
+
+// decodeRows goes through the rows until the partition alone could fill the page.
+func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
+	for _, r := range rows {
+		if errors.Is(r.err, errStore) || errors.Is(r.err, errNoStore) { // unlike damage, it may pass, so nothing is skipped
+			s.page.Limited, s.page.Problem = true, r.err.Error()
+			return
+		}
+		parts := partsOf(r, one.unread)
+		if one.backward {
+			slices.Reverse(parts)
+		}
+		for _, p := range parts {
+			if len(one.found) >= s.wanted() || s.spent() {
+				return
+			}
+			if ctx.Err() != nil {
+				s.page.Limited = true
+				return
+			}
+			s.decode(one, p)
+		}
+	}
+}
+
+// partsOf covers the offsets that a row and a range have in common.
+func partsOf(r *row, in console.Range) (parts []part) {
+	next, end, err := max(r.BaseOffset, in.From), min(r.LastOffset+1, in.To), r.err
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound):
+		err = errMissing
+	case errors.Is(err, objectstore.ErrShort):
+		err = errTruncated
+	case err == nil:
+		err = read.EachBatch(&r.FoundBatch, r.content, next, func(b recordbatch.Batch, offset int64) bool {
+			next = offset + int64(b.LastDelta()) + 1
+			parts = append(parts, part{row: r, batch: b, first: offset, last: next - 1})
+			return next < end
+		})
+	}
+	if next < end {
+		parts = append(parts, part{row: r, first: next, last: end - 1, err: err})
+	}
+	return parts
+}
+
+// decode adds the records of a part to its stream, as many as the page can take.
+func (s *scan) decode(one *stream, p part) {
+	room := s.wanted() - len(one.found)
+	var records []console.Record
+	if p.batch != nil {
+		records, p.err = s.matches(one, p, room)
+	}
+	first, last := max(p.first, one.unread.From), min(p.last, one.unread.To-1)
+	switch {
+	case p.err != nil:
+		records = []console.Record{{Partition: one.log.Partition, Offset: first, LastOffset: last, Timestamp: p.row.timestamp(),
+			Kind: console.KindUnreadable, Problem: p.err.Error()}}
+	case len(records) == room: // the batch may have more
+		first, last = records[0].Offset, records[room-1].Offset
+	}
+	if one.backward {
+		slices.Reverse(records)
+	}
+	one.found, one.unread = append(one.found, records...), one.without(one.unread, first, last)
+}
+
+// matches returns the first or the last matching records of a batch, by offset.
+func (s *scan) matches(one *stream, p part, room int) (records []console.Record, err error) {
+	if p.batch.IsControl() && s.request.Filter != "" {
+		return nil, nil
+	}
+	from := one.unread.From
+	each := func(fn func(*recordbatch.Preview) bool) error {
+		return s.previewer.Each(p.batch, p.first, from, one.unread.To, func(r *recordbatch.Preview) bool {
+			if p.row.TimestampType == 1 {
+				r.Timestamp = p.row.LogAppendTimestamp
+			}
+			return s.request.Since > 0 && r.Timestamp < s.request.Since || fn(r)
+		})
+	}
+	if one.backward && int(p.batch.Count()) > room { // a first pass finds where the last ones begin, and copies nothing
+		latest, n := make([]int64, room), 0
+		err = each(func(r *recordbatch.Preview) bool {
+			latest[n%room], n = r.Offset, n+1
+			return true
+		})
+		if err != nil || n == 0 {
+			return nil, err
+		}
+		from = latest[max(n-room, 0)%room]
+	}
+	err = each(func(r *recordbatch.Preview) bool {
+		records = append(records, s.keep(p, r))
+		return len(records) < room
+	})
+	return records, err
+}
+
+// keep copies a record.
+func (s *scan) keep(p part, r *recordbatch.Preview) console.Record {
+	field := func(h recordbatch.Head) console.Field {
+		s.left.held -= int64(len(h.Bytes)) + recordOverhead/2
+		return console.Field{Bytes: bytes.Clone(h.Bytes), Size: h.Size}
+	}
+	record := console.Record{Partition: p.row.Partition, Offset: r.Offset, LastOffset: r.Offset, Timestamp: r.Timestamp, Kind: kindOf(p, r),
+		Key: field(r.Key), Value: field(r.Value), HeaderCount: r.HeaderCount, Codec: p.batch.Codec(), ProducerID: p.batch.ProducerID()}
+	for _, h := range r.Headers {
+		record.Headers = append(record.Headers, console.Header{Key: field(h[0]), Value: field(h[1])})
+	}
+	return record
+}
+
+// commitKey is the key of a commit marker: a version and a type.
+var commitKey = []byte{0, 0, 0, 1}
+
+func kindOf(p part, r *recordbatch.Preview) string {
+	abortedBy := func(a store.Abort) bool {
+		return a.ProducerID == p.batch.ProducerID() && a.FirstOffset <= r.Offset && r.Offset < a.LastOffset
+	}
+	switch {
+	case !p.batch.OfTransaction():
+		return ""
+	case p.batch.IsControl() && bytes.Equal(r.Key.Bytes, commitKey):
+		return console.KindCommit
+	case p.batch.IsControl():
+		return console.KindAbort
+	case r.Offset >= p.row.lastStable:
+		return console.KindUnstable
+	case slices.ContainsFunc(p.row.aborted, abortedBy):
+		return console.KindAborted
+	}
+	return ""
+}

@@ -1,0 +1,32 @@
+package read
+
+import (
+	"context"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Direct reads single rows outside a Fetch, with the same retries and checks, but without the cache. It is safe for
+// concurrent use.
+type Direct struct{ loader *loader }
+
+// NewDirect returns a Direct that exports no metrics.
+func NewDirect(objects objectstore.Store) *Direct {
+	return &Direct{newLoader(objects, newMetrics(nil, nil))}
+}
+
+// Load returns the bytes of a row that lies in an object. The caller bounds its size.
+func (d *Direct) Load(ctx context.Context, found *ops.FoundBatch) ([]byte, error) {
+	if (row{FoundBatch: found}).impossible() {
+		return nil, objectstore.ErrShort
+	}
+	return d.loader.load(ctx, found.ObjectKey, found.ByteOffset, found.ByteSize)
+}
+
+// EachBatch calls fn with the record batches of a row and their first offsets, from the batch that has an offset on, until fn
+// returns false. It fails at the first batch that is damaged.
+func EachBatch(found *ops.FoundBatch, content []byte, from int64, fn func(b recordbatch.Batch, offset int64) bool) error {
+	return row{FoundBatch: found}.eachBatch(content, from, func(b placedBatch) bool { return fn(b.Batch, b.offset) })
+}

@@ -1,0 +1,128 @@
+// Package usage measures the Kafka traffic of a process and its requests to the object store, for the web UI. Unlike
+// metrics, its reports are rates, so that a page has figures as soon as it opens.
+package usage
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+const (
+	sampleEvery = 2 * time.Second
+	recent      = 10 * time.Second
+	long        = 15 * time.Minute
+)
+
+// Meter is safe for concurrent use.
+type Meter struct {
+	clock clockwork.Clock
+	began time.Time
+
+	mu      sync.Mutex
+	traffic func() broker.Traffic
+	totals  console.Counts
+	samples []console.Counts // earlier totals, oldest first; never empty
+}
+
+// NewMeter begins to count.
+func NewMeter(clock clockwork.Clock) *Meter {
+	return &Meter{clock: clock, began: clock.Now(), samples: []console.Counts{{}}, traffic: func() broker.Traffic { return broker.Traffic{} }}
+}
+
+// SetTraffic names the process's broker.
+func (m *Meter) SetTraffic(traffic func() broker.Traffic) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.traffic = traffic
+}
+
+// Observe is an objectstore.Interceptor.
+func (m *Meter) Observe(ctx context.Context, kind objectstore.Request, do func() error) error {
+	began := m.clock.Now()
+	err := do()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := requestsOf(&m.totals, kind)
+	r.Count, r.Micros = r.Count+1, r.Micros+m.clock.Since(began).Microseconds()
+	if objectstore.Failed(ctx, err) {
+		r.Failed++
+	}
+	return err
+}
+
+func requestsOf(c *console.Counts, kind objectstore.Request) *console.Requests {
+	switch kind {
+	case objectstore.RequestPut:
+		return &c.Put
+	case objectstore.RequestList:
+		return &c.List
+	case objectstore.RequestDelete:
+		return &c.Delete
+	}
+	return &c.Get
+}
+
+// Run takes samples until ctx ends.
+func (m *Meter) Run(ctx context.Context) {
+	ticker := m.clock.NewTicker(sampleEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.Chan():
+			m.sample()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *Meter) sample() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refresh()
+	m.samples = append(m.samples[m.startOf(long):], m.totals)
+}
+
+func (m *Meter) refresh() (connections int64) {
+	t := m.traffic()
+	m.totals.Ms = m.clock.Since(m.began).Milliseconds()
+	m.totals.ProducedBytes, m.totals.InlineBytes, m.totals.FetchedBytes = t.ProducedBytes, t.InlineBytes, t.FetchedBytes
+	return t.Connections
+}
+
+// startOf finds the youngest sample that is so old, or else the oldest.
+func (m *Meter) startOf(window time.Duration) int {
+	for i, s := range slices.Backward(m.samples) {
+		if m.totals.Ms-s.Ms >= window.Milliseconds() {
+			return i
+		}
+	}
+	return 0
+}
+
+// Report leaves the fields about the store to the caller.
+func (m *Meter) Report() console.Usage {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	connections := m.refresh()
+	return console.Usage{Connections: connections, Recent: m.within(recent), Long: m.within(long)}
+}
+
+func (m *Meter) within(window time.Duration) console.Counts {
+	now, was := m.totals, m.samples[m.startOf(window)]
+	minus := func(a, b console.Requests) console.Requests {
+		return console.Requests{Count: a.Count - b.Count, Failed: a.Failed - b.Failed, Micros: a.Micros - b.Micros}
+	}
+	return console.Counts{
+		Ms: now.Ms - was.Ms, ProducedBytes: now.ProducedBytes - was.ProducedBytes, InlineBytes: now.InlineBytes - was.InlineBytes, FetchedBytes: now.FetchedBytes - was.FetchedBytes,
+		Put: minus(now.Put, was.Put), Get: minus(now.Get, was.Get), List: minus(now.List, was.List), Delete: minus(now.Delete, was.Delete),
+	}
+}

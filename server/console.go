@@ -1,0 +1,64 @@
+package server
+
+import (
+	"context"
+	"strings"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker/browse"
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/internal/storehealth"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxShownMembers bounds the response about a group.
+	maxShownMembers = 1000
+	// maxProblemBytes keeps a report of usage within a heartbeat.
+	maxProblemBytes = 512
+)
+
+// console gives the web UI records and groups. Both come from this node's state, so they need no leader and no broker.
+func (s *Server) console() *api.Console {
+	return &api.Console{Records: browse.New(s.readState, s.guarded).Records, Group: s.describeGroup}
+}
+
+func (s *Server) readState(fn func(*store.ReadTx) error) error {
+	_, err := s.node.View(context.Background(), raftnode.ReadOptions{Level: raftnode.Stale}, fn)
+	return err
+}
+
+func (s *Server) describeGroup(id string) (*console.Group, error) {
+	g, err := group.Inspect(s.readState, id)
+	if g == nil {
+		return &console.Group{Members: []console.Member{}}, err
+	}
+	shown := &console.Group{Type: g.Type, State: g.State, ProtocolType: g.ProtocolType, Assignor: g.Assignor, Epoch: g.Epoch, BrokerID: g.BrokerID,
+		Members: []console.Member{}, MemberCount: len(g.Members)}
+	for _, m := range g.Members[:min(len(g.Members), maxShownMembers)] {
+		member := console.Member{ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Assigned: []console.Assignment{}}
+		for _, t := range m.Partitions {
+			if len(t.Partitions) > 0 {
+				member.Assigned = append(member.Assigned, console.Assignment{Topic: t.Topic, Partitions: t.Partitions})
+			}
+		}
+		shown.Members = append(shown.Members, member)
+	}
+	return shown, nil
+}
+
+// measureUsage starts the meter, and returns the source of this process's reports.
+func (h *host) measureUsage(member storehealth.Member) func() console.Usage {
+	h.background(h.meter.Run)
+	kind := h.config.ObjectStore.Type
+	if h.config.Objects != nil {
+		kind = "embedded"
+	}
+	return func() console.Usage {
+		usage, problem := h.meter.Report(), member.StoreReport().Problem
+		usage.Store, usage.StoreProblem = kind, strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
+		return usage
+	}
+}

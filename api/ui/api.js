@@ -1,9 +1,10 @@
 // @ts-check
-// The public API of the node that served the page, and the session with it.
+// The API of the node that served the page, and the session with it.
 
 const tokenKey = 'cpnode.token';
 /** Longer than a node waits for its state before it says why it cannot answer. */
 const patienceMs = 7000;
+const json = { 'Content-Type': 'application/json' };
 
 /** Why there is no answer. */
 export class Refusal extends Error {
@@ -55,11 +56,16 @@ export let stalenessMs = 0;
  * @param {string} verb @param {object} [body] @returns {Promise<any>}
  */
 export async function read(verb, body = {}) {
-  const json = { 'Content-Type': 'application/json' };
   const { text, headers } = await request('POST', `v1/${verb}?consistency=stale`, json, JSON.stringify(body));
   if (verb !== 'cluster-health') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
   return JSON.parse(text);
 }
+
+/**
+ * Calls a route that only this page uses.
+ * @param {'records' | 'group' | 'cluster'} route @param {object} [body] @returns {Promise<any>}
+ */
+export const ask = async (route, body = {}) => JSON.parse((await request('POST', `ui/api/${route}`, json, JSON.stringify(body))).text);
 
 /** @returns {Promise<string>} */
 export const whoAmI = async () => JSON.parse((await request('GET', 'session')).text).user;

@@ -12,6 +12,7 @@ export class Feed {
   error;
   answeredAt = 0;
   #dueAt = 0;
+  #asking = false;
 
   /** @param {() => Promise<T>} ask @param {(value: any) => number} [pauseMs] before the next question */
   constructor(ask, pauseMs = () => 2000) {
@@ -20,11 +21,11 @@ export class Feed {
   }
 
   get due() {
-    return performance.now() >= this.#dueAt;
+    return !this.#asking && performance.now() >= this.#dueAt;
   }
 
   async refresh() {
-    this.#dueAt = Infinity;
+    this.#asking = true;
     try {
       this.value = await this.ask();
       this.error = undefined;
@@ -36,6 +37,11 @@ export class Feed {
     // The node logs each question that a right is missing for.
     const afterError = this.error?.status === 403 ? 15_000 : 2000;
     this.#dueAt = performance.now() + (this.error ? afterError : this.pauseMs(this.value));
+    this.#asking = false;
+  }
+
+  hurry() {
+    this.#dueAt = 0;
   }
 
   reset() {

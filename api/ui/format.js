@@ -49,3 +49,32 @@ export function latency(seconds) {
 
 /** @param {string} text */
 export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** @param {number} dollars */
+export function money(dollars) {
+  if (!(dollars >= 0)) return dash;
+  if (dollars > 0 && dollars < 0.005) return '< $0.01';
+  return `$${dollars < 99.995 ? dollars.toFixed(2) : exact(dollars)}`;
+}
+
+/** Local time, to the millisecond. @param {number} ms since 1970 */
+export function moment(ms) {
+  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+  return ms >= 0 && local.getUTCFullYear() <= 9999 ? local.toISOString().slice(0, -1).replace('T', ' ') : dash;
+}
+
+/** A time that somebody has set, in its largest unit. @param {number} ms */
+function duration(ms) {
+  const [unitMs, one, many] = /** @type {[number, string, string][]} */ ([[86_400_000, 'day', 'days'], [3_600_000, 'hour', 'hours'], [60_000, 'min', 'min'], [1000, 's', 's']])
+    .find(([length]) => ms >= length) ?? [1, 'ms', 'ms'];
+  return count(ms / unitMs, one, many);
+}
+
+/** The value of a topic config with its unit; empty if it has none. @param {string} key @param {string} value */
+export function withUnit(key, value) {
+  const n = /^-?\d+$/.test(value) ? Number(value) : NaN, time = key.endsWith('.ms');
+  if (Number.isNaN(n) || !time && !key.endsWith('.bytes')) return '';
+  if (n === -2) return `as ${key.replace('local.', '')}`;
+  if (n < 0 || n >= 2 ** 62) return 'unlimited';
+  return time ? duration(n) : size(n);
+}

@@ -1,8 +1,8 @@
 // @ts-check
 // Consumer groups, by how far they are behind.
-/** @import {Group, GroupLag, Overview, View} from './types.js' */
-import { read } from './api.js';
-import { h } from './dom.js';
+/** @import {Group, GroupLag, Membership, Overview, View} from './types.js' */
+import { ask, read } from './api.js';
+import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { about, count, dash, exact, perSecond, span } from './format.js';
 import { empty, facts, from, heading, link, name, search, section, table, tag, to } from './parts.js';
@@ -10,19 +10,19 @@ import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
 /** A consumer that commits every 5 s seems behind by as much. */
 const keepsUpMs = 10_000;
-const explained = 'Time lag is the age of the oldest record past the group’s committed offset; ≈ marks an estimate.';
+const explained = 'Time lag is the age of the oldest record past the group’s committed offset; ≤ marks an upper bound.';
 
 /** @param {{lag_ms: number, estimated: boolean}} lag */
 function behind({ lag_ms, estimated }) {
   if (!estimated) return span(lag_ms);
-  return lag_ms > 0 ? `≈ ${span(lag_ms)}` : dash;
+  return lag_ms > 0 ? `≤ ${span(lag_ms)}` : dash;
 }
 
 /** @param {Group} g */
 function trend(g) {
   if (g.partitions === 0) return tag('', 'no commits');
   if (g.lag_records === 0) return tag('healthy', 'up to date');
-  if (g.members > 0 && !g.estimated && g.lag_ms < keepsUpMs) return tag('healthy', 'keeping up');
+  if (g.members > 0 && (g.lag_ms > 0 || !g.estimated) && g.lag_ms < keepsUpMs) return tag('healthy', 'keeping up');
   if (g.trend === 'growing') return tag('degraded', '↑ growing');
   return g.trend === 'shrinking' ? tag('healthy', '↓ shrinking') : tag('', g.trend || 'measuring…');
 }
@@ -58,22 +58,61 @@ export function groupsView(query) {
   return { title: 'Groups', feeds: [survey], draw };
 }
 
-/** @param {Group} g @param {number} now */
-const summary = (g, now) => h('section.card.figures', facts([
-  ['Time lag', [behind(g), ' ', trend(g)]], ['Offset lag', about(g.lag_records)],
-  ['Members', g.members ? exact(g.members) : 'none'],
+/** @type {Record<string, string>} */
+const stateTones = { Stable: 'healthy', Empty: '' };
+
+/** @param {Group} g @param {number} now @param {Membership | undefined} m */
+const summary = (g, now, m) => h('section.card.figures', facts([
+  ['State', m?.state ? tag(stateTones[m.state] ?? 'degraded', m.state) : dash], ['Time lag', [behind(g), ' ', trend(g)]], ['Offset lag', about(g.lag_records)],
   ['Last commit', g.committed_at < 0 ? dash : `${span(now - g.committed_at)} ago`],
 ]));
 
-/** @param {string} id @param {GroupLag} lag */
-function partitions(id, { summary: [g], partitions: rows, next: [next], now_ms }) {
+/** The node's summary is older than the rows, and would not add up. @param {GroupLag} lag */
+const totals = ({ partitions: rows }) => ({
+  lag_records: rows.reduce((sum, p) => sum + p.lag_records, 0), lag_ms: Math.max(0, ...rows.map(p => p.lag_ms)),
+  committed_at: Math.max(-1, ...rows.map(p => p.committed_at)),
+});
+
+/** Consecutive numbers as 0–3, 7. @param {number[]} numbers */
+function runs(numbers) {
+  const all = [...numbers].sort((a, b) => a - b);
+  return all.map((n, i) => {
+    if (all[i - 1] !== n - 1) return `${i > 0 ? ', ' : ''}${n}`;
+    return all[i + 1] === n + 1 ? '' : `–${n}`;
+  }).join('');
+}
+
+/** @typedef {Membership['members'][number]} Consumer */
+
+/** @param {Consumer} c */
+const assignment = c => (c.assigned.length === 0 ? h('span.note', 'none')
+  : c.assigned.map(a => h('div.assigned', link(to('topic', { name: a.topic }), a.topic), ' ', runs(a.partitions))));
+
+/** @param {Membership} m @param {GroupLag | undefined} lag of all partitions */
+function memberSection(m, lag) {
+  const lags = new Map(lag?.partitions.map(p => [`${p.topic_name} ${p.partition}`, p.lag_records]));
+  /** @param {Consumer} c */
+  const lagOf = c => c.assigned.flatMap(a => a.partitions.map(p => lags.get(`${a.topic} ${p}`) ?? 0)).reduce((sum, n) => sum + n, 0);
+  const how = [m.members.length < m.member_count && `${m.members.length} of ${exact(m.member_count)}`, `${m.type} protocol`, m.assignor && `${m.assignor} assignor`,
+    m.protocol_type !== 'consumer' && m.protocol_type, `${m.type === 'classic' ? 'generation' : 'epoch'} ${m.epoch}`, m.broker_id >= 0 && `coordinator ${m.broker_id}`];
+  return section('Members', m.members.length > 0 && how.filter(Boolean).join(' · '), m.members.length === 0 ? empty('No members: no consumer of this group is running.') : table(m.members, [
+    ['Client and member', c => [name(c.client_id), h('small.below', name(c.instance_id ? `${c.id} (instance ${c.instance_id})` : c.id))], 'long'],
+    ['Host', c => c.client_host.replace(/^\//, ''), 'wide'], ['Assigned partitions', assignment, 'wraps'], ['Offset lag', c => (lag ? about(lagOf(c)) : dash), 'num.wide'],
+  ]));
+}
+
+/** @param {string} id @param {GroupLag} lag @param {Membership | undefined} m */
+function partitions(id, { summary: [g], partitions: rows, next: [next], now_ms }, m) {
   const worst = g?.worst_topic && ['Highest lag: ', name(g.worst_topic), `, partition ${g.worst_partition}`];
-  return section('Partitions', worst, rows.length === 0 ? empty('No committed offsets.') : table(rows, [
-    ['Topic', p => name(p.topic_name)], ['Partition', p => String(p.partition), 'num'],
+  const owners = new Map(m?.members.flatMap(c => c.assigned.flatMap(a => a.partitions.map(p => [`${a.topic} ${p}`, c]))));
+  /** @param {Consumer | undefined} c */
+  const owner = c => (c ? set(h('span', name(c.instance_id || c.client_id)), { title: c.id }) : dash);
+  return section('Lag by partition', worst, rows.length === 0 ? empty('No committed offsets.') : table(rows, [
+    ['Topic', p => name(p.topic_name), 'short'], ['Partition', p => String(p.partition), 'num'], ['Consumer', p => owner(owners.get(`${p.topic_name} ${p.partition}`)), 'wide.wraps'],
     ['Time lag', p => h('b', behind(p)), 'num'], ['Offset lag', p => about(p.lag_records), 'num'],
-    ['Committed offset', p => exact(p.offset), 'num.wide'], ['End offset', p => exact(p.high_watermark), 'num.wide'],
+    ['Committed', p => exact(p.offset), 'num.wide'], ['End offset', p => exact(p.high_watermark), 'num.wide'],
     ['Last commit', p => `${span(now_ms - p.committed_at)} ago`, 'num.wide'],
-  ], p => to('topic', { name: p.topic_name })),
+  ], p => to('topic', { name: p.topic_name, partition: String(p.partition), start: 'offset', offset: String(p.offset) })),
   next && h('p.more', link(to('group', { id, topic: next.topic_id, from: String(next.partition) }), 'Next partitions')));
 }
 
@@ -84,7 +123,16 @@ export function groupView(query) {
   const lag = new Feed(() => read('get-group-lag', {
     group_id: id, limit: listRows, from_topic_id: query.get('topic') ?? undefined, from_partition: Number(query.get('from')),
   }));
-  const draw = () => [heading(name(id), explained), from(lag, l => (l.error === 'NONE'
-    ? [l.summary.map(g => summary(g, l.now_ms)), partitions(id, l)] : empty('Group not found.')))];
-  return { title: `Group ${id}`, feeds: [lag], draw };
+  /** @type {Feed<Membership>} */
+  const membership = new Feed(() => ask('group', { group_id: id }));
+  /** @param {GroupLag} l */
+  const body = l => {
+    const whole = l.next.length === 0 && !query.has('topic');
+    return [
+      h('div', l.summary.map(g => summary(whole ? { ...g, ...totals(l) } : g, l.now_ms, membership.value))),
+      h('div', from(membership, m => memberSection(m, whole ? l : undefined))), partitions(id, l, membership.value),
+    ];
+  };
+  const draw = () => [heading(name(id), explained), from(lag, l => (l.error === 'NONE' ? body(l) : empty('Group not found.')))];
+  return { title: `Group ${id}`, feeds: [lag, membership], draw };
 }

@@ -2,6 +2,8 @@
 // Shows the view that the address names, and keeps its feeds fresh while the tab is seen.
 /** @import {Status, View} from './types.js' */
 import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
+import { brokersTile, brokersView } from './brokers.js';
+import { bucketTiles, bucketView } from './bucket.js';
 import { h, patch, set } from './dom.js';
 import { Feed } from './feed.js';
 import { span } from './format.js';
@@ -9,28 +11,31 @@ import { groupsSection, groupsView, groupView } from './groups.js';
 import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
 import { askForLogin } from './login.js';
 import { metrics } from './metrics.js';
-import { link, name, tag, to } from './parts.js';
+import { from, link, name, tag, to } from './parts.js';
 import { surveyFeed } from './survey.js';
 import { topicsSection, topicsView, topicView } from './topics.js';
 import { heldBackSection, trafficSection, trafficView } from './traffic.js';
+import { cluster } from './usage.js';
 import { waitingSection, waitingView } from './waiting.js';
 
 /** @returns {View} */
 function homeView() {
   const survey = surveyFeed({ limit: 5 });
-  const parts = [verdictPanel, nodesSection, trafficSection, heldBackSection, groupsSection, waitingSection, topicsSection];
+  const glance = () => h('section', h('h2.unseen', 'Brokers and bucket'), from(cluster, c => h('div.cards', brokersTile(c), bucketTiles(c, survey.value))));
+  const parts = [verdictPanel, glance, trafficSection, heldBackSection, waitingSection, groupsSection, topicsSection, nodesSection];
   // All parts need the same right, so its lack is said once.
-  const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => part(survey)));
-  return { title: 'Overview', feeds: [survey], draw };
+  const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => h('div', part(survey))));
+  return { title: 'Overview', feeds: [survey, cluster], draw };
 }
 
 /** @type {Map<string, [tab: string, open: (query: URLSearchParams) => View]>} */
 const views = new Map([
-  ['node', ['overview', nodeView]], ['traffic', ['traffic', trafficView]], ['waiting', ['waiting', waitingView]],
+  ['brokers', ['brokers', brokersView]], ['node', ['brokers', nodeView]], ['traffic', ['brokers', trafficView]],
+  ['bucket', ['bucket', bucketView]], ['waiting', ['waiting', waitingView]],
   ['groups', ['groups', groupsView]], ['group', ['groups', groupView]],
   ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
 ]);
-const tabs = Object.entries({ overview: 'Overview', traffic: 'Traffic', groups: 'Groups', waiting: 'Backlog', topics: 'Topics' });
+const tabs = Object.entries({ overview: 'Overview', topics: 'Topics', groups: 'Groups', brokers: 'Brokers', bucket: 'Bucket', waiting: 'Backlog' });
 
 const [header, main, footer] = ['header', 'main', 'footer'].map(part => /** @type {HTMLElement} */ (document.querySelector(part)));
 const user = new Feed(whoAmI, () => 10_000);
@@ -39,7 +44,7 @@ let shown = locate(), loggingIn = false, paused = false;
 function locate() {
   const [path, query] = location.hash.slice(1).split('?');
   const [tab, open] = views.get(path) ?? ['overview', homeView];
-  return { tab, home: open === homeView, ...open(new URLSearchParams(query)) };
+  return Object.assign(open(new URLSearchParams(query)), { tab, home: open === homeView });
 }
 
 const brand = () => set(h('a.brand', set(h('img'), { src: 'ui/icon.svg', alt: '' }), 'cpnode'), { href: to('overview') });
@@ -95,7 +100,7 @@ function showLogin() {
   patch(footer, false);
   main.classList.remove('old');
   askForLogin(main, hasToken() ? 'Your session has expired.' : '', () => {
-    for (const feed of [user, health, metrics]) feed.reset();
+    for (const feed of [user, health, metrics, cluster]) feed.reset();
     loggingIn = false;
     arrive();
   });
@@ -130,6 +135,17 @@ main.addEventListener('input', ({ target }) => {
   shown = locate(); // the rows stay until the next answer
   paused = false;
 });
+for (const type of ['click', 'input', 'change', 'submit']) {
+  main.addEventListener(type, async event => {
+    if (loggingIn || !shown.handle) return;
+    if (type === 'submit') event.preventDefault();
+    // What the user asks for is loaded, also on a page that was paused.
+    if (type !== 'click' || event.target instanceof Element && event.target.closest('button:not(.line)')) paused = false;
+    await shown.handle(event);
+    draw();
+    refresh();
+  });
+}
 // The first cell of a row has its link; the others can still be selected, and copied.
 main.addEventListener('click', ({ target }) => {
   if (target instanceof Element && !target.closest('a') && getSelection()?.isCollapsed) target.closest('tr')?.querySelector('a')?.click();

@@ -58,9 +58,8 @@ export class Change {
 /** @param {Change} c */
 export const servesKafka = c => c.select('kafka_fetched_bytes_total').length > 0;
 
-/** What Kafka's clients fetched in bytes, or else how often brokers looked for batches. @param {Change} c */
-export const reads = c => (servesKafka(c)
-  ? c.rate('kafka_fetched_bytes_total') : c.rate('requests_total', { operation: 'find-batches' }));
+/** How often brokers looked for batches. @param {Change} c */
+export const reads = c => c.rate('requests_total', { operation: 'find-batches' });
 
 /** The histogram of writes as their senders wait for them. @param {Change} c @returns {[string, Record<string, string>]} */
 export const writes = c => (c.rate('kafka_request_duration_seconds_count', { request: 'Produce' }) > 0

@@ -45,10 +45,23 @@ export const search = (label, value) => set(h('input'), {
 export function from(feed, draw) {
   if (feed.value !== undefined) return draw(feed.value);
   if (!feed.error) return empty('Loading…');
-  if (feed.error.status !== 403) return empty(capital(feed.error.message));
-  return empty(tag('degraded', 'Access denied'), ` ${feed.error.message}. `,
-    prose('An administrator can grant access with `cpnode acl add NAME --allow describe --cluster`'));
+  return feed.error.status === 403 ? denied(feed.error, '--allow describe --cluster') : empty(capital(feed.error.message));
 }
+
+/** @param {Error} error @param {string} grant the flags of the ACL that is missing */
+export const denied = (error, grant) => empty(tag('degraded', 'Access denied'), ` ${error.message}. `,
+  'An administrator can grant access with ', h('code', `cpnode acl add NAME ${grant}`));
+
+/** The view's handler tells buttons apart by name and value. @param {string} action @param {string} label @param {string} [value] */
+export const button = (action, label, value = '') => set(h('button', label), { type: 'button', name: action, value });
+
+/** @param {string} label @param {Element} control */
+export const labelled = (label, control) => h('label', h('span', label), control);
+
+/** A figure that leads to a view. @param {string} view @param {string} title @param {Child} scope @param {string} figure @param {Child} below @param {Child} [rest] */
+export const tile = (view, title, scope, figure, below, rest) => set(
+  h('a.card.tile', h('div.head', h('h3', title), h('small', scope)), h('p.figure', figure), h('p.note', below), rest),
+  { href: to(view) });
 
 /**
  * A column is its title, its cell and its classes: num is set right, wide is left out on a phone.

@@ -5,9 +5,10 @@
 import { read } from './api.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { about, count, exact, perSecond, size, span } from './format.js';
+import { about, count, dash, exact, perSecond, size, span, withUnit } from './format.js';
 import { groupTable } from './groups.js';
-import { empty, facts, from, heading, link, name, prose, search, section, share, table, to } from './parts.js';
+import { denied, empty, facts, from, heading, link, name, prose, search, section, share, table, to } from './parts.js';
+import { RecordsPanel } from './records.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
 const noTopics = 'No topics yet. Create one with `cpnode topic create orders --partitions 3`';
@@ -40,11 +41,22 @@ export function topicsView(query) {
   return { title: 'Topics', feeds: [survey], draw };
 }
 
-/** The state counts offsets, of which compaction leaves some without a record. @param {Overview} o @param {boolean} compacted */
-const summary = (o, compacted) => o.topics.map(t => h('section.card.figures', facts([
-  ['Size', size(t.bytes)], [compacted ? 'Offsets' : 'Records', about(t.records)],
-  ['Records produced/s', perSecond(t.records_written, o.window_ms)], ['Partitions', exact(t.partitions)],
-])));
+/** @param {Described} t */
+function retention({ config }) {
+  if (config['cleanup.policy'] === 'compact') return 'compacted';
+  const limits = ['retention.ms', 'retention.bytes'].map(key => withUnit(key, config[key] ?? '-1')).filter(limit => limit !== 'unlimited');
+  return limits.join(', ') || 'unlimited';
+}
+
+/** The state counts offsets, of which compaction leaves some without a record. @param {Described} t @param {Overview | undefined} o */
+function summary(t, o) {
+  const logs = t.logs.filter(l => l.error === 'NONE'), written = o?.topics?.[0]?.records_written;
+  return h('section.card.figures', facts([
+    ['Size', size(logs.reduce((sum, l) => sum + l.byte_size, 0))],
+    [t.compacted_since ? 'Offsets' : 'Records', about(logs.reduce((sum, l) => sum + l.high_watermark - l.log_start_offset, 0))],
+    ['Records produced/s', o && written !== undefined ? perSecond(written, o.window_ms) : dash], ['Partitions', exact(t.partitions)], ['Retention', retention(t)],
+  ]));
+}
 
 /** @param {number | undefined} ms @param {number} now by the cluster's clock */
 const lastCompacted = (ms, now) => (ms ? set(h('span', `${span(Math.max(now - ms, 0))} ago`), { title: new Date(ms).toLocaleString() }) : 'not yet');
@@ -73,23 +85,40 @@ function partitions({ topic_name: topic, compacted_since: marked, logs }, skip, 
     ['Partition', l => String(l.partition)], ['Size', l => h('b', size(l.byte_size)), 'num'],
     ['Relative size', l => share(l.byte_size, largest), 'wide'], ...(marked ? ofCompaction : []),
     ['Start offset', l => exact(l.log_start_offset), 'num'], ['End offset', l => exact(l.high_watermark), 'num'],
-  ]), logs.length > skip + listRows && h('p.more', link(to('topic', { name: topic, from: String(skip + listRows) }), 'Next partitions')));
+  ], l => to('topic', { name: topic, partition: String(l.partition) })),
+  logs.length > skip + listRows && h('p.more', link(to('topic', { name: topic, tab: 'partitions', from: String(skip + listRows) }), 'Next partitions')));
 }
 
+/** @param {[string, string]} config @returns {[string, Child]} */
+const setting = ([key, value]) => [key, withUnit(key, value) ? [withUnit(key, value), ' ', h('small', `(${value})`)] : value];
+
 /** @param {Described} t */
-const settings = t => section('Configuration', false,
-  h('div.card.pairs', facts([['Topic ID', t.topic_id], ['Origin', t.origin], ...Object.entries(t.config)])));
+const settings = t => section('Configuration', 'Other configs have their defaults',
+  h('div.card.pairs', facts([['Topic ID', t.topic_id], ['Origin', t.origin], ...Object.entries(t.config).map(setting)])));
+
+const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', config: 'Configuration' };
+
+/** @param {string} topic @param {string} current */
+const tabBar = (topic, current) => set(h('nav.tabs', Object.entries(tabs).map(([tab, label]) => set(
+  link(to('topic', { name: topic, tab }), label), { 'aria-current': tab === current && 'page' }))), { 'aria-label': 'Topic' });
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicView(query) {
   const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic });
+  const tab = Object.keys(tabs).find(t => t === query.get('tab')) ?? 'records', records = new RecordsPanel(query);
   /** @type {Feed<Described>} The answer has all partitions, so a topic with thousands is asked less often. */
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
-  const now = () => survey.value?.now_ms ?? Date.now();
-  const draw = () => [heading(name(topic)), described.value && described.value.error !== 'NONE' ? empty('Topic not found.') : [
-    h('div', surveyed(survey, o => summary(o, Boolean(described.value?.compacted_since)))),
-    section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group has committed offsets for this topic.'))),
-    from(described, t => [compaction(t, now()), partitions(t, Number(query.get('from')) || 0, now()), settings(t)]),
-  ]];
-  return { title: `Topic ${topic}`, feeds: [survey, described], draw };
+  /** @param {Described} t @returns {Child} */
+  const body = t => {
+    const now = survey.value?.now_ms ?? Date.now();
+    if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
+    if (tab !== 'groups') return tab === 'config' ? settings(t) : records.draw(t.partitions);
+    return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group has committed offsets for this topic.')));
+  };
+  const draw = () => [heading(name(topic)), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
+    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
+  return {
+    title: `Topic ${topic}`, draw, handle: event => records.handle(event),
+    get feeds() { return [described, survey, ...(tab === 'records' ? [records.listing.feed] : [])]; },
+  };
 }

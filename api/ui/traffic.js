@@ -1,22 +1,17 @@
 // @ts-check
 // What is written and read. The state tells of the whole cluster, metrics of one node: each number says which.
-/** @import {Child} from './dom.js' */
 /** @import {Feed} from './feed.js' */
 /** @import {Change} from './metrics.js' */
 /** @import {Overview, View} from './types.js' */
-import { h, set } from './dom.js';
+import { h } from './dom.js';
 import { about, count, dash, flow, latency, perSecond, span } from './format.js';
 import { health, otherNodes, thisNode } from './health.js';
 import { metrics, reads, servesKafka, writes } from './metrics.js';
-import { chart, empty, from, heading, link, name, prose, section, table, tag, to } from './parts.js';
+import { chart, empty, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
 import { surveyed, surveyFeed } from './survey.js';
+import { cluster } from './usage.js';
 
 const slotSeconds = 2;
-
-/** @param {string} view @param {string} title @param {string} scope @param {string} figure @param {Child} below @param {Child} [rest] */
-const tile = (view, title, scope, figure, below, rest) => set(
-  h('a.card.tile', h('div.head', h('h3', title), h('small', scope)), h('p.figure', figure), h('p.note', below), rest),
-  { href: to(view) });
 
 /** @param {number[]} values @param {(n: number) => string} show */
 function past(values, show) {
@@ -32,11 +27,14 @@ function written(o) {
 }
 
 /** @param {Overview | undefined} o */
-const fetched = o => from(metrics, ({ now, history }) => {
-  const show = servesKafka(now) ? flow : (/** @type {number} */ n) => (n >= 0 ? `${about(n)} lookups/s` : dash);
-  const groups = o?.window_ms ? `All groups, whole cluster: ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…';
-  return tile('groups', servesKafka(now) ? 'Bytes out' : 'Reads', `${thisNode()} only`, show(reads(now)), groups, past(history.map(p => p.read), show));
-});
+function fetched(o) {
+  const groups = o?.window_ms ? `Groups consume ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…';
+  const c = cluster.value;
+  if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', flow(c.fetched.at(-1) ?? NaN), groups, past(c.fetched, flow));
+  // The brokers of other programs report no traffic.
+  const show = (/** @type {number} */ n) => (n >= 0 ? `${about(n)} lookups/s` : dash);
+  return from(cluster, () => from(metrics, ({ now, history }) => tile('groups', 'Reads', `${thisNode()} only`, show(reads(now)), groups, past(history.map(p => p.read), show))));
+}
 
 /** @param {Change} c */
 function howWritesGo(c) {
@@ -56,13 +54,13 @@ export const trafficSection = survey => section('Current traffic', 'Headline fig
 /** Shown only while there are any. */
 export function heldBackSection() {
   const s = health.value?.status, copies = (s?.members.length ?? 1) - 1;
-  return !!s?.held_back && section('Held-back producers', 'whole cluster, last 10 s',
-    h('p.note.lead', prose('Their requests in flight would hold them back on the object store, so their records go through the log. '
-      + 'The client settings `batch.size=1048576`, `linger.ms=100` and a `buffer.memory` of 2 MiB for each partition '
-      + 'move them to the object store.')),
+  return !!s?.held_back && section('Held-back producers', 'Whole cluster, last 10 s',
+    h('p.note.lead', prose('These producers send batches too small to keep up on the object store, so their records go through the log, '
+      + 'which costs traffic between zones. To avoid that, give them `batch.size=1048576`, `linger.ms=100` and a `buffer.memory` '
+      + 'of 2 MiB for each partition.')),
     table(s.held_back, [
-      ['Client id', p => name(p.client_id)], ['Topic', p => link(to('topic', { name: p.topic }), name(p.topic))],
-      ['Through the log', p => flow(p.bytes_per_second), 'num.wide'], ['Across zones', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num'],
+      ['Client ID', p => name(p.client_id)], ['Topic', p => link(to('topic', { name: p.topic }), name(p.topic)), 'wraps'],
+      ['Through the log', p => flow(p.bytes_per_second), 'num'], ['Between zones', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num.wide'],
     ]));
 }
 
@@ -116,5 +114,5 @@ export function trafficView() {
       refusals(now),
     ]),
   ];
-  return { title: 'Traffic', feeds: [survey], draw };
+  return { title: 'Traffic', feeds: [survey, cluster], draw };
 }

@@ -17,12 +17,12 @@
  *   lag_ms: number, worst_topic: string, worst_partition: number, trend: string, records_read: number,
  *   estimated: boolean, committed_at: number}} Group
  * @typedef {{topic_id: string, topic_name: string, partitions: number, bytes: number, records: number,
- *   records_written: number}} Topic
+ *   records_written: number, bytes_per_second?: number, month_bytes?: number}} Topic
  * @typedef {{name: string, partitions: number, bytes: number, since: number, due_at: number, late: boolean}} Item
  * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch' | 'transaction', count: number, late: boolean, items: Item[]}} Backlog
  * @typedef {{now_ms: number, surveyed_at: number, window_ms: number, topic_count: number, partition_count: number,
  *   group_count: number, bytes: number, records_written: number, records_read: number, bytes_written: number[],
- *   groups: Group[], topics: Topic[], waiting: Backlog[]}} Overview
+ *   groups: Group[], topics: Topic[], waiting: Backlog[], bytes_per_second?: number, month_bytes?: number}} Overview
  *
  * @typedef {{topic_name: string, partition: number, offset: number, high_watermark: number, lag_records: number,
  *   lag_ms: number, estimated: boolean, committed_at: number}} PartitionLag
@@ -35,8 +35,30 @@
  */
 
 /**
- * What one address of the page shows. Its feeds are asked while it is shown.
- * @typedef {{title: string, feeds: import('./feed.js').Feed<unknown>[], draw: () => import('./dom.js').Child}} View
+ * Package api/console says what these mean.
+ * @typedef {{partition: number, from: number, to: number}} Range
+ * @typedef {{bytes?: string, size: number}} Field
+ * @typedef {{partition: number, offset: number, last_offset: number, timestamp: number, kind?: string, problem?: string, key: Field,
+ *   value: Field, headers?: {key: Field, value: Field}[], header_count: number, codec: string, producer_id: string}} KafkaRecord
+ * @typedef {{records: KafkaRecord[], rest: Range[], newer: Range[], scanned: number, left: number, limited: boolean,
+ *   problem?: string}} RecordsPage
+ * @typedef {{type: string, state: string, protocol_type: string, assignor: string, epoch: number, broker_id: number, member_count: number,
+ *   members: {id: string, instance_id: string, client_id: string, client_host: string,
+ *   assigned: {topic: string, partitions: number[]}[]}[]}} Membership
+ * @typedef {{count: number, failed: number, micros: number}} Requests
+ * @typedef {{ms: number, produced_bytes: number, inline_bytes: number, fetched_bytes: number, put: Requests, get: Requests,
+ *   list: Requests, delete: Requests}} Counts
+ * @typedef {{store: string, store_problem?: string, connections: number, recent: Counts, long: Counts}} Usage
+ * @typedef {{id: number, name: string, diskless: boolean, zone: string, fenced: boolean,
+ *   listeners: {name: string, protocol: string, addr: string}[] | null,
+ *   usage: Usage | null}} Broker
+ * @typedef {{brokers: Broker[], nodes: {id: string, zone: string, usage: Usage | null}[]}} Cluster
+ */
+
+/**
+ * What one address of the page shows. Its feeds are asked while it is shown, and it is drawn again after each event that it handles.
+ * @typedef {{title: string, feeds: import('./feed.js').Feed<unknown>[], draw: () => import('./dom.js').Child,
+ *   handle?: (event: Event) => unknown}} View
  */
 
 export {};

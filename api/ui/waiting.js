@@ -7,6 +7,9 @@ import { count, dash, exact, size, span } from './format.js';
 import { empty, heading, name, prose, section, table, tag, to } from './parts.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
+/** Most transactions end sooner. */
+const longTransactionMs = 5000;
+
 const kinds = {
   purge: {
     title: 'To be purged', noun: 'topic', waitsFor: 'awaits a purger',
@@ -49,25 +52,25 @@ const waited = (b, item, now) => set(h('span', b.kind === 'switch' && '≥ ', sp
 /** @param {Backlog} b @param {number} now */
 function tile(b, now) {
   const { title, noun } = kinds[b.kind], [first] = b.items;
-  const body = first
-    ? [h('p.figure', count(b.count, noun)), h('div.head', h('p.note', 'for ', waited(b, first, now)), state(b, first, now))]
-    : h('p.figure.quiet', 'None');
+  const body = [h('p.figure', count(b.count, noun)), h('div.head', h('p.note', 'for ', waited(b, first, now)), state(b, first, now))];
   return set(h('a.card.tile', h('h3', title), body), { href: to('waiting', { kind: b.kind }) });
 }
 
-/** @param {Overview} o */
-const tiles = o => h('div.cards.small', o.waiting.map(b => tile(b, o.now_ms)));
+/** @param {Backlog[]} all @param {number} now */
+const tiles = (all, now) => h('div.cards.small', all.map(b => tile(b, now)));
 
-/** @param {Feed<Overview>} survey */
-export const waitingSection = survey => section('Backlog',
-  aside(survey, o => (o.waiting.some(b => b.late) ? 'Some work is overdue' : 'Nothing is overdue')), surveyed(survey, tiles));
+/** Routine cleanup needs nobody, so only what is overdue, or holds up clients, is shown. @param {Feed<Overview>} survey */
+export function waitingSection({ value: o }) {
+  const urgent = o?.waiting?.filter(b => b.count > 0 && (b.late || b.kind === 'switch' || b.kind === 'transaction' && o.now_ms - b.items[0].since >= longTransactionMs)) ?? [];
+  return o && urgent.length > 0 && section('Backlog', urgent.some(b => b.late) && 'Some work is overdue', tiles(urgent, o.now_ms));
+}
 
 /** @param {Backlog} b @param {number} now */
 function list(b, now) {
   const { title, noun, about, cure } = kinds[b.kind];
-  return section(title, b.count > 0 && `${b.items.length} of ${count(b.count, noun)}`,
+  return section(title, `${b.items.length} of ${count(b.count, noun)}`,
     h('p.note.lead', prose(about), b.late && [' ', prose(cure)]),
-    b.count === 0 ? empty('Nothing is pending.') : table(b.items, [
+    table(b.items, [
       ['Name', item => name(item.name)], ['Pending for', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
       ['Partitions', item => (item.partitions ? exact(item.partitions) : dash), 'num.wide'], ['Size', item => size(item.bytes), 'num.wide'],
     ], item => ['prune', 'switch'].includes(b.kind) && to('topic', { name: item.name })));
@@ -77,8 +80,8 @@ function list(b, now) {
 export function waitingView(query) {
   const kind = query.get('kind'), survey = surveyFeed({ limit: kind ? listRows : 10 });
   const draw = () => [heading('Backlog', aside(survey, () => 'Pending cleanup and background work')), surveyed(survey, o => [
-    h('section', h('h2.unseen', 'Summary'), tiles(o)),
-    o.waiting.filter(b => (kind ? b.kind === kind : b.count > 0)).map(b => list(b, o.now_ms)),
+    h('section', h('h2.unseen', 'Summary'), o.waiting.some(b => b.count > 0) ? tiles(o.waiting.filter(b => b.count > 0), o.now_ms) : empty('Nothing is pending.')),
+    o.waiting.filter(b => b.count > 0 && (!kind || b.kind === kind)).map(b => list(b, o.now_ms)),
   ])];
   return { title: 'Backlog', feeds: [survey], draw };
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"math"
@@ -60,8 +59,8 @@ func (c *clients) work(ctx context.Context) {
 		must.Get(admin.CreateTopic(ctx, 6, -1, configs[topic], topic))
 		c.working.Go(func() { produce(ctx, producer, topic, records) })
 	}
-	for _, r := range readers {
-		consumer := c.connect(kgo.WithContext(ctx), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
+	for i, r := range readers {
+		consumer := c.connect(kgo.WithContext(ctx), kgo.ClientID(fmt.Sprintf("%s-%d", r.group, i)), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
 		c.working.Go(func() {
 			for sleep.For(ctx, beat) == nil {
 				consumer.PollRecords(ctx, r.records)
@@ -75,11 +74,11 @@ func (c *clients) work(ctx context.Context) {
 
 // produce varies its rate, so that the charts are not flat.
 func produce(ctx context.Context, producer *kgo.Client, topic string, records float64) {
+	sold := 0
 	for n := 0.0; sleep.For(ctx, beat) == nil; n++ {
 		for i := range int(records * (1 + math.Sin(n/40)/3)) {
-			value := make([]byte, 300)
-			_, _ = rand.Read(value) // it never fails
-			producer.TryProduce(ctx, &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Value: value}, nil)
+			sold++
+			producer.TryProduce(ctx, &kgo.Record{Topic: topic, Key: fmt.Appendf(nil, "till-%d", i), Value: sale(sold)}, nil)
 		}
 	}
 }

@@ -12,25 +12,41 @@ import (
 
 // stage is the cluster under test.
 type stage struct {
-	cluster *localcluster.Cluster
-	clients clients
+	cluster     *localcluster.Cluster
+	clients     clients
+	long        longLog
+	binary, dir string
+	broker      *localcluster.Node // without disks
+	store       []string           // flags
 }
 
 func newStage(binary, dir string) *stage {
 	c := must.Get(localcluster.New(binary, dir, "n1", "n2", "n3"))
 	objects := filepath.Join(dir, "objects")
-	c.Flags = append(c.Flags, "--object.store.type", "directory", "--object.store.directory", objects,
+	store := []string{"--object.store.type", "directory", "--object.store.directory", objects}
+	c.Flags = append(append(c.Flags, store...),
 		"--clock.settle.ms", "0", "--group.initial.rebalance.delay.ms", "0", "--merge.interval.ms", "5000", "--merge.min.age.ms", "5000")
-	for _, n := range c.Nodes {
+	for i, n := range c.Nodes {
+		n.Flags = append(n.Flags, "--broker.rack", "eu-west-1"+"abc"[i:i+1])
 		n.KafkaAddr = must.Get(loopback.FreeAddr())
 	}
 	must.Do(os.Mkdir(objects, 0o700))
-	return &stage{cluster: c, clients: clients{brokers: c.KafkaAddrs()}}
+	return &stage{cluster: c, binary: binary, dir: dir, store: store, clients: clients{brokers: c.KafkaAddrs()}}
 }
 
 func (s *stage) close() {
 	s.clients.close()
 	s.cluster.Close()
+	s.long.close()
+}
+
+// addBroker starts a broker without disks.
+func (s *stage) addBroker(ctx context.Context, token string) {
+	file := filepath.Join(s.dir, "token")
+	must.Do(os.WriteFile(file, []byte(token), 0o600))
+	s.broker = must.Get(s.cluster.AddBroker("b1", append(s.store, "--token-file", file, "--broker.rack", "eu-west-1a")...))
+	must.Do(s.broker.Start())
+	must.Do(s.broker.AwaitReady(ctx))
 }
 
 // node describes a node to story.js.
@@ -61,6 +77,16 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 		s.clients.leaveOpen(ctx, argument)
 	case "hold-back":
 		s.clients.holdBack(ctx, argument)
+	case "samples":
+		s.clients.writeSamples(ctx)
+	case "add-broker":
+		s.addBroker(ctx, argument)
+	case "remove-broker":
+		must.Do(s.broker.Stop())
+	case "long-log":
+		return s.long.start(ctx, s.binary, s.dir).URL()
+	case "merge-long-log":
+		s.long.awaitMerging(ctx)
 	case "grow":
 		s.clients.grow(ctx)
 	default:

@@ -1,14 +1,16 @@
 // An operator's day with the page. main.go runs it.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cue, page, picture, sees, tell } from './tools.js';
+import { cue, page, picture, sees, tell, timeRecords } from './tools.js';
 
 const nodes = await cue('start');
 const oddName = '<b>export</b> & "ü"?#1';
 const password = `Schlüssel: ${crypto.randomUUID()}`, shopPassword = crypto.randomUUID();
-let here = nodes[0], dead;
+let here = nodes[0], dead, longLog;
 
-const go = tab => page.locator('nav').getByText(tab).click();
+const go = tab => page.locator('header nav').getByText(tab).click();
+const tab = label => page.locator('.tabs').getByText(label).click();
+const record = text => page.locator('.record', { hasText: text }).first();
 const card = node => `.node[href$="${node.id}"]`;
 
 async function leader() {
@@ -47,7 +49,26 @@ async function timeOpening(what) {
   console.error(`           opens in ${times.sort((a, b) => a - b)[3].toFixed(0)} ms with ${what}`);
 }
 
+async function timeLongLog(when) {
+  for (const [what, query, text] of [['its end', '', '"event":9999999,'], ['its middle', '&start=offset&offset=5000000', '"event":5000049,']]) {
+    const time = await timeRecords(`${longLog}/ui#topic?name=events${query}`, text);
+    console.error(`           10 million records on the slow bucket, ${when}: ${what} opens in ${time}`);
+  }
+}
+
+async function search(text) {
+  await page.getByLabel('Filter').fill(text);
+  await page.keyboard.press('Enter');
+}
+
+const offsets = async () => (await page.locator('.record .offset').allTextContents()).map(text => Number(text.replaceAll(',', '')));
+
 await tell({
+  async 'a long partition opens'() {
+    longLog = await cue('long-log');
+    await timeLongLog('as produced');
+  },
+
   async 'an empty cluster is healthy'() {
     await page.goto(here.url);
     assert.equal(page.url(), `${here.url}/ui`);
@@ -81,7 +102,7 @@ await tell({
     await cue('work', shopPassword);
     await cue('abandon', 'nightly-export');
     await sees('.tile', /Bytes inwhole cluster[\d.]+ KiB\/s[1-9][\d,]* records/);
-    await sees('.tile', /Bytes outnode n\d only[\d.]+ KiB\/s/);
+    await sees('.tile', /Bytes outwhole cluster[\d.]+ KiB\/s/);
     await sees('.tile', /Produce latencynode n\d only[\d.]+ ms/);
     await sees('tbody tr:first-child', 'clicks');
     await sees('tr', /shipping.*(keeping up|up to date)2 members/);
@@ -100,16 +121,105 @@ await tell({
     await page.keyboard.press('Enter');
     await sees('h1', 'billing');
     await sees('.head', 'Highest lag: orders');
+    await sees('tr', /billing-3.*127\.0\.0\.1orders 0–5/);
     await picture('group');
     await page.locator('td.num').first().click();
     await sees('h1', 'orders');
+    await sees('.empty', /Access denied.*lacks the permission read.*--allow read --topic orders/i);
+    await picture('records-denied');
+    await tab('Consumers');
     await sees('tr', 'shipping');
+    await tab('Partitions');
+    await sees('th', 'End offset');
     await picture('topic');
+  },
+
+  async 'records are paged, filtered and followed'() {
+    cpnode('acl add ada --allow read --topic *');
+    await tab('Records');
+    await sees('.foot', /^50 records, [\d,]+ older ones left/);
+    await record('till').locator('.line').click();
+    await picture('records');
+    await page.getByLabel('Partition').selectOption('2');
+    await page.getByLabel('Start at').selectOption('Offset');
+    await page.getByRole('spinbutton').fill('7');
+    await page.keyboard.press('Enter');
+    await sees('.record:nth-child(2) .offset', /^7$/);
+    await page.getByText('Load newer').click();
+    await sees('.foot', /^100 records/);
+    assert.deepEqual(await offsets(), Array.from({ length: 100 }, (_, i) => 7 + i));
+    await page.getByLabel('Start at').selectOption('Time');
+    await sees('.record:nth-child(2) .offset', /^0$/);
+    await search('KETTLE');
+    await sees('.foot', /matches in [\d,]+ records searched/);
+    assert.equal(await page.locator('.record').count(), await page.locator('.record mark:text-is("kettle")').count());
+    await page.reload();
+    await sees('mark', 'kettle');
+    await picture('records-filtered');
+    await search('');
+    await page.getByRole('button', { name: 'Follow' }).click();
+    await sees('.foot', 'New ones appear at the top');
+    const [newest] = await offsets();
+    await page.waitForFunction(n => Number(document.querySelector('.record .offset').textContent.replaceAll(',', '')) > n + 60, newest);
+    await picture('records-followed');
+    await page.getByRole('button', { name: 'Following' }).click();
+    const before = (await offsets()).length;
+    await page.getByText('Load older').click();
+    await sees('.foot', new RegExp(`^${before + 50} records`));
+    const all = await offsets();
+    assert(all.every((offset, i) => i === 0 || offset < all[i - 1]) && all[before] === all[before - 1] - 1, String(all));
+  },
+
+  async 'records are text, whatever they hold'() {
+    await cue('samples');
+    await go('Topics');
+    await page.getByText('samples').click();
+    await sees('.record', /deletedtombstone/);
+    await sees('.record', /undoneabortednever committed/);
+    await sees('.record', 'commit marker');
+    for (const text of ['order-1', '<b>key</b>', '00 00 00 2a', 'huge']) await record(text).locator('.line').click();
+    await sees('pre', '"id": 12345678901234567890, "total": 19.90, "note": "a \\"b\\", {c}",');
+    await sees('pre', '<script>alert(1)</script>');
+    await sees('.headers', '<i>header</i><img src=x');
+    await sees('pre.hex', '000000 00 00 00 00 07 0e 41 76 72 6f ff fe');
+    await sees('.cut', 'first 16.0 KiB of 10.0 MiB');
+    assert.equal(await page.locator('.records :is(img, script, b)').count(), 0);
+    await picture('records-odd');
+    await page.getByText('Show the first 1.0 MiB').click();
+    await sees('.cut', 'first 1.0 MiB of 10.0 MiB');
+    await search('needle');
+    await sees('.foot', /^1 match/);
+    await tab('Configuration');
+    await sees('.pairs', /max.message.bytes20.0 MiB.*retention.ms7 days/);
+    await picture('configuration');
+  },
+
+  async 'brokers, with and without disks, show their traffic'() {
+    await cue('add-broker', cpnode('token create shop --for 1h').toString().trim());
+    await go('Brokers');
+    await sees('tr', /node n2.*127\.0\.0\.1:\d+.*eu-west-1b\d+[\d.]+ (Ki)?B\/s/);
+    await sees('tr', /without disks.*serving.*eu-west-1a\d+[\d.]+ (Ki)?B\/s/);
+    await picture('brokers');
+  },
+
+  async 'the bucket has a price'() {
+    await go('Bucket');
+    await sees('.figures', /Directory healthy.*PUT latency[\d.]+ ms.*Monthly cost\$\d/);
+    await sees('tr', /clicks.*\$\d/);
+    await picture('bucket');
+    for (const price of await page.locator('.prices input').all()) await price.fill('0');
+    await sees('.figures', 'Monthly cost$0.00');
+    await page.getByLabel('Storage, $').fill('1000');
+    await sees('tr', /^samples.*\$[1-9]/);
+    await page.getByText('Use list prices').click();
+    assert.equal(await page.getByLabel('Storage, $').inputValue(), '0.023');
+    await cue('remove-broker');
   },
 
   async 'a compacted topic says how far it is'() {
     await go('Topics');
     await page.getByText('stock-levels').click();
+    await tab('Partitions');
     await sees('.figures', /Last compacted.*\d+ s agoDirty[\d.]+ (Ki)?B/);
     await picture('compacted');
   },
@@ -122,7 +232,7 @@ await tell({
       ['node', 'serves this page', '.pairs', new URL(here.url).host],
       ['traffic', 'Produce latency', 'tr', /Writing to the raft log.* ms/],
     ]) {
-      await go('Overview');
+      await go(name === 'waiting' ? 'Backlog' : 'Overview');
       await page.locator('a.card', { hasText: tile }).click();
       await sees(selector, text);
       await picture(name);
@@ -143,7 +253,9 @@ await tell({
   async 'a producer that is held back is named'() {
     await cue('hold-back', 'nightly-import');
     await sees('tr', /nightly-importimports.*B\/s/);
+    await page.getByText('Pause').click(); // the row goes when the burst is 10 s old
     await picture('held-back');
+    await page.getByRole('button', { name: 'Resume' }).click();
   },
 
   async 'the leader dies, and another takes over'() {
@@ -183,12 +295,17 @@ await tell({
     await sees('.verdict', 'Healthy');
   },
 
+  async 'the long partition opens after merging and a restart'() {
+    await cue('merge-long-log');
+    await timeLongLog('merged');
+  },
+
   async 'it opens with 100,000 partitions'() {
-    await timeOpening('24 partitions');
+    await timeOpening('26 partitions');
     await cue('grow');
-    await sees('.head', '100,024 partitions');
-    await timeOpening('100,024 partitions');
-    await page.goto(`${here.url}/ui#topic?name=tenant-042`);
+    await sees('.head', '100,026 partitions');
+    await timeOpening('100,026 partitions');
+    await page.goto(`${here.url}/ui#topic?name=tenant-042&tab=partitions`);
     await page.getByText('Next partitions').click();
     await sees('td', /^199$/);
   },

@@ -46,6 +46,17 @@ export async function picture(name) {
   }
 }
 
+/** Says how long a browser with an empty cache takes until it shows a text among the records. */
+export async function timeRecords(url, text) {
+  const fresh = await browser.newPage({ viewport: desk });
+  await fresh.goto(url, { waitUntil: 'commit' });
+  const shown = wanted => document.querySelector('.records')?.textContent.includes(wanted) && performance.now();
+  const ms = await (await fresh.waitForFunction(shown, text)).jsonValue();
+  const request = await fresh.evaluate(() => performance.getEntriesByName(new URL('ui/api/records', location.href).href)[0].duration);
+  await fresh.close();
+  return `${ms.toFixed(0)} ms, of which the node takes ${request.toFixed(0)} ms`;
+}
+
 /** Runs the chapters in their order, up to the first that fails. */
 export async function tell(chapters) {
   try {

@@ -1,0 +1,68 @@
+// @ts-check
+// Kafka brokers: those of nodes, and those without disks.
+/** @import {Broker, Cluster, Counts, View} from './types.js' */
+import { h } from './dom.js';
+import { count, dash, exact, flow } from './format.js';
+import { nodesSection } from './health.js';
+import { empty, facts, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
+import { heldBackSection } from './traffic.js';
+import { cluster, rate, total } from './usage.js';
+
+const noBrokers = 'No brokers. Start a node with `--kafka.listen.addr`, or run `cpnode broker`.';
+
+/** @param {Cluster} c */
+const serving = c => c.brokers.filter(b => !b.fenced);
+/** @param {Cluster} c */
+const zones = c => new Set(serving(c).map(b => b.zone).filter(Boolean)).size;
+
+/** @param {Broker} b */
+function state(b) {
+  if (b.fenced) return tag('down', 'fenced');
+  return b.usage?.store_problem ? tag('degraded', 'store failing') : tag('healthy', 'serving');
+}
+
+/** @param {Broker} b */
+function kind(b) {
+  if (b.diskless) return ['without disks: ', name(b.name)];
+  return b.name ? `node ${b.name}` : 'external';
+}
+
+/** @param {Broker} b */
+const addresses = b => b.listeners?.map(l => h('div.address', name(l.addr), h('small.below', l.name === l.protocol ? l.name : `${l.name} (${l.protocol})`)));
+
+/** @param {(c: Counts) => number} of @returns {(b: Broker) => string} */
+const bytes = of => b => (b.usage ? flow(rate(b.usage.recent, of)) : dash);
+
+/** @param {Cluster} c */
+const brokerTable = c => table(c.brokers, [
+  ['Broker', b => [h('b', String(b.id)), h('small.below', kind(b)), h('small.narrow', addresses(b), b.zone && name(b.zone)), h('div.narrow', state(b))], 'short'],
+  ['State', state, 'wide'], ['Advertised addresses', addresses, 'wide'], ['Zone', b => (b.zone ? name(b.zone) : dash), 'wide'],
+  ['Connections', b => exact(b.usage?.connections ?? -1), 'num.wide'],
+  ['Bytes in', bytes(n => n.produced_bytes), 'num'], ['Bytes out', bytes(n => n.fetched_bytes), 'num'],
+]);
+
+/** @param {Cluster} c */
+const summary = c => h('section.card.figures', facts([
+  ['Serving', `${serving(c).length} of ${c.brokers.length}`], ['Zones', zones(c) ? exact(zones(c)) : 'not set'],
+  ['Connections', exact(total(c.brokers, u => u.connections))],
+  ['Bytes in', flow(total(c.brokers, u => rate(u.recent, n => n.produced_bytes)))],
+  ['Bytes out', flow(total(c.brokers, u => rate(u.recent, n => n.fetched_bytes)))],
+]));
+
+/** @param {Cluster} c */
+export function brokersTile(c) {
+  const fenced = c.brokers.length - serving(c).length, diskless = c.brokers.filter(b => b.diskless).length;
+  const words = [zones(c) > 0 && count(zones(c), 'zone'), diskless > 0 && `${diskless} without disks`, count(total(c.brokers, u => u.connections), 'connection')];
+  return tile('brokers', 'Brokers', fenced > 0 && tag('degraded', `${fenced} fenced`), `${serving(c).length} serving`, words.filter(Boolean).join(', '));
+}
+
+/** @returns {View} */
+export function brokersView() {
+  const draw = () => [
+    heading('Brokers', ['Every broker serves every partition. ', link(to('traffic'), 'See the request latencies of this node'), '.']),
+    h('div', from(cluster, c => (c.brokers.length === 0 ? h('section', empty(prose(noBrokers)))
+      : [summary(c), section('Kafka brokers', 'Rates cover the last 10 s', brokerTable(c))]))),
+    heldBackSection(), nodesSection(),
+  ];
+  return { title: 'Brokers', feeds: [cluster], draw };
+}

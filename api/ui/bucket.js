@@ -1,0 +1,92 @@
+// @ts-check
+// The object store: whether it works, how fast, how much it is used, and what that costs.
+/** @import {Cluster, Overview, View} from './types.js' */
+/** @import {Process} from './usage.js' */
+import { changePrices, estimate, itemTable, priceForm, topicCosts } from './cost.js';
+import { h } from './dom.js';
+import { about, capital, count, dash, exact, latency, money, size, span } from './format.js';
+import { empty, facts, from, heading, name, prose, section, table, tag, tile } from './parts.js';
+import { surveyed, surveyFeed } from './survey.js';
+import { cluster, meanTime, processes, rate, total } from './usage.js';
+
+const kinds = /** @type {const} */ (['put', 'get', 'list', 'delete']);
+/** @type {Record<string, string>} */
+const stores = { s3: 'S3', gcs: 'Cloud Storage', azure: 'Azure Blob', directory: 'Directory', memory: 'Memory', embedded: 'Embedded' };
+const noStore = 'No node has an object store. Give the nodes one with `--object.store.url`.';
+
+/** @param {Cluster} c */
+const users = c => processes(c).filter(p => p.usage && p.usage.store !== 'none');
+/** @param {Cluster} c */
+const storeName = c => [...new Set(users(c).map(p => stores[p.usage?.store ?? ''] ?? p.usage?.store))].join(', ');
+/** @param {Cluster} c */
+const measuredMs = c => Math.max(0, ...users(c).map(p => p.usage?.long.ms ?? 0));
+/** @param {Cluster} c */
+const measured = c => span(measuredMs(c));
+/** Until then the requests of a start weigh too much. */
+const settledMs = 300_000;
+
+/** @param {Process[]} all */
+function state(all) {
+  if (all.some(p => p.usage?.store_problem)) return tag('down', 'failing');
+  if (all.every(p => !p.usage)) return tag('', 'no report');
+  return all.every(p => p.usage?.store === 'none') ? tag('', 'no object store') : tag('healthy', 'healthy');
+}
+
+/** @param {Process[]} all @param {readonly typeof kinds[number][]} some */
+const perSecond = (all, some) => about(total(all, u => rate(u.long, n => some.reduce((sum, kind) => sum + n[kind].count, 0))));
+/** @param {Process[]} all @param {readonly typeof kinds[number][]} some */
+const failed = (all, some) => exact(total(all, u => some.reduce((sum, kind) => sum + u.long[kind].failed, 0)));
+
+/** @param {Cluster} c @param {Overview | undefined} o */
+export function bucketTiles(c, o) {
+  const all = users(c), counted = o && o.surveyed_at >= 0;
+  if (all.length === 0) return tile('bucket', 'Bucket', false, 'None', 'No node has an object store');
+  const times = kinds.slice(0, 2).filter(kind => meanTime(all, kind) >= 0).map(kind => `${kind.toUpperCase()} ${latency(meanTime(all, kind))}`);
+  return [
+    tile('bucket', 'Bucket', state(all), counted ? size(o.bytes) : dash, [...times, `${perSecond(all, kinds)} requests/s`].join(', ')),
+    tile('bucket', 'Monthly cost', measuredMs(c) < settledMs ? `rough: from ${measured(c)}` : 'estimate', counted ? money(estimate(c, o).dollars) : dash, 'Storage, requests and zone traffic'),
+  ];
+}
+
+/** @param {Cluster} c @param {Overview} o */
+const summary = (c, o) => h('section.card.figures', facts([
+  ['Object store', [storeName(c), ' ', state(users(c))]], ['Records stored', size(o.bytes)], ['PUT latency', latency(meanTime(users(c), 'put'))],
+  ['GET latency', latency(meanTime(users(c), 'get'))], ['Monthly cost', money(estimate(c, o).dollars)],
+]));
+
+/** @param {Cluster} c */
+const problems = c => h('div', processes(c).map(p => p.usage?.store_problem && h('p.caveat', h('b', name(p.name)), ': ', prose(capital(p.usage.store_problem)))));
+
+/** @param {Cluster} c */
+const requests = c => section('Requests', `Whole cluster, last ${measured(c)}`, table([...kinds], [
+  ['Request', kind => kind.toUpperCase()], ['Per second', kind => perSecond(users(c), [kind]), 'num'],
+  ['Average', kind => latency(meanTime(users(c), kind)), 'num'], ['Failed', kind => failed(users(c), [kind]), 'num'],
+]));
+
+/** @param {Cluster} c */
+const byProcess = c => section('By node and broker', false, table(processes(c), [
+  ['Name', p => name(p.name)], ['State', p => state([p])], ['Requests/s', p => (p.usage ? perSecond([p], kinds) : dash), 'num'],
+  ['PUT latency', p => latency(meanTime([p], 'put')), 'num.wide'], ['GET latency', p => latency(meanTime([p], 'get')), 'num.wide'],
+  ['Failed', p => (p.usage ? failed([p], kinds) : dash), 'num.wide'],
+]));
+
+/** @param {Cluster} c @param {Overview} o */
+function costs(c, o) {
+  const e = estimate(c, o), silent = processes(c).filter(p => !p.usage).length;
+  return [
+    section('Cost of the next 30 days', `${money(e.dollars)}, without machines`,
+      h('p.note.lead', `If requests go on as in the last ${measured(c)}, and topics grow at their present rate up to their retention.`,
+        silent > 0 && ` It leaves out ${count(silent, 'process', 'processes')} without a report.`), itemTable(e)),
+    section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
+    section('Cost by topic', o.topics.length < o.topic_count && `Among the ${count(o.topics.length, 'largest topic')}`,
+      h('p.note.lead', 'Topics share objects, so requests and traffic are divided by the bytes written.'), topicCosts(e, o)),
+  ];
+}
+
+/** @returns {View} */
+export function bucketView() {
+  const survey = surveyFeed({ limit: 1000 });
+  const draw = () => [heading('Bucket', 'The object store that holds the records.'), from(cluster, c => (users(c).length === 0 ? empty(prose(noStore))
+    : surveyed(survey, o => [problems(c), summary(c, o), costs(c, o), requests(c), byProcess(c)])))];
+  return { title: 'Bucket', feeds: [cluster, survey], draw, handle: changePrices };
+}

@@ -1,0 +1,82 @@
+// @ts-check
+// One record: a line, and below it all of its fields.
+/** @import {Child} from './dom.js' */
+/** @import {Entry} from './listing.js' */
+/** @import {Payload} from './payload.js' */
+import { h, set } from './dom.js';
+import { capital, count, dash, exact, moment, size } from './format.js';
+import { mostBytes } from './listing.js';
+import { button, facts, tag } from './parts.js';
+
+/** @type {Record<string, [tone: string, label: string, meaning: string]>} */
+const kinds = {
+  aborted: ['down', 'aborted', 'Its transaction was aborted: read_committed consumers skip it.'],
+  unstable: ['degraded', 'pending', 'A transaction is open at or before it: read_committed consumers wait.'],
+  commit: ['', 'commit marker', 'It ends a transaction. Consumers do not see it.'],
+  abort: ['', 'abort marker', 'It ends a transaction. Consumers do not see it.'],
+};
+
+/** @param {Entry} e */
+const isMarker = e => e.record.kind === 'commit' || e.record.kind === 'abort';
+
+/** @param {Entry} e @returns {Child} */
+function gist(e) {
+  const kind = kinds[e.record.kind ?? ''];
+  return [kind && tag(kind[0], kind[1]), !isMarker(e) && (e.value.size < 0 ? tag('', 'tombstone') : e.value.line())];
+}
+
+/** @param {Entry} e @param {'key' | 'value'} part */
+function field(e, part) {
+  const p = e[part], format = p.formats.find(f => f === e.formats[part]) ?? p.formats[0], title = capital(part);
+  if (p.size <= 0) return h('div.field', h('div.head', h('h3', title, h('small', p.size < 0 ? 'null' : 'empty'))));
+  const choices = p.formats.map(f => set(button('format', f, `${e.id} ${part} ${f}`), { 'aria-pressed': String(f === format) }));
+  return h('div.field', h('div.head', h('h3', title, h('small', size(p.size))), h('div.choices', choices)),
+    set(h(`pre.${format.toLowerCase()}`, p.block(format)), { tabindex: 0 }), cutNote(e, p));
+}
+
+/** @param {Entry} e @param {Payload} p */
+const cutNote = (e, p) => p.cut && h('p.cut', `Cut: this is the first ${size(p.bytes.length)} of ${size(p.size)}. `,
+  e.whole ? 'A Kafka consumer reads all of it.' : button('enlarge', p.size > mostBytes ? `Show the first ${size(mostBytes)}` : 'Show all', e.id));
+
+/** @param {Payload} p */
+const inline = p => [p.size > 0 && p.text !== undefined ? h('bdi', p.text) : p.line(), (p.cut || p.text === undefined) && h('small', ` (${size(p.size)})`)];
+
+/** @param {Entry} e */
+function headers(e) {
+  const all = e.record.header_count;
+  return all > 0 && h('div.field', h('div.head', h('h3', 'Headers', h('small', e.headers.length < all ? `the first ${e.headers.length} of ${exact(all)}` : exact(all)))),
+    h('dl.headers', e.headers.map(([key, value]) => h('div', h('dt', inline(key)), h('dd', inline(value))))));
+}
+
+/** @param {Entry} e */
+function details(e) {
+  const r = e.record, kind = kinds[r.kind ?? ''];
+  return h('div.details',
+    h('div.about', facts([
+      ['Timestamp', `${r.timestamp} ms`], ['Compression', r.codec], ['Producer ID', r.producer_id.startsWith('-') ? 'none' : r.producer_id],
+    ])),
+    kind && h('p.note', kind[2]), e.failure && h('p.refused', capital(e.failure)),
+    !isMarker(e) && [field(e, 'key'), field(e, 'value'), headers(e)]);
+}
+
+/** @param {Entry} e */
+function line(e) {
+  const r = e.record;
+  return set(h('button.line',
+    h('span.time', moment(r.timestamp)), h('span.partition.num', String(r.partition)), h('span.offset.num', exact(r.offset)),
+    h('span.key', !isMarker(e) && e.key.line()), h('span.value', gist(e)), h('span.size.num', isMarker(e) ? dash : size(e.value.size)),
+  ), { name: 'open', value: e.id, 'aria-expanded': String(e.open) });
+}
+
+/** @param {Entry} e */
+function unreadable({ record: r }) {
+  const offsets = r.offset === r.last_offset ? `offset ${exact(r.offset)}` : `offsets ${exact(r.offset)} to ${exact(r.last_offset)}`;
+  return h('p.gap', tag('down', 'unreadable'), ` Partition ${r.partition}, ${offsets}: ${r.problem}.`);
+}
+
+/** @param {Entry[]} entries */
+export const recordList = entries => h('div.card.records',
+  set(h('div.line.titles', h('span.time', 'Timestamp'), h('span.partition.num', 'Partition'), h('span.offset.num', 'Offset'),
+    h('span.key', 'Key'), h('span.value', 'Value'), h('span.size.num', 'Size')), { 'aria-hidden': 'true' }),
+  entries.map(e => h('div.record', e.record.problem ? unreadable(e) : [line(e), e.open && details(e)],
+    e.skipped > 0 && h('p.gap', `${count(e.skipped, 'record')} skipped to keep up`))));

@@ -1,0 +1,149 @@
+// @ts-check
+// The records of a topic: the form that chooses them, and the list. The address holds the choice.
+/** @import {Child} from './dom.js' */
+/** @import {Search} from './listing.js' */
+/** @import {Format} from './payload.js' */
+import { h, set } from './dom.js';
+import { capital, count, exact, moment } from './format.js';
+import { Listing } from './listing.js';
+import { button, denied, empty, labelled, to } from './parts.js';
+import { recordList } from './record.js';
+
+const starts = { newest: 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time' };
+/** With more partitions than this, one is typed. The node merges no more. */
+const mostListed = 1000;
+const hourMs = 3_600_000;
+
+/** @param {string} name @param {[value: string, label: string][]} options @param {string} chosen */
+const select = (name, options, chosen) => set(
+  h('select', options.map(([value, label]) => set(h('option', label), { value, selected: value === chosen && '' }))), { name });
+
+/** @param {string} name @param {string} value */
+const wholeNumber = (name, value) => set(h('input'), { type: 'number', name, value, min: 0, step: 1 });
+
+export class RecordsPanel {
+  #query;
+  listing;
+
+  /** @param {URLSearchParams} query */
+  constructor(query) {
+    this.#query = query;
+    this.listing = new Listing(this.#search(), false);
+  }
+
+  /** @param {string} name */
+  #get(name) {
+    return this.#query.get(name) ?? '';
+  }
+
+  get #start() {
+    return Object.hasOwn(starts, this.#get('start')) ? this.#get('start') : 'newest';
+  }
+
+  /** @param {string} name */
+  #number(name) {
+    return Math.max(0, Math.floor(Number(this.#get(name)))) || 0;
+  }
+
+  /** @returns {Search} */
+  #search() {
+    return {
+      topic: this.#get('name'), filter: this.#get('filter'), backward: this.#start === 'newest',
+      partition: this.#get('partition') ? this.#number('partition') : undefined,
+      offset: this.#start === 'offset' ? this.#number('offset') : 0, since: this.#start === 'time' ? this.#number('time') : 0,
+    };
+  }
+
+  /** Begins anew with what the form says. @param {HTMLFormElement} form @param {boolean} following */
+  #restart(form, following) {
+    const chosen = Object.fromEntries(Array.from(new FormData(form), ([name, value]) => [name, String(value)]));
+    if (chosen.start === 'time') chosen.time = String(Date.parse(chosen.time) || Date.now() - hourMs);
+    this.#query = new URLSearchParams([['name', this.#get('name')], ...Object.entries(chosen).filter(([, value]) => value)]);
+    history.replaceState(null, '', to('topic', Object.fromEntries(this.#query)));
+    this.listing = new Listing(this.#search(), following && this.#start === 'newest');
+  }
+
+  /** @param {Event} event */
+  async handle({ type, target }) {
+    if (!(target instanceof Element)) return;
+    const form = target.closest('form'), pressed = type === 'click' && target.closest('button');
+    const cleared = type === 'input' && target instanceof HTMLInputElement && target.name === 'filter' && !target.value;
+    // Text is taken with Enter or Search: on losing the focus it would move the record that is being clicked.
+    const picked = type === 'change' && (target instanceof HTMLSelectElement || target.matches('[type=datetime-local]'));
+    if (form && (type === 'submit' || picked || cleared)) this.#restart(form, this.listing.following);
+    else if (pressed && pressed.name === 'follow' && form) this.#follow(form);
+    else if (pressed) await this.#press(pressed);
+  }
+
+  /** @param {HTMLFormElement} form */
+  #follow(form) {
+    if (this.listing.following) {
+      this.listing.following = false;
+      return;
+    }
+    /** @type {HTMLSelectElement} */ (form.elements.namedItem('start')).value = 'newest';
+    this.#restart(form, true);
+  }
+
+  /** @param {HTMLButtonElement} pressed */
+  async #press({ name, value }) {
+    const [id, part, format] = value.split(' '), entry = this.listing.entries.find(e => e.id === id);
+    if (name === 'more') this.listing.loadMore();
+    if (!entry) return;
+    if (name === 'open') [entry.open, this.listing.following] = [!entry.open, false];
+    if (name === 'format') entry.formats = { ...entry.formats, [part]: /** @type {Format} */ (format) };
+    if (name === 'enlarge') await this.listing.enlarge(entry);
+  }
+
+  /** @param {number} partitions */
+  #partitionField(partitions) {
+    const chosen = this.#get('partition'), listed = Math.max(partitions, chosen ? this.#number('partition') + 1 : 0);
+    if (listed > mostListed) return wholeNumber('partition', chosen);
+    return select('partition', [['', 'All'], ...Array.from({ length: listed }, (_, p) => /** @type {[string, string]} */ ([`${p}`, `${p}`]))], chosen);
+  }
+
+  #startField() {
+    if (this.#start === 'offset') return h('div', labelled('Offset', wholeNumber('offset', this.#get('offset') || '0')));
+    const value = moment(this.#number('time')).slice(0, -4).replace(' ', 'T');
+    // Another tag, or typed text would stay when an offset takes its place.
+    return this.#start === 'time' ? h('p', labelled('Local time', set(h('input'), { type: 'datetime-local', name: 'time', step: 1, value }))) : h('span.none');
+  }
+
+  /** @param {number} partitions */
+  #form(partitions) {
+    const { following } = this.listing;
+    return h('form.controls',
+      labelled('Partition', this.#partitionField(partitions)), labelled('Start at', select('start', Object.entries(starts), this.#start)), this.#startField(),
+      h('div.grow', labelled('Filter', set(h('input'), {
+        type: 'search', name: 'filter', value: this.#get('filter'), placeholder: 'Text in key, value or header', maxlength: 256, autocapitalize: 'off', spellcheck: 'false',
+      }))),
+      h('button.primary', 'Search'), set(button('follow', following ? 'Following' : 'Follow'), { 'aria-pressed': String(following) }));
+  }
+
+  /** What was found, and where it goes on. @returns {Child} */
+  #foot() {
+    const { page, scanned, entries, loading, following, search } = this.listing, older = search.backward ? 'older' : 'newer';
+    if (!page) return false;
+    const shown = search.filter ? `${count(entries.length, 'match', 'matches')} in ${count(scanned, 'record')} searched` : count(entries.length, 'record');
+    if (following) return h('div.foot', h('p.note', `${shown}. New ones appear at the top.`));
+    if (page.rest.length === 0) return h('div.foot', h('p.note', `${shown}. There are no ${older} ones.`));
+    return h('div.foot', h('p.note', shown, page.left >= 0 && `, ${exact(page.left)} ${older} ones left`, '.',
+      page.limited && page.newer.length > 1 && ' The next page may overlap this one in time.'),
+    set(button('more', search.filter ? 'Search further' : `Load ${older}`), { disabled: loading && '' }));
+  }
+
+  /** @returns {Child} */
+  #list() {
+    const { feed: { error }, page, entries, search, problem } = this.listing, trouble = error?.message ?? problem;
+    if (error?.status === 403) return denied(error, `--allow read --topic ${search.topic}`);
+    if (!page) return empty(error ? capital(error.message) : 'Loading…');
+    let none = search.filter ? 'No matching records' : 'No records';
+    if (page.rest.length > 0) none += ' so far';
+    return [h('div', trouble && h('p.caveat', capital(trouble))), entries.length > 0 ? recordList(entries) : empty(`${none}.`), this.#foot()];
+  }
+
+  /** @param {number} partitions */
+  draw(partitions) {
+    return h('section', h('h2.unseen', 'Records'), this.#form(partitions), this.#list());
+  }
+}

@@ -1,0 +1,33 @@
+// @ts-check
+// What all nodes and brokers report of their traffic and of their requests to the object store.
+/** @import {Cluster, Counts, Usage} from './types.js' */
+import { ask } from './api.js';
+import { Feed } from './feed.js';
+
+/** @type {{at: number, fetched: number}[]} */
+let history = [];
+
+export const cluster = new Feed(async () => {
+  /** @type {Cluster} */
+  const answer = await ask('cluster');
+  const at = Date.now(), fetched = total(processes(answer), u => rate(u.recent, c => c.fetched_bytes));
+  history = at - (history.at(-1)?.at ?? 0) > 10_000 ? [{ at, fetched }] : [...history.slice(-59), { at, fetched }];
+  return { ...answer, fetched: history.map(h => h.fetched) };
+});
+
+/** @typedef {{name: string, zone: string, usage: Usage | null}} Process */
+
+/** The nodes, and the brokers without disks. @param {Cluster} c @returns {Process[]} */
+export const processes = c => [
+  ...c.nodes.map(n => ({ ...n, name: n.id, zone: n.zone || (c.brokers.find(b => !b.diskless && b.name === n.id)?.zone ?? '') })),
+  ...c.brokers.filter(b => b.diskless),
+];
+
+/** Per second. @param {Counts} counts @param {(c: Counts) => number} of */
+export const rate = (counts, of) => (counts.ms > 0 ? of(counts) * 1000 / counts.ms : 0);
+
+/** @param {Process[]} all @param {(u: Usage, p: Process) => number} of */
+export const total = (all, of) => all.reduce((sum, p) => sum + (p.usage ? of(p.usage, p) : 0), 0);
+
+/** The mean duration in seconds; NaN without requests. @param {Process[]} all @param {'put' | 'get' | 'list' | 'delete'} kind */
+export const meanTime = (all, kind) => total(all, u => u.long[kind].micros) / total(all, u => u.long[kind].count) / 1e6;

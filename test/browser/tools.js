@@ -46,15 +46,20 @@ export async function picture(name) {
   }
 }
 
-/** Says how long a browser with an empty cache takes until it shows a text among the records. */
+/** Says how long a text takes to appear among the records: in a new browser, and then by a link. The node keeps no cache for them. */
 export async function timeRecords(url, text) {
   const fresh = await browser.newPage({ viewport: desk });
-  await fresh.goto(url, { waitUntil: 'commit' });
   const shown = wanted => document.querySelector('.records')?.textContent.includes(wanted) && performance.now();
-  const ms = await (await fresh.waitForFunction(shown, text)).jsonValue();
-  const request = await fresh.evaluate(() => performance.getEntriesByName(new URL('ui/api/records', location.href).href)[0].duration);
+  const shownAt = async () => (await fresh.waitForFunction(shown, text)).jsonValue();
+  await fresh.goto(url, { waitUntil: 'commit' });
+  const cold = await shownAt();
+  await fresh.evaluate(() => { location.hash = 'topics'; });
+  await fresh.locator('.share').waitFor();
+  const began = await fresh.evaluate(hash => { location.hash = hash; return performance.now(); }, new URL(url).hash);
+  const linked = await shownAt() - began;
+  const request = await fresh.evaluate(() => performance.getEntriesByName(new URL('ui/api/records', location.href).href).at(-1).duration);
   await fresh.close();
-  return `${ms.toFixed(0)} ms, of which the node takes ${request.toFixed(0)} ms`;
+  return `${linked.toFixed(0)} ms by a link (the request: ${request.toFixed(0)} ms), and in ${cold.toFixed(0)} ms in a new browser`;
 }
 
 /** Runs the chapters in their order, up to the first that fails. */

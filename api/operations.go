@@ -385,6 +385,16 @@ func (o Operations) ListFiles(ctx context.Context, r *ops.ListFilesRequest, opts
 	return do[ops.ListFilesResponse](ctx, o.by, "list-files", r, opts)
 }
 
+// ListGroupConfigs reads the configs of consumer groups. Groups without one are left out.
+func (o Operations) ListGroupConfigs(ctx context.Context, r *ops.ListGroupConfigsRequest, opts ...Option) (*ops.ListGroupConfigsResponse, error) {
+	return do[ops.ListGroupConfigsResponse](ctx, o.by, "list-group-configs", r, opts)
+}
+
+// ListGroupMembers reads what the coordinator of a group keeps of each member, by member id.
+func (o Operations) ListGroupMembers(ctx context.Context, r *ops.ListGroupMembersRequest, opts ...Option) (*ops.ListGroupMembersResponse, error) {
+	return do[ops.ListGroupMembersResponse](ctx, o.by, "list-group-members", r, opts)
+}
+
 // ListGroups lists consumer groups by id.
 func (o Operations) ListGroups(ctx context.Context, r *ops.ListGroupsRequest, opts ...Option) (*ops.ListGroupsResponse, error) {
 	return do[ops.ListGroupsResponse](ctx, o.by, "list-groups", r, opts)
@@ -442,6 +452,12 @@ func (o Operations) PurgeDeletedLogs(ctx context.Context, r *ops.PurgeDeletedLog
 // coordinator.
 func (o Operations) PutGroup(ctx context.Context, r *ops.PutGroupRequest, opts ...Option) (*ops.PutGroupResponse, error) {
 	return do[ops.PutGroupResponse](ctx, o.by, "put-group", r, opts)
+}
+
+// PutGroupConfig changes the config of a consumer group, which need not exist. Coordinators keep
+// the values within their own bounds.
+func (o Operations) PutGroupConfig(ctx context.Context, r *ops.PutGroupConfigRequest, opts ...Option) (*ops.PutGroupConfigResponse, error) {
+	return do[ops.PutGroupConfigResponse](ctx, o.by, "put-group-config", r, opts)
 }
 
 // PutUser makes or changes a user. No password is ever sent: access.Credentials hashes one.

@@ -21,7 +21,7 @@ type configChange struct {
 	replaces bool // keys that ops do not name go back to their defaults
 }
 
-// incrementalAlterConfigs changes the config of topics, key by key.
+// incrementalAlterConfigs changes the config of topics and groups, key by key.
 func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
 	changes := make([]configChange, len(r.Resources))
 	for i, asked := range r.Resources {
@@ -35,7 +35,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.I
 	return response
 }
 
-// alterConfigs sets the config of topics; what a request does not name goes back to its default.
+// alterConfigs sets the config of topics and groups; what a request does not name goes back to its default.
 func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	changes := make([]configChange, len(r.Resources))
 	for i, asked := range r.Resources {
@@ -84,7 +84,7 @@ func (change *configChange) check() verdict {
 
 func (change *configChange) checkForTopic() verdict {
 	if change.kind != kmsg.ConfigResourceTypeTopic {
-		return because(kerr.InvalidRequest, "only topic configs can be altered; node settings are in the node's own configuration")
+		return because(kerr.InvalidRequest, "only topic and group configs can be altered; node settings are in the node's own configuration")
 	}
 	for _, op := range change.ops {
 		if op.Op >= kmsg.IncrementalAlterConfigOpAppend && topicKeys[op.Name].Kind != ops.ListConfig {
@@ -103,6 +103,9 @@ func (change *configChange) checkForTopic() verdict {
 func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) verdict {
 	if v := c.configRefusal(change.kind, change.name); v.code != 0 {
 		return v
+	}
+	if change.kind == kmsg.ConfigResourceTypeGroupConfig {
+		return b.changeGroupConfig(ctx, c, change, validateOnly)
 	}
 	if v := change.checkForTopic(); v.code != 0 {
 		return v

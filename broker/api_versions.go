@@ -20,9 +20,9 @@ func (b *Broker) apiVersions(_ context.Context, _ *call, r *kmsg.ApiVersionsRequ
 		return response
 	}
 	b.addFeatures(response)
-	refused := b.refusesTransactions()
+	refused, classicOnly := b.refusesTransactions(), !b.groups.ServesConsumerType()
 	for key, s := range apis {
-		if refused && slices.Contains(transactionAPIs, kmsg.Key(key)) {
+		if refused && slices.Contains(transactionAPIs, kmsg.Key(key)) || classicOnly && slices.Contains(consumerGroupAPIs, kmsg.Key(key)) {
 			continue
 		}
 		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
@@ -62,9 +62,14 @@ func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
 	}
 	// The level decides alone: the Java client ignores features whose epoch it has already seen.
 	if b.transactions != nil && level >= ops.TransactionsLevel {
-		response.SupportedFeatures = append(response.SupportedFeatures,
-			kmsg.ApiVersionsResponseSupportedFeature{Name: transactionFeature, MinVersion: transactionVersion, MaxVersion: transactionVersion})
-		response.FinalizedFeatures = append(response.FinalizedFeatures,
-			kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: transactionVersion, MaxVersionLevel: transactionVersion})
+		addFeature(response, transactionFeature, transactionVersion)
 	}
+	if b.groups.ServesConsumerType() {
+		addFeature(response, "group.version", 1)
+	}
+}
+
+func addFeature(response *kmsg.ApiVersionsResponse, name string, version int16) {
+	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: name, MinVersion: version, MaxVersion: version})
+	response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: name, MinVersionLevel: version, MaxVersionLevel: version})
 }

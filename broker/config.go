@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
 
@@ -82,6 +83,9 @@ type Config struct {
 	MinSessionTimeout, MaxSessionTimeout, InitialRebalanceDelay time.Duration
 	MaxGroupMembers                                             int
 
+	// ConsumerGroups is for groups of the consumer protocol; zero means the defaults (group.consumer.*).
+	ConsumerGroups group.ConsumerConfig
+
 	// MaxTransactionTimeout bounds the time-out that a transactional producer may ask for; zero means the default
 	// (transaction.max.timeout.ms).
 	MaxTransactionTimeout time.Duration
@@ -100,7 +104,7 @@ func DefaultConfig() Config {
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,
 		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxGroupMembers: 10_000,
-		MaxTransactionTimeout: defaultMaxTransactionTimeout,
+		ConsumerGroups: group.DefaultConsumerConfig(), MaxTransactionTimeout: defaultMaxTransactionTimeout,
 	}
 }
 
@@ -159,6 +163,9 @@ func (c *Config) Validate() error {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)
 		}
+	}
+	if err := c.ConsumerGroups.Validate(); err != nil {
+		return fmt.Errorf("ConsumerGroups.%w", err)
 	}
 	if c.Transient && c.NodeID == "" {
 		return fmt.Errorf("NodeID: a transient broker requires a name")

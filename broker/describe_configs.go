@@ -35,7 +35,7 @@ var brokerKeys = map[string]string{
 	"message.timestamp.before.max.ms": "log.message.timestamp.before.max.ms",
 }
 
-// describeConfigs shows the configs of topics, and of this broker.
+// describeConfigs shows the configs of topics, of groups, and of this broker.
 func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeConfigsRequest) *kmsg.DescribeConfigsResponse {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for _, asked := range distinct(r.Resources, func(r *kmsg.DescribeConfigsRequestResource) configResource {
@@ -77,7 +77,9 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 			return nil, because(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
 		}
 		return b.config.brokerEntries(id, b.topicDefaults()), verdict{}
-	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return b.groupEntries(ctx, name)
+	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
 		return nil, verdict{}
 	default:
 		return nil, because(kerr.InvalidRequest, "unknown resource type")
@@ -138,6 +140,10 @@ func (c *Config) brokerValues(id int32, newTopics map[string]string) (entries []
 	add("queued.max.request.bytes", kmsg.ConfigTypeLong, c.MemoryBytes)
 	add("socket.request.max.bytes", kmsg.ConfigTypeInt, c.MaxRequestBytes)
 	add("transaction.max.timeout.ms", kmsg.ConfigTypeInt, millis(c.maxTransactionTimeout()))
+	add("group.consumer.max.size", kmsg.ConfigTypeInt, c.consumerGroups().MaxMembers)
+	for key, value := range c.consumerGroups().Default.Keys() {
+		add("group."+key, kmsg.ConfigTypeInt, millis(*value))
+	}
 	for key, name := range brokerKeys {
 		add(name, configTypes[topicKeys[key].Kind], c.topicValue(newTopics, key))
 	}

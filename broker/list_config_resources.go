@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// listConfigResources names what has configs: topics and brokers. Version 0 asks for client metrics subscriptions,
+// listConfigResources names what has configs: topics, groups and brokers. Version 0 asks for client metrics subscriptions,
 // of which there are none.
 func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListConfigResourcesRequest) *kmsg.ListConfigResourcesResponse {
 	response := kmsg.NewPtrListConfigResourcesResponse()
@@ -35,6 +35,15 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 		}
 		for i := range topics {
 			add(kmsg.ConfigResourceTypeTopic, topics[i].TopicName)
+		}
+	}
+	if wants(kmsg.ConfigResourceTypeGroupConfig) {
+		ids, err := b.configuredGroups(ctx, c)
+		if err != nil {
+			return &kmsg.ListConfigResourcesResponse{ErrorCode: failure(err)}
+		}
+		for _, id := range ids {
+			add(kmsg.ConfigResourceTypeGroupConfig, id)
 		}
 	}
 	if wants(kmsg.ConfigResourceTypeBroker) {

@@ -15,7 +15,7 @@ import (
 // once, whatever the client sends next.
 func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrOffsetCommitResponse()
-	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation}
+	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation, WithoutEpoch: r.Version < commitsByEpoch}
 	allowed := c.mayGroup(r.Group)
 	var answers []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
@@ -55,6 +55,9 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 		return response
 	}
 }
+
+// commitsByEpoch is the version from which on a member of the consumer protocol may commit.
+const commitsByEpoch = 9
 
 // namesTopicsByID is the version from which on OffsetCommit and OffsetFetch do.
 const namesTopicsByID = 10

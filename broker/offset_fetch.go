@@ -62,15 +62,15 @@ type groupOffsets struct {
 func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup, stable bool) []kmsg.OffsetFetchResponseGroup {
 	responses := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	var allowed []*groupOffsets
-	var ids []string
+	var requests []*kmsg.OffsetFetchRequestGroup
 	for i := range groups {
 		if responses[i].Group = groups[i].Group; !c.mayGroup(groups[i].Group) {
 			responses[i].ErrorCode = groupRefused
 			continue
 		}
-		allowed, ids = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(ids, groups[i].Group)
+		allowed, requests = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(requests, &groups[i])
 	}
-	for i, code := range b.groups.CoordinatesEach(ctx, ids) {
+	for i, code := range b.groups.CheckFetches(ctx, requests) {
 		allowed[i].response.ErrorCode = code
 	}
 	ours := slices.DeleteFunc(allowed, func(g *groupOffsets) bool { return g.response.ErrorCode != 0 })

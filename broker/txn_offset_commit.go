@@ -16,7 +16,7 @@ const (
 	txnOffsetCommitKnowsLoading = 2 // older clients do not retry COORDINATOR_LOAD_IN_PROGRESS
 	txnOffsetCommitAbortable    = 4 // the only one that is told TRANSACTION_ABORTABLE
 	txnOffsetCommitAddsGroup    = 5 // transaction version 2 (KIP-890)
-	txnOffsetCommitByID         = 6 // it also knows GROUP_ID_NOT_FOUND
+	txnOffsetCommitByID         = 6 // it also knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH
 )
 
 // txnOffsetCommit stores offsets that take effect when their transaction commits. It shares the queue of the group's
@@ -84,7 +84,7 @@ func txnOffsetCommitCode(code, version int16) int16 {
 		return kerr.CoordinatorNotAvailable.Code
 	case code == kerr.InvalidTxnState.Code && version == txnOffsetCommitAbortable:
 		return kerr.TransactionAbortable.Code
-	case code == kerr.GroupIDNotFound.Code && version < txnOffsetCommitByID:
+	case (code == kerr.GroupIDNotFound.Code || code == kerr.StaleMemberEpoch.Code) && version < txnOffsetCommitByID:
 		return kerr.IllegalGeneration.Code
 	case code == kerr.UnknownTopicOrPartition.Code && version >= txnOffsetCommitByID:
 		return kerr.UnknownTopicID.Code

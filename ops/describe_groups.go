@@ -19,6 +19,9 @@ type DescribedGroup struct {
 	Error Code `json:"error"`
 	GroupInfo
 	State Bytes `json:"state"`
+
+	Sequence int64             `json:"sequence,omitzero" doc:"Of its last put-group, if that had one."`
+	Config   map[string]string `json:"config,omitzero"`
 }
 
 // GroupInfo is what the control plane itself knows of a consumer group.
@@ -31,6 +34,7 @@ type GroupInfo struct {
 	ProtocolType string `json:"protocol_type"`
 	Members      int32  `json:"members"`
 	EmptySince   int64  `json:"empty_since" doc:"Unix ms; -1 while it has members."`
+	Type         string `json:"type,omitzero" doc:"consumer for a group of KIP-848; absent for a classic one."`
 }
 
 // maxStateBytes bounds what the states of groups take in one answer.
@@ -41,19 +45,23 @@ func (r *DescribeGroupsRequest) Validate(lim Limits) error {
 	return atMost("group_ids", len(r.GroupIDs), lim.Items)
 }
 
-// Query reads two rows a group.
+// Query reads three rows a group.
 func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	size := 0
 	groups, err := answerEach(r.GroupIDs, func(id *string) (DescribedGroup, error) {
 		g, ok, err := tx.Group(*id)
 		if err != nil || !ok {
-			return DescribedGroup{Error: GroupIDNotFound, GroupInfo: GroupInfo{*id, noBroker, -1, -1, -1, "", -1, -1}}, err
+			return DescribedGroup{Error: GroupIDNotFound, GroupInfo: GroupInfo{*id, noBroker, -1, -1, -1, "", -1, -1, ""}}, err
+		}
+		config, err := tx.GroupConfig(*id)
+		if err != nil {
+			return DescribedGroup{}, err
 		}
 		state, err := tx.GroupState(g.ID)
 		if size += len(state); size > maxStateBytes {
 			err = Errorf(RequestTooLarge, "group_ids: the states of these groups exceed %d bytes; request fewer", maxStateBytes)
 		}
-		return DescribedGroup{None, groupInfo(*id, &g), state}, err
+		return DescribedGroup{None, groupInfo(*id, &g), state, g.Sequence, config}, err
 	})
 	if err != nil {
 		return nil, err
@@ -62,5 +70,9 @@ func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 }
 
 func groupInfo(id string, g *store.Group) GroupInfo {
-	return GroupInfo{id, g.BrokerID, g.BrokerEpoch, g.Epoch, g.Generation, g.ProtocolType, g.Members, g.EmptySince}
+	info := GroupInfo{id, g.BrokerID, g.BrokerEpoch, g.Epoch, g.Generation, g.ProtocolType, g.Members, g.EmptySince, ""}
+	if g.Consumer {
+		info.Type = ConsumerGroupType
+	}
+	return info
 }

@@ -43,7 +43,20 @@ func dropIfEmpty(tx *store.WriteTx, id string, g store.Group) (bool, error) {
 	if pending, err := hasPending(&tx.ReadTx, g.ID); err != nil || pending {
 		return false, err
 	}
+	if more, err := dropMembers(tx, g.ID); err != nil || more {
+		return false, err
+	}
 	return true, tx.DropGroup(id, g)
+}
+
+// dropMembers removes MaxMemberStates rows of members at most. An empty group has some only if its coordinator
+// stopped while it changed the group's type.
+func dropMembers(tx *store.WriteTx, group uint64) (more bool, err error) {
+	members := firstRows[string]{limit: MaxMemberStates}
+	if err := tx.GroupMembers(group, "", func(id string, _ []byte) bool { return members.add(id) }); err != nil {
+		return false, err
+	}
+	return members.more, each(members.rows, func(id string) error { return tx.PutGroupMember(group, id, nil) })
 }
 
 // liveTopics says which topics live, and reads the row of one once while it is asked for the

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bytes"
+	"fmt"
 
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,45 +16,102 @@ type PutGroupRequest struct {
 	ProtocolType string `json:"protocol_type" maxlen:"256" doc:"Protocol type reported by the members: consumer, connect, ..."`
 	Members      int32  `json:"members" min:"0" doc:"0: the group is empty from now on, and its offsets expire."`
 	State        Bytes  `json:"state" doc:"Coordinator state, opaque to the control plane."`
+
+	Sequence     int64         `json:"sequence,omitzero" default:"0" min:"0" doc:"Identifies this write, which is carried out once. It and the following fields require feature level 7."`
+	Follows      int64         `json:"follows,omitzero" default:"0" min:"0" doc:"The group's present sequence, which is lower. With any other the write is rejected."`
+	Type         string        `json:"type,omitzero" default:"" doc:"consumer for a group of KIP-848; empty for a classic one."`
+	MemberStates []GroupMember `json:"member_states,omitzero" default:"[]" doc:"Members to write or remove; others are unchanged."`
+	MembersOnly  bool          `json:"members_only,omitzero" default:"false" doc:"Change only the sequence and member_states: a group changes its type in a later write."`
 }
 
+// GroupMember is what a coordinator keeps of one member of a group of the consumer type.
+type GroupMember struct {
+	MemberID string `json:"member_id" maxlen:"1024"`
+	State    Bytes  `json:"state" doc:"Opaque to the control plane; empty removes the member."`
+}
+
+// ConsumerGroupType is the type of a group whose partitions the coordinator assigns (KIP-848).
+const ConsumerGroupType = "consumer"
+
+// MaxMemberStates is how many members one entry writes or removes.
+const MaxMemberStates = 1000
+
 // PutGroupResponse is NOT_COORDINATOR when the group has another epoch, and INVALID_REQUEST
-// when a later generation of this one was kept.
+// when a later generation of this one was kept, or the group has another sequence.
 type PutGroupResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate has nothing to check beyond the fields' bounds.
-func (*PutGroupRequest) Validate(Limits) error { return nil }
+// Validate bounds the members, which need a sequence.
+func (r *PutGroupRequest) Validate(Limits) error {
+	for i := range r.MemberStates {
+		if r.MemberStates[i].MemberID == "" {
+			return invalid(fmt.Sprintf("member_states[%d].member_id", i), "must not be empty")
+		}
+	}
+	switch {
+	case r.Type != "" && r.Type != ConsumerGroupType:
+		return invalid("type", "must be %s, or empty for a classic group", ConsumerGroupType)
+	case r.Sequence <= r.Follows && (r.Follows != 0 || r.Type != "" || len(r.MemberStates) > 0 || r.MembersOnly):
+		return invalid("sequence", "must be greater than follows")
+	}
+	return atMost("member_states", len(r.MemberStates), MaxMemberStates)
+}
 
 // Begin logs one entry.
-func (r *PutGroupRequest) Begin(Settings) Steps { return logWhole(r) }
+func (r *PutGroupRequest) Begin(Settings) Steps {
+	if r.Sequence == 0 {
+		return logWhole(r)
+	}
+	return gate(logWhole(r), ConsumerGroupsLevel, "sequence")
+}
 
 func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (change[*PutGroupResponse], error) {
 	g, code, err := groupAt(tx, r.GroupID, r.GroupEpoch)
-	if code == None && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch {
-		code = InvalidRequest // it was overtaken
+	repeated := r.Sequence != 0 && r.Sequence == g.Sequence
+	if code == None && !repeated && r.overtaken(&g) {
+		code = InvalidRequest
 	}
 	answer := &PutGroupResponse{Error: code}
-	if err != nil || code != None {
+	if err != nil || code != None || repeated {
 		return change[*PutGroupResponse]{answer: answer}, err
 	}
 	state, err := tx.GroupState(g.ID)
-	becomes := g
-	becomes.Generation, becomes.GenerationEpoch, becomes.ProtocolType, becomes.Members = r.Generation, g.Epoch, r.ProtocolType, r.Members
-	switch {
-	case r.Members > 0:
-		becomes.EmptySince = store.Absent
-	case g.Members > 0:
-		becomes.EmptySince = nowMs
-	}
+	becomes := r.row(g, nowMs)
 	if err != nil || becomes == g && bytes.Equal(state, r.State) {
 		return change[*PutGroupResponse]{answer: answer}, err
 	}
-	return change[*PutGroupResponse]{answer, func(tx *store.WriteTx) error {
-		if err := tx.PutGroupState(g.ID, r.State); err != nil {
-			return err
-		}
-		return tx.PutGroup(r.GroupID, becomes)
-	}}, nil
+	return change[*PutGroupResponse]{answer, func(tx *store.WriteTx) error { return r.write(tx, becomes) }}, nil
+}
+
+// overtaken reports whether the group was written since the coordinator made this request. A write of members
+// changes only some rows, so it must follow exactly the state that the coordinator knows.
+func (r *PutGroupRequest) overtaken(g *store.Group) bool {
+	return r.Follows != g.Sequence || r.Sequence == 0 && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch
+}
+
+// row is what becomes of the group's row.
+func (r *PutGroupRequest) row(g store.Group, nowMs int64) store.Group {
+	if g.Sequence = r.Sequence; r.MembersOnly {
+		return g
+	}
+	switch {
+	case r.Members > 0:
+		g.EmptySince = store.Absent
+	case g.Members > 0:
+		g.EmptySince = nowMs
+	}
+	g.Generation, g.GenerationEpoch, g.ProtocolType, g.Members, g.Consumer = r.Generation, g.Epoch, r.ProtocolType, r.Members, r.Type == ConsumerGroupType
+	return g
+}
+
+func (r *PutGroupRequest) write(tx *store.WriteTx, g store.Group) error {
+	err := each(r.MemberStates, func(m GroupMember) error { return tx.PutGroupMember(g.ID, m.MemberID, m.State) })
+	if err == nil && !r.MembersOnly {
+		err = tx.PutGroupState(g.ID, r.State)
+	}
+	if err != nil {
+		return err
+	}
+	return tx.PutGroup(r.GroupID, g)
 }

@@ -88,7 +88,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"broker-heartbeat": true, "fence-broker": true, "unfence-broker": true, "alter-partition": true, "elect-leader": true,
 		"register-broker": false, "register-node-broker": false, "register-partitions": false, "begin-switch": false, "commit-seal": false,
 		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
-		"claim-groups": true, "put-group": true, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
+		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
 		"init-producer": false, "add-to-transaction": false, "end-transaction": true, "abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
 		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
 	}, runs)

@@ -76,6 +76,9 @@ func (c *Config) validateKafka() error {
 	case c.Kafka.MemoryBytes < int64(c.Kafka.MaxRequestBytes):
 		return fmt.Errorf("kafka.request.memory.bytes: must hold one request (socket.request.max.bytes, %d)", c.Kafka.MaxRequestBytes)
 	}
+	if err := c.Kafka.ConsumerGroups.Validate(); err != nil {
+		return withKeyNames(err)
+	}
 	kafka := c.Kafka
 	kafka.ClusterID = "unknown" // until the cluster has formed
 	if err := kafka.Validate(); err != nil {
@@ -89,6 +92,8 @@ var keyNames = map[configerr.Name]string{
 	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr", "RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
 	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes", "RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
 	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
+	"Default.SessionTimeout": "group.consumer.session.timeout.ms", "Max.SessionTimeout": "group.consumer.max.session.timeout.ms",
+	"Max.HeartbeatInterval": "group.consumer.max.heartbeat.interval.ms", "Max.AssignmentInterval": "group.consumer.max.assignment.interval.ms",
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
 	"URL": "object.store.url", "Type": "object.store.type", "Prefix": "object.store.prefix", "S3.Region": "object.store.region",

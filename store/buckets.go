@@ -47,7 +47,10 @@ const (
 
 	bucketQuotas bucket = 38 // QuotaEntity -> Quota; quotaTotalsKey -> QuotaTotals
 
-	bucketCount = 39
+	bucketGroupMembers bucket = 39 // group, member id -> what its coordinator keeps
+	bucketGroupConfigs bucket = 40 // group id -> its config
+
+	bucketCount = 41
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -107,6 +110,9 @@ var bucketTable = [bucketCount]struct {
 	bucketTransactionOffsets: {name: "transaction_offsets", late: true},
 
 	bucketQuotas: {name: "quotas", logical: true, late: true},
+
+	bucketGroupMembers: {name: "group_members", logical: true, late: true},
+	bucketGroupConfigs: {name: "group_configs", logical: true, late: true},
 }
 
 // metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.

@@ -21,6 +21,7 @@ func (c *checker) checkGroups() {
 		epochs[g.Epoch], groups[g.ID] = true, true
 		return nil
 	})
+	c.checkGroupMembers()
 	c.scan(bucketGroupStates, groupStateKeySize, func(key, payload []byte) error {
 		if id := decodeID(key); !groups[id] || len(payload) == 0 {
 			c.problem("state of group %d: there is no such group, or the state is empty", id)
@@ -33,4 +34,17 @@ func (c *checker) checkGroups() {
 			c.problem("offset of group %d in %s-%d: there is no such group, or its epoch %d was never the group's", k.group, k.log.Topic, k.log.Partition, o.GroupEpoch)
 		}
 	})
+}
+
+func (c *checker) checkGroupMembers() {
+	c.scan(bucketGroupMembers, 0, func(key, payload []byte) error {
+		if len(key) <= groupStateKeySize {
+			return corrupt(bucketGroupMembers, key, "not the key of a member")
+		}
+		if id := decodeID(key); !c.groups[id] || len(payload) == 0 {
+			c.problem("member %q of group %d: there is no such group, or its state is empty", key[groupStateKeySize:], id)
+		}
+		return nil
+	})
+	scanDecoded(c, bucketGroupConfigs, 0, decodeGroupConfig, func([]byte, map[string]string) {})
 }

@@ -76,6 +76,8 @@ var dumpTable = [bucketCount]struct {
 	bucketEvents:        {eventKeySize, eventOfKey, eventValues},
 	bucketGroups:        {-1, groupOfKey, groupValues},
 	bucketGroupStates:   {groupStateKeySize, groupStateOfKey, groupStateValues},
+	bucketGroupMembers:  {-groupStateKeySize, groupMemberOfKey, groupStateValues},
+	bucketGroupConfigs:  {-1, groupOfKey, groupConfigValues},
 	bucketGroupOffsets:  {groupOffsetKeySize, groupOffsetOfKey, groupOffsetValues},
 	bucketAccess:        {0, func([]byte) values { return values{} }, accessValues},
 	bucketLineage:       {0, func([]byte) values { return values{} }, lineageValues},

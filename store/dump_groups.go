@@ -21,6 +21,9 @@ func groupValues(key, payload []byte) (values, error) {
 	if g.EmptySince != Absent {
 		v["empty_since"] = g.EmptySince
 	}
+	if g.Sequence != 0 {
+		v["sequence"], v["consumer"] = g.Sequence, g.Consumer
+	}
 	return v, err
 }
 
@@ -38,4 +41,13 @@ func groupOffsetValues(key, payload []byte) (values, error) {
 		v["unread_since"] = o.UnreadSince
 	}
 	return v, err
+}
+
+func groupMemberOfKey(k []byte) values {
+	return values{"group": decodeID(k), "member_id": string(k[groupStateKeySize:])}
+}
+
+func groupConfigValues(key, payload []byte) (values, error) {
+	config, err := decodeGroupConfig(key, payload)
+	return values{"config": config}, err
 }

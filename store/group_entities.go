@@ -13,6 +13,9 @@ type Group struct {
 	EmptySince   int64 // Absent while it has members
 
 	GenerationEpoch int64 // Epoch when Generation was written; 0 before any was
+
+	Sequence int64 // of the last write, once the group has had member rows; each write names the one before
+	Consumer bool  // it is of the consumer type (KIP-848): its members are rows, and Generation is its epoch
 }
 
 // GroupOffset is how far a group has read one partition. It outlives the partition until

@@ -11,7 +11,11 @@ func appendGroup(b []byte, g *Group) []byte {
 	b = appendString(b, g.ProtocolType)
 	b = binary.AppendVarint(b, int64(g.Members))
 	b = binary.AppendVarint(b, g.EmptySince)
-	return binary.AppendVarint(b, g.GenerationEpoch)
+	b = binary.AppendVarint(b, g.GenerationEpoch)
+	if g.Sequence != 0 { // a row without is what earlier releases wrote
+		b = appendBool(binary.AppendVarint(b, g.Sequence), g.Consumer)
+	}
+	return b
 }
 
 func decodeGroup(key, payload []byte) (Group, error) {
@@ -19,6 +23,9 @@ func decodeGroup(key, payload []byte) (Group, error) {
 	g := Group{
 		ID: r.uint(), Epoch: r.int(), BrokerID: int32(r.int()), BrokerEpoch: r.int(), Generation: int32(r.int()), ProtocolType: r.string(),
 		Members: int32(r.int()), EmptySince: r.int(), GenerationEpoch: r.int(),
+	}
+	if len(r.buf) > 0 {
+		g.Sequence, g.Consumer = r.int(), r.byte() == 1
 	}
 	return g, r.done(bucketGroups, key)
 }

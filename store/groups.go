@@ -21,7 +21,7 @@ func (tx *WriteTx) PutGroup(id string, g Group) error {
 	return tx.groups.write(tx, id, g)
 }
 
-// DropGroup removes a group, whose offsets must be gone, with its state.
+// DropGroup removes a group, whose offsets and members must be gone, with its state.
 func (tx *WriteTx) DropGroup(id string, g Group) error {
 	if err := tx.PutGroupState(g.ID, nil); err != nil {
 		return err
@@ -40,17 +40,21 @@ func (tx *ReadTx) GroupState(group uint64) ([]byte, error) {
 
 // PutGroupState writes it; an empty one removes the row.
 func (tx *WriteTx) PutGroupState(group uint64, state []byte) error {
-	key := appendID(nil, group)
-	old, ok, err := tx.get(bucketGroupStates, key)
+	return tx.putOrDelete(bucketGroupStates, appendID(nil, group), state)
+}
+
+// putOrDelete writes a row unless it is unchanged; an empty payload removes it.
+func (tx *WriteTx) putOrDelete(b bucket, key, payload []byte) error {
+	old, ok, err := tx.get(b, key)
 	switch {
-	case err != nil || ok == (len(state) > 0) && bytes.Equal(old, state):
+	case err != nil || ok == (len(payload) > 0) && bytes.Equal(old, payload):
 		return err
-	case len(state) == 0:
+	case len(payload) == 0:
 		tx.changes++
-		return tx.delete(bucketGroupStates, key)
+		return tx.delete(b, key)
 	}
 	tx.changes++
-	return tx.put(bucketGroupStates, key, state)
+	return tx.put(b, key, payload)
 }
 
 // GroupOffset is how far a group has read a partition.

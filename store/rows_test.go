@@ -95,6 +95,11 @@ func sampleGroups(t testing.TB, tx *WriteTx) {
 	require.NoError(t, tx.PutGroupOffset(uint64(epoch), k, GroupOffset{Offset: 25, LeaderEpoch: -1, Metadata: "m", CommittedAt: 1_700_000_000_100, GroupEpoch: epoch, Sequence: 300}))
 	empty := tx.NextGroupEpoch()
 	require.NoError(t, tx.PutGroup("", Group{ID: uint64(empty), Epoch: empty, BrokerID: 1_000_001, BrokerEpoch: 2, EmptySince: 1_700_000_000_101}))
+	modern := tx.NextGroupEpoch()
+	require.NoError(t, tx.PutGroup("modern", Group{ID: uint64(modern), Epoch: modern, Generation: 2, Members: 1, EmptySince: Absent, Sequence: 9, Consumer: true}))
+	require.NoError(t, tx.PutGroupMember(uint64(modern), "m", []byte("its partitions")))
+	require.NoError(t, tx.PutGroupOffset(uint64(modern), k, GroupOffset{Offset: 25, CommittedAt: 1_700_000_000_100, GroupEpoch: modern, UnreadSince: 1_700_000_000_000}))
+	require.NoError(t, tx.PutGroupConfig("modern", map[string]string{"consumer.session.timeout.ms": "50000"}))
 }
 
 // TestGoldenRows holds the bytes of every kind of row. When it fails, the layout

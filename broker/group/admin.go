@@ -19,6 +19,7 @@ type seen struct {
 	// a row without members may be a mere name; then the group exists if it has offsets.
 	sure      bool
 	described kmsg.DescribeGroupsResponseGroup
+	consumer  func(*kmsg.ConsumerGroupDescribeResponseGroup)
 }
 
 // see is visit for administrators, who are told which groups do not exist.
@@ -124,7 +125,13 @@ func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string
 // Describe answers a DescribeGroups.
 func (c *Coordinator) Describe(ctx context.Context, r *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	a := kmsg.NewPtrDescribeGroupsResponse()
-	for i, s := range c.see(ctx, r.Groups, func(g *group, tell func(seen)) { tell(seen{described: g.describe()}) }) {
+	for i, s := range c.see(ctx, r.Groups, func(g *group, tell func(seen)) {
+		if g.consumer != nil { // so that clients try ConsumerGroupDescribe
+			tell(seen{code: kerr.GroupIDNotFound.Code})
+		} else {
+			tell(seen{described: g.describe()})
+		}
+	}) {
 		d := s.described
 		if s.code != 0 {
 			d = kmsg.NewDescribeGroupsResponseGroup()

@@ -106,6 +106,9 @@ func (g *group) next() time.Time {
 	if g.phase != empty {
 		next = g.term.now().Add(idle)
 	}
+	if g.consumer != nil {
+		next = g.consumer.next(next)
+	}
 	for _, m := range g.members {
 		next = earliest(next, m.deadline)
 	}
@@ -126,6 +129,9 @@ func (g *group) expire(now time.Time) {
 		if !until.After(now) {
 			delete(g.pending, id)
 		}
+	}
+	if g.consumer != nil {
+		g.consumer.expire(now)
 	}
 	silent := 0
 	for _, m := range g.members {

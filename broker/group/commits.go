@@ -16,6 +16,8 @@ type Commit struct {
 	Group, Member, Instance string
 	Generation              int32
 	Offsets                 []ops.CommittedOffset
+	// WithoutEpoch is set for an OffsetCommit below version 9, which members of the consumer protocol may not use.
+	WithoutEpoch bool
 	// Transaction is set for a TxnOffsetCommit, whose offsets are pending until the transaction ends.
 	Transaction *Transaction
 }
@@ -59,6 +61,9 @@ func (g *group) checkCommit(r *Commit) int16 {
 	if r.Transaction != nil && r.Generation < 0 && r.Member == "" && r.Instance == "" {
 		return 0 // producers from before KIP-447 name no member
 	}
+	if g.consumer != nil {
+		return g.consumer.checkCommit(r)
+	}
 	var instance *string
 	if r.Instance != "" {
 		instance = &r.Instance
@@ -72,7 +77,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 		}
 		return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
 	}
-	if r.Generation != g.generation {
+	if r.Generation != g.generationOf(g.members[r.Member]) {
 		return kerr.IllegalGeneration.Code
 	}
 	if g.phase == completing && r.Transaction == nil {
@@ -169,14 +174,22 @@ func (g *group) commit(w *commit) {
 		w.finish(0)
 		return
 	}
-	last, now := &g.committed, t.now()
-	if m := g.members[w.Member]; m != nil {
-		last = &m.committed
-	}
+	last, now := g.lastCommit(w.Member), t.now()
 	if now.Sub(*last) < oftenWithin || w.Transaction != nil {
 		t.commits.hasten()
 	}
 	*last = now
+}
+
+// lastCommit is where the time of a member's last commit is kept, or that of anybody else's.
+func (g *group) lastCommit(member string) *time.Time {
+	if m := g.members[member]; m != nil {
+		return &m.committed
+	}
+	if g.consumer != nil && g.consumer.members[member] != nil {
+		return &g.consumer.members[member].committed
+	}
+	return &g.committed
 }
 
 // checkOffset makes an offset one that the control plane accepts, or refuses it: it will share a request with

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/group/internal/catalog"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -28,6 +29,14 @@ type Plane interface {
 	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...api.Option) (*ops.DeleteOffsetsResponse, error)
 }
 
+// ConsumerPlane is a Plane with which groups may have the consumer protocol (KIP-848).
+type ConsumerPlane interface {
+	ListGroupMembers(context.Context, *ops.ListGroupMembersRequest, ...api.Option) (*ops.ListGroupMembersResponse, error)
+	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+}
+
 // Config says how groups are coordinated. Start from DefaultConfig.
 type Config struct {
 	// MinSessionTimeout and MaxSessionTimeout bound what members may ask for.
@@ -36,6 +45,10 @@ type Config struct {
 	InitialRebalanceDelay time.Duration
 	// MaxMembers bounds a group. Its members' metadata has a bound too (maxGroupBytes).
 	MaxMembers int
+	// Consumer is for groups of the consumer protocol.
+	Consumer ConsumerConfig
+	// Permissions may be nil: a regular expression then matches any topic.
+	Permissions Permissions
 
 	// Clock is what time-outs are measured by; nil is the real one.
 	Clock clockwork.Clock
@@ -56,6 +69,7 @@ func (c *Config) Validate() error {
 		configerr.AtLeast("MaxSessionTimeout", c.MaxSessionTimeout, c.MinSessionTimeout),
 		configerr.AtLeast("InitialRebalanceDelay", c.InitialRebalanceDelay, 0),
 		configerr.AtLeast("MaxMembers", c.MaxMembers, 1),
+		c.Consumer.Validate(),
 	)
 }
 
@@ -65,15 +79,18 @@ type Coordinator struct {
 	config  Config
 	limits  ops.Limits
 	metrics *metrics
+	// consumerPlane and catalog are nil unless plane is a ConsumerPlane.
+	consumerPlane ConsumerPlane
+	catalog       *catalog.Catalog
 	// gatherFor is how long commits of offsets wait for each other.
 	gatherFor time.Duration
 
 	changing sync.Mutex // held by Serve and Leave
 	mu       sync.Mutex
 	term     *term // nil: this broker coordinates nothing
-	// sequence is that of the last commit of the terms before: a group may come back under the
-	// epoch that it had.
-	sequence int64
+	// sequence and writes are those of the last commit and the last write of the terms before: a group may
+	// come back under the epoch that it had.
+	sequence, writes int64
 }
 
 // term is everything between one Serve and its Leave, which drops it.
@@ -95,6 +112,10 @@ type term struct {
 	unloaded []*group // and nobody asks for them yet
 	loading  bool
 	commits  commits
+	written  int64 // the sequence of the last write of a group
+
+	consumers map[*group]*consumerGroup // the groups of the consumer type
+	following sync.Once
 }
 
 // New makes a coordinator, which coordinates nothing until Serve.
@@ -105,9 +126,18 @@ func New(plane Plane, config Config) *Coordinator {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
+	config.Consumer = cmp.Or(config.Consumer, DefaultConsumerConfig())
 	c := &Coordinator{plane: plane, config: config, limits: limitsOf(plane), gatherFor: gatherFor}
 	c.metrics = newMetrics(c, config.Registerer)
+	if p, ok := plane.(ConsumerPlane); ok {
+		c.consumerPlane, c.catalog = p, catalog.New(p)
+	}
 	return c
+}
+
+// ServesConsumerType reports whether groups may have the consumer protocol.
+func (c *Coordinator) ServesConsumerType() bool {
+	return c.consumerPlane != nil && levelOf(c.plane) >= ops.ConsumerGroupsLevel
 }
 
 // Serve says that this broker is registered under an epoch. From then on it coordinates the
@@ -120,7 +150,8 @@ func (c *Coordinator) Serve(brokerID int32, brokerEpoch int64) {
 		return
 	}
 	c.leave()
-	t := &term{Coordinator: c, brokerID: brokerID, brokerEpoch: brokerEpoch, sooner: make(chan struct{}, 1), groups: map[string]*group{}}
+	t := &term{Coordinator: c, brokerID: brokerID, brokerEpoch: brokerEpoch, sooner: make(chan struct{}, 1), groups: map[string]*group{},
+		consumers: map[*group]*consumerGroup{}, written: c.writes}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	t.commits.sequence, t.commits.hurry = c.sequence, make(chan struct{}, 1)
 	t.running.Go(t.watch)
@@ -148,7 +179,7 @@ func (c *Coordinator) leave() {
 	t.end()
 	t.stop() // only now: calls that are cut short answer nobody any more
 	t.running.Wait()
-	c.sequence = t.commits.sequence
+	c.sequence, c.writes = t.commits.sequence, t.written
 }
 
 func (t *term) end() {

@@ -98,9 +98,9 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 			tell(seen{code: kerr.NonEmptyGroup.Code})
 			return
 		}
-		topics, known := g.topics()
+		subscribes := g.subscribes()
 		for i, o := range offsets {
-			if !known || topics[o.Topic] {
+			if subscribes(o.Topic) {
 				each[i] = kerr.GroupSubscribedToTopic.Code
 			} else {
 				logs = append(logs, o.LogRef)
@@ -130,17 +130,22 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 // consumerProtocol is the type of groups whose members say which topics they read.
 const consumerProtocol = "consumer"
 
-// topics are those that members read; known is false when one of them cannot be understood.
-func (g *group) topics() (topics map[string]bool, known bool) {
-	topics = map[string]bool{}
+// subscribes says whether members read a topic. If one of them cannot be understood, it may read any.
+func (g *group) subscribes() func(topic string) bool {
+	topics := map[string]bool{}
 	for _, m := range g.members {
 		var says kmsg.ConsumerMemberMetadata
 		if err := says.ReadFrom(m.metadata(g.protocol)); err != nil {
-			return nil, false
+			return func(string) bool { return true }
 		}
 		for _, topic := range says.Topics {
 			topics[topic] = true
 		}
 	}
-	return topics, true
+	return func(topic string) bool {
+		if _, known := topics[topic]; !known {
+			topics[topic] = g.consumer != nil && g.consumer.subscribes(topic)
+		}
+		return topics[topic]
+	}
 }

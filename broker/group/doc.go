@@ -1,17 +1,31 @@
-// Package group coordinates Kafka's consumer groups: it says who is a member, has one of them
-// share out the partitions, and keeps how far they have read. It speaks the classic protocol,
-// in kmsg's types, and knows no connections and no topics.
+// Package group coordinates Kafka's consumer groups: it says who is a member and who has which partitions, and keeps
+// how far they have read. It speaks the classic protocol and the consumer protocol (KIP-848), in kmsg's types, and
+// knows no connections.
+//
+// For groups of both types:
 //
 //	coordinator.go  Coordinator: from Serve to Leave this broker coordinates groups
 //	load.go         a group comes from the control plane when it is first asked for
+//	store.go        how a group is stored
+//	commits.go      offsets, in the order in which they came
+//	admin.go        DescribeGroups; list.go, delete.go and inspect.go serve administrators too
+//	adopt.go        groups that have members and no coordinator
+//	alarms.go       time-outs
+//
+// For classic groups:
+//
 //	join.go         JoinGroup; rebalance.go: from the first who joins again to a new generation
 //	sync.go         SyncGroup: the leader's assignment is stored before anybody is given it
 //	members.go      Heartbeat and LeaveGroup
-//	store.go        how a group is stored (state.go: in which bytes)
-//	commits.go      offsets, in the order in which they came
-//	admin.go        DescribeGroups, ListGroups, DeleteGroups, OffsetDelete
-//	adopt.go        groups that have members and no coordinator
-//	alarms.go       time-outs
+//	state.go        the stored bytes
+//
+// For groups of the consumer type:
+//
+//	consumer.go            the group and its members; consumer_heartbeat.go: their one request
+//	reconcile.go           a member gives up partitions, and only then gets others
+//	target.go              when the target is computed; target_job.go: how; follow.go: what else changes it
+//	changes.go             what is stored, in order; member_row.go: in which bytes
+//	mixed.go, convert.go   classic members in such a group, and the change of a group's type
 //
 // Methods of Coordinator may be called from any goroutine. All others need the lock of their
 // term, which is never held while the control plane is asked.

@@ -41,6 +41,9 @@ type group struct {
 	used      time.Time
 	committed time.Time // when somebody who is no member last did
 
+	consumer *consumerGroup // nil while the group is classic
+	timing   Timing         // of the consumer type, by its config
+
 	phase      phase
 	generation int32
 	given      int32 // the last generation that anybody may have been given
@@ -83,6 +86,7 @@ type member struct {
 	protocols []protocol // the one that it likes best first
 
 	assignment  []byte
+	epoch       int32     // its generation until the next begins, if the group had the consumer type before; else 0
 	deadline    time.Time // of its session
 	committed   time.Time // when it last did
 	isNew       bool      // it does not know its id before its first JoinGroup is answered
@@ -105,7 +109,16 @@ func newGroup(t *term, id string) *group {
 }
 
 // exists is false for a mere name, unless it has offsets that this coordinator has not seen committed.
-func (g *group) exists() bool { return g.kept || g.begun || g.phase != empty }
+func (g *group) exists() bool { return g.kept || g.begun || g.phase != empty || g.consumer != nil }
+
+// generationOf is the generation that a member knows.
+func (g *group) generationOf(m *member) int32 { return cmp.Or(m.epoch, g.generation) }
+
+// charge counts memory of the group's members.
+func (g *group) charge(bytes int) {
+	g.bytes += bytes
+	g.term.bytes += bytes
+}
 
 func (g *group) log() *slog.Logger { return g.term.config.Logger.With("group", g.id) }
 
@@ -116,6 +129,7 @@ func (g *group) drop(code int16) {
 	}
 	g.gone = true
 	delete(g.term.groups, g.id)
+	delete(g.term.consumers, g)
 	g.term.alarms.remove(g)
 	for _, do := range g.parked {
 		do(nil, code)
@@ -154,7 +168,8 @@ func (g *group) put(m *member) {
 // count adds a member to the sums, or takes it away before it changes.
 func (g *group) count(m *member, by int) {
 	size, outline := m.size()
-	g.bytes, g.outlineBytes, g.term.bytes = g.bytes+by*size, g.outlineBytes+by*outline, g.term.bytes+by*size
+	g.charge(by * size)
+	g.outlineBytes += by * outline
 	for _, p := range m.protocols {
 		if g.supported[p.Name] += by; g.supported[p.Name] == 0 {
 			delete(g.supported, p.Name)

@@ -2,9 +2,12 @@ package group
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/group/internal/assignor"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -37,24 +40,56 @@ type TopicPartitions struct {
 func Inspect(read ops.Reader, id string) (*Summary, error) {
 	var row store.Group
 	var state []byte
+	var members []ops.GroupMember
 	var found bool
 	err := read(func(tx *store.ReadTx) (err error) {
 		if row, found, err = tx.Group(id); err == nil && found {
 			state, err = tx.GroupState(row.ID)
+		}
+		if err == nil && row.Consumer {
+			err = tx.GroupMembers(row.ID, "", func(id string, state []byte) bool {
+				members = append(members, ops.GroupMember{MemberID: id, State: slices.Clone(state)})
+				return true
+			})
 		}
 		return err
 	})
 	if err != nil || !found {
 		return nil, err
 	}
-	s := &Summary{Type: "classic", State: string(empty), ProtocolType: row.ProtocolType, Epoch: row.Generation, BrokerID: row.BrokerID}
-	if row.Members == 0 {
-		return s, nil
+	s := &Summary{Type: classicType, State: string(empty), ProtocolType: row.ProtocolType, Epoch: row.Generation, BrokerID: row.BrokerID}
+	if row.Consumer {
+		err = s.addConsumers(members)
+	} else if row.Members > 0 {
+		err = s.addClassic(state)
 	}
-	if err := s.addClassic(state); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("group %q: %w", id, err)
 	}
 	return s, nil
+}
+
+// addConsumers cannot tell Assigning from Reconciling, because the target is not stored.
+func (s *Summary) addConsumers(members []ops.GroupMember) error {
+	s.Type = ops.ConsumerGroupType
+	votes, settled := map[string]int{}, true
+	for _, stored := range members {
+		m, err := decodeRow(stored.MemberID, stored.State)
+		if err != nil {
+			return err
+		}
+		each := MemberSummary{ID: m.ID, InstanceID: m.Instance, ClientID: m.Client.ID, ClientHost: m.Client.Host, Rack: m.Rack}
+		for t, partitions := range partition.Union(m.Assigned, m.Revoking).Topics() {
+			each.Partitions = append(each.Partitions, TopicPartitions{t.Name, partitions.Numbers()})
+		}
+		votes[m.Assignor]++
+		settled = settled && len(m.Revoking) == 0 && (m.Epoch == s.Epoch || m.Classic != nil)
+		s.Members, s.State, s.Assignor = append(s.Members, each), string(stable), assignor.Preferred(votes)
+	}
+	if !settled {
+		s.State = string(reconciling)
+	}
+	return nil
 }
 
 func (s *Summary) addClassic(state []byte) error {

@@ -95,6 +95,20 @@ func refusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
 }
 
 func (g *group) join(j *joining) {
+	switch {
+	case g.consumer == nil:
+		g.joinClassic(j)
+	case g.phase != empty:
+		g.consumer.join(j)
+	case g.storing.running: // an empty group takes the type of whoever joins, once it is stored as empty
+		j.refuse(kerr.CoordinatorLoadInProgress.Code)
+	default:
+		g.toClassicType()
+		g.joinClassic(j)
+	}
+}
+
+func (g *group) joinClassic(j *joining) {
 	_, isPending := g.pending[j.MemberID]
 	g.begun = g.begun || j.MemberID == ""
 	switch size, _ := j.size(); {

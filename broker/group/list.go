@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -20,13 +21,11 @@ func (c *Coordinator) List(ctx context.Context, r *kmsg.ListGroupsRequest, alive
 		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		return a
 	}
-	if !allows(r.TypesFilter, "classic") {
-		return a
-	}
-	states := slices.DeleteFunc([]phase{empty, preparing, completing, stable}, func(p phase) bool { return !allows(r.StatesFilter, string(p)) })
+	states := slices.DeleteFunc([]phase{empty, preparing, completing, assigning, reconciling, stable}, func(p phase) bool { return !allows(r.StatesFilter, string(p)) })
+	types := slices.DeleteFunc([]string{classicType, ops.ConsumerGroupType}, func(name string) bool { return !allows(r.TypesFilter, name) })
 	err := c.eachPage(ctx, func(page []ops.GroupInfo) (err error) {
 		ours := slices.DeleteFunc(page, func(g ops.GroupInfo) bool { return g.BrokerID != t.brokerID && alive(g.BrokerID, g.BrokerEpoch) })
-		a.Groups, err = t.list(ctx, a.Groups, ours, states)
+		a.Groups, err = t.list(ctx, a.Groups, ours, states, types)
 		return err
 	})
 	if err != nil {
@@ -36,21 +35,26 @@ func (c *Coordinator) List(ctx context.Context, r *kmsg.ListGroupsRequest, alive
 	return a
 }
 
+// classicType is Kafka's name for the type of groups whose members assign the partitions.
+const classicType = "classic"
+
 // allows says whether a filter lets a value pass. An empty one lets all pass.
 func allows(filter []string, value string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), value) })
 }
 
-// list appends the groups of a page that exist and are in one of the states.
-func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase) ([]kmsg.ListGroupsResponseGroup, error) {
+// list appends the groups of a page that exist and are in one of the states and types.
+func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase, types []string) ([]kmsg.ListGroupsResponseGroup, error) {
 	phases, unsure := make([]phase, len(page)), []string(nil)
 	t.mu.Lock()
 	for i := range page {
 		row := &page[i]
 		g := t.groups[row.GroupID]
 		switch {
+		case g != nil && g.consumer != nil:
+			phases[i], row.Type, row.ProtocolType = g.consumer.state(), ops.ConsumerGroupType, consumerProtocol
 		case g != nil && g.loaded:
-			phases[i] = g.phase
+			phases[i], row.Type = g.phase, ""
 		case row.Members > 0:
 			phases[i] = stable
 		default:
@@ -66,10 +70,11 @@ func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page
 		return nil, err
 	}
 	for i, row := range page {
-		if exists, asked := have[row.GroupID]; asked && !exists || !slices.Contains(states, phases[i]) {
+		kind := cmp.Or(row.Type, classicType)
+		if exists, asked := have[row.GroupID]; asked && !exists || !slices.Contains(states, phases[i]) || !slices.Contains(types, kind) {
 			continue
 		}
-		to = append(to, kmsg.ListGroupsResponseGroup{Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: "classic"})
+		to = append(to, kmsg.ListGroupsResponseGroup{Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: kind})
 	}
 	return to, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/broker/internal/split"
 	"github.com/cpnode/cpnode/ops"
@@ -11,6 +12,9 @@ import (
 
 // loadedAtOnce is how many groups one request loads, for a broker that takes over many.
 const loadedAtOnce = 500
+
+// membersReadAtOnce is of how many groups the members are read at a time.
+const membersReadAtOnce = 16
 
 // load reads a group from the control plane, in the background.
 func (t *term) load(g *group) {
@@ -33,7 +37,16 @@ func (t *term) loadAll() {
 		for i, g := range batch {
 			ids[i] = g.id
 		}
-		if done, err := t.describeRows(t.ctx, ids, func(i int, row *ops.DescribedGroup) { t.loaded(batch[i], row) }); err != nil {
+		var reading errgroup.Group
+		reading.SetLimit(membersReadAtOnce)
+		done, err := t.describeRows(t.ctx, ids, func(i int, row *ops.DescribedGroup) {
+			if row.Sequence == 0 || row.Type != "" && row.Members == 0 {
+				t.loaded(batch[i], row, nil)
+				return
+			}
+			reading.Go(func() error { t.loadMembers(batch[i], row); return nil })
+		})
+		if _ = reading.Wait(); err != nil {
 			t.notLoaded(batch[done:], err)
 		}
 	}
@@ -60,11 +73,20 @@ func (t *term) nextUnloaded() []*group {
 	return batch
 }
 
-func (t *term) loaded(g *group, row *ops.DescribedGroup) {
+func (t *term) loadMembers(g *group, row *ops.DescribedGroup) {
+	members, err := t.readMembers(g)
+	if err != nil {
+		t.notLoaded([]*group{g}, err)
+		return
+	}
+	t.loaded(g, row, members)
+}
+
+func (t *term) loaded(g *group, row *ops.DescribedGroup, members []loadedMember) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !g.gone {
-		g.begin(row)
+		g.begin(row, members)
 	}
 }
 
@@ -80,12 +102,30 @@ func (t *term) notLoaded(groups []*group, err error) {
 }
 
 // begin continues a group where its last coordinator stopped, if this broker is the next one.
-func (g *group) begin(d *ops.DescribedGroup) {
-	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch {
+func (g *group) begin(d *ops.DescribedGroup, members []loadedMember) {
+	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch || d.Type != "" && g.term.catalog == nil {
 		g.drop(kerr.NotCoordinator.Code)
 		return
 	}
 	g.loaded, g.epoch, g.used = true, d.GroupEpoch, g.term.now()
+	g.storing.sequence, g.timing = d.Sequence, g.term.config.Consumer.Timing(d.Config)
+	if d.Type == ops.ConsumerGroupType {
+		g.beginConsumer(d.Generation, members)
+	} else {
+		g.beginClassic(d)
+		for _, m := range members { // a change of the type was cut short
+			g.record(&change{removed: m.ID, staged: true}, nil)
+		}
+	}
+	g.by(g.next())
+	parked := g.parked
+	g.parked = nil
+	for _, do := range parked {
+		do(g, 0)
+	}
+}
+
+func (g *group) beginClassic(d *ops.DescribedGroup) {
 	g.protocolType, g.generation, g.given = d.ProtocolType, max(d.Generation, 0), max(d.Generation, 0)
 	if g.kept = len(d.State) > 0; g.kept {
 		s, err := decodeState(d.State)
@@ -101,11 +141,5 @@ func (g *group) begin(d *ops.DescribedGroup) {
 	g.reserved = g.given
 	if g.phase == preparing {
 		g.waitForJoins(g.term.now().Add(g.rebalanceTimeout()))
-	}
-	g.by(g.next())
-	parked := g.parked
-	g.parked = nil
-	for _, do := range parked {
-		do(g, 0)
 	}
 }

@@ -20,10 +20,13 @@ func heartbeatAnswer(code int16) *kmsg.HeartbeatResponse {
 }
 
 func (g *group) heartbeat(r *kmsg.HeartbeatRequest) int16 {
+	if g.consumer != nil {
+		return g.consumer.heartbeat(r)
+	}
 	if code := g.check(r.MemberID, r.InstanceID); code != 0 {
 		return code
 	}
-	if r.Generation != g.generation {
+	if r.Generation != g.generationOf(g.members[r.MemberID]) {
 		return kerr.IllegalGeneration.Code
 	}
 	g.alive(g.members[r.MemberID])
@@ -69,6 +72,9 @@ func (g *group) leaves(l kmsg.LeaveGroupRequestMember) int16 {
 	if _, ok := g.pending[l.MemberID]; ok {
 		delete(g.pending, l.MemberID)
 		return 0
+	}
+	if g.consumer != nil {
+		return g.consumer.leaves(l)
 	}
 	id := l.MemberID
 	if id == "" && l.InstanceID != nil {

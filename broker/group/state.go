@@ -27,6 +27,8 @@ type storedGroup struct {
 	Outline bool
 	// SilentMs has, by member, for how long coordinators have served without hearing from it; empty: all were heard.
 	SilentMs []int64
+	// Epochs has, by member, the epoch that it had when the group became classic again, or 0; empty: all are 0.
+	Epochs []int32
 }
 
 type storedMember struct {
@@ -43,7 +45,7 @@ type storedMember struct {
 // A stored value is an array of its fields, in the order in which they are declared.
 
 func (s *storedGroup) fields() []any {
-	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs}
+	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs, &s.Epochs}
 }
 
 func (m *storedMember) fields() []any {
@@ -61,8 +63,12 @@ func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFi
 // EncodeMsgpack leaves out the fields after Members while they are not used.
 func (s *storedGroup) EncodeMsgpack(e *msgpack.Encoder) error {
 	fields := s.fields()
-	if !s.Outline && len(s.SilentMs) == 0 {
-		fields = fields[:len(fields)-2]
+	switch {
+	case len(s.Epochs) > 0:
+	case s.Outline || len(s.SilentMs) > 0:
+		fields = fields[:len(fields)-1]
+	default:
+		fields = fields[:len(fields)-3]
 	}
 	return e.Encode(fields)
 }
@@ -91,6 +97,10 @@ func (g *group) state() *storedGroup {
 		s.Members = append(s.Members, storedMember{ID: m.id, Instance: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host,
 			SessionMs: m.session.Milliseconds(), RebalanceMs: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: m.assignment})
 		s.SilentMs, s.Outline = append(s.SilentMs, m.silence(g.term.now()).Milliseconds()), s.Outline || m.outlined
+		s.Epochs = append(s.Epochs, m.epoch)
+	}
+	if !slices.ContainsFunc(s.Epochs, func(epoch int32) bool { return epoch != 0 }) {
+		s.Epochs = nil
 	}
 	if !slices.ContainsFunc(s.SilentMs, func(ms int64) bool { return ms > 0 }) {
 		s.SilentMs = nil
@@ -107,6 +117,9 @@ func (g *group) restore(s *storedGroup) {
 		m := &member{id: each.ID, number: g.term.members, instance: each.Instance, client: Client{each.ClientID, each.ClientHost},
 			session: millis(int32(each.SessionMs)), rebalance: millis(int32(each.RebalanceMs)), protocols: each.Protocols, assignment: each.Assignment, synced: true,
 			outlined: s.Outline}
+		if i < len(s.Epochs) {
+			m.epoch = s.Epochs[i]
+		}
 		g.put(m)
 		silent := time.Duration(0)
 		if i < len(s.SilentMs) {
@@ -124,7 +137,9 @@ func (g *group) restore(s *storedGroup) {
 	}
 }
 
-func (s *storedGroup) encode() []byte {
+func (s *storedGroup) encode() []byte { return encodeStored(s) }
+
+func encodeStored(s any) []byte {
 	var out bytes.Buffer
 	enc := msgpack.NewEncoder(&out)
 	enc.UseCompactInts(true)
@@ -140,17 +155,26 @@ func decodeState(data []byte) (*storedGroup, error) {
 	if err != nil {
 		return nil, err
 	}
+	s := new(storedGroup)
+	if err := decodeStored(data, s); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// decodeStored reads an array that begins with stateVersion.
+func decodeStored(data []byte, into any) error {
 	// Skip everything first. That fails if a declared length exceeds the data, before msgpack
 	// allocates memory for it.
 	if err := msgpack.NewDecoder(bytes.NewReader(data)).Skip(); err != nil {
-		return nil, fmt.Errorf("state of %d bytes: %w", len(data), err)
+		return fmt.Errorf("state of %d bytes: %w", len(data), err)
 	}
-	s, version := new(storedGroup), 0
+	version := 0
 	if err := decodeFields(msgpack.NewDecoder(bytes.NewReader(data)), []any{&version}); err != nil || version != stateVersion {
-		return nil, fmt.Errorf("state of version %d, this version supports %d", version, stateVersion)
+		return fmt.Errorf("state of version %d, this version supports %d", version, stateVersion)
 	}
-	if err := msgpack.NewDecoder(bytes.NewReader(data)).Decode(s); err != nil {
-		return nil, fmt.Errorf("state of %d bytes: %w", len(data), err)
+	if err := msgpack.NewDecoder(bytes.NewReader(data)).Decode(into); err != nil {
+		return fmt.Errorf("state of %d bytes: %w", len(data), err)
 	}
-	return s, nil
+	return nil
 }

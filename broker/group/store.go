@@ -18,6 +18,12 @@ type storing struct {
 	// doubt is the generation of a state that was sent, and whose outcome is unknown. It may still
 	// arrive. Where that would do harm, the group must be in a later generation by then.
 	doubt int32
+
+	changes []*change // of members, which wait for a write
+	bytes   int       // of those
+	// sequence is that of the last write, once the group has had the consumer type. The next write names it, so that
+	// a late one changes nothing.
+	sequence int64
 }
 
 // patience is how long the control plane may refuse before clients are told.
@@ -26,47 +32,54 @@ const patience = 10 * time.Second
 // store sends the group's state to the control plane, in the background. It then calls then, which
 // may be nil, with 0 or an error code for clients. The group may have been dropped by that time.
 func (g *group) store(then func(code int16)) {
+	if g.consumer != nil {
+		g.record(&change{}, then)
+		return
+	}
 	if then == nil {
 		then = func(int16) {}
 	}
 	g.storing.then = append(g.storing.then, then)
+	g.startStoring()
+}
+
+func (g *group) startStoring() {
 	if !g.storing.running {
 		g.storing.running = true
 		g.term.running.Go(func() { g.term.storeAll(g) })
 	}
 }
 
-func (s *storing) settle(code int16) {
-	waiting := s.then
-	s.then = nil
-	for _, then := range waiting {
-		then(code)
-	}
-}
-
-// stored is one state on its way.
+// stored is one write on its way: the state of a classic group, or else changes of members.
 type stored struct {
 	request *ops.PutGroupRequest
 	state   *storedGroup // it shares only bytes that never change with the group
 	then    []func(code int16)
+	changes []*change
+	ready   chan struct{} // closed when the commits before the changes have an outcome
 }
 
-// storeAll stores the group until nobody asks for it any more: one state at a time, always the
-// present one.
+func (s *stored) settle(code int16) {
+	for _, then := range s.then {
+		then(code)
+	}
+	for _, c := range s.changes {
+		c.settle(code)
+	}
+}
+
+// storeAll stores the group until nobody asks for it any more, one write at a time.
 func (t *term) storeAll(g *group) {
 	began, pause := t.now(), shortPause
-	for {
-		s := t.nextStored(g)
-		if s == nil {
-			return
-		}
-		var whole bool
-		if s.request.State, whole = t.pack(s.state); !whole { // not under the lock: it may be megabytes
-			g.log().Warn("kafka: a consumer group is too large to be stored in full, and will rebalance when its coordinator changes",
-				"members", s.request.Members, "limit", t.maxStateBytes())
-		}
+	patient := func() bool { return t.now().Sub(began) < patience }
+	for s := t.nextStored(g); s != nil; s = t.nextStored(g) {
+		t.prepare(g, s)
 		answer, err := t.plane.PutGroup(t.ctx, s.request)
-		if t.settleStored(g, s, answer, err, t.now().Sub(began) < patience) {
+		// A write with a sequence is carried out once, so it is sent until its outcome is known.
+		for err != nil && s.request.Sequence != 0 && kindOf(err) != never && patient() && t.wait(&pause) {
+			answer, err = t.plane.PutGroup(t.ctx, s.request)
+		}
+		if t.settleStored(g, s, answer, err, patient()) {
 			began, pause = t.now(), shortPause
 		} else {
 			t.wait(&pause)
@@ -74,23 +87,55 @@ func (t *term) storeAll(g *group) {
 	}
 }
 
-func (t *term) nextStored(g *group) *stored {
+// prepare encodes a write. That is not done under the lock: it may be megabytes.
+func (t *term) prepare(g *group, s *stored) {
+	if s.state == nil {
+		s.request.MemberStates = memberStates(s.changes)
+		select {
+		case <-s.ready: // so the new owner of a partition finds how far it was read
+		case <-t.ctx.Done():
+		}
+		return
+	}
+	var whole bool
+	if s.request.State, whole = t.pack(s.state); !whole {
+		g.log().Warn("kafka: a consumer group is too large to be stored in full, and will rebalance when its coordinator changes",
+			"members", s.request.Members, "limit", t.maxStateBytes())
+	}
+}
+
+func (t *term) nextStored(g *group) (s *stored) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	w := &g.storing
 	if g.gone {
-		g.storing.settle(kerr.NotCoordinator.Code)
+		left := stored{then: w.then, changes: w.changes}
+		w.then, w.changes = nil, nil
+		left.settle(kerr.NotCoordinator.Code)
+	} else if g.consumer != nil && len(w.changes) == 0 && g.consumer.mayBeClassic() {
+		g.toClassicType()
 	}
-	if len(g.storing.then) == 0 {
-		g.storing.running = false
+	switch {
+	case len(w.then) > 0:
+		s = &stored{state: g.state(), then: w.then, request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
+			ProtocolType: g.protocolType, Members: int32(len(g.members))}}
+		w.then = nil
+	case len(w.changes) > 0:
+		s = g.takeChanges()
+		s.ready = make(chan struct{})
+		t.afterCommits(func() { close(s.ready) })
+	default:
+		w.running = false
 		return nil
 	}
-	s := &stored{state: g.state(), then: g.storing.then, request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
-		ProtocolType: g.protocolType, Members: int32(len(g.members))}}
-	g.storing.then = nil
+	if s.state == nil || w.sequence != 0 {
+		t.written = max(t.written, w.sequence) + 1
+		s.request.Sequence, s.request.Follows = t.written, w.sequence
+	}
 	return s
 }
 
-// settleStored handles the answer to a stored state. It returns false if it is worth another try.
+// settleStored handles the answer to a write. It returns false if the group's present state is worth another try.
 func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, err error, patient bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,6 +146,11 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 	case err != nil:
 		g.log().Warn("kafka: cannot store the state of a consumer group", "error", err)
 		kind := kindOf(err)
+		if code = told(kind); s.request.Sequence != 0 {
+			g.drop(code) // its members go on from what is stored
+			s.changes, g.storing.changes = append(s.changes, g.storing.changes...), nil
+			break
+		}
 		if kind == unknown {
 			g.storing.doubt = s.request.Generation
 		}
@@ -108,17 +158,16 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 			g.storing.then = append(s.then, g.storing.then...)
 			return false
 		}
-		code = told(kind)
 	case answer.Error != ops.None: // it is another's, or a state that was sent before Leave came late: load it again
 		code = kerr.NotCoordinator.Code
 		g.drop(code)
 	default:
-		g.kept, g.reserved = true, max(g.reserved, s.state.Reserved)
+		if g.kept, g.storing.sequence = true, s.request.Sequence; s.state != nil {
+			g.reserved = max(g.reserved, s.state.Reserved)
+		}
 	}
 	g.storing.failed = code != 0
-	for _, then := range s.then {
-		then(code)
-	}
+	s.settle(code)
 	return true
 }
 

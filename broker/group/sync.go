@@ -24,8 +24,10 @@ func (g *group) checkSync(r *kmsg.SyncGroupRequest) int16 {
 	switch code := g.check(r.MemberID, r.InstanceID); {
 	case code != 0:
 		return code
-	case r.Generation != g.generation:
+	case r.Generation != g.generationOf(g.members[r.MemberID]):
 		return kerr.IllegalGeneration.Code
+	case g.members[r.MemberID].epoch != 0: // the group has no protocol yet
+		return kerr.RebalanceInProgress.Code
 	case r.ProtocolType != nil && *r.ProtocolType != g.protocolType, r.Protocol != nil && *r.Protocol != g.protocol:
 		return kerr.InconsistentGroupProtocol.Code
 	case g.phase == preparing:
@@ -35,6 +37,10 @@ func (g *group) checkSync(r *kmsg.SyncGroupRequest) int16 {
 }
 
 func (g *group) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGroupResponse) {
+	if g.consumer != nil {
+		g.consumer.sync(r, answer)
+		return
+	}
 	if code := g.checkSync(r); code != 0 {
 		answer <- refusedSync(code)
 		return

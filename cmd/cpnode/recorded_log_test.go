@@ -292,6 +292,9 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 				propose(t, nodes, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: epoch, Partitions: []ops.LogRef{ref}})
 			}
 		}
+		propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: id, Config: map[string]string{ops.GroupSessionTimeout: "50000"}})
+		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Sequence: 1, MembersOnly: true, MemberStates: []ops.GroupMember{{MemberID: "m", State: ops.Bytes("row")}}})
+		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 2, Sequence: 2, Follows: 1, Type: ops.ConsumerGroupType})
 		if id == "deleted" {
 			propose(t, nodes, &ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: id, GroupEpoch: epoch}}})
 		}

@@ -115,8 +115,20 @@ func emptyGroups(tx *store.WriteTx, from string) (next *string, err error) {
 	for i := 0; i < len(ids) && err == nil; i++ {
 		if g := rows[i]; g.Members > 0 {
 			g.Members, g.EmptySince = 0, now
-			err = errors.Join(tx.PutGroupState(g.ID, nil), tx.PutGroup(ids[i], g))
+			err = errors.Join(tx.PutGroupState(g.ID, nil), dropMembers(tx, g.ID), tx.PutGroup(ids[i], g))
 		}
 	}
 	return next, err
+}
+
+func dropMembers(tx *store.WriteTx, group uint64) error {
+	var ids []string
+	err := tx.GroupMembers(group, "", func(id string, _ []byte) bool {
+		ids = append(ids, id)
+		return true
+	})
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = tx.PutGroupMember(group, ids[i], nil)
+	}
+	return err
 }

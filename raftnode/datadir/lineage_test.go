@@ -34,7 +34,7 @@ func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store
 			epoch := tx.NextGroupEpoch()
 			g := store.Group{ID: uint64(epoch), Epoch: epoch, BrokerID: 1_000_001, BrokerEpoch: node.Epoch, Members: 1, EmptySince: store.Absent}
 			err = errors.Join(err, tx.CreateLog(store.LogKey{Topic: orders, Partition: int32(i)}, store.NewLog(0, int64(i))),
-				tx.PutGroup(fmt.Sprint(i), g), tx.PutGroupState(g.ID, []byte("members")))
+				tx.PutGroup(fmt.Sprint(i), g), tx.PutGroupState(g.ID, []byte("members")), tx.PutGroupMember(g.ID, "m", []byte("epoch")))
 		}
 		return errors.Join(err, tx.SetApplied(5, 1), tx.SetApplied(5+idle, 1))
 	}))
@@ -59,7 +59,7 @@ func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 			require.Zero(t, g.Members)
 			require.GreaterOrEqual(t, g.EmptySince, began)
 			groups++
-			return true, err
+			return true, errors.Join(err, tx.GroupMembers(g.ID, "", func(string, []byte) bool { groups = -1; return false }))
 		}))
 	}))
 	require.Equal(t, []int{rows, rows}, []int{logs, groups})

@@ -112,6 +112,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= compactionLevel && g.one(5) {
 		chosen, plain = pick(g, compactionGenerators...), false
 	}
+	if m.cfg.FeatureLevel >= consumerGroupsLevel && g.one(30) {
+		chosen, plain = pick(g, consumerGroupGenerators...), true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -23,6 +23,8 @@ type group struct {
 	groupInfo
 	generationOf int64 // group epoch at which the generation was stored
 	state        string
+	sequence     int64
+	members      map[string]string
 	offsets      map[target]groupOffset
 	pending      map[pendingAt]groupOffset
 }
@@ -45,6 +47,7 @@ type groupInfo struct {
 	Protocol    string `json:"protocol_type"`
 	Members     int32  `json:"members"`
 	EmptySince  int64  `json:"empty_since"`
+	Type        string `json:"type,omitzero"`
 }
 
 // transientLevel is the feature level that added brokers which are no nodes.
@@ -121,7 +124,7 @@ func (m *Model) claim(c claimGroup) claimedGroup {
 		m.lastEpoch++
 		m.changed = true
 		if g == nil {
-			g = &group{groupInfo: groupInfo{ID: c.ID, EmptySince: m.now}, offsets: map[target]groupOffset{}, pending: map[pendingAt]groupOffset{}}
+			g = &group{groupInfo: groupInfo{ID: c.ID, EmptySince: m.now}, members: map[string]string{}, offsets: map[target]groupOffset{}, pending: map[pendingAt]groupOffset{}}
 			m.groups[c.ID] = g
 		}
 		g.Broker, g.BrokerEpoch, g.Epoch = int32(c.Broker), c.BrokerEpoch, m.lastEpoch
@@ -149,6 +152,12 @@ type putGroup struct {
 	Protocol   string  `json:"protocol_type"`
 	Members    natural `json:"members"`
 	State      string  `json:"state"`
+
+	Sequence     int64         `json:"sequence,omitzero"`
+	Follows      int64         `json:"follows,omitzero"`
+	Type         string        `json:"type,omitzero"`
+	MemberStates []groupMember `json:"member_states,omitzero"`
+	MembersOnly  bool          `json:"members_only,omitzero"`
 }
 
 func (m *Model) putGroup(r putGroup) (any, string) {
@@ -156,9 +165,17 @@ func (m *Model) putGroup(r putGroup) (any, string) {
 	if g == nil || g.Epoch != r.Epoch {
 		return plainAnswer{notCoordinator}, ""
 	}
-	if g.generationOf == g.Epoch && r.Generation < g.Generation {
+	if r.Sequence != 0 {
+		return m.putMembers(g, r)
+	}
+	if g.sequence != 0 || g.generationOf == g.Epoch && r.Generation < g.Generation {
 		return plainAnswer{invalidRequest}, ""
 	}
+	m.setGroup(g, r)
+	return plainAnswer{noError}, ""
+}
+
+func (m *Model) setGroup(g *group, r putGroup) {
 	before, state := g.groupInfo, g.state
 	since := g.EmptySince
 	if r.Members > 0 {
@@ -168,8 +185,7 @@ func (m *Model) putGroup(r putGroup) (any, string) {
 	}
 	g.Generation, g.Protocol, g.Members, g.EmptySince, g.state = r.Generation, r.Protocol, int32(r.Members), since, r.State
 	m.changed = before != g.groupInfo || state != g.state || g.generationOf != g.Epoch
-	g.generationOf = g.Epoch
-	return plainAnswer{noError}, ""
+	g.generationOf, g.Type = g.Epoch, r.Type
 }
 
 type describeGroups struct {
@@ -179,15 +195,19 @@ type describeGroups struct {
 type describedGroup struct {
 	Error string `json:"error"`
 	groupInfo
-	State string `json:"state"`
+	State    string            `json:"state"`
+	Sequence int64             `json:"sequence,omitzero"`
+	Config   map[string]string `json:"config,omitzero"`
 }
 
 func (m *Model) describeGroups(r describeGroups) (any, string) {
 	answer := groupsOf[describedGroup]{[]describedGroup{}}
 	for _, id := range r.IDs {
-		d := describedGroup{groupNotFound, groupInfo{id, nobody, none, none, -1, "", -1, none}, ""}
+		d := describedGroup{Error: groupNotFound, groupInfo: groupInfo{id, nobody, none, none, -1, "", -1, none, ""}}
 		if g := m.groups[id]; g != nil {
-			d = describedGroup{noError, g.groupInfo, g.state}
+			if d = (describedGroup{noError, g.groupInfo, g.state, g.sequence, nil}); len(m.groupConfigs[id]) > 0 {
+				d.Config = m.groupConfigs[id]
+			}
 		}
 		answer.Groups = append(answer.Groups, d)
 	}

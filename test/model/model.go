@@ -51,6 +51,7 @@ type Model struct {
 	brokers      map[int32]*broker
 	lastEpoch    int64 // of brokers and groups
 	groups       map[string]*group
+	groupConfigs map[string]map[string]string
 	transactions map[string]*transaction
 	doubt        int64 // number of rollbacks of the state
 	doubtMs      int64 // topics created until then may not match tiered storage
@@ -150,8 +151,8 @@ func New(cfg Config) *Model {
 		topics:  map[topicID]*topic{},
 		fences:  map[string]int64{},
 		brokers: map[int32]*broker{},
-		groups:  map[string]*group{},
-		marks:   map[marked]mark{},
+		groups:  map[string]*group{}, groupConfigs: map[string]map[string]string{},
+		marks: map[marked]mark{},
 
 		transactions: map[string]*transaction{},
 	}
@@ -216,6 +217,9 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"put-group":                       decoded((*Model).putGroup),
 	"describe-groups":                 decoded((*Model).describeGroups),
 	"list-groups":                     decoded((*Model).listGroups),
+	"list-group-members":              decoded((*Model).listGroupMembers),
+	"put-group-config":                decoded((*Model).putGroupConfig),
+	"list-group-configs":              decoded((*Model).listGroupConfigs),
 	"commit-offsets":                  decoded((*Model).commitOffsets),
 	"get-offsets":                     decoded((*Model).getOffsets),
 	"delete-offsets":                  decoded((*Model).deleteOffsets),

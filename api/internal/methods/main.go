@@ -47,6 +47,7 @@ var later = []string{
 	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
 	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
 	"FindLogsToCompact", "BeginCompaction", "CompactBatches",
+	"ListGroupMembers", "PutGroupConfig", "ListGroupConfigs",
 }
 
 // InInterface reports whether ControlPlane or Admin has the method.

@@ -18,7 +18,7 @@ var brokerKeyNames = []string{
 
 func (k Key) ofBroker() bool {
 	same := func(other Key) bool { return other.Name == k.Name }
-	return slices.Contains(brokerKeyNames, k.Name) || slices.ContainsFunc(slices.Concat(kafkaKeys, tlsKeys, objectStoreKeys), same)
+	return slices.Contains(brokerKeyNames, k.Name) || slices.ContainsFunc(slices.Concat(kafkaKeys, consumerGroupKeys, tlsKeys, objectStoreKeys), same)
 }
 
 // DefaultBroker returns the default of every key for `cpnode broker`.

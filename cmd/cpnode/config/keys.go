@@ -53,12 +53,13 @@ var groups = []struct {
 	title string
 	keys  []Key
 }{
-	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"New topics", topicKeys}, {"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
+	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"New topics", topicKeys}, {"Groups of the consumer protocol", consumerGroupKeys},
+	{"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
 	{"State and log entries", stateKeys}, {"Limits", limitKeys}, {"Leader eligibility", fitnessKeys}, {"Raft", raftKeys},
 }
 
 // Keys is every key, in the order of the reference. All need a restart to change.
-var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
+var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, consumerGroupKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
 
 var nodeKeys = []Key{
 	{"node.id", true, func(c *Config) value { return text(&c.Node.NodeID, "1 to 64 letters, digits, . _ -") },

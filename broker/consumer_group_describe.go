@@ -1,0 +1,46 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func (b *Broker) consumerGroupDescribe(ctx context.Context, c *call, r *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {
+	allowed, denied := c.splitGroups(distinct(r.Groups, itself))
+	response := kmsg.NewPtrConsumerGroupDescribeResponse()
+	refuse := func(id string, code int16, why *string) {
+		g := kmsg.NewConsumerGroupDescribeResponseGroup()
+		g.Group, g.ErrorCode, g.ErrorMessage = id, code, why
+		response.Groups = append(response.Groups, g)
+	}
+	for _, g := range b.groups.DescribeConsumers(ctx, allowed) {
+		if slices.ContainsFunc(g.Members, func(m kmsg.ConsumerGroupDescribeResponseGroupMember) bool { return !c.seesMember(ctx, &m) }) {
+			refuse(g.Group, topicRefused, message("the group has topics that "+c.user.Principal()+" may not describe"))
+			continue
+		}
+		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.Group)
+		}
+		response.Groups = append(response.Groups, g)
+	}
+	for _, id := range denied {
+		refuse(id, groupRefused, nil)
+	}
+	return response
+}
+
+// seesMember reports whether the client may describe the topics of a member, and reserves the memory to send it.
+func (c *call) seesMember(ctx context.Context, m *kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
+	topics, bytes := slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions), len(m.ClientID)
+	for _, t := range topics {
+		if bytes += 8 * len(t.Partitions); !c.seesTopic(t.Topic) {
+			return false
+		}
+	}
+	c.reserve(ctx, 1+len(topics)+len(m.SubscribedTopics), bytes)
+	return true
+}

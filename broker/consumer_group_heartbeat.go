@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/group"
+)
+
+// consumerGroupAPIs are listed only where groups may have the consumer protocol (KIP-848), so that clients fail
+// with their own advice.
+var consumerGroupAPIs = []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}
+
+func init() {
+	answered(0, 1, needs{group: access.Read, topic: access.Describe}, (*Broker).consumerGroupHeartbeat)
+	answered(0, 1, needs{group: access.Describe, topic: access.Describe}, (*Broker).consumerGroupDescribe)
+}
+
+func (b *Broker) consumerGroupHeartbeat(ctx context.Context, c *call, r *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+	switch {
+	case !c.mayGroup(r.Group):
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupRefused, ErrorMessage: c.lacks()}
+	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicRefused, ErrorMessage: c.lacks()}
+	}
+	var who group.Viewer
+	if c.user != nil {
+		who = group.Viewer{Kind: c.user.Kind, Name: c.user.Name, Host: c.user.Host.String()}
+	}
+	return b.groups.ConsumerHeartbeat(ctx, c.client(), who, r)
+}
+
+// topicPermissions lets a coordinator match regular expressions between the heartbeats of their members.
+type topicPermissions struct{ *access.Guard }
+
+// MayDescribe implements group.Permissions.
+func (p topicPermissions) MayDescribe(who group.Viewer) func(topic string) bool {
+	host, _ := netip.ParseAddr(who.Host) // a client without an IP address matches the ACLs for all hosts
+	id := &access.Identity{Kind: who.Kind, Name: who.Name, Host: host}
+	return func(topic string) bool { return p.Grants(id, access.Describe.Topic(topic)) }
+}
+
+// permissions is nil where every client may do everything.
+func (b *Broker) permissions() group.Permissions {
+	if b.guard == nil {
+		return nil
+	}
+	return topicPermissions{b.guard}
+}

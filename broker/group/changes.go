@@ -1,0 +1,97 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// A group of the consumer type is stored as a sequence of changes, in the order in which they happened. A write takes
+// the first ones, so what is stored is always a state that the group once had: a release is never later than its grant.
+
+// change is one step. Without a member it only writes the group's own row.
+type change struct {
+	removed string     // a member whose row goes
+	row     *memberRow // written after that
+	// staged leaves the group's own row as it is: the stored group is classic, and its member rows do not count.
+	staged  bool
+	members int32 // of the group after the change
+	bytes   int
+
+	then   []func(code int16)
+	stored bool
+}
+
+// record queues a change. then, which may be nil, is called with 0 when it is stored, or with an error code for clients.
+func (g *group) record(c *change, then func(code int16)) {
+	if c.bytes = 32 + len(c.removed); c.row != nil {
+		c.bytes += c.row.size()
+	}
+	if g.consumer != nil {
+		c.members = int32(len(g.consumer.members))
+	}
+	if then != nil {
+		c.then = append(c.then, then)
+	}
+	g.storing.changes, g.storing.bytes = append(g.storing.changes, c), g.storing.bytes+c.bytes
+	g.startStoring()
+}
+
+// save records a member as it is now. storedAs is the id that it had, if any.
+func (c *consumerGroup) save(m *consumerMember, storedAs string) {
+	m.unstored = &change{row: new(m.memberRow)}
+	if storedAs != m.ID {
+		m.unstored.removed = storedAs
+	}
+	c.group.record(m.unstored, nil)
+}
+
+// whenStored calls then once the member is stored as it is now.
+func (m *consumerMember) whenStored(then func(code int16)) {
+	if m.unstored == nil || m.unstored.stored {
+		m.unstored = nil
+		then(0)
+		return
+	}
+	m.unstored.then = append(m.unstored.then, then)
+}
+
+func (c *change) settle(code int16) {
+	waiting := c.then
+	c.then, c.row, c.stored = nil, nil, code == 0
+	for _, then := range waiting {
+		then(code)
+	}
+}
+
+// takeChanges returns as many of the first changes as one entry holds.
+func (g *group) takeChanges() *stored {
+	s, bytes, n := &g.storing, 0, 0
+	most := max(1, min(ops.MaxMemberStates, g.term.limits.Items)/2) // a change may have two rows
+	for n < min(len(s.changes), most) && (n == 0 || bytes+s.changes[n].bytes <= g.term.maxStateBytes()) {
+		bytes += s.changes[n].bytes
+		n++
+	}
+	taken := &stored{changes: slices.Clone(s.changes[:n]), request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch}}
+	clear(s.changes[:n])
+	s.changes, s.bytes = s.changes[n:], s.bytes-bytes
+	r, last := taken.request, taken.changes[n-1]
+	if r.MembersOnly = last.staged; !last.staged {
+		r.Type, r.ProtocolType, r.Generation, r.Members = ops.ConsumerGroupType, consumerProtocol, g.consumer.epoch, last.members
+	}
+	return taken
+}
+
+// memberStates encodes the last row of each member that the changes name.
+func memberStates(changes []*change) (states []ops.GroupMember) {
+	done := map[string]bool{"": true}
+	for _, c := range slices.Backward(changes) {
+		if c.row != nil && !done[c.row.ID] {
+			done[c.row.ID], states = true, append(states, ops.GroupMember{MemberID: c.row.ID, State: c.row.encode()})
+		}
+		if !done[c.removed] {
+			done[c.removed], states = true, append(states, ops.GroupMember{MemberID: c.removed})
+		}
+	}
+	return states
+}

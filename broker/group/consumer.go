@@ -1,0 +1,215 @@
+package group
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// The states that only groups of the consumer type have.
+const (
+	assigning   phase = "Assigning"   // the target of the group's epoch is not computed yet
+	reconciling phase = "Reconciling" // members are on their way to it
+)
+
+// consumerGroup is what a group has while it is of the consumer type (KIP-848). Its classic members, generation and
+// leader are then unused, and its phase says only whether it has members.
+type consumerGroup struct {
+	group *group
+	// epoch rises with each change of the members, their subscriptions or their topics.
+	epoch   int32
+	members map[string]*consumerMember
+	static  map[string]*consumerMember // by instance id
+	owners  map[ops.LogRef]*consumerMember
+
+	topics   map[string]int      // how many members name each
+	patterns map[string]*pattern // by expression
+	classic  int                 // members that speak the classic protocol
+
+	targeting targeting
+}
+
+// consumerMember is one member of such a group, of either protocol.
+type consumerMember struct {
+	memberRow
+	number   uint64 // rises with each that joins
+	deadline time.Time
+	revokeBy time.Time // zero unless it was told to give up partitions
+	// committed is when it last did.
+	committed time.Time
+
+	target   partition.Set
+	targeted bool // target was computed for its present subscription
+	reached  bool // it has all of target that it can get, and nothing else
+	informed bool // this coordinator has sent it its assignment
+
+	unstored *change // its last change, until that is stored
+}
+
+// useConsumerType gives a group without classic members the consumer type.
+func (g *group) useConsumerType(epoch int32) *consumerGroup {
+	c := &consumerGroup{group: g, epoch: epoch, members: map[string]*consumerMember{}, static: map[string]*consumerMember{},
+		owners: map[ops.LogRef]*consumerMember{}, topics: map[string]int{}, patterns: map[string]*pattern{}, targeting: targeting{epoch: epoch}}
+	g.consumer, g.phase, g.protocolType, g.protocol = c, empty, consumerProtocol, ""
+	g.joinBy, g.syncBy, g.silenceDue = time.Time{}, time.Time{}, time.Time{}
+	g.term.follow(c)
+	return c
+}
+
+// add takes a member in with what it holds. compiled is its expression, unless the group has that already.
+func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
+	c.group.term.members++
+	m := &consumerMember{memberRow: row, number: c.group.term.members}
+	c.enrol(m, compiled)
+	for _, p := range slices.Concat(m.Assigned, m.Revoking) {
+		c.owners[p.Log()] = m
+	}
+	if c.alive(m); len(m.Revoking) > 0 {
+		c.awaitRelease(m)
+	}
+	return m
+}
+
+// redefine replaces who a member is and what it asks for. What it holds stays.
+func (c *consumerGroup) redefine(m *consumerMember, to profile, compiled *pattern) {
+	compiled = cmp.Or(c.patterns[to.Regex], compiled)
+	c.withdraw(m)
+	m.profile = to
+	c.enrol(m, compiled)
+}
+
+// enrol adds a member's profile to the indexes and sums.
+func (c *consumerGroup) enrol(m *consumerMember, compiled *pattern) {
+	c.members[m.ID], c.group.phase = m, stable
+	if m.Instance != "" {
+		c.static[m.Instance] = m
+	}
+	if m.Regex != "" && c.patterns[m.Regex] == nil {
+		c.patterns[m.Regex] = compiled
+		c.group.charge(compiled.bytes)
+	}
+	c.count(m, 1)
+}
+
+// withdraw is the opposite of enrol.
+func (c *consumerGroup) withdraw(m *consumerMember) {
+	c.count(m, -1)
+	if p := c.patterns[m.Regex]; p != nil && p.members == 0 {
+		delete(c.patterns, m.Regex)
+		c.group.charge(-p.bytes)
+	}
+	delete(c.static, m.Instance)
+	if delete(c.members, m.ID); len(c.members) == 0 {
+		c.group.phase = empty
+	}
+}
+
+func (c *consumerGroup) count(m *consumerMember, by int) {
+	c.group.charge(by * m.profile.size())
+	tally(c.topics, m.Topics, by)
+	if m.Regex != "" {
+		c.patterns[m.Regex].members += by
+	}
+	if m.Classic != nil {
+		c.classic += by
+		tally(c.group.supported, m.Classic.Protocols, by)
+	}
+}
+
+func tally(counts map[string]int, names []string, by int) {
+	for _, name := range names {
+		if counts[name] += by; counts[name] == 0 {
+			delete(counts, name)
+		}
+	}
+}
+
+// remove takes a member out, and frees its partitions. then is called when that is stored.
+func (c *consumerGroup) remove(m *consumerMember, then func(code int16)) {
+	c.withdraw(m)
+	c.free(m.Assigned)
+	c.free(m.Revoking)
+	c.raise()
+	c.group.record(&change{removed: m.ID}, then)
+}
+
+func (c *consumerGroup) free(partitions partition.Set) {
+	for _, p := range partitions {
+		delete(c.owners, p.Log())
+	}
+}
+
+// raise begins a new epoch.
+func (c *consumerGroup) raise() {
+	c.epoch++
+	c.retarget()
+}
+
+// alive gives a member a whole session time-out from now on.
+func (c *consumerGroup) alive(m *consumerMember) {
+	session := c.group.timing.SessionTimeout
+	if m.Classic != nil {
+		session = m.Classic.Session
+	}
+	m.deadline = c.group.term.now().Add(session)
+	c.group.by(m.deadline)
+}
+
+// next is when something is due, if that is before latest.
+func (c *consumerGroup) next(latest time.Time) time.Time {
+	for _, m := range c.members {
+		latest = earliest(latest, m.deadline)
+		if !m.revokeBy.IsZero() {
+			latest = earliest(latest, m.revokeBy)
+		}
+	}
+	if c.targeting.wanted && !c.targeting.running {
+		latest = earliest(latest, c.targeting.notBefore)
+	}
+	return latest
+}
+
+// expire deals with what is due.
+func (c *consumerGroup) expire(now time.Time) {
+	for _, m := range c.members {
+		switch {
+		case due(m.deadline, now):
+			c.group.log().Info("kafka: removed a consumer group member whose session timed out", "member", m.ID)
+			c.group.term.metrics.silent.Inc()
+		case due(m.revokeBy, now):
+			c.group.log().Info("kafka: removed a consumer group member that did not release its partitions within the rebalance timeout",
+				"member", m.ID, "rebalance_timeout", m.Rebalance)
+		default:
+			continue
+		}
+		c.remove(m, nil)
+	}
+	c.beginTarget()
+}
+
+// state is Kafka's name for how far the group is from its target.
+func (c *consumerGroup) state() phase {
+	switch {
+	case len(c.members) == 0:
+		return empty
+	case c.targeting.epoch < c.epoch:
+		return assigning
+	}
+	for _, m := range c.members {
+		// A classic member takes a new epoch only with a change of its partitions.
+		behind := m.Epoch < c.epoch && m.Classic == nil || m.targeted && !m.reached && !m.Assigned.Equal(m.target)
+		if len(m.Revoking) > 0 || behind {
+			return reconciling
+		}
+	}
+	return stable
+}
+
+// sorted are the members, the one that has been there longest first.
+func (c *consumerGroup) sorted() []*consumerMember {
+	return slices.SortedFunc(maps.Values(c.members), func(a, b *consumerMember) int { return cmp.Compare(a.number, b.number) })
+}

@@ -1,0 +1,103 @@
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Timing is what a group of the consumer protocol may set for itself.
+type Timing struct {
+	// SessionTimeout is after what silence a member is removed.
+	SessionTimeout time.Duration
+	// HeartbeatInterval is when a member that waits for nothing comes again.
+	HeartbeatInterval time.Duration
+	// AssignmentInterval is the least time between two targets.
+	AssignmentInterval time.Duration
+}
+
+// Keys returns the fields by the keys of a group's config.
+func (t *Timing) Keys() map[string]*time.Duration {
+	return map[string]*time.Duration{ops.GroupSessionTimeout: &t.SessionTimeout, ops.GroupHeartbeatInterval: &t.HeartbeatInterval, ops.GroupAssignmentInterval: &t.AssignmentInterval}
+}
+
+// ConsumerConfig says how groups of the consumer protocol (KIP-848) are coordinated. The zero value stands for
+// DefaultConsumerConfig.
+type ConsumerConfig struct {
+	// Default holds for a group that sets nothing. Min and Max bound what a group sets.
+	Default, Min, Max Timing
+	// MaxMembers bounds a group.
+	MaxMembers int
+}
+
+// DefaultConsumerConfig has Kafka's defaults, and a bound for MaxMembers.
+func DefaultConsumerConfig() ConsumerConfig {
+	return ConsumerConfig{
+		Default:    Timing{45 * time.Second, 5 * time.Second, time.Second},
+		Min:        Timing{45 * time.Second, 5 * time.Second, 0},
+		Max:        Timing{60 * time.Second, 15 * time.Second, 15 * time.Second},
+		MaxMembers: 10_000,
+	}
+}
+
+// Validate names the first field that is wrong.
+func (c *ConsumerConfig) Validate() error {
+	if *c == (ConsumerConfig{}) {
+		return nil
+	}
+	return cmp.Or(
+		configerr.AtLeast("Default.HeartbeatInterval", c.Default.HeartbeatInterval, time.Millisecond),
+		configerr.AtLeast("Default.SessionTimeout", c.Default.SessionTimeout, c.Default.HeartbeatInterval+time.Millisecond),
+		configerr.AtLeast("Default.AssignmentInterval", c.Default.AssignmentInterval, 0),
+		configerr.AtLeast("Min.HeartbeatInterval", c.Min.HeartbeatInterval, time.Millisecond),
+		configerr.AtLeast("Min.SessionTimeout", c.Min.SessionTimeout, time.Millisecond),
+		configerr.AtLeast("Max.SessionTimeout", c.Max.SessionTimeout, c.Min.SessionTimeout),
+		configerr.AtLeast("Max.HeartbeatInterval", c.Max.HeartbeatInterval, c.Min.HeartbeatInterval),
+		configerr.AtLeast("Max.AssignmentInterval", c.Max.AssignmentInterval, c.Min.AssignmentInterval),
+		configerr.AtLeast("MaxMembers", c.MaxMembers, 1),
+	)
+}
+
+// Timing is what holds for a group with a config. That may have been set under other bounds.
+func (c *ConsumerConfig) Timing(config map[string]string) Timing {
+	if len(config) == 0 {
+		return c.Default
+	}
+	t := c.Default
+	for key, to := range t.Keys() {
+		if ms, err := strconv.ParseInt(config[key], 10, 32); err == nil {
+			*to = min(max(millis(int32(ms)), *c.Min.Keys()[key]), *c.Max.Keys()[key])
+		}
+	}
+	if t.HeartbeatInterval >= t.SessionTimeout {
+		t.HeartbeatInterval = max(t.SessionTimeout/3, time.Millisecond)
+	}
+	return t
+}
+
+// Check returns what is wrong with a group's config, in words for its administrator.
+func (c *ConsumerConfig) Check(config map[string]string) error {
+	t := c.Default
+	for _, key := range slices.Sorted(maps.Keys(config)) {
+		to := t.Keys()[key]
+		if to == nil {
+			return fmt.Errorf("unknown group config %.100q; the keys are %v", key, slices.Sorted(maps.Keys(t.Keys())))
+		}
+		low, high := c.Min.Keys()[key].Milliseconds(), c.Max.Keys()[key].Milliseconds()
+		ms, err := strconv.ParseInt(config[key], 10, 32)
+		if err != nil || ms < low || ms > high {
+			return fmt.Errorf("%s: %.100q must be %d to %d (group.consumer.min.%s and group.consumer.max.%[5]s)", key, config[key], low, high, key[len("consumer."):])
+		}
+		*to = millis(int32(ms))
+	}
+	if t.HeartbeatInterval >= t.SessionTimeout {
+		return fmt.Errorf("%s must be less than %s", ops.GroupHeartbeatInterval, ops.GroupSessionTimeout)
+	}
+	return nil
+}

@@ -1,0 +1,102 @@
+package group
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group/internal/assignor"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+)
+
+// DescribeConsumers answers a ConsumerGroupDescribe. A classic group is not found, so that clients try DescribeGroups.
+func (c *Coordinator) DescribeConsumers(ctx context.Context, ids []string) []kmsg.ConsumerGroupDescribeResponseGroup {
+	groups := make([]kmsg.ConsumerGroupDescribeResponseGroup, len(ids))
+	for i, s := range c.see(ctx, ids, func(g *group, tell func(seen)) {
+		if g.consumer == nil {
+			tell(seen{code: kerr.GroupIDNotFound.Code})
+		} else {
+			tell(seen{consumer: g.consumer.describe()})
+		}
+	}) {
+		d := kmsg.NewConsumerGroupDescribeResponseGroup()
+		switch d.Group, d.ErrorCode = ids[i], s.code; {
+		case ids[i] == "":
+			d.ErrorCode = kerr.InvalidGroupID.Code
+		case s.code == 0:
+			s.consumer(&d)
+		case s.code == kerr.GroupIDNotFound.Code:
+			d.ErrorMessage = new("Group " + d.Group + " is not a consumer group.")
+		}
+		groups[i] = d
+	}
+	return groups
+}
+
+// describe copies the group, and returns what fills in a response outside the lock.
+func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup) {
+	state, epoch, targeting, members := c.state(), c.epoch, c.targeting, make([]consumerMember, 0, len(c.members))
+	for _, m := range c.sorted() {
+		members = append(members, *m)
+	}
+	return func(d *kmsg.ConsumerGroupDescribeResponseGroup) {
+		d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = string(state), epoch, targeting.epoch, cmp.Or(targeting.assignor, assignor.UniformName)
+		for i := range members {
+			d.Members = append(d.Members, members[i].describe())
+		}
+	}
+}
+
+func (m *consumerMember) describe() kmsg.ConsumerGroupDescribeResponseGroupMember {
+	d := kmsg.ConsumerGroupDescribeResponseGroupMember{MemberID: m.ID, InstanceID: orNull(m.Instance), RackID: orNull(m.Rack), MemberEpoch: m.shownEpoch(),
+		ClientID: m.Client.ID, ClientHost: m.Client.Host, SubscribedTopics: m.Topics, SubscribedTopicRegex: new(m.Regex),
+		Assignment: describedSet(m.Assigned), TargetAssignment: describedSet(m.target)}
+	if m.Classic == nil {
+		d.MemberType = 1
+	}
+	return d
+}
+
+func orNull(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func describedSet(s partition.Set) (a kmsg.Assignment) {
+	for t, partitions := range s.Topics() {
+		a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: t.Name, Partitions: partitions.Numbers()})
+	}
+	return a
+}
+
+// CheckFetches is CoordinatesEach for the groups of an OffsetFetch. One that names a member must have its epoch.
+func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFetchRequestGroup) []int16 {
+	ids, byID := make([]string, len(groups)), make(map[string]*kmsg.OffsetFetchRequestGroup, len(groups))
+	for i, r := range groups {
+		ids[i], byID[r.Group] = r.Group, r
+	}
+	codes := make([]int16, len(groups))
+	for i, s := range c.visit(ctx, ids, func(g *group, tell func(seen)) { tell(seen{code: g.checkFetch(byID[g.id])}) }) {
+		codes[i] = s.code
+	}
+	return codes
+}
+
+func (g *group) checkFetch(r *kmsg.OffsetFetchRequestGroup) int16 {
+	if g.consumer == nil || text(r.MemberID) == "" && r.MemberEpoch < 0 {
+		return 0
+	}
+	switch m := g.consumer.members[text(r.MemberID)]; {
+	case m == nil:
+		return kerr.UnknownMemberID.Code
+	case m.shownEpoch() == r.MemberEpoch:
+		return 0
+	case m.Classic != nil:
+		return kerr.IllegalGeneration.Code
+	}
+	return kerr.StaleMemberEpoch.Code
+}

@@ -1,0 +1,59 @@
+package group
+
+import "github.com/cpnode/cpnode/ops"
+
+// loadedMember is a stored member, decoded outside the lock.
+type loadedMember struct {
+	memberRow
+	pattern *pattern
+	damaged bool // only its id is known
+}
+
+// readMembers reads a group's member rows. If a late write changes them meanwhile, the next write fails.
+func (t *term) readMembers(g *group) (members []loadedMember, err error) {
+	if t.consumerPlane == nil {
+		return nil, nil
+	}
+	patterns := map[string]*pattern{}
+	for request := (&ops.ListGroupMembersRequest{GroupID: g.id}); ; {
+		page, err := t.consumerPlane.ListGroupMembers(t.ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		for _, stored := range page.Members {
+			row, err := decodeRow(stored.MemberID, stored.State)
+			if err == nil && patterns[row.Regex] == nil {
+				patterns[row.Regex], err = compilePattern(row.Regex)
+			}
+			if err != nil {
+				g.log().Error("kafka: cannot decode a stored member of a consumer group; removing it", "member", stored.MemberID, "error", err)
+			}
+			row.ID, request.After = stored.MemberID, stored.MemberID
+			members = append(members, loadedMember{row, patterns[row.Regex], err != nil})
+		}
+		if !page.More {
+			return members, nil
+		}
+	}
+}
+
+// beginConsumer goes on with the same members, epochs and partitions. Nobody is answered before a write has
+// succeeded: this broker may have had the group before, and a write of that time could still arrive.
+func (g *group) beginConsumer(epoch int32, members []loadedMember) {
+	c, fence := g.useConsumerType(epoch), &change{}
+	if g.kept = true; len(members) == 0 {
+		return
+	}
+	for _, m := range members {
+		if !m.damaged {
+			c.add(m.memberRow, m.pattern).unstored = fence
+		}
+	}
+	for _, m := range members {
+		if m.damaged {
+			g.record(&change{removed: m.ID}, nil)
+		}
+	}
+	g.record(fence, nil)
+	c.retarget()
+}

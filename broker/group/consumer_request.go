@@ -1,0 +1,125 @@
+package group
+
+import (
+	"crypto/rand"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group/internal/assignor"
+	"github.com/cpnode/cpnode/broker/group/internal/catalog"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+)
+
+// beat is a valid ConsumerGroupHeartbeat, with all that can be worked out before the lock is taken.
+type beat struct {
+	kmsg.ConsumerGroupHeartbeatRequest
+	client  Client
+	viewer  Viewer
+	pattern *pattern
+	listed  partition.Set
+	known   map[string]catalog.Entry // topics that were looked up for a change of the group's type
+}
+
+func newBeat(client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) (*beat, *beatResponse) {
+	if problem := checkBeat(r); problem != "" {
+		return nil, refusedBeat(kerr.InvalidRequest.Code, "%s", problem)
+	}
+	if name := r.ServerAssignor; name != nil && *name != assignor.UniformName && *name != assignor.RangeName {
+		return nil, refusedBeat(kerr.UnsupportedAssignor.Code, "group.remote.assignor %.100q is unknown; use %s or %s", *name, assignor.UniformName, assignor.RangeName)
+	}
+	b := &beat{ConsumerGroupHeartbeatRequest: *r, client: client, viewer: who}
+	var err error
+	if b.pattern, err = compilePattern(text(r.SubscribedTopicRegex)); err != nil {
+		return nil, refusedBeat(kerr.InvalidRegularExpression.Code, "the subscription is not a valid RE2 expression: %.300s", err)
+	}
+	if b.MemberID == "" {
+		b.MemberID = rand.Text()
+	}
+	if r.MemberEpoch == joinEpoch {
+		b.known = map[string]catalog.Entry{}
+	}
+	if len(r.SubscribedTopicNames) > 0 {
+		b.SubscribedTopicNames = sortedNames(r.SubscribedTopicNames)
+	}
+	var listed []partition.Partition
+	for _, t := range r.Topics {
+		topic := &partition.Topic{ID: t.TopicID}
+		for _, number := range t.Partitions {
+			listed = append(listed, partition.Partition{Topic: topic, Number: number})
+		}
+	}
+	b.listed = partition.Of(listed)
+	return b, nil
+}
+
+// checkBeat returns what is wrong with a request, whatever its group.
+func checkBeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
+	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+	joins := r.MemberEpoch == joinEpoch
+	switch {
+	case blank(&r.MemberID) && (r.Version >= 1 || !joins || r.MemberID != ""):
+		return "MemberId must not be empty"
+	case !ValidID(r.MemberID):
+		return "MemberId must be at most 1024 bytes of UTF-8"
+	case blank(&r.Group):
+		return "GroupId must not be empty"
+	case blank(r.InstanceID):
+		return "InstanceId must not be empty; send null for a dynamic member"
+	case blank(r.RackID):
+		return "RackId must not be empty; send null for no rack"
+	case r.MemberEpoch < awayEpoch:
+		return "MemberEpoch must be -2 or higher"
+	case r.MemberEpoch == awayEpoch && r.InstanceID == nil:
+		return "InstanceId is required to leave with epoch -2"
+	case joins && r.RebalanceTimeoutMillis < 0:
+		return "RebalanceTimeoutMs is required to join"
+	case joins && (r.Topics == nil || len(r.Topics) > 0):
+		return "TopicPartitions must be an empty list to join"
+	case joins && r.SubscribedTopicNames == nil && r.SubscribedTopicRegex == nil:
+		return "SubscribedTopicNames or SubscribedTopicRegex is required to join"
+	}
+	return ""
+}
+
+// full reports whether the request has all fields, as after a lost answer.
+func (b *beat) full() bool {
+	return b.RebalanceTimeoutMillis >= 0 && b.Topics != nil && (b.SubscribedTopicNames != nil || b.SubscribedTopicRegex != nil)
+}
+
+// profile is what the request makes of a member's. A null field leaves it as it is, but a join says everything anew.
+func (b *beat) profile(p profile) profile {
+	if b.MemberEpoch == joinEpoch {
+		p = profile{ID: b.MemberID}
+	}
+	set := func(to, from *string) {
+		if from != nil {
+			*to = *from
+		}
+	}
+	set(&p.Instance, b.InstanceID)
+	set(&p.Rack, b.RackID)
+	set(&p.Regex, b.SubscribedTopicRegex)
+	set(&p.Assignor, b.ServerAssignor)
+	if b.RebalanceTimeoutMillis >= 0 {
+		p.Rebalance = millis(b.RebalanceTimeoutMillis)
+	}
+	if b.SubscribedTopicNames != nil {
+		p.Topics = b.SubscribedTopicNames
+	}
+	if p.Client, p.Viewer = b.client, (Viewer{}); p.Regex != "" {
+		p.Viewer = b.viewer
+	}
+	return p
+}
+
+func (b *beat) report() report {
+	if b.Topics == nil {
+		return report{}
+	}
+	return report{joins: b.MemberEpoch == joinEpoch, uses: func(p partition.Partition) bool {
+		_, listed := b.listed.Find(p.Log())
+		return listed
+	}}
+}

@@ -1,0 +1,312 @@
+package group
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// inWorlds runs tests side by side on one control plane.
+func inWorlds(t *testing.T, tests map[string]func(*testing.T, *world)) {
+	t.Parallel()
+	n := newNode(t)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, n)
+			w.topic("t", 4)
+			test(t, w)
+		})
+	}
+}
+
+func TestConsumerProtocol(t *testing.T) {
+	inWorlds(t, map[string]func(*testing.T, *world){
+		"release before grant": testReleaseBeforeGrant, "lost answers": testLostAnswers, "timeouts": testMemberTimeouts, "static": testStaticTakeOver,
+		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
+		"config": testGroupConfig, "admin": testConsumerAdmin,
+	})
+}
+
+func testReleaseBeforeGrant(t *testing.T, w *world) {
+	a, b := w.modern("a", "t"), w.modern("b", "t")
+	w.settle([]int{4}, a)
+	before, writes := a.epoch, w.writes.Load()
+	require.NoError(t, a.send(a.bare(a.epoch)))
+	require.Equal(t, &beatResponse{MemberID: new("a"), MemberEpoch: before, HeartbeatIntervalMillis: 5000}, a.answer)
+	require.Equal(t, writes, w.writes.Load(), "a heartbeat that changes nothing writes nothing")
+
+	require.NoError(t, b.step())
+	w.idle()
+	stillAll := a.full()
+	require.NoError(t, a.send(a.bare(a.epoch)))
+	require.Equal(t, []string{"t/0", "t/1"}, a.holds())
+	for _, unreleased := range []*kmsg.ConsumerGroupHeartbeatRequest{a.bare(a.epoch), stillAll} {
+		require.NoError(t, a.send(unreleased))
+		require.NoError(t, b.step())
+		require.Equal(t, []any{before, 0, int32(200), "Reconciling"}, []any{a.epoch, len(b.holds()), b.answer.HeartbeatIntervalMillis, w.describe().State})
+	}
+	require.NoError(t, a.step())
+	require.NoError(t, b.send(b.bare(b.epoch)))
+	require.Equal(t, []any{before + 1, before + 1, []string{"t/2", "t/3"}, int32(5000)}, []any{a.epoch, b.epoch, b.holds(), b.answer.HeartbeatIntervalMillis})
+
+	require.NoError(t, b.send(b.bare(leaveEpoch)))
+	w.settle([]int{4}, a)
+}
+
+func testLostAnswers(t *testing.T, w *world) {
+	a := w.modern("a", "t")
+	w.settle([]int{4}, a)
+	for partitions := int32(5); partitions <= 6; partitions++ { // two in a row
+		epoch := w.describe().Epoch
+		w.topic("t", partitions)
+		w.eventually("a new target", func() bool { return w.describe().AssignmentEpoch > epoch })
+		a.unheard = true
+		require.NoError(t, a.step())
+	}
+	require.Equal(t, kerr.FencedMemberEpoch, a.send(a.bare(a.epoch)), "the previous epoch needs partitions")
+	foreign := a.full()
+	foreign.Topics[0].Partitions = []int32{0, 77}
+	require.Equal(t, kerr.FencedMemberEpoch, a.send(foreign))
+	require.NoError(t, a.step())
+	require.Len(t, a.holds(), 6)
+	require.Equal(t, kerr.FencedMemberEpoch, a.send(a.bare(a.epoch+1)))
+	epoch := a.epoch
+	a.epoch, a.has = joinEpoch, nil
+	require.NoError(t, a.step())
+	require.Equal(t, []int{int(epoch), 6}, []int{int(a.epoch), len(a.holds())}, "it joins again under its id")
+}
+
+func testMemberTimeouts(t *testing.T, w *world) {
+	a, b, c := w.modern("a", "t"), w.modern("b", "t"), w.modern("c", "t")
+	w.settle([]int{4}, a)
+	require.NoError(t, b.step())
+	w.idle()
+	require.NoError(t, a.send(a.bare(a.epoch)))
+	w.advance(19 * time.Second)
+	require.NoError(t, a.send(a.bare(a.epoch)))
+	w.advance(time.Second)
+	require.Equal(t, kerr.UnknownMemberID, a.step(), "it has not released in its rebalance timeout")
+	w.settle([]int{4}, b)
+	w.settle([]int{2, 2}, b, c)
+	w.advance(44 * time.Second)
+	require.NoError(t, c.step())
+	w.advance(time.Second)
+	require.Equal(t, kerr.UnknownMemberID, b.step())
+	w.settle([]int{4}, c)
+}
+
+func testStaticTakeOver(t *testing.T, w *world) {
+	a, b, next := w.modern("a", "t").static("i"), w.modern("b", "t"), w.modern("next", "t").static("i")
+	w.settle([]int{2, 2}, a, b)
+	had, epoch := a.holds(), a.epoch
+	require.Equal(t, kerr.UnreleasedInstanceID, next.step())
+	require.NoError(t, a.send(a.bare(awayEpoch)))
+	require.Equal(t, kerr.StaleMemberEpoch, w.commit("a", epoch, "t", 0))
+	w.failOver()
+	w.settle([]int{2}, b)
+	require.NoError(t, next.step())
+	require.Equal(t, []any{had, epoch, epoch}, []any{next.holds(), next.epoch, w.describe().Epoch}, "nobody else notices")
+	require.Equal(t, kerr.FencedInstanceID, a.send(a.bare(epoch)))
+	_, rows := w.stored()
+	require.Equal(t, 2, rows)
+	require.NoError(t, next.send(next.bare(awayEpoch)))
+	w.advance(30 * time.Second)
+	require.NoError(t, b.step())
+	w.advance(15 * time.Second)
+	w.settle([]int{4}, b)
+}
+
+func testTopicsChange(t *testing.T, w *world) {
+	a := w.modern("a", "t", "later")
+	w.settle([]int{4}, a)
+	w.topic("later", 2)
+	w.settle([]int{6}, a)
+	w.trash("t")
+	w.settle([]int{2}, a)
+	_, err := w.UndeleteTopic(t.Context(), &ops.UndeleteTopicRequest{TopicID: w.topics["t"]})
+	require.NoError(t, err)
+	w.settle([]int{6}, a)
+	old := w.topics["later"]
+	w.trash("later")
+	w.topics["later"] = store.TopicID{}
+	w.topic("later", 3)
+	w.settle([]int{7}, a)
+	require.NotContains(t, a.has, [16]byte(old))
+	w.settle([]int{3}, a.subscribe("later"))
+
+	// The coordinator's watch has not brought a topic that a member holds.
+	w.lagging.Lock()
+	defer w.lagging.Unlock()
+	w.Apply(&ops.WatchEvent{Kind: ops.WatchChange, DeletedTopics: []store.TopicID{w.topics["later"]}})
+	b := w.modern("b", "t")
+	w.settle([]int{3, 4}, a, b)
+}
+
+// somePermissions let a user describe the topics that end in the user's name, until they are lifted.
+type somePermissions struct{ lifted atomic.Uint64 }
+
+func (p *somePermissions) Version() uint64 { return p.lifted.Load() }
+func (p *somePermissions) MayDescribe(who Viewer) func(string) bool {
+	return func(topic string) bool { return p.lifted.Load() > 0 || strings.HasSuffix(topic, who.Name) }
+}
+
+func testExpressions(t *testing.T, w *world) {
+	permissions := new(somePermissions)
+	w.config.Permissions = permissions
+	w.failOver()
+	a := w.modern("a")
+	a.viewer.Name, a.join.SubscribedTopicRegex = "ada", new(regexp.QuoteMeta(w.id)+`log-[a-z]+|\Qada`)
+	for _, name := range []string{"log-ada", "log-bob", "log-2-ada", "log-ada-ada", "x-" + w.id + "log-ada"} {
+		w.topic(name, 1)
+	}
+	w.settle([]int{1}, a)
+	w.topic("log-canada", 1)
+	w.settle([]int{2}, a)
+	epoch := a.epoch
+	w.failOver()
+	w.settle([]int{2}, a)
+	require.Equal(t, []any{epoch, []string{"log-ada/0", "log-canada/0"}}, []any{a.epoch, a.holds()})
+	permissions.lifted.Add(1)
+	w.advance(followInterval)
+	w.settle([]int{3}, a)
+	_, each := w.Coordinator.DeleteOffsets(t.Context(), w.id, []Offset{{Topic: w.id + "log-bob"}, {w.id + "t", ops.LogRef{TopicID: w.topics["t"]}}})
+	require.Equal(t, []int16{kerr.GroupSubscribedToTopic.Code, 0}, each)
+	a.join.SubscribedTopicRegex = new("")
+	w.settle([]int{0}, a)
+}
+
+func testRange(t *testing.T, w *world) {
+	w.topic("u", 4)
+	a, b, c := w.modern("a", "t", "u"), w.modern("b", "t", "u").static("2"), w.modern("c", "t", "u").static("1")
+	a.join.ServerAssignor = new("range")
+	w.settle([]int{2, 2, 4}, a, b, c)
+	require.Equal(t, [][]string{{"t/0", "t/1", "u/0", "u/1"}, {"t/2", "u/2"}, {"t/3", "u/3"}}, [][]string{c.holds(), b.holds(), a.holds()})
+	require.Equal(t, "range", w.describe().AssignorName)
+}
+
+func testCommitEpochs(t *testing.T, w *world) {
+	require.NoError(t, w.commit("", -1, "t", 0), "an empty group")
+	a, b := w.modern("a", "t"), w.modern("b", "t")
+	w.settle([]int{4}, a)
+	first := a.epoch
+	w.settle([]int{2, 2}, a, b)
+	second := a.epoch
+	for range 2 { // and by the next coordinator
+		require.NoError(t, w.commit("a", first, "t", 0), "held since then")
+		require.NoError(t, w.commit("a", second, "t", 0))
+		require.Equal(t, kerr.StaleMemberEpoch, w.commit("a", first, "t", 3), "given up")
+		require.Equal(t, kerr.StaleMemberEpoch, w.commit("b", first, "t", 3), "not held then")
+		require.Equal(t, kerr.StaleMemberEpoch, w.commit("a", second+1, "t", 0))
+		require.Equal(t, kerr.UnknownMemberID, w.commit("", -1, "t", 0))
+		w.failOver()
+	}
+	code, _ := w.Commit(Commit{Group: w.id, Member: "a", Generation: second, WithoutEpoch: true})()
+	require.Equal(t, kerr.UnsupportedVersion.Code, code)
+	fetch := func(member *string, epoch int32) error {
+		return kerr.ErrorForCode(w.CheckFetches(t.Context(), []*kmsg.OffsetFetchRequestGroup{{Group: w.id, MemberID: member, MemberEpoch: epoch}})[0])
+	}
+	require.Equal(t, []error{nil, nil, kerr.StaleMemberEpoch, kerr.UnknownMemberID}, []error{fetch(nil, -1), fetch(new("a"), second), fetch(new("a"), first), fetch(new("x"), second)})
+
+	require.NoError(t, a.send(a.bare(leaveEpoch)))
+	a.epoch = joinEpoch
+	require.NoError(t, a.step())
+	require.Equal(t, kerr.StaleMemberEpoch, w.commit("a", second, "t", 0), "from its former life")
+}
+
+func testBadHeartbeats(t *testing.T, w *world) {
+	w.config.Consumer.MaxMembers = 1
+	w.failOver()
+	a := w.modern("a", "t")
+	require.Equal(t, kerr.GroupIDNotFound, a.send(a.bare(1)))
+	type request = kmsg.ConsumerGroupHeartbeatRequest
+	bad := func(want *kerr.Error, says string, change func(*request)) {
+		t.Helper()
+		b, before, writes := w.modern("b", "t"), w.describe(), w.writes.Load()
+		r := b.full()
+		change(r)
+		require.Equal(t, want, b.send(r))
+		require.Contains(t, *b.answer.ErrorMessage, says)
+		require.Equal(t, []any{before, writes}, []any{w.describe(), w.writes.Load()}, "a refused request changes nothing")
+	}
+	bad(kerr.InvalidRequest, "GroupId", func(r *request) { r.Group = " " })
+	bad(kerr.InvalidRequest, "MemberId", func(r *request) { r.MemberID = "" })
+	bad(kerr.InvalidRequest, "MemberId", func(r *request) { r.MemberID = "\xff" })
+	bad(kerr.InvalidRequest, "InstanceId", func(r *request) { r.InstanceID = new("") })
+	bad(kerr.InvalidRequest, "RackId", func(r *request) { r.RackID = new("") })
+	bad(kerr.InvalidRequest, "MemberEpoch", func(r *request) { r.MemberEpoch = -3 })
+	bad(kerr.InvalidRequest, "InstanceId", func(r *request) { r.MemberEpoch = -2 })
+	bad(kerr.InvalidRequest, "RebalanceTimeoutMs", func(r *request) { r.RebalanceTimeoutMillis = -1 })
+	bad(kerr.InvalidRequest, "TopicPartitions", func(r *request) { r.Topics = make([]kmsg.ConsumerGroupHeartbeatRequestTopic, 1) })
+	bad(kerr.InvalidRequest, "SubscribedTopicNames", func(r *request) { r.SubscribedTopicNames = nil })
+	bad(kerr.InvalidRequest, "regular expression", func(r *request) {
+		for i := range 2000 {
+			r.SubscribedTopicNames = append(r.SubscribedTopicNames, fmt.Sprintf("%0249d", i))
+		}
+	})
+	bad(kerr.UnsupportedAssignor, "uniform or range", func(r *request) { r.ServerAssignor = new("sticky") })
+	for _, expression := range []string{"[", "a)(b", "(?=a)", strings.Repeat("a{1000}", 100)} {
+		bad(kerr.InvalidRegularExpression, "RE2", func(r *request) { r.SubscribedTopicRegex = &expression })
+	}
+	a.join.Version, a.join.MemberID = 0, ""
+	require.NoError(t, a.step())
+	a.join.MemberID = *a.answer.MemberID
+	w.settle([]int{4}, a)
+	bad(kerr.GroupMaxSizeReached, "group.consumer.max.size", func(*request) {})
+	bad(kerr.UnknownMemberID, "not a member", func(r *request) { r.MemberEpoch = 2 })
+}
+
+func testGroupConfig(t *testing.T, w *world) {
+	set := func(heartbeat string) {
+		_, err := w.PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{GroupID: w.id, Config: map[string]string{ops.GroupHeartbeatInterval: heartbeat, ops.GroupAssignmentInterval: "3000"}})
+		require.NoError(t, err)
+	}
+	set("7000")
+	a, b := w.modern("a", "t"), w.modern("b", "t")
+	w.settle([]int{4}, a)
+	require.EqualValues(t, 7000, a.answer.HeartbeatIntervalMillis)
+	require.NoError(t, b.step())
+	w.advance(2999 * time.Millisecond)
+	w.idle()
+	require.Equal(t, "Assigning", w.describe().State)
+	w.advance(time.Millisecond)
+	w.settle([]int{2, 2}, a, b)
+	set("99000")
+	w.eventually("the bound holds", func() bool {
+		require.NoError(t, w.current().readConfigs())
+		return a.step() == nil && a.answer.HeartbeatIntervalMillis == 15_000
+	})
+	require.ErrorContains(t, w.config.Consumer.Check(map[string]string{ops.GroupSessionTimeout: "44999"}), "must be 45000 to 60000 (group.consumer.min.session.timeout.ms")
+}
+
+func testConsumerAdmin(t *testing.T, w *world) {
+	a := w.modern("a", "t")
+	w.settle([]int{4}, a)
+	listed := func(r *kmsg.ListGroupsRequest) (found string) {
+		for _, g := range w.List(t.Context(), r, func(int32, int64) bool { return true }).Groups {
+			found += fmt.Sprint(g.GroupType, " ", g.ProtocolType, " ", g.GroupState)
+		}
+		return found
+	}
+	require.Equal(t, "consumer consumer Stable", listed(&kmsg.ListGroupsRequest{TypesFilter: []string{"Consumer"}}))
+	require.Empty(t, listed(&kmsg.ListGroupsRequest{TypesFilter: []string{"classic"}})+listed(&kmsg.ListGroupsRequest{StatesFilter: []string{"Reconciling"}}))
+	require.Equal(t, "Dead", w.Describe(t.Context(), &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{w.id}}).Groups[0].State)
+	remove := func() error {
+		return kerr.ErrorForCode(w.Delete(t.Context(), &kmsg.DeleteGroupsRequest{Groups: []string{w.id}}).Groups[0].ErrorCode)
+	}
+	require.Equal(t, kerr.NonEmptyGroup, remove())
+	require.NoError(t, a.send(a.bare(leaveEpoch)))
+	require.Equal(t, "Empty", w.describe().State)
+	require.NoError(t, remove())
+	require.Equal(t, kerr.GroupIDNotFound.Code, w.describe().ErrorCode)
+}

@@ -1,0 +1,197 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/group/internal/catalog"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// A group changes its type only while none of its writes is under way. One write then changes the stored type: member
+// rows are staged before it, or removed after it. So a crash leaves the group wholly of one type.
+
+// toConsumerType converts a classic group for a member that joins it. If it cannot, it says why, and changes nothing.
+func (g *group) toConsumerType(b *beat) beatResult {
+	if refusal := g.checkConversion(b); refusal != nil {
+		return beatResult{response: refusal}
+	}
+	v := conversion{group: g, known: b.known, unknown: map[string]bool{}, taken: map[ops.LogRef]bool{}}
+	if err := v.readMembers(); err != nil {
+		return beatResult{response: refusedBeat(kerr.GroupIDNotFound.Code, "the classic group cannot be converted while it has members: %v", err)}
+	}
+	if len(v.unknown) > 0 {
+		return beatResult{needs: slices.Collect(maps.Keys(v.unknown))}
+	}
+	for _, m := range g.sorted() {
+		g.answerJoin(m, refusedJoin(m.id, kerr.RebalanceInProgress.Code))
+		g.answerSync(m, refusedSync(kerr.RebalanceInProgress.Code))
+		g.remove(m)
+	}
+	c := g.useConsumerType(max(g.given, g.reserved) + 1)
+	if len(v.rows) == 0 {
+		return beatResult{}
+	}
+	flip := &change{}
+	for _, row := range v.rows {
+		c.add(row, nil).unstored = flip
+		g.record(&change{row: &row, staged: true}, nil)
+	}
+	g.record(flip, nil)
+	c.retarget()
+	g.log().Info("kafka: a classic group was converted to the consumer protocol", "members", len(v.rows), "epoch", c.epoch)
+	return beatResult{}
+}
+
+func (g *group) checkConversion(b *beat) *beatResponse {
+	switch {
+	case b.MemberEpoch != joinEpoch && g.storing.sequence != 0: // it was the last member of its protocol, and must join again
+		return refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
+	case b.MemberEpoch != joinEpoch:
+		return refusedBeat(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")
+	case g.phase != empty && g.protocolType != consumerProtocol:
+		return refusedBeat(kerr.GroupIDNotFound.Code, "the group has members of protocol type %q, which cannot be converted", g.protocolType)
+	case g.storing.running || slices.ContainsFunc(g.sorted(), func(m *member) bool { return m.outlined }):
+		return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
+	}
+	members := len(g.members)
+	if _, replaces := g.static[text(b.InstanceID)]; replaces {
+		members--
+	}
+	return g.admit(new(b.profile(profile{})), &memberRow{}, members, b.pattern)
+}
+
+// conversion makes rows of classic members.
+type conversion struct {
+	*group
+	known   map[string]catalog.Entry
+	unknown map[string]bool // topics that must be looked up first
+	taken   map[ops.LogRef]bool
+	rows    []memberRow
+}
+
+func (v *conversion) readMembers() error {
+	var subscriptions []subscription
+	for _, m := range v.sorted() {
+		if m.isNew {
+			continue // it holds nothing, and joins again
+		}
+		s, row, err := v.readMember(m)
+		if err != nil {
+			return fmt.Errorf("member %s: %w", m.id, err)
+		}
+		subscriptions, v.rows = append(subscriptions, s), append(v.rows, row)
+	}
+	// A cooperative member may still use what the last rebalance took from it.
+	for i, s := range subscriptions {
+		row := &v.rows[i]
+		for _, t := range s.OwnedPartitions {
+			fresh, _ := v.take(t.Topic, t.Partitions, row.Epoch)
+			row.Revoking = append(row.Revoking, fresh...)
+		}
+		if row.Revoking = partition.Of(row.Revoking); row.size() > v.term.maxStateBytes() || row.profile.size() > v.term.maxProfileBytes() {
+			return fmt.Errorf("member %s: its subscription and partitions exceed a log entry", row.ID)
+		}
+	}
+	return nil
+}
+
+func (v *conversion) readMember(m *member) (s subscription, row memberRow, err error) {
+	var given kmsg.ConsumerMemberAssignment
+	s, ok := readSubscription(m.protocols)
+	switch {
+	case !ok || len(m.assignment) > 0 && given.ReadFrom(m.assignment) != nil:
+		return s, row, errUnreadable
+	case len(given.UserData) > 0:
+		return s, row, errUserData
+	}
+	row = memberRow{profile: s.profile(m.id, m.instance, m.client, m.session, m.rebalance), Epoch: v.generationOf(m)}
+	for _, t := range given.Topics {
+		fresh, all := v.take(t.Topic, t.Partitions, row.Epoch)
+		if !all {
+			return s, row, fmt.Errorf("a partition of %s is assigned twice", t.Topic)
+		}
+		row.Assigned = append(row.Assigned, fresh...)
+	}
+	row.Assigned = partition.Of(row.Assigned)
+	return s, row, nil
+}
+
+var (
+	errUnreadable = errors.New("its subscription or assignment cannot be read")
+	errUserData   = errors.New("its assignment has user data, which only its own assignor understands")
+)
+
+// take returns those of the partitions that exist and that no member has yet; all is false if one had a member.
+func (v *conversion) take(topic string, numbers []int32, since int32) (fresh []partition.Partition, all bool) {
+	e, known := v.known[topic]
+	if !known {
+		v.unknown[topic] = true
+	}
+	all = true
+	for _, number := range numbers {
+		switch p := (partition.Partition{Topic: e.Topic, Number: number, Since: since}); {
+		case number < 0 || number >= e.Partitions:
+		case v.taken[p.Log()]:
+			all = false
+		default:
+			v.taken[p.Log()], fresh = true, append(fresh, p)
+		}
+	}
+	return fresh, all
+}
+
+// mayBeClassic reports whether only classic members are left, and a classic state could hold them.
+func (c *consumerGroup) mayBeClassic() bool {
+	if c.classic == 0 || c.classic < len(c.members) || c.classic > c.group.term.config.MaxMembers {
+		return false
+	}
+	size := 0
+	for _, m := range c.members {
+		_, outline := m.asClassic().size()
+		size += outline
+	}
+	return size <= c.group.term.maxStateBytes()
+}
+
+// asClassic has no metadata, which the member brings when it joins again.
+func (m *consumerMember) asClassic() *member {
+	classic := &member{id: m.ID, number: m.number, client: m.Client, session: m.Classic.Session, rebalance: m.Rebalance,
+		assignment: m.classicAssignment(), deadline: m.deadline, synced: true, outlined: true, epoch: m.Epoch}
+	if m.Instance != "" {
+		classic.instance = new(m.Instance)
+	}
+	for _, name := range m.Classic.Protocols {
+		classic.protocols = append(classic.protocols, protocol{Name: name})
+	}
+	return classic
+}
+
+// toClassicType converts a group that has only classic members, or none. They rebalance once.
+func (g *group) toClassicType() {
+	c := g.consumer
+	members := c.sorted()
+	for _, m := range members {
+		c.withdraw(m)
+	}
+	delete(g.term.consumers, g)
+	g.consumer, g.generation, g.given, g.reserved = nil, c.epoch, c.epoch, c.epoch
+	if len(members) == 0 {
+		return // the first generation stores it
+	}
+	for _, m := range members {
+		g.put(m.asClassic())
+	}
+	g.phase = stable
+	g.rebalance("the last member of the consumer protocol has gone")
+	g.store(nil)
+	for _, m := range members {
+		g.record(&change{removed: m.ID, staged: true}, nil)
+	}
+}

@@ -1,0 +1,134 @@
+package group
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/split"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Groups of the consumer type depend on topics, permissions and their configs, which change without a request of theirs.
+
+const (
+	// followInterval is how often permissions are looked at.
+	followInterval = 250 * time.Millisecond
+	// configInterval is how soon a changed config of a group counts.
+	configInterval = 2 * time.Second
+)
+
+// Apply takes an event of the control plane's watch, from which the coordinator learns of topics.
+func (c *Coordinator) Apply(e *ops.WatchEvent) {
+	if c.catalog != nil {
+		c.catalog.Apply(e)
+	}
+}
+
+// follow has a group followed for as long as it has the consumer type.
+func (t *term) follow(c *consumerGroup) {
+	t.consumers[c.group] = c
+	t.following.Do(func() {
+		t.running.Go(t.followTopics)
+		t.running.Go(t.followConfigs)
+	})
+}
+
+func (t *term) followTopics() {
+	ticker := t.config.Clock.NewTicker(followInterval)
+	defer ticker.Stop()
+	var seen uint64
+	for {
+		select {
+		case <-ticker.Chan():
+		case <-t.catalog.Changed():
+		case <-t.ctx.Done():
+			return
+		}
+		before := seen
+		if t.config.Permissions != nil {
+			seen = t.config.Permissions.Version()
+		}
+		if names, unknown := t.catalog.Changes(); len(names) > 0 || unknown || seen != before {
+			t.retargetMatching(t.retargetNaming(names, unknown, seen != before), names)
+		}
+	}
+}
+
+// retargetNaming takes care of the groups that need no expression matched, and returns those of the others.
+func (t *term) retargetNaming(names []string, unknown, permissions bool) map[*consumerGroup][]*pattern {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	matching := map[*consumerGroup][]*pattern{}
+	for _, c := range t.consumers {
+		switch {
+		case unknown, permissions && len(c.patterns) > 0, slices.ContainsFunc(names, func(name string) bool { return c.topics[name] > 0 }):
+			c.retarget()
+		case len(c.patterns) > 0:
+			matching[c] = slices.Collect(maps.Values(c.patterns))
+		}
+	}
+	return matching
+}
+
+func (t *term) retargetMatching(groups map[*consumerGroup][]*pattern, names []string) {
+	maps.DeleteFunc(groups, func(_ *consumerGroup, patterns []*pattern) bool {
+		return !slices.ContainsFunc(patterns, func(p *pattern) bool { return slices.ContainsFunc(names, p.matcher.MatchString) })
+	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := range groups {
+		if t.consumers[c.group] == c {
+			c.retarget()
+		}
+	}
+}
+
+func (t *term) followConfigs() {
+	ticker := t.config.Clock.NewTicker(configInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.Chan():
+			_ = t.readConfigs() // the configs stay as they are until the next try
+		case <-t.ctx.Done():
+			return
+		}
+	}
+}
+
+// readConfigs reads those of the groups with members from this node's state.
+func (t *term) readConfigs() error {
+	var ids []string
+	t.mu.Lock()
+	for g := range t.consumers {
+		if g.phase != empty {
+			ids = append(ids, g.id)
+		}
+	}
+	t.mu.Unlock()
+	_, err := split.Each(ids, min(listedAtOnce, t.limits.Items), func(_ int, batch []string) error {
+		found, err := t.consumerPlane.ListGroupConfigs(t.ctx, &ops.ListGroupConfigsRequest{GroupIDs: batch}, api.Stale())
+		if err == nil {
+			t.setConfigs(batch, found.Groups)
+		}
+		return err
+	})
+	return err
+}
+
+// setConfigs gives groups their configs; those that have none get the defaults.
+func (t *term) setConfigs(ids []string, configs []ops.GroupConfig) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, id := range ids {
+		var config map[string]string
+		if len(configs) > 0 && configs[0].GroupID == id {
+			config, configs = configs[0].Config, configs[1:]
+		}
+		if g := t.groups[id]; g != nil {
+			g.timing = t.config.Consumer.Timing(config)
+		}
+	}
+}

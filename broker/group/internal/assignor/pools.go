@@ -1,0 +1,49 @@
+package assignor
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// pool is topics with the same subscribers. Its partitions are interchangeable, so a group with one subscription
+// costs the same for any number of topics.
+type pool struct {
+	topics  []int
+	members []int32 // ascending
+}
+
+// pools has those with the fewest subscribers first. It takes the topics that nobody subscribes to from their owners.
+func (g *Group) pools() (all []*pool) {
+	members := make([][]int32, len(g.Subscriptions))
+	for m, s := range g.Members {
+		members[s] = append(members[s], int32(m))
+	}
+	keys := make([][]byte, len(g.Owners)) // the subscriptions of each topic
+	for s, topics := range g.Subscriptions {
+		for i := 0; i < len(topics) && len(members[s]) > 0; i++ {
+			keys[topics[i]] = binary.BigEndian.AppendUint32(keys[topics[i]], uint32(s))
+		}
+	}
+	byKey := map[string]*pool{}
+	for topic, key := range keys {
+		if len(key) == 0 {
+			for n := range g.Owners[topic] {
+				g.Owners[topic][n] = Nobody
+			}
+			continue
+		}
+		p := byKey[string(key)]
+		if p == nil {
+			p = &pool{}
+			for s := range slices.Chunk(key, 4) {
+				p.members = append(p.members, members[binary.BigEndian.Uint32(s)]...)
+			}
+			slices.Sort(p.members)
+			byKey[string(key)], all = p, append(all, p)
+		}
+		p.topics = append(p.topics, topic)
+	}
+	slices.SortStableFunc(all, func(a, b *pool) int { return cmp.Compare(len(a.members), len(b.members)) })
+	return all
+}

@@ -1,0 +1,216 @@
+// Package catalog knows the live topics for a group coordinator, so that no heartbeat asks the control plane for them.
+//
+// A [Catalog] is empty until a group needs it. It then lists the topics once, and follows the watch. The watch may lag
+// behind what an earlier coordinator knew: before a partition is taken away, ask [Catalog.Current].
+package catalog
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Plane is what a catalog needs of the control plane.
+type Plane interface {
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+}
+
+// Entry is a topic with its size. Its Topic is nil if there is none.
+type Entry struct {
+	*partition.Topic
+	Partitions int32
+}
+
+// Catalog may be used from any goroutine.
+type Catalog struct {
+	plane   Plane
+	loading sync.Mutex
+	changes chan struct{}
+
+	mu      sync.Mutex
+	table   *table // nil until it is needed
+	changed map[string]bool
+	unknown bool // any topic may have changed
+}
+
+// table is the topics since one listing.
+type table struct {
+	byName map[string]Entry
+	names  map[store.TopicID]string
+	all    []Entry // nil after a change
+	// touched has the topics that the watch has brought during the listing, which must not undo that; nil afterwards.
+	touched map[store.TopicID]bool
+}
+
+// maxChanged names are remembered for Changes.
+const maxChanged = 10_000
+
+// New returns an empty catalog.
+func New(plane Plane) *Catalog {
+	return &Catalog{plane: plane, changes: make(chan struct{}, 1), changed: map[string]bool{}}
+}
+
+// Apply takes an event of the watch.
+func (c *Catalog) Apply(e *ops.WatchEvent) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.table == nil:
+		return
+	case e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd:
+		c.table, c.unknown = nil, true
+	default:
+		for _, id := range e.DeletedTopics {
+			c.apply(&ops.TopicInfo{TopicID: id, TopicName: c.table.names[id]})
+		}
+		for i := range e.Topics {
+			c.apply(&e.Topics[i])
+		}
+	}
+	if c.unknown || len(c.changed) > 0 {
+		wake.One(c.changes)
+	}
+}
+
+func (c *Catalog) apply(info *ops.TopicInfo) {
+	t := c.table
+	if t.touched != nil {
+		t.touched[info.TopicID] = true
+	}
+	name := t.names[info.TopicID]
+	// Another group may hold a topic that the table has never had, so each deletion is a change.
+	if e := entryOf(info); e.Topic == nil || name != e.Name || t.byName[name].Partitions != e.Partitions {
+		t.put(info.TopicID, e)
+		if c.unknown = c.unknown || len(c.changed) >= maxChanged; !c.unknown {
+			c.changed[name], c.changed[info.TopicName] = true, true
+		}
+	}
+}
+
+func entryOf(t *ops.TopicInfo) Entry {
+	if t.DeletedAt >= 0 {
+		return Entry{}
+	}
+	return Entry{&partition.Topic{ID: t.TopicID, Name: t.TopicName}, int32(t.Partitions)}
+}
+
+func (t *table) put(id store.TopicID, e Entry) {
+	delete(t.byName, t.names[id])
+	delete(t.names, id)
+	if t.all = nil; e.Topic == nil {
+		return
+	}
+	if other, ok := t.byName[e.Name]; ok {
+		delete(t.names, other.ID)
+	}
+	t.byName[e.Name], t.names[id] = e, e.Name
+}
+
+// Changed holds something when Changes has.
+func (c *Catalog) Changed() <-chan struct{} { return c.changes }
+
+// Changes returns the names of the topics that have appeared, gone or grown since the last call; or that any may have.
+func (c *Catalog) Changes() (names []string, unknown bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.changed, "")
+	names, unknown, c.unknown = slices.Collect(maps.Keys(c.changed)), c.unknown, false
+	clear(c.changed)
+	return names, unknown
+}
+
+// Named returns those of the topics that exist.
+func (c *Catalog) Named(ctx context.Context, names []string) (found []Entry, err error) {
+	err = c.read(ctx, func(t *table) {
+		for _, name := range names {
+			if e, ok := t.byName[name]; ok {
+				found = append(found, e)
+			}
+		}
+	})
+	return found, err
+}
+
+// All returns every topic, in any order. The caller must not change the list.
+func (c *Catalog) All(ctx context.Context) (all []Entry, err error) {
+	err = c.read(ctx, func(t *table) {
+		if t.all == nil {
+			t.all = slices.Collect(maps.Values(t.byName))
+		}
+		all = t.all
+	})
+	return all, err
+}
+
+// Current is a linearizable read of one topic, by name or else by id.
+func (c *Catalog) Current(ctx context.Context, name string, id store.TopicID) (Entry, error) {
+	if name != "" && ops.CheckTopicName(name) != nil || name == "" && id.IsZero() {
+		return Entry{}, nil
+	}
+	found, err := c.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: name, TopicID: id})
+	if err != nil || found.Error != ops.None {
+		return Entry{}, err
+	}
+	return entryOf(&found.TopicInfo), nil
+}
+
+func (c *Catalog) read(ctx context.Context, do func(*table)) error {
+	t, err := c.load(ctx)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.table != t {
+		return errors.New("the watch of topics has begun anew")
+	}
+	do(t)
+	return nil
+}
+
+// load lists the topics unless that was done.
+func (c *Catalog) load(ctx context.Context) (*table, error) {
+	c.loading.Lock()
+	defer c.loading.Unlock()
+	c.mu.Lock()
+	t := c.table
+	if t != nil && t.touched == nil {
+		c.mu.Unlock()
+		return t, nil
+	}
+	t = &table{byName: map[string]Entry{}, names: map[store.TopicID]string{}, touched: map[store.TopicID]bool{}}
+	c.table = t
+	c.mu.Unlock()
+	for request := new(ops.ListTopicsRequest); ; {
+		page, err := c.plane.ListTopics(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		c.add(t, page)
+		if request.After = page.Next; page.Next == "" {
+			return t, nil
+		}
+	}
+}
+
+func (c *Catalog) add(t *table, page *ops.ListTopicsResponse) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range page.Topics {
+		if info := &page.Topics[i]; !t.touched[info.TopicID] {
+			t.put(info.TopicID, entryOf(info))
+		}
+	}
+	if page.Next == "" {
+		t.touched = nil
+	}
+}

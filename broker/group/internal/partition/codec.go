@@ -1,0 +1,73 @@
+package partition
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+)
+
+// A stored set is its topics, one after the other:
+//
+//	topic     | id 16 | length of name | name ... | count | partition ... |
+//	partition | number - number before | epochs held 1 |
+//
+// Integers are unsigned varints.
+const (
+	topicBytes     = 16 + 2 + binary.MaxVarintLen32
+	partitionBytes = 4 // below 2^21, and larger steps are too few to matter
+	// maxHeld epochs are told apart. A later Since only makes a very old commit fail.
+	maxHeld = 255
+)
+
+// Size bounds the length of the encoding.
+func (s Set) Size() (bytes int) {
+	for t, partitions := range s.Topics() {
+		bytes += topicBytes + len(t.Name) + len(partitions)*partitionBytes
+	}
+	return bytes
+}
+
+// Within is the first partitions whose Size is at most bytes.
+func (s Set) Within(bytes int) Set {
+	n := 0
+	for t, partitions := range s.Topics() {
+		bytes -= topicBytes + len(t.Name)
+		fit := min(len(partitions), max(0, bytes)/partitionBytes)
+		n, bytes = n+fit, bytes-len(partitions)*partitionBytes
+	}
+	return s[:n:n]
+}
+
+// Encode is the set of a member that has the given epoch.
+func (s Set) Encode(epoch int32) (b []byte) {
+	for t, partitions := range s.Topics() {
+		b = kbin.AppendUvarint(append(b, t.ID[:]...), uint32(len(t.Name)))
+		b = kbin.AppendUvarint(append(b, t.Name...), uint32(len(partitions)))
+		var last int32
+		for _, p := range partitions {
+			b = append(kbin.AppendUvarint(b, uint32(p.Number-last)), byte(min(max(0, epoch-p.Since), maxHeld)))
+			last = p.Number
+		}
+	}
+	return b
+}
+
+// Decode is the opposite of Encode.
+func Decode(data []byte, epoch int32) (Set, error) {
+	var all []Partition
+	r := kbin.Reader{Src: data}
+	for len(r.Src) > 0 {
+		t := &Topic{ID: r.Uuid()}
+		t.Name = string(r.Span(int(r.Uvarint())))
+		var number int32
+		for n := r.Uvarint(); n > 0 && r.Ok(); n-- {
+			number += int32(r.Uvarint())
+			all = append(all, Partition{t, number, epoch - int32(uint8(r.Int8()))})
+		}
+	}
+	if !r.Ok() {
+		return nil, errors.New("the partitions are truncated")
+	}
+	return Of(all), nil
+}

@@ -1,0 +1,129 @@
+package group
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+)
+
+// memberRow is what is stored of a member of a consumer-type group. What it points to is never changed, so a copy
+// can be encoded outside the lock.
+type memberRow struct {
+	profile
+	Epoch int32
+	// PreviousEpoch is what it sent when it got Epoch: it sends that again if the answer was lost.
+	PreviousEpoch int32
+	Assigned      partition.Set
+	Revoking      partition.Set // it must give these up, and still holds them
+	Away          bool          // a static member that has left: its partitions wait for its successor
+}
+
+// profile is who a member is, and what it asks for.
+type profile struct {
+	ID, Instance, Rack string
+	Client             Client
+	Rebalance          time.Duration
+	Topics             []string // sorted
+	Regex              string
+	Viewer             Viewer // zero without Regex
+	Assignor           string
+	Classic            *classicProfile // nil for a member of the consumer protocol
+}
+
+// classicProfile is what only a member of the classic protocol has.
+type classicProfile struct {
+	Session   time.Duration
+	Protocols []string // the one that it likes best first
+	Version   int16    // of its subscription, in which it gets its assignment
+}
+
+// sameSubscription reports whether a target for one serves the other.
+func (p *profile) sameSubscription(other *profile) bool {
+	return p.Regex == other.Regex && p.Assignor == other.Assignor && sameNames(p.Topics, other.Topics)
+}
+
+// sameNames is quick for a list that a heartbeat left as it was.
+func sameNames(a, b []string) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
+}
+
+func (p *profile) equal(other *profile) bool {
+	a, b := p.Classic, other.Classic
+	return p.ID == other.ID && p.Instance == other.Instance && p.Rack == other.Rack && p.Client == other.Client && p.Rebalance == other.Rebalance &&
+		p.Viewer == other.Viewer && p.sameSubscription(other) &&
+		(a == b || a != nil && b != nil && a.Session == b.Session && a.Version == b.Version && slices.Equal(a.Protocols, b.Protocols))
+}
+
+// size bounds the bytes of a row without partitions, with its key.
+func (p *profile) size() int {
+	size := 128 + len(p.ID) + len(p.Instance) + len(p.Rack) + len(p.Client.ID) + len(p.Client.Host) + len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + namesSize(p.Topics)
+	if p.Classic != nil {
+		size += namesSize(p.Classic.Protocols)
+	}
+	return size
+}
+
+func namesSize(names []string) (size int) {
+	for _, name := range names {
+		size += 3 + len(name)
+	}
+	return size
+}
+
+func (r *memberRow) size() int { return r.profile.size() + r.Assigned.Size() + r.Revoking.Size() }
+
+// storedRow is a memberRow in the form of msgpack.
+type storedRow struct {
+	Version              int
+	Epoch, PreviousEpoch int32
+	Assigned, Revoking   []byte
+	Away                 bool
+
+	Instance, Rack, ClientID, ClientHost string
+	RebalanceMs                          int32
+	Topics                               []string
+	Regex, Assignor                      string
+	ViewerKind                           access.Kind
+	ViewerName, ViewerHost               string
+
+	SessionMs           int32
+	Protocols           []string // none for a member of the consumer protocol
+	SubscriptionVersion int16
+}
+
+// DecodeMsgpack takes an array with more or fewer fields.
+func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
+	return decodeFields(d, []any{&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned, &s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
+		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost, &s.SessionMs, &s.Protocols, &s.SubscriptionVersion})
+}
+
+func (r *memberRow) encode() []byte {
+	s := &storedRow{Version: stateVersion, Epoch: r.Epoch, PreviousEpoch: r.PreviousEpoch, Assigned: r.Assigned.Encode(r.Epoch), Revoking: r.Revoking.Encode(r.Epoch), Away: r.Away,
+		Instance: r.Instance, Rack: r.Rack, ClientID: r.Client.ID, ClientHost: r.Client.Host, RebalanceMs: int32(r.Rebalance.Milliseconds()),
+		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name, ViewerHost: r.Viewer.Host}
+	if c := r.Classic; c != nil {
+		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
+	}
+	return encodeStored(s)
+}
+
+func decodeRow(id string, data []byte) (memberRow, error) {
+	var s storedRow
+	if err := decodeStored(data, &s); err != nil {
+		return memberRow{}, err
+	}
+	r := memberRow{Epoch: s.Epoch, PreviousEpoch: s.PreviousEpoch, Away: s.Away, profile: profile{ID: id, Instance: s.Instance, Rack: s.Rack, Client: Client{s.ClientID, s.ClientHost},
+		Rebalance: millis(s.RebalanceMs), Topics: s.Topics, Regex: s.Regex, Assignor: s.Assignor, Viewer: Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost}}}
+	if len(s.Protocols) > 0 {
+		r.Classic = &classicProfile{millis(s.SessionMs), s.Protocols, s.SubscriptionVersion}
+	}
+	var assigned, revoking error
+	r.Assigned, assigned = partition.Decode(s.Assigned, s.Epoch)
+	r.Revoking, revoking = partition.Decode(s.Revoking, s.Epoch)
+	return r, errors.Join(assigned, revoking)
+}

@@ -1,0 +1,127 @@
+package group
+
+import (
+	"time"
+
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+)
+
+// targeting tracks the target of a consumer-type group: who should have which partitions.
+type targeting struct {
+	epoch    int32 // of the last target
+	assignor string
+	// topics identifies what that target was computed from; zero after the group was loaded, which keeps no target.
+	topics uint64
+
+	wanted    bool // something may have changed since the last one was begun
+	running   bool
+	notBefore time.Time
+}
+
+// retarget has the target computed again, within the assignment interval.
+func (c *consumerGroup) retarget() {
+	c.targeting.wanted = true
+	c.beginTarget()
+}
+
+// beginTarget starts the computation if it is due, outside the lock.
+func (c *consumerGroup) beginTarget() {
+	t, now := &c.targeting, c.group.term.now()
+	switch {
+	case !t.wanted || t.running:
+		return
+	case len(c.members) == 0:
+		t.wanted, t.epoch = false, c.epoch
+		return
+	case now.Before(t.notBefore):
+		c.group.by(t.notBefore)
+		return
+	}
+	t.wanted, t.running, t.notBefore = false, true, now.Add(c.group.timing.AssignmentInterval)
+	c.group.term.running.Go(c.computeTarget)
+}
+
+func (c *consumerGroup) computeTarget() {
+	t := c.group.term
+	t.mu.Lock()
+	job := c.newJob()
+	t.mu.Unlock()
+	err := job.run(t.ctx, t.Coordinator)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c.targeting.running = false; c.group.gone || c.group.consumer != c {
+		return
+	}
+	if err != nil {
+		c.group.log().Warn("kafka: cannot look up the topics of a consumer group; retrying", "error", err)
+		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(time.Second)
+	} else if !job.unchanged() {
+		c.install(job)
+	}
+	c.beginTarget()
+}
+
+func (c *consumerGroup) newJob() *job {
+	j := &job{epoch: c.epoch, before: c.targeting, members: make([]jobMember, 0, len(c.members))}
+	for _, m := range c.members {
+		j.members = append(j.members, jobMember{of: m, row: m.memberRow, pattern: c.patterns[m.Regex], target: m.target})
+	}
+	return j
+}
+
+// install makes a job's result the target. If no member has changed, it was the topics: that begins an epoch too.
+func (c *consumerGroup) install(j *job) {
+	if j.epoch == j.before.epoch && (j.before.topics != 0 || j.moves()) {
+		if c.epoch != j.epoch {
+			return // the next job is wanted already
+		}
+		c.epoch++
+		j.epoch = c.epoch
+		c.group.record(&change{}, nil)
+	}
+	for i := range j.members {
+		each := &j.members[i]
+		if m := each.of; c.members[m.ID] == m && m.sameSubscription(&each.row.profile) {
+			m.target, m.targeted, m.reached = each.target, true, false
+		}
+	}
+	if j.cut > 0 {
+		c.group.log().Warn("kafka: partitions stay unassigned because their members cannot hold more; add members", "partitions", j.cut)
+	}
+	if j.epoch != j.before.epoch {
+		c.group.term.metrics.rebalances.Inc()
+		c.group.log().Info("kafka: a consumer group has a new target assignment", "epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
+	}
+	c.targeting.epoch, c.targeting.assignor, c.targeting.topics = j.epoch, j.assignor, j.topics
+}
+
+// job computes one target from a copy of the group.
+type job struct {
+	epoch   int32
+	before  targeting
+	members []jobMember
+
+	assignor string
+	topics   uint64
+	cut      int // partitions that did not fit into their members' rows
+}
+
+type jobMember struct {
+	of      *consumerMember // for the lock's holder alone
+	row     memberRow
+	pattern *pattern
+	target  partition.Set // the previous one, then the new one
+}
+
+// unchanged reports whether the last target still holds.
+func (j *job) unchanged() bool { return j.epoch == j.before.epoch && j.topics == j.before.topics }
+
+// moves reports whether a member should have anything but what it has.
+func (j *job) moves() bool {
+	for i := range j.members {
+		if m := &j.members[i]; !m.target.Equal(m.row.Assigned) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,147 @@
+package group
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/cpnode/cpnode/broker/group/internal/assignor"
+	"github.com/cpnode/cpnode/broker/group/internal/catalog"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/store"
+)
+
+// run finds the topics of each subscription, and has the assignor share them out.
+func (j *job) run(ctx context.Context, c *Coordinator) error {
+	// Static members first, as the range assignor needs them. Any fixed order serves the other.
+	slices.SortFunc(j.members, func(a, b jobMember) int {
+		x, y := &a.row, &b.row
+		return cmp.Or(cmp.Compare(min(len(y.Instance), 1), min(len(x.Instance), 1)), cmp.Compare(x.Instance, y.Instance), cmp.Compare(x.ID, y.ID))
+	})
+	r := &resolver{Coordinator: c, matches: map[*pattern][]catalog.Entry{}}
+	if err := r.confirm(ctx, j.members); err != nil {
+		return err
+	}
+	var subscriptions [][]catalog.Entry
+	g, known := &assignor.Group{}, map[subscriptionKey]int{}
+	for i := range j.members {
+		m := &j.members[i]
+		key := keyOf(&m.row.profile)
+		if _, ok := known[key]; !ok {
+			entries, err := r.subscribed(ctx, m)
+			if err != nil {
+				return err
+			}
+			known[key], subscriptions = len(subscriptions), append(subscriptions, entries)
+		}
+		g.Members = append(g.Members, known[key])
+	}
+	topics := j.index(g, subscriptions)
+	if !j.unchanged() {
+		j.assign(g, topics, c.maxStateBytes()-c.maxProfileBytes())
+	}
+	return nil
+}
+
+// subscriptionKey is equal for members that subscribe to the same topics.
+type subscriptionKey struct {
+	topics xxh3.Uint128
+	regex  string
+	viewer Viewer
+}
+
+func keyOf(p *profile) subscriptionKey {
+	var h xxh3.Hasher
+	for _, name := range p.Topics {
+		_, _ = h.Write([]byte{byte(len(name)), byte(len(name) >> 8)})
+		_, _ = h.WriteString(name)
+	}
+	return subscriptionKey{h.Sum128(), p.Regex, p.Viewer}
+}
+
+// index numbers the topics in the order of their ids, fills in the group's subscriptions, and sets j.topics.
+func (j *job) index(g *assignor.Group, subscriptions [][]catalog.Entry) []catalog.Entry {
+	byID := map[store.TopicID]catalog.Entry{}
+	for _, entries := range subscriptions {
+		for _, e := range entries {
+			byID[e.ID] = e
+		}
+	}
+	topics := slices.SortedFunc(maps.Values(byID), func(a, b catalog.Entry) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	hashes := make([]uint64, len(subscriptions))
+	for s, entries := range subscriptions {
+		indexes, identity := make([]int, len(entries)), []byte(nil)
+		for i, e := range entries {
+			indexes[i], _ = indexOf(topics, e.ID)
+		}
+		slices.Sort(indexes)
+		indexes = slices.Compact(indexes) // a topic may be named and matched
+		for _, i := range indexes {
+			identity = binary.BigEndian.AppendUint32(append(identity, topics[i].ID[:]...), uint32(topics[i].Partitions))
+		}
+		g.Subscriptions, hashes[s] = append(g.Subscriptions, indexes), xxh3.Hash(identity)
+	}
+	var all []byte
+	for _, s := range g.Members {
+		all = binary.BigEndian.AppendUint64(all, hashes[s])
+	}
+	j.topics = xxh3.Hash(all) | 1
+	return topics
+}
+
+func indexOf(topics []catalog.Entry, id store.TopicID) (int, bool) {
+	return slices.BinarySearchFunc(topics, id, func(e catalog.Entry, id store.TopicID) int { return bytes.Compare(e.ID[:], id[:]) })
+}
+
+// assign replaces the members' targets. Each may take room bytes in its member's row.
+func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
+	for _, t := range topics {
+		g.Owners = append(g.Owners, slices.Repeat([]int32{assignor.Nobody}, int(t.Partitions)))
+	}
+	// Who holds a partition comes before who was to get it.
+	for _, of := range []func(*jobMember) partition.Set{func(m *jobMember) partition.Set { return m.target }, func(m *jobMember) partition.Set { return m.row.Assigned }} {
+		for i := range j.members {
+			noteOwner(g, topics, int32(i), of(&j.members[i]))
+		}
+	}
+	if j.assignor = j.vote(); j.assignor == assignor.RangeName {
+		assignor.Range(g)
+	} else {
+		assignor.Uniform(g)
+	}
+	targets := make([]partition.Set, len(j.members))
+	for t, owners := range g.Owners {
+		for number, m := range owners {
+			if m != assignor.Nobody {
+				targets[m] = append(targets[m], partition.Partition{Topic: topics[t].Topic, Number: int32(number)})
+			}
+		}
+	}
+	for i, target := range targets {
+		j.members[i].target = target.Within(room)
+		j.cut += len(target) - len(j.members[i].target)
+	}
+}
+
+func noteOwner(g *assignor.Group, topics []catalog.Entry, member int32, partitions partition.Set) {
+	for topic, some := range partitions.Topics() {
+		t, ok := indexOf(topics, topic.ID)
+		for i := 0; ok && i < len(some) && some[i].Number < topics[t].Partitions; i++ {
+			g.Owners[t][some[i].Number] = member
+		}
+	}
+}
+
+// vote is the assignor that most members name.
+func (j *job) vote() string {
+	votes := map[string]int{}
+	for i := range j.members {
+		votes[j.members[i].row.Assignor]++
+	}
+	return assignor.Preferred(votes)
+}

@@ -1,0 +1,52 @@
+package ops
+
+import (
+	"cmp"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// ListGroupConfigsRequest reads the configs of consumer groups. Groups without one are left out.
+type ListGroupConfigsRequest struct {
+	GroupIDs []string `json:"group_ids" default:"[]" maxlen:"1024" doc:"Only these groups, in this order and on one page; empty = all, by id."`
+	After    string   `json:"after" default:"" maxlen:"1024" doc:"The last group id of the previous page."`
+	Limit    int64    `json:"limit" default:"1000" min:"0"`
+}
+
+// ListGroupConfigsResponse is one page.
+type ListGroupConfigsResponse struct {
+	Groups []GroupConfig `json:"groups"`
+	More   bool          `json:"more"`
+}
+
+// GroupConfig is what was set for one group.
+type GroupConfig struct {
+	GroupID string            `json:"group_id"`
+	Config  map[string]string `json:"config"`
+}
+
+// Validate bounds the page.
+func (r *ListGroupConfigsRequest) Validate(lim Limits) error {
+	return cmp.Or(atMost("group_ids", len(r.GroupIDs), lim.Items), checkListLimit(r.Limit, lim))
+}
+
+// Query reads a row a group.
+func (r *ListGroupConfigsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	answer := &ListGroupConfigsResponse{Groups: []GroupConfig{}}
+	if len(r.GroupIDs) > 0 {
+		return answer, each(r.GroupIDs, func(id string) error {
+			config, err := tx.GroupConfig(id)
+			if len(config) > 0 {
+				answer.Groups = append(answer.Groups, GroupConfig{id, config})
+			}
+			return err
+		})
+	}
+	rows := listRows(r.Limit, lim)
+	return answer, tx.GroupConfigs(r.After+"\x00", func(id string, config map[string]string) bool {
+		if answer.More = len(answer.Groups) == rows; !answer.More {
+			answer.Groups = append(answer.Groups, GroupConfig{id, config})
+		}
+		return !answer.More
+	})
+}

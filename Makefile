@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -116,6 +116,10 @@ jepsen-transactions:
 # Keys are updated, deleted and compacted under faults, for half an hour.
 jepsen-compaction:
 	go run ./jepsen/compaction --for 30m $(RUN)
+
+# Members of both protocols come and go under faults, for half an hour.
+jepsen-groups:
+	go run ./jepsen/groups --for 30m $(RUN)
 
 # Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour.
 jepsen-scaling:

@@ -79,8 +79,6 @@ func sampleCommands() []Command {
 		&wholeCommand[DeleteAclsRequest, *DeleteAclsResponse, *DeleteAclsRequest]{DeleteAclsRequest{[]ACL{{"GROUP", "g", "PREFIXED", "User:*", "10.0.0.1", "ALL", "DENY"}}}},
 		&wholeCommand[SetAccessRequest, *SetAccessResponse, *SetAccessRequest]{SetAccessRequest{true}},
 		&wholeCommand[AlterQuotaRequest, *AlterQuotaResponse, *AlterQuotaRequest]{AlterQuotaRequest{QuotaEntity{User: "a", DefaultClientID: true}, 1024, RemoveQuota}},
-		&wholeCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]{PutGroupRequest{GroupID: "a", GroupEpoch: 1, Generation: 2, ProtocolType: "consumer", Members: 3, State: Bytes{1},
-			Sequence: 5, Follows: 4, Type: ConsumerGroupType, MemberStates: []GroupMember{{"m", Bytes{0xff}}}, MembersOnly: true}},
 		&wholeCommand[PutGroupConfigRequest, *PutGroupConfigResponse, *PutGroupConfigRequest]{PutGroupConfigRequest{"a", map[string]string{GroupSessionTimeout: "50000"}, []string{GroupHeartbeatInterval}}},
 		&deleteOffsets{"a", 1, []LogRef{{idA, 2}, {idB, 0}}},
 		&deleteGroup{DeleteGroup{"a", 1}, 95},

@@ -26,7 +26,7 @@ var (
 	faultDialFile = takeEnv("CPNODE_FAULT_DIAL_FILE")
 	// faultDelayFile names a file of lines "what milliseconds", read on each use: the delay of a put, a get
 	// or the apply of an entry.
-	// For stored and commit see cluster.Delays.
+	// For the others see cluster.Delays.
 	faultDelayFile = takeEnv("CPNODE_FAULT_DELAY_FILE")
 )
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -76,10 +77,11 @@ func waitDelay(ctx context.Context, what string) error {
 	return nil
 }
 
-// latePlane delays the first attempt of an inline commit, as a network may, and lets its retries pass.
+// latePlane delays the first attempt of an inline commit or of a write of a group, as a network may, and lets its retries pass.
 type latePlane struct {
 	*api.Embedded
-	held string // the latest key; a broker has one commit in flight
+	held       string   // the latest key; a broker has one commit in flight
+	heldWrites sync.Map // the latest sequence of each group
 }
 
 func brokerPlane(plane *api.Embedded) broker.ControlPlane { return &latePlane{Embedded: plane} }
@@ -92,5 +94,18 @@ func (p *latePlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, op
 	}
 	p.held = r.ObjectKey
 	time.AfterFunc(by, func() { _, _ = p.Embedded.CommitFile(ctx, r) }) // the response is lost
+	return nil, ops.Errorf(ops.OutcomeUnknown, "held up")
+}
+
+// PutGroup implements broker.ControlPlane.
+func (p *latePlane) PutGroup(ctx context.Context, r *ops.PutGroupRequest, opts ...api.Option) (*ops.PutGroupResponse, error) {
+	if err := waitDelay(ctx, "group-write"); err != nil {
+		return nil, err
+	}
+	by := delay("group-late")
+	if held, _ := p.heldWrites.Swap(r.GroupID, r.Sequence); by == 0 || held == r.Sequence {
+		return p.Embedded.PutGroup(ctx, r, opts...)
+	}
+	time.AfterFunc(by, func() { _, _ = p.Embedded.PutGroup(ctx, r) }) // the response is lost
 	return nil, ops.Errorf(ops.OutcomeUnknown, "held up")
 }

@@ -39,13 +39,16 @@ type Delays struct {
 	Stored time.Duration
 	// Commit is how late the first try of a broker's inline commit arrives; its outcome is unknown at once.
 	Commit time.Duration
+	// GroupWrite is how long a coordinator's write of a group waits. GroupLate is Commit for such a write.
+	GroupWrite, GroupLate time.Duration
 }
 
 // Delay slows the node, at once and until it is told otherwise. It is for nodes that AllowDelays
 // was called for.
 func Delay(n *localcluster.Node, by Delays) error {
-	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\nstored %d\ncommit %d\n",
-		by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds(), by.Stored.Milliseconds(), by.Commit.Milliseconds()))
+	return replaceFile(n.Env[delayVar], fmt.Sprintf("put %d\nget %d\napply %d\nstored %d\ncommit %d\ngroup-write %d\ngroup-late %d\n",
+		by.Put.Milliseconds(), by.Get.Milliseconds(), by.Apply.Milliseconds(), by.Stored.Milliseconds(), by.Commit.Milliseconds(),
+		by.GroupWrite.Milliseconds(), by.GroupLate.Milliseconds()))
 }
 
 // AllowDelays lets Delay slow a node that has not run yet, of a binary that HasFaults. Its store should be a

@@ -96,6 +96,9 @@ func compaction(says string) tool {
 	return tool{"./jepsen/compaction", []string{"--steps", "calm"}, says}
 }
 
+// groups finds a bug with one step of that scenario.
+func groups(step, says string) tool { return tool{"./jepsen/groups", []string{"--steps", step}, says} }
+
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {
 	return tool{simulator, []string{"--seed", "1", "--seeds", fmt.Sprint(count), "--tries", "0"}, says}

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/cpnode/cpnode/jepsen/checker"
 	compacted "github.com/cpnode/cpnode/jepsen/compaction/verify"
+	grouped "github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 	"github.com/cpnode/cpnode/test/mutation"
@@ -235,4 +236,16 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"|| !wasCompact)", "|| !wasCompact || changed)", compaction(compacted.OldCompacted)},
 	{"compaction: the rest of a cut row taken for clean", "ops/compact_batches.go",
 		"return r, r.Part > 0 &&", "r.Whole, r.Part = r.Whole+1, 0\n			return r, true ||", compaction(compacted.StuckReader)},
+	{"groups: grant before release", "broker/group/reconcile.go",
+		"			c.awaitRelease(m)\n", "			c.awaitRelease(m)\n			c.free(surplus)\n", groups("churn", grouped.TwoOwners)},
+	{"groups: answer before the write", "broker/group/changes.go",
+		"|| m.unstored.stored {", "|| m.unstored.bytes >= 0 {", groups("held-write", grouped.EpochBack)},
+	{"groups: null taken for no partitions", "broker/group/reconcile.go",
+		"r.uses != nil && !slices", "r.uses == nil || !slices", groups("churn", grouped.TwoOwners)},
+	{"groups: late write applied", "ops/put_group.go",
+		"r.Follows != g.Sequence || ", "", groups("late-writes", grouped.NeedlessMove)},
+	{"groups: expression not anchored", "broker/group/pattern.go",
+		"`)$`", "`)`", groups("churn", grouped.NotSubscribed)},
+	{"groups: classic holdings forgotten at conversion", "broker/group/convert.go",
+		"		c.add(row, nil).unstored", "		row.Assigned, row.Revoking = nil, nil\n		c.add(row, nil).unstored", groups("convert", grouped.TwoOwners)},
 }

@@ -10,6 +10,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+func claimedGroup(t *testing.T) *node {
+	n := play(t, ops.DefaultSettings(), append(nodeBrokers(), claims("g", 1, 1).claimed(1, 1, 3))...)
+	n.level(ops.ConsumerGroupsLevel)
+	return n
+}
+
 // writesMember stores one member of group "g", whose epoch is 3.
 func writesMember(sequence, follows int, id, state string) step {
 	return step{"put-group", fmt.Sprintf(`{"group_id": "g", "group_epoch": 3, "generation": 2, "protocol_type": "consumer", "members": 1, "state": "",
@@ -18,8 +24,7 @@ func writesMember(sequence, follows int, id, state string) step {
 
 func TestWritesOfMembersAreCarriedOutOnceAndInOrder(t *testing.T) {
 	const late = `{"error": "INVALID_REQUEST"}`
-	play(t, ops.DefaultSettings(), append(nodeBrokers(),
-		claims("g", 1, 1).claimed(1, 1, 3),
+	claimedGroup(t).play(startMs,
 		writesMember(5, 0, "a", "AA=="),
 		writesMember(5, 0, "a", "AA==").logs(0),
 		writesMember(7, 5, "b", "AQ=="),
@@ -28,11 +33,11 @@ func TestWritesOfMembersAreCarriedOutOnceAndInOrder(t *testing.T) {
 		puts("g", 3, 9, 1, "AA==").wants(late).logs(0),
 		writesMember(8, 7, "a", ""),
 		step{"list-group-members", `{"group_id": "g"}`, `{"error": "NONE", "members": [{"member_id": "b", "state": "AQ=="}], "more": false}`, 0},
-	)...)
+	)
 }
 
 func TestDeletingAGroupRemovesItsMembersInBoundedEntries(t *testing.T) {
-	n := play(t, ops.DefaultSettings(), append(nodeBrokers(), claims("g", 1, 1).claimed(1, 1, 3))...)
+	n := claimedGroup(t)
 	for sequence := range int64(3) {
 		r := &ops.PutGroupRequest{GroupID: "g", GroupEpoch: 3, Sequence: sequence + 1, Follows: sequence, MembersOnly: true}
 		for i := range ops.MaxMemberStates - 1 {

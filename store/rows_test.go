@@ -62,6 +62,7 @@ func sampleState(t testing.TB, s *Store) {
 	update(t, s, func(tx *WriteTx) {
 		sampleTrash(t, tx)
 		sampleAccess(t, tx)
+		sampleQuotas(t, tx)
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)

@@ -3,12 +3,9 @@ package kafka
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -93,7 +90,7 @@ func (f *idleFetchers) run(ctx context.Context, addr, zone string, partition int
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	c := fetchConn{conn: conn, in: bufio.NewReaderSize(conn, 512), formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID(zone)))}
+	c := bareConn{conn: conn, in: bufio.NewReaderSize(conn, 512), formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID(zone)))}
 	for request := f.fullRequest(partition); ; {
 		response, err := c.fetch(request)
 		switch {
@@ -111,36 +108,10 @@ func (f *idleFetchers) run(ctx context.Context, addr, zone string, partition int
 	}
 }
 
-type fetchConn struct {
-	conn      net.Conn
-	in        *bufio.Reader
-	formatter *kmsg.RequestFormatter
-	buffer    []byte
-}
-
 // fetch fails on a response with an error code or with records.
-func (c *fetchConn) fetch(request *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	const maxResponseBytes = 1 << 16
-	c.buffer = c.formatter.AppendRequest(c.buffer[:0], request, 0)
-	if _, err := c.conn.Write(c.buffer); err != nil {
-		return nil, err
-	}
-	if _, err := io.ReadFull(c.in, c.buffer[:4]); err != nil {
-		return nil, err
-	}
-	length, header := int(binary.BigEndian.Uint32(c.buffer)), 4 // the correlation id
-	if request.IsFlexible() {
-		header++ // no tagged fields
-	}
-	if length < header || length > maxResponseBytes {
-		return nil, fmt.Errorf("response of %d bytes", length)
-	}
-	c.buffer = slices.Grow(c.buffer[:0], length)[:length]
-	if _, err := io.ReadFull(c.in, c.buffer); err != nil {
-		return nil, err
-	}
+func (c *bareConn) fetch(request *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 	response := &kmsg.FetchResponse{Version: request.Version}
-	err := response.ReadFrom(c.buffer[header:])
+	err := c.exchange(request, response)
 	err = errors.Join(err, kerr.ErrorForCode(response.ErrorCode))
 	for _, topic := range response.Topics {
 		for _, partition := range topic.Partitions {

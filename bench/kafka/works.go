@@ -55,6 +55,7 @@ var works = []work{
 	{name: "compaction-keys", measure: compactionKeys, limit: 30 * time.Minute, extra: true},
 	{name: "compaction-produce", measure: compactedProduce, limit: 6 * time.Minute, extra: true},
 	{name: "compaction-latency", measure: smallBesideCompaction, limit: 8 * time.Minute, extra: true},
+	{name: "groups", measure: consumerGroups, limit: 20 * time.Minute, extra: true},
 	{name: "group-commits", measure: groupCommits, limit: 5 * time.Minute, extra: true},
 	{name: "idle-connections", measure: idleConnections, limit: 4 * time.Minute, extra: true},
 	{name: "metadata", measure: metadata, limit: 3 * time.Minute, extra: true},

@@ -43,3 +43,18 @@ follow() { # CLIENT HOME TOPIC ROLE
 	franz-go) exec ./client "$addr" "$3" "$4" ;;
 	esac
 }
+
+# old_release prints the folder with the cpnode of that release and a find-batches reader, built from the git history.
+release=a5dc3e1
+old_release() {
+	git cat-file -e $release 2>/dev/null || return 1
+	local old
+	old=$(dirname "$(./run --home franz-go)")/$release-$(sha1sum <find_batches.go | head -c 12)
+	if [ ! -e "$old" ]; then
+		mkdir -p "$work/source/broker/reader"
+		git -C ../.. archive $release | tar -x -C "$work/source"
+		sed 1,2d find_batches.go >"$work/source/broker/reader/main.go"
+		GOWORK=off go build -C "$work/source" -o "$work/built/" ./cmd/cpnode ./broker/reader && mv -T "$work/built" "$old"
+	fi
+	echo "$old"
+}

@@ -22,7 +22,7 @@ type facts map[string]string
 var particular = strings.Fields(`Version UnknownTags ThrottleMillis ErrorMessage ErrorRecords Documentation ConfigSynonyms
 	Brokers ClusterID ControllerID NodeID Host Port Leader LeaderID Replicas ISR CurrentLeader TopicID MemberID ProducerID
 	ApiKeys SupportedFeatures FinalizedFeatures FinalizedFeaturesEpoch Nodes CurrentVoters Dir TotalBytes UsableBytes Size
-	SupportedMechanisms LastTimestamp`)
+	SupportedMechanisms LastTimestamp Epoch AssignmentEpoch MemberEpoch`)
 
 // identifying are the fields that name an element.
 var identifying = strings.Fields("Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation TransactionalID")

@@ -11,6 +11,7 @@ type subject int
 const (
 	plain subject = iota
 	aboutGroups
+	changesConsumer
 	aboutTransactions
 	changesMetadata
 	endsConnection
@@ -44,6 +45,9 @@ var kinds = map[kmsg.Key]kind{
 	kmsg.DescribeGroups:  {2, aboutGroups, (*generator).describeGroups},
 	kmsg.ListGroups:      {2, aboutGroups, (*generator).listGroups},
 	kmsg.DeleteGroups:    {2, aboutGroups, (*generator).deleteGroups},
+
+	kmsg.ConsumerGroupHeartbeat: {30, changesConsumer, (*generator).consumerGroupHeartbeat},
+	kmsg.ConsumerGroupDescribe:  {15, aboutGroups, (*generator).consumerGroupDescribe},
 
 	kmsg.Metadata:                {2, plain, (*generator).metadata},
 	kmsg.DescribeTopicPartitions: {5, plain, (*generator).describeTopicPartitions},

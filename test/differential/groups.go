@@ -8,7 +8,7 @@ import (
 )
 
 // groups are those of one sequence. The last one is never joined or committed to.
-var groups = []string{"g1", "g2", "g3", "unused"}
+var groups = []string{"g1", "g2", "g3", consumerGroup, "unused"}
 
 func (g *generator) group() string { return g.prefix + pick(g, groups[:3]...) }
 
@@ -71,13 +71,17 @@ func (g *generator) leaveGroup() kmsg.Request {
 
 func (g *generator) offsetCommit() kmsg.Request {
 	group, id, generation := g.claim()
-	return &kmsg.OffsetCommitRequest{Group: group, MemberID: id, Generation: generation, RetentionTimeMillis: -1,
+	r := &kmsg.OffsetCommitRequest{Group: group, MemberID: id, Generation: generation, RetentionTimeMillis: -1,
 		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.OffsetCommitRequestTopic {
 			return kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: g.id(topic), Partitions: distinct(g, g.partition, func(p int32) kmsg.OffsetCommitRequestTopicPartition {
 				return kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: mostly(g, g.Int64N(100), -1, -2), LeaderEpoch: pick[int32](g, -1, 0, 4),
 					Metadata: mostly(g, new("note"), nil, new("\xff\xfe"), new(strings.Repeat("m", 4097)))}
 			})}
 		})}
+	if g.IntN(4) == 0 {
+		g.commitAsConsumer(r)
+	}
+	return r
 }
 
 func (g *generator) offsetFetch() kmsg.Request {

@@ -2,7 +2,7 @@
 // codes, offsets, configs and whatever else does not name a particular cluster. It covers every request and version
 // that both serve, and what compaction leaves. The script run, beside it, starts the two brokers.
 //
-// Each must be a single broker that creates no topics by itself and has no initial rebalance delay. Kafka needs its
+// Each must be a single broker that creates no topics by itself and has no initial rebalance delay or assignment interval. Kafka needs its
 // StandardAuthorizer, with the anonymous user as a super user.
 package main
 

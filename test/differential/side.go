@@ -26,6 +26,7 @@ type side struct {
 	broker      int32
 	topicIDs    map[string][16]byte
 	members     map[string]*member // by group
+	consumer    consumer
 	producer    int64
 	sequence    map[string]int32 // the next one, by partition
 	transactors []*transactor    // by version of the transaction protocol
@@ -191,7 +192,7 @@ func (s *side) findCoordinators() error {
 // take draws the request of a step, which is the same on both sides but for ids, and sends it.
 func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
 	kind, g := step.kind, &generator{Rand: rand.New(&source), side: s, version: step.version}
-	if kind.about == aboutGroups {
+	if kind.about == aboutGroups || kind.about == changesConsumer {
 		if err := s.findCoordinators(); err != nil {
 			return nil, nil, err
 		}
@@ -215,6 +216,8 @@ func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
 	switch kind.about {
 	case changesMetadata:
 		err = s.settle()
+	case changesConsumer:
+		err = s.settleConsumer()
 	case aboutTransactions:
 		err = s.settleTransactions()
 	case endsConnection:

@@ -93,6 +93,10 @@ func (g *generator) describeConfigs() kmsg.Request {
 		r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker,
 			ResourceName: pick(g, fmt.Sprint(g.broker), fmt.Sprint(g.broker), "77", "x"), ConfigNames: []string{"num.partitions", "message.max.bytes", "auto.create.topics.enable"}})
 	}
+	if g.IntN(4) == 0 {
+		r.Resources = append(r.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+			ResourceName: mostly(g, g.prefix+"unused", ""), ConfigNames: []string{"consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"}})
+	}
 	return r
 }
 
@@ -107,6 +111,10 @@ func (g *generator) alterConfigs() kmsg.Request {
 
 func (g *generator) incrementalAlterConfigs() kmsg.Request {
 	return &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: g.IntN(4) == 0, Resources: some(g, func() kmsg.IncrementalAlterConfigsRequestResource {
+		if name, value := g.groupSetting(); g.IntN(5) == 0 {
+			return kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: mostly(g, g.prefix+"unused", ""),
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: value, Op: pick[kmsg.IncrementalAlterConfigOp](g, 0, 0, 1)}}}
+		}
 		return kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: g.adminTopic(),
 			Configs: some(g, func() (c kmsg.IncrementalAlterConfigsRequestResourceConfig) {
 				c.Name, c.Value = g.setting()
@@ -119,5 +127,5 @@ func (g *generator) incrementalAlterConfigs() kmsg.Request {
 }
 
 func (g *generator) listConfigResources() kmsg.Request {
-	return &kmsg.ListConfigResourcesRequest{ResourceTypes: pick(g, []int8{2}, []int8{2, 4, 16}, []int8{3})}
+	return &kmsg.ListConfigResourcesRequest{ResourceTypes: pick(g, []int8{2}, []int8{2, 4, 16}, []int8{3}, []int8{32})}
 }

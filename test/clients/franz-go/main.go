@@ -35,6 +35,8 @@ func main() {
 		takeSteps()
 	case len(args) == 1:
 		readCompacted(args[0])
+	case args[0] == "member":
+		beMember(args[1:])
 	case args[0] == "prepare":
 		prepareCompacted(args[1])
 	case args[1] == "lines":

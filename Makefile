@@ -158,6 +158,8 @@ page: build
 docs:
 	go run ./cmd/cpnode config reference > docs/configuration.md
 	go test ./cmd/cpnode -count=1 -run '^TestMonitoring$$/^reference$$' -update
+	go test ./broker -count=1 -run '^TestAPIVersionsPage$$' -update-page
+	go test ./api -count=1 -run '^TestExamplesPage$$' -update
 
 # Checks what is under deploy/; promtool is in Debian's package prometheus.
 rules:
@@ -181,7 +183,7 @@ bin/venv/bin/kubernetes-validate:
 package-test: build
 	deploy/test/package deb
 
-# Follows docs/deploy.md on three containers, and tries the .rpm and the image; the page says what it needs.
+# Follows docs/deploy.md on three containers, and tries the .rpm and the image; docs/failure-testing.md says what it needs.
 deploy-test: build release manifests
 	go build -o bin/deploy-load ./deploy/test/load
 	deploy/test/package rpm

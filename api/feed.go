@@ -13,7 +13,7 @@ import (
 )
 
 // The broker feed is one HTTP exchange in which both bodies are streams of frames: a length of 4 bytes, big-endian, and
-// so much msgpack. Both directions share a connection, so a load balancer cannot part them. docs/watch.md has the rules.
+// so much msgpack. Both directions share a connection, so a load balancer cannot part them. DESIGN.md has the rules.
 
 const (
 	feedMediaType = "application/vnd.cpnode.feed"

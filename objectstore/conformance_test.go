@@ -117,7 +117,7 @@ func TestStores(t *testing.T) {
 }
 
 // isFileTree is true of the one service that shows its directories: it responds to a directory's name as to an
-// object, lists "a/b" before "a.b", and omits it after "a". docs/object-stores.md says so.
+// object, lists "a/b" before "a.b", and omits it after "a".
 func isFileTree(t *testing.T) bool { return strings.Contains(t.Name(), "/seaweedfs/") }
 
 func putGetStat(t *testing.T, s objectstore.Store) {

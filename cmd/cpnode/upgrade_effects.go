@@ -26,7 +26,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + compaction, err
+	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -37,6 +37,10 @@ file.cleaner.retention.period.ms is set.
 
 const transactionsBegin = `Kafka clients will be able to use transactions. Programs that call find-batches themselves then need
 read_committed, or they serve aborted records.
+`
+
+const featuresBegin = `Groups of the consumer protocol (KIP-848), quotas, defaults for new topics and brokers without disks become
+available. They cost nothing until they are used; classic groups stay as they are.
 `
 
 const heldBackUseTheLog = `Producers that their requests in flight hold back, such as Java's with its defaults, will go through the log:

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// meant are the differences that docs/kafka.md lists, under "Differences from Apache Kafka".
+// meant are the differences that docs/coming-from-kafka.md lists.
 var meant = []*regexp.Regexp{
 	// Records are kept for ever unless a topic says otherwise.
 	regexp.MustCompile(`Configs\[retention\.ms\]\.Value: cpnode "-1", Kafka "604800000"`),

@@ -1,0 +1,34 @@
+package broker
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var updatePage = flag.Bool("update-page", false, "write docs/api-versions.md")
+
+func TestAPIVersionsPage(t *testing.T) {
+	const file = "../docs/api-versions.md"
+	page := "# API versions\n\nThe Kafka requests that brokers serve. `make docs` generates this page from their table. " +
+		"Some are listed only from [feature level](operating.md#upgrade) 7.\n\n| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
+	for _, key := range slices.Sorted(maps.Keys(apis)) {
+		s, level := apis[key], ""
+		if slices.Contains(slices.Concat(transactionAPIs, consumerGroupAPIs), kmsg.Key(key)) {
+			level = "7 "
+		}
+		page += fmt.Sprintf("| %d | %s | %d to %d | %s|\n", key, s.name, s.min, s.max, level)
+	}
+	if *updatePage {
+		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
+	}
+	written, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, page, string(written), "run make docs")
+}

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,15 +36,17 @@ func (c *Coordinator) DescribeConsumers(ctx context.Context, ids []string) []kms
 
 // describe copies the group, and returns what fills in a response outside the lock.
 func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup) {
-	state, epoch, targeting, members := c.state(), c.epoch, c.targeting, make([]consumerMember, 0, len(c.members))
+	state, epoch, targeted, members := c.state(), c.epoch, c.targeting.epoch, make([]consumerMember, 0, len(c.members))
 	for _, m := range c.sorted() {
 		members = append(members, *m)
 	}
 	return func(d *kmsg.ConsumerGroupDescribeResponseGroup) {
-		d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = string(state), epoch, targeting.epoch, cmp.Or(targeting.assignor, assignor.UniformName)
+		votes := map[string]int{}
 		for i := range members {
 			d.Members = append(d.Members, members[i].describe())
+			votes[members[i].Assignor]++
 		}
+		d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = string(state), epoch, targeted, assignor.Preferred(votes)
 	}
 }
 

@@ -8,8 +8,7 @@ import (
 
 // targeting tracks the target of a consumer-type group: who should have which partitions.
 type targeting struct {
-	epoch    int32 // of the last target
-	assignor string
+	epoch int32 // of the last target
 	// topics identifies what that target was computed from; zero after the group was loaded, which keeps no target.
 	topics uint64
 
@@ -92,7 +91,7 @@ func (c *consumerGroup) install(j *job) {
 		c.group.term.metrics.rebalances.Inc()
 		c.group.log().Info("kafka: a consumer group has a new target assignment", "epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
 	}
-	c.targeting.epoch, c.targeting.assignor, c.targeting.topics = j.epoch, j.assignor, j.topics
+	c.targeting.epoch, c.targeting.topics = j.epoch, j.topics
 }
 
 // job computes one target from a copy of the group.

@@ -62,6 +62,8 @@ func (s *side) collect(f facts, path string, v reflect.Value) {
 		f[path] = batchesIn(v.Bytes())
 	case (strings.HasSuffix(path, "Timestamp") || strings.HasSuffix(path, "Time")) && v.Int() > firstTimestamp+1e9:
 		f[path] = "now"
+	case strings.HasSuffix(path, "SubscribedTopics"):
+		f[path] = strings.ReplaceAll(fmt.Sprint(slices.Sorted(slices.Values(v.Interface().([]string)))), s.prefix, "")
 	case strings.HasSuffix(path, "SessionID"):
 		f[path] = fmt.Sprint(v.Int() != 0)
 	default:

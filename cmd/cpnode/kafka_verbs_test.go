@@ -93,6 +93,7 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 	for name, test := range map[string]func(*testing.T){
 		"produce": g.testProduce, "large and binary records": g.testBytes, "positions": g.testPositions, "transactions": g.testTransactions,
 		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset, "logins": g.testLogins, "topics and brokers": g.testLists,
+		"consumer protocol": g.testConsumerProtocol,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -223,6 +224,23 @@ func (g *guardedNode) testMembers(t *testing.T) {
 		{exitOK, "", "group list" + g.watcher, `g-members +Stable +1 +3 +- +t-members\n`},
 		{exitFailed, "", "group reset g-members --to start -y" + g.reader, "stop its consumers"},
 		{exitFailed, "", "group delete g-members -y" + g.deleter, "stop its consumers"},
+	})
+}
+
+func (g *guardedNode) testConsumerProtocol(t *testing.T) {
+	g.topic(t, "t-next", "1\n2\n")
+	member := g.client(t, kgo.ConsumerGroup("g-next"), kgo.ConsumeTopics("t-next"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer())
+	require.NoError(t, member.CommitRecords(t.Context(), member.PollRecords(t.Context(), 1).Records()...))
+	runSteps(t, []step{
+		{exitOK, "", "group describe g-next" + g.watcher, `1 member, consumer protocol(?s).*t-next +0 +1 +2 +1 +- +#1 .* t-next:0\n$`},
+		{exitOK, "", "group list" + g.watcher, `g-next +\w+ +1 +1 `},
+		{exitFailed, "", "group reset g-next --to start -y" + g.reader, "stop its consumers"},
+	})
+	member.Close()
+	runSteps(t, []step{
+		{exitOK, "", "group reset g-next --to start -y" + g.reader, "t-next +0 +1 +0 "},
+		{exitOK, "", "topic consume t-next -g g-next -e" + g.reader, "^1\n2\n$"},
+		{exitOK, "", "group delete g-next -y" + g.deleter, "deleted"},
 	})
 }
 

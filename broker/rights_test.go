@@ -53,7 +53,7 @@ type target struct {
 func (a target) request(key kmsg.Key, version int16) kmsg.Request {
 	r := key.Request()
 	fillIn(reflect.ValueOf(r).Elem(), map[string][]any{
-		"Topic": {a.topic, &a.topic}, "TopicNames": {[]string{a.topic}}, "TopicID": {a.id}, "ResourceName": {a.topic, &a.topic},
+		"Topic": {a.topic, &a.topic}, "TopicNames": {[]string{a.topic}}, "SubscribedTopicNames": {[]string{a.topic}}, "TopicID": {a.id}, "ResourceName": {a.topic, &a.topic},
 		"Group": {a.group}, "Groups": {[]string{a.group}}, "CoordinatorKey": {a.group}, "CoordinatorKeys": {[]string{a.group}},
 		"TransactionalID": {a.transaction}, "TransactionalIDs": {[]string{a.transaction}},
 		"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"}, "Name": {"x"},

@@ -75,7 +75,7 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 func suggestCommands(out io.Writer, kafka, http string) {
 	fmt.Fprintf(out, "Ready. Try:\n")
 	if kafka != "" {
-		fmt.Fprintf(out, "  echo hello | kcat -b %s -t greetings -P; kcat -b %[1]s -t greetings -C -e\n", kafka)
+		fmt.Fprintf(out, "  echo hello | %s topic produce greetings --endpoints %s\n  %[1]s topic consume greetings --exit --endpoints %[2]s\n", program, http)
 	}
 	fmt.Fprintf(out, "  %s topic create orders --partitions 3 --endpoints %s\n", program, http)
 	fmt.Fprintf(out, "  %s/ui in a browser\n", http)

@@ -79,6 +79,10 @@ func TestMetadataCreatesTopicsAndNamesInvalidOnes(t *testing.T) {
 		require.Equal(t, kerr.InvalidTopicException, ask(1, name))
 		require.Equal(t, kerr.InvalidTopicException, ask(12, name))
 	}
+	require.NoError(t, ask(1, "__consumer_offsets"))
+	for _, topic := range l.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics {
+		require.Equal(t, *topic.Topic != "orders", topic.IsInternal, *topic.Topic)
+	}
 }
 
 // A message that quoted the whole name would be longer than a string of the protocol.

@@ -74,7 +74,7 @@ type describedPage struct {
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
 	known := topicMetadata(d.leaders, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	t.Topic, t.TopicID = known.Topic, known.TopicID
+	t.Topic, t.TopicID, t.IsInternal = known.Topic, known.TopicID, known.IsInternal
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)
 	for i := range known.Partitions {
 		from := &known.Partitions[i]

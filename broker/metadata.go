@@ -123,6 +123,8 @@ func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopi
 func topicMetadata(l cluster.Leaders, leaderEpoch int32, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
+	// As in Kafka, the name decides: clients leave a copy of these topics out of lists and expressions.
+	t.IsInternal = info.TopicName == "__consumer_offsets" || info.TopicName == "__transaction_state"
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
 	replicas := l.Replicas()
 	for i := range t.Partitions {

@@ -80,8 +80,8 @@ func (c *Config) setProtocols(all []kafkaListenerConfig) error {
 		switch l.Protocol = cmp.Or(mapped[l.Name], l.Name); {
 		case !slices.Contains(protocols, l.Protocol):
 			return fmt.Errorf("%s: the listener %s has no security protocol; add %[2]s:PLAINTEXT, or SSL, SASL_PLAINTEXT or SASL_SSL", protocolMapKey, l.Name)
-		// Earlier releases send clients to these two by whether they use TLS.
-		case l.Name == ops.ProtocolPlaintext && l.UsesTLS(), l.Name == ops.ProtocolSSL && !l.UsesTLS():
+		// Earlier releases send clients to these two by whether they use TLS, so they are registered without a protocol.
+		case (l.Name == ops.ProtocolPlaintext || l.Name == ops.ProtocolSSL) && l.Protocol != l.Name:
 			return fmt.Errorf("%s: a listener named %s cannot use %s; give it another name", protocolMapKey, l.Name, l.Protocol)
 		}
 	}

@@ -63,7 +63,8 @@ func (r *blockReader) next() bool {
 		r.byte()
 		span = r.int()
 	}
-	b.ID += uint64(r.int())
+	step := r.int()
+	b.ID += uint64(step)
 	b.BaseOffset = b.LastOffset + 1
 	b.LastOffset = b.BaseOffset + int64(r.uint())
 	b.FileID += uint64(r.int())
@@ -75,7 +76,7 @@ func (r *blockReader) next() bool {
 	if b.AppendedFrom = 0; spans {
 		b.AppendedFrom = b.LogAppendTimestamp - span
 	}
-	if b.LastOffset < b.BaseOffset {
+	if b.LastOffset < b.BaseOffset || step == 0 {
 		r.bad = true
 	}
 	return !r.bad

@@ -191,7 +191,10 @@ func TestCheckNamesTheDamage(t *testing.T) {
 		{"block under a later key", block(2, func(key *[]byte, _ *[]Batch) { (*key)[15]++ }), "not the block's first offset"},
 		{"block under an earlier key", block(2, func(key *[]byte, _ *[]Batch) { (*key)[15]-- }), "not the block's first offset"},
 		{"block of one batch too few", block(2, func(_ *[]byte, b *[]Batch) { *b = (*b)[:len(*b)-1] }), "the previous block is not full"},
-		{"block of one batch too many", block(2, func(_ *[]byte, b *[]Batch) { *b = append(*b, (*b)[len(*b)-1]) }), "overlaps the next one"},
+		{"block of one batch too many", block(2, func(_ *[]byte, b *[]Batch) {
+			*b = append(*b, (*b)[len(*b)-1])
+			(*b)[len(*b)-1].ID++
+		}), "overlaps the next one"},
 		{"block without batches", block(2, func(_ *[]byte, b *[]Batch) { *b = nil }), "the block is empty"},
 		{"batch id out of order", block(2, func(_ *[]byte, b *[]Batch) { (*b)[3].ID = 1 }), "id that is out of order"},
 		{"batch of no file", block(2, func(_ *[]byte, b *[]Batch) { (*b)[3].FileID = 999 }), "file 999 is missing, 1 batches"},

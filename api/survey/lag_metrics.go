@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// MaxLagSeries is how many pairs of a group and a topic have metrics: those with the highest lag.
+	// MaxLagSeries is how many pairs of a group and a topic have metrics.
 	MaxLagSeries = 2000
 	// scrapePatience is how long a scrape waits for the walk that it started.
 	scrapePatience = 2 * time.Second
@@ -17,13 +17,13 @@ const (
 
 var (
 	lagRecords = prometheus.NewDesc("cpnode_consumer_group_lag_records",
-		"Records after a group's committed offsets in a topic. On the leader only, for the 2,000 pairs with the highest lag.", []string{"group", "topic"}, nil)
+		"Records after a group's committed offsets in a topic. On the leader only, for 2,000 pairs: groups with members first, then by lag.", []string{"group", "topic"}, nil)
 	lagSeconds = prometheus.NewDesc("cpnode_consumer_group_lag_seconds",
 		"Age of the oldest of those records, or an upper bound of it.", []string{"group", "topic"}, nil)
 	lagMembers = prometheus.NewDesc("cpnode_consumer_group_members",
 		"Members of each group that has lag metrics.", []string{"group"}, nil)
 	lagOmitted = prometheus.NewDesc("cpnode_consumer_group_lag_omitted",
-		"Pairs of a group and a topic that have no lag metrics because 2,000 others have more lag.", nil, nil)
+		"Pairs of a group and a topic that have no lag metrics because 2,000 others come first.", nil, nil)
 )
 
 // LagMetrics exports the lag of consumer groups while exports returns true: one node does, so that the bound on the
@@ -92,7 +92,7 @@ type lagPair struct {
 	topicLag
 }
 
-// lagPairs has the highest lag first.
+// lagPairs has the highest lag first. Groups without members come last: their lag grows until they expire.
 func (s *Survey) lagPairs() (pairs []lagPair) {
 	for i := range s.all.Groups {
 		g := &s.all.Groups[i]
@@ -103,6 +103,8 @@ func (s *Survey) lagPairs() (pairs []lagPair) {
 			}
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b lagPair) int { return cmp.Or(cmp.Compare(b.ms, a.ms), cmp.Compare(b.records, a.records)) })
+	slices.SortStableFunc(pairs, func(a, b lagPair) int {
+		return cmp.Or(cmp.Compare(min(b.group.Members, 1), min(a.group.Members, 1)), cmp.Compare(b.ms, a.ms), cmp.Compare(b.records, a.records))
+	})
 	return pairs
 }

@@ -103,3 +103,11 @@ func TestLagMetrics(t *testing.T) {
 	series(`lag_omitted 0`, prefix+"records", prefix+"omitted")
 	require.Equal(t, reads, s.reads.Load())
 }
+
+func TestAbandonedGroupsHideNoLiveOne(t *testing.T) {
+	s := &Survey{all: Overview{Groups: []GroupLag{
+		{GroupID: "abandoned", topics: []string{"a"}, lags: []topicLag{{9, 9000}}},
+		{GroupID: "live", Members: 1, topics: []string{"a"}, lags: []topicLag{{1, 1000}}},
+	}}}
+	require.Equal(t, "live", s.lagPairs()[0].group.GroupID)
+}

@@ -118,7 +118,7 @@ func (b *beat) report() report {
 	if b.Topics == nil {
 		return report{}
 	}
-	return report{joins: b.MemberEpoch == joinEpoch, uses: func(p partition.Partition) bool {
+	return report{complete: b.full(), uses: func(p partition.Partition) bool {
 		_, listed := b.listed.Find(p.Log())
 		return listed
 	}}

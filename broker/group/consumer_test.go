@@ -34,7 +34,7 @@ func TestConsumerProtocol(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
 		"release before grant": testReleaseBeforeGrant, "lost answers": testLostAnswers, "timeouts": testMemberTimeouts, "static": testStaticTakeOver,
 		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
-		"config": testGroupConfig, "admin": testConsumerAdmin,
+		"lost grant": testLostGrant, "bad joins": testBadJoins, "config": testGroupConfig, "admin": testConsumerAdmin,
 	})
 }
 
@@ -85,6 +85,53 @@ func testLostAnswers(t *testing.T, w *world) {
 	a.epoch, a.has = joinEpoch, nil
 	require.NoError(t, a.step())
 	require.Equal(t, []int{int(epoch), 6}, []int{int(a.epoch), len(a.holds())}, "it joins again under its id")
+}
+
+func testLostGrant(t *testing.T, w *world) {
+	a, b := w.modern("a", "t"), w.modern("b", "t")
+	w.settle([]int{4}, a)
+	epoch := w.describe().Epoch
+	w.topic("t", 8)
+	w.eventually("a new target", func() bool { return w.describe().AssignmentEpoch > epoch })
+	a.unheard = true
+	require.NoError(t, a.step())
+	require.NoError(t, b.step())
+	w.idle()
+	require.NoError(t, a.step())
+	require.NoError(t, b.step())
+	require.Equal(t, []int{4, 4}, []int{len(a.holds()), len(b.holds())}, "a never had what it loses, so it will report no release")
+}
+
+func testBadJoins(t *testing.T, w *world) {
+	join := func(id string, owned int) *kmsg.JoinGroupResponse {
+		says := kmsg.ConsumerMemberMetadata{Version: 3, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Partitions: make([]int32, owned)}}}
+		return w.Join(t.Context(), Client{}, &kmsg.JoinGroupRequest{Version: 9, Group: w.id, MemberID: id, ProtocolType: consumerProtocol, SessionTimeoutMillis: 45_000,
+			Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: says.AppendTo(nil)}}})
+	}
+	a := w.modern("a", "t")
+	w.settle([]int{4}, a)
+	require.Equal(t, kerr.InconsistentGroupProtocol.Code, join("", 1<<20).ErrorCode, "too large")
+
+	promised := join("", 0).MemberID
+	b := w.modern(promised, "t").static("i")
+	require.NoError(t, b.step())
+	require.Equal(t, kerr.UnknownMemberID.Code, join(promised, 0).ErrorCode, "the id is taken")
+
+	require.NoError(t, a.send(a.bare(leaveEpoch)))
+	require.NoError(t, b.send(b.bare(leaveEpoch)))
+	w.idle()
+	require.Equal(t, kerr.UnknownMemberID.Code, join("stranger", 0).ErrorCode)
+	require.Equal(t, "Empty", w.describe().State, "a refusal does not change the type")
+}
+
+func TestPatterns(t *testing.T) {
+	p, err := compilePattern(`a|a-.*?|\Qb)`)
+	require.NoError(t, err)
+	for topic, matches := range map[string]bool{"a": true, "a-long": true, "b)": true, "ab": false, "xa": false} {
+		require.Equal(t, matches, p.matches(topic), topic)
+	}
+	_, err = compilePattern(strings.Repeat(`(?i:[B-\x{1E942}])`, maxWideRunes+1))
+	require.ErrorContains(t, err, "beyond ASCII")
 }
 
 func testMemberTimeouts(t *testing.T, w *world) {

@@ -104,7 +104,7 @@ func (v *conversion) readMembers() error {
 
 func (v *conversion) readMember(m *member) (s subscription, row memberRow, err error) {
 	var given kmsg.ConsumerMemberAssignment
-	s, ok := readSubscription(m.protocols)
+	s, ok := v.term.readSubscription(m.protocols)
 	switch {
 	case !ok || len(m.assignment) > 0 && given.ReadFrom(m.assignment) != nil:
 		return s, row, errUnreadable
@@ -124,7 +124,7 @@ func (v *conversion) readMember(m *member) (s subscription, row memberRow, err e
 }
 
 var (
-	errUnreadable = errors.New("its subscription or assignment cannot be read")
+	errUnreadable = errors.New("its subscription or assignment is malformed or too large")
 	errUserData   = errors.New("its assignment has user data, which only its own assignor understands")
 )
 

@@ -74,7 +74,7 @@ func (t *term) retargetNaming(names []string, unknown, permissions bool) map[*co
 
 func (t *term) retargetMatching(groups map[*consumerGroup][]*pattern, names []string) {
 	maps.DeleteFunc(groups, func(_ *consumerGroup, patterns []*pattern) bool {
-		return !slices.ContainsFunc(patterns, func(p *pattern) bool { return slices.ContainsFunc(names, p.matcher.MatchString) })
+		return !slices.ContainsFunc(patterns, func(p *pattern) bool { return slices.ContainsFunc(names, p.matches) })
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -100,6 +100,10 @@ func (g *group) join(j *joining) {
 		g.joinClassic(j)
 	case g.phase != empty:
 		g.consumer.join(j)
+	case j.MemberID != "" && g.pending[j.MemberID].IsZero():
+		j.refuse(kerr.UnknownMemberID.Code)
+	case j.ProtocolType == "" || len(j.protocols) == 0:
+		j.refuse(kerr.InconsistentGroupProtocol.Code)
 	case g.storing.running: // an empty group takes the type of whoever joins, once it is stored as empty
 		j.refuse(kerr.CoordinatorLoadInProgress.Code)
 	default:

@@ -22,11 +22,12 @@ type subscription struct {
 // lastVersion of subscriptions and assignments that is known here. Later ones only add fields.
 const lastVersion = 3
 
-func readSubscription(protocols []protocol) (s subscription, ok bool) {
+// readSubscription runs under the lock of all groups, so it reads no more than a row could hold.
+func (c *Coordinator) readSubscription(protocols []protocol) (s subscription, ok bool) {
 	for _, p := range protocols {
 		s.protocols = append(s.protocols, p.Name)
 	}
-	return s, len(protocols) > 0 && s.ReadFrom(protocols[0].Metadata) == nil && s.Version >= 0
+	return s, len(protocols) > 0 && len(protocols[0].Metadata) <= c.maxStateBytes() && s.ReadFrom(protocols[0].Metadata) == nil && s.Version >= 0
 }
 
 func (s *subscription) profile(id string, instance *string, client Client, session, rebalance time.Duration) profile {
@@ -46,13 +47,13 @@ func (s *subscription) report() report {
 			owned[named{t.Topic, number}] = true
 		}
 	}
-	return report{joins: true, uses: func(p partition.Partition) bool { return owned[named{p.Topic.Name, p.Number}] }}
+	return report{complete: true, uses: func(p partition.Partition) bool { return owned[named{p.Topic.Name, p.Number}] }}
 }
 
 func (c *consumerGroup) join(j *joining) {
 	g := c.group
 	_, isPending := g.pending[j.MemberID]
-	s, ok := readSubscription(j.protocols)
+	s, ok := g.term.readSubscription(j.protocols)
 	switch {
 	case !ok || j.ProtocolType != consumerProtocol || !slices.ContainsFunc(s.protocols, func(name string) bool { return g.supported[name] == c.classic }):
 		j.refuse(kerr.InconsistentGroupProtocol.Code)
@@ -62,7 +63,7 @@ func (c *consumerGroup) join(j *joining) {
 		g.promise(j)
 	case j.MemberID == "":
 		c.joinAs(c.static[text(j.InstanceID)], newID(j), j, &s)
-	case isPending && j.InstanceID == nil:
+	case isPending && j.InstanceID == nil && c.members[j.MemberID] == nil: // else a ConsumerGroupHeartbeat took the id
 		delete(g.pending, j.MemberID)
 		c.joinAs(nil, j.MemberID, j, &s)
 	default:

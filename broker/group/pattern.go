@@ -32,10 +32,18 @@ type pattern struct {
 // maxInstructions bounds an expression: a short one with counted repetitions can compile to a hundred megabytes.
 const maxInstructions, instructionBytes = 50_000, 48
 
+// wideRunes can end a range of a hundred thousand characters, whose case the parser folds one by one.
+var wideRunes = regexp.MustCompile(`[^[:ascii:]]|\\x\{|\\[pP]`)
+
+const maxWideRunes = 32
+
 // compilePattern returns nil for the empty expression, with which a member ends such a subscription.
 func compilePattern(expression string) (*pattern, error) {
 	if expression == "" {
 		return nil, nil
+	}
+	if len(wideRunes.FindAllStringIndex(expression, maxWideRunes+1)) > maxWideRunes {
+		return nil, fmt.Errorf("it has more than %d characters or classes beyond ASCII, which no topic name has", maxWideRunes)
 	}
 	parsed, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
@@ -45,9 +53,19 @@ func compilePattern(expression string) (*pattern, error) {
 	if size > maxInstructions {
 		return nil, fmt.Errorf("it compiles to more than %d instructions", maxInstructions)
 	}
-	// The printed form, because the client's could close the bracket or quote what follows it.
-	matcher, err := regexp.Compile(`^(?:` + parsed.String() + `)$`)
-	return &pattern{matcher: matcher, bytes: size * instructionBytes}, err
+	// Without anchors, because the client's text could quote what follows it.
+	matcher, err := regexp.Compile(expression)
+	if err != nil {
+		return nil, err
+	}
+	matcher.Longest()
+	return &pattern{matcher: matcher, bytes: size * instructionBytes}, nil
+}
+
+// matches reports whether the expression matches the whole name.
+func (p *pattern) matches(topic string) bool {
+	at := p.matcher.FindStringIndex(topic)
+	return at != nil && at[0] == 0 && at[1] == len(topic)
 }
 
 func instructions(r *syntax.Regexp) int {
@@ -61,7 +79,7 @@ func instructions(r *syntax.Regexp) int {
 // subscribes reports whether a member names a topic, or has an expression that matches it.
 func (c *consumerGroup) subscribes(topic string) bool {
 	for _, p := range c.patterns {
-		if p.matcher.MatchString(topic) {
+		if p.matches(topic) {
 			return true
 		}
 	}

@@ -14,8 +14,9 @@ import (
 type report struct {
 	// uses is nil if the request does not say.
 	uses func(partition.Partition) bool
-	// joins says that no assignment is on its way to the member, so what it does not use can go at once.
-	joins bool
+	// complete says that the member joins, or has lost an answer. No assignment is on its way to it, so what it does
+	// not use can go at once. It must: the member would see no change, and never report a release.
+	complete bool
 }
 
 func (r report) released(partitions partition.Set) bool {
@@ -38,7 +39,7 @@ func (c *consumerGroup) reconcile(m *consumerMember, r report) (changed bool) {
 	kept, surplus, lacking := partition.Diff(m.Assigned, m.target)
 	if len(surplus) > 0 {
 		m.Assigned, m.Revoking, changed = kept, surplus, true
-		if !r.joins || !r.released(surplus) {
+		if !r.complete || !r.released(surplus) {
 			c.awaitRelease(m)
 			return true
 		}

@@ -82,11 +82,11 @@ func (r *resolver) matched(ctx context.Context, p *pattern) ([]catalog.Entry, er
 	all, err := r.catalog.All(ctx)
 	var found []catalog.Entry
 	for _, e := range all {
-		if p.matcher.MatchString(e.Name) {
+		if p.matches(e.Name) {
 			found = append(found, e)
 		}
 	}
-	r.matches[p] = r.updated(found, p.matcher.MatchString)
+	r.matches[p] = r.updated(found, p.matches)
 	return r.matches[p], err
 }
 

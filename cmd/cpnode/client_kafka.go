@@ -23,7 +23,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// registrationPatience is how long the broker of a node that has just started may take to register.
+// registrationPatience is how long a node that has just started may take to listen, and its broker to register.
 const registrationPatience = 2 * time.Second
 
 // kafkaFlags are what a verb takes that speaks the Kafka protocol.
@@ -204,6 +204,9 @@ func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclie
 func awaitBrokers(ctx context.Context, http *api.Client) ([]api.BrokerStatus, error) {
 	for deadline := time.Now().Add(registrationPatience); ; sleep.For(ctx, 50*time.Millisecond) {
 		brokers, err := http.Brokers(ctx)
+		if errors.Is(err, syscall.ECONNREFUSED) && time.Now().Before(deadline) {
+			continue
+		}
 		if ops.HasCode(err, ops.UnknownOperation) {
 			return nil, errors.New("the node runs an earlier release, which does not report its Kafka address: use --bootstrap-server")
 		}

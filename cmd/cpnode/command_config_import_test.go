@@ -83,6 +83,10 @@ func TestConfigImport(t *testing.T) {
 	require.Equal(t, "PLAINTEXT://:9092", imported.Settings["listeners"])
 	require.NotContains(t, imported.Settings, "kafka.insecure")
 	require.Contains(t, report, "cpnode's keeps them")
+
+	imported, report = importing(t, "node.id=1\nlog.retention.ms=${RETENTION}\nlog.retention.hours=1")
+	require.NotContains(t, imported.Settings, "log.retention.hours")
+	require.Contains(t, report, "log.retention.ms overrides it")
 }
 
 func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {

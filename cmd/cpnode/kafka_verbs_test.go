@@ -27,8 +27,8 @@ import (
 
 // guardedNode has access control on, and users with only the permissions that each verb needs. The fields are flags.
 type guardedNode struct {
-	kafka                                           string
-	nobody, admin, writer, reader, watcher, deleter string
+	kafka                                                     string
+	nobody, admin, writer, reader, watcher, deleter, observer string
 }
 
 func startGuardedNode(t *testing.T) *guardedNode {
@@ -41,11 +41,12 @@ func startGuardedNode(t *testing.T) *guardedNode {
 		flags *string
 		acls  []string
 	}{
-		"admin":   {&g.admin, nil},
-		"writer":  {&g.writer, []string{"write --topic t-*"}},
-		"reader":  {&g.reader, []string{"read --topic t-*", "read --group g-*"}},
-		"watcher": {&g.watcher, []string{"describe --topic t-*", "describe --group g-*"}},
-		"deleter": {&g.deleter, []string{"delete --group g-*"}},
+		"admin":    {&g.admin, nil},
+		"writer":   {&g.writer, []string{"write --topic t-*"}},
+		"reader":   {&g.reader, []string{"read --topic t-*", "read --group g-*"}},
+		"watcher":  {&g.watcher, []string{"describe --topic t-*", "describe --group g-*"}},
+		"deleter":  {&g.deleter, []string{"delete --group g-*"}},
+		"observer": {&g.observer, []string{"describe --cluster", "describe --group g-next"}},
 	} {
 		typing(t, exitOK, "open sesame\n", fmt.Sprintf("user add %s --admin=%t%s", name, u.acls == nil, owner))
 		for _, acl := range u.acls {
@@ -234,6 +235,8 @@ func (g *guardedNode) testConsumerProtocol(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "group describe g-next" + g.watcher, `1 member, consumer protocol(?s).*t-next +0 +1 +2 +1 +- +#1 .* t-next:0\n$`},
 		{exitOK, "", "group list" + g.watcher, `g-next +\w+ +1 +1 `},
+		{exitOK, "", "topic consume t-next -g g-hidden -n 1" + g.reader, `1\n`},
+		{exitOK, "", "group list" + g.observer, `TOPICS\ng-next .*\n$`},
 		{exitFailed, "", "group reset g-next --to start -y" + g.reader, "stop its consumers"},
 	})
 	member.Close()

@@ -57,7 +57,34 @@ type GroupPartition struct {
 // GroupIDs are those that the user may describe, sorted.
 func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 	listed, err := acrossFailover(ctx, func() (kadm.ListedGroups, error) { return c.admin.ListGroups(ctx) })
-	return listed.Groups(), err
+	if err != nil {
+		return nil, err
+	}
+	// Who may describe the cluster is told of all groups. Their offsets in no topic tell which of them are allowed.
+	var ids []string
+	for some := range slices.Chunk(listed.Groups(), groupsAtOnce) {
+		r := kmsg.NewPtrOffsetFetchRequest()
+		for _, id := range some {
+			g := kmsg.NewOffsetFetchRequestGroup()
+			g.Group, g.Topics = id, []kmsg.OffsetFetchRequestGroupTopic{}
+			r.Groups = append(r.Groups, g)
+		}
+		refused := map[string]bool{}
+		for _, shard := range c.kafka.RequestSharded(ctx, r) {
+			if asked, ok := shard.Req.(*kmsg.OffsetFetchRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+				for _, g := range asked.Groups {
+					refused[g.Group] = true
+				}
+			}
+			if answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok && answer != nil {
+				for _, g := range answer.Groups {
+					refused[g.Group] = g.ErrorCode == kerr.GroupAuthorizationFailed.Code
+				}
+			}
+		}
+		ids = append(ids, slices.DeleteFunc(some, func(id string) bool { return refused[id] })...)
+	}
+	return ids, ctx.Err()
 }
 
 // Group describes one group.
@@ -274,18 +301,20 @@ func (g *Group) setLag(spans map[string]map[int32]span) {
 }
 
 // SetTimeLag takes the lag in milliseconds of each partition that is behind from lagMs, which may return Unknown.
-// The group's is the highest that is known.
+// The group's is the highest, and unknown if any is.
 func (g *Group) SetTimeLag(lagMs func(topic string, partition int32) int64) {
-	if g.LagMs = 0; g.LagRecords > 0 {
-		g.LagMs = Unknown
-	}
+	g.LagMs = 0
+	unknown := false
 	for i := range g.Partitions {
 		if p := &g.Partitions[i]; p.LagRecords == 0 {
 			p.LagMs = 0
 		} else {
 			p.LagMs = lagMs(p.Topic, p.Partition)
-			g.LagMs = max(g.LagMs, p.LagMs)
+			g.LagMs, unknown = max(g.LagMs, p.LagMs), unknown || p.LagRecords > 0 && p.LagMs == Unknown
 		}
+	}
+	if unknown {
+		g.LagMs = Unknown
 	}
 }
 

@@ -60,7 +60,11 @@ func (c *clients) work(ctx context.Context) {
 		c.working.Go(func() { produce(ctx, producer, topic, records) })
 	}
 	for i, r := range readers {
-		consumer := c.connect(kgo.WithContext(ctx), kgo.ClientID(fmt.Sprintf("%s-%d", r.group, i)), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second))
+		options := []kgo.Opt{kgo.WithContext(ctx), kgo.ClientID(fmt.Sprintf("%s-%d", r.group, i)), kgo.ConsumerGroup(r.group), kgo.ConsumeTopics(r.topic), kgo.AutoCommitInterval(time.Second)}
+		if r.group == "shipping" {
+			options = append(options, kgo.ServerSideBalancer())
+		}
+		consumer := c.connect(options...)
 		c.working.Go(func() {
 			for sleep.For(ctx, beat) == nil {
 				consumer.PollRecords(ctx, r.records)

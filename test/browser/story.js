@@ -132,6 +132,13 @@ await tell({
     await tab('Partitions');
     await sees('th', 'End offset');
     await picture('topic');
+    await tab('Consumers');
+    await page.getByRole('link', { name: 'shipping' }).first().click();
+    await sees('.head', /consumer protocol.*uniform assignor.*epoch/);
+    await sees('tr', /shipping-1.*127\.0\.0\.1orders \d/);
+    await picture('group-consumer');
+    await page.goBack();
+    await tab('Partitions');
   },
 
   async 'records are paged, filtered and followed'() {

@@ -83,6 +83,24 @@ func (m *importer) importValues() {
 			m.todo("%s on line %d was not imported: %s.", p.Key, p.Line, m.handled[p.Key])
 		}
 	}
+	m.dropOverriddenRetention()
+}
+
+// dropOverriddenRetention keeps a key that had no effect in Kafka from deleting records here.
+func (m *importer) dropOverriddenRetention() {
+	var lost string
+	for _, key := range []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"} {
+		switch _, set := m.Settings[key]; {
+		case m.from.Get(key) == "":
+		case !set:
+			lost = key
+		case lost == "":
+			return
+		case m.handled[key] == "":
+			m.handled[key] = lost + " overrides it"
+			delete(m.Settings, key)
+		}
+	}
 }
 
 // kafkaValue is a value as cpnode spells it.

@@ -28,11 +28,11 @@ func (s Set) Size() (bytes int) {
 	return bytes
 }
 
-// Within is the first partitions whose Size is at most bytes.
+// Within is the first partitions that take at most bytes, even as two sets, each of which names every topic.
 func (s Set) Within(bytes int) Set {
 	n := 0
 	for t, partitions := range s.Topics() {
-		bytes -= topicBytes + len(t.Name)
+		bytes -= 2 * (topicBytes + len(t.Name))
 		fit := min(len(partitions), max(0, bytes)/partitionBytes)
 		n, bytes = n+fit, bytes-len(partitions)*partitionBytes
 	}

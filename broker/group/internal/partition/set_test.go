@@ -31,8 +31,9 @@ func TestSets(t *testing.T) {
 		require.ElementsMatch(t, a, decoded)
 		require.LessOrEqual(t, len(encoded), a.Size())
 		room := rapid.IntRange(0, a.Size()).Draw(t, "room")
-		require.LessOrEqual(t, a.Within(room).Size(), room)
-		require.Len(t, a.Within(a.Size()), len(a))
+		kept, revoked, _ := Diff(a.Within(room), b)
+		require.LessOrEqual(t, kept.Size()+revoked.Size(), room)
+		require.Len(t, a.Within(2*a.Size()), len(a))
 		if len(encoded) > 0 {
 			_, err = Decode(encoded[:len(encoded)-1], 200)
 			require.Error(t, err)

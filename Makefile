@@ -136,6 +136,7 @@ clients: build
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/clients/compacted)
 	$(if $(ADDR),,test/clients/upgrade)
+	$(if $(ADDR),,test/clients/rolling)
 	$(if $(ADDR),,test/clients/groups)
 	$(if $(ADDR),,test/clients/latency)
 	$(if $(ADDR),,test/clients/listeners)

@@ -132,7 +132,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"if m := g.members[a.MemberID]; m != nil {", "for _, m := range g.members {",
 		kafka(60, checker.CheckOwners, "transfer")},
 	{"commits of groups answered before they are carried out", "broker/group/commits.go",
-		"	last, now := &g.committed, t.now()\n", "	w.finish(0)\n	last, now := &g.committed, t.now()\n",
+		"	last, now := g.lastCommit(w.Member), t.now()\n", "	w.finish(0)\n	last, now := g.lastCommit(w.Member), t.now()\n",
 		kafka(40, checker.CheckResumed)},
 	{"delete-records answered and not done, for Kafka clients", "ops/delete_records.go",
 		"d.log.LogStartOffset = max(d.log.LogStartOffset, start)",
@@ -245,7 +245,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"groups: late write applied", "ops/put_group.go",
 		"r.Follows != g.Sequence || ", "", groups("late-writes", grouped.NeedlessMove)},
 	{"groups: expression not anchored", "broker/group/pattern.go",
-		"`)$`", "`)`", groups("churn", grouped.NotSubscribed)},
+		" && at[1] == len(topic)", "", groups("churn", grouped.NotSubscribed)},
 	{"groups: classic holdings forgotten at conversion", "broker/group/convert.go",
 		"		c.add(row, nil).unstored", "		row.Assigned, row.Revoking = nil, nil\n		c.add(row, nil).unstored", groups("convert", grouped.TwoOwners)},
 }

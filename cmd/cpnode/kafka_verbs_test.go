@@ -46,7 +46,7 @@ func startGuardedNode(t *testing.T) *guardedNode {
 		"reader":   {&g.reader, []string{"read --topic t-*", "read --group g-*"}},
 		"watcher":  {&g.watcher, []string{"describe --topic t-*", "describe --group g-*"}},
 		"deleter":  {&g.deleter, []string{"delete --group g-*"}},
-		"observer": {&g.observer, []string{"describe --cluster", "describe --group g-next"}},
+		"observer": {&g.observer, []string{"describe --cluster", "describe --group g-next", "describe --group g-seen"}},
 	} {
 		typing(t, exitOK, "open sesame\n", fmt.Sprintf("user add %s --admin=%t%s", name, u.acls == nil, owner))
 		for _, acl := range u.acls {
@@ -236,7 +236,9 @@ func (g *guardedNode) testConsumerProtocol(t *testing.T) {
 		{exitOK, "", "group describe g-next" + g.watcher, `1 member, consumer protocol(?s).*t-next +0 +1 +2 +1 +- +#1 .* t-next:0\n$`},
 		{exitOK, "", "group list" + g.watcher, `g-next +\w+ +1 +1 `},
 		{exitOK, "", "topic consume t-next -g g-hidden -n 1" + g.reader, `1\n`},
-		{exitOK, "", "group list" + g.observer, `TOPICS\ng-next .*\n$`},
+		{exitOK, "", "topic consume t-next -g g-seen -n 1" + g.reader, `1\n`},
+		{exitOK, "", "group list" + g.observer, `TOPICS\ng-seen .*\n$`},
+		{exitFailed, "", "group describe g-next" + g.observer, "describe on the topics of group g-next"},
 		{exitFailed, "", "group reset g-next --to start -y" + g.reader, "stop its consumers"},
 	})
 	member.Close()

@@ -89,7 +89,10 @@ func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 
 // Group describes one group.
 func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
-	found, err := c.Groups(ctx, id)
+	found, err := c.groups(ctx, id)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, fmt.Errorf("%s: requires the permission describe on the topics of group %s", kerr.TopicAuthorizationFailed.Message, id)
+	}
 	if err != nil || len(found) == 0 {
 		return nil, cmp.Or(denied(err, "describe", "", id), fmt.Errorf("group %s %w", id, ErrNoGroup))
 	}
@@ -99,8 +102,24 @@ func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
 // groupsAtOnce bounds a request.
 const groupsAtOnce = 200
 
-// Groups describes those of the groups that exist.
+// Groups describes those of the groups that exist. It leaves out a group of the consumer protocol with a topic that the
+// user may not describe, for which the brokers refuse all of it.
 func (c *Client) Groups(ctx context.Context, ids ...string) ([]*Group, error) {
+	all, err := c.groups(ctx, ids...)
+	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return all, err
+	}
+	if len(ids) == 1 {
+		return []*Group{}, nil
+	}
+	if all, err = c.Groups(ctx, ids[:len(ids)/2]...); err != nil {
+		return nil, err
+	}
+	rest, err := c.Groups(ctx, ids[len(ids)/2:]...)
+	return append(all, rest...), err
+}
+
+func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
 	all := []*Group{}
 	for some := range slices.Chunk(ids, groupsAtOnce) {
 		groups, err := acrossFailover(ctx, func() ([]*Group, error) {

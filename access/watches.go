@@ -8,6 +8,9 @@ import (
 // watchEvery is how soon a connection ends whose client asks for nothing. A request is always judged at once.
 const watchEvery = 250 * time.Millisecond
 
+// Each watchesPerStep lengthen the interval by watchEvery, up to maxSteps: idle connections must cost next to nothing.
+const watchesPerStep, maxSteps = 500, 8
+
 // watches share one timer, which runs while there are any.
 type watches struct {
 	mu    sync.Mutex
@@ -51,6 +54,6 @@ func (ws *watches) look() {
 		}
 	}
 	if len(ws.all) > 0 {
-		ws.timer.Reset(watchEvery)
+		ws.timer.Reset(watchEvery * time.Duration(min(1+len(ws.all)/watchesPerStep, maxSteps)))
 	}
 }

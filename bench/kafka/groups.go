@@ -163,8 +163,9 @@ func (b *groupBench) startTogether(ctx context.Context, members, partitions int)
 	if err != nil {
 		return 0, nil, err
 	}
-	for range size(b.run, 200, 10) {
-		other.join(rand.N(heartbeatInterval))
+	other.interval = 100 * time.Millisecond // for enough samples in a short time
+	for range 10 {
+		other.join(rand.N(other.interval))
 	}
 	if err := other.awaitStable(); err != nil {
 		return 0, nil, err

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,6 +25,7 @@ import (
 // consumerGroup is members that send what Java's do with group.protocol=consumer, each on a bare connection. They give
 // up a partition as soon as they are told to.
 type consumerGroup struct {
+	interval   time.Duration // of heartbeats; 0: as the coordinator says
 	id, addr   string
 	topics     []string
 	partitions int
@@ -103,7 +105,7 @@ func (g *consumerGroup) run(m *groupMember) error {
 				continue
 			}
 		}
-		if err := sleep.For(g.ctx, wait); err != nil {
+		if err := sleep.For(g.ctx, cmp.Or(g.interval, wait)); err != nil {
 			return err
 		}
 	}

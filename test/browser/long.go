@@ -42,7 +42,8 @@ func (l *longLog) start(ctx context.Context, binary, dir string) *localcluster.N
 }
 
 func (l *longLog) fill(ctx context.Context) {
-	producer := must.Get(kgo.NewClient(kgo.SeedBrokers(l.cluster.KafkaAddrs()...), kgo.MaxBufferedRecords(500_000), kgo.DefaultProduceTopic(longTopic)))
+	small := kgo.ProducerBatchMaxBytes(500_000) // else the rows are too large to be merged
+	producer := must.Get(kgo.NewClient(kgo.SeedBrokers(l.cluster.KafkaAddrs()...), kgo.MaxBufferedRecords(500_000), kgo.DefaultProduceTopic(longTopic), small))
 	defer producer.Close()
 	must.Get(kadm.NewClient(producer).CreateTopic(ctx, 1, -1, nil, longTopic))
 	var first kgo.FirstErrPromise

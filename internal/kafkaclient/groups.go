@@ -124,10 +124,14 @@ func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
 	for some := range slices.Chunk(ids, groupsAtOnce) {
 		groups, err := acrossFailover(ctx, func() ([]*Group, error) {
 			groups, err := c.describe(ctx, some)
-			if err != nil {
-				return nil, err
+			if err == nil {
+				err = c.addOffsets(ctx, groups)
 			}
-			return groups, c.addOffsets(ctx, groups)
+			if transient(firstCause(err)) {
+				// The library keeps a coordinator that it cannot dial, until that is gone from its list of brokers.
+				_, _ = c.metadata(ctx, false)
+			}
+			return groups, err
 		})
 		if err != nil {
 			return nil, err

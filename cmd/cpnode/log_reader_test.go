@@ -104,14 +104,15 @@ func TestServeOutlivesItsReader(t *testing.T) {
 // `cpnode dev` and `cpnode demo` end with their reader or their terminal, and leave nothing behind.
 func TestAttendedCommandsEnd(t *testing.T) {
 	t.Parallel()
+	outliveTerminal() // under nohup the commands would inherit that SIGHUP is ignored
 	dev := []string{"dev", "--ephemeral", "--http-addr=127.0.0.1:0", "--kafka.listen.addr="}
 	for name, c := range map[string]struct {
 		args  []string
-		until string // said before
+		until string // said before; empty: the end comes first, since a command notices it only when it says more
 		end   func(*exec.Cmd, io.Closer) error
 		code  int
 	}{
-		"dev, its reader":    {dev, "node dev", closeReader, exitOK},
+		"dev, its reader":    {dev, "", closeReader, exitOK},
 		"dev, its terminal":  {dev, "Ready. Try:", hangUp, exitOK},
 		"demo, its reader":   {[]string{"demo"}, "starting three node processes", closeReader, exitFailed},
 		"demo, its terminal": {[]string{"demo"}, "starting three node processes", hangUp, exitFailed},
@@ -125,10 +126,15 @@ func TestAttendedCommandsEnd(t *testing.T) {
 			command.Env = append(os.Environ(), "TMPDIR="+temp)
 			out, err := command.StdoutPipe()
 			require.NoError(t, err)
-			require.NoError(t, command.Start())
-			for in := bufio.NewScanner(out); in.Scan() && !strings.Contains(in.Text(), c.until); {
+			if c.until == "" {
+				require.NoError(t, c.end(command, out))
 			}
-			require.NoError(t, c.end(command, out))
+			require.NoError(t, command.Start())
+			if c.until != "" {
+				for in := bufio.NewScanner(out); in.Scan() && !strings.Contains(in.Text(), c.until); {
+				}
+				require.NoError(t, c.end(command, out))
+			}
 			_ = command.Wait() // its error is the exit code
 			require.Equal(t, c.code, command.ProcessState.ExitCode(), command.ProcessState)
 			left, err := filepath.Glob(filepath.Join(temp, "cpnode-*"))

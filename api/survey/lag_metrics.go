@@ -55,7 +55,7 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	var pairs []lagPair
 	var ageMs int64
 	if c.exports() {
-		last := c.surveyor.fresh()
+		last, _ := c.surveyor.latest(scrapePatience) // after a failed walk the time lag goes on growing
 		pairs, ageMs = last.lagPairs(), max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
 	}
 	gauge(lagOmitted, float64(max(0, len(pairs)-c.limit)))
@@ -71,19 +71,6 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(lagMembers, float64(p.group.Members), p.group.GroupID)
 		}
 	}
-}
-
-// fresh is Latest for a caller who asks seldom, and would otherwise get the survey of its previous call.
-func (s *Surveyor) fresh() *Survey {
-	if done := s.start(); done != nil {
-		select {
-		case <-done:
-		case <-s.clock.After(scrapePatience):
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.last
 }
 
 type lagPair struct {

@@ -62,11 +62,13 @@ func (s *Surveyor) SetSchedule(schedule Schedule) {
 
 // Latest is the last survey, an empty one before the first. It starts the next if that is due. The
 // error is that of the last walk.
-func (s *Surveyor) Latest() (*Survey, error) {
+func (s *Surveyor) Latest() (*Survey, error) { return s.latest(patience) }
+
+func (s *Surveyor) latest(wait time.Duration) (*Survey, error) {
 	if done := s.start(); done != nil {
 		select {
 		case <-done:
-		case <-s.clock.After(patience):
+		case <-s.clock.After(wait):
 		}
 	}
 	s.mu.Lock()

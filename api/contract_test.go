@@ -148,7 +148,9 @@ func TestContractOfRefusals(t *testing.T) {
 		_, err = cp.CommitFile(ctx, negative)
 		refused(err, ops.InvalidRequest, "batches[2].partition: must be >= 0")
 		_, err = cp.CommitFile(ctx, commitOf("b", 10_001))
-		refused(err, ops.RequestTooLarge, "batches")
+		// If this takes a node over a second, a client sends it to another one too, whose limit may be higher.
+		require.True(t, ops.HasCode(err, ops.RequestTooLarge, ops.OutcomeUnknown), err)
+		require.ErrorContains(t, err, "REQUEST_TOO_LARGE: batches")
 		_, err = cp.ListFiles(ctx, &ops.ListFilesRequest{State: "gone"})
 		refused(err, ops.InvalidRequest, "state: must be one of")
 		_, err = cp.CommitFile(ctx, commitOf("b", 1), Stale())

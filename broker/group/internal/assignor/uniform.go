@@ -2,14 +2,18 @@ package assignor
 
 import (
 	"cmp"
-	"container/heap"
+	"math"
 	"slices"
 )
 
 // Uniform balances the counts: in the end no partition could go to a subscriber that has two fewer than its owner.
 // With one subscription, counts so differ by at most one, and no more partitions move than that needs.
 func Uniform(g *Group) {
-	u := uniform{g, make([]int, len(g.Members))}
+	partitions := 0
+	for _, owners := range g.Owners {
+		partitions += len(owners)
+	}
+	u := uniform{Group: g, counts: make([]int, len(g.Members)), partitions: make([]partition, 0, partitions)}
 	pools := g.pools()
 	shares := make([][]share, len(pools))
 	for i, p := range pools {
@@ -29,21 +33,31 @@ func Uniform(g *Group) {
 
 type uniform struct {
 	*Group
-	counts []int // by member
+	counts      []int       // by member
+	partitions  []partition // those that have an owner
+	least, most ranking
 }
 
-// share is what a member has of one pool. It gives away the last partition first.
+// share is what a member has of one pool: a stack, linked through the partitions, since there can be as many shares
+// as partitions. It gives away the last partition first.
 type share struct {
-	member     int32
-	partitions []*int32 // in Owners
+	member int32
+	last   int32 // in partitions, or none
 }
+
+type partition struct {
+	owner    *int32 // in Owners
+	previous int32  // of its share, or none
+}
+
+const none = -1
 
 // keep leaves partitions with owners that still subscribe. It takes the topics in turns, so that a member who gives
 // some away gives of each topic.
 func (u *uniform) keep(p *pool) []share {
 	shares := make([]share, len(p.members))
 	for i, m := range p.members {
-		shares[i].member = m
+		shares[i] = share{m, none}
 	}
 	topics := slices.SortedStableFunc(slices.Values(p.topics), func(a, b int) int { return cmp.Compare(len(u.Owners[b]), len(u.Owners[a])) })
 	for n := range u.Owners[topics[0]] {
@@ -53,7 +67,7 @@ func (u *uniform) keep(p *pool) []share {
 			}
 			owner := &u.Owners[topic][n]
 			if i, subscribes := slices.BinarySearch(p.members, *owner); subscribes {
-				u.give(&shares[i], owner)
+				u.give(&shares[i], u.add(owner))
 			} else {
 				*owner = Nobody
 			}
@@ -62,89 +76,75 @@ func (u *uniform) keep(p *pool) []share {
 	return shares
 }
 
-func (u *uniform) give(to *share, owner *int32) {
-	*owner, to.partitions = to.member, append(to.partitions, owner)
+// add numbers a partition that is about to get its first owner.
+func (u *uniform) add(owner *int32) int32 {
+	u.partitions = append(u.partitions, partition{owner: owner})
+	return int32(len(u.partitions) - 1)
+}
+
+func (u *uniform) give(to *share, n int32) {
+	p := &u.partitions[n]
+	*p.owner, p.previous, to.last = to.member, to.last, n
 	u.counts[to.member]++
+}
+
+func (u *uniform) take(from *share) (n int32) {
+	n, from.last = from.last, u.partitions[from.last].previous
+	u.counts[from.member]--
+	return n
 }
 
 // fill gives each partition without an owner to the subscriber that has the fewest.
 func (u *uniform) fill(p *pool, shares []share) {
-	least := u.rank(shares, 1)
+	u.rankLeast(shares)
 	for _, topic := range p.topics {
 		for n, owner := range u.Owners[topic] {
 			if owner == Nobody {
-				u.give(least.first(), &u.Owners[topic][n])
-				least.update()
+				u.give(&shares[u.least.first()], u.add(&u.Owners[topic][n]))
+				u.least.demote()
 			}
 		}
 	}
 }
 
 // level moves partitions from the members with the most to those with the fewest, and reports whether any moved.
+// A member that gives does not receive in the same pass, so its place in the other ranking does not matter.
 func (u *uniform) level(shares []share) (moved bool) {
-	least, most := u.rank(shares, 1), u.rank(shares, -1)
-	for most.Len() > 0 {
-		from, to := most.first(), least.first()
-		last := len(from.partitions) - 1
+	fewest := math.MaxInt
+	for _, s := range shares {
+		fewest = min(fewest, u.counts[s.member])
+	}
+	u.most = u.most[:0]
+	for i, s := range shares {
+		if count := u.counts[s.member]; s.last != none && count >= fewest+2 {
+			u.most.add(-count, i)
+		}
+	}
+	if len(u.most) == 0 {
+		return false
+	}
+	u.most.order()
+	u.rankLeast(shares)
+	for len(u.most) > 0 {
+		from, to := &shares[u.most.first()], &shares[u.least.first()]
 		if u.counts[from.member] < u.counts[to.member]+2 {
 			break
 		}
-		if last < 0 { // it has its partitions from other pools
-			heap.Pop(most)
-			continue
+		u.give(to, u.take(from))
+		u.least.demote()
+		if from.last == none { // it has its other partitions from other pools
+			u.most.drop()
+		} else {
+			u.most.demote()
 		}
-		u.give(to, from.partitions[last])
-		from.partitions, moved = from.partitions[:last], true
-		u.counts[from.member]--
-		least.update()
-		most.update()
 	}
-	return moved
+	return true
 }
 
-// ranking is a heap of shares by the count that their members had when they were last first. A member that gives
-// does not receive in the same pass, so its place in the other heap does not matter.
-type ranking struct {
-	counts []int
-	sign   int // 1: the fewest first
-	all    []ranked
-}
-
-type ranked struct {
-	count int
-	*share
-}
-
-func (u *uniform) rank(shares []share, sign int) *ranking {
-	r := &ranking{u.counts, sign, make([]ranked, len(shares))}
-	for i := range shares {
-		r.all[i] = ranked{sign * u.counts[shares[i].member], &shares[i]}
+func (u *uniform) rankLeast(shares []share) {
+	u.least = u.least[:0]
+	for i, s := range shares {
+		u.least.add(u.counts[s.member], i)
 	}
-	heap.Init(r)
-	return r
-}
-
-func (r *ranking) first() *share { return r.all[0].share }
-
-// update is called when the count of the first has changed.
-func (r *ranking) update() {
-	r.all[0].count = r.sign * r.counts[r.all[0].member]
-	heap.Fix(r, 0)
-}
-
-func (r *ranking) Len() int      { return len(r.all) }
-func (r *ranking) Swap(i, j int) { r.all[i], r.all[j] = r.all[j], r.all[i] }
-func (r *ranking) Less(i, j int) bool {
-	a, b := &r.all[i], &r.all[j]
-	return a.count < b.count || a.count == b.count && a.member < b.member
-}
-
-// Push is for package heap alone, as is Pop.
-func (r *ranking) Push(x any) { r.all = append(r.all, x.(ranked)) }
-
-// Pop is the opposite of Push.
-func (r *ranking) Pop() any {
-	last := r.all[len(r.all)-1]
-	r.all = r.all[:len(r.all)-1]
-	return last
+	u.least.order()
 }

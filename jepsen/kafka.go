@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,9 +60,6 @@ func (r *running) startKafka(ctx context.Context, plane *api.Client) {
 // sweep deletes the objects that brokers had put and not committed when they were killed, as an
 // operator does.
 func (r *running) sweep(ctx context.Context) {
-	if !r.kafka {
-		return
-	}
 	client := must.Get(r.cluster.Client())
 	defer client.Close()
 	totals, err := purger.FindOrphans(ctx, listOnly{r.store, r.prefix}, client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
@@ -81,18 +77,7 @@ func (l listOnly) List(ctx context.Context, _, after string, fn func(objectstore
 	return l.Store.List(ctx, l.prefix, after, fn)
 }
 
-// readKafka reads from every broker all records, and from every node which objects they are in.
-func (r *running) readKafka(ctx context.Context, index uint64) {
-	if !r.kafka {
-		return
-	}
-	err := r.clients.ReadAll(ctx)
-	for _, n := range r.cluster.Nodes {
-		err = errors.Join(err, must.Try(func() { r.listObjects(ctx, n, index) }))
-	}
-	must.Do(err)
-}
-
+// listObjects records which objects of brokers a node refers to.
 func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index uint64) {
 	client := must.Get(api.NewClient(api.DefaultClientConfig(n.URL())))
 	defer client.Close()
@@ -114,8 +99,8 @@ func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index u
 	})
 }
 
-// closePorts starts the nodes without brokers: each that stops would tell the others so, and what
-// stopped before would not hear of it.
+// closePorts restarts the nodes without brokers, which would keep changing the state: they merge, and
+// each reports its own shutdown, which nodes that stopped earlier would miss.
 func (r *running) closePorts(ctx context.Context) {
 	if !r.kafka {
 		return

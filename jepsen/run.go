@@ -77,9 +77,12 @@ func (r *running) record(ctx context.Context) (err error) {
 	must.Do(r.cluster.Start(ctx))
 	r.recorder = must.Get(history.Create(filepath.Join(r.dir, checker.HistoryFile)))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	r.work(ctx)
-	archived := must.Try(func() { r.checkArchive(ctx) }) // the other checks need the nodes stopped
+	load := must.Get(workload.New(r.workload(), r.recorder))
+	defer load.Close()
+	r.work(ctx, load)
 	r.closePorts(ctx)
+	r.listAll(ctx, load)
+	archived := must.Try(func() { r.checkArchive(ctx) }) // the other checks need the nodes stopped
 	return errors.Join(archived, r.cluster.StopAlike(ctx))
 }
 
@@ -91,9 +94,8 @@ func (r *running) extent() string {
 	return fmt.Sprintf("%d faults", r.count)
 }
 
-// work lets clients work through all faults, until enough is recorded, and then
-// reads everything from every node.
-func (r *running) work(ctx context.Context) {
+// workload describes the clients of the control plane.
+func (r *running) workload() workload.Config {
 	config := workload.Config{Readers: workload.ReadersPerNode * r.nodes, Seed: r.seed, Operations: r.recorded(), Duration: r.duration(), Brokers: r.brokers, Pause: pause}
 	if r.has(nemesis.KindSlow) {
 		config.Command = r.binaryPath()
@@ -102,8 +104,12 @@ func (r *running) work(ctx context.Context) {
 		config.Owners, config.Keep, config.Objects = owners, keepFor, r.store
 	}
 	config.Nodes = workload.Endpoints(r.cluster)
-	load := must.Get(workload.New(config, r.recorder))
-	defer load.Close()
+	return config
+}
+
+// work lets clients work through all faults, until enough is recorded, and then
+// reads everything from every node.
+func (r *running) work(ctx context.Context, load *workload.Workload) {
 	must.Do(load.Create(ctx))
 	must.Get(r.cluster.Settle(ctx))
 	plane := must.Get(r.cluster.Client())
@@ -131,17 +137,36 @@ func (r *running) work(ctx context.Context) {
 	r.readAll(ctx, load)
 }
 
-// readAll waits until the nodes have nothing left to do, and reads everything from each.
+// readAll reads everything from every node and broker, once retention has nothing left to do.
 func (r *running) readAll(ctx context.Context, load *workload.Workload) {
 	if r.objects || r.kafka {
-		must.Do(errors.Join(load.AwaitQuiet(ctx), must.Try(func() { r.sweep(ctx) })))
+		must.Do(load.AwaitQuiet(ctx))
+	}
+	err := load.ReadAll(ctx, must.Get(r.cluster.Settle(ctx)))
+	if r.kafka { // the judge gets all that can be read
+		err = errors.Join(err, r.clients.ReadAll(ctx))
+	}
+	must.Do(err)
+}
+
+// listAll records what each node refers to, which the judge compares with the store. Brokers must have stopped: they
+// merge without any client, and each merge adds an object and gives up others.
+func (r *running) listAll(ctx context.Context, load *workload.Workload) {
+	if r.kafka {
+		must.Do(load.AwaitQuiet(ctx))
+		r.sweep(ctx)
 	}
 	index := must.Get(r.cluster.Settle(ctx))
-	var err error // the judge gets all that can be read
+	var err error
 	if r.objects {
 		err = load.ListAll(ctx, index)
 	}
-	must.Do(errors.Join(err, load.ReadAll(ctx, index), must.Try(func() { r.readKafka(ctx, index) })))
+	if r.kafka {
+		for _, n := range r.cluster.Nodes {
+			err = errors.Join(err, must.Try(func() { r.listObjects(ctx, n, index) }))
+		}
+	}
+	must.Do(err)
 }
 
 // disturb returns when all faults are done and enough operations recorded.

@@ -151,6 +151,9 @@ func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResul
 			return
 		}
 		m = c.update(m, wanted, b.pattern)
+		if b.MemberEpoch == joinEpoch && !wanted.sameSubscription(&present.profile) {
+			c.keepNamed(m)
+		}
 	}
 	c.alive(m)
 	if c.reconcile(m, b.report()) || changed {

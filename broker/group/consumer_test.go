@@ -33,7 +33,8 @@ func inWorlds(t *testing.T, tests map[string]func(*testing.T, *world)) {
 func TestConsumerProtocol(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
 		"release before grant": testReleaseBeforeGrant, "lost answers": testLostAnswers, "timeouts": testMemberTimeouts, "static": testStaticTakeOver,
-		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
+		"static with other topics": testStaticWithOtherTopics,
+		"topics":                   testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
 		"lost grant": testLostGrant, "bad joins": testBadJoins, "config": testGroupConfig, "admin": testConsumerAdmin,
 	})
 }
@@ -172,6 +173,17 @@ func testStaticTakeOver(t *testing.T, w *world) {
 	require.NoError(t, b.step())
 	w.advance(15 * time.Second)
 	w.settle([]int{4}, b)
+}
+
+func testStaticWithOtherTopics(t *testing.T, w *world) {
+	w.topic("dropped", 2)
+	a, next := w.modern("a", "t", "dropped").static("i"), w.modern("next", "t").static("i")
+	w.settle([]int{6}, a)
+	require.NoError(t, a.send(a.bare(awayEpoch)))
+	require.NoError(t, next.step())
+	require.Len(t, next.has[w.topics["t"]], 4)
+	require.NotContains(t, next.has, [16]byte(w.topics["dropped"]))
+	w.settle([]int{4, 2}, next, w.modern("b", "dropped"))
 }
 
 func testTopicsChange(t *testing.T, w *world) {

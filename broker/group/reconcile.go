@@ -63,6 +63,20 @@ func (c *consumerGroup) release(m *consumerMember) {
 	m.Revoking, m.revokeBy = nil, time.Time{}
 }
 
+// keepNamed frees the partitions of topics that a member does not name. It is for one that joins again with another
+// subscription: it uses nothing yet, and would read its former topics until the next target.
+func (c *consumerGroup) keepNamed(m *consumerMember) {
+	var kept partition.Set
+	for topic, partitions := range m.Assigned.Topics() {
+		if _, named := slices.BinarySearch(m.Topics, topic.Name); named {
+			kept = append(kept, partitions...)
+		} else {
+			c.free(partitions)
+		}
+	}
+	m.Assigned = kept
+}
+
 // grant gives a member those of the partitions that nobody holds, and reports whether there were any.
 func (c *consumerGroup) grant(m *consumerMember, lacking partition.Set) bool {
 	var granted partition.Set

@@ -68,8 +68,13 @@ func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicRespons
 		warnIfInert(s.cmd, change.Config, unset...)
 	}
 	return s.print(answer, func(p *printer) {
+		grew := int(change.NumPartitions) > len(topic.Logs)
+		if !grew && len(change.Config) == 0 {
+			p.linef("topic %s already has %s", topic.TopicName, counted(len(topic.Logs), "partition"))
+			return
+		}
 		p.line("topic " + topic.TopicName + " was updated")
-		if change.NumPartitions > 0 {
+		if grew {
 			p.linef("  %s, previously %d", counted(int(change.NumPartitions), "partition"), len(topic.Logs))
 		}
 		for _, key := range slices.Sorted(maps.Keys(change.Config)) {

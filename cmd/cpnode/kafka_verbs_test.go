@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -94,7 +95,7 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 	for name, test := range map[string]func(*testing.T){
 		"produce": g.testProduce, "large and binary records": g.testBytes, "positions": g.testPositions, "transactions": g.testTransactions,
 		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset, "logins": g.testLogins, "topics and brokers": g.testLists,
-		"consumer protocol": g.testConsumerProtocol,
+		"consumer protocol": g.testConsumerProtocol, "added partitions": g.testAddedPartitions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -206,6 +207,19 @@ func (g *guardedNode) testCommits(t *testing.T) {
 	require.Regexp(t, "only where group g-late has no commit.*\n6\n$", typing(t, exitOK, "", "topic consume t-commits -g g-late -e --offset -1"+g.reader))
 }
 
+func (g *guardedNode) testAddedPartitions(t *testing.T) {
+	g.topic(t, "t-grows", "first\n")
+	out := &listening{onWrite: sync.OnceFunc(func() {
+		typing(t, exitOK, "", "topic alter t-grows --partitions 2"+g.admin)
+		typing(t, exitOK, "second\n", "topic produce t-grows -p 1"+g.writer)
+	})}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var stderr bytes.Buffer
+	require.Equal(t, exitOK, run(ctx, strings.Fields("topic consume t-grows -n 2"+g.reader), nil, out, &stderr), &stderr)
+	require.Equal(t, "first\nsecond\n", out.text.String())
+}
+
 func (g *guardedNode) testMembers(t *testing.T) {
 	g.topic(t, "t-members --partitions 2", "")
 	typing(t, exitOK, "1\n2\n3\n", "topic produce t-members -p 1"+g.writer)
@@ -307,6 +321,7 @@ func (g *guardedNode) testLists(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "cluster status" + g.admin, `BROKER .*\n1000001 +dev +yes +eu-1a +` + g.kafka + ` +PLAINTEXT\n`},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "3 partitions, previously 1\n"},
+		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "^topic t-list already has 3 partitions\n$"},
 		{exitFailed, "", "topic alter t-list --partitions 2" + g.admin, "has 3 partitions, and none can be removed"},
 		{exitOK, "", "topic alter t-list --config min.insync.replicas=2,retention.ms=7d" + g.admin, "^warning: min.insync.replicas=2 has no effect: [^\n]*\ntopic"},
 		{exitOK, "", "topic describe t-list" + g.admin, `retention.ms=604800000\nno effect: min.insync.replicas\n`},

@@ -44,6 +44,7 @@ func (c *Client) Consume(ctx context.Context, out io.Writer, o ConsumeOptions) e
 	if err == nil {
 		defer r.close()
 		for err == nil && !r.finished() {
+			r.assignAdded(ctx)
 			err = r.poll(ctx)
 		}
 	}
@@ -58,7 +59,8 @@ type consumer struct {
 	spans   map[int32]span
 	starts  map[int32]int64
 	printed int64
-	silent  bool // the user knows that no broker answers
+	looked  time.Time // for added partitions
+	silent  bool      // the user knows that no broker answers
 
 	mu       sync.Mutex      // a group's callbacks change the rest
 	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
@@ -74,7 +76,7 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if err != nil {
 		return nil, err
 	}
-	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}}
+	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, looked: time.Now()}
 	if r.starts, err = c.resolve(ctx, o.Topic, r.spans, o.From); err != nil {
 		return nil, err
 	}
@@ -107,6 +109,28 @@ func (r *consumer) assign() kgo.Opt {
 	}
 	r.assigned = true
 	return kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: offsets})
+}
+
+// assignAdded reads partitions that were added since, from their start. A group does that by itself.
+func (r *consumer) assignAdded(ctx context.Context) {
+	if r.Group != "" || len(r.Partitions) > 0 || r.UntilEnd || time.Since(r.looked) < idleTime {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, idleTime)
+	defer cancel()
+	t, err := r.client.topic(ctx, r.Topic, "read", false)
+	if r.looked = time.Now(); err != nil {
+		return // whenIdle reports what stops the records
+	}
+	added := map[int32]kgo.Offset{}
+	for _, p := range t.Partitions {
+		if _, known := r.starts[p.Partition]; !known {
+			r.starts[p.Partition], added[p.Partition] = 0, kgo.NewOffset().AtStart()
+		}
+	}
+	if len(added) > 0 {
+		r.kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: added})
+	}
 }
 
 // close leaves the group, so that it can be reset at once.

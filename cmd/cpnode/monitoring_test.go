@@ -38,22 +38,46 @@ func TestMonitoring(t *testing.T) {
 	fallBehind(t, addrs)
 	exported := awaitMetrics(t, c)
 	addBrokerMetrics(t, exported)
+	t.Run("lag", func(t *testing.T) { testLag(t, exported) })
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
 	t.Run("names", func(t *testing.T) { testNames(t, exported) })
 	t.Run("prometheus", func(t *testing.T) { testPrometheus(t, c, addrs) })
 }
 
-// fallBehind makes a consumer group that has not read a record.
+// fallBehind makes a consumer group of each protocol, with a member that has committed one of three records.
 func fallBehind(t *testing.T, addrs []string) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
+	c := kafkaClient(t, addrs[0])
+	_, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, -1, nil, "unread")
 	require.NoError(t, err)
-	defer c.Close()
-	admin, start := kadm.NewClient(c), kadm.Offsets{}
-	_, err = admin.CreateTopic(t.Context(), 1, -1, nil, "unread")
-	require.NoError(t, err)
-	require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "unread"}).FirstErr())
-	start.AddOffset("unread", 0, 0, -1)
-	require.NoError(t, admin.CommitAllOffsets(t.Context(), "behind", start))
+	for range 3 {
+		require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "unread"}).FirstErr())
+	}
+	for group, protocol := range behindGroups {
+		member := kafkaClient(t, addrs[0], kgo.ConsumerGroup(group), kgo.ConsumeTopics("unread"), kgo.DisableAutoCommit(), protocol)
+		first := member.PollRecords(t.Context(), 1).Records()
+		require.Len(t, first, 1)
+		require.Eventually(t, func() bool { return member.CommitRecords(t.Context(), first...) == nil }, monitorTimeout, 50*time.Millisecond)
+	}
+}
+
+var behindGroups = map[string]kgo.Opt{"classic": kgo.Balancers(kgo.RangeBalancer()), "consumer": kgo.ServerSideBalancer()}
+
+func testLag(t *testing.T, all families) {
+	require.Equal(t, map[string]float64{"classic": 2, "consumer": 2}, byGroup(all[lagRecords]))
+}
+
+const lagRecords = "cpnode_consumer_group_lag_records"
+
+func byGroup(f *dto.MetricFamily) map[string]float64 {
+	values := map[string]float64{}
+	for _, m := range f.GetMetric() {
+		for _, l := range m.GetLabel() {
+			if l.GetName() == "group" {
+				values[l.GetValue()] = m.GetGauge().GetValue()
+			}
+		}
+	}
+	return values
 }
 
 // families are metrics by name.
@@ -83,7 +107,7 @@ func awaitMetrics(t *testing.T, c *cluster) (all families) {
 				all[name] = f
 			}
 		}
-		return !slices.ContainsFunc(lateMetrics, func(name string) bool { return all[name] == nil })
+		return !slices.ContainsFunc(lateMetrics, func(name string) bool { return all[name] == nil }) && len(byGroup(all[lagRecords])) == len(behindGroups)
 	}, monitorTimeout, 50*time.Millisecond, "all of %v to be exported", lateMetrics)
 	maps.DeleteFunc(all, func(name string, _ *dto.MetricFamily) bool { return !strings.HasPrefix(name, "cpnode_") })
 	embedded := prometheus.NewRegistry()

@@ -60,6 +60,7 @@ func (l *listeners) describeKafka() (all []KafkaListener) {
 // listener is one address on which clients are served.
 type listener struct {
 	name           string           // in metrics and the log
+	key            string           // that configures its address
 	secure         bool             // it uses TLS
 	protocols      []string         // offered through ALPN
 	tcp            *net.TCPListener // nil if the node does not have this listener
@@ -158,9 +159,9 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 	}
 	socket, err := net.Listen("tcp", addr)
 	if err != nil {
-		return explainAddress(err, key, addr)
+		return h.listeners.explainAddress(err, key, addr)
 	}
-	l.tcp = socket.(*net.TCPListener)
+	l.key, l.tcp = key, socket.(*net.TCPListener)
 	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) { // which no client can dial
 		_, port, _ := net.SplitHostPort(l.advertised)
 		l.advertised = net.JoinHostPort(h.publicHost(), port)
@@ -196,11 +197,21 @@ func closeListeners(all []*listener) {
 	}
 }
 
-func explainAddress(err error, key, addr string) error {
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s: %s is in use by another process; stop it or choose another port", key, addr)
+// explainAddress adds the cure to an error of binding addr.
+func (l *listeners) explainAddress(err error, key, addr string) error {
+	if !errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("%s: %w", key, err)
 	}
-	return fmt.Errorf("%s: %w", key, err)
+	for _, own := range append(l.forHTTP(), l.kafka...) {
+		if wanted, err := net.ResolveTCPAddr("tcp", addr); err == nil && overlap(wanted, own.tcp.Addr().(*net.TCPAddr)) {
+			return fmt.Errorf("%s: %s is in use by this node's %s; give each listener its own port", key, addr, own.key)
+		}
+	}
+	return fmt.Errorf("%s: %s is in use by another process; stop it or choose another port", key, addr)
+}
+
+func overlap(a, b *net.TCPAddr) bool {
+	return a.Port == b.Port && (a.IP == nil || a.IP.IsUnspecified() || b.IP.IsUnspecified() || a.IP.Equal(b.IP))
 }
 
 // raftHost is the host of the node's Raft address.

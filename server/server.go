@@ -94,7 +94,7 @@ func (s *Server) openNode() (err error) {
 		c.Node.MayForm = archive.MayForm(s.objects, s.logger)
 	}
 	if s.node, err = raftnode.Open(c.Node); err != nil {
-		return explainOpen(err, c.Node)
+		return s.explainOpen(err)
 	}
 	s.onClose(s.node.Close)
 	s.background(s.watchNode)
@@ -117,10 +117,10 @@ func (s *Server) watchNode(ctx context.Context) {
 }
 
 // explainOpen adds the cure to an error of raftnode.Open.
-func explainOpen(err error, c raftnode.Config) error {
-	switch {
+func (s *Server) explainOpen(err error) error {
+	switch c := &s.config.Node; {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return explainAddress(err, "raft.addr", c.RaftAddr)
+		return s.listeners.explainAddress(err, "raft.addr", c.RaftAddr)
 	case errors.Is(err, raftnode.ErrLogDamaged) && len(c.Peers) > 1:
 		return fmt.Errorf("%w; check the disk, then empty %s and restart the node: it recovers from the other nodes", err, c.DataDir)
 	case errors.Is(err, raftnode.ErrLogDamaged):

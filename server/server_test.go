@@ -154,6 +154,18 @@ func TestFailedStartReleasesItsPorts(t *testing.T) {
 	startReady(t, c)
 }
 
+func TestListenersOfOneNodeOnOnePort(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.HTTPAddr = freeAddr(t)
+	kafka, raft := c, c
+	kafka.KafkaAddr, raft.Node.RaftAddr = c.HTTPAddr, c.HTTPAddr
+	for key, c := range map[string]server.Config{"kafka.listen.addr": kafka, "raft.addr": raft} {
+		_, err := server.Start(t.Context(), c)
+		require.ErrorContains(t, err, key+": "+c.HTTPAddr+" is in use by this node's http.addr")
+	}
+}
+
 // A Kafka that is already running keeps its port, and `cpnode dev` serves the rest.
 func TestOptionalKafkaListener(t *testing.T) {
 	t.Parallel()

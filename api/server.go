@@ -37,13 +37,14 @@ type ServerConfig struct {
 
 // Server is the HTTP side of a node: HTTP/1.1 and cleartext HTTP/2 on one port.
 type Server struct {
-	embedded *Embedded
-	config   ServerConfig
-	routes   map[string]route // by path
-	http     *http.Server
-	hosts    hosts
-	clock    nodeClock
-	sites    *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
+	embedded  *Embedded
+	config    ServerConfig
+	readiness func() error     // for /readyz
+	routes    map[string]route // by path
+	http      *http.Server
+	hosts     hosts
+	clock     nodeClock
+	sites     *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
 	// closing ends when Shutdown begins, and with it the watches.
 	closing   context.Context
 	heartbeat time.Duration // of watches
@@ -64,7 +65,7 @@ const (
 
 // NewServer serves e over HTTP.
 func NewServer(e *Embedded, config ServerConfig) *Server {
-	s := &Server{embedded: e, config: config, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
+	s := &Server{embedded: e, config: config, readiness: e.node.Ready, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
 	closing, end := context.WithCancel(context.Background())
 	s.closing, s.clock = closing, newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
@@ -73,6 +74,10 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s.http.RegisterOnShutdown(end)
 	return s
 }
+
+// ReadyWhen has /readyz report ready's result instead of the node's, for a program that needs more than its node to
+// serve. It must be called before Serve.
+func (s *Server) ReadyWhen(ready func() error) { s.readiness = ready }
 
 func newHTTPServer(h http.Handler) *http.Server {
 	var protocols http.Protocols

@@ -71,7 +71,7 @@ func (s *Server) live(w http.ResponseWriter, r *http.Request) {
 // ready says whether this node should be sent requests, and why not.
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	h := health{OK: true}
-	if err := s.embedded.node.Ready(); err != nil {
+	if err := s.readiness(); err != nil {
 		h = health{Reason: "not ready"}
 		if s.mayObserve(r) {
 			h.Reason = err.Error()

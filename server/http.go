@@ -20,6 +20,9 @@ func (s *Server) startHTTP() error {
 	config.Console = s.console()
 	s.plane.ReportUsage(s.measureUsage(s.node))
 	server := api.NewServer(s.plane, config)
+	if s.config.ServesKafka() { // a rolling restart must not go on while the Kafka port still refuses clients
+		server.ReadyWhen(s.Ready)
+	}
 	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets
 		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
 	} else {

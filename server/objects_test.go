@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -197,4 +198,31 @@ func TestStoreThatDoesNotRespondProvesNothing(t *testing.T) {
 	require.NoError(t, nodes[2].WaitReady(t.Context()))
 	awaitFinding(t, nodes[0], "PUT, GET, LIST, DELETE failed")
 	require.False(t, nodes[2].Node().StoreReport().Mismatch)
+}
+
+func TestReadinessWaitsForTheKafkaPort(t *testing.T) {
+	t.Parallel()
+	bucket, held := newFlakyStore(objectstore.NewMemory(nil)), make(chan struct{})
+	nodes, configs := startThree(t, false, bucket, bucket, bucket)
+	for _, s := range nodes {
+		eventually(t, "a marker to compare with", func() bool { return s.Node().StoreReport().Token != "" })
+	}
+	require.NoError(t, nodes[2].Close())
+	release := sync.OnceFunc(func() { close(held) })
+	defer release()
+	configs[2].Objects = objectstore.Intercept(bucket, func(_ context.Context, _ objectstore.Request, do func() error) error {
+		<-held
+		return do()
+	})
+	nodes[2] = launch(t, configs[2])
+	status := func() int {
+		r, err := http.Get("http://" + nodes[2].Addresses().HTTP.Listen + "/readyz")
+		require.NoError(t, err)
+		require.NoError(t, r.Body.Close())
+		return r.StatusCode
+	}
+	eventually(t, "the control plane", func() bool { return nodes[2].Node().Ready() == nil })
+	require.Equal(t, http.StatusServiceUnavailable, status(), "the stores are not compared yet")
+	release()
+	eventually(t, "/readyz", func() bool { return status() == http.StatusOK })
 }

@@ -151,8 +151,8 @@ func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResul
 			return
 		}
 		m = c.update(m, wanted, b.pattern)
-		if b.MemberEpoch == joinEpoch && !wanted.sameSubscription(&present.profile) {
-			c.keepNamed(m)
+		if b.MemberEpoch == joinEpoch {
+			c.dropUnsubscribed(m, &present.profile)
 		}
 	}
 	c.alive(m)

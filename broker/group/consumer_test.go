@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -177,13 +178,25 @@ func testStaticTakeOver(t *testing.T, w *world) {
 
 func testStaticWithOtherTopics(t *testing.T, w *world) {
 	w.topic("dropped", 2)
-	a, next := w.modern("a", "t", "dropped").static("i"), w.modern("next", "t").static("i")
-	w.settle([]int{6}, a)
+	w.topic("matched", 1)
+	w.topic("apart", 1)
+	a, next, other := w.modern("a", "t", "dropped").static("i"), w.modern("next", "t").static("i"), w.modern("other", "apart")
+	expression := regexp.QuoteMeta(w.id) + "match.*"
+	a.join.SubscribedTopicRegex, next.join.SubscribedTopicRegex = &expression, &expression
+	w.settle([]int{7, 1}, a, other)
 	require.NoError(t, a.send(a.bare(awayEpoch)))
 	require.NoError(t, next.step())
-	require.Len(t, next.has[w.topics["t"]], 4)
-	require.NotContains(t, next.has, [16]byte(w.topics["dropped"]))
-	w.settle([]int{4, 2}, next, w.modern("b", "dropped"))
+	require.ElementsMatch(t, []string{"t/0", "t/1", "t/2", "t/3", "matched/0"}, next.holds())
+	w.settle([]int{5, 3}, next, other.subscribe("apart", "dropped"))
+
+	require.NoError(t, next.send(next.bare(awayEpoch)))
+	classic := w.legacy(false, 4)
+	classic.instance = new("i")
+	classic.join()
+	id := receive(t, classic.joining).MemberID
+	members := w.describe().Members
+	i := slices.IndexFunc(members, func(m kmsg.ConsumerGroupDescribeResponseGroupMember) bool { return m.MemberID == id })
+	require.Len(t, members[i].Assignment.TopicPartitions, 1, "it subscribes to t alone")
 }
 
 func testTopicsChange(t *testing.T, w *world) {

@@ -89,6 +89,9 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subs
 			return
 		}
 		m = c.update(m, wanted, nil)
+		if id != present.ID { // a member that only rejoins may still use its partitions
+			c.dropUnsubscribed(m, &present.profile)
+		}
 	}
 	if c.alive(m); len(m.Revoking) == 0 {
 		m.revokeBy = time.Time{} // it has come

@@ -63,12 +63,18 @@ func (c *consumerGroup) release(m *consumerMember) {
 	m.Revoking, m.revokeBy = nil, time.Time{}
 }
 
-// keepNamed frees the partitions of topics that a member does not name. It is for one that joins again with another
-// subscription: it uses nothing yet, and would read its former topics until the next target.
-func (c *consumerGroup) keepNamed(m *consumerMember) {
+// dropUnsubscribed is for a member that starts anew, perhaps with another subscription than it had before. It uses
+// nothing yet, and would read its former topics until the next target. No expression is matched under the lock, so
+// what another one selected is dropped.
+func (c *consumerGroup) dropUnsubscribed(m *consumerMember, before *profile) {
+	if m.sameSubscription(before) {
+		return
+	}
 	var kept partition.Set
 	for topic, partitions := range m.Assigned.Topics() {
-		if _, named := slices.BinarySearch(m.Topics, topic.Name); named {
+		_, named := slices.BinarySearch(m.Topics, topic.Name)
+		_, wasNamed := slices.BinarySearch(before.Topics, topic.Name)
+		if named || !wasNamed && m.Regex != "" && m.Regex == before.Regex {
 			kept = append(kept, partitions...)
 		} else {
 			c.free(partitions)

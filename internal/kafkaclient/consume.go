@@ -59,7 +59,7 @@ type consumer struct {
 	spans   map[int32]span
 	starts  map[int32]int64
 	printed int64
-	looked  time.Time // for added partitions
+	lookAt  time.Time // when to look for added partitions
 	silent  bool      // the user knows that no broker answers
 
 	mu       sync.Mutex      // a group's callbacks change the rest
@@ -76,7 +76,7 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if err != nil {
 		return nil, err
 	}
-	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, looked: time.Now()}
+	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
 	if r.starts, err = c.resolve(ctx, o.Topic, r.spans, o.From); err != nil {
 		return nil, err
 	}
@@ -113,15 +113,17 @@ func (r *consumer) assign() kgo.Opt {
 
 // assignAdded reads partitions that were added since, from their start. A group does that by itself.
 func (r *consumer) assignAdded(ctx context.Context) {
-	if r.Group != "" || len(r.Partitions) > 0 || r.UntilEnd || time.Since(r.looked) < idleTime {
+	if r.Group != "" || len(r.Partitions) > 0 || r.UntilEnd || time.Now().Before(r.lookAt) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, idleTime)
 	defer cancel()
 	t, err := r.client.topic(ctx, r.Topic, "read", false)
-	if r.looked = time.Now(); err != nil {
-		return // whenIdle reports what stops the records
+	if err != nil { // whenIdle reports what stops the records; a frozen broker must not keep holding up the others
+		r.lookAt = time.Now().Add(time.Minute)
+		return
 	}
+	r.lookAt = time.Now().Add(idleTime)
 	added := map[int32]kgo.Offset{}
 	for _, p := range t.Partitions {
 		if _, known := r.starts[p.Partition]; !known {

@@ -86,8 +86,9 @@ type Client struct {
 	config     ClientConfig
 	http       *http.Client
 	route      *router
-	pin        *pin        // nil but for a Remote
-	gatherings []gathering // by endpoint
+	pin        *pin          // nil but for a Remote
+	gatherings []gathering   // by endpoint
+	silence    time.Duration // tests lengthen it
 	// doubled calls ask more than one node at this moment.
 	doubled atomic.Int32
 }
@@ -119,7 +120,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 }
 
 func clientOver(config ClientConfig, http *http.Client) *Client {
-	c := &Client{config: config, http: http, route: newRouter(config.Endpoints), gatherings: make([]gathering, len(config.Endpoints))}
+	c := &Client{config: config, http: http, route: newRouter(config.Endpoints), gatherings: make([]gathering, len(config.Endpoints)), silence: defaultSilence}
 	c.Operations = Operations{c}
 	return c
 }

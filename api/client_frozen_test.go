@@ -95,11 +95,11 @@ func TestFrozenNodeFailsOneWrite(t *testing.T) {
 	t.Parallel()
 	s := single(t, nil)
 	frozen := make(chan struct{})
-	c := newClient(t, DefaultClientConfig(freezing(t, s.url, frozen), s.url))
+	c := patientClient(t, DefaultClientConfig(freezing(t, s.url, frozen), s.url))
 	_, err := c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
 	require.NoError(t, err)
 	close(frozen)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // long enough to send it
 	defer cancel()
 	_, err = c.DeleteRecords(ctx, &ops.DeleteRecordsRequest{})
 	requireCode(t, err, ops.OutcomeUnknown)

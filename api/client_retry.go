@@ -36,9 +36,9 @@ const (
 	longestPause = time.Second
 )
 
-// silence is how long a node may say nothing before another one is asked as well: a frozen node
+// defaultSilence is how long a node may say nothing before another one is asked as well: a frozen node
 // takes a request and never answers. It is a small part of a broker's session.
-const silence = time.Second
+const defaultSilence = time.Second
 
 // maxDoubled calls of a client ask more than one node at a time: a cluster that is merely slow
 // must not get all of its load twice. The others look again after doubledLook.
@@ -89,7 +89,7 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 	endpoints := len(r.client.config.Endpoints)
 	r.asked, r.ended = make([]time.Time, endpoints), make(chan outcome, endpoints)
 	r.begin(ctx, r.client.route.first(r.call.stale))
-	next, pause := time.NewTimer(silence), firstPause
+	next, pause := time.NewTimer(r.client.silence), firstPause
 	defer next.Stop()
 	for {
 		select {
@@ -146,7 +146,7 @@ func (r *retries) note(o *outcome) {
 func (r *retries) another(ctx context.Context) time.Duration {
 	if r.open > 0 {
 		for endpoint, since := range r.asked {
-			if !since.IsZero() && time.Since(since) >= silence {
+			if !since.IsZero() && time.Since(since) >= r.client.silence {
 				r.client.route.lost(endpoint) // until it answers
 			}
 		}
@@ -160,7 +160,7 @@ func (r *retries) another(ctx context.Context) time.Duration {
 	if endpoint, ok := r.client.route.after(r.last, r.call.stale, r.asked); ok {
 		r.begin(ctx, endpoint)
 	}
-	return silence
+	return r.client.silence
 }
 
 // double counts the call among those that ask more than one node.

@@ -52,6 +52,14 @@ func lossy(t testing.TB, s *served, losses *atomic.Int64) string {
 	return server.URL
 }
 
+// patientClient sends no call to a second node because the first is slow: on a busy machine that would change
+// responses and counts.
+func patientClient(t testing.TB, config ClientConfig) *Client {
+	c := newClient(t, config)
+	c.silence = time.Hour
+	return c
+}
+
 func TestClientConfigNamesTheField(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*ClientConfig){
@@ -83,7 +91,7 @@ func TestClientGoesOnToANodeThatAnswers(t *testing.T) {
 func TestClientLearnsWhoLeads(t *testing.T) {
 	t.Parallel()
 	nodes := three(t, nil)
-	c := newClient(t, DefaultClientConfig(nodes[1].url, nodes[2].url, nodes[0].url))
+	c := patientClient(t, DefaultClientConfig(nodes[1].url, nodes[2].url, nodes[0].url))
 	for range 3 {
 		_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
 		require.NoError(t, err)

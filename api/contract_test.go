@@ -30,10 +30,7 @@ func contractsWith(t *testing.T, prepare func([]*served), test func(t *testing.T
 			config.Endpoints = append(config.Endpoints, s.url)
 		}
 		config.Format = f
-		c, err := NewClient(config)
-		require.NoError(t, err)
-		t.Cleanup(c.Close)
-		return c
+		return patientClient(t, config)
 	}
 	for name, open := range map[string]func(t *testing.T, nodes []*served) ControlPlane{
 		"embedded in the leader": func(_ *testing.T, nodes []*served) ControlPlane { return nodes[0].embedded },
@@ -148,9 +145,7 @@ func TestContractOfRefusals(t *testing.T) {
 		_, err = cp.CommitFile(ctx, negative)
 		refused(err, ops.InvalidRequest, "batches[2].partition: must be >= 0")
 		_, err = cp.CommitFile(ctx, commitOf("b", 10_001))
-		// If this takes a node over a second, a client sends it to another one too, whose limit may be higher.
-		require.True(t, ops.HasCode(err, ops.RequestTooLarge, ops.OutcomeUnknown), err)
-		require.ErrorContains(t, err, "REQUEST_TOO_LARGE: batches")
+		refused(err, ops.RequestTooLarge, "batches")
 		_, err = cp.ListFiles(ctx, &ops.ListFilesRequest{State: "gone"})
 		refused(err, ops.InvalidRequest, "state: must be one of")
 		_, err = cp.CommitFile(ctx, commitOf("b", 1), Stale())

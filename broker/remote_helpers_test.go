@@ -88,6 +88,9 @@ func startNodes(t testing.TB, n int, options ...func(*raftnode.Config)) *planeNo
 	for i, self := range peers {
 		c := raftnode.DefaultConfig()
 		c.NodeID, c.RaftAddr, c.DataDir, c.Peers, c.Settings.InlineBytes = self.ID, self.Addr, t.TempDir(), peers, 64<<20
+		if n > 1 { // a busy machine must not cause an election
+			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second
+		}
 		for _, set := range options {
 			set(&c)
 		}

@@ -49,23 +49,23 @@ tests:
           - {labels: '{alertname="CpnodeBrokerNotReady", instance="refused"}', value: 1}
           - {labels: '{alertname="CpnodeBrokerNotReady", instance="down"}', value: 1}
 
-  - name: certificate that ends
-    interval: 1h
+  - name: certificate that ends in 14 days and 10 minutes
+    interval: 1m
     input_series:
-      - {series: 'cpnode_raft_certificate_end_timestamp_seconds{job="c", instance="a"}', values: '1296000x60'}
-      - {series: 'cpnode_raft_certificate_end_timestamp_seconds{job="c", instance="b"}', values: '0x60'}
+      - {series: 'cpnode_raft_certificate_end_timestamp_seconds{job="c", instance="a"}', values: '1210200x20'}
+      - {series: 'cpnode_raft_certificate_end_timestamp_seconds{job="c", instance="b"}', values: '0x20'}
     promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 23h, exp_samples: []}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30h, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 11m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
 
   - name: certificate for clients that ends
-    interval: 1h
+    interval: 1m
     input_series:
-      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="a"}', values: '1296000x60'}
-      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="b"}', values: '0x60'}
+      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="a"}', values: '1210200x20'}
+      - {series: 'cpnode_tls_certificate_end_timestamp_seconds{job="c", instance="b"}', values: '0x20'}
     promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 23h, exp_samples: []}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30h, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateForClientsEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 11m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateForClientsEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
 
   - name: node down
     interval: 15s
@@ -237,13 +237,13 @@ tests:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeDeletionByTimeWaits", alertstate="firing", instance="a", job="bad", severity="warning"}', value: 1}]}
 
   - name: purge behind
-    interval: 5m
+    interval: 1m
     input_series:
-      - {series: 'cpnode_topic_purger_oldest_waiting_age_seconds{job="bad", instance="a"}', values: '0+300x100'}
-      - {series: 'cpnode_topic_purger_oldest_waiting_age_seconds{job="good", instance="a"}', values: '600x100'}
+      - {series: 'cpnode_topic_purger_oldest_waiting_age_seconds{job="bad", instance="a"}', values: '21000+60x40'}
+      - {series: 'cpnode_topic_purger_oldest_waiting_age_seconds{job="good", instance="a"}', values: '600x40'}
     promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 6h, exp_samples: []}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 7h, exp_samples: [{labels: 'ALERTS{alertname="CpnodePurgeBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 24m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m, exp_samples: [{labels: 'ALERTS{alertname="CpnodePurgeBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
   - name: file cleaner failing; a single failure is tried again
     interval: 1m

@@ -247,5 +247,6 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"groups: expression not anchored", "broker/group/pattern.go",
 		" && at[1] == len(topic)", "", groups("churn", grouped.NotSubscribed)},
 	{"groups: classic holdings forgotten at conversion", "broker/group/convert.go",
-		"		c.add(row, nil).unstored", "		row.Assigned, row.Revoking = nil, nil\n		c.add(row, nil).unstored", groups("convert", grouped.TwoOwners)},
+		"		c.add(row, nil).unstored", "		row.Assigned, row.Revoking = nil, nil\n		c.add(row, nil).unstored",
+		groups("convert,convert,convert,convert,convert", grouped.TwoOwners)}, // one conversion does not always show it
 }

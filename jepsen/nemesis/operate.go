@@ -126,7 +126,10 @@ func (n *Nemesis) join(ctx context.Context, node *localcluster.Node) {
 // awaitVote waits until the node votes with the directory that it has now, and nobody
 // else of its name does: one that was wiped is a voter until others find that out.
 func (n *Nemesis) awaitVote(ctx context.Context, node *localcluster.Node) {
-	n.admin(ctx, node.ID+" to vote", func(c *api.Client) {
+	c := must.Get(n.Cluster.Client())
+	defer c.Close()
+	patience := localcluster.Patience + time.Duration(n.Now())/10 // an empty node may replay the whole run's log
+	must.RetryWithin(ctx, patience, node.ID+" to vote", func() {
 		instance := must.Get(node.Instance())
 		lines, votes := 0, false
 		for _, m := range status(ctx, c).Members {

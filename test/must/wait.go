@@ -19,8 +19,13 @@ func Await(ctx context.Context, what string, ok func() bool) {
 
 // Retry repeats a step until it succeeds. After localcluster.Patience, its last failure ends the scenario.
 func Retry(ctx context.Context, what string, step func()) {
+	RetryWithin(ctx, localcluster.Patience, what, step)
+}
+
+// RetryWithin is Retry with the given timeout.
+func RetryWithin(ctx context.Context, patience time.Duration, what string, step func()) {
 	var last error
-	err := localcluster.Eventually(ctx, what, func() (bool, error) {
+	err := localcluster.Within(ctx, patience, what, func() (bool, error) {
 		last = Try(step)
 		return last == nil, nil
 	})

@@ -252,8 +252,9 @@ func testExpressions(t *testing.T, w *world) {
 	permissions.lifted.Add(1)
 	w.advance(followInterval)
 	w.settle([]int{3}, a)
-	_, each := w.Coordinator.DeleteOffsets(t.Context(), w.id, []Offset{{Topic: w.id + "log-bob"}, {w.id + "t", ops.LogRef{TopicID: w.topics["t"]}}})
-	require.Equal(t, []int16{kerr.GroupSubscribedToTopic.Code, 0}, each)
+	matched, other := Offset{Topic: w.id + "log-bob"}, Offset{w.id + "t", ops.LogRef{TopicID: w.topics["t"]}}
+	_, each := w.Coordinator.DeleteOffsets(t.Context(), w.id, []Offset{matched, other, matched})
+	require.Equal(t, []int16{kerr.GroupSubscribedToTopic.Code, 0, kerr.GroupSubscribedToTopic.Code}, each)
 	a.join.SubscribedTopicRegex = new("")
 	w.settle([]int{0}, a)
 }

@@ -3,6 +3,8 @@ package group
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -92,26 +94,27 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 	if id == "" {
 		return kerr.InvalidGroupID.Code, each
 	}
-	var logs []ops.LogRef
+	var patterns []*pattern
 	s := c.see(ctx, []string{id}, func(g *group, tell func(seen)) {
 		if g.phase != empty && g.protocolType != consumerProtocol {
 			tell(seen{code: kerr.NonEmptyGroup.Code})
 			return
 		}
-		subscribes := g.subscribes()
+		named := g.named()
 		for i, o := range offsets {
-			if subscribes(o.Topic) {
+			if named(o.Topic) {
 				each[i] = kerr.GroupSubscribedToTopic.Code
-			} else {
-				logs = append(logs, o.LogRef)
 			}
+		}
+		if g.consumer != nil {
+			patterns = slices.Collect(maps.Values(g.consumer.patterns))
 		}
 		tell(seen{})
 	})[0]
 	if s.code != 0 {
 		return s.code, make([]int16, len(offsets)) // when ctx has ended, the other may be written to
 	}
-	_, err := split.Each(logs, c.limits.Items, func(_ int, batch []ops.LogRef) error {
+	_, err := split.Each(unmatched(offsets, each, patterns), c.limits.Items, func(_ int, batch []ops.LogRef) error {
 		answer, err := c.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.epoch, Partitions: batch})
 		if err == nil {
 			s.code = cmp.Or(s.code, groupErrors[answer.Error])
@@ -127,11 +130,31 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 	return s.code, each
 }
 
+// unmatched refuses the offsets of topics that an expression matches, and returns the partitions that are not refused.
+// An expression can be slow, so this runs outside the lock that all groups share.
+func unmatched(offsets []Offset, codes []int16, patterns []*pattern) (logs []ops.LogRef) {
+	matched := map[string]bool{}
+	for i, o := range offsets {
+		if codes[i] != 0 {
+			continue
+		}
+		if _, known := matched[o.Topic]; !known {
+			matched[o.Topic] = slices.ContainsFunc(patterns, func(p *pattern) bool { return p.matches(o.Topic) })
+		}
+		if matched[o.Topic] {
+			codes[i] = kerr.GroupSubscribedToTopic.Code
+		} else {
+			logs = append(logs, o.LogRef)
+		}
+	}
+	return logs
+}
+
 // consumerProtocol is the type of groups whose members say which topics they read.
 const consumerProtocol = "consumer"
 
-// subscribes says whether members read a topic. If one of them cannot be understood, it may read any.
-func (g *group) subscribes() func(topic string) bool {
+// named says whether a member subscribes to a topic by its name. If one of them cannot be understood, it may read any.
+func (g *group) named() func(topic string) bool {
 	topics := map[string]bool{}
 	for _, m := range g.members {
 		var says kmsg.ConsumerMemberMetadata
@@ -142,10 +165,5 @@ func (g *group) subscribes() func(topic string) bool {
 			topics[topic] = true
 		}
 	}
-	return func(topic string) bool {
-		if _, known := topics[topic]; !known {
-			topics[topic] = g.consumer != nil && g.consumer.subscribes(topic)
-		}
-		return topics[topic]
-	}
+	return func(topic string) bool { return topics[topic] || g.consumer != nil && g.consumer.topics[topic] > 0 }
 }

@@ -75,13 +75,3 @@ func instructions(r *syntax.Regexp) int {
 	}
 	return n * max(1, r.Min, r.Max)
 }
-
-// subscribes reports whether a member names a topic, or has an expression that matches it.
-func (c *consumerGroup) subscribes(topic string) bool {
-	for _, p := range c.patterns {
-		if p.matches(topic) {
-			return true
-		}
-	}
-	return c.topics[topic] > 0
-}

@@ -125,7 +125,7 @@ func TestNothingIsServedBeforeALogin(t *testing.T) {
 
 func TestLoginHasADeadline(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes the ten seconds that a client has to log in")
+		t.Skip("-short: waits out the ten seconds that a client has to log in")
 	}
 	t.Parallel()
 	b := startGuarded(t, objectstore.NewMemory(nil))

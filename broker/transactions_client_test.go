@@ -94,7 +94,7 @@ func TestFranzGoCopiesExactlyOnce(t *testing.T) {
 
 func TestEachBrokerListsItsShareOfTransactions(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it starts three nodes")
+		t.Skip("-short: starts three nodes")
 	}
 	t.Parallel()
 	const ids = 20

@@ -128,7 +128,7 @@ func TestRequestsInTheWrongState(t *testing.T) {
 
 func TestATransactionIsBounded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it makes 10,000 partitions")
+		t.Skip("-short: creates 10,000 partitions")
 	}
 	t.Parallel()
 	const half = ops.MaxTransactionPartitions / 2

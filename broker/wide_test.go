@@ -81,7 +81,7 @@ func TestWideRequestsAreSplitByTheConfiguredLimits(t *testing.T) {
 
 func TestRequestsOf100000Partitions(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes several seconds")
+		t.Skip("-short: creates 100,000 partitions")
 	}
 	testWideRequests(t, ops.DefaultLimits(), 10, 10_000)
 }

@@ -125,7 +125,7 @@ func TestSharedMergingReadsEachSourceObjectOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tc.long && testing.Short() {
-				t.Skip("takes a second")
+				t.Skip("-short: merges a dense load; the sparse ones run")
 			}
 			c := newCluster(t, tc.brokers)
 			if tc.backlog {

@@ -21,7 +21,7 @@ func Start(t testing.TB) *Server {
 	t.Helper()
 	s, err := s3server.New(t.TempDir())
 	if errors.Is(err, s3server.ErrOffline) {
-		t.Skip(err)
+		t.Skipf("the S3 server must be downloaded once: %v", err)
 	}
 	must(t, err)
 	server := &Server{s}

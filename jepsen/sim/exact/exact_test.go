@@ -17,7 +17,7 @@ func here(t *testing.T) toolchain {
 		_, err = with.overlay(t.TempDir(), "")
 	}
 	if errors.Is(err, ErrToolchain) && with.GOVERSION != Release {
-		t.Skip(err)
+		t.Skipf("exact simulation patches the runtime of one Go release: %v", err)
 	}
 	require.NoError(t, err)
 	return with

@@ -71,7 +71,7 @@ func TestExact(t *testing.T) {
 	var out bytes.Buffer
 	err := start(t.Context(), []string{"--exact", "--seed", "6", "--times", "2"}, &out)
 	if errors.Is(err, exact.ErrToolchain) {
-		t.Skip(err)
+		t.Skipf("exact simulation patches the runtime of one Go release: %v", err)
 	}
 	require.NoError(t, err, out.String())
 	require.Contains(t, out.String(), "2 runs")

@@ -177,6 +177,7 @@ func convert(fault step) step {
 			must.Hold(d.State == "Stable", "it is %q: %v", d.State, d.Err)
 		})
 		r.settle(ctx)
+		r.join(ctx, byOneName) // its partitions must come from classic members; the others can make do with the second topic
 		r.join(ctx, byExpression)
 		r.join(ctx, static)
 		must.Sleep(ctx, time.Duration(r.random.Int64N(int64(interval)))>>r.random.IntN(6))

@@ -22,6 +22,7 @@ type kind string
 
 const (
 	byName       kind = "names"
+	byOneName    kind = "name" // only the topic that classic members read
 	byExpression kind = "expression"
 	static       kind = "static"
 	eager        kind = "eager"
@@ -83,7 +84,7 @@ func (r *round) join(ctx context.Context, k kind) *member {
 }
 
 func (m *member) subscribes(t *topic) bool {
-	return t.name == m.round.name+shared || t.name == m.round.name+passing && !m.kind.classic()
+	return t.name == m.round.name+shared || t.name == m.round.name+passing && !m.kind.classic() && m.kind != byOneName
 }
 
 func (m *member) live(ctx context.Context, s speaker) {

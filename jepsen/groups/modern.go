@@ -84,9 +84,12 @@ func (m *modern) request() *kmsg.ConsumerGroupHeartbeatRequest {
 	if !full {
 		return r
 	}
-	if r.RebalanceTimeoutMillis = int32(session.Milliseconds()); m.kind == byExpression {
+	switch r.RebalanceTimeoutMillis = int32(session.Milliseconds()); m.kind {
+	case byExpression:
 		r.SubscribedTopicRegex = new(m.round.name + "-[ab]")
-	} else {
+	case byOneName:
+		r.SubscribedTopicNames = []string{m.round.name + shared}
+	default:
 		r.SubscribedTopicNames = []string{m.round.name + shared, m.round.name + passing}
 	}
 	return r

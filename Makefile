@@ -126,8 +126,8 @@ jepsen-scaling:
 	go run ./jepsen/brokers --test scaling --for 15m $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
-# Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, and responses are
-# compared with those of Apache Kafka.
+# Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs
+# its own tests of the consumer protocol, and responses are compared with those of Apache Kafka.
 clients: build
 	test/clients/run "$(ADDR)"
 	test/clients/applications "$(ADDR)"
@@ -138,6 +138,7 @@ clients: build
 	$(if $(ADDR),,test/clients/upgrade)
 	$(if $(ADDR),,test/clients/rolling)
 	$(if $(ADDR),,test/clients/groups)
+	$(if $(ADDR),,test/clients/franz-go-suite)
 	$(if $(ADDR),,test/clients/latency)
 	$(if $(ADDR),,test/clients/listeners)
 	$(if $(ADDR),,test/clients/quotas)

@@ -34,8 +34,8 @@ func inWorlds(t *testing.T, tests map[string]func(*testing.T, *world)) {
 func TestConsumerProtocol(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
 		"release before grant": testReleaseBeforeGrant, "lost answers": testLostAnswers, "timeouts": testMemberTimeouts, "static": testStaticTakeOver,
-		"static with other topics": testStaticWithOtherTopics,
-		"topics":                   testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
+		"static with other topics": testStaticWithOtherTopics, "partitions of all groups": testPartitionsOfAllGroupsAreBounded,
+		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
 		"lost grant": testLostGrant, "bad joins": testBadJoins, "config": testGroupConfig, "admin": testConsumerAdmin,
 	})
 }
@@ -223,6 +223,38 @@ func testTopicsChange(t *testing.T, w *world) {
 	w.Apply(&ops.WatchEvent{Kind: ops.WatchChange, DeletedTopics: []store.TopicID{w.topics["later"]}})
 	b := w.modern("b", "t")
 	w.settle([]int{3, 4}, a, b)
+}
+
+func testPartitionsOfAllGroupsAreBounded(t *testing.T, w *world) {
+	const wide = fewPartitions + 1
+	w.topic("wide", wide)
+	term := w.current()
+	term.mu.Lock()
+	neighbor := newGroup(term, "neighbor").useConsumerType(0)
+	neighbor.targeting = targeting{partitions: maxTermPartitions, running: true} // so that nothing replaces its target
+	term.mu.Unlock()
+
+	a := w.modern("a", "t")
+	w.settle([]int{4}, a)
+	require.NoError(t, a.subscribe("t", "wide").step())
+	w.idle()
+	require.NoError(t, a.step())
+	require.Len(t, a.holds(), 4)
+	require.Equal(t, string(assigning), w.describe().State)
+
+	term.mu.Lock()
+	neighbor.targeting.partitions -= 4 + wide
+	term.mu.Unlock()
+	w.advance(roomInterval)
+	w.settle([]int{4 + wide}, a)
+
+	// The next coordinator takes over a group with what it holds, however full it is.
+	w.failOver()
+	term = w.current()
+	term.mu.Lock()
+	term.consumers[neighbor.group], neighbor.targeting.partitions = neighbor, maxTermPartitions
+	term.mu.Unlock()
+	w.settle([]int{503, 502}, a, w.modern("b", "t", "wide"))
 }
 
 // somePermissions let a user describe the topics that end in the user's name, until they are lifted.

@@ -6,11 +6,20 @@ import (
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
 )
 
+const (
+	// maxTermPartitions is for the targets of all groups, at about 100 bytes each. Beyond it a target may grow only by
+	// fewPartitions, so that groups of an ordinary size go on.
+	maxTermPartitions, fewPartitions = 3_000_000, 1000
+	// roomInterval is how often a target without room is computed again.
+	roomInterval = 10 * time.Second
+)
+
 // targeting tracks the target of a consumer-type group: who should have which partitions.
 type targeting struct {
 	epoch int32 // of the last target
 	// topics identifies what that target was computed from; zero after the group was loaded, which keeps no target.
-	topics uint64
+	topics     uint64
+	partitions int // of that target
 
 	wanted    bool // something may have changed since the last one was begun
 	running   bool
@@ -30,7 +39,7 @@ func (c *consumerGroup) beginTarget() {
 	case !t.wanted || t.running:
 		return
 	case len(c.members) == 0:
-		t.wanted, t.epoch = false, c.epoch
+		t.wanted, t.epoch, t.partitions = false, c.epoch, 0
 		return
 	case now.Before(t.notBefore):
 		c.group.by(t.notBefore)
@@ -51,13 +60,34 @@ func (c *consumerGroup) computeTarget() {
 	if c.targeting.running = false; c.group.gone || c.group.consumer != c {
 		return
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		c.group.log().Warn("kafka: cannot look up the topics of a consumer group; retrying", "error", err)
 		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(time.Second)
-	} else if !job.unchanged() {
+	case job.unchanged():
+	case c.hasRoom(job.partitions):
 		c.install(job)
+	default:
+		c.group.log().Warn("kafka: a consumer group waits for its assignment: the groups on this broker hold too many partitions; add brokers or narrow subscriptions",
+			"partitions", job.partitions, "limit", maxTermPartitions)
+		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(roomInterval)
 	}
 	c.beginTarget()
+}
+
+// partitions is how many the group keeps in memory. A group that was loaded has owners, but no target yet.
+func (c *consumerGroup) partitions() int { return max(c.targeting.partitions, len(c.owners)) }
+
+// hasRoom reports whether the coordinator can keep a target of so many partitions for the group.
+func (c *consumerGroup) hasRoom(partitions int) bool {
+	total := partitions - c.partitions()
+	if total <= fewPartitions {
+		return true
+	}
+	for _, each := range c.group.term.consumers {
+		total += each.partitions()
+	}
+	return total <= maxTermPartitions
 }
 
 func (c *consumerGroup) newJob() *job {
@@ -91,7 +121,7 @@ func (c *consumerGroup) install(j *job) {
 		c.group.term.metrics.rebalances.Inc()
 		c.group.log().Info("kafka: a consumer group has a new target assignment", "epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
 	}
-	c.targeting.epoch, c.targeting.topics = j.epoch, j.topics
+	c.targeting.epoch, c.targeting.topics, c.targeting.partitions = j.epoch, j.topics, j.partitions
 }
 
 // job computes one target from a copy of the group.
@@ -100,9 +130,10 @@ type job struct {
 	before  targeting
 	members []jobMember
 
-	assignor string
-	topics   uint64
-	cut      int // partitions that did not fit into their members' rows
+	assignor   string
+	topics     uint64
+	partitions int // of all members' targets
+	cut        int // partitions that did not fit into their members' rows
 }
 
 type jobMember struct {

@@ -124,6 +124,7 @@ func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
 	}
 	for i, target := range targets {
 		j.members[i].target = target.Within(room)
+		j.partitions += len(j.members[i].target)
 		j.cut += len(target) - len(j.members[i].target)
 	}
 }

@@ -70,6 +70,7 @@ func (r *Installed) Java(class string, args ...string) *exec.Cmd {
 // Librdkafka is a command that runs a Python script.
 func (r *Installed) Librdkafka(script string, args ...string) *exec.Cmd {
 	command := exec.Command("python3", append([]string{filepath.Join(r.source, "librdkafka", script)}, args...)...)
-	command.Env = append(os.Environ(), "PYTHONPATH="+r.python)
+	// Unbuffered, Python writes a line in pieces, and a kill can fall between them.
+	command.Env = append(os.Environ(), "PYTHONPATH="+r.python, "PYTHONUNBUFFERED=")
 	return command
 }

@@ -11,6 +11,7 @@ stop() {
 }
 trap stop EXIT
 mkdir "$work/bucket"
+unset PYTHONUNBUFFERED # with it Python writes a line in pieces, and librdkafka's log lands between them
 
 fail() {
 	tail -n 5 "$work"/*.*

@@ -16,12 +16,13 @@ import (
 // level 6 commits that bring their bytes along;
 // level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
-// compaction; client quotas; defaults for new topics.
-const FeatureLevel = 7
+// compaction; client quotas; defaults for new topics;
+// level 8 the rules of the constants below that have this value.
+const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.
-const NewestFeatureLevel = 7
+const NewestFeatureLevel = 8
 
 // TiersLevel is the level from which on the state knows what it may believe of tiered
 // storage. Below it an entry does what it did in the releases that had no such rules.

@@ -3,14 +3,15 @@ package objectstore
 import (
 	"context"
 	"io"
+	"sync/atomic"
 )
 
 // Lazy is a store that is opened on first use, and again on each use until that succeeds. Its user can therefore
 // start while the object store is unavailable.
 type Lazy struct {
 	open   func(context.Context) (Store, error)
-	turn   chan struct{} // a lock that respects contexts: holds a token while free
-	opened Store         // guarded by turn
+	turn   chan struct{}         // a lock that respects contexts: holds a token while free
+	opened atomic.Pointer[Store] // is set by who has the turn
 }
 
 var _ Store = (*Lazy)(nil)
@@ -35,15 +36,23 @@ func (l *Lazy) get(ctx context.Context) (Store, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if l.opened != nil {
-		return l.opened, nil
+	if s := l.current(); s != nil {
+		return s, nil
 	}
 	s, err := l.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l.opened = s
+	l.opened.Store(&s)
 	return s, nil
+}
+
+// current returns the store without waiting: nil unless it is open.
+func (l *Lazy) current() Store {
+	if s := l.opened.Load(); s != nil {
+		return *s
+	}
+	return nil
 }
 
 // List implements Store.
@@ -93,8 +102,8 @@ func (l *Lazy) Delete(ctx context.Context, keys []string) []error {
 
 // Close implements Store.
 func (l *Lazy) Close() error {
-	if l.opened == nil {
-		return nil
+	if s := l.current(); s != nil {
+		return s.Close()
 	}
-	return l.opened.Close()
+	return nil
 }

@@ -37,7 +37,7 @@ func openBucket(ctx context.Context, c *Config) (Store, error) {
 		c.Logger.Warn("object store: the path of the endpoint is not used; name the bucket and the prefix by their own keys", "endpoint", c.S3.Endpoint, "path", u.Path)
 	}
 	if s.KeepsVersions(ctx) {
-		c.Logger.Warn("object store: the bucket keeps versions, so a deleted object still takes room; give it a lifecycle rule with NoncurrentVersionExpiration", "bucket", c.S3.Bucket)
+		s.hazards.noteVersioning()
 	}
 	return s, nil
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
@@ -24,9 +25,8 @@ import (
 type S3Config struct {
 	Endpoint string // URL: scheme, host and port; empty: AWS
 	Bucket   string
-	Region   string // empty: discovered from the endpoint
-	// AccessKey and SecretKey sign requests. If both are empty, the AWS credential chain applies: environment,
-	// shared credentials file, instance role.
+	Region   string // empty: that of AWS's environment or profile if the bucket is there, else discovered from the endpoint
+	// AccessKey and SecretKey sign requests. If both are empty, the AWS SDK's credential chain applies.
 	AccessKey, SecretKey string
 	// KMSKey is the key with which the service encrypts new objects; empty: the bucket's default.
 	KMSKey string
@@ -38,6 +38,8 @@ type S3Config struct {
 type S3 struct {
 	client     *minio.Client
 	transport  *http.Transport
+	hazards    *hazardWatch
+	found      *awsCredentials // nil with configured keys
 	bucket     string
 	encryption encrypt.ServerSide // nil: the bucket's default
 	checksums  bool
@@ -63,7 +65,23 @@ func OpenS3(ctx context.Context, config S3Config) (*S3, error) {
 	return openS3(ctx, &Config{S3: config})
 }
 
+// openS3 tries the region of AWS's tools first. It is only a guess: on EKS it is the cluster's, wherever the bucket is.
 func openS3(ctx context.Context, c *Config) (*S3, error) {
+	if c.S3.Region != "" {
+		return connectS3(ctx, c)
+	}
+	guess := *c
+	guess.S3.Region = awsRegion(ctx)
+	s, err := connectS3(ctx, &guess)
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	elsewhere := response.StatusCode == http.StatusMovedPermanently || response.StatusCode == http.StatusBadRequest
+	if guess.S3.Region != "" && elsewhere {
+		return connectS3(ctx, c)
+	}
+	return s, err
+}
+
+func connectS3(ctx context.Context, c *Config) (*S3, error) {
 	s, err := newS3(c)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
@@ -73,8 +91,7 @@ func openS3(ctx context.Context, c *Config) (*S3, error) {
 		err = minio.ErrorResponse{Code: minio.NoSuchBucket, Message: "the bucket does not exist"}
 	}
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden {
-		s.transport.CloseIdleConnections()
-		return nil, fmt.Errorf("object store: bucket %q: %w", s.bucket, classifyS3(err))
+		return nil, errors.Join(fmt.Errorf("object store: bucket %q: %w", s.bucket, classifyS3(err)), s.Close())
 	}
 	return s, nil
 }
@@ -97,8 +114,14 @@ func newS3(c *Config) (*S3, error) {
 	google := s3utils.IsGoogleEndpoint(*endpoint)
 	s.single.Store(google)
 	s.md5.Store(google || c.S3.Checksum == ChecksumMD5)
+	s.hazards = &hazardWatch{next: s.transport, warn: c.warn}
+	keys := credentials.NewStaticV4(c.S3.AccessKey, c.S3.SecretKey, "")
+	if c.S3.AccessKey == "" && c.S3.SecretKey == "" {
+		s.found = newAWSCredentials(c)
+		keys = credentials.New(s.found)
+	}
 	s.client, err = minio.New(endpoint.Host, &minio.Options{
-		Creds: s3Credentials(c), Secure: secure, Region: c.S3.Region, MaxRetries: s3Attempts, Transport: failFast{s.transport},
+		Creds: keys, Secure: secure, Region: c.S3.Region, MaxRetries: s3Attempts, Transport: failFast{s.hazards},
 	})
 	return s, err
 }
@@ -220,6 +243,9 @@ func (s *S3) deleteSome(ctx context.Context, keys []string) []error {
 
 // Close implements Store.
 func (s *S3) Close() error {
+	if s.found != nil {
+		s.found.close()
+	}
 	s.transport.CloseIdleConnections()
 	return nil
 }

@@ -1,13 +1,10 @@
 package objectstore_test
 
 import (
-	"bytes"
 	"context"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -172,41 +169,4 @@ func TestCausesOfOpening(t *testing.T) {
 		_, err := objectstore.Open(t.Context(), objectstore.Config{URL: url, S3: objectstore.S3Config{AccessKey: "a", SecretKey: "b"}})
 		require.Equal(t, want, objectstore.CauseOf(err), "%s: %v", url, err)
 	}
-}
-
-func TestS3CredentialChain(t *testing.T) {
-	metadata := httptest.NewServer(http.NotFoundHandler()) // an instance without a role
-	defer metadata.Close()
-	for _, name := range []string{
-		"ACCESS_KEY_ID", "ACCESS_KEY", "SECRET_ACCESS_KEY", "SECRET_KEY", "SESSION_TOKEN", "WEB_IDENTITY_TOKEN_FILE",
-		"CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI", "EC2_METADATA_DISABLED",
-	} {
-		t.Setenv("AWS_"+name, "")
-	}
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "none"))
-	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
-	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata.URL)
-	var authorization atomic.Value
-	bucket := intercepted(t, func(_ http.ResponseWriter, r *http.Request) bool {
-		authorization.Store(r.Header.Get("Authorization"))
-		return false
-	})
-	bucket.AccessKey, bucket.SecretKey = "", ""
-
-	_, err := objectstore.Open(t.Context(), objectstore.Config{URL: "s3://records", S3: bucket})
-	require.Equal(t, objectstore.CauseNoCredentials, objectstore.CauseOf(err), err)
-	require.Nil(t, authorization.Load())
-
-	var log bytes.Buffer
-	s, err := objectstore.Open(t.Context(), objectstore.Config{Type: objectstore.TypeS3, S3: bucket, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	require.NoError(t, err)
-	put(t, s, "a", "x")
-	require.Empty(t, authorization.Load())
-	require.Equal(t, 1, strings.Count(log.String(), "requests are anonymous"))
-
-	t.Setenv("AWS_ACCESS_KEY_ID", "name\r")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret\r")
-	_, err = objectstore.Open(t.Context(), objectstore.Config{URL: "s3://records", S3: bucket})
-	require.NoError(t, err)
-	require.Contains(t, authorization.Load(), "Credential=name/")
 }

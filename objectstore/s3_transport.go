@@ -18,7 +18,7 @@ func withoutRetries(ctx context.Context) (context.Context, context.CancelCauseFu
 }
 
 // failFast is the transport that serves withoutRetries. Its zero value is the context key.
-type failFast struct{ next *http.Transport }
+type failFast struct{ next http.RoundTripper }
 
 // transientError is the failure of a request that was not retried.
 type transientError struct{ error }

@@ -21,6 +21,8 @@ func storeCommand() *cobra.Command {
 type storeChecked struct {
 	OK       bool           `json:"ok"`
 	Requests []storeRequest `json:"requests"`
+	Problem  string         `json:"problem,omitempty"`
+	Warning  string         `json:"warning,omitempty"`
 }
 
 type storeRequest struct {
@@ -35,7 +37,8 @@ func storeCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Put, get, list and delete a small object, and print the latencies",
 		Long: `Tries the requests that a node needs on the object store, which is configured as for serve.
-It needs no running cluster. If a request fails, it says why and what to check, and exits 1.`,
+It needs no running cluster. If a request fails, or the bucket announces that it will expire
+the object, it says why and what to check, and exits 1.`,
 		Example: "  cpnode store check --config cpnode.yaml\n  cpnode store check --object.store.url s3://records/prod/",
 	}
 	config.AddObjectStoreFlags(c.Flags())
@@ -50,8 +53,9 @@ It needs no running cluster. If a request fails, it says why and what to check, 
 			return errors.New("the object store cannot be opened: " + objectstore.Explain(err))
 		}
 		results := storehealth.Probe(cmd.Context(), objects)
-		problem := storehealth.Problem(results)
-		checked := storeChecked{OK: problem == ""}
+		hazards := objectstore.HazardsOf(objects)
+		problem := cmp.Or(storehealth.Problem(results), hazards.Expiration)
+		checked := storeChecked{OK: problem == "", Problem: problem, Warning: hazards.Versioning}
 		for _, r := range results {
 			checked.Requests = append(checked.Requests, storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
 		}
@@ -60,6 +64,9 @@ It needs no running cluster. If a request fails, it says why and what to check, 
 				p.row(strings.ToUpper(string(r.Request)), r.Took.Round(10*time.Microsecond), cmp.Or(string(objectstore.CauseOf(r.Err)), "ok"))
 			}
 			p.table("REQUEST", "LATENCY", "RESULT")
+			if checked.Warning != "" {
+				p.line("warning: " + checked.Warning)
+			}
 			p.line(cmp.Or(problem, "the object store works"))
 		}))
 	}

@@ -213,7 +213,7 @@ func (m *Monitor) update(change func()) {
 	change()
 	before, after := m.member.StoreReport(), m.report
 	if !after.Mismatch {
-		after.Problem = cmp.Or(m.probed, m.repeatedFailures())
+		after.Problem = cmp.Or(m.probed, m.repeatedFailures(), objectstore.HazardsOf(m.objects).Expiration)
 	}
 	m.member.SetStoreReport(after)
 	switch {

@@ -20,19 +20,38 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 	if response.ErrorCode != 0 {
 		return response
 	}
-	ended, err := b.transactions.EndTransaction(ctx, &ops.EndTransactionRequest{
-		TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
-		Commit: r.Commit, BumpEpoch: r.Version >= endTxnBumpsEpoch, Number: c.conn.transactions.of(r.ProducerID, r.ProducerEpoch),
-	})
+	ended, err := b.endTransaction(ctx, c, r)
 	if err != nil {
 		response.ErrorCode = b.transactionFailure(c, err)
 		return response
 	}
-	if ended.Error == ops.CoordinatorLoadInProgress { // only a live client retries
+	response.ErrorCode = c.transactionCode(ended.Error)
+	switch ended.Error {
+	case ops.None:
+		c.conn.transactions.forget(r.ProducerID)
+		response.ProducerID, response.ProducerEpoch = ended.ProducerID, ended.ProducerEpoch
+	case ops.CoordinatorLoadInProgress: // only a live client retries
 		c.conn.transactions.learn(r.ProducerID, r.ProducerEpoch, ended.Number)
 	}
-	if response.ErrorCode = c.transactionCode(ended.Error); response.ErrorCode == 0 {
-		response.ProducerID, response.ProducerEpoch = ended.ProducerID, ended.ProducerEpoch
-	}
 	return response
+}
+
+// endTransaction makes every attempt with the same number, so that none of them can end a later transaction.
+func (b *Broker) endTransaction(ctx context.Context, c *call, r *kmsg.EndTxnRequest) (*ops.EndTransactionResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, transactionRetryFor)
+	defer cancel()
+	request := &ops.EndTransactionRequest{TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
+		Commit: r.Commit, BumpEpoch: r.Version >= endTxnBumpsEpoch}
+	if number, ok := c.conn.transactions.of(r.ProducerID, r.ProducerEpoch); ok {
+		request.Number = number
+	} else if !request.BumpEpoch { // in version 2 each epoch has one transaction, number 0
+		current, err := b.readTransaction(ctx, r.TransactionalID, nil)
+		if err != nil {
+			return nil, err
+		}
+		request.Number = current.numberFor(r.ProducerID, r.ProducerEpoch)
+	}
+	return retryTransaction(ctx, b, func(ctx context.Context) (*ops.EndTransactionResponse, error) {
+		return b.transactions.EndTransaction(ctx, request)
+	})
 }

@@ -64,6 +64,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			}
 		}
 	}
+	p.bindToTransaction(ctx)
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
@@ -145,6 +146,48 @@ func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchErr
 	}
 	batch.TransactionalID, batch.AddsPartition = *p.request.TransactionID, p.request.Version >= produceAddsPartition
 	return batch, nil
+}
+
+// bindToTransaction keeps the batches of transaction version 1 out of any transaction that opens while they wait for
+// their commit. The commit rejects those that belong to no transaction now.
+func (p *produceCall) bindToTransaction(ctx context.Context) {
+	if p.request.TransactionID == nil || p.request.Version >= produceAddsPartition || !p.broker.numbersWrites() {
+		return
+	}
+	var partitions []ops.LogRef
+	for _, batch := range p.batches {
+		if batch.TransactionalID != "" {
+			partitions = append(partitions, batch.Log)
+		}
+	}
+	if len(partitions) == 0 {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, p.deadline)
+	defer cancel()
+	open, err := p.broker.readTransaction(ctx, *p.request.TransactionID, partitions)
+	if err != nil {
+		p.broker.logTransactionFailure(p.call, err)
+		p.failBatches(kerr.NotEnoughReplicas) // as Kafka does when it cannot verify a transaction
+		return
+	}
+	for _, batch := range p.batches {
+		if batch.TransactionalID == "" {
+			continue
+		}
+		batch.ChecksNumber, batch.TransactionNumber = true, noTransaction
+		if open.partitions[batch.Log] {
+			batch.TransactionNumber = open.numberFor(batch.Records.ProducerID(), batch.Records.ProducerEpoch())
+		}
+	}
+}
+
+// failBatches responds to the accepted batches instead of writing them.
+func (p *produceCall) failBatches(e *kerr.Error) {
+	for _, batch := range p.batches {
+		batch.Done(write.Result{Code: e.Code, BaseOffset: -1, LogStartOffset: -1, LogAppendTime: -1})
+	}
+	p.batches = nil
 }
 
 func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTopicPartition) {

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -63,7 +65,9 @@ func (b *Broker) admitTransaction(c *call, id string) int16 {
 		return transactionRefused
 	case !ops.ValidTransactionalID(id):
 		return kerr.InvalidRequest.Code
-	case !b.brokers.InService() || !b.supportsTransactions():
+	case !b.supportsTransactions():
+		return kerr.CoordinatorNotAvailable.Code
+	case !b.brokers.InService() && c.Key() != int16(kmsg.EndTxn): // a broker that is leaving can still end a transaction
 		return kerr.CoordinatorNotAvailable.Code
 	}
 	return 0
@@ -72,13 +76,37 @@ func (b *Broker) admitTransaction(c *call, id string) int16 {
 // transactionFailure is the error code for a request that the control plane did not answer. Clients retry
 // COORDINATOR_NOT_AVAILABLE, whereas the Java client treats most other codes as fatal.
 func (b *Broker) transactionFailure(c *call, err error) int16 {
-	b.produceErrors.Say("transaction failure", func() {
-		b.logger.Warn("kafka: a transaction request failed", "request", kmsg.NameForKey(c.Key()), "error", err)
-	})
+	b.logTransactionFailure(c, err)
 	if ops.HasCode(err, ops.ClusterReadOnly, ops.RequestTooLarge) { // no retry helps
 		return kerr.PolicyViolation.Code
 	}
 	return kerr.CoordinatorNotAvailable.Code
+}
+
+func (b *Broker) logTransactionFailure(c *call, err error) {
+	b.produceErrors.Say("transaction failure", func() {
+		b.logger.Warn("kafka: a transaction request failed", "request", kmsg.NameForKey(c.Key()), "error", err)
+	})
+}
+
+const (
+	// transactionRetryFor outlasts an election, and ends well before the 30 s after which clients give up on a request.
+	transactionRetryFor   = 15 * time.Second
+	transactionRetryPause = 50 * time.Millisecond
+)
+
+// retryTransaction repeats an idempotent call while the control plane changes its leader, because kafkajs retries
+// neither EndTxn nor AddOffsetsToTxn. A broker that is out of service tries only once: its client is better off elsewhere.
+func retryTransaction[T any](ctx context.Context, b *Broker, attempt func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, transactionRetryFor)
+	defer cancel()
+	for {
+		result, err := attempt(ctx)
+		retriable := ops.HasCode(err, ops.OutcomeUnknown, ops.NoLeader, ops.Overloaded, ops.ShuttingDown, ops.NotCaughtUp)
+		if !retriable || !b.brokers.InService() || sleep.For(ctx, transactionRetryPause) != nil {
+			return result, err
+		}
+	}
 }
 
 // producerFencedSince is the first version of a request whose clients know PRODUCER_FENCED.
@@ -113,7 +141,9 @@ func (b *Broker) addToTransaction(ctx context.Context, c *call, r *ops.AddToTran
 	if b.readOnly() != nil || len(r.Partitions) > min(ops.MaxTransactionPartitions, b.planeLimits().Items) {
 		return kerr.PolicyViolation.Code, nil
 	}
-	added, err := b.transactions.AddToTransaction(ctx, r)
+	added, err := retryTransaction(ctx, b, func(ctx context.Context) (*ops.AddToTransactionResponse, error) {
+		return b.transactions.AddToTransaction(ctx, r)
+	})
 	if err != nil {
 		return b.transactionFailure(c, err), nil
 	}

@@ -75,10 +75,7 @@ func TestLateEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 		p.write(0)
 		abandoned := p
 		p = p.on(dialLine(t, b.addr))
-		if err := p.errorOf(p.endRequest(true)); err != nil {
-			require.Equal(t, kerr.CoordinatorLoadInProgress, err)
-			p.finish(true)
-		}
+		p.finish(true)
 		end := p.write(0) + 1
 		require.Equal(t, kerr.CoordinatorLoadInProgress, abandoned.errorOf(abandoned.endRequest(true)))
 		require.Equal(t, "Ongoing", p.describe().State)
@@ -95,9 +92,6 @@ func TestAnotherConnectionCommits(t *testing.T) {
 		p.finish(true)
 		p.write(0)
 		other := p.on(dialLine(t, b.addr))
-		if version == firstProtocol {
-			require.Equal(t, kerr.CoordinatorLoadInProgress, other.errorOf(other.endRequest(true)))
-		}
 		other.finish(true)
 		require.Equal(t, "CompleteCommit", p.describe().State)
 		require.NoError(t, dialLine(t, b.addr).errorOf(p.endRequest(true)), "after another restart")
@@ -109,8 +103,11 @@ func TestAConnectionRemembersABoundedNumberOfProducers(t *testing.T) {
 	var numbers transactionNumbers
 	for id := range int64(3 * maxTransactionNumbers) {
 		numbers.learn(id, 4, 7)
-		require.EqualValues(t, 7, numbers.of(id, 4))
-		require.Zero(t, numbers.of(id, 5), "each epoch numbers its transactions from 0")
+		number, ok := numbers.of(id, 4)
+		require.True(t, ok)
+		require.EqualValues(t, 7, number)
+		_, ok = numbers.of(id, 5)
+		require.False(t, ok, "each epoch numbers its transactions from 0")
 	}
 	require.Len(t, numbers, maxTransactionNumbers)
 }
@@ -119,6 +116,10 @@ func TestAConnectionRemembersABoundedNumberOfProducers(t *testing.T) {
 func (b *countedBroker) beside(t *testing.T, plane ControlPlane, objects objectstore.Store, inlineBytes int) line {
 	config := DefaultConfig()
 	config.CommitInterval, config.InlineMaxBytes = time.Millisecond, inlineBytes
+	return serveBeside(t, plane, objects, config)
+}
+
+func serveBeside(t *testing.T, plane ControlPlane, objects objectstore.Store, config Config) line {
 	other, err := New(plane, objects, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { other.Close() })
@@ -323,31 +324,4 @@ func TestAReadOnlyClusterOpensNoTransaction(t *testing.T) {
 		require.Equal(t, kerr.PolicyViolation, l.errorOf(r), "%T", r)
 	}
 	require.Equal(t, "Empty", p.describe().State)
-}
-
-// unsurePlane loses the responses of transactional writes.
-type unsurePlane struct{ *api.Embedded }
-
-var errUnsure = ops.Errorf(ops.OutcomeUnknown, "the leader changed")
-
-func (unsurePlane) InitProducer(context.Context, *ops.InitProducerRequest, ...api.Option) (*ops.InitProducerResponse, error) {
-	return nil, errUnsure
-}
-
-func (unsurePlane) AddToTransaction(context.Context, *ops.AddToTransactionRequest, ...api.Option) (*ops.AddToTransactionResponse, error) {
-	return nil, errUnsure
-}
-
-func (unsurePlane) EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error) {
-	return nil, errUnsure
-}
-
-func TestAnUnknownOutcomeIsRetriable(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	l := b.beside(t, unsurePlane{b.embedded}, objectstore.NewMemory(nil), 0)
-	for _, r := range []kmsg.Request{initRequest("app"), p.addRequest(0), p.addGroupRequest(), p.endRequest(true)} {
-		require.Equal(t, kerr.CoordinatorNotAvailable, l.errorOf(r), "%T", r)
-	}
-	require.Equal(t, kerr.CoordinatorNotAvailable.Code, txnOffsetCommitCode(kerr.RequestTimedOut.Code, 5))
 }

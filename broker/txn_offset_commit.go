@@ -47,7 +47,7 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 	if len(results) == 0 {
 		return now(response)
 	}
-	wait := b.commitInTransaction(commit)
+	wait := b.commitInTransaction(ctx, c, commit)
 	return func() kmsg.Response {
 		code, each := wait()
 		for i, result := range results {
@@ -60,7 +60,7 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 	}
 }
 
-func (b *Broker) commitInTransaction(commit group.Commit) (wait func() (code int16, each []int16)) {
+func (b *Broker) commitInTransaction(ctx context.Context, c *call, commit group.Commit) (wait func() (code int16, each []int16)) {
 	var refusal *kerr.Error
 	switch t := commit.Transaction; {
 	case t.ProducerID < 0:
@@ -71,10 +71,27 @@ func (b *Broker) commitInTransaction(commit group.Commit) (wait func() (code int
 		refusal = kerr.PolicyViolation
 	case len(commit.Offsets) > ops.MaxTransactionOffsets:
 		refusal = kerr.InvalidCommitOffsetSize
+	case !b.bindOffsets(ctx, c, t):
+		refusal = kerr.CoordinatorNotAvailable
 	default:
 		return b.groups.Commit(commit)
 	}
 	return func() (int16, []int16) { return refusal.Code, nil }
+}
+
+// bindOffsets keeps the offsets of transaction version 1 out of any transaction that opens while they wait in their
+// group's queue. It returns false if the control plane does not respond.
+func (b *Broker) bindOffsets(ctx context.Context, c *call, t *group.Transaction) bool {
+	if t.AddsGroup || !b.numbersWrites() {
+		return true
+	}
+	open, err := b.readTransaction(ctx, t.ID, nil)
+	if err != nil {
+		b.logTransactionFailure(c, err)
+		return false
+	}
+	t.ChecksNumber, t.Number = true, open.numberFor(t.ProducerID, t.ProducerEpoch)
+	return true
 }
 
 // txnOffsetCommitCode translates the group coordinator's code for a version of the request.

@@ -38,6 +38,8 @@ type CommitBatch struct {
 	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence. After a restore it also lets a known producer skip the batches that were lost, once."`
 	TransactionalID   string        `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The batch is part of this id's transaction. Requires feature level 7."`
 	AddsPartition     bool          `json:"adds_partition,omitzero" default:"false" doc:"Transaction version 2: the batch adds its partition to the transaction, and opens one if none is open."`
+	ChecksNumber      bool          `json:"checks_number,omitzero" default:"false" doc:"The batch joins only the transaction of transaction_number. Requires feature level 8."`
+	TransactionNumber int64         `json:"transaction_number,omitzero" default:"0" min:"0" doc:"That of the transaction which was open when the batch reached its broker."`
 }
 
 // CommitFileResponse answers a commit, batch by batch in the order of the request.
@@ -89,7 +91,8 @@ func (r *CommitFileRequest) knownAt(tx *store.ReadTx) error {
 		return err
 	}
 	return cmp.Or(r.batchNeeds(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
-		r.batchNeeds(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }))
+		r.batchNeeds(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }),
+		r.batchNeeds(tx, TransactionNumberLevel, "checks_number", func(b CommitBatch) bool { return b.ChecksNumber || b.TransactionNumber != 0 }))
 }
 
 // batchNeeds refuses, below a level, the first batch that uses a field.

@@ -23,6 +23,9 @@ type OffsetCommit struct {
 	ProducerID      int64  `json:"producer_id,omitzero" default:"0" doc:"Only with transactional_id."`
 	ProducerEpoch   int16  `json:"producer_epoch,omitzero" default:"0" doc:"Only with transactional_id."`
 	AddsGroup       bool   `json:"adds_group,omitzero" default:"false" doc:"Transaction version 2: the group need not have been added, and a transaction is opened if none is open."`
+
+	ChecksNumber      bool  `json:"checks_number,omitzero" default:"false" doc:"The offsets join only the transaction of transaction_number. Requires feature level 8."`
+	TransactionNumber int64 `json:"transaction_number,omitzero" default:"0" min:"0" doc:"That of the transaction which was open when the offsets reached their coordinator."`
 }
 
 // CommittedOffset is how far one partition was read.
@@ -69,7 +72,7 @@ func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 // Begin logs entries of s.ItemRows offsets, of one group or of many: one, unless many came.
 func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 	items, of := offsetParts(r.Commits, s.ItemRows)
-	return gate(&together[OffsetCommit, *CommittedOffsets]{
+	steps := gate(&together[OffsetCommit, *CommittedOffsets]{
 		items: items, budget: s.ItemRows, weigh: (*OffsetCommit).weight,
 		decide:  writesOffsets,
 		command: func(items []OffsetCommit) Command { return &commitOffsets{items} },
@@ -88,11 +91,19 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 			return answer
 		},
 	}, KafkaLevel, r.newField())
+	for i := range r.Commits {
+		if r.Commits[i].numbered() {
+			return gate(steps, TransactionNumberLevel, fmt.Sprintf("commits[%d].checks_number", i))
+		}
+	}
+	return steps
 }
 
 func (c *OffsetCommit) transactional() bool {
-	return c.TransactionalID != "" || c.ProducerID != 0 || c.ProducerEpoch != 0 || c.AddsGroup
+	return c.TransactionalID != "" || c.ProducerID != 0 || c.ProducerEpoch != 0 || c.AddsGroup || c.numbered()
 }
+
+func (c *OffsetCommit) numbered() bool { return c.ChecksNumber || c.TransactionNumber != 0 }
 
 // newField is the path of the first thing that needs feature level 7; empty if there is none.
 func (r *CommitOffsetsRequest) newField() string {

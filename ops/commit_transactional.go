@@ -3,7 +3,8 @@ package ops
 import "github.com/cpnode/cpnode/store"
 
 // A batch is judged against its transaction when it is committed, not when a broker receives it: it may wait in any
-// broker's buffer while the transaction ends.
+// broker's buffer while the transaction ends. In transaction version 1 the next transaction has the same epoch, so only
+// its number tells them apart.
 
 // membership is what a transactional batch finds of its transaction.
 type membership struct {
@@ -32,6 +33,8 @@ func admit(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m membership, outcom
 		return m, outcomeInvalidEpoch, nil
 	case code != None:
 		return m, outcomeProducerIDMapping, err
+	case b.ChecksNumber && b.TransactionNumber != m.transaction.Number:
+		return m, outcomeInvalidTxnState, nil
 	case !m.added && !b.AddsPartition:
 		return m, outcomeInvalidTxnState, nil
 	case !m.added && m.transaction.Partitions >= MaxTransactionPartitions:

@@ -10,6 +10,8 @@ import (
 // DescribeTransactionsRequest reads transactional ids, with the partitions of their open transactions.
 type DescribeTransactionsRequest struct {
 	TransactionalIDs []string `json:"transactional_ids"`
+	Brief            bool     `json:"brief,omitzero" default:"false" doc:"List no partitions but those named in partitions. Requires feature level 8."`
+	Partitions       []LogRef `json:"partitions,omitzero" default:"[]" doc:"Only with brief: each is listed if the open transaction has it."`
 }
 
 // DescribeTransactionsResponse answers each id in the order of the request.
@@ -39,11 +41,17 @@ func (r *DescribeTransactionsRequest) Validate(lim Limits) (err error) {
 			err = checkTransactionalID(fmt.Sprintf("transactional_ids[%d]", i), id)
 		}
 	}
-	return cmp.Or(err, atMost("transactional_ids", len(r.TransactionalIDs), lim.Items))
+	if len(r.Partitions) > 0 && !r.Brief {
+		return invalid("partitions", "requires brief")
+	}
+	return cmp.Or(err, atMost("transactional_ids", len(r.TransactionalIDs), lim.Items), atMost("partitions", len(r.Partitions), lim.Items))
 }
 
 // Query refuses more than lim.AnswerRows partitions.
 func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	if err := needsLevel(tx, TransactionNumberLevel, "brief", r.Brief); err != nil {
+		return nil, err
+	}
 	left := int64(lim.AnswerRows)
 	answers, err := answerEach(r.TransactionalIDs, func(id *string) (d DescribedTransaction, _ error) {
 		t, ok, err := tx.Transaction(*id)
@@ -51,20 +59,43 @@ func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, 
 			missing := TransactionInfo{TransactionalID: *id, ProducerID: noProducer, ProducerEpoch: noProducer, StartedAt: store.Absent}
 			return DescribedTransaction{TransactionalIDNotFound, missing, []TransactionPartition{}}, err
 		}
-		if left -= t.Partitions; left < 0 {
+		rows := t.Partitions
+		if r.Brief {
+			rows = int64(len(r.Partitions))
+		}
+		if left -= rows; left < 0 {
 			return d, Errorf(RequestTooLarge, "transactional_ids: too many partitions for one response; request fewer ids")
 		}
-		partitions, err := transactionPartitions(tx, &t)
+		logs, err := r.logsOf(tx, t.Producer.ID)
+		if err != nil {
+			return d, err
+		}
+		partitions, err := transactionPartitions(tx, logs)
 		return DescribedTransaction{None, transactionInfo(*id, &t), orEmpty(partitions)}, err
 	})
 	return &DescribeTransactionsResponse{Transactions: answers}, err
 }
 
-func transactionPartitions(tx *store.ReadTx, t *store.Transaction) (all []TransactionPartition, err error) {
-	logs, err := tx.TransactionLogs(t.Producer.ID)
-	if err != nil {
-		return nil, err
+// logsOf returns the parts of a producer's open transaction that the request asks for.
+func (r *DescribeTransactionsRequest) logsOf(tx *store.ReadTx, producerID int64) (logs []store.TransactionLog, err error) {
+	if !r.Brief {
+		return tx.TransactionLogs(producerID)
 	}
+	err = each(r.Partitions, func(p LogRef) error {
+		l, ok, err := tx.LiveLog(p.key())
+		if err != nil || !ok {
+			return err
+		}
+		part, added, err := tx.TransactionLog(producerID, l.ID)
+		if added {
+			logs = append(logs, part)
+		}
+		return err
+	})
+	return logs, err
+}
+
+func transactionPartitions(tx *store.ReadTx, logs []store.TransactionLog) (all []TransactionPartition, err error) {
 	var topicID store.TopicID
 	var topic store.Topic
 	err = each(logs, func(p store.TransactionLog) error {

@@ -30,8 +30,8 @@ func sampleCommands() []Command {
 		&someItems[AdvanceLogStart, CrossTierLogStart, *AdvanceLogStart]{[]AdvanceLogStart{{idA, 1, 5}, {idB, math.MaxInt32, math.MaxInt64}}},
 		&checkpointDigest{},
 		&commitFile{coalesce: true, replayRetentionMs: 86_400_000, request: CommitFileRequest{ObjectKey: "wal/1", Format: 1, UploaderBrokerID: 4, FileSize: 300, Batches: []CommitBatch{
-			{TopicID: idA, Partition: 1, Magic: 2, ByteOffset: 10, ByteSize: 20, BaseOffset: 3, LastOffset: 5, TimestampType: 1, BatchMaxTimestamp: 1_700_000_000_000, ProducerID: 7, ProducerEpoch: 8, BaseSequence: 9, LastSequence: 11, BeginsProducer: false, TransactionalID: "", AddsPartition: false},
-			{TopicID: idB, Partition: 2, Magic: 2, ByteOffset: 30, ByteSize: 270, BaseOffset: 0, LastOffset: 0, TimestampType: -1, BatchMaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1, BeginsProducer: false, TransactionalID: "", AddsPartition: false}}}},
+			{TopicID: idA, Partition: 1, Magic: 2, ByteOffset: 10, ByteSize: 20, BaseOffset: 3, LastOffset: 5, TimestampType: 1, BatchMaxTimestamp: 1_700_000_000_000, ProducerID: 7, ProducerEpoch: 8, BaseSequence: 9, LastSequence: 11, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0},
+			{TopicID: idB, Partition: 2, Magic: 2, ByteOffset: 30, ByteSize: 270, BaseOffset: 0, LastOffset: 0, TimestampType: -1, BatchMaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0}}}},
 		&createTopic{topic: CreateTopic{TopicID: idA, TopicName: "a", FirstPartition: 1, NumPartitions: 4, Config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete"}}, maxPartitions: 10_000},
 		&deleteFiles{keys: []string{"wal/1", "wal/2"}, fenceMs: 600_000},
 		&deleteRecords{items: []DeleteRecords{{idA, 1, -1}, {idB, 2, 300}}, rows: 500},

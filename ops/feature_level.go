@@ -61,6 +61,9 @@ const ArchiveLevel = 7
 // TransactionsLevel is the level that brings Kafka's transactions.
 const TransactionsLevel = 7
 
+// TransactionNumberLevel is the level from which on a batch or an offset commit can name the transaction that it belongs to.
+const TransactionNumberLevel = 8
+
 // CompactionLevel is the level from which on a topic can be marked for compaction.
 const CompactionLevel = 7
 

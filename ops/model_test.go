@@ -57,7 +57,7 @@ func newRun(rt *rapid.T, path string) *modelRun {
 	cfg := model.DefaultConfig()
 	settings.UndeleteWindowMs = rapid.SampledFrom([]int64{60_000, 3000, 86_400_000, 0}).Draw(rt, "undelete window")
 	cfg.Coalesce, cfg.UndeleteWindowMs = settings.Coalesce, settings.UndeleteWindowMs
-	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.RetentionLevel, ops.TransactionsLevel, ops.CompactionLevel}).Draw(rt, "feature level")
+	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.RetentionLevel, ops.CompactionLevel, ops.FeatureLevel}).Draw(rt, "feature level")
 	settings.InlineBytes = rapid.SampledFrom([]int64{1 << 20, 10_000}).Draw(rt, "inline bytes")
 	cfg.FeatureLevel, cfg.InlineBytes = int(level), settings.InlineBytes
 	r := &modelRun{

@@ -64,6 +64,8 @@ func (c *OffsetCommit) transaction(tx *store.ReadTx) (store.Transaction, Code, e
 	switch {
 	case code == ProducerFenced:
 		return t, InvalidProducerEpoch, nil
+	case code == None && c.ChecksNumber && c.TransactionNumber != t.Number:
+		return t, InvalidTxnState, nil
 	case code != None || c.AddsGroup:
 		return t, code, err
 	}

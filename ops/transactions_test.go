@@ -76,6 +76,16 @@ func TestTransactionsNeedTheirLevel(t *testing.T) {
 	n.refusesUnlogged(&ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{TransactionalID: "t"}}}, "commits[0].transactional_id: requires feature level 7")
 }
 
+func TestTransactionNumbersNeedTheirLevel(t *testing.T) {
+	n := inlineNode(t, ops.TransactionNumberLevel-1, nil)
+	commit := (&transactor{node: n, id: "t"}).commit(0)
+	commit.Batches[0].ChecksNumber = true
+	n.refusesUnlogged(commit, "batches[0].checks_number: requires feature level 8")
+	offsets := &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{TransactionalID: "t", TransactionNumber: 1}}}
+	n.refusesUnlogged(offsets, "commits[0].checks_number: requires feature level 8")
+	n.refusesUnlogged(&ops.DescribeTransactionsRequest{TransactionalIDs: []string{"t"}, Brief: true}, "brief: requires feature level 8")
+}
+
 func TestInvalidTransactionalRequests(t *testing.T) {
 	n := transactionalNode(t, ops.DefaultSettings(), 1)
 	for _, id := range []string{"", "\xff", strings.Repeat("x", 1025)} {

@@ -87,7 +87,7 @@ func commitRows(t *testing.T, s *server.Server, name string, partitions, rows in
 			for i := 0; i < rows && err == nil; i++ {
 				_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: fmt.Sprintf("row-%s-%d-%d", name, p, i), Format: 1, FileSize: size, Batches: []ops.CommitBatch{{
 					TopicID: id, Partition: int32(p), Magic: 2, ByteSize: size, LastOffset: records - 1, BatchMaxTimestamp: int64(1 + i), ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1,
-					ByteOffset: 0, BaseOffset: 0, TimestampType: 0, BeginsProducer: false, TransactionalID: "", AddsPartition: false,
+					ByteOffset: 0, BaseOffset: 0, TimestampType: 0, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0,
 				}}})
 			}
 			return err

@@ -30,6 +30,9 @@ type Transaction struct {
 	ProducerEpoch int16
 	// AddsGroup adds the group to the transaction (transaction version 2).
 	AddsGroup bool
+	// With ChecksNumber the offsets join no transaction but that of Number (transaction version 1).
+	ChecksNumber bool
+	Number       int64
 }
 
 // Commit queues a commit. Commits are carried out in the order of these calls. The returned
@@ -211,6 +214,7 @@ func (g *group) newPart(w *commit) *part {
 	p := &part{of: w, group: g, bytes: 64 + len(g.id), request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence}}
 	if in := w.Transaction; in != nil {
 		p.request.TransactionalID, p.request.ProducerID, p.request.ProducerEpoch, p.request.AddsGroup = in.ID, in.ProducerID, in.ProducerEpoch, in.AddsGroup
+		p.request.ChecksNumber, p.request.TransactionNumber = in.ChecksNumber, in.Number
 		p.bytes += 64 + len(in.ID)
 	}
 	w.left++

@@ -35,7 +35,42 @@ type conn struct {
 func connect(addr string) *conn { return &conn{addr: addr, version: 1} }
 
 // Request implements kmsg.Requestor.
-func (c *conn) Request(ctx context.Context, request kmsg.Request) (_ kmsg.Response, err error) {
+func (c *conn) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	responses, err := c.pipeline(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return responses[0], nil
+}
+
+// ask sends a request once, and returns the error of its response.
+func (c *conn) ask(ctx context.Context, request kmsg.Request) error {
+	response, err := c.Request(ctx, request)
+	if err != nil {
+		return err
+	}
+	return errorOf(response)
+}
+
+// errorOf returns the error of a response about one partition, or about none.
+func errorOf(response kmsg.Response) error {
+	switch r := response.(type) {
+	case *kmsg.ProduceResponse:
+		return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
+	case *kmsg.AddPartitionsToTxnResponse:
+		return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
+	case *kmsg.TxnOffsetCommitResponse:
+		return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
+	case *kmsg.AddOffsetsToTxnResponse:
+		return kerr.ErrorForCode(r.ErrorCode)
+	case *kmsg.EndTxnResponse:
+		return kerr.ErrorForCode(r.ErrorCode)
+	}
+	return fmt.Errorf("unexpected %T", response)
+}
+
+// pipeline sends all requests before it reads a response.
+func (c *conn) pipeline(ctx context.Context, requests ...kmsg.Request) (responses []kmsg.Response, err error) {
 	if c.socket == nil {
 		if c.socket, err = (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "tcp", c.addr); err != nil {
 			return nil, err
@@ -49,17 +84,26 @@ func (c *conn) Request(ctx context.Context, request kmsg.Request) (_ kmsg.Respon
 	socket := c.socket
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
 	socket.SetDeadline(time.Now().Add(requestTimeout))
-	request.SetVersion(requestVersions[c.version][kmsg.Key(request.Key())])
-	if _, err := socket.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("script")).AppendRequest(nil, request, 0)); err != nil {
-		return nil, err
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("script"))
+	for _, request := range requests {
+		request.SetVersion(requestVersions[c.version][kmsg.Key(request.Key())])
+		if _, err := socket.Write(formatter.AppendRequest(nil, request, 0)); err != nil {
+			return nil, err
+		}
 	}
-	frame, err := readFrame(socket)
-	if err != nil {
-		return nil, err
+	for _, request := range requests {
+		frame, err := readFrame(socket)
+		if err != nil {
+			return nil, err
+		}
+		const header = 9 // length, correlation id and no tags: all these versions are flexible
+		response := request.ResponseKind()
+		if err := response.ReadFrom(frame[min(header, len(frame)):]); err != nil {
+			return nil, err
+		}
+		responses = append(responses, response)
 	}
-	const header = 9 // length, correlation id and no tags: all these versions are flexible
-	response := request.ResponseKind()
-	return response, response.ReadFrom(frame[min(header, len(frame)):])
+	return responses, nil
 }
 
 func (c *conn) close() {

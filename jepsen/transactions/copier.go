@@ -40,6 +40,7 @@ type copier struct {
 func (r *round) startCopiers(ctx context.Context) {
 	r.startFranzGo(ctx, "franz-go-v1", kgo.MaxVersions(kversion.V3_7_0()))
 	r.startFranzGo(ctx, "franz-go-v2")
+	r.startImpatient(ctx)
 	r.startForeign(ctx)
 }
 
@@ -73,19 +74,24 @@ func (r *round) startFranzGo(ctx context.Context, id string, options ...kgo.Opt)
 		kgo.ConsumerGroup(r.name), kgo.Balancers(kgo.RangeBalancer()), kgo.SessionTimeout(copierSession), kgo.RebalanceTimeout(copierTimeout),
 		kgo.HeartbeatInterval(300*time.Millisecond), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxPartitionBytes(fetchBytes),
 	)}
+	r.startCopier(ctx, id, &f.frozen, f.copyAll)
+}
+
+// startCopier runs one life of a client in this process after the other. Each ends with its first error.
+func (r *round) startCopier(ctx context.Context, id string, frozen *sync.Mutex, live func(context.Context)) {
 	log := r.openLog(id)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer log.Close() //nolint:errcheck // only for debugging
 		for sleep.For(ctx, openFor) == nil {
-			if err := must.Try(func() { f.copyAll(ctx) }); ctx.Err() == nil {
+			if err := must.Try(func() { live(ctx) }); ctx.Err() == nil {
 				fmt.Fprintln(log, time.Now().Format(time.TimeOnly), err)
 				r.count(id + failures)
 			}
 		}
 	})
-	r.copiers = append(r.copiers, copier{id, func() func() { f.frozen.Lock(); return f.frozen.Unlock }, func() { cancel(); running.Wait() }})
+	r.copiers = append(r.copiers, copier{id, func() func() { frozen.Lock(); return frozen.Unlock }, func() { cancel(); running.Wait() }})
 }
 
 // copyAll is the life of one client, until its first error.

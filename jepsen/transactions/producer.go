@@ -39,19 +39,22 @@ func (r *round) newProducer(ctx context.Context, version int, id, group string, 
 	p.conn = &conn{addr: r.cluster.Nodes[len(r.producers)%len(r.cluster.Nodes)].KafkaAddr, version: version}
 	r.producers = append(r.producers, p)
 	begin := now()
-	must.Do(insist(ctx, func() error {
-		request := kmsg.NewPtrInitProducerIDRequest()
-		request.TransactionalID, request.TransactionTimeoutMillis = &id, int32(timeout.Milliseconds())
-		response, err := request.RequestWith(ctx, p.conn)
-		if err != nil {
-			return err
-		}
-		p.pid, p.epoch, p.since = response.ProducerID, response.ProducerEpoch, now()
-		return kerr.ErrorForCode(response.ErrorCode)
-	}))
+	must.Do(insist(ctx, func() error { return p.initProducerID(ctx, timeout) }))
 	r.fenced(id, begin)
 	p.begin(0)
 	return p
+}
+
+// initProducerID sends InitProducerId once.
+func (p *producer) initProducerID(ctx context.Context, timeout time.Duration) error {
+	request := kmsg.NewPtrInitProducerIDRequest()
+	request.TransactionalID, request.TransactionTimeoutMillis = &p.id, int32(timeout.Milliseconds())
+	response, err := request.RequestWith(ctx, p.conn)
+	if err != nil {
+		return err
+	}
+	p.pid, p.epoch, p.since = response.ProducerID, response.ProducerEpoch, now()
+	return kerr.ErrorForCode(response.ErrorCode)
 }
 
 func (p *producer) close() { p.conn.close() }
@@ -78,15 +81,12 @@ func (p *producer) add(ctx context.Context, partition int32) error {
 		return nil
 	}
 	p.added[partition] = true
-	request := &kmsg.AddPartitionsToTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch,
+	return p.insist(ctx, p.addRequest(partition))
+}
+
+func (p *producer) addRequest(partition int32) kmsg.Request {
+	return &kmsg.AddPartitionsToTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch,
 		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: p.out.name, Partitions: []int32{partition}}}}
-	return insist(ctx, func() error {
-		response, err := request.RequestWith(ctx, p.conn)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
-	})
 }
 
 // write copies the next record to each of these partitions, inline.
@@ -95,7 +95,7 @@ func (p *producer) write(ctx context.Context, partitions ...int32) error {
 		if err := p.add(ctx, partition); err != nil {
 			return err
 		}
-		if err := p.produce(ctx, p.batch(partition, 0)); err != nil {
+		if err := p.insist(ctx, p.batch(partition, 0)); err != nil {
 			return err
 		}
 	}
@@ -112,27 +112,16 @@ func (p *producer) batch(partition int32, ballast int) *kmsg.ProduceRequest {
 		Topics: []kmsg.ProduceRequestTopic{{Topic: p.out.name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}}}}
 }
 
-func (p *producer) produce(ctx context.Context, request *kmsg.ProduceRequest) error {
-	return insist(ctx, func() error {
-		response, err := request.RequestWith(ctx, p.conn)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
-	})
+// insist repeats a request until it succeeds or the broker refuses it for good.
+func (p *producer) insist(ctx context.Context, request kmsg.Request) error {
+	return insist(ctx, func() error { return p.conn.ask(ctx, request) })
 }
 
 // sendOffsets adds the offset after the copied records to the transaction.
 func (p *producer) sendOffsets(ctx context.Context) error {
 	if p.conn.version == 1 {
 		request := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch, Group: p.group}
-		if err := insist(ctx, func() error {
-			response, err := request.RequestWith(ctx, p.conn)
-			if err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(response.ErrorCode)
-		}); err != nil {
+		if err := p.insist(ctx, request); err != nil {
 			return err
 		}
 	}
@@ -152,11 +141,7 @@ func (p *producer) txnOffsetCommit(ctx context.Context) error {
 		}
 		defer coordinator.close()
 		coordinator.version = p.conn.version
-		response, err := request.RequestWith(ctx, coordinator)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+		return coordinator.ask(ctx, request)
 	})
 }
 
@@ -177,9 +162,13 @@ func (p *producer) end(ctx context.Context, commit bool) error {
 	return nil
 }
 
+func (p *producer) endRequest(commit bool) *kmsg.EndTxnRequest {
+	return &kmsg.EndTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch, Commit: commit}
+}
+
 // endTxn sends EndTxn once.
 func (p *producer) endTxn(ctx context.Context, commit bool) error {
-	response, err := (&kmsg.EndTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch, Commit: commit}).RequestWith(ctx, p.conn)
+	response, err := p.endRequest(commit).RequestWith(ctx, p.conn)
 	if err != nil {
 		return err
 	}

@@ -104,12 +104,13 @@ func (p *proxy) relay(client net.Conn, addr string) {
 		defer client.Close()
 		_, _ = io.Copy(client, broker) // until either side is closed
 	}()
+	added := false // since the last EndTxn
 	for {
 		frame, err := readFrame(client)
 		if err != nil {
 			return
 		}
-		if p.chooses(frame) {
+		if p.chooses(holdable(frame, added)) {
 			defer p.holding.Done()
 			client.Close()
 			p.delay()
@@ -122,12 +123,13 @@ func (p *proxy) relay(client net.Conn, addr string) {
 		if _, err := broker.Write(frame); err != nil {
 			return
 		}
+		key := keyOf(frame)
+		added = key == kmsg.AddPartitionsToTxn || key == kmsg.AddOffsetsToTxn || added && key != kmsg.EndTxn
 	}
 }
 
-// chooses decides whether to hold a request back, and if so counts it.
-func (p *proxy) chooses(frame []byte) bool {
-	kind := holdable(frame)
+// chooses decides whether to hold a request of a kind back, and if so counts it.
+func (p *proxy) chooses(kind string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if kind == "" || p.count == nil || rand.Float64() >= p.chance {
@@ -138,20 +140,30 @@ func (p *proxy) chooses(frame []byte) bool {
 	return true
 }
 
-// holdable returns the kind of a copier's request that may arrive late without harm, or "". A late TxnOffsetCommit of
-// transaction version 1 is not one: it joins the next transaction, as in Apache Kafka.
-func holdable(frame []byte) string {
-	const atKey, atVersion, atClientID = 4, 6, 14
+// Positions in a request's frame.
+const atKey, atVersion, atClientID = 4, 6, 14
+
+func keyOf(frame []byte) kmsg.Key {
+	if len(frame) < atVersion {
+		return -1
+	}
+	return kmsg.Key(binary.BigEndian.Uint16(frame[atKey:]))
+}
+
+// holdable returns the kind of a copier's request that may arrive late without harm, or "". In transaction version 1
+// two reach the next transaction, as in Apache Kafka: a late TxnOffsetCommit, and a late EndTxn on a connection that
+// has added nothing to its transaction.
+func holdable(frame []byte, added bool) string {
 	if len(frame) < atClientID || !bytes.HasPrefix(frame[atClientID:], []byte(copierClientID)) {
 		return ""
 	}
-	key, version := kmsg.Key(binary.BigEndian.Uint16(frame[atKey:])), int16(binary.BigEndian.Uint16(frame[atVersion:]))
+	key, version := keyOf(frame), int16(binary.BigEndian.Uint16(frame[atVersion:]))
 	switch v2 := version >= requestVersions[2][key]; {
 	case key == kmsg.Produce:
 		return heldProduce
 	case key == kmsg.EndTxn && v2:
 		return heldEndV2
-	case key == kmsg.EndTxn:
+	case key == kmsg.EndTxn && added:
 		return heldEndV1
 	case key == kmsg.TxnOffsetCommit && v2:
 		return heldOffsets

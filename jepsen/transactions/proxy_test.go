@@ -15,13 +15,14 @@ func frameOf(clientID string, request kmsg.Request, version int16) []byte {
 }
 
 func TestHoldable(t *testing.T) {
-	require.Equal(t, heldEndV1, holdable(frameOf(copierClientID, &kmsg.EndTxnRequest{}, 4)))
-	require.Equal(t, heldEndV2, holdable(frameOf(copierClientID, &kmsg.EndTxnRequest{}, 5)))
-	require.Equal(t, heldProduce, holdable(frameOf(copierClientID, &kmsg.ProduceRequest{}, 7)))
-	require.Equal(t, heldOffsets, holdable(frameOf(copierClientID, &kmsg.TxnOffsetCommitRequest{}, 5)))
-	require.Empty(t, holdable(frameOf(copierClientID, &kmsg.TxnOffsetCommitRequest{}, 4)))
-	require.Empty(t, holdable(frameOf(copierClientID, &kmsg.MetadataRequest{}, 9)))
-	require.Empty(t, holdable(frameOf("script", &kmsg.EndTxnRequest{}, 5)))
+	require.Equal(t, heldEndV1, holdable(frameOf(copierClientID, &kmsg.EndTxnRequest{}, 4), true))
+	require.Equal(t, heldEndV2, holdable(frameOf(copierClientID, &kmsg.EndTxnRequest{}, 5), true))
+	require.Equal(t, heldProduce, holdable(frameOf(copierClientID, &kmsg.ProduceRequest{}, 7), true))
+	require.Equal(t, heldOffsets, holdable(frameOf(copierClientID, &kmsg.TxnOffsetCommitRequest{}, 5), true))
+	require.Empty(t, holdable(frameOf(copierClientID, &kmsg.EndTxnRequest{}, 4), false))
+	require.Empty(t, holdable(frameOf(copierClientID, &kmsg.TxnOffsetCommitRequest{}, 4), true))
+	require.Empty(t, holdable(frameOf(copierClientID, &kmsg.MetadataRequest{}, 9), true))
+	require.Empty(t, holdable(frameOf("script", &kmsg.EndTxnRequest{}, 5), true))
 }
 
 func TestHeldRequestArrivesAfterItsRepeatOnItsOwnConnection(t *testing.T) {
@@ -33,7 +34,7 @@ func TestHeldRequestArrivesAfterItsRepeatOnItsOwnConnection(t *testing.T) {
 	p.chance, p.delay = 1, func() { <-release }
 	addr, err := p.listen(broker.Addr().String())
 	require.NoError(t, err)
-	frame := frameOf(copierClientID, &kmsg.EndTxnRequest{}, 3)
+	frame := frameOf(copierClientID, &kmsg.EndTxnRequest{}, 5)
 	send := func() (client, server net.Conn) {
 		client, err := net.Dial("tcp", addr)
 		require.NoError(t, err)
@@ -54,7 +55,7 @@ func TestHeldRequestArrivesAfterItsRepeatOnItsOwnConnection(t *testing.T) {
 	client, first := send()
 	_, err = client.Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
-	require.Equal(t, heldEndV1, <-held)
+	require.Equal(t, heldEndV2, <-held)
 	p.holdBack(nil)
 	_, second := send()
 	receive(second)

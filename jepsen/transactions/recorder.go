@@ -66,11 +66,13 @@ const (
 	sharedRows  = "merges into one row"
 	liveReads   = "reads by a consumer"
 	randomReads = "reads at random offsets"
+
+	outlivedBatches = "batches that outlived their transaction"
 )
 
 // vacuous returns an error if so little happened that the absence of violations means nothing.
 func vacuous(c counts, copiers []copier) error {
-	least := counts{liveReads: 10, randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1}
+	least := counts{liveReads: 10, randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1, outlivedBatches: 2}
 	for _, copier := range copiers {
 		least[copier.id+commits], least[copier.id+aborts] = 10, 2
 	}

@@ -72,10 +72,18 @@ func (s *scene) lateEnd(ctx context.Context) {
 	}
 }
 
-// lateBatch ends a transaction while a broker is uploading its batch: first by an abort, then by a successor.
+// lateBatch ends a transaction while a broker is uploading its batch: by an abort, by an abort after which the next
+// transaction opens at once, and by a successor.
 func (s *scene) lateBatch(ctx context.Context) {
 	p := s.copier(ctx, "p")
 	s.whileUploading(ctx, p, 0, func() { must.Do(p.end(ctx, abort)) })
+	p = s.writer(ctx, "q", longTimeout)
+	s.whileUploading(ctx, p, 0, func() {
+		must.Do(p.end(ctx, abort))
+		must.Do(p.add(ctx, 0))
+		must.Do(p.write(ctx, 1))
+	})
+	p.finish(ctx, commit)
 	p = s.copier(ctx, "p")
 	s.whileUploading(ctx, p, 1, func() {
 		p = s.copier(ctx, "p")
@@ -110,7 +118,7 @@ func (s *scene) whileUploading(ctx context.Context, p *producer, partition int32
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	defer close(released)
-	sending.Go(func() { _ = late.produce(ctx, request) })
+	sending.Go(func() { _ = late.insist(ctx, request) })
 	must.Await(ctx, "the upload of the batch", caught.Load)
 	meanwhile()
 }

@@ -39,6 +39,7 @@ type commitBatch struct {
 	Begins        bool   `json:"begins_producer,omitempty"`
 	Transaction   string `json:"transactional_id,omitempty"`
 	Adds          bool   `json:"adds_partition,omitempty"`
+	numbered
 }
 
 // UnmarshalJSON fills in the defaults.

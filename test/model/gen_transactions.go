@@ -19,7 +19,7 @@ var transactionGenerators = slices.Concat(
 		{op: "list-offsets", make: (*Gen).listCommitted},
 		{op: "get-offsets", make: (*Gen).getPending},
 		{op: "list-transactions", make: func(g *Gen, _ *Model) any { return listTransactions{natural(g.upTo(2)), g.one(2)} }},
-		{op: "describe-transactions", make: func(g *Gen, _ *Model) any { return describeTransactions{some(g, g.transactionalID)} }},
+		{op: "describe-transactions", make: (*Gen).describeTransactions},
 		{op: "expire-transactions", make: func(g *Gen, _ *Model) any { return expireProducersRequest{IdleBefore: g.clockMs - g.upTo(3_000_000)} }},
 		{op: "expire-aborts", make: func(*Gen, *Model) any { return expireRequest{} }},
 	})
@@ -41,6 +41,21 @@ func (g *Gen) owner(m *Model) (o owner, number natural) {
 		o.pair = t.pair
 	}
 	return o, natural(max(0, t.Number-g.upTo(5)/5))
+}
+
+func (g *Gen) numbered(m *Model, number natural) numbered {
+	if m.cfg.FeatureLevel < numberedLevel || g.one(2) {
+		return numbered{}
+	}
+	return numbered{true, int64(number)}
+}
+
+func (g *Gen) describeTransactions(m *Model) any {
+	r := describeTransactions{IDs: some(g, g.transactionalID)}
+	if m.cfg.FeatureLevel >= numberedLevel && g.one(2) {
+		r.Brief, r.Partitions = true, some(g, func() target { return g.target(m) })
+	}
+	return r
 }
 
 func (g *Gen) initProducer(m *Model) any {
@@ -79,7 +94,7 @@ func (g *Gen) commitInTransaction(m *Model) any {
 	r.Batches = some(g, func() commitBatch {
 		b := g.batchAt(m, plannedSequences{}, g.target(m), r.FileSize)
 		r.FileSize += b.ByteSize
-		o, _ := g.owner(m)
+		o, number := g.owner(m)
 		at := plannedProducer{b.target, o.ProducerID}
 		next, planned := plan[at]
 		if p := m.producerAt(b.target, o.ProducerID); !planned && p != nil && p.epoch == o.Epoch {
@@ -90,7 +105,7 @@ func (g *Gen) commitInTransaction(m *Model) any {
 		b.LastSequence = lastSequence(&b)
 		plan[at] = plannedNext{base: sequenceAfter(b.LastSequence)}
 		if !g.one(10) {
-			b.Transaction, b.Adds = o.ID, !g.one(3)
+			b.Transaction, b.Adds, b.numbered = o.ID, !g.one(3), g.numbered(m, number)
 		}
 		return b
 	})
@@ -101,8 +116,9 @@ func (g *Gen) commitInTransaction(m *Model) any {
 func (g *Gen) offsetsInTransaction(m *Model) any {
 	r := g.commitOffsets(m).(commitsOf[offsetCommit])
 	for i := range r.Commits {
-		o, _ := g.owner(m)
+		o, number := g.owner(m)
 		c := &r.Commits[i]
+		c.numbered = g.numbered(m, number)
 		c.Transaction, c.ProducerID, c.ProducerEpoch, c.Adds = o.ID, o.ProducerID, o.Epoch, !g.one(3)
 	}
 	return r

@@ -23,6 +23,7 @@ type offsetCommit struct {
 	ProducerID    int64  `json:"producer_id,omitempty"`
 	ProducerEpoch int16  `json:"producer_epoch,omitempty"`
 	Adds          bool   `json:"adds_group,omitempty"`
+	numbered
 }
 
 type committedOffset struct {

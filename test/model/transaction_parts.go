@@ -54,8 +54,8 @@ func (m *Model) admit(l *log, b *commitBatch) string {
 		}
 		return noError
 	}
-	_, problem := m.ownedByWriter(owner{b.Transaction, pair{b.ProducerID, b.ProducerEpoch}})
-	if problem == noError && part == nil && !b.Adds {
+	t, problem := m.ownedByWriter(owner{b.Transaction, pair{b.ProducerID, b.ProducerEpoch}})
+	if problem == noError && (b.excludes(t) || part == nil && !b.Adds) {
 		return invalidTxnState
 	}
 	return problem
@@ -82,7 +82,7 @@ func (m *Model) admitOffsets(c *offsetCommit) string {
 		return noError
 	}
 	t, problem := m.ownedByWriter(owner{c.Transaction, pair{c.ProducerID, c.ProducerEpoch}})
-	if problem == noError && !c.Adds && !slices.Contains(t.groups, c.ID) {
+	if problem == noError && (c.excludes(t) || !c.Adds && !slices.Contains(t.groups, c.ID)) {
 		return invalidTxnState
 	}
 	return problem
@@ -152,7 +152,9 @@ func (m *Model) listTransactions(r listTransactions) (any, string) {
 }
 
 type describeTransactions struct {
-	IDs []string `json:"transactional_ids"`
+	IDs        []string `json:"transactional_ids"`
+	Brief      bool     `json:"brief,omitempty"`
+	Partitions []target `json:"partitions,omitempty"`
 }
 
 type describedTransaction struct {
@@ -174,7 +176,11 @@ func (m *Model) describeTransactions(r describeTransactions) (any, string) {
 			return describedTransaction{idNotFound, transactionInfo{ID: id, pair: noPair, StartedAt: none}, []transactionPartition{}}
 		}
 		d := describedTransaction{noError, t.transactionInfo, []transactionPartition{}}
-		for _, at := range m.allLogs() {
+		asked := m.allLogs()
+		if r.Brief {
+			asked = r.Partitions
+		}
+		for _, at := range asked {
 			if l := m.log(at); l != nil && l.spanOf(t.ProducerID) != nil {
 				d.Partitions = append(d.Partitions, transactionPartition{at, m.topics[at.TopicID].name, l.spanOf(t.ProducerID).First})
 			}

@@ -14,6 +14,17 @@ import (
 // transactionsLevel is the feature level that added transactions. Their limits of 10,000 are not modelled.
 const transactionsLevel = 7
 
+// numberedLevel is the feature level from which on batches and offsets can name their transaction.
+const numberedLevel = 8
+
+// numbered names the only transaction that a batch or an offset commit may join.
+type numbered struct {
+	Checks bool  `json:"checks_number,omitempty"`
+	Number int64 `json:"transaction_number,omitempty"`
+}
+
+func (n numbered) excludes(t *transaction) bool { return n.Checks && n.Number != t.Number }
+
 const (
 	wrongMapping    = "INVALID_PRODUCER_ID_MAPPING"
 	producerFenced  = "PRODUCER_FENCED"

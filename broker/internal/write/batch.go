@@ -49,6 +49,9 @@ type Batch struct {
 	// the transaction, and sequences begin at 0 (transaction version 2).
 	TransactionalID string
 	AddsPartition   bool
+	// With ChecksNumber the batch joins no transaction but that of TransactionNumber (transaction version 1).
+	ChecksNumber      bool
+	TransactionNumber int64
 	// AppendTime gives the records the time of their commit.
 	AppendTime bool
 	// Latency is the topic's diskless.latency.

@@ -177,6 +177,7 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())
 	}
 	batch.TransactionalID, batch.AddsPartition = b.TransactionalID, b.AddsPartition
+	batch.ChecksNumber, batch.TransactionNumber = b.ChecksNumber, b.TransactionNumber
 	return batch
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +13,9 @@ import (
 
 // initProducerID gives an idempotent producer its id. Ids are drawn from 62 bits: no two
 // producers that write to one partition will ever have the same, and nothing need be kept.
+//
+// As in Kafka, the id and epoch of the request are ignored. Some clients fill them with zeros, and producers that shared
+// an id would have their batches dropped as each other's duplicates.
 func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	if r.TransactionalID != nil {
 		return b.initTransactionalProducer(ctx, c, r)
@@ -23,8 +25,8 @@ func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProduc
 		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterRefused, -1, -1
 		return response
 	}
-	if r.ProducerID >= 0 && r.ProducerEpoch >= 0 && r.ProducerEpoch < math.MaxInt16 { // it goes on after an error
-		response.ProducerID, response.ProducerEpoch = r.ProducerID, r.ProducerEpoch+1
+	if (r.ProducerID == -1) != (r.ProducerEpoch == -1) {
+		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.InvalidRequest.Code, -1, -1
 		return response
 	}
 	var id [8]byte

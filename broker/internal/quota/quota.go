@@ -3,6 +3,7 @@
 //
 // Kafka averages over a window of about ten seconds. Here each group of clients has a token bucket that holds one
 // second of its rate, so a client is within its quota after seconds, and has no long pause after its first burst.
+// As in Kafka, bytes count for no longer than that window: only the connection that sent them stays muted beyond it.
 package quota
 
 import (
@@ -18,9 +19,11 @@ import (
 const (
 	// burst is how much of its rate an idle client saves up.
 	burst = time.Second
+	// window is how long bytes count against a quota at most. They count for half of it at least.
+	window = 11 * time.Second
 	// maxDebt keeps a throttle time within the protocol's 32 bits.
 	maxDebt = time.Hour
-	// maxBuckets bounds the clients that default quotas track one by one, at about 4 MiB. Those beyond it share one
+	// maxBuckets bounds the clients that default quotas track one by one, at about 6 MiB. Those beyond it share one
 	// bucket for each quota, so that inventing client ids cannot exhaust memory.
 	maxBuckets = 50_000
 )
@@ -33,16 +36,15 @@ type Limiter struct {
 	rules atomic.Pointer[map[ops.QuotaEntity]*rule] // nil without quotas
 	seed  maphash.Seed
 
-	mu sync.Mutex
-	// A bucket is the time until which its bytes are paid for. One that is full is as good as none.
-	buckets map[bucketKey]time.Time
+	mu      sync.Mutex
+	buckets map[bucketKey]bucket
 }
 
 // rule is one entity's rate. A new rate is a new rule, with full buckets.
 type rule struct {
 	rate    int64
 	retired chan struct{}
-	shared  time.Time // the bucket of all clients without one of their own; under Limiter.mu
+	shared  bucket // the bucket of all clients without one of their own; under Limiter.mu
 }
 
 // bucketKey has a hash, because a client id may have 32 KiB.
@@ -53,7 +55,7 @@ type bucketKey struct {
 
 // NewLimiter returns a limiter without quotas.
 func NewLimiter() *Limiter {
-	return &Limiter{seed: maphash.MakeSeed(), buckets: map[bucketKey]time.Time{}}
+	return &Limiter{seed: maphash.MakeSeed(), buckets: map[bucketKey]bucket{}}
 }
 
 // Set replaces the quotas, in bytes per second. Clients keep their debt only where the rate is unchanged.
@@ -88,12 +90,12 @@ func (l *Limiter) Set(rates map[ops.QuotaEntity]int64) {
 func (l *Limiter) Sweep(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.buckets, func(key bucketKey, paidUntil time.Time) bool {
+	maps.DeleteFunc(l.buckets, func(key bucketKey, b bucket) bool {
 		select {
 		case <-key.rule.retired:
 			return true
 		default:
-			return now.Sub(paidUntil) >= burst
+			return b.isFull(now)
 		}
 	})
 }
@@ -157,16 +159,11 @@ func (q Quota) Charge(bytes int, now time.Time) time.Duration {
 	cost := time.Duration(min(float64(bytes)/float64(r.rate), maxDebt.Seconds()) * float64(time.Second))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	paidUntil, tracked := l.buckets[q.key]
-	shares := !q.ownsOne || !tracked && len(l.buckets) >= maxBuckets
-	if shares {
-		paidUntil = r.shared
+	own, tracked := l.buckets[q.key]
+	if !q.ownsOne || !tracked && len(l.buckets) >= maxBuckets {
+		return r.shared.charge(cost, now)
 	}
-	debt := min(max(paidUntil.Sub(now), -burst)+cost, maxDebt)
-	if shares {
-		r.shared = now.Add(debt)
-	} else {
-		l.buckets[q.key] = now.Add(debt)
-	}
-	return max(debt, 0)
+	pause := own.charge(cost, now)
+	l.buckets[q.key] = own
+	return pause
 }

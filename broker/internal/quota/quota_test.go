@@ -123,3 +123,17 @@ func TestChargingDoesNotAllocate(t *testing.T) {
 		}))
 	}
 }
+
+func TestABurstIsForgottenAfterTheWindow(t *testing.T) {
+	for _, entity := range []ops.QuotaEntity{{ClientID: "c"}, {DefaultClientID: true}} {
+		for _, every := range []time.Duration{time.Second, window} { // a client that goes on sending does not prolong it
+			q := find(t, limiter(rates{entity: 10_000}), "u", "c")
+			require.Equal(t, 999*time.Second, q.Charge(10_000_000, start))
+			require.Equal(t, 995*time.Second, q.Charge(0, start.Add(4*time.Second)), "reconnecting does not cancel a debt")
+			for at := 4*time.Second + every; at < window; at += every {
+				require.Positive(t, q.Charge(5, start.Add(at)))
+			}
+			require.Zero(t, q.Charge(5, start.Add(window)))
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package quota
+
+import "time"
+
+// bucket is a token bucket that counts bytes as the time they take at its rate. The zero value is full.
+type bucket struct {
+	paidUntil time.Time
+	// What was charged in the half of the window that began at halfBegan, and in the half before it.
+	halfBegan         time.Time
+	current, previous time.Duration
+}
+
+// charge returns the debt that the bucket has with cost added.
+func (b *bucket) charge(cost time.Duration, now time.Time) time.Duration {
+	switch age := now.Sub(b.halfBegan); {
+	case age >= window:
+		b.halfBegan, b.previous, b.current = now, 0, 0
+	case age >= window/2:
+		b.halfBegan, b.previous, b.current = b.halfBegan.Add(window/2), b.current, 0
+	}
+	debt := max(b.paidUntil.Sub(now), -burst)
+	if recent := b.previous + b.current; debt > recent { // the rest is from bytes that have left the window
+		debt = recent - burst
+	}
+	debt = min(debt+cost, maxDebt)
+	b.paidUntil, b.current = now.Add(debt), min(b.current+cost, maxDebt)
+	return max(debt, 0)
+}
+
+// isFull reports whether the bucket is as good as a new one.
+func (b *bucket) isFull(now time.Time) bool {
+	return now.Sub(b.paidUntil) >= burst || now.Sub(b.halfBegan) >= window
+}

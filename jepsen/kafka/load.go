@@ -66,7 +66,7 @@ func (c *Clients) Start(ctx context.Context, brokers []Broker) (*Load, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Load{clients: c, admin: admin, brokers: brokers, topics: []string{lasting, brief, bulk}}
+	l := &Load{clients: c, admin: admin, brokers: brokers, topics: []string{lasting, brief, bulk, newcomers}}
 	l.working, l.end = context.WithCancel(ctx)
 	if err := l.start(ctx); err != nil {
 		l.failed(err)
@@ -97,6 +97,11 @@ func (l *Load) start(ctx context.Context) error {
 	if err := l.retain(ctx); err != nil {
 		return err
 	}
+	topic, err := l.admin.ensureRef(ctx, history.Topic{Name: newcomers, Partitions: 1})
+	if err != nil {
+		return err
+	}
+	l.over.Go(func() { l.sendAsNewcomers(topic) })
 	l.over.Go(l.change)
 	l.over.Go(l.pass)
 	l.over.Go(l.mark)

@@ -78,6 +78,15 @@ var bugs = []mutation.Row{
 		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
 		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
 		kafka(30, checker.CheckOnce)},
+	{"idempotent producers share the id that they name", "broker/init_producer_id.go",
+		"	var id [8]byte\n",
+		`	if r.ProducerID >= 0 {
+		response.ProducerID, response.ProducerEpoch = r.ProducerID, r.ProducerEpoch+1
+		return response
+	}
+	var id [8]byte
+`,
+		calm(5, checker.CheckKept)},
 	{"merged batches change places", "broker/merge/object.go",
 		"for _, one := range r.rows {\n\t\to.body.starts", "for _, one := range slices.Backward(r.rows) {\n\t\to.body.starts",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged

@@ -118,6 +118,12 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
 	var v verdict
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
+	if change.replaces && len(info.Defaults) == 0 { // a topic from before ops.InheritedConfigLevel has the default as its own
+		t.Unset = slices.DeleteFunc(t.Unset, func(key string) bool {
+			value, isDefault := b.topicDefaults()[key]
+			return isDefault && value == info.Config[key]
+		})
+	}
 	if v = cmp.Or(v, b.checkLags(info.Config, &t), missing); v.code != 0 || validateOnly {
 		return v
 	}

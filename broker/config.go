@@ -75,6 +75,8 @@ type Config struct {
 	// (num.partitions).
 	AutoCreateTopics bool
 	Partitions       int32
+	// DisableTopicDeletion rejects DeleteTopics (delete.topic.enable=false).
+	DisableTopicDeletion bool
 
 	// MinSessionTimeout and MaxSessionTimeout bound what members of consumer groups may ask for
 	// (group.min.session.timeout.ms, group.max.session.timeout.ms). InitialRebalanceDelay is how long

@@ -74,3 +74,45 @@ func TestDeletedConfigBelowItsFeatureLevelIsTheBrokersValue(t *testing.T) {
 	require.Equal(t, map[string]string{"max.message.bytes": "5000"}, set)
 	require.Equal(t, kerr.InvalidConfig.Code, b.checkConfig(map[string]string{"cleanup.policy": ""}).code)
 }
+
+func TestDefaultRetentionOutlastsChangesOfOtherKeys(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.NewTopics.RetentionMs = 5000 })
+	l := dialLine(t, b.addr)
+	retention := func(topic string) string { return l.configs(kmsg.ConfigResourceTypeTopic, topic)["retention.ms"] }
+	replace := func(topic string) {
+		require.Empty(t, codesIn(l.ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+			Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: new("1000")}}}}})))
+	}
+	const inherited = "5000 STATIC_BROKER_CONFIG"
+	compact := []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}}
+	require.Equal(t, []error{nil, nil}, l.create(7, false, newTopic{Topic: "new", NumPartitions: 1, ReplicationFactor: 1},
+		newTopic{Topic: "without", NumPartitions: 1, ReplicationFactor: 1, Configs: compact}))
+	require.Equal(t, inherited, retention("new"))
+	replace("new")
+	require.Equal(t, inherited, retention("new"))
+	require.NoError(t, l.alter("new", false, unsetting("retention.ms")))
+	require.Equal(t, inherited, retention("new"))
+	require.NoError(t, l.alter("new", false, setting("retention.ms", "5000")))
+	require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("new"))
+	replace("new")
+	require.Equal(t, inherited, retention("new"))
+
+	replace("without")
+	require.Equal(t, "-1 DEFAULT_CONFIG", retention("without"))
+	require.NoError(t, l.alter("without", false, setting("retention.ms", "5000"))) // as a topic of an earlier release has it
+	replace("without")
+	require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("without"))
+}
+
+func TestTopicDeletionCanBeDisabled(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.DisableTopicDeletion = true })
+	l, topics := dialLine(t, b.addr), b.addTopics(t, 1, 1)
+	for version, want := range map[int16]*kerr.Error{2: kerr.InvalidRequest, 5: kerr.TopicDeletionDisabled} {
+		response := l.ask(&kmsg.DeleteTopicsRequest{Version: version, TopicNames: topics}).(*kmsg.DeleteTopicsResponse)
+		require.Equal(t, want.Code, response.Topics[0].ErrorCode)
+	}
+	require.NotEmpty(t, l.configs(kmsg.ConfigResourceTypeTopic, topics[0]))
+}

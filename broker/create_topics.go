@@ -132,9 +132,19 @@ func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTop
 		return
 	}
 	c.reserve(ctx, len(topicKeys)/2, 0) // these entries are small
-	for _, e := range b.config.topicEntries(ops.WithDefaults(topic.Config, b.topicDefaults())) {
+	for _, e := range b.config.topicEntries(b.configOfNew(topic.Config)) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: e.Name, Value: e.Value, Source: int8(e.Source)})
 	}
+}
+
+// configOfNew is the config that the control plane gives a topic which is created with its own.
+func (b *Broker) configOfNew(own map[string]string) *ops.TopicInfo {
+	defaults := b.topicDefaults()
+	info := &ops.TopicInfo{Config: ops.WithDefaults(own, defaults)}
+	if inherited := ops.InheritedKeys(own, defaults); len(inherited) > 0 && b.featureLevel() >= ops.InheritedConfigLevel {
+		info.Defaults, info.Inherited = defaults, inherited
+	}
+	return info
 }
 
 func newTopicID() (id store.TopicID) {

@@ -11,6 +11,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// firstDeletionDisabled is the version from which on clients know TOPIC_DELETION_DISABLED.
+const firstDeletionDisabled = 3
+
 // deleteTopics deletes topics by name or by id.
 func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	for _, name := range r.TopicNames { // up to version 5
@@ -21,9 +24,14 @@ func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopics
 	twice := repeated(r.Topics, named)
 	for _, asked := range distinct(r.Topics, named) {
 		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID, ErrorCode: kerr.InvalidRequest.Code}
-		if twice[named(&asked)] || (asked.Topic == nil) == store.TopicID(asked.TopicID).IsZero() {
+		switch {
+		case b.config.DisableTopicDeletion:
+			if t.ErrorMessage = new("delete.topic.enable is false on this broker"); r.Version >= firstDeletionDisabled {
+				t.ErrorCode = kerr.TopicDeletionDisabled.Code
+			}
+		case twice[named(&asked)] || (asked.Topic == nil) == store.TopicID(asked.TopicID).IsZero():
 			t.ErrorMessage = new("specify each topic once, by name or by ID")
-		} else {
+		default:
 			t = b.deleteTopic(ctx, c, &asked)
 		}
 		response.Topics = append(response.Topics, t)

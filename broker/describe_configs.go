@@ -68,7 +68,7 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 		if info == nil {
 			return nil, v
 		}
-		return b.config.topicEntries(info.Config), v
+		return b.config.topicEntries(info), v
 	case kmsg.ConfigResourceTypeBroker:
 		id, _ := b.brokers.Self()
 		if name == "" { // the defaults that were set for all brokers while they run: there are none
@@ -88,15 +88,15 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 
 // topicEntries are all keys of a topic's config. One that was set says so, also if it was set to its default:
 // MirrorMaker copies only those, and another cluster has other defaults.
-func (c *Config) topicEntries(config map[string]string) []configEntry {
+func (c *Config) topicEntries(topic *ops.TopicInfo) []configEntry {
 	entries := make([]configEntry, len(topicKeyNames))
 	for i, name := range topicKeyNames {
-		fallback, source := c.topicDefault(name), kmsg.ConfigSourceDefaultConfig
+		fallback, source := cmp.Or(topic.Defaults[name], c.topicDefault(name)), kmsg.ConfigSourceDefaultConfig
 		if fallback != topicKeys[name].Default {
 			source = kmsg.ConfigSourceStaticBrokerConfig
 		}
 		e := configEntry{Name: name, Value: &fallback, Source: source, ConfigType: configTypes[topicKeys[name].Kind]}
-		if value, set := config[name]; set {
+		if value, set := topic.Config[name]; set && !slices.Contains(topic.Inherited, name) {
 			e.Value, e.Source = &value, kmsg.ConfigSourceDynamicTopicConfig
 			e.ConfigSynonyms = []configSynonym{{Name: name, Value: e.Value, Source: e.Source}}
 		}
@@ -129,7 +129,7 @@ func (c *Config) brokerValues(id int32, newTopics map[string]string) (entries []
 	add("broker.id", kmsg.ConfigTypeInt, id)
 	add("broker.rack", kmsg.ConfigTypeString, c.Rack)
 	add("default.replication.factor", kmsg.ConfigTypeInt, 1)
-	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
+	add("delete.topic.enable", kmsg.ConfigTypeBoolean, !c.DisableTopicDeletion)
 	add("fetch.max.bytes", kmsg.ConfigTypeInt, c.MaxFetchBytes)
 	add("group.initial.rebalance.delay.ms", kmsg.ConfigTypeInt, millis(c.InitialRebalanceDelay))
 	add("group.max.session.timeout.ms", kmsg.ConfigTypeInt, millis(c.MaxSessionTimeout))

@@ -103,7 +103,7 @@ type createTopic struct {
 	topic         CreateTopic
 	maxPartitions int64
 	marks         bool              // the topic may get the mark of compaction
-	defaults      map[string]string // for a topic that does not exist when the entry is applied
+	defaults      map[string]string // for a topic that is new when the entry is applied, and for keys that are unset
 }
 
 func (*createTopic) Op() string { return "create-topics" }
@@ -154,11 +154,18 @@ func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
 
 // configure gives t its config and, if its policy gains compact or the request says so, the mark of compaction.
 func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, refused *Error) {
-	given := c.topic.Config
-	if !known {
+	given, unset, inherited := c.topic.Config, c.topic.Unset, t.Inherited
+	switch {
+	case known && len(t.Defaults) > 0:
+		given, unset = inherit(t, &c.topic, c.defaults)
+	case !known && level >= InheritedConfigLevel && takesDefaults(given, c.defaults):
+		t.Defaults, t.Inherited = c.defaults, InheritedKeys(given, c.defaults)
+		given, unset = WithDefaults(given, c.defaults), nil
+	case !known:
 		given = WithDefaults(given, c.defaults)
 	}
-	config, changed := mergedConfig(t.Config, given, c.topic.Unset...)
+	config, changed := mergedConfig(t.Config, given, unset...)
+	changed = changed || !slices.Equal(inherited, t.Inherited)
 	if lagsChange := config[keyMinLag] != t.Config[keyMinLag] || config[keyMaxLag] != t.Config[keyMaxLag]; lagsChange && level >= CompactionLevel {
 		if refused := CheckCompactionLags(config); refused != nil {
 			return false, refused

@@ -86,6 +86,9 @@ const TopicDefaultsLevel = 7
 // ConsumerGroupsLevel is the level that brings groups of the consumer protocol (KIP-848), and the configs of groups.
 const ConsumerGroupsLevel = 7
 
+// InheritedConfigLevel is the level from which on a new topic remembers which of its configs are defaults.
+const InheritedConfigLevel = 8
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

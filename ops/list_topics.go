@@ -29,6 +29,9 @@ type TopicInfo struct {
 	PurgeAt    int64             `json:"purge_at,omitzero" doc:"Only for a deleted topic that can be restored: Unix ms until which it is retained."`
 
 	CompactedSince int64 `json:"compacted_since,omitzero" doc:"Only for a topic that is marked for compaction: Unix ms of the mark. Without it, cleanup.policy=compact keeps every record."`
+
+	Defaults  map[string]string `json:"defaults,omitzero" default:"{}" doc:"The default retention that the topic was created with."`
+	Inherited []string          `json:"inherited,omitzero" default:"[]" doc:"The keys of config whose values are from defaults."`
 }
 
 // Validate bounds the page and reads the position.
@@ -95,7 +98,7 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
 	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config,
-		CompactedSince: t.CompactedSince}
+		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited}
 	if t.Deleted {
 		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
 	}

@@ -2,7 +2,10 @@ package ops
 
 import (
 	"maps"
+	"slices"
 	"strconv"
+
+	"github.com/cpnode/cpnode/store"
 )
 
 // TopicDefaults are copied into the config of a topic when create-topics creates it, from TopicDefaultsLevel on.
@@ -28,10 +31,58 @@ func (d TopicDefaults) Config() map[string]string {
 // WithDefaults is the config of a new topic. One whose cleanup.policy lacks delete gets no retention: it would have no
 // effect until somebody added delete, and then remove records by a limit that nobody chose for them.
 func WithDefaults(config, defaults map[string]string) map[string]string {
-	if _, set := config["cleanup.policy"]; len(defaults) == 0 || set && !HasCleanupPolicy(config, "delete") {
+	if !takesDefaults(config, defaults) {
 		return config
 	}
 	merged := maps.Clone(defaults)
 	maps.Copy(merged, config)
 	return merged
+}
+
+func takesDefaults(config, defaults map[string]string) bool {
+	_, set := config["cleanup.policy"]
+	return len(defaults) > 0 && (!set || HasCleanupPolicy(config, "delete"))
+}
+
+// InheritedKeys are the keys that WithDefaults adds to a config, in order.
+func InheritedKeys(config, defaults map[string]string) (keys []string) {
+	for _, key := range slices.Sorted(maps.Keys(defaults)) {
+		if _, own := config[key]; !own && takesDefaults(config, defaults) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// inherit notes in t which keys a change leaves at their defaults, and returns the keys to set and to unset for that.
+//
+// A key that is unset goes back to the default that the topic was created with, or to the present one if that keeps
+// more. So neither an upgrade nor a changed default shortens the retention of a topic.
+func inherit(t *store.Topic, change *CreateTopic, present map[string]string) (set map[string]string, unset []string) {
+	defaults, inherited := map[string]string{}, []string(nil)
+	set, unset = map[string]string{}, slices.Clone(change.Unset)
+	maps.Copy(set, change.Config)
+	for _, key := range slices.Sorted(maps.Keys(t.Defaults)) {
+		_, sets := set[key]
+		value, inherits := t.Defaults[key], !sets && slices.Contains(t.Inherited, key)
+		if !inherits && slices.Contains(unset, key) {
+			if present[key] == "" { // no limit
+				continue
+			}
+			value, inherits = largerLimit(value, present[key]), true
+		}
+		if defaults[key] = value; inherits {
+			set[key], inherited = value, append(inherited, key)
+			unset = slices.DeleteFunc(unset, func(k string) bool { return k == key })
+		}
+	}
+	t.Defaults, t.Inherited = defaults, inherited
+	return set, unset
+}
+
+// largerLimit takes values of TopicDefaults.Config, which are positive integers.
+func largerLimit(a, b string) string {
+	x, _ := strconv.ParseInt(a, 10, 64)
+	y, _ := strconv.ParseInt(b, 10, 64)
+	return strconv.FormatInt(max(x, y), 10)
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 )
 
 // Row is one row of a state, decoded for people and tools. Of a block of batches
@@ -193,6 +194,13 @@ func topicValues(key, payload []byte) (values, error) {
 	}
 	if t.CompactedSince != 0 {
 		v["compacted_since"] = t.CompactedSince
+	}
+	if len(t.Defaults) > 0 {
+		defaults := values{}
+		for name, value := range t.Defaults {
+			defaults[name] = values{"value": value, "inherited": slices.Contains(t.Inherited, name)}
+		}
+		v["defaults"] = defaults
 	}
 	return v, err
 }

@@ -40,6 +40,10 @@ type Topic struct {
 	// CompactedSince is when the topic was marked for compaction; 0 without the mark. cleanup.policy alone does not say
 	// that, since a5dc3e1 accepted compact and promised to keep every record.
 	CompactedSince int64
+	// Defaults are the broker's defaults that the topic was created with, and Inherited, in order, those of their keys
+	// that it has not set itself. Config has the values that apply. Neither is changed in place.
+	Defaults  map[string]string
+	Inherited []string
 }
 
 // LogKey names one partition of one topic.

@@ -108,33 +108,52 @@ func appendTopic(b []byte, t *Topic) []byte {
 	b = appendBool(b, t.Deleted)
 	b = binary.AppendVarint(b, t.DeletedAt)
 	b = binary.AppendVarint(b, t.Logs)
-	b = binary.AppendUvarint(b, uint64(len(t.Config)))
-	for _, k := range slices.Sorted(maps.Keys(t.Config)) {
-		b = appendString(appendString(b, k), t.Config[k])
-	}
-	compacted := t.CompactedSince != 0
-	if t.Registrations != 0 || t.InTrash() || compacted { // a row without is what earlier releases wrote
+	b = appendConfig(b, t.Config)
+	extended := t.CompactedSince != 0 || len(t.Defaults) > 0
+	if t.Registrations != 0 || t.InTrash() || extended { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, t.Registrations)
 	}
-	if t.InTrash() || compacted {
+	if t.InTrash() || extended {
 		b = binary.AppendVarint(b, t.PurgeAt)
 	}
-	if compacted {
+	if extended {
 		b = binary.AppendVarint(b, t.CompactedSince)
 	}
+	if len(t.Defaults) > 0 {
+		b = binary.AppendUvarint(appendConfig(b, t.Defaults), uint64(len(t.Inherited)))
+		for _, k := range t.Inherited {
+			b = appendString(b, k)
+		}
+	}
 	return b
+}
+
+func appendConfig(b []byte, config map[string]string) []byte {
+	b = binary.AppendUvarint(b, uint64(len(config)))
+	for _, k := range slices.Sorted(maps.Keys(config)) {
+		b = appendString(appendString(b, k), config[k])
+	}
+	return b
+}
+
+// config is nil if it has no keys.
+func (r *rowReader) config() map[string]string {
+	n := r.count()
+	if n == 0 {
+		return nil
+	}
+	config := make(map[string]string, n)
+	for range n {
+		k := r.string()
+		config[k] = r.string()
+	}
+	return config
 }
 
 func decodeTopic(key, payload []byte) (Topic, error) {
 	r := rowReader{buf: payload}
 	t := Topic{Name: r.string(), Origin: Origin(r.byte()), CreatedAt: r.int(), Deleted: r.byte() == 1, DeletedAt: r.int(), Logs: r.int()}
-	if n := r.count(); n > 0 {
-		t.Config = make(map[string]string, n)
-		for range n {
-			k := r.string()
-			t.Config[k] = r.string()
-		}
-	}
+	t.Config = r.config()
 	if len(r.buf) > 0 {
 		t.Registrations = r.int()
 	}
@@ -143,6 +162,12 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 	}
 	if len(r.buf) > 0 {
 		t.CompactedSince = r.int()
+	}
+	if len(r.buf) > 0 {
+		t.Defaults = r.config()
+		for range r.count() {
+			t.Inherited = append(t.Inherited, r.string())
+		}
 	}
 	return t, r.done(bucketTopics, key)
 }

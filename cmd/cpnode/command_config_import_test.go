@@ -100,6 +100,34 @@ func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {
 	require.Subset(t, imported.Settings, map[string]string{"listeners": "SSL://localhost:9093", "tls.client.auth": "required", "tls.client.ca.file": ca.File})
 }
 
+func TestConfigImportDeletesAndAdmitsNoMoreThanKafka(t *testing.T) {
+	t.Parallel()
+	ca := certs.New(t)
+	own := ca.Issue(t.TempDir())
+	tls := "listeners=A://localhost:9093,B://localhost:9094\nlistener.security.protocol.map=A:SSL,B:SSL\nssl.truststore.location=" + ca.File +
+		"\nssl.keystore.location=" + secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile))) + "\n"
+	const retention, protocols = "log.retention.hours=168\nlog.retention.bytes=1000\n", "listener.security.protocol.map"
+	for _, c := range []struct{ text, key, want string }{
+		{retention + "log.cleanup.policy=compact", "log.retention.hours", ""},
+		{retention + "log.cleanup.policy=", "log.retention.bytes", ""},
+		{retention + "log.cleanup.policy=${POLICY}", "log.retention.hours", ""},
+		{retention + "log.cleanup.policy=compact, delete", "log.retention.hours", "168"},
+		{retention + "log.message.timestamp.type=LogAppendTime", "log.retention.hours", ""},
+		{"offsets.retention.minutes=2147483647", "offsets.retention.minutes", "5256000"},
+		{"transactional.id.expiration.ms=${MS}", "transactional.id.expiration.ms", "0"},
+		{"log.cleaner.enable=${CLEAN}", "compaction.enable", "false"},
+		{"log.cleaner.min.compaction.lag.ms=1", "compaction.enable", "false"},
+		{"log.cleaner.delete.retention.ms=86400000", "compaction.enable", ""},
+		{"delete.topic.enable=false", "delete.topic.enable", "false"},
+		{"listeners=PLAINTEXT://localhost:9092\nauthorizer.class.name=a.B", protocols, "LOCAL_PLAINTEXT:SASL_PLAINTEXT"},
+		{tls + "ssl.client.auth=${AUTH}", "tls.client.auth", "required"},
+		{tls + "ssl.client.auth=required\nlistener.name.b.ssl.truststore.location=other.pem", protocols, "A:SSL"},
+	} {
+		imported, _ := importing(t, "node.id=1\n"+c.text)
+		require.Equal(t, c.want, imported.Settings[c.key], c.text)
+	}
+}
+
 func TestKafkaFilesGetHints(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ command, text, says string }{

@@ -178,7 +178,11 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 		p.line("deleted at " + at(t.DeletedAt) + ", not purged yet")
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
-		p.line("  " + key + "=" + t.Config[key])
+		if slices.Contains(t.Inherited, key) {
+			p.line("  " + key + "=" + t.Config[key] + " (default)")
+		} else {
+			p.line("  " + key + "=" + t.Config[key])
+		}
 	}
 	if keys := inertKeys(t.Config); len(keys) > 0 && t.Origin != store.OriginClassic.String() {
 		p.line("no effect: " + strings.Join(keys, ", "))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -56,6 +57,9 @@ records of a key may go to another partition than its old ones.`,
 }
 
 func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string, yes bool) error {
+	for _, key := range unset { // or a longer one, if the nodes' default has grown since
+		change.Config[key] = cmp.Or(topic.Defaults[key], change.Config[key])
+	}
 	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
 		return err
 	}
@@ -78,7 +82,11 @@ func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicRespons
 			p.linef("  %s, previously %d", counted(int(change.NumPartitions), "partition"), len(topic.Logs))
 		}
 		for _, key := range slices.Sorted(maps.Keys(change.Config)) {
-			p.line("  " + key + "=" + change.Config[key])
+			if _, hasDefault := topic.Defaults[key]; hasDefault && slices.Contains(unset, key) {
+				p.line("  " + key + " has its default")
+			} else {
+				p.line("  " + key + "=" + change.Config[key])
+			}
 		}
 	})
 }

@@ -49,6 +49,7 @@ func Import(from properties.File, given map[string]string) (*Imported, error) {
 	m := &importer{Imported{Settings: map[string]string{}, Ignored: []Ignored{}, Todo: []string{}}, from, map[string]string{}}
 	maps.Copy(m.Settings, given)
 	m.importValues()
+	m.limitDeletion()
 	if err := m.importListeners(); err != nil {
 		return nil, err
 	}
@@ -81,24 +82,6 @@ func (m *importer) importValues() {
 			m.Settings[k.Name] = value
 		} else if value != "" {
 			m.todo("%s on line %d was not imported: %s.", p.Key, p.Line, m.handled[p.Key])
-		}
-	}
-	m.dropOverriddenRetention()
-}
-
-// dropOverriddenRetention keeps a key that had no effect in Kafka from deleting records here.
-func (m *importer) dropOverriddenRetention() {
-	var lost string
-	for _, key := range []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"} {
-		switch _, set := m.Settings[key]; {
-		case m.from.Get(key) == "":
-		case !set:
-			lost = key
-		case lost == "":
-			return
-		case m.handled[key] == "":
-			m.handled[key] = lost + " overrides it"
-			delete(m.Settings, key)
 		}
 	}
 }
@@ -149,16 +132,27 @@ func (m *importer) above(key string, n int) bool {
 	return value > n
 }
 
+// unenforcedKeys restrict clients in a way that no key of cpnode can.
+var unenforcedKeys = []string{
+	"log.message.timestamp.before.max.ms", "log.message.timestamp.difference.max.ms", "max.connections.per.ip",
+	"max.connections.per.ip.overrides", "create.topic.policy.class.name", "alter.config.policy.class.name",
+}
+
 // adviseOnDefaults names what differs although the file does not mention it, or that it mentions in vain.
 func (m *importer) adviseOnDefaults() {
-	if m.from.Get("log.retention.ms", "log.retention.minutes", "log.retention.hours") == "" {
+	if m.from.Get("log.retention.ms", "log.retention.minutes", "log.retention.hours") == "" && m.retentionObstacle() == "" {
 		m.todo("Kafka's default deletes records after 7 days, and cpnode's keeps them. For the former, set log.retention.hours: 168.")
 	}
 	if m.from.Get("auto.create.topics.enable") == "" {
 		m.todo("Kafka's default creates topics on first use, and cpnode's does not. For the former, set auto.create.topics.enable: true.")
 	}
 	if strings.Contains(m.from.Get("log.cleanup.policy"), "compact") {
-		m.todo("log.cleanup.policy is not imported: create topics with cleanup.policy=compact, or retention deletes their records.")
+		m.todo("log.cleanup.policy is not imported: create topics with cleanup.policy=compact, or they are not compacted.")
+	}
+	for _, key := range unenforcedKeys {
+		if m.from.Get(key) != "" {
+			m.todo("%s is not enforced: cpnode accepts what it made Kafka reject.", key)
+		}
 	}
 	if m.from.Get("authorizer.class.name") != "" {
 		m.todo("Users and ACLs are not in this file. Add them with `cpnode user add` and `cpnode acl add`, then run `cpnode access on`.")

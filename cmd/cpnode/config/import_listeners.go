@@ -31,25 +31,45 @@ func (m *importer) importListeners() error {
 			m.todo("%s is advertised but not among the listeners, and is left out.", a.Name)
 		}
 	}
+	all = m.withOneTrustStore(all)
 	if secure := slices.DeleteFunc(slices.Clone(all), func(l ops.Listener) bool { return !l.UsesTLS() }); len(secure) > 0 && !m.importTLS(secure) {
 		all = slices.DeleteFunc(all, ops.Listener.UsesTLS)
 	}
 	for _, l := range all {
+		i := slices.IndexFunc(advertised, func(a ops.Listener) bool { return a.Name == l.Name })
+		if m.from.Get("authorizer.class.name") != "" && hostport.Loopback(l.Addr) && !m.authenticates(l) {
+			l = m.withLogin(l)
+		}
 		m.addItem("listeners", l.Name+"://"+l.Addr)
 		if l.Name != l.Protocol {
 			m.addItem(protocolMapKey, l.Name+":"+l.Protocol)
 		}
-		if i := slices.IndexFunc(advertised, func(a ops.Listener) bool { return a.Name == l.Name }); i >= 0 {
+		if i >= 0 {
 			m.addItem("advertised.listeners", l.Name+"://"+advertised[i].Addr)
 		} else if hostport.Wildcard(l.Addr) {
 			m.todo("Add the host name by which clients reach the listener %s to advertised.listeners.", l.Name)
 		}
-		if !l.RequiresSASL() && !hostport.Loopback(l.Addr) && (!l.UsesTLS() || m.Settings["tls.client.auth"] != "required") {
+		if !m.authenticates(l) && !hostport.Loopback(l.Addr) {
 			m.todo("Unlike Kafka's, the listener %s requires a login, as it is not on loopback. To let anyone in, set kafka.insecure: true.", l.Name)
 		}
 	}
 	m.handled["listeners"], m.handled["advertised.listeners"], m.handled[protocolMapKey] = "", "", ""
 	return nil
+}
+
+// withLogin is for a listener whose anonymous clients Kafka's ACLs bound.
+func (m *importer) withLogin(l ops.Listener) ops.Listener {
+	if l.Name == l.Protocol { // a protocol's name stands for that protocol alone
+		l.Name = "LOCAL_" + l.Name
+	}
+	l.Protocol = "SASL_" + l.Protocol
+	m.todo("The listener %s uses %s: without a login, its clients would have full access until `cpnode access on`.", l.Name, l.Protocol)
+	return l
+}
+
+// authenticates reports whether every client of an imported listener has a principal.
+func (m *importer) authenticates(l ops.Listener) bool {
+	return l.RequiresSASL() || l.UsesTLS() && m.Settings["tls.client.auth"] == "required"
 }
 
 func (m *importer) addItem(key, item string) {
@@ -97,16 +117,46 @@ func (m *importer) sslKey(l ops.Listener, name string) string {
 	return name
 }
 
+// clientAuth is whether a listener asks for client certificates, and the key that says so. A value that cannot be read,
+// such as a variable, counts as required.
+func (m *importer) clientAuth(l ops.Listener) (value, key string) {
+	key = m.sslKey(l, "ssl.client.auth")
+	value = cmp.Or(strings.ToLower(m.from.Get(key)), "none")
+	switch {
+	case !l.UsesTLS(), l.RequiresSASL() && key == "ssl.client.auth": // Kafka applies only a listener's own key to SASL_SSL
+		return "none", key
+	case value == "none", value == "requested":
+		return value, key
+	}
+	return "required", key
+}
+
+// withOneTrustStore leaves out the listeners that trust other CAs than the first one that asks for client certificates.
+// All listeners share one CA file here, so each would admit the clients of the other.
+func (m *importer) withOneTrustStore(all []ops.Listener) (kept []ops.Listener) {
+	var first, trusted string
+	for _, l := range all {
+		auth, _ := m.clientAuth(l)
+		store := m.from.Get(m.sslKey(l, "ssl.truststore.location"), m.sslKey(l, "ssl.truststore.certificates"))
+		switch {
+		case auth == "none":
+		case first == "":
+			first, trusted = l.Name, store
+		case store != trusted:
+			m.todo("The listener %s is left out: its trust store is not that of %s, and all TLS listeners share tls.client.ca.file.", l.Name, first)
+			continue
+		}
+		kept = append(kept, l)
+	}
+	return kept
+}
+
 // importTLS reports whether the listeners can be served as safely as Kafka serves them. They share one certificate
 // here, and one setting for client certificates: the strictest.
 func (m *importer) importTLS(secure []ops.Listener) bool {
 	auth, authKey, asker := "none", "ssl.client.auth", secure[0]
 	for _, l := range secure {
-		key := m.sslKey(l, "ssl.client.auth")
-		if l.RequiresSASL() && key == "ssl.client.auth" { // Kafka applies only a listener's own key to SASL_SSL
-			continue
-		}
-		if value := strings.ToLower(m.from.Get(key)); value == "required" || value == "requested" && auth == "none" {
+		if value, key := m.clientAuth(l); value == "required" || value == "requested" && auth == "none" {
 			auth, authKey, asker = value, key, l
 		}
 	}

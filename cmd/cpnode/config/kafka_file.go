@@ -15,6 +15,7 @@ var sameKeys = []string{
 	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "offsets.retention.minutes",
 	"group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "group.max.session.timeout.ms", "group.max.size",
 	"transaction.max.timeout.ms", "transactional.id.expiration.ms", "producer.id.expiration.ms", "super.users",
+	"delete.topic.enable",
 }
 
 // renamedKeys have another name here.
@@ -68,7 +69,6 @@ var otherKeys = []struct {
 		"threads, socket buffers and connection limits are sized automatically"},
 	{regexp.MustCompile(`^(metric\.reporters|metrics\.|kafka\.metrics\.|auto\.include\.jmx)`), "metrics are served to Prometheus at /metrics"},
 	{regexp.MustCompile(`^quota\.`), "quotas are set with kafka-configs"},
-	{regexp.MustCompile(`^delete\.topic\.enable$`), "ACLs decide who may delete a topic, and cpnode topic undelete restores it"},
 	{regexp.MustCompile(`^(advertised\.)?(host\.name|port)$`), "use listeners and advertised.listeners"},
 	{regexp.MustCompile(`^(config\.providers|confluent\.|delegation\.token\.|group\.share\.|password\.encoder\.)`), "it is not supported"},
 }

@@ -50,6 +50,8 @@ var kafkaKeys = []Key{
 		"Maximum size of the records in one Fetch response; the first batch is always returned."},
 	{"auto.create.topics.enable", false, func(c *Config) value { return boolean(&c.Kafka.AutoCreateTopics) },
 		"Create a topic automatically when a Kafka client requests its metadata."},
+	{"delete.topic.enable", false, func(c *Config) value { return negated(&c.Kafka.DisableTopicDeletion) },
+		"Allow Kafka clients to delete topics. It does not affect cpnode topic delete and the HTTP API."},
 	{"num.partitions", false, func(c *Config) value { return count(&c.Kafka.Partitions, 1, 10_000) },
 		"Default number of partitions for topics created by Kafka clients."},
 	{"group.initial.rebalance.delay.ms", false, func(c *Config) value { return millis(&c.Kafka.InitialRebalanceDelay, 0, 600_000) },

@@ -18,7 +18,7 @@ func (r Retention) millis() int64 {
 
 var topicKeys = []Key{
 	{"log.retention.ms", false, func(c *Config) value { return retentionTime(&c.Retention.Ms, "ms", time.Millisecond) },
-		"Copied into each new topic as retention.ms, unless it sets its own or its cleanup.policy lacks delete. Existing topics " +
+		"Default retention.ms of each new topic, unless its cleanup.policy lacks delete. Existing topics " +
 			"never change. Unset or -1 keeps records forever. The leader's value applies. Requires feature level 7."},
 	{"log.retention.minutes", false, func(c *Config) value { return retentionTime(&c.Retention.Minutes, "min", time.Minute) },
 		"Applies if log.retention.ms is unset."},
@@ -27,7 +27,7 @@ var topicKeys = []Key{
 	{"log.retention.bytes", false, func(c *Config) value {
 		return limit(&c.Node.Settings.NewTopics.RetentionBytes, "bytes", parseBytes, 1<<62)
 	},
-		"Copied into each new topic as retention.bytes, a size per partition, in the same way. Unset or -1 means no limit."},
+		"Default retention.bytes of each new topic, a size per partition, in the same way. Unset or -1 means no limit."},
 }
 
 func retentionTime(to *int64, kind string, unit time.Duration) value {

@@ -111,6 +111,15 @@ func boolean(to *bool) value {
 	return bind(to, "bool", "true, false", strconv.FormatBool, byWord(truths, "true or false"))
 }
 
+// negated is a key that is true while its field is false.
+func negated(to *bool) value {
+	parse := byWord(truths, "true or false")
+	return bind(to, "bool", "true, false", func(off bool) string { return strconv.FormatBool(!off) }, func(text string) (bool, error) {
+		on, err := parse(text)
+		return !on, err
+	})
+}
+
 func oneOf(to *string, words ...string) value {
 	meanings := map[string]string{}
 	for _, word := range words {

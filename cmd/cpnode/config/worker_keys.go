@@ -2,6 +2,8 @@ package config
 
 import "github.com/cpnode/cpnode/broker/merge"
 
+const maxOffsetsRetentionMinutes = 10 * year / 60_000
+
 var workerKeys = []Key{
 	{"topic.purger.interval.ms", false, func(c *Config) value { return millis(&c.TopicPurger.Interval, 1, year) },
 		"How often the leader purges deleted topics; a tenth of this after a cycle that reached its limit."},
@@ -68,6 +70,6 @@ var workerKeys = []Key{
 		"How long an idempotent producer may be idle before its state expires; 0 means never."},
 	{"transactional.id.expiration.ms", false, func(c *Config) value { return millis(&c.Pruner.TransactionalIDExpiration, 0, 10*year) },
 		"How long a transactional id may be unused before it expires; 0 means never."},
-	{"offsets.retention.minutes", false, func(c *Config) value { return minutes(&c.Pruner.OffsetsRetention, 1, 10*year/60_000) },
+	{"offsets.retention.minutes", false, func(c *Config) value { return minutes(&c.Pruner.OffsetsRetention, 1, maxOffsetsRetentionMinutes) },
 		"How long a consumer group's offsets are retained after its last member left, or after they were committed if that was later."},
 }

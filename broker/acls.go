@@ -125,12 +125,27 @@ func (b *Broker) createACLs(ctx context.Context, c *call, r *kmsg.CreateACLsRequ
 	written := writeACLs(c, valid, func(some []ops.ACL) verdict {
 		return b.changed(accounts.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some}))
 	})
+	b.warnOfIneffectiveDenials(written)
 	response := kmsg.NewPtrCreateACLsResponse()
 	for i := range r.Creations {
 		v := cmp.Or(verdicts[i], written[worded(&r.Creations[i])])
 		response.Results = append(response.Results, kmsg.CreateACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.why})
 	}
 	return response
+}
+
+// warnOfIneffectiveDenials logs what the response cannot say: clients show a message only with an error.
+func (b *Broker) warnOfIneffectiveDenials(written map[ops.ACL]verdict) {
+	for acl, v := range written {
+		if acl.Permission != ops.Deny || v.code != 0 {
+			continue
+		}
+		if on, _, _ := b.guard.Summary(); !on {
+			b.logger.Warn("kafka: a deny ACL was added while access control is off, so it does not bind unauthenticated clients; " +
+				"run cpnode access on")
+		}
+		return
+	}
 }
 
 // maxMatchedACLs bounds the answer to filters that match the same again and again. It is more than there can be ACLs.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 const (
@@ -48,9 +50,10 @@ func (*lagCollector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		if m, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, value, labels...); err == nil { // else a name is not UTF-8
-			to <- m
+		for i, name := range labels { // clients choose group ids
+			labels[i] = safetext.Name(name)
 		}
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	var pairs []lagPair
 	var ageMs int64

@@ -111,3 +111,14 @@ func TestAbandonedGroupsHideNoLiveOne(t *testing.T) {
 	}}}
 	require.Equal(t, "live", s.lagPairs()[0].group.GroupID)
 }
+
+func TestGroupIDsAreEscapedInLabels(t *testing.T) {
+	s := newState(t)
+	s.create("a", 1)
+	s.produce("a", 1)
+	s.consume("g\x1b[2J\n", "a", 1)
+	c := &lagCollector{&Surveyor{read: s.read, clock: s.clock, last: noSurvey()}, func() bool { return true }, 2}
+	found, err := testutil.CollectAndFormat(c, expfmt.TypeTextPlain, "cpnode_consumer_group_members")
+	require.NoError(t, err)
+	require.Contains(t, string(found), `{group="\"g\\x1b[2J\\n\""}`)
+}

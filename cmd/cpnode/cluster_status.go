@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -149,10 +150,10 @@ func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 	var out noLeaderStatus
 	answered := false
 	for _, endpoint := range f.endpoints {
-		n := nodeStatus{Endpoint: endpoint}
+		n := nodeStatus{Endpoint: safetext.WithoutCredentials(endpoint)}
 		status, err := f.ownStatus(cmd.Context(), endpoint)
 		if err != nil {
-			n.Error = explainNoAnswer(err).Error()
+			n.Error = safetext.WithoutCredentials(explainNoAnswer(err).Error())
 		} else {
 			n.Status, answered = status, true
 		}

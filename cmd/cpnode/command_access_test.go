@@ -41,6 +41,8 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitOK, "forgotten\n", "user add ada --admin" + owner, "ada is an administrator"},
 		{exitOK, "", "topic create orders" + nobody, ""},
 		{exitOK, "", "access status" + owner, `127.0.0.1 +http .* ago +CREATE on TOPIC "orders"`},
+		{exitOK, "", "acl add * --deny write --topic orders" + owner, "warning: access is off.*access on"},
+		{exitOK, "", "acl delete * --yes" + owner, "deleted: 1"},
 		{exitOK, "y\n", "access on" + owner, "access is on"},
 		{exitFailed, "", "topic list" + nobody, "authentication required.*--user"},
 		{exitFailed, "", "topic list" + ada, "invalid or expired credentials"},

@@ -40,8 +40,18 @@ precedence over allow. kafka-acls manages the same ACLs.`,
 		if err != nil {
 			return err
 		}
+		if answer.Error == ops.None && slices.ContainsFunc(acls, func(acl ops.ACL) bool { return acl.Permission == ops.Deny }) {
+			warnIfAccessIsOff(ctx, s)
+		}
 		return s.printChange(answer, fmt.Sprintf("ACLs added: %d, already present: %d", answer.Created, int64(len(acls))-answer.Created))
 	})
+}
+
+// warnIfAccessIsOff is silent if it cannot find out: the ACLs are added either way.
+func warnIfAccessIsOff(ctx context.Context, s *session) {
+	if status, err := s.AccessStatus(ctx, &api.AccessStatusRequest{}); err == nil && !status.On {
+		warn(s.cmd, accessIs[false]+", whatever an ACL denies; run `"+program+" access on`")
+	}
 }
 
 func aclListCommand() *cobra.Command {

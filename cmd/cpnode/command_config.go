@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 func configCommand() *cobra.Command {
@@ -52,7 +53,7 @@ func configPrintCommand() *cobra.Command {
 		printWarnings(cmd, l.InputWarnings)
 		var values []keyValue
 		for _, k := range config.Keys {
-			values = append(values, keyValue{k.Name, k.Value(&l.Config), l.Origins[k.Name]})
+			values = append(values, keyValue{k.Name, safetext.WithoutCredentials(k.Value(&l.Config)), l.Origins[k.Name]})
 		}
 		return output.print(cmd, values, func(p *printer) {
 			for _, v := range values {
@@ -66,7 +67,7 @@ func configPrintCommand() *cobra.Command {
 
 func printWarnings(cmd *cobra.Command, warnings []string) {
 	for _, warning := range warnings {
-		fmt.Fprintln(cmd.ErrOrStderr(), warning)
+		fmt.Fprintln(cmd.ErrOrStderr(), printableLines(warning))
 	}
 }
 

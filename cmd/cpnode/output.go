@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 // outputFormat is the flag -o: text for people or JSON for scripts.
@@ -91,24 +90,12 @@ func (e escaped) Format(f fmt.State, verb rune) {
 	fmt.Fprint(f, printable(fmt.Sprintf(fmt.FormatString(f, verb), e.value)))
 }
 
-// printable has Go's escapes in place of control characters, invisible ones, and bytes that are not UTF-8.
-func printable(text string) string {
-	var out strings.Builder
-	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		if unicode.IsGraphic(r) && (r != utf8.RuneError || size > 1) {
-			out.WriteString(text[:size])
-		} else {
-			out.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
-		}
-		text = text[size:]
-	}
-	return out.String()
-}
+func printable(text string) string { return safetext.Printable(text) }
 
-// printableLines is printable for a message that has several lines.
+// printableLines is printable for an error, which may have several lines and quote a URL. Whoever puts a client's text
+// into an error escapes its line breaks.
 func printableLines(text string) string {
-	return strings.Join(nameEach(strings.Split(text, "\n"), printable), "\n")
+	return strings.Join(nameEach(strings.Split(safetext.WithoutCredentials(text), "\n"), printable), "\n")
 }
 
 // row adds a row to the next table.
@@ -182,7 +169,7 @@ func duration(seconds int64) string {
 }
 
 func warn(cmd *cobra.Command, text string) {
-	fmt.Fprintln(cmd.ErrOrStderr(), "warning:", printable(text))
+	fmt.Fprintln(cmd.ErrOrStderr(), "warning:", printable(safetext.WithoutCredentials(text)))
 }
 
 // known shows a number, - for one that is not known.

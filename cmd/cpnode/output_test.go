@@ -1,12 +1,15 @@
 package main
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -37,4 +40,29 @@ func TestUsersTextStaysText(t *testing.T) {
 	r := cpnode(t, "check", "\x1b[2J")
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, `\x1b[2J`)
+}
+
+func TestAMembersTextStaysOnTheLineOfItsError(t *testing.T) {
+	g := kafkaclient.Group{ID: "g\nforged", Members: []kafkaclient.Member{{ClientID: "c\nforged", Host: "/::1"}}}
+	require.ErrorContains(t, g.Inactive(), `group "g\nforged" was not changed`)
+	require.ErrorContains(t, g.Inactive(), `such as "c\nforged" at /::1`)
+}
+
+func TestCredentialsInURLsAreNeverShown(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"config print --object.store.url s3://id:hunter2/x@bucket",
+		"config print -o json --object.store.url s3://bucket?endpoint=http://id:hunter2@127.0.0.1:1",
+		"config print --object.store.endpoint http://id:hunter2@127.0.0.1:1 --object.store.endpoint http://id:hunter2@127.0.0.1:2",
+		"config validate --node-id a --object.store.url s3://bucket --object.store.endpoint ftp://id:hunter2@127.0.0.1:1",
+		"topic list --endpoints ftp://ada:hunter2@127.0.0.1:1",
+	} {
+		r := cpnode(t, strings.Fields(line)...)
+		require.Contains(t, r.stdout+r.stderr, "xxxxx@", line)
+		require.NotContains(t, r.stdout+r.stderr, "hunter2", line)
+	}
+	var log strings.Builder
+	const url = "http://id:hunter2@host"
+	newLogger(&log, config.Default()).With("endpoint", url).Warn("cannot reach "+url, "error", errors.New(url), "all", []string{url})
+	require.Equal(t, 4, strings.Count(log.String(), "http://xxxxx@host"))
 }

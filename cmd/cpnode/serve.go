@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 	"github.com/cpnode/cpnode/server"
 )
@@ -94,8 +95,20 @@ func newRegistry(log *asyncwriter.Writer) *prometheus.Registry {
 	return r
 }
 
+// withoutCredentials covers the errors of libraries too, which quote the URLs that they were given.
+func withoutCredentials(_ []string, a slog.Attr) slog.Attr {
+	if kind := a.Value.Kind(); kind != slog.KindString && kind != slog.KindAny {
+		return a
+	}
+	text := a.Value.String()
+	if safe := safetext.WithoutCredentials(text); safe != text {
+		return slog.String(a.Key, safe)
+	}
+	return a
+}
+
 func newLogger(w io.Writer, c config.Config) *slog.Logger {
-	options := &slog.HandlerOptions{Level: c.LogLevel}
+	options := &slog.HandlerOptions{Level: c.LogLevel, ReplaceAttr: withoutCredentials}
 	if c.LogFormat == config.LogJSON {
 		return slog.New(slog.NewJSONHandler(w, options))
 	}

@@ -25,6 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 // The SASL mechanisms.
@@ -203,7 +205,8 @@ func denied(err error, need, topic, group string) error {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed) && topic != "": // of InitProducerId, which any writable topic allows
 		return fmt.Errorf("%s: requires the permission %s on topic %s", kerr.ClusterAuthorizationFailed.Message, need, topic)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return fmt.Errorf("%s: requires the permission %s on group %s", kerr.GroupAuthorizationFailed.Message, need, group)
+		return fmt.Errorf("%s: requires the permission %s on group %s",
+			kerr.GroupAuthorizationFailed.Message, need, safetext.Name(group))
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 // handoverTime is longer than the heartbeat interval of the members that give up partitions.
@@ -78,7 +80,7 @@ func (r *consumer) commit(ctx context.Context, reached map[int32]int64) (err err
 			}
 		})
 	if err != nil {
-		return fmt.Errorf("group %s: the last records were printed but not committed: %w", r.Group, err)
+		return fmt.Errorf("group %s: the last records were printed but not committed: %w", safetext.Name(r.Group), err)
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 // Unknown is an offset or a lag that cannot be told.
@@ -91,10 +93,11 @@ func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
 	found, err := c.groups(ctx, id)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil, fmt.Errorf("%s: requires the permission describe on the topics of group %s", kerr.TopicAuthorizationFailed.Message, id)
+		return nil, fmt.Errorf("%s: requires the permission describe on the topics of group %s",
+			kerr.TopicAuthorizationFailed.Message, safetext.Name(id))
 	}
 	if err != nil || len(found) == 0 {
-		return nil, cmp.Or(denied(err, "describe", "", id), fmt.Errorf("group %s %w", id, ErrNoGroup))
+		return nil, cmp.Or(denied(err, "describe", "", id), fmt.Errorf("group %s %w", safetext.Name(id), ErrNoGroup))
 	}
 	return found[0], nil
 }
@@ -154,7 +157,7 @@ func (c *Client) describe(ctx context.Context, ids []string) (groups []*Group, e
 		case errors.Is(d.Err, kerr.GroupIDNotFound), d.Err == nil && d.State == "Dead":
 			others = append(others, id)
 		case d.Err != nil:
-			return nil, fmt.Errorf("group %s: %w", id, d.Err)
+			return nil, fmt.Errorf("group %s: %w", safetext.Name(id), d.Err)
 		default:
 			groups = append(groups, classicGroup(d))
 		}
@@ -199,7 +202,7 @@ func (c *Client) describeConsumerGroups(ctx context.Context, ids []string) (grou
 			continue
 		}
 		if d.Err != nil {
-			return nil, fmt.Errorf("group %s: %w", id, d.Err)
+			return nil, fmt.Errorf("group %s: %w", safetext.Name(id), d.Err)
 		}
 		g := &Group{ID: id, Type: "consumer", State: d.State, ProtocolType: "consumer", Assignor: d.AssignorName, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
 		for _, m := range d.Members {
@@ -233,7 +236,7 @@ func (c *Client) addOffsets(ctx context.Context, groups []*Group) error {
 	fetched := c.admin.FetchManyOffsets(ctx, ids...)
 	for _, g := range groups {
 		if err := cmp.Or(fetched[g.ID].Err, fetched[g.ID].Fetched.Error()); err != nil {
-			return fmt.Errorf("group %s: %w", g.ID, err)
+			return fmt.Errorf("group %s: %w", safetext.Name(g.ID), err)
 		}
 		g.setPartitions(fetched[g.ID].Fetched)
 	}
@@ -347,11 +350,11 @@ func (g *Group) Inactive() error {
 		return nil
 	}
 	m := g.Members[0]
-	return fmt.Errorf("%w (%d, such as %s at %s)", errActive(g.ID), len(g.Members), m.ClientID, m.Host)
+	return fmt.Errorf("%w (%d, such as %s at %s)", errActive(g.ID), len(g.Members), safetext.Name(m.ClientID), safetext.Name(m.Host))
 }
 
 func errActive(group string) error {
-	return fmt.Errorf("group %s was not changed: stop its consumers first, it has members", group)
+	return fmt.Errorf("group %s was not changed: stop its consumers first, it has members", safetext.Name(group))
 }
 
 // DeleteGroup deletes a group without members, and its offsets.
@@ -361,7 +364,7 @@ func (c *Client) DeleteGroup(ctx context.Context, id string) error {
 	case errors.Is(err, kerr.NonEmptyGroup):
 		return errActive(id)
 	case errors.Is(err, kerr.GroupIDNotFound):
-		return fmt.Errorf("group %s %w", id, ErrNoGroup)
+		return fmt.Errorf("group %s %w", safetext.Name(id), ErrNoGroup)
 	}
 	return denied(err, "delete", "", id)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/internal/safetext"
 )
 
 // ResetOptions say which offsets of a group move, and where to. Each stays within its partition.
@@ -67,7 +69,7 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 		plan.Partitions = append(plan.Partitions, changes...)
 	}
 	if len(plan.Partitions) == 0 {
-		return nil, fmt.Errorf("group %s has no committed offsets to move: use --topic with --to", o.Group)
+		return nil, fmt.Errorf("group %s has no committed offsets to move: use --topic with --to", safetext.Name(o.Group))
 	}
 	return plan, nil
 }

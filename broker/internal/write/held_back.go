@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -57,8 +58,9 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	}
 }
 
-// label makes a name fit for a heartbeat, which one client must not have refused.
+// label makes a name fit for a heartbeat, which one client must not have refused, and for a terminal.
 func label(name string) string {
+	name = safetext.Printable(name[:min(len(name), ops.MaxHeldBackName)])
 	return strings.ToValidUTF8(name[:min(len(name), ops.MaxHeldBackName)], "")
 }
 

@@ -121,6 +121,7 @@ func after(ms, span int64) int64 { return ms + min(span, never-max(ms, 0)) }
 type duePass struct {
 	since, end, expiredBelow int64
 	rowsRead                 int
+	retry                    bool // it has nothing to do but to read what the last pass could not
 }
 
 // next decides on a log without a running pass. It reads more than one row only if the log's row says that it may be due.
@@ -132,9 +133,6 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 			p.since, p.expiredBelow = min(p.since, at), h.Below
 		}
 	}
-	if state.Unread < p.end { // the object store may only have been unavailable
-		p.since = min(p.since, after(state.CompactedAt, retryUnreadMs))
-	}
 	c := tx.DirtyBatches(l)
 	if c.Next() {
 		// Dirty rows go along only if they are due themselves: their tombstones would make the next pass due, whatever the ratio.
@@ -142,6 +140,9 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 		if p.rowsRead += dirty.rowsRead; dirty.since <= r.nowMs {
 			p.since, p.end = min(p.since, dirty.since), dirty.end
 		}
+	}
+	if p.since > r.nowMs && state.Unread < p.end { // the object store may only have been unavailable
+		p.since, p.retry = after(state.CompactedAt, retryUnreadMs), true
 	}
 	if p.since <= r.nowMs {
 		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)

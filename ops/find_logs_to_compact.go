@@ -24,6 +24,9 @@ type LogToCompact struct {
 	Leased    bool          `json:"leased" doc:"A worker is compacting it."`
 	Batches   int64         `json:"batches"`
 	ByteSize  int64         `json:"byte_size"`
+
+	Retry       bool  `json:"retry,omitzero" doc:"It is due only because the last pass could not read a batch."`
+	RetryOffset int64 `json:"retry_offset,omitzero" doc:"With retry: the lowest such offset. While that is unreadable, skip the pass."`
 }
 
 // Validate reads the position.
@@ -92,7 +95,11 @@ func (s *compactionScan) logs(t *store.Topic) (bool, error) {
 			due, err = rules.next(s.tx, l)
 		}
 		if s.read += due.rowsRead; due.since <= rules.nowMs {
-			s.answer.Logs = append(s.answer.Logs, LogToCompact{k.Topic, k.Partition, due.since, leased(&pass, rules.nowMs), l.Batches(), l.ByteSize})
+			found := LogToCompact{k.Topic, k.Partition, due.since, leased(&pass, rules.nowMs), l.Batches(), l.ByteSize, due.retry, 0}
+			if due.retry {
+				found.RetryOffset = l.Compaction().Unread
+			}
+			s.answer.Logs = append(s.answer.Logs, found)
 		}
 		return true, err
 	})

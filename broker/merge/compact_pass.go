@@ -182,15 +182,7 @@ func (p *pass) keepUnread(ctx context.Context, r *sourceRow, from int64) error {
 
 func (p *pass) noteUnread(offset int64, reason error) {
 	p.unread = min(p.unread, offset)
-	p.totals.Unreadable++
-	p.metrics.unreadable.Inc()
-	if reason == nil {
-		return
-	}
-	p.lines.Say("unreadable", func() {
-		p.worker.Logger.Warn("a batch cannot be read; it is not compacted, and tombstones after it do not expire",
-			"topic_id", p.TopicID, "partition", p.Partition, "offset", offset, "error", reason)
-	})
+	p.countUnreadable(p.totals, store.LogKey{Topic: p.TopicID, Partition: p.Partition}, offset, reason)
 }
 
 // filtered is what becomes of a record batch.

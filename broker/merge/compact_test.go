@@ -161,7 +161,7 @@ func TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead(t *testing.T) {
 	require.EqualValues(t, 2, w.compact().Unreadable)
 	require.Zero(t, w.compact().Passes, "damage does not keep a log due")
 	w.clock.Advance(2 * keepTombstones)
-	require.EqualValues(t, 2, w.compact().Unreadable, "but it is tried again")
+	require.Equal(t, CompactTotals{Unreadable: 1}, w.compact(), "but the first of it is tried again")
 	w.send(sending{}, put("d", "3"))
 	w.compact()
 	w.shows("1:b=1 3:a=lost 4:b=<null> 6:a=<null> 9:d=3")

@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
 
@@ -51,6 +52,8 @@ type Compactor struct {
 	pacer    pacer
 
 	dueSince atomic.Int64 // Unix ms of the longest overdue partition; 0 without
+	// retriedAt has the partitions whose unreadable row was tried within retryEvery. A cycle changes it before its passes.
+	retriedAt map[store.LogKey]time.Time
 }
 
 // compactSizes are the bounds of what a compactor reads and writes at a time.
@@ -77,6 +80,7 @@ func NewCompactor(config CompactConfig, plane CompactPlane, objects objectstore.
 	c := &Compactor{
 		swapper: newSwapper(worker.New("compactor", names, deps), plane, objects, prefix, "compacted"),
 		config:  config, keeper: plane, sizes: defaultCompactSizes, lines: lograte.Lines{For: time.Minute},
+		retriedAt: map[store.LogKey]time.Time{},
 	}
 	c.sizes.items = min(c.sizes.items, config.MaxItems)
 	c.metrics = newCompactMetrics(names, c.Delay)
@@ -89,6 +93,10 @@ func NewCompactor(config CompactConfig, plane CompactPlane, objects objectstore.
 func (c *Compactor) Run(ctx context.Context) {
 	defer c.dueSince.Store(0)
 	c.worker.Repeat(ctx, func() (time.Duration, error) {
+		if c.readOnly() != nil {
+			c.dueSince.Store(0)
+			return c.config.Interval, nil
+		}
 		next := c.worker.Clock.Now().Add(c.config.Interval)
 		_, err := c.cycle(ctx, next)
 		return max(c.worker.Clock.Until(next), 0), err
@@ -98,6 +106,9 @@ func (c *Compactor) Run(ctx context.Context) {
 // RunOnce compacts the partitions that are due now and not leased, after a cycle that is under way. The totals are true
 // also with an error.
 func (c *Compactor) RunOnce(ctx context.Context) (CompactTotals, error) {
+	if err := c.readOnly(); err != nil {
+		return CompactTotals{}, err
+	}
 	return c.cycle(ctx, time.Time{})
 }
 
@@ -112,7 +123,12 @@ func (c *Compactor) Delay() time.Duration {
 // cycle begins no pass after a deadline, if there is one, unless it has begun none.
 func (c *Compactor) cycle(ctx context.Context, deadline time.Time) (totals CompactTotals, err error) {
 	err = c.worker.Once(ctx, func(ctx context.Context) error {
+		if deadline.IsZero() { // on request
+			clear(c.retriedAt)
+		}
+		c.forgetRetries()
 		due, err := c.look(ctx)
+		due = c.worthPasses(ctx, due, &totals)
 		for worked := false; err == nil && len(due) > 0 && !(worked && !deadline.IsZero() && c.worker.Clock.Now().After(deadline)); {
 			n := c.together(due)
 			var began bool
@@ -140,7 +156,10 @@ func (c *Compactor) look(ctx context.Context) (due []ops.LogToCompact, err error
 			return nil, fmt.Errorf("looking for partitions to compact: %w", err)
 		}
 		for _, l := range page.Logs {
-			if since = min(cmp.Or(since, l.DueSince), l.DueSince); !l.Leased {
+			if !l.Retry { // an object that is lost for good is no delay
+				since = min(cmp.Or(since, l.DueSince), l.DueSince)
+			}
+			if _, retried := c.retriedAt[logOf(l)]; !l.Leased && !(l.Retry && retried) {
 				due = append(due, l)
 			}
 		}

@@ -86,6 +86,9 @@ func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, obje
 // Run gathers what is due until ctx ends.
 func (g *Gatherer) Run(ctx context.Context) {
 	g.worker.Repeat(ctx, func() (time.Duration, error) {
+		if g.readOnly() != nil {
+			return gatherInterval, nil
+		}
 		_, err := g.cycle(ctx, false)
 		if g.worker.Clock.Now().UnixNano() < g.busyUntil.Load() {
 			return busyInterval, err
@@ -95,7 +98,12 @@ func (g *Gatherer) Run(ctx context.Context) {
 }
 
 // RunOnce gathers all that lies inline now, due or not. The totals are true also with an error.
-func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) { return g.cycle(ctx, true) }
+func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) {
+	if err := g.readOnly(); err != nil {
+		return GatherTotals{}, err
+	}
+	return g.cycle(ctx, true)
+}
 
 func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, err error) {
 	err = g.worker.Once(ctx, func(ctx context.Context) error {

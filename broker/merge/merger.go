@@ -134,6 +134,11 @@ func (m *Merger) Run(ctx context.Context) {
 // step is one cycle of Run, and returns the wait for the next. All brokers look at the same
 // moments: when another interval's commits have come of age.
 func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
+	if m.readOnly() != nil {
+		m.lag.first.Store(0)
+		m.lag.upper.Store(0)
+		return m.config.Interval, nil
+	}
 	var next time.Time
 	_, err = m.inCycle(ctx, func(c *cycle) (err error) {
 		next = time.UnixMilli((c.turn() + 1) * m.intervalMs()).Add(m.config.MinAge)
@@ -184,6 +189,9 @@ func (c *cycle) look(ctx context.Context, self string) (backlog, error) {
 // RunOnce merges all that is due now, in all partitions and whoever's turn it is, after a cycle
 // that is under way. The totals are true also with an error.
 func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
+	if err := m.readOnly(); err != nil {
+		return totals, err
+	}
 	return m.inCycle(ctx, func(c *cycle) error {
 		defer m.buffer.release()
 		m.dropPrepared(ctx)

@@ -58,6 +58,15 @@ func untilKnown[A any](ctx context.Context, s *swapper, ask func() (A, error)) (
 	}
 }
 
+// readOnly returns why the cluster accepts no new objects, or nil. Workers then rest: they would read the same rows
+// again and again, only to fail at the put.
+func (s *swapper) readOnly() error {
+	if plane, ok := s.plane.(interface{ ReadOnly() error }); ok {
+		return plane.ReadOnly()
+	}
+	return nil
+}
+
 func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {
 	answer, err := untilKnown(ctx, s, func() (*ops.MergeBatchesResponse, error) { return s.plane.MergeBatches(ctx, r, opts...) })
 	if err != nil {

@@ -99,6 +99,7 @@ type horizon struct{ below, at int64 }
 type pass struct {
 	dueSince, end, expiredBelow        int64
 	renewedAt, tombstonesEnd, unreadAt int64
+	retry                              bool // only unreadable batches make it due
 }
 
 func (l *log) compaction() compaction {
@@ -183,9 +184,6 @@ func (t *topic) nextPass(l *log, maxWait, now int64) pass {
 	}
 	maxLag := number(t.config, "max.compaction.lag.ms")
 	wait := min(number(t.config, "segment.ms"), maxLag, maxWait)
-	if c.unread < p.end {
-		p.dueSince = min(p.dueSince, later(c.endedAt, retryUnreadMs))
-	}
 	all, old, dirty := t.cleanable(l, now), true, pass{dueSince: never}
 	for _, b := range all {
 		oldest := min(all[0].appendTimestamp, cmp.Or(c.dirtySince, never))
@@ -201,6 +199,9 @@ func (t *topic) nextPass(l *log, maxWait, now int64) pass {
 	}
 	if dirty.dueSince <= now {
 		p.dueSince, p.end = min(p.dueSince, dirty.dueSince), dirty.end
+	}
+	if p.dueSince > now && c.unread < p.end {
+		p.dueSince, p.retry = later(c.endedAt, retryUnreadMs), true
 	}
 	if p.dueSince <= now {
 		p.dueSince = min(max(p.dueSince, t.markedAt, c.endedAt), now)
@@ -219,6 +220,9 @@ type logToCompact struct {
 	Leased   bool  `json:"leased"`
 	Batches  int   `json:"batches"`
 	ByteSize int64 `json:"byte_size"`
+
+	Retry       bool  `json:"retry,omitempty"`
+	RetryOffset int64 `json:"retry_offset,omitempty"`
 }
 
 type logsToCompact struct {
@@ -236,12 +240,18 @@ func (m *Model) findLogsToCompact(r findLogsToCompact) (any, string) {
 			continue
 		}
 		c := l.compaction()
-		since := min(c.dueSince, now)
+		found := logToCompact{target: at, DueSince: min(c.dueSince, now), Leased: c.leased(now)}
+		found.Batches, found.ByteSize = len(l.batches), l.byteSize()
 		if !c.running {
-			since = m.topics[at.TopicID].nextPass(l, int64(r.MaxWait), now).dueSince
+			next := m.topics[at.TopicID].nextPass(l, int64(r.MaxWait), now)
+			found.DueSince, found.Retry = next.dueSince, next.retry
 		}
-		if answer.DirtyBytes += l.dirtyBytes(); since <= now {
-			answer.Logs = append(answer.Logs, logToCompact{at, since, c.leased(now), len(l.batches), l.byteSize()})
+		if found.Retry {
+			found.RetryOffset = c.unread
+		}
+		answer.DirtyBytes += l.dirtyBytes()
+		if found.DueSince <= now {
+			answer.Logs = append(answer.Logs, found)
 		}
 	}
 	return answer, ""

@@ -12,8 +12,8 @@ import (
 
 // ArchiveStatus is the archive of the state in the object store, as the leader sees it.
 type ArchiveStatus struct {
-	State               string `json:"state" doc:"none, owner, abandoned, restored, read-only or ended."`
-	Owner               string `json:"owner" doc:"With read-only and ended: the cluster that owns the object store prefix."`
+	State               string `json:"state" doc:"none, owner, abandoned, restored, unclaimed, read-only or ended."`
+	Owner               string `json:"owner" doc:"With unclaimed, read-only and ended: the cluster that owns the object store prefix."`
 	FloorIndex          int64  `json:"floor_index" doc:"The oldest log index that can be restored; 0 until objects are first deleted."`
 	ArchivedIndex       int64  `json:"archived_index" doc:"The newest log index that can be restored; 0 if none."`
 	LagMs               int64  `json:"lag_ms" doc:"The age of the oldest change that cannot be restored yet."`
@@ -105,9 +105,14 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 			"Stop its nodes, and point the clients at the other cluster."})
 	case a.State == "read-only":
 		found = append(found, Finding{Degraded, "", "this restored cluster is read-only", "cluster " + a.Owner + " owns its object store prefix",
-			"After a drill, stop it. To replace the other cluster, which then ends, run `cpnode archive claim`."})
+			"After a drill, stop it. If the other cluster's archive is newer (`cpnode archive status`), use `cpnode restore --from-bucket`. " +
+				"To replace that cluster and discard its archive, run `cpnode archive claim`."})
+	case a.State == "unclaimed":
+		found = append(found, Finding{Degraded, "", "this restored cluster archives nothing and deletes no objects",
+			"cluster " + a.Owner + " owns its object store prefix",
+			"After a drill, stop it. To replace the other cluster and discard its archive, run `cpnode archive claim`."})
 	case lag >= archiveLagLimit || a.Problem != "":
-		cause := cmp.Or(a.Problem, "a base is still being uploaded")
+		cause := cmp.Or(a.Problem, "a base is still being uploaded or read back")
 		if lag > 0 && a.State == "owner" {
 			cause += fmt.Sprintf("; changes of the last %s cannot be restored from the object store", lag.Round(time.Second))
 		}

@@ -29,6 +29,9 @@ type Config struct {
 	// BaseSegments.
 	BaseBytes    int64
 	BaseSegments int
+	// ListInterval is how often the archive is listed and its new objects are read back, to find what is missing or
+	// damaged. 0 means an hour.
+	ListInterval time.Duration
 }
 
 // DefaultConfig returns the defaults of docs/configuration.md.
@@ -112,7 +115,7 @@ func (a *Archiver) Run(ctx context.Context) {
 func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 	committed, err := a.node.Committed(ctx)
 	for done := false; err == nil && !done; {
-		var baseDone <-chan struct{}
+		var awaited <-chan struct{}
 		err = a.inTerm(ctx, func(t *term) error {
 			if err := t.step(ctx, true); err != nil {
 				return err
@@ -120,11 +123,11 @@ func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 			if t.writer == nil {
 				return t.whyNoArchive()
 			}
-			index, done, baseDone = t.writer.end, t.writer.holds(committed.AppliedIndex), t.writer.awaitedBase()
+			index, done, awaited = t.writer.end, t.writer.holds(committed.AppliedIndex), t.writer.awaited()
 			return nil
 		})
-		if baseDone != nil && !done {
-			err = wake.Wait(ctx, baseDone)
+		if awaited != nil && !done {
+			err = wake.Wait(ctx, awaited)
 		}
 	}
 	return index, err
@@ -196,7 +199,7 @@ func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err 
 
 func (t *term) stopWriting() {
 	if t.writer != nil {
-		t.writer.cancelBase()
+		t.writer.cancel()
 		t.writer = nil
 	}
 }

@@ -95,6 +95,17 @@ func (w *partWriter) flush() error {
 
 // extractBase writes the state file of a complete base to path, and verifies it.
 func (b bucket) extractBase(ctx context.Context, at location, from base, path string) error {
+	return b.readBase(ctx, at, from, func(stream io.Reader) error {
+		info, err := store.Extract(stream, path)
+		if err == nil && info.Index != from.index {
+			return fmt.Errorf("%s %w: it holds the state at index %d", at.base(from), errDamaged, info.Index)
+		}
+		return err
+	})
+}
+
+// readBase passes the backup stream of a complete base to consume.
+func (b bucket) readBase(ctx context.Context, at location, from base, consume func(io.Reader) error) error {
 	var m manifest
 	if err := b.getJSON(ctx, at.manifest(from), &m); err != nil {
 		return err
@@ -113,14 +124,12 @@ func (b bucket) extractBase(ctx context.Context, at location, from base, path st
 		return err
 	}
 	defer stream.Close()
-	info, err := store.Extract(decompressed{stream}, path)
+	err = consume(decompressed{stream})
 	switch {
 	case parts.err != nil && !errors.Is(parts.err, io.EOF):
 		return parts.err
 	case errors.Is(err, store.ErrStream):
 		return fmt.Errorf("%s %w: %w", at.base(from), errDamaged, err)
-	case err == nil && info.Index != from.index:
-		return fmt.Errorf("%s %w: it holds the state at index %d", at.base(from), errDamaged, info.Index)
 	}
 	return err
 }

@@ -92,18 +92,24 @@ func (b bucket) getJSON(ctx context.Context, key string, value any) error {
 	return nil
 }
 
-// list calls fn with each object below prefix, and the rest of its key.
+// list calls fn with each object below prefix, and the rest of its key, in the order of the keys. It sorts them itself,
+// because some services do not, such as S3 Express.
 func (b bucket) list(ctx context.Context, prefix string, timeout time.Duration, fn func(name string, o objectstore.Object)) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	var listed []objectstore.Object
 	err := b.objects.List(ctx, prefix, "", func(o objectstore.Object) bool {
-		if name, ok := strings.CutPrefix(o.Key, prefix); ok {
-			fn(name, o)
-		}
+		listed = append(listed, o)
 		return true
 	})
 	if err != nil {
 		return fmt.Errorf("list %s: %w", prefix, err)
+	}
+	slices.SortFunc(listed, func(x, y objectstore.Object) int { return strings.Compare(x.Key, y.Key) })
+	for _, o := range slices.CompactFunc(listed, func(x, y objectstore.Object) bool { return x.Key == y.Key }) {
+		if name, ok := strings.CutPrefix(o.Key, prefix); ok {
+			fn(name, o)
+		}
 	}
 	return nil
 }

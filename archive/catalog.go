@@ -65,7 +65,11 @@ func (c *catalog) add(name string, o objectstore.Object) {
 	c.ended, c.abandoned = c.ended || name == "ended", c.abandoned || name == "abandoned"
 }
 
+// addSegment replaces a segment with the same key.
 func (c *catalog) addSegment(s segment) {
+	c.segments = slices.DeleteFunc(c.segments, func(old segment) bool {
+		return old.first == s.first && old.last == s.last && old.timeMs == s.timeMs
+	})
 	i, _ := slices.BinarySearchFunc(c.segments, s.first, func(s segment, first uint64) int { return cmp.Compare(s.first, first) })
 	c.segments = slices.Insert(c.segments, i, s)
 }
@@ -80,6 +84,18 @@ func (c *catalog) floor() uint64 {
 		return 0
 	}
 	return slices.Max(c.floors)
+}
+
+// oldest changes whenever the owner raises the floor, or deletes what lies below it.
+func (c *catalog) oldest() (indexes [3]uint64) {
+	indexes[0] = c.floor()
+	if bases := c.completeBases(); len(bases) > 0 {
+		indexes[1] = bases[0].index
+	}
+	if len(c.segments) > 0 {
+		indexes[2] = c.segments[0].first
+	}
+	return indexes
 }
 
 // completeBases returns the bases that can be restored, the oldest first.

@@ -35,11 +35,12 @@ var (
 	errRefused = errors.New("refused by the test")
 )
 
-// view is one process's access to a shared store. It records puts, and runs a hook before each put and get.
+// view is one process's access to a shared store. It records the archive's requests, and runs a hook before each put,
+// get and stat.
 type view struct {
 	objectstore.Store
 	mu     sync.Mutex
-	puts   []string
+	keysOf map[string][]string // by verb
 	before func(verb, key string) error
 }
 
@@ -66,8 +67,11 @@ func (v *view) refuse(verb, part string) {
 func (v *view) allowed(verb, key string) error {
 	v.mu.Lock()
 	before := v.before
-	if verb == "put" && strings.HasPrefix(key, ops.ArchivePrefix) {
-		v.puts = append(v.puts, key)
+	if v.keysOf == nil {
+		v.keysOf = map[string][]string{}
+	}
+	if strings.HasPrefix(key, ops.ArchivePrefix) {
+		v.keysOf[verb] = append(v.keysOf[verb], key)
 	}
 	v.mu.Unlock()
 	if before == nil {
@@ -76,10 +80,13 @@ func (v *view) allowed(verb, key string) error {
 	return before(verb, key)
 }
 
-func (v *view) putCount(part string) (n int) {
+func (v *view) putCount(part string) int { return v.count("put", part) }
+func (v *view) getCount(part string) int { return v.count("get", part) }
+
+func (v *view) count(verb, part string) (n int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for _, key := range v.puts {
+	for _, key := range v.keysOf[verb] {
 		if strings.Contains(key, part) {
 			n++
 		}
@@ -99,6 +106,13 @@ func (v *view) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	return v.Store.Get(ctx, key)
+}
+
+func (v *view) Stat(ctx context.Context, key string) (objectstore.Object, error) {
+	if err := v.allowed("stat", key); err != nil {
+		return objectstore.Object{}, err
+	}
+	return v.Store.Stat(ctx, key)
 }
 
 func (v *view) keys(t testing.TB, part string) (keys []string) {

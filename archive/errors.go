@@ -10,6 +10,8 @@ var (
 	ErrNoArchive = errors.New("no archive")
 	// ErrOwned: another cluster has claimed the prefix.
 	ErrOwned = errors.New("another cluster owns this object store prefix")
+	// ErrOutOfWindow: the running owner deletes old states faster than they can be read. The archive may be intact.
+	ErrOutOfWindow = errors.New("the state left the window each time before it was read: raise file.cleaner.retention.period.ms")
 
 	errDamaged  = errors.New("is damaged")
 	errForked   = errors.New("the archive has entries that this cluster's log lacks, so its data directories were put back from a copy: stop the nodes and run cpnode restore --from-bucket, or keep this state with cpnode archive abandon and then cpnode archive claim")

@@ -28,7 +28,7 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 	}
 	if err == nil {
 		err = a.inTerm(ctx, func(t *term) error {
-			if t.writer == nil {
+			if t.writer == nil || !t.writer.scrubber.sound() { // an older base may be the only whole one
 				return nil
 			}
 			return t.writer.raiseFloor(ctx, wanted, windowStart)

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Keys, below cpnode-archive/. Numbers have a fixed width, so listings are in order, and a listing alone tells what
+// Keys, below cpnode-archive/. Numbers have a fixed width, so keys sort by them, and a listing alone tells what
 // can be restored.
 //
 //	owners/NUMBER-CLUSTER                      a claim
@@ -50,6 +50,10 @@ func (l location) manifest(b base) string    { return fmt.Sprintf("%scomplete-%0
 
 func (l location) segment(s segment) string {
 	return fmt.Sprintf("%ssegments/%019d-%019d-%015d", l.prefix(), s.first, s.last, s.timeMs)
+}
+
+func (l location) segmentObject(s segment) wanted {
+	return wanted{l.segment(s), min(s.size, maxSegmentBytes)}
 }
 
 // number parses digits that a pattern above has matched; none of them can overflow.

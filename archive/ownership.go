@@ -55,7 +55,7 @@ func (t *term) whyNoArchive() error {
 // settleOwnership decides what a cluster without a claim becomes.
 func (t *term) settleOwnership(ctx context.Context, now bool) error {
 	if lineage := t.node.Lineage(); lineage.Archive == store.ArchiveRestored {
-		if err := t.findOwner(ctx, lineage); err != nil {
+		if err := t.findOwner(ctx, lineage.Origin()); err != nil {
 			return err
 		}
 	}
@@ -83,27 +83,6 @@ func (t *term) newClaim() claim {
 	return claim{format, t.node.Now().UnixMilli(), t.node.Lineage().LeaderEpoch}
 }
 
-// findOwner decides for a restored or recovered cluster. Only the recovery of the newest owner takes over by itself:
-// a restore may be a drill, which must not end production.
-func (t *term) findOwner(ctx context.Context, lineage store.Lineage) error {
-	owners, err := t.bucket.owners(ctx)
-	if err != nil {
-		return err
-	}
-	others := othersThan(owners, string(t.at)) // a takeover may have been interrupted
-	switch {
-	case len(others) == 0:
-		return t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone})
-	case others[len(others)-1].ClusterID == lineage.Other:
-		return t.takeOver(ctx)
-	}
-	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveReadOnly, Other: others[len(others)-1].ClusterID}); err != nil {
-		return err
-	}
-	t.logger.Warn("Produce requests are refused", "reason", ops.NotOwner(t.node.Lineage()))
-	return nil
-}
-
 func (t *term) takeOver(ctx context.Context) error {
 	if err := t.lookForEnd(ctx); err != nil {
 		return err
@@ -124,6 +103,10 @@ func (t *term) takeOver(ctx context.Context) error {
 			return err
 		}
 	}
+	return t.becomeOwner(ctx, own)
+}
+
+func (t *term) becomeOwner(ctx context.Context, own Owner) error {
 	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil || t.config.Enable {
 		return err
 	}

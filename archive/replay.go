@@ -40,15 +40,42 @@ type Point struct {
 // Replay writes the selected state to a new state file at path. It verifies the checksums of all that it reads, and
 // the digest that each segment records. It changes nothing in the store.
 func Replay(ctx context.Context, from Source, path string) (Point, error) {
-	c, err := from.catalog(ctx)
-	if err != nil {
-		return Point{}, err
-	}
-	r, err := startReplay(ctx, from, c, path)
+	r, err := listAndReplay(ctx, from, path)
 	if err != nil {
 		return Point{}, err
 	}
 	return r.point, r.state.Close()
+}
+
+// replayAttempts bounds the replays of an archive whose owner keeps deleting what they read.
+const replayAttempts = 3
+
+// listAndReplay starts again if it fails while a running owner deletes the oldest part of the archive.
+func listAndReplay(ctx context.Context, from Source, path string) (*replayer, error) {
+	c, err := from.catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for attempt := 1; ; attempt++ {
+		r, err := startReplay(ctx, from, c, path)
+		if err == nil {
+			return r, nil
+		}
+		again, listErr := from.catalog(ctx)
+		switch {
+		case listErr != nil || again.oldest() == c.oldest():
+			return nil, err
+		case attempt == replayAttempts:
+			return nil, fmt.Errorf("%w: %w", ErrOutOfWindow, err)
+		}
+		c = again
+	}
+}
+
+// InWindow reports whether a point can still be restored. Once it cannot, its objects may be deleted.
+func InWindow(ctx context.Context, objects objectstore.Store, p Point) (bool, error) {
+	c, err := bucket{objects}.catalog(ctx, p.ClusterID)
+	return err == nil && !c.abandoned && len(c.completeBases()) > 0 && p.Index >= c.floor(), err
 }
 
 // catalog lists the archive that the source selects.
@@ -170,7 +197,7 @@ func (r *replayer) applyChain(ctx context.Context, c *catalog) error {
 	chain := slices.DeleteFunc(c.chain(r.last), func(s segment) bool { return r.arrived || r.from.after(s.first, 0) })
 	objects := make([]wanted, len(chain))
 	for i, s := range chain {
-		objects[i] = wanted{c.at.segment(s), min(s.size, maxSegmentBytes)}
+		objects[i] = c.at.segmentObject(s)
 	}
 	contents := bucket{r.from.Objects}.prefetch(ctx, objects)
 	defer contents.close()

@@ -55,11 +55,7 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	if r.known, err = r.bucket.owners(r.ctx); err != nil {
 		return err
 	}
-	c, err := r.catalog(r.ctx)
-	if err != nil {
-		return err
-	}
-	replay, err := startReplay(r.ctx, r.Source, c, path)
+	replay, err := listAndReplay(r.ctx, r.Source, path)
 	if err != nil {
 		return err
 	}

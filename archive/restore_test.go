@@ -182,6 +182,10 @@ func TestClusterThatCannotClaimWorksAsBefore(t *testing.T) {
 
 // restoreFile restores a backup of n.
 func restoreFile(t *testing.T, n *node) server.Config {
+	return restoreBackup(t, n, raftnode.RestoreDir)
+}
+
+func restoreBackup(t *testing.T, n *node, restore func(io.Reader, string, raftnode.Peer) (raftnode.RestoreReport, error)) server.Config {
 	backup, err := n.Node().Backup()
 	require.NoError(t, err)
 	defer backup.Release()
@@ -189,7 +193,7 @@ func restoreFile(t *testing.T, n *node) server.Config {
 	_, err = backup.WriteTo(&stream)
 	require.NoError(t, err)
 	c := configOf(t, n.objects.another())
-	_, err = raftnode.RestoreDir(&stream, c.Node.DataDir, raftnode.Peer{ID: "a", Addr: c.Node.RaftAddr})
+	_, err = restore(&stream, c.Node.DataDir, raftnode.Peer{ID: "a", Addr: c.Node.RaftAddr})
 	require.NoError(t, err)
 	return c
 }
@@ -197,7 +201,7 @@ func restoreFile(t *testing.T, n *node) server.Config {
 func TestDrillIsReadOnlyUntilItClaims(t *testing.T) {
 	t.Parallel()
 	for name, restoreDrill := range map[string]func(*node) server.Config{
-		"file": func(production *node) server.Config { return restoreFile(t, production) },
+		"file": func(production *node) server.Config { return restoreFileReadOnly(t, production) },
 		"bucket": func(production *node) server.Config {
 			c, _, err := restore(t, production.objects.another(), archive.RestoreOptions{ReadOnly: true})
 			require.NoError(t, err)
@@ -214,6 +218,7 @@ func TestDrillIsReadOnlyUntilItClaims(t *testing.T) {
 		drill.deleteRecords()
 		drill.mustRun("file-cleaner")
 		require.True(t, drill.exists(key))
+		require.ErrorContains(t, drill.run("compactor"), "read-only")
 		require.Zero(t, drill.objects.putCount(""))
 		production.mustRun("archiver")
 

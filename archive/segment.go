@@ -110,9 +110,13 @@ func (p *pendingSegment) encode(at location) []byte {
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 
-// decodeSegment verifies the object of s, and returns its entries.
-func decodeSegment(at location, s segment, content []byte) (h segmentHeader, entries []*raft.Log, _ error) {
-	damaged := func(why string) error { return fmt.Errorf("%s %w: %s", at.segment(s), errDamaged, why) }
+func damagedSegment(at location, s segment) func(why string) error {
+	return func(why string) error { return fmt.Errorf("%s %w: %s", at.segment(s), errDamaged, why) }
+}
+
+// openSegment verifies the header and the checksum of the object of s, and returns its compressed entries.
+func openSegment(at location, s segment, content []byte) (h segmentHeader, frames []byte, _ error) {
+	damaged := damagedSegment(at, s)
 	end := len(content) - crc32.Size
 	n, err := binary.Decode(content[:max(end, 0)], binary.BigEndian, &h)
 	switch {
@@ -125,7 +129,17 @@ func decodeSegment(at location, s segment, content []byte) (h segmentHeader, ent
 	case !bytes.Equal(h.Cluster[:], []byte(at)) || h.First != s.first || h.Last != s.last:
 		return h, nil, damaged(fmt.Sprintf("it holds entries %d to %d of cluster %q", h.First, h.Last, h.Cluster))
 	}
-	raw, err := segmentDecoder().DecodeAll(content[n:end], nil)
+	return h, content[n:end], nil
+}
+
+// decodeSegment verifies the object of s, and returns its entries.
+func decodeSegment(at location, s segment, content []byte) (_ segmentHeader, entries []*raft.Log, _ error) {
+	h, frames, err := openSegment(at, s, content)
+	if err != nil {
+		return h, nil, err
+	}
+	damaged := damagedSegment(at, s)
+	raw, err := segmentDecoder().DecodeAll(frames, nil)
 	if err != nil {
 		return h, nil, damaged(err.Error())
 	}

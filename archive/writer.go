@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// relistInterval is how often the archive is listed again, to find what others have deleted from it.
-	relistInterval = time.Hour
+	// defaultListInterval is Config.ListInterval where that is 0.
+	defaultListInterval = time.Hour
 	// maxSegmentWeight is the most that a segment counts towards the next base. The rest is inline records, which are
 	// quick to replay, and would cause a base every few seconds.
 	maxSegmentWeight = 2 << 20
@@ -33,6 +33,7 @@ type writer struct {
 	end      uint64 // catalog.end()
 
 	removedEnded bool // the archives of earlier owners are gone
+	scrubber     scrubber
 
 	next    uint64 // the index to read next
 	pending pendingSegment
@@ -87,23 +88,14 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 // lastSegmentDiffers reports whether the archive ends with another entry than the log has at that index. Appending
 // to it would join two histories.
 func (w *writer) lastSegmentDiffers(ctx context.Context) (bool, error) {
-	if len(w.catalog.segments) == 0 {
-		return false, nil
-	}
-	last := slices.MaxFunc(w.catalog.segments, func(a, b segment) int { return cmp.Compare(a.last, b.last) })
-	var own raft.Log
-	if w.node.Entry(last.last, &own) != nil { // compacted: a new base follows, or has followed
-		return false, nil
-	}
-	content, err := w.bucket.get(ctx, w.at.segment(last), min(last.size, maxSegmentBytes))
-	if err != nil {
+	archived, err := w.bucket.lastEntry(ctx, w.catalog)
+	if archived == nil {
 		return false, err
 	}
-	_, entries, err := decodeSegment(w.at, last, content)
-	if err != nil { // a restore reports it, and the next base heals it
+	var own raft.Log
+	if w.node.Entry(archived.Index, &own) != nil { // compacted: a new base follows, or has followed
 		return false, nil
 	}
-	archived := entries[len(entries)-1]
 	return archived.Term != own.Term || !bytes.Equal(archived.Data, own.Data), nil
 }
 
@@ -121,28 +113,31 @@ func (w *writer) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.catalog, w.listedAt = c, time.Now()
+	w.catalog, w.listedAt, w.scrubber.due = c, time.Now(), true
 	return nil
 }
 
 func (w *writer) step(ctx context.Context, now bool) error {
 	var listErr error
-	if time.Since(w.listedAt) >= relistInterval {
+	if time.Since(w.listedAt) >= cmp.Or(w.config.ListInterval, defaultListInterval) {
 		listErr = w.list(ctx)
 		w.review()
 	}
 	w.finishBase()
+	w.stepScrub(ctx, now)
 	err := w.upload(ctx, now)
 	if w.baseDue && w.base == nil && err == nil && time.Now().After(w.baseAfter) {
 		w.startBase()
 	}
-	if w.holds(w.next-1) && !w.backlog {
+	if listErr != nil { // a restore begins with the same listing
+		w.health.fallBehind()
+	} else if w.holds(w.next-1) && !w.backlog {
 		w.health.catchUp()
 	}
 	if w.base != nil {
-		return cmp.Or(err, listErr)
+		return cmp.Or(err, listErr, w.scrubber.err)
 	}
-	return cmp.Or(err, listErr, w.baseErr)
+	return cmp.Or(err, listErr, w.scrubber.err, w.baseErr)
 }
 
 // uploaded is the last entry that was read and is not pending.
@@ -150,7 +145,7 @@ func (w *writer) uploaded() uint64 { return cmp.Or(w.pending.first, w.next) - 1 
 
 // holds reports whether all changes up to an index can be restored.
 func (w *writer) holds(index uint64) bool {
-	return w.end > 0 && (w.end >= index || w.end >= w.uploaded() && w.next > index && !w.pending.changes)
+	return w.scrubber.sound() && w.end > 0 && (w.end >= index || w.end >= w.uploaded() && w.next > index && !w.pending.changes)
 }
 
 // review derives from the catalog how far it can be restored, and whether a base is due.
@@ -161,7 +156,7 @@ func (w *writer) review() {
 	for _, s := range since {
 		size += min(s.size, maxSegmentWeight)
 	}
-	hole := w.end == 0 || w.end < w.uploaded()
+	hole := w.end == 0 || w.end < w.uploaded() || w.scrubber.baseFrom > 0
 	w.baseDue = hole || size > max(newest.size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
 	if hole {
 		w.health.fallBehind()
@@ -224,7 +219,15 @@ func (w *writer) skipTo(ctx context.Context, index uint64) error {
 }
 
 func (w *writer) putPending(ctx context.Context) error {
-	content, s := w.pending.encode(w.at), w.pending.segment
+	if err := w.putSegment(ctx, w.pending.segment, w.pending.encode(w.at)); err != nil {
+		return err
+	}
+	w.pending.reset()
+	w.review()
+	return nil
+}
+
+func (w *writer) putSegment(ctx context.Context, s segment, content []byte) error {
 	if err := w.bucket.put(ctx, w.at.segment(s), content); err != nil {
 		return err
 	}
@@ -232,8 +235,6 @@ func (w *writer) putPending(ctx context.Context) error {
 	w.metrics.segments.Inc()
 	w.metrics.bytes.Add(float64(s.size))
 	w.catalog.addSegment(s)
-	w.pending.reset()
-	w.review()
 	return nil
 }
 
@@ -256,12 +257,7 @@ func (w *writer) startBase() {
 // finishBase takes the result of a base whose upload has ended.
 func (w *writer) finishBase() {
 	u := w.base
-	if u == nil {
-		return
-	}
-	select {
-	case <-u.done:
-	default:
+	if u == nil || !isClosed(u.done) {
 		return
 	}
 	if w.base, w.baseErr = nil, u.err; u.base.nonce != "" {
@@ -273,21 +269,33 @@ func (w *writer) finishBase() {
 		return
 	}
 	w.basePause = 0
+	if u.base.index >= w.scrubber.baseFrom {
+		w.scrubber.baseFrom = 0
+	}
 	w.metrics.bases.Inc()
 	w.metrics.bytes.Add(float64(u.base.size))
 	w.logger.Info("archived a base", "index", u.base.index, "bytes", u.base.size)
 	w.review()
 }
 
-// awaitedBase is closed when the base in progress ends, if the archive cannot be restored up to its tail without it.
-func (w *writer) awaitedBase() <-chan struct{} {
-	if w.base == nil || w.end >= max(w.uploaded(), 1) {
-		return nil
+// awaited is closed when the background work ends without which the archive cannot be restored up to its tail, or is
+// not known to be. It is nil if there is none.
+func (w *writer) awaited() <-chan struct{} {
+	switch s := &w.scrubber; {
+	case s.running != nil && !s.finished:
+		return s.running.done
+	case w.base != nil && (w.end < max(w.uploaded(), 1) || s.baseFrom > 0):
+		return w.base.done
 	}
-	return w.base.done
+	return nil
 }
 
-func (w *writer) cancelBase() {
+// cancel ends the background work, and waits for it.
+func (w *writer) cancel() {
+	if s := w.scrubber.running; s != nil {
+		s.cancel()
+		<-s.done
+	}
 	if w.base != nil {
 		w.base.cancel()
 		<-w.base.done
@@ -296,7 +304,7 @@ func (w *writer) cancelBase() {
 
 // close uploads what the leader has collected, so that it does not wait for the next one.
 func (w *writer) close(ctx context.Context) {
-	w.cancelBase()
+	w.cancel()
 	if err := w.upload(ctx, true); err != nil && w.pending.changes {
 		w.logger.Warn("the last changes were not archived before stepping down; the next leader does it", "error", err)
 	}

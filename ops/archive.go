@@ -12,6 +12,9 @@ const ArchivePrefix = "cpnode-archive/"
 // IsArchiveKey reports whether an object belongs to the archive.
 func IsArchiveKey(objectKey string) bool { return strings.HasPrefix(objectKey, ArchivePrefix) }
 
+// InAnyArchive is IsArchiveKey, but also for the archive of a cluster whose object store prefix lies below this one's.
+func InAnyArchive(objectKey string) bool { return strings.Contains(objectKey, ArchivePrefix) }
+
 // checkNewObjectKey validates the key of an object that is being committed.
 func checkNewObjectKey(key string, lim Limits) error {
 	if IsArchiveKey(key) {
@@ -30,7 +33,7 @@ type UpdateArchive struct {
 	Inherits bool
 	// Floor goes with ArchiveOwned and the current claim. It only rises.
 	Floor uint64
-	// Other goes with ArchiveReadOnly and ArchiveEnded.
+	// Other goes with ArchiveNone, ArchiveReadOnly and ArchiveEnded.
 	Other string
 }
 
@@ -80,7 +83,10 @@ func WriteRefusal(l store.Lineage, op *Operation) error {
 	return nil
 }
 
-var changesObjects = map[string]bool{"commit-file": true, "merge-batches": true, "delete-files": true, "is-safe-to-delete-file": true}
+var changesObjects = map[string]bool{
+	"commit-file": true, "merge-batches": true, "begin-compaction": true, "compact-batches": true,
+	"delete-files": true, "is-safe-to-delete-file": true,
+}
 
 // NotOwner explains why a cluster must not change its object store. It is nil if the cluster may.
 func NotOwner(l store.Lineage) error {
@@ -101,7 +107,7 @@ func mayDelete(l *store.Lineage, f *store.File) bool {
 	case store.ArchiveReadOnly, store.ArchiveEnded:
 		return false
 	}
-	return true
+	return !l.Unclaimed()
 }
 
 // spared reports whether an object must stay although the state has no file for it.
@@ -110,7 +116,9 @@ func spared(tx *store.ReadTx, objectKey string) (bool, error) {
 	cluster, isBrokerKey := ClusterOfKey(objectKey)
 	// For its first window, a new owner keeps what the previous owner wrote, so that the restore can be undone.
 	previous := isBrokerKey && l.Archive == store.ArchiveOwned && l.Inherits && l.Floor == 0 && cluster != clusterID(tx)
-	return IsArchiveKey(objectKey) || NotOwner(l) != nil || previous, err
+	// Beside an owner, only a key with this cluster's id is certain not to be the owner's.
+	owners := l.Unclaimed() && cluster != clusterID(tx)
+	return InAnyArchive(objectKey) || NotOwner(l) != nil || previous || owners, err
 }
 
 // Restorable reports whether a log entry changes what a restore brings back. Checkpoints and the archive's own

@@ -53,11 +53,9 @@ func (w *workerSet) startArchiver() {
 	}
 	w.hooks.Archive = api.ArchiveHooks{
 		Status: func() api.ArchiveStatus {
-			l, s := w.node.Lineage(), a.Status()
-			return api.ArchiveStatus{
-				State: l.Archive.String(), Owner: l.Other, FloorIndex: int64(l.Floor), ArchivedIndex: int64(s.Index), LagMs: s.Lag.Milliseconds(),
-				Problem: s.Problem, KeepsEarlierObjects: w.cleanup.sparing.Load(),
-			}
+			status := archiveStatus(w.node.Lineage(), a.Status())
+			status.KeepsEarlierObjects = w.cleanup.sparing.Load()
+			return status
 		},
 		Claim:   func(ctx context.Context) error { return archiveError(a.Claim(ctx)) },
 		Abandon: func(ctx context.Context) error { return archiveError(a.Abandon(ctx)) },
@@ -70,6 +68,22 @@ func (w *workerSet) startArchiver() {
 		}
 		return nil
 	})
+}
+
+func archiveStatus(l store.Lineage, s archive.Status) api.ArchiveStatus {
+	status := api.ArchiveStatus{
+		State: l.Archive.String(), Owner: l.Other, FloorIndex: int64(l.Floor), ArchivedIndex: int64(s.Index), Problem: s.Problem,
+		LagMs: (s.Lag + time.Millisecond - 1).Milliseconds(), // rounded up, because 0 means up to date
+	}
+	switch {
+	case l.Unclaimed():
+		status.State = "unclaimed"
+	case l.Archive == store.ArchiveRestored:
+		status.Owner = ""
+	case l.Archive == store.ArchiveOwned && s.Index == 0: // a new leader has not listed the archive yet
+		status.LagMs = max(status.LagMs, 1)
+	}
+	return status
 }
 
 // archiveError passes the store's error on to the operator who asked, which the API does only for an *ops.Error.

@@ -10,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // cleanup is the control plane as the file cleaner sees it.
@@ -26,6 +27,9 @@ func (c *cleanup) GetFilesToDelete(ctx context.Context, r *ops.GetFilesToDeleteR
 	s, request := c.server, *r
 	request.MarkedBefore -= (s.window() - s.config.FileCleaner.Retention).Milliseconds()
 	if s.archiver != nil {
+		if s.node.Lineage().Archive == store.ArchiveRestored { // the objects may belong to an owner that is not yet known
+			return &ops.GetFilesToDeleteResponse{}, nil
+		}
 		if err := s.archiver.RaiseFloor(ctx, request.MarkedBefore); err != nil {
 			return nil, archiveError(err)
 		}

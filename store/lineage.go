@@ -37,9 +37,14 @@ type Lineage struct {
 	Floor uint64
 	// Inherits says that the cluster may delete objects that carry an earlier cluster id.
 	Inherits bool
-	// Other is a cluster id: the recovered cluster in ArchiveRestored, the owner in ArchiveReadOnly and ArchiveEnded.
+	// Other is the RestoreOrigin in ArchiveRestored. In ArchiveReadOnly and ArchiveEnded, and if Unclaimed, it is the id of the
+	// cluster that owns the prefix.
 	Other string
 }
+
+// Unclaimed reports whether the cluster was restored from a backup file onto a prefix that another cluster owns. It
+// accepts writes, but has no archive and deletes no files.
+func (l Lineage) Unclaimed() bool { return l.Archive == ArchiveNone && l.Other != "" }
 
 // Lineage returns the row, or the zero value.
 func (tx *ReadTx) Lineage() (Lineage, error) {

@@ -66,6 +66,7 @@ function bar() {
 function archived({ archive }) {
   if (!archive) return '';
   if (archive.state !== 'owner') return ` · archive: ${archive.state}`;
+  if (archive.problem) return ' · archive failing';
   return archive.lag_ms > 0 ? ` · archive lag ${span(archive.lag_ms)}` : ' · archive up to date';
 }
 

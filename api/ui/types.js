@@ -9,7 +9,7 @@
  *   reachable: boolean, last_contact_ms: number, last_index: number, commit_index: number, applied_index: number,
  *   clock_offset_ms: number, feature_level: number, disk_free_bytes: number, problem: string}} Member
  * @typedef {{complete: boolean, cluster_id: string, leader_id: string, term: number, feature_level: number,
- *   failures_tolerated: number, members: Member[], archive?: {state: string, lag_ms: number},
+ *   failures_tolerated: number, members: Member[], archive?: {state: string, lag_ms: number, problem: string},
  *   held_back?: {client_id: string, topic: string, bytes_per_second: number}[]}} Status
  * @typedef {{node_id: string, verdict: Severity, findings: Finding[], status: Status}} Health
  *

@@ -152,9 +152,12 @@ func printVerified(p *printer, v restore.Verification) {
 		p.line("problem: " + problem)
 	}
 	printMissingObjects(p, v.Objects)
-	if v.Clean {
+	switch {
+	case v.Clean:
 		p.line("the archive is intact")
-	} else {
+	case v.State.Err() == nil && v.Objects.Missing == 0:
+		p.line("the archive is NOT VERIFIED: its objects could not be looked up")
+	default:
 		p.line("the archive is CORRUPT")
 	}
 }
@@ -164,9 +167,10 @@ func archiveClaimCommand() *cobra.Command {
 		Use:   "claim",
 		Short: "Make a running cluster the owner of its object store prefix",
 		Long: `Takes the prefix over. Any other cluster that owns it ends: it closes its Kafka listeners
-and refuses all writes, for good. A read-only cluster starts to accept records, an abandoned
-archive is started anew, and objects of the clusters that this one was restored from are
-deleted once their records are gone.`,
+and refuses all writes, for good, and its archive is deleted after one window. A read-only
+cluster starts to accept records, an unclaimed one starts to archive and to delete, and an
+abandoned archive is started anew. Objects of the clusters that this one was restored from
+are deleted once their records are gone.`,
 		Example: "  cpnode archive claim --endpoints http://10.0.0.1:7480",
 	}
 	yes := addYesFlag(c)
@@ -176,10 +180,12 @@ deleted once their records are gone.`,
 			return err
 		}
 		other := "Any other cluster on it"
-		if status.Archive.State == "read-only" {
+		if status.Archive.Owner != "" {
 			other = "Cluster " + status.Archive.Owner
 		}
-		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Make cluster %s the owner of its prefix? %s ends, and its objects may be deleted.", status.ClusterID, other)); err != nil {
+		question := fmt.Sprintf("Make cluster %s the owner of its prefix? %s ends, and its objects may be deleted. "+
+			"So is its archive, with all records that this cluster lacks.", status.ClusterID, other)
+		if err := confirmed(s.cmd, *yes, question); err != nil {
 			return err
 		}
 		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{})
@@ -208,8 +214,12 @@ backup file. cpnode archive claim starts a new archive.`,
 // printArchiveStatus adds the archive's line to cluster status.
 func printArchiveStatus(p *printer, a api.ArchiveStatus) {
 	switch {
+	case a.State == "unclaimed":
+		p.linef("archive: unclaimed; nothing is archived or deleted while cluster %s owns the prefix", a.Owner)
 	case a.State != "owner":
 		p.line("archive: " + cmp.Or(a.State, "none"))
+	case a.LagMs == 0 && a.Problem != "":
+		p.linef("archive: at index %d, failing", a.ArchivedIndex)
 	case a.LagMs == 0:
 		p.linef("archive: up to date at index %d", a.ArchivedIndex)
 	default:

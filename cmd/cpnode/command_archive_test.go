@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,7 +59,7 @@ func TestRestoreFromBucket(t *testing.T) {
 		"is in the future":                     {"--from-bucket", "--to", "2999-01-01T00:00:00Z"},
 		"is not a cluster ID":                  {"--from-bucket", "--cluster", "../owners"},
 		"takes no backup file":                 {"--from-bucket", "state.cpnode"},
-		"need --from-bucket":                   {"state.cpnode", "--read-only"},
+		"need --from-bucket":                   {"state.cpnode", "--to", "5"},
 		"The previous cluster ends":            {"--from-bucket"},
 	} {
 		r := restore(args...)
@@ -79,6 +80,47 @@ func TestRestoreFromBucket(t *testing.T) {
 	r = run("archive", "verify")
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stdout, "1 MISSING")
+}
+
+func TestRestoreAndRecoverSayWhatTheOwnerMeans(t *testing.T) {
+	t.Parallel()
+	c := server.DefaultConfig()
+	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.HTTPAddr = "a", t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
+	c.ObjectStore, c.Logger = objectstore.Config{Type: objectstore.TypeDirectory, Directory: t.TempDir()}, slog.New(slog.DiscardHandler)
+	storeFlag, file, stale := "--object.store.url=file://"+c.ObjectStore.Directory, filepath.Join(t.TempDir(), "backup"), t.TempDir()
+	serve := func(dir string, use func(s *server.Server, endpoint string)) {
+		c := c
+		c.Node.DataDir = dir
+		s, err := server.Start(t.Context(), c)
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Close()) }()
+		require.NoError(t, s.WaitReady(t.Context()))
+		use(s, "--endpoints=http://"+s.Addresses().HTTP.Advertised)
+	}
+	serve(c.Node.DataDir, func(_ *server.Server, endpoint string) {
+		mustRun(t, "worker", "run", "archiver", endpoint)
+		mustRun(t, "backup", file, endpoint)
+	})
+	require.NoError(t, os.CopyFS(stale, os.DirFS(c.Node.DataDir)))
+	serve(c.Node.DataDir, func(s *server.Server, endpoint string) {
+		topics := []ops.CreateTopic{{TopicID: store.TopicID{7}, TopicName: "orders", NumPartitions: 1}}
+		_, err := s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: topics})
+		require.NoError(t, err)
+		mustRun(t, "worker", "run", "archiver", endpoint)
+	})
+	require.Contains(t, cpnode(t, "recover", "--dry-run", stale, storeFlag).stderr, "restore --from-bucket` keeps them")
+	require.Empty(t, cpnode(t, "recover", "--dry-run", c.Node.DataDir, storeFlag).stderr)
+
+	for flag, status := range map[string]string{"--read-only=false": "archive: unclaimed; nothing is", "--read-only": "archive: read-only"} {
+		dir := t.TempDir()
+		r := cpnode(t, "restore", file, "--data-dir", dir, "--node-id", "a", storeFlag, flag)
+		require.Equal(t, exitOK, r.code, r.stderr)
+		require.Equal(t, flag != "--read-only", strings.Contains(r.stderr, "accepts writes, but archives nothing and deletes no objects"))
+		serve(dir, func(_ *server.Server, endpoint string) {
+			require.Contains(t, cpnode(t, "cluster", "status", endpoint).stdout, status)
+			require.Contains(t, cpnode(t, "check", "--objects", "--delete", "--yes", endpoint, storeFlag).stderr, "deletes nothing")
+		})
+	}
 }
 
 func TestStoreCheck(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -32,6 +33,10 @@ func recoverCommand() *cobra.Command {
 so old members that return are rejected. Writes that the lost nodes committed and
 this directory lacks are lost; how many cannot be determined from here.
 
+If the archive in the object store has such writes, use cpnode restore --from-bucket
+instead. A cluster that is recovered nevertheless is read-only until cpnode archive claim.
+With the object store configured as for serve, recover compares the two first.
+
 With --dry-run it changes nothing and accepts the directories of all surviving
 nodes: it shows how far each one's log goes and which to recover from.`,
 		Example: `  cpnode recover --dry-run data-n1 data-n2
@@ -42,6 +47,7 @@ nodes: it shows how far each one's log goes and which to recover from.`,
 		"when they start with empty data directories; empty: this node alone")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show what each directory contains and what may be lost")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
+	config.AddObjectStoreFlags(c.Flags())
 	c.RunE = f.run
 	return c
 }
@@ -63,6 +69,9 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 			return fmt.Errorf("%s belongs to cluster %s, %s to %s: their logs cannot be compared", found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
 		}
 	}
+	if err := compareWithArchive(cmd, furthest(found)); err != nil {
+		return err
+	}
 	if f.dryRun {
 		return f.output.print(cmd, found, func(p *printer) { printRecoverable(p, found) })
 	}
@@ -77,6 +86,31 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	return f.output.print(cmd, done, func(p *printer) {
 		p.linef("%s is node %s of the new cluster %s; start it as before", dirs[0], done.NodeID, done.NewClusterID)
 	})
+}
+
+// compareWithArchive warns if the archive is ahead of a directory. The recovered cluster decides by itself, so only a
+// store that the command line names must be available.
+func compareWithArchive(cmd *cobra.Command, r recoverable) error {
+	objects, err := openObjects(cmd)
+	if objects != nil {
+		defer objects.Close() //nolint:errcheck // only read
+	}
+	var ahead bool
+	var newest uint64
+	if err == nil {
+		ahead, newest, err = archive.Ahead(cmd.Context(), objects, store.RestoreOrigin{ClusterID: r.ClusterID, Term: r.LastTerm, Index: r.LastIndex})
+	}
+	p := &printer{w: cmd.ErrOrStderr()}
+	switch {
+	case err != nil && namesObjectStore(cmd.Flags()):
+		return err
+	case err != nil:
+		p.line("note: an archive in the object store may be more up to date; --config or --object.store.* compares it")
+	case ahead:
+		p.linef("warning: the archive reaches index %d, and has committed entries that %s lacks: `%s restore --from-bucket` keeps them. "+
+			"A cluster recovered from this directory is read-only until `%[3]s archive claim` discards them.", newest, r.Dir, program)
+	}
+	return nil
 }
 
 // recoverable is a directory and what it holds.

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -39,7 +41,8 @@ it takes the prefix over, which ends the previous cluster: stop its nodes first.
 
 A backup file does not include objects. If the object store is configured, restore checks
 that they still exist. If one is missing from a store set by flags or --config,
-the directory is still created, and the exit code is 1.`,
+the directory is still created, and the exit code is 1. If another cluster owns the prefix,
+the new one accepts writes, but archives and deletes nothing until cpnode archive claim.`,
 		Example: `  cpnode restore --from-bucket --config cpnode.yaml --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490
   cpnode restore --from-bucket --to -15m --read-only --config cpnode.yaml --data-dir drill --node-id drill
   cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490`,
@@ -49,7 +52,7 @@ the directory is still created, and the exit code is 1.`,
 	c.Flags().StringVar(&f.self.ID, "node-id", "", "ID of the node")
 	c.Flags().StringVar(&f.self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "raft address advertised to other nodes, host:port")
 	c.Flags().BoolVar(&f.fromBucket, "from-bucket", false, "restore from the archive in the object store")
-	c.Flags().BoolVar(&f.readOnly, "read-only", false, "with --from-bucket: leave the store and its owner alone; the new cluster serves only consumers")
+	c.Flags().BoolVar(&f.readOnly, "read-only", false, "leave the store and its owner alone; the new cluster serves only consumers")
 	f.source, f.yes = addSourceFlags(c, "with --from-bucket: "), addYesFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
 	f.output = addOutputFlag(c)
@@ -73,8 +76,8 @@ func (f *restoreFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return usagef("--from-bucket takes no backup file, but %q was given", args[0])
 	case f.fromBucket:
 		return nil
-	case f.readOnly || cmd.Flags().Changed("to") || f.source.cluster != "":
-		return usagef("--to, --cluster and --read-only need --from-bucket")
+	case cmd.Flags().Changed("to") || f.source.cluster != "":
+		return usagef("--to and --cluster need --from-bucket")
 	}
 	return exactly(1, cmd, args)
 }
@@ -97,18 +100,37 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	if named && openErr != nil {
 		return openErr
 	}
-	report, err := restore.FromFile(file, f.dir, f.self, showBytes(cmd.ErrOrStderr()))
+	options := restore.FileOptions{ReadOnly: f.readOnly, Show: showBytes(cmd.ErrOrStderr())}
+	if openErr == nil {
+		if owners, _ := archive.Owners(cmd.Context(), objects); len(owners) > 0 { // only messages depend on it
+			options.Owner = owners[len(owners)-1].ClusterID
+		}
+	}
+	report, err := restore.FromFile(file, f.dir, f.self, options)
 	if err != nil {
 		return err
 	}
-	if openErr == nil && report.FeatureLevel < ops.ArchiveLevel {
-		if owners, _ := archive.Owners(cmd.Context(), objects); len(owners) > 0 { // only a warning depends on it
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cluster %s owns this prefix, but a backup of feature level %d cannot be made read-only: for a drill, give the node read-only credentials\n",
-				owners[len(owners)-1].ClusterID, report.FeatureLevel)
-		}
+	if notice := ownerNotice(report.FeatureLevel, options.Owner, openErr == nil); notice != "" && !f.readOnly {
+		fmt.Fprintln(cmd.ErrOrStderr(), notice)
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
 	return verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found}))
+}
+
+// ownerNotice says what an owner of the prefix means for a cluster that is restored from a file. storeKnown is false if
+// the command could not look for one.
+func ownerNotice(level uint64, owner string, storeKnown bool) string {
+	limits := "the new cluster accepts writes, but archives nothing and deletes no objects until `" + program + " archive claim`"
+	switch {
+	case level < ops.ArchiveLevel && owner != "":
+		return fmt.Sprintf("warning: cluster %s owns this prefix, and a backup of feature level %d cannot be made read-only: "+
+			"for a drill, give the node read-only credentials", owner, level)
+	case owner != "":
+		return fmt.Sprintf("warning: cluster %s owns this prefix: %s ends that cluster", owner, limits)
+	case level >= ops.ArchiveLevel && !storeKnown:
+		return "note: if another cluster owns the object store prefix, " + limits
+	}
+	return ""
 }
 
 func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
@@ -147,18 +169,31 @@ func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 	})
 }
 
-// serveLine starts the restored node on the same object store. It leaves out --config, which names the old peers.
+// serveLine starts the restored node on the same object store, whether flags, the environment or a file named it. It
+// leaves out --config, which names the old peers.
 func serveLine(flags *pflag.FlagSet, dir string, self raftnode.Peer) string {
 	words := []string{program, "serve", "--node-id", self.ID, "--data-dir", shellWord(dir), "--raft-addr", shellWord(self.Addr)}
 	if !hostport.Loopback(self.Addr) {
 		words = append(words, "--raft.secret.file", "SECRET")
 	}
-	flags.Visit(func(f *pflag.Flag) {
-		if strings.HasPrefix(f.Name, "object.store.") {
-			words = append(words, "--"+f.Name, shellWord(f.Value.String()))
+	return strings.Join(append(words, objectStoreWords(flags)...), " ")
+}
+
+// objectStoreWords are the flags for the object.store.* keys that are set, except those that the URL implies.
+func objectStoreWords(flags *pflag.FlagSet) (words []string) {
+	l, err := config.Load(config.Default(), flags, os.Environ())
+	if err != nil { // the check of the objects has reported it
+		return nil
+	}
+	const urlKey = "object.store.url"
+	for _, k := range slices.SortedFunc(slices.Values(config.Keys), func(a, b config.Key) int { return strings.Compare(a.Name, b.Name) }) {
+		origin := l.Origins[k.Name]
+		implied := k.Name != urlKey && origin == l.Origins[urlKey]
+		if strings.HasPrefix(k.Name, "object.store.") && origin != "default" && !implied {
+			words = append(words, "--"+k.Flag(), shellWord(k.Value(&l.Config)))
 		}
-	})
-	return strings.Join(words, " ")
+	}
+	return words
 }
 
 // shellWord is text as it must be typed.

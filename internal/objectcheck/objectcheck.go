@@ -68,7 +68,7 @@ func (c *Check) Compare(ctx context.Context) (*Report, error) { return c.run(ctx
 func (c *Check) DeleteOrphans(ctx context.Context) (*Report, error) { return c.run(ctx, true) }
 
 // SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together. It also fails
-// if the cluster has ended, which the cluster itself may not know yet.
+// if another cluster owns the prefix, which an ended cluster may not know yet.
 func (c *Check) SafeToDelete(ctx context.Context) error {
 	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	if err != nil {
@@ -76,6 +76,9 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 	}
 	if by, err := archive.EndedBy(ctx, c.Objects, status.ClusterID); by != "" || err != nil {
 		return cmp.Or(err, fmt.Errorf("this cluster has ended: run the check against cluster %s, which owns the prefix", by))
+	}
+	if owner := status.Archive.Owner; owner != "" {
+		return fmt.Errorf("cluster %s owns this prefix, so this cluster deletes nothing: run cpnode archive claim first", owner)
 	}
 	page, err := listing.Files(ctx, c.Client, "", "", 1)
 	if err != nil {

@@ -9,12 +9,21 @@ import (
 
 	"github.com/cpnode/cpnode/internal/progress"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 )
 
-// FromFile restores the backup in file into dir, as the only node of a new cluster. show is told how many of its
-// bytes have been read.
-func FromFile(file, dir string, self raftnode.Peer, show func(done, total int64)) (report raftnode.RestoreReport, err error) {
+// FileOptions say how FromFile restores.
+type FileOptions struct {
+	// ReadOnly makes a cluster that serves only consumers. Owner is the cluster that owns the prefix, if that is known.
+	ReadOnly bool
+	Owner    string
+	// Show is told how many bytes of the file have been read.
+	Show func(done, total int64)
+}
+
+// FromFile restores the backup in file into dir, as the only node of a new cluster.
+func FromFile(file, dir string, self raftnode.Peer, o FileOptions) (report raftnode.RestoreReport, err error) {
 	from, err := os.Open(file)
 	if err != nil {
 		return report, err
@@ -24,7 +33,12 @@ func FromFile(file, dir string, self raftnode.Peer, show func(done, total int64)
 	if err != nil {
 		return report, err
 	}
-	report, err = raftnode.RestoreDir(&progress.Reader{From: from, Total: info.Size(), Show: show}, dir, self)
+	stream := &progress.Reader{From: from, Total: info.Size(), Show: o.Show}
+	if o.ReadOnly {
+		report, err = datadir.RestoreReadOnly(stream, dir, self, o.Owner)
+	} else {
+		report, err = raftnode.RestoreDir(stream, dir, self)
+	}
 	if errors.Is(err, store.ErrStream) {
 		return report, fmt.Errorf("%s cannot be restored: %w", file, err)
 	}

@@ -18,9 +18,26 @@ type Verification struct {
 	Objects Objects       `json:"objects"`
 }
 
-// Verify replays an archive in a temporary directory, checks the state, and looks up its objects. The program must
-// call store.ChildMain.
-func Verify(ctx context.Context, from archive.Source) (v Verification, err error) {
+// verifyAttempts bounds the verifications whose state leaves the window before its objects are looked up.
+const verifyAttempts = 3
+
+// Verify replays an archive in a temporary directory, checks the state, and looks up its objects. An object that a
+// running owner has rightly deleted meanwhile is no finding. The program must call store.ChildMain.
+func Verify(ctx context.Context, from archive.Source) (Verification, error) {
+	for range verifyAttempts {
+		v, err := verifyOnce(ctx, from)
+		if err != nil || v.Objects.Missing == 0 || v.State.Err() != nil {
+			return v, err
+		}
+		// The owner puts the floor before it deletes, so this listing shows every floor that explains a missing object.
+		if inWindow, err := archive.InWindow(ctx, from.Objects, v.Point); inWindow || err != nil {
+			return v, err
+		}
+	}
+	return Verification{}, archive.ErrOutOfWindow
+}
+
+func verifyOnce(ctx context.Context, from archive.Source) (v Verification, err error) {
 	dir, err := os.MkdirTemp("", "cpnode-verify-")
 	if err != nil {
 		return v, err

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -19,13 +20,13 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 }
 
 // beginLineage makes a restored or recovered state that of a new cluster. It needs no log entry: the other nodes join
-// empty and receive this state. lineage is nil unless the caller has settled who owns the object store prefix;
-// recovered is the id of the cluster that is being recovered, if any.
-func beginLineage(s *store.Store, lineage *store.Lineage, recovered string) error {
+// empty and receive this state. lineage is nil unless the caller has settled who owns the object store prefix.
+// Otherwise the first leader settles that, by the origin.
+func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin) error {
 	var level uint64
 	err := s.Update(func(tx *store.WriteTx) error {
 		if level = tx.Meta().FeatureLevel; level >= ops.ArchiveLevel {
-			if err := setLineage(tx, lineage, recovered); err != nil {
+			if err := setLineage(tx, lineage, origin); err != nil {
 				return err
 			}
 		}
@@ -63,7 +64,7 @@ func inSteps[K any](s *store.Store, step func(tx *store.WriteTx, from K) (next *
 	return err
 }
 
-func setLineage(tx *store.WriteTx, lineage *store.Lineage, recovered string) error {
+func setLineage(tx *store.WriteTx, lineage *store.Lineage, origin store.RestoreOrigin) error {
 	if lineage != nil {
 		return tx.SetLineage(*lineage)
 	}
@@ -71,10 +72,11 @@ func setLineage(tx *store.WriteTx, lineage *store.Lineage, recovered string) err
 	if err != nil {
 		return err
 	}
-	if recovered != "" && before.Archive == store.ArchiveRestored { // a recovery that is repeated
-		recovered = before.Other
+	if !origin.Backup && before.Archive == store.ArchiveRestored { // a recovery that is repeated
+		origin = before.Origin()
 	}
-	return tx.SetLineage(store.Lineage{LeaderEpoch: NextLeaderEpoch(before.LeaderEpoch, time.Now()), Archive: store.ArchiveRestored, Other: recovered})
+	epoch := NextLeaderEpoch(before.LeaderEpoch, time.Now())
+	return tx.SetLineage(store.Lineage{LeaderEpoch: epoch, Archive: store.ArchiveRestored, Other: origin.String()})
 }
 
 // fenceNodeBrokers keeps clients from being sent to the former cluster's brokers, which may still run, until their
@@ -131,4 +133,20 @@ func dropMembers(tx *store.WriteTx, group uint64) error {
 		err = tx.PutGroupMember(group, ids[i], nil)
 	}
 	return err
+}
+
+// makeReadOnly settles that a restored state is for consumers only.
+func makeReadOnly(s *store.Store, owner string) error {
+	return s.Update(func(tx *store.WriteTx) error {
+		if level := tx.Meta().FeatureLevel; level < ops.ArchiveLevel {
+			return fmt.Errorf("a backup of feature level %d cannot be made read-only, which needs level %d: "+
+				"restore it as usual, and give the node read-only credentials", level, ops.ArchiveLevel)
+		}
+		lineage, err := tx.Lineage()
+		if err != nil {
+			return err
+		}
+		lineage.Archive, lineage.Other = store.ArchiveReadOnly, owner
+		return tx.SetLineage(lineage)
+	})
 }

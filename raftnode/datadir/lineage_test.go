@@ -44,11 +44,12 @@ func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store
 func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 	const rows = rowsPerStep + 1
 	s, began := formerState(t, ops.ArchiveLevel, rows, 0), time.Now().UnixMilli()
-	require.NoError(t, beginLineage(s, nil, "former"))
-	require.NoError(t, beginLineage(s, nil, "killed"))
+	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9}))
+	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "killed", Term: 2, Index: 10}))
 	logs, groups := 0, 0
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		lineage, err := tx.Lineage()
+		require.Equal(t, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9}, lineage.Origin())
 		return errors.Join(err, tx.LogsOfTopic(orders, -1, func(_ store.LogKey, l *store.Log) (bool, error) {
 			require.Equal(t, store.LeaderEpochs{{Epoch: lineage.LeaderEpoch, StartOffset: l.HighWatermark}}, l.LeaderEpochs())
 			logs++
@@ -69,7 +70,7 @@ func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 func TestFormerBrokersAreFencedAtEveryLevel(t *testing.T) {
 	for level := uint64(ops.GroupsLevel); level <= ops.FeatureLevel; level++ {
 		s := formerState(t, level, 1, level%2)
-		require.NoError(t, beginLineage(s, nil, ""))
+		require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{Backup: true}))
 		fenced, topics := map[int32]bool{}, 0
 		require.NoError(t, s.View(func(tx *store.ReadTx) error {
 			events, _, err := ops.WatchFrom(0).Read(tx)

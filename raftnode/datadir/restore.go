@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -35,7 +36,14 @@ type RestoreReport struct {
 // an error it is as it was. Errors: ErrNotEmpty when something is in it,
 // raftlog.ErrLocked; store.ErrStream or store.ErrSchema of a backup that cannot be used.
 func Restore(from io.Reader, dir string, self peer.Peer) (RestoreReport, error) {
-	return RestoreFrom(backup{from}, dir, self)
+	return RestoreFrom(backup{Reader: from}, dir, self)
+}
+
+// RestoreReadOnly is Restore for a cluster that serves only consumers, and changes nothing in the object store. owner
+// is the id of the cluster that owns the prefix; if it is empty, that is taken to be the backup's. The backup must be of
+// ops.ArchiveLevel or above.
+func RestoreReadOnly(from io.Reader, dir string, self peer.Peer, owner string) (RestoreReport, error) {
+	return RestoreFrom(backup{from, true, owner}, dir, self)
 }
 
 // Origin supplies the state that RestoreFrom restores.
@@ -48,7 +56,11 @@ type Origin interface {
 }
 
 // backup is the Origin of a backup file.
-type backup struct{ io.Reader }
+type backup struct {
+	io.Reader
+	readOnly bool
+	owner    string
+}
 
 func (b backup) Stream(_, _ string, install func(io.Reader, *store.Lineage) error) error {
 	return install(b.Reader, nil)
@@ -129,7 +141,9 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 		if err := install(from, s, alone); err != nil {
 			return err
 		}
+		var former peer.ClusterID
 		err := s.Update(func(tx *store.WriteTx) (err error) {
+			former = tx.Meta().ClusterID
 			tx.SetClusterID(id.Cluster)
 			m = tx.Meta()
 			id.Doubt, err = doubtOf(&tx.ReadTx)
@@ -138,7 +152,13 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 		if err != nil {
 			return err
 		}
-		return beginLineage(s, lineage, "")
+		if err := beginLineage(s, lineage, store.RestoreOrigin{Backup: true}); err != nil {
+			return err
+		}
+		if file, ok := origin.(backup); ok && file.readOnly {
+			return makeReadOnly(s, cmp.Or(file.owner, former.String()))
+		}
+		return nil
 	})
 	if err != nil {
 		return m, err

@@ -1,0 +1,89 @@
+package archive
+
+import (
+	"context"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// findOwner decides for a restored or recovered cluster. Only the recovery of the newest owner takes over by itself:
+// a restore may be a drill, which must not end production.
+func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error {
+	owners, err := t.bucket.owners(ctx)
+	if err != nil {
+		return err
+	}
+	others := othersThan(owners, string(t.at)) // a takeover may have been interrupted
+	if len(others) == 0 {
+		return t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone})
+	}
+	owner := others[len(others)-1].ClusterID
+	switch {
+	case origin.Backup:
+		return t.becomeUnclaimed(ctx, owner)
+	case origin.ClusterID == owner:
+		return t.succeed(ctx, owners, origin)
+	}
+	return t.becomeReadOnly(ctx, owner)
+}
+
+// succeed takes the prefix over from the cluster that this one was recovered from, unless its archive is ahead. The new
+// owner would delete that archive, which may be the only copy of acknowledged records.
+func (t *term) succeed(ctx context.Context, owners []Owner, origin store.RestoreOrigin) error {
+	if origin.Index == 0 { // the log has grown by a few entries since the recovery
+		committed, err := t.node.Committed(ctx)
+		if err != nil {
+			return err
+		}
+		origin.Index = committed.AppliedIndex
+	}
+	if yielded, err := t.yieldIfBehind(ctx, origin); yielded || err != nil {
+		return err
+	}
+	if err := t.lookForEnd(ctx); err != nil {
+		return err
+	}
+	lineage := t.node.Lineage()
+	if err := ops.NotOwner(lineage); err != nil {
+		return err
+	}
+	own := nextOwner(owners, string(t.at), lineage.Claim)
+	if err := t.claimAs(ctx, own, lineage); err != nil {
+		return err
+	}
+	// If the previous owner still runs, it may have added a segment before it was ended.
+	if yielded, err := t.yieldIfBehind(ctx, origin); yielded || err != nil {
+		return err
+	}
+	return t.becomeOwner(ctx, own)
+}
+
+// yieldIfBehind makes the cluster read-only if the archive has entries that the recovered log lacks.
+func (t *term) yieldIfBehind(ctx context.Context, origin store.RestoreOrigin) (yielded bool, _ error) {
+	ahead, newest, err := Ahead(ctx, t.bucket.objects, origin)
+	if err != nil || !ahead {
+		return false, err
+	}
+	t.logger.Error("the archive has committed entries that the recovered log lacks: "+
+		"to keep them, stop this cluster and run cpnode restore --from-bucket; to discard them, run cpnode archive claim",
+		"cluster", origin.ClusterID, "archived_index", newest, "recovered_index", origin.Index)
+	return true, t.becomeReadOnly(ctx, origin.ClusterID)
+}
+
+func (t *term) becomeReadOnly(ctx context.Context, owner string) error {
+	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveReadOnly, Other: owner}); err != nil {
+		return err
+	}
+	t.logger.Warn("Produce requests are rejected", "reason", ops.NotOwner(t.node.Lineage()))
+	return nil
+}
+
+func (t *term) becomeUnclaimed(ctx context.Context, owner string) error {
+	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone, Other: owner}); err != nil {
+		return err
+	}
+	t.logger.Warn("this restored cluster accepts writes, but archives nothing and deletes no objects until cpnode archive claim "+
+		"ends the owner of its object store prefix", "owner", owner)
+	return nil
+}

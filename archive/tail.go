@@ -1,0 +1,50 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/store"
+)
+
+// tailSegments bounds the search for a segment that is not damaged.
+const tailSegments = 4
+
+// lastEntry returns the last entry of the newest segment that can be decoded, or nil if there is none.
+func (b bucket) lastEntry(ctx context.Context, c *catalog) (*raft.Log, error) {
+	newestFirst := slices.SortedFunc(slices.Values(c.segments), func(x, y segment) int { return cmp.Compare(y.last, x.last) })
+	for _, s := range newestFirst[:min(len(newestFirst), tailSegments)] {
+		object := c.at.segmentObject(s)
+		content, err := b.get(ctx, object.key, object.size)
+		if isLost(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, entries, err := decodeSegment(c.at, s, content); err == nil {
+			return entries[len(entries)-1], nil
+		}
+	}
+	return nil, nil
+}
+
+// Ahead reports whether the archive of a recovered cluster has committed entries that the recovered log lacks, and
+// returns the archive's newest index. As in an election, terms decide before indexes: a deposed leader's log can be
+// longer than the committed one. Without a term, only the indexes are compared.
+func Ahead(ctx context.Context, objects objectstore.Store, log store.RestoreOrigin) (ahead bool, newest uint64, _ error) {
+	b := bucket{objects}
+	c, err := b.catalog(ctx, log.ClusterID)
+	if err != nil || c.abandoned {
+		return false, 0, err
+	}
+	if newest = c.tail(); newest > log.Index || log.Term == 0 {
+		return newest > log.Index, newest, nil
+	}
+	last, err := b.lastEntry(ctx, c)
+	return last != nil && last.Term > log.Term, newest, err
+}

@@ -1,0 +1,44 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+)
+
+// RestoreOrigin is where the state of a cluster in ArchiveRestored came from. It is stored as text in Lineage.Other, so that
+// the row keeps its format. Release 0.3.0 wrote a cluster id or nothing there. It takes any other text for the id of a
+// cluster that is not the owner, and becomes read-only.
+type RestoreOrigin struct {
+	// Backup says that the state is from a backup file, and that the cluster takes writes beside an owner.
+	Backup bool
+	// ClusterID is the cluster that was recovered.
+	ClusterID string
+	// Term and Index are those of the last entry of the recovered log; 0 if release 0.3.0 recovered it.
+	Term, Index uint64
+}
+
+const backupOrigin = "backup"
+
+// String returns the stored form.
+func (o RestoreOrigin) String() string {
+	switch {
+	case o.Backup:
+		return backupOrigin
+	case o.Index == 0:
+		return o.ClusterID
+	}
+	return fmt.Sprintf("%s %d %d", o.ClusterID, o.Term, o.Index)
+}
+
+// Origin decodes Other. It has a meaning only in ArchiveRestored.
+func (l Lineage) Origin() (o RestoreOrigin) {
+	if l.Other == backupOrigin {
+		return RestoreOrigin{Backup: true}
+	}
+	cluster, position, _ := strings.Cut(l.Other, " ")
+	if _, err := fmt.Sscan(position, &o.Term, &o.Index); err != nil {
+		return RestoreOrigin{ClusterID: cluster}
+	}
+	o.ClusterID = cluster
+	return o
+}

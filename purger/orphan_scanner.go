@@ -110,10 +110,14 @@ type listedPart struct {
 	more  bool   // the limit left some
 }
 
-// List implements objectstore.Store.
+// List implements objectstore.Store. A listing that is not in order, as on S3 Express, cannot be resumed after a key,
+// so it has no limit.
 func (p *listedPart) List(ctx context.Context, prefix, _ string, fn func(objectstore.Object) bool) error {
 	listed := int64(0)
 	return p.Store.List(ctx, prefix, p.after, func(o objectstore.Object) bool {
+		if o.Key < p.after {
+			p.limit = 0
+		}
 		if p.more = p.limit > 0 && listed == p.limit; p.more {
 			return false
 		}

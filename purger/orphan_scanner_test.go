@@ -67,3 +67,30 @@ func TestObjectsOfOtherClustersAreNotCounted(t *testing.T) {
 	require.Equal(t, ScanTotals{Objects: 2, Orphans: 1, OrphanBytes: 2}, scan(w))
 	require.Equal(t, ScanTotals{Objects: 2}, scan(struct{ FileIndex }{w}), "an index that cannot name its cluster")
 }
+
+// unsorted lists the same keys whatever it is asked.
+type unsorted struct {
+	objectstore.Store
+	keys []string
+}
+
+func (u unsorted) List(_ context.Context, _, _ string, fn func(objectstore.Object) bool) error {
+	for _, key := range u.keys {
+		if !fn(objectstore.Object{Key: key, Size: 1}) {
+			break
+		}
+	}
+	return nil
+}
+
+func TestScanOfAnUnsortedListingEnds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	objects := unsorted{objectstore.NewMemory(w.clock.Now), []string{"c", "a", "d", "b"}}
+	for _, key := range objects.keys {
+		putObject(t, objects, key, "x")
+	}
+	totals, err := NewOrphanScanner(OrphanScannerConfig{MaxObjectsPerCycle: 2}, w, objects, worker.Deps{Clock: w.clock}).RunOnce(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, ScanTotals{Objects: 4, Orphans: 4, OrphanBytes: 4}, totals)
+}

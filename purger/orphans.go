@@ -95,12 +95,16 @@ const (
 // cleaned meanwhile is no finding. It ends at the first question that is not answered,
 // with the totals so far; an object that could not be deleted is a Finding with Err.
 //
-// An object whose key names another cluster is no orphan. This cluster's id is asked of an
-// index that has ClusterStatus; to any other, every id is another's. All else that the store
-// holds counts as orphans: see objectstore.WithPrefix.
+// An object whose key names another cluster is no orphan, nor is one of any archive, or below
+// a prefix that another cluster has claimed. This cluster's id is asked of an index that has
+// ClusterStatus; to any other, every id is another's. All else that the store holds counts as
+// orphans: see objectstore.WithPrefix.
 func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex, options OrphanOptions) (OrphanTotals, error) {
 	f := newFinder(objects, index, options)
-	err := f.lookUpObjects(ctx)
+	err := f.findNeighbours(ctx)
+	if err == nil {
+		err = f.lookUpObjects(ctx)
+	}
 	if err == nil {
 		err = f.lookUpFiles(ctx)
 	}
@@ -114,7 +118,8 @@ type finder struct {
 	index   FileIndex
 	totals  OrphanTotals
 
-	clusterID string // once a key has named a cluster
+	clusterID  string            // once a key has named a cluster
+	neighbours map[string]string // the owners of prefixes below this cluster's, by prefix
 }
 
 func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions) *finder {
@@ -155,7 +160,7 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 		return failed == nil
 	}
 	err := f.objects.List(ctx, "", "", func(o objectstore.Object) bool {
-		if ops.IsArchiveKey(o.Key) {
+		if ops.InAnyArchive(o.Key) {
 			return true
 		}
 		f.totals.Objects++

@@ -235,3 +235,28 @@ func TestFindOrphansFails(t *testing.T) {
 	_, err = FindOrphans(ctx, objects, w, options)
 	require.Error(t, err)
 }
+
+func TestFindOrphansSparesAClusterBelowThePrefix(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	objects := objectstore.NewMemory(w.clock.Now)
+	neighbour, former := strings.Repeat("a", 32), strings.Repeat("b", 32)
+	spared := []string{"starting/" + ops.ArchivePrefix + "nodes/1"}
+	for _, prefix := range []string{"payments/", "eu-"} {
+		for _, key := range []string{ops.ArchivePrefix + "owners/0000000001-" + neighbour, "an-external-brokers", former + "/copied"} {
+			spared = append(spared, prefix+key)
+		}
+	}
+	for _, key := range append([]string{"orphan", "payments.old", former + "/1"}, spared...) {
+		putObject(t, objects, key, "x")
+	}
+	w.clock.Advance(time.Hour)
+	_, totals, err := w.find(objects, w, OrphanOptions{ModifiedBefore: w.clock.Now(), Delete: true, FormerClusters: []string{former}})
+	require.NoError(t, err)
+	require.ElementsMatch(t, spared, keysOf(t, objects))
+	require.EqualValues(t, 4, totals.OtherClusterObjects)
+
+	answer, err := w.IsSafeToDeleteFile(t.Context(), &ops.IsSafeToDeleteFileRequest{ObjectKey: spared[1]})
+	require.NoError(t, err)
+	require.False(t, answer.Safe, "the command of an earlier release asks too")
+}

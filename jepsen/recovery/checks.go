@@ -28,6 +28,7 @@ const (
 	holeSkipped   = "a hole was skipped"
 	floorTooHigh  = "the floor passed the restored entry"
 	lastValueLost = "the last value of a key is lost"
+	archiveEnded  = "a stale disk took over from a newer archive"
 	notMerged     = "objects of earlier clusters are not merged"
 )
 

@@ -51,6 +51,7 @@ var faults = []fault{
 	{"overtaken", (*scenario).restoreDuringFloor, true},
 	{"paused", (*scenario).restoreDuringPause, false},
 	{"race", (*scenario).raceRestores, false},
+	{"stale", (*scenario).recoverStaleDisk, false},
 }
 
 func start(ctx context.Context, args []string, out io.Writer) (err error) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -99,4 +101,34 @@ func (s *scenario) raceRestores(ctx context.Context) {
 	must.Hold(len(owners) > 0, "neither restore owns the prefix: %v", errs)
 	owners[0].grow(ctx)
 	s.goOnWith(ctx, owners[0], lostAt)
+}
+
+// recoverStaleDisk loses two disks, and recovers from the third, which missed the last writes. The recovered cluster
+// must leave the archive alone, so that a restore brings those writes back.
+func (s *scenario) recoverStaleDisk(ctx context.Context) {
+	old := s.current
+	survivor := old.Others(must.Get(old.Leader(ctx)))[0]
+	survivor.Kill()
+	old.load.advance(ctx, 20)
+	missed := old.load.index()
+	must.Await(ctx, "the archive to pass the stale disk", func() bool { return s.bucket.archiveOf(ctx, old.id).Tail > missed })
+	lostAt := time.Now()
+	old.stop()
+	s.consumer.cutOff()
+
+	var recovered raftnode.RecoverReport
+	must.Do(cluster.RunJSON(ctx, &recovered, s.binary, "recover", survivor.Dir, "--yes"))
+	survivor.KafkaAddr = "" // the consumer is to follow the restored cluster
+	must.Do(survivor.Start())
+	must.Do(survivor.AwaitReady(ctx))
+	listed := s.bucket.archiveOf(ctx, old.id)
+	must.Hold(!listed.Ended, "%s: it has index %d, and the archive %d", archiveEnded, recovered.LastIndex, listed.Tail)
+	must.Sleep(ctx, window+time.Second) // an owner would begin to delete now
+	old.destroy()
+
+	s.checkWindow(ctx, lostAt)
+	next := s.newGeneration()
+	must.Do(s.restore(ctx, next))
+	next.grow(ctx)
+	s.goOnWith(ctx, next, lostAt)
 }

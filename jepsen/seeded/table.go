@@ -208,6 +208,8 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		recovery("overtaken", "the floor passed the restored entry")},
 	{"archive: nothing read after the claim", "archive/restore.go",
 		"if err == nil && !r.ReadOnly {", "if err == nil && !r.ReadOnly && path == \"\" {", recovery("alive", "a loss beyond the objective")},
+	{"archive: stale disk takes over", "archive/restored.go",
+		"if err != nil || !ahead {", "if err != nil || !ahead || newest > 0 {", recovery("stale", "a stale disk took over from a newer archive")},
 	{"archive: hole skipped", "archive/replay.go",
 		"case !done && r.last < c.tail():", "case !done && r.last > c.tail():", recovery("outage", "a hole was skipped")},
 	{"archive: epoch not raised", "archive/restore.go",

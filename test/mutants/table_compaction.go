@@ -37,4 +37,6 @@ var compactionMutations = []mutation.Row{
 		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge", "TestNoBatchSpansTheStartOfALeaderEpoch")},
 	{"compaction: joined rows never expire", compactOutput,
 		"max(f.firstTime, o.latestTime)", "max(f.maxTime, o.latestTime)", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
+	{"compaction: a lost object causes a pass every hour", "broker/merge/compact_retry.go",
+		"if l.Retry {", "if l.Leased {", test("./broker/merge", "TestALostObjectIsTriedWithoutReadingItsPartition")},
 }

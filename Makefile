@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -31,7 +31,8 @@ race:
 	$(RACE) $(PACKAGES)
 
 # Where goroutines meet and a run is short: what the gate takes.
-RACY := ./api ./broker ./fsm ./pruner ./purger ./raftnode/peer ./sessions ./switch ./worker
+RACY := ./api ./archive ./broker ./broker/group ./broker/internal/read ./broker/internal/write ./broker/merge ./fsm ./pruner ./purger \
+	./raftnode/peer ./server ./sessions ./switch ./worker
 
 race-some:
 	$(RACE) $(RACY)
@@ -172,6 +173,9 @@ rules:
 # Binary, packages, image and manifests in dist/. It takes ARCHS="amd64 arm64" and VERSION=1.2.3.
 release:
 	tools/release/build
+
+# What the gate leaves out, to run before a release: an hour or more, or a part of the mutations with SHARE=3/64.
+release-check: lint-proof package-test mutants
 
 # Holds the manifests against the schemas that Kubernetes publishes; needs Python.
 manifests: bin/venv/bin/kubernetes-validate

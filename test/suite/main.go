@@ -12,8 +12,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -36,7 +39,7 @@ var longest = []string{"./raftnode", "./store", "./api", "./examples/broker", ".
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, os.Args[1:]); err != nil {
+	if err := run(ctx, os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "suite:", err)
 		os.Exit(1)
 	}
@@ -45,22 +48,36 @@ func main() {
 // atOnce is how many packages run concurrently for each core: tests mostly wait.
 func atOnce(each int) string { return strconv.Itoa(each * runtime.GOMAXPROCS(0)) }
 
-func run(ctx context.Context, args []string) error {
+func run(ctx context.Context, args []string, out io.Writer) error {
 	dir, err := os.MkdirTemp(memory(), "cpnode-tests-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	failed, err := test(ctx, dir, slices.Concat([]string{"-vet=off", "-p", atOnce(2), "-parallel", atOnce(4)}, longestFirst(args)))
+	flags := []string{"-vet=off", "-p", atOnce(2), "-parallel", atOnce(4)}
+	failed, err := test(ctx, dir, slices.Concat(flags, longestFirst(args)), out)
 	if err == nil || len(failed) == 0 || ctx.Err() != nil {
 		return err
 	}
 	// Concurrent packages load the machine enough to time a leader out. Only a package that also fails alone counts as
 	// failed.
-	fmt.Printf("%d packages failed beside others, and run once more alone\n", len(failed))
-	flags := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "-") })
-	_, err = test(ctx, dir, slices.Concat([]string{"-vet=off", "-count=1", "-p", "1"}, flags, failed))
+	fmt.Fprintf(out, "%d packages failed beside others, and run once more alone\n", len(failed))
+	flags = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "-") })
+	packages := slices.Sorted(maps.Keys(failed))
+	again, err := test(ctx, dir, slices.Concat([]string{"-vet=off", "-count=1", "-p", "1"}, flags, packages), out)
+	if ctx.Err() == nil {
+		reportIntermittent(out, failed, again)
+	}
 	return err
+}
+
+// reportIntermittent ends the output with the tests that passed only on the rerun, since each of them is a fault to mend.
+func reportIntermittent(out io.Writer, first, second failures) {
+	for _, name := range slices.Sorted(maps.Keys(first)) {
+		if _, failedAgain := second[name]; !failedAgain {
+			fmt.Fprintf(out, "INTERMITTENT %s: %s\n", name, cmp.Or(strings.Join(first[name], ", "), "failed outside its tests"))
+		}
+	}
 }
 
 // longestFirst puts the slowest packages first: go test starts them in argument order, and ignores duplicates.
@@ -72,8 +89,8 @@ func longestFirst(args []string) []string {
 	return slices.Insert(slices.Clone(args), i, longest...)
 }
 
-// test runs go test with these arguments, and returns the packages that failed.
-func test(ctx context.Context, dir string, args []string) (failed []string, err error) {
+// test runs go test with these arguments, and returns what failed.
+func test(ctx context.Context, dir string, args []string, out io.Writer) (failures, error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...)
 	// Build outputs stay on disk, apart from the tests' files. Test heaps are small, so less frequent garbage
 	// collection saves a tenth of the CPU time.
@@ -88,7 +105,7 @@ func test(ctx context.Context, dir string, args []string) (failed []string, err 
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	r := newReport(os.Stdout)
+	r := newReport(out)
 	r.follow(events, patience)
 	return r.failed, cmd.Wait()
 }

@@ -34,11 +34,14 @@ type report struct {
 	out      io.Writer
 	began    time.Time
 	packages map[string]*running
-	failed   []string // packages
+	failed   failures
 }
 
+// failures has the packages that failed, each with its tests that failed or never ended.
+type failures map[string][]string
+
 func newReport(out io.Writer) *report {
-	return &report{out: out, began: time.Now(), packages: map[string]*running{}}
+	return &report{out: out, began: time.Now(), packages: map[string]*running{}, failed: failures{}}
 }
 
 // follow reports events until they end. After each silence of patience, it lists the running tests.
@@ -90,7 +93,7 @@ func (r *report) take(line []byte) bool {
 	}
 	switch e.Action {
 	case "run":
-		p.at = e.Test
+		p.at, p.output[e.Test] = e.Test, nil
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(e.Output, "FAIL") { // reported at the end
 			p.output[e.Test] = append(p.output[e.Test], e.Output...)
@@ -116,10 +119,11 @@ func (r *report) end(e event, p *running) bool {
 		return false // it has no tests
 	}
 	if e.Action == "fail" {
-		r.failed = append(r.failed, e.Package)
-		for _, test := range slices.Sorted(maps.Keys(p.output)) {
+		tests := slices.Sorted(maps.Keys(p.output))
+		for _, test := range tests {
 			r.tail(string(p.output[test]))
 		}
+		r.failed[e.Package] = slices.DeleteFunc(tests, func(test string) bool { return test == "" })
 	}
 	verdict := map[string]string{"pass": "ok  ", "fail": "FAIL"}[e.Action]
 	fmt.Fprintf(r.out, "%s %5.1fs  %s\n", verdict, e.Elapsed, e.Package)

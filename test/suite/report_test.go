@@ -68,8 +68,25 @@ func TestFailuresAreNotSwallowed(t *testing.T) {
 	}
 	t.Chdir(dir)
 	var exit *exec.ExitError
-	require.True(t, errors.As(run(t.Context(), []string{"."}), &exit))
-	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}))
+	require.True(t, errors.As(run(t.Context(), []string{"."}, io.Discard), &exit))
+	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}, io.Discard))
+}
+
+func TestARerunNamesItsTestsAtTheEnd(t *testing.T) {
+	dir := t.TempDir()
+	for name, content := range map[string]string{
+		"go.mod": "module m\n",
+		"m_test.go": `package m
+			import ("os"; "testing")
+			func TestGood(*testing.T) {}
+			func TestFailsOnce(t *testing.T) { if os.Mkdir("failed", 0o700) == nil { t.Fail() } }`,
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+	t.Chdir(dir)
+	var out strings.Builder
+	require.NoError(t, run(t.Context(), []string{"."}, &out))
+	require.True(t, strings.HasSuffix(out.String(), "\nINTERMITTENT m: TestFailsOnce\n"), out.String())
 }
 
 // The packages that are named are there, and come before all others.

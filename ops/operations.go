@@ -41,7 +41,7 @@ func init() {
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)
-	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register a node's built-in broker.").since(GroupsLevel)
+	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register a node's built-in broker.").since(GroupsLevel).whenFull()
 	write[BrokerHeartbeatRequest, BrokerHeartbeatResponse, heartbeat]("broker-heartbeat", "Send a broker heartbeat.").since(2).whenFull()
 	write[FenceBrokerRequest, FenceBrokerResponse, fenceBroker]("fence-broker", "Fence a broker.").since(2).whenFull()
 	write[UnfenceBrokerRequest, UnfenceBrokerResponse, unfenceBroker]("unfence-broker", "Unfence a broker.").since(2).whenFull()
@@ -54,7 +54,7 @@ func init() {
 	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse]("override-switch", "Override the switch state of a partition, as an operator.").since(2)
 	read[DescribePartitionsRequest, DescribePartitionsResponse]("describe-partitions", "Read the registrations of partitions.").since(2)
 
-	// Consumer groups. Coordinators go on without space: what they write is as large as before.
+	// Consumer groups. Coordinators go on without space, as far as their groups do not grow: see GrowthOf.
 	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]]("claim-groups", "Find the coordinators of consumer groups, "+
 		"assigning one where there is none.").since(GroupsLevel).whenFull()
 	writeWhole[PutGroupRequest, PutGroupResponse]("put-group", "Store the state of a consumer group after a rebalance.").since(GroupsLevel).whenFull()

@@ -182,7 +182,7 @@ func (n *Node) encode(op *ops.Operation, cmd ops.Command, later bool) ([]byte, e
 	if err := n.clocks.refuses(); err != nil {
 		return nil, err
 	}
-	if err := n.health.refusesSpace(op); err != nil && !later {
+	if err := n.health.refusesSpace(op, cmd, n.view); err != nil && !later {
 		return nil, err
 	}
 	entry, err := ops.Encode(cmd, n.clock())

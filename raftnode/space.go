@@ -26,6 +26,8 @@ type space struct {
 	// What waits in place until there is space: writes to the log, entries to be
 	// applied.
 	log, apply atomic.Bool
+	// groupGrowth is by how many bytes this leader has let consumer groups grow during the present shortage.
+	groupGrowth atomic.Int64
 }
 
 const (
@@ -39,6 +41,8 @@ const (
 	// logs that it marks.
 	stateMargin  = 4
 	stateReserve = 256 << 20 // the most that is kept
+	// maxGroupGrowth lets members of existing groups come and go during a shortage. It is an eighth of the smallest margin.
+	maxGroupGrowth = 2 << 20
 )
 
 func (h *health) openSpace() {
@@ -114,12 +118,32 @@ func (h *health) starve(what string, waits *atomic.Bool) func(error) (again bool
 	}
 }
 
-// refusesSpace is the answer to an operation that may take space which is not there:
-// here, or on so many voters that the others are no majority.
-func (h *health) refusesSpace(op *ops.Operation) error {
-	if op.RunsWhenFull {
+// refusesSpace is the answer to a command that may take space which is not there.
+func (h *health) refusesSpace(op *ops.Operation, cmd ops.Command, read ops.Reader) error {
+	shortage := h.shortage()
+	if shortage == nil {
+		h.space.groupGrowth.Store(0)
 		return nil
 	}
+	if !op.RunsWhenFull {
+		return shortage
+	}
+	growth, err := ops.GrowthOf(cmd, read)
+	if err != nil {
+		return err
+	}
+	if growth.NewGroup {
+		return shortage
+	}
+	if total := h.space.groupGrowth.Add(growth.Bytes); growth.Bytes > 0 && total > maxGroupGrowth {
+		h.space.groupGrowth.Add(-growth.Bytes)
+		return shortage
+	}
+	return nil
+}
+
+// shortage is an error if space is short here, or on so many voters that the others are no majority.
+func (h *health) shortage() error {
 	h.space.measureFile()
 	if low := h.space.low(); low != "" {
 		return ops.Errorf(ops.StorageFull, "%s", low)

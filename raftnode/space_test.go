@@ -71,6 +71,51 @@ func TestCommitIsRepeatedWithoutSpace(t *testing.T) {
 	}
 }
 
+// Existing groups go on without space, but clients cannot use up what is left for deletions.
+func TestGroupsGrowLittleWithoutSpace(t *testing.T) {
+	t.Parallel()
+	var free atomic.Int64
+	free.Store(1000)
+	n := single(t, func(c *Config) { c.DiskMinFree, c.Surroundings.FreeBytes = 100, free.Load })
+	register := func(incarnation string) *ops.RegisterNodeBrokerResponse {
+		r, err := n.Propose(t.Context(),
+			&ops.RegisterNodeBrokerRequest{NodeID: "b", IncarnationID: incarnation, Transient: true, Restarted: true})
+		require.NoError(t, err)
+		return r.Answer.(*ops.RegisterNodeBrokerResponse)
+	}
+	claim := func(b *ops.RegisterNodeBrokerResponse, id string) (Result, error) {
+		return n.Propose(t.Context(),
+			&ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: id, BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch}}})
+	}
+	_, err := claim(register("first"), "g")
+	require.NoError(t, err)
+	free.Store(0)
+	n.health.space.measure()
+
+	restarted := register("second")
+	_, err = claim(restarted, "new")
+	requireCode(t, err, ops.StorageFull)
+	claimed, err := claim(restarted, "g")
+	require.NoError(t, err)
+	sequence := int64(0)
+	put := func(member string, bytes int) error {
+		_, err := n.Propose(t.Context(), &ops.PutGroupRequest{GroupID: "g", Type: ops.ConsumerGroupType, Sequence: sequence + 1, Follows: sequence,
+			GroupEpoch:   claimed.Answer.(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch,
+			MemberStates: []ops.GroupMember{{MemberID: member, State: make([]byte, bytes)}}})
+		if err == nil {
+			sequence++
+		}
+		return err
+	}
+	const size = maxGroupGrowth * 2 / 5
+	require.NoError(t, put("a", size))
+	require.NoError(t, put("b", size))
+	requireCode(t, put("c", size), ops.StorageFull)
+	require.NoError(t, put("b", size), "as large as before")
+	require.NoError(t, put("a", 0))
+	require.NoError(t, put("c", size))
+}
+
 // What nodes and cleaners do goes on without space, what adds rows does not.
 func TestWhatRunsWhenFull(t *testing.T) {
 	t.Parallel()
@@ -86,7 +131,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"create-topics": false, "commit-file": false, "is-safe-to-delete-file": false, "advance-cross-tier-log-start": false,
 		"init-diskless-log": false, "repair-diskless-log": false,
 		"broker-heartbeat": true, "fence-broker": true, "unfence-broker": true, "alter-partition": true, "elect-leader": true,
-		"register-broker": false, "register-node-broker": false, "register-partitions": false, "begin-switch": false, "commit-seal": false,
+		"register-broker": false, "register-node-broker": true, "register-partitions": false, "begin-switch": false, "commit-seal": false,
 		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
 		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
 		"init-producer": false, "add-to-transaction": false, "end-transaction": true, "abort-transaction": true, "expire-transactions": true, "expire-aborts": true,

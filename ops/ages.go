@@ -53,6 +53,13 @@ func (r *ExpireTransactionsRequest) keeping(*Settings) Write {
 
 func (r *ExpireOffsetsRequest) keeping(*Settings) Write { return nothing{r, &ExpireOffsetsResponse{}} }
 
+func (r *DeleteOffsetsRequest) keeping(*Settings) Write {
+	if r.CommittedBefore == 0 {
+		return r
+	}
+	return nothing{r, &DeleteOffsetsResponse{Error: InvalidRequest}}
+}
+
 func (r *ExpireFencesRequest) keeping(*Settings) Write { return nothing{r, &ExpireFencesResponse{}} }
 
 func (r *ExpireReplaysRequest) keeping(*Settings) Write {

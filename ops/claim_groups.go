@@ -1,6 +1,11 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // ClaimGroupsRequest asks who coordinates consumer groups. It names a broker for each, which
 // takes the group over if it has no coordinator, or one that is fenced or has restarted. A
@@ -14,6 +19,7 @@ type ClaimGroup struct {
 	GroupID     string `json:"group_id" maxlen:"1024" doc:"The empty string is a valid name, as in Kafka."`
 	BrokerID    int32  `json:"broker_id" min:"0"`
 	BrokerEpoch int64  `json:"broker_epoch" doc:"Epoch of the broker's registration."`
+	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Return GROUP_ID_NOT_FOUND instead of creating the group. Requires feature level 8."`
 }
 
 // ClaimGroupsResponse answers each group in the order of the request.
@@ -38,13 +44,17 @@ func (r *ClaimGroupsRequest) Validate(lim Limits) error {
 // Begin logs entries of s.ItemRows groups, and none while all of them are coordinated.
 func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
 	weigh := func(c *ClaimGroup) int64 { return 1 + textWeight(c.GroupID) }
-	return logItems(r.Groups, s.ItemRows, weigh, func(answers []*ClaimedGroup) any {
+	steps := logItems(r.Groups, s.ItemRows, weigh, func(answers []*ClaimedGroup) any {
 		answer := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(answers))}
 		for i, a := range answers {
 			answer.Groups[i] = *a
 		}
 		return answer
 	})
+	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.IfExists }); i >= 0 {
+		return gate(steps, GroupLifetimeLevel, fmt.Sprintf("groups[%d].if_exists", i))
+	}
+	return steps
 }
 
 // decide leaves a group to a coordinator that lives, whoever asks.
@@ -52,6 +62,9 @@ func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup
 	g, known, err := tx.Group(c.GroupID)
 	if err != nil {
 		return change[*ClaimedGroup]{}, err
+	}
+	if !known && c.IfExists {
+		return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, GroupIDNotFound, noBroker, -1, -1}}, nil
 	}
 	if known {
 		if code, err := mayCoordinate(tx, g.BrokerID, g.BrokerEpoch); err != nil || code == None {

@@ -66,7 +66,7 @@ func sampleCommands() []Command {
 		&fenceBroker{brokerID: 3, epoch: -1, rows: 92},
 		&wholeCommand[OverrideSwitchRequest, *OverrideSwitchResponse, *OverrideSwitchRequest]{OverrideSwitchRequest{TopicID: idA, Partition: 1, SealOffset: -2, LogStartOffset: 3, LogEndOffset: 4, ClearProducerStates: true}},
 		&registerBroker{RegisterBrokerRequest{BrokerID: 3, IncarnationID: "i", Rack: "r", Endpoints: []string{"a:1", "b:2"}, CleanShutdown: true}, 93},
-		&someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]{[]ClaimGroup{{"a", 1, 2}, {"", math.MaxInt32, math.MaxInt64}}},
+		&someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]{[]ClaimGroup{{"a", 1, 2, false}, {"", math.MaxInt32, math.MaxInt64, false}}},
 		&wholeCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]{PutGroupRequest{GroupID: "a", GroupEpoch: 1, Generation: 2, ProtocolType: "consumer", Members: 3, State: Bytes{0, 0xff}}},
 		&commitOffsets{[]OffsetCommit{
 			{GroupID: "a", GroupEpoch: 1, Sequence: 2, Offsets: []CommittedOffset{{idA, 3, 4, 5, "m"}, {idB, 0, math.MaxInt64, -1, ""}}},
@@ -80,7 +80,7 @@ func sampleCommands() []Command {
 		&wholeCommand[SetAccessRequest, *SetAccessResponse, *SetAccessRequest]{SetAccessRequest{true}},
 		&wholeCommand[AlterQuotaRequest, *AlterQuotaResponse, *AlterQuotaRequest]{AlterQuotaRequest{QuotaEntity{User: "a", DefaultClientID: true}, 1024, RemoveQuota}},
 		&wholeCommand[PutGroupConfigRequest, *PutGroupConfigResponse, *PutGroupConfigRequest]{PutGroupConfigRequest{"a", map[string]string{GroupSessionTimeout: "50000"}, []string{GroupHeartbeatInterval}}},
-		&deleteOffsets{"a", 1, []LogRef{{idA, 2}, {idB, 0}}},
+		&deleteOffsets{"a", 1, []LogRef{{idA, 2}, {idB, 0}}, 0, 0, 0},
 		&deleteGroup{DeleteGroup{"a", 1}, 95},
 		&dropOffsets{1_700_000_000_000, []expiredGroup{{"a", []store.LogKey{key}}, {"b", []store.LogKey{}}}},
 		&wholeCommand[RegisterNodeBrokerRequest, *RegisterNodeBrokerResponse, *RegisterNodeBrokerRequest]{RegisterNodeBrokerRequest{NodeID: "a", IncarnationID: "i", Rack: "r", Endpoints: []string{"a:1", "b:2"}}},

@@ -89,6 +89,10 @@ const ConsumerGroupsLevel = 7
 // InheritedConfigLevel is the level from which on a new topic remembers which of its configs are defaults.
 const InheritedConfigLevel = 8
 
+// GroupLifetimeLevel is the level from which on a claim can leave a group uncreated, get-offsets can name the topics in
+// the trash, and delete-offsets can expire the offsets of a group that has members.
+const GroupLifetimeLevel = 8
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

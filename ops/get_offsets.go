@@ -10,12 +10,14 @@ import (
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
 	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
+	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also name the topics in the trash whose offsets are left out. Requires feature level 8."`
 }
 
-// GroupPartitions names partitions of one group; none at all means each that it has committed.
+// GroupPartitions names partitions of one group. Neither partitions nor topic names mean each that it has committed.
 type GroupPartitions struct {
 	GroupID    string   `json:"group_id" maxlen:"1024"`
 	Partitions []LogRef `json:"partitions" default:"[]"`
+	TopicNames []string `json:"topic_names,omitzero" default:"[]" doc:"With trashed: topics whose ids the caller could not find."`
 }
 
 // GetOffsetsResponse answers each group in the order of the request.
@@ -25,9 +27,10 @@ type GetOffsetsResponse struct {
 
 // GroupOffsets has the partitions that the group has committed, without those of deleted topics.
 type GroupOffsets struct {
-	GroupID string        `json:"group_id"`
-	Offsets []GroupOffset `json:"offsets"`
-	Pending []LogRef      `json:"pending,omitzero" doc:"Only with pending."`
+	GroupID  string        `json:"group_id"`
+	Offsets  []GroupOffset `json:"offsets"`
+	Pending  []LogRef      `json:"pending,omitzero" doc:"Only with pending."`
+	Withheld []string      `json:"withheld,omitzero" doc:"Only with trashed: the topics asked for that have offsets which are left out."`
 }
 
 // GroupOffset is one partition.
@@ -46,6 +49,13 @@ func (r *GetOffsetsRequest) Validate(lim Limits) error {
 		if err := atMost(fmt.Sprintf("groups[%d].partitions", i), len(r.Groups[i].Partitions), lim.Items); err != nil {
 			return err
 		}
+		names := fmt.Sprintf("groups[%d].topic_names", i)
+		if err := atMost(names, len(r.Groups[i].TopicNames), lim.Items); err != nil {
+			return err
+		}
+		if len(r.Groups[i].TopicNames) > 0 && !r.Trashed {
+			return invalid(names, "requires trashed")
+		}
 	}
 	return atMost("groups", len(r.Groups), lim.Items)
 }
@@ -53,6 +63,9 @@ func (r *GetOffsetsRequest) Validate(lim Limits) error {
 // Query reads a row an offset. More than lim.AnswerRows of them are refused: a consumer would
 // take one that was left out for one that was never committed.
 func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	if err := needsLevel(tx, GroupLifetimeLevel, "trashed", r.Trashed); err != nil {
+		return nil, err
+	}
 	q := offsetsQuery{tx: tx, left: lim.AnswerRows}
 	answer := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
 	for i := range r.Groups {
@@ -61,6 +74,11 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 			return nil, err
 		}
 		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: offsets}
+		if r.Trashed {
+			if answer.Groups[i].Withheld, err = q.withheld(&r.Groups[i]); err != nil {
+				return nil, err
+			}
+		}
 		if r.Pending && tx.Meta().Totals.OpenTransactions > 0 {
 			if answer.Groups[i].Pending, err = q.pending(&r.Groups[i]); err != nil {
 				return nil, err
@@ -72,9 +90,12 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 
 var errTooManyOffsets = Errorf(RequestTooLarge, "groups: too many committed partitions for one response; request fewer groups, or specify partitions")
 
+// onlyNames reports whether no partition is asked for.
+func (p *GroupPartitions) onlyNames() bool { return len(p.Partitions) == 0 && len(p.TopicNames) > 0 }
+
 func (q *offsetsQuery) pending(asked *GroupPartitions) ([]LogRef, error) {
 	g, ok, err := q.tx.Group(asked.GroupID)
-	if err != nil || !ok {
+	if err != nil || !ok || asked.onlyNames() {
 		return nil, err
 	}
 	found, err := pendingPartitions(q.tx, g.ID, asked.Partitions, q.left)
@@ -88,13 +109,14 @@ func (q *offsetsQuery) pending(asked *GroupPartitions) ([]LogRef, error) {
 type offsetsQuery struct {
 	tx     *store.ReadTx
 	topics liveTopics
-	left   int // rows that the answer may still take
+	left   int                        // rows that the answer may still take
+	trash  map[string][]store.TopicID // by name; nil until it is needed
 }
 
 func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
 	offsets := []GroupOffset{}
 	g, ok, err := q.tx.Group(asked.GroupID)
-	if err != nil || !ok {
+	if err != nil || !ok || asked.onlyNames() {
 		return offsets, err
 	}
 	take := func(k store.LogKey, o *store.GroupOffset) (bool, error) {

@@ -87,6 +87,41 @@ func TestClaimGroups(t *testing.T) {
 	)...)
 }
 
+func TestClaimOnlyIfTheGroupExists(t *testing.T) {
+	ifExists := func(s step) step {
+		s.request = strings.Replace(s.request, "}", `, "if_exists": true}`, 1)
+		return s
+	}
+	n := newNode(t, ops.DefaultSettings())
+	_, code := n.do("claim-groups", startMs, []byte(ifExists(claims("g", 1, 1)).request))
+	require.Equal(t, ops.UnsupportedFeatureLevel, code)
+	n.level(ops.GroupLifetimeLevel)
+	n.play(startMs, append(nodeBrokers(),
+		ifExists(claims("g", 1, 1)).logs(0).
+			wants(`{"groups": [{"group_id": "g", "error": "GROUP_ID_NOT_FOUND", "broker_id": -1, "broker_epoch": -1, "group_epoch": -1}]}`),
+		claims("g", 1, 1).claimed(1, 1, 3),
+		fences(1_000_001),
+		ifExists(claims("g", 2, 2)).claimed(2, 2, 4),
+	)...)
+}
+
+// An offset expires only in the state of the group that the caller has read.
+func TestDeleteOffsetsCommittedBefore(t *testing.T) {
+	expires := func(before int64, generation, sequence int) step {
+		return step{"delete-offsets", fmt.Sprintf(`{"group_id": "g", "group_epoch": 3, "partitions": [{"topic_id": "@a", "partition": 0}],
+			"committed_before": %d, "generation": %d, "sequence": %d}`, before, generation, sequence), `{"error": "NONE"}`, 1}
+	}
+	n := withTopicA(t)
+	n.level(ops.GroupLifetimeLevel)
+	now := n.play(startMs+1000, append(nodeBrokers(), claims("g", 1, 1), puts("g", 3, 4, 1, "AAE="), offsets("g", 3, 1, 7))...)
+	n.play(now,
+		expires(startMs, 4, 0).refused(ops.InvalidRequest),
+		expires(now+1, 3, 0).refused(ops.InvalidRequest),
+		expires(now+1, 4, 1).refused(ops.InvalidRequest),
+		expires(now+1, 4, 0))
+	require.Empty(t, n.committed("g"))
+}
+
 func TestPutGroup(t *testing.T) {
 	describes := func(want string) step {
 		return step{"describe-groups", `{"group_ids": ["g", "h"]}`, `{"groups": [` + want + `,

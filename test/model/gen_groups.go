@@ -66,7 +66,7 @@ func (g *Gen) claimGroups(m *Model) any {
 	return groupsOf[claimGroup]{some(g, func() claimGroup {
 		id, _ := g.group(m)
 		b := g.nodeBroker(m)
-		return claimGroup{id, natural(b.ID), b.Epoch}
+		return claimGroup{id, natural(b.ID), b.Epoch, m.cfg.FeatureLevel >= groupLifetimeLevel && g.one(3)}
 	})}
 }
 
@@ -115,14 +115,27 @@ func (g *Gen) commitOffsets(m *Model) any {
 	})}
 }
 
-func (g *Gen) getOffsets(m *Model) any {
-	return groupsOf[groupPartitions]{some(g, func() groupPartitions {
+func (g *Gen) groupPartitions(m *Model) []groupPartitions {
+	return some(g, func() groupPartitions {
 		id, _ := g.group(m)
 		if g.one(2) {
-			return groupPartitions{id, []target{}}
+			return groupPartitions{id, []target{}, nil}
 		}
-		return groupPartitions{id, some(g, func() target { return g.committed(m, id) })}
-	})}
+		return groupPartitions{id, some(g, func() target { return g.committed(m, id) }), nil}
+	})
+}
+
+func (g *Gen) getOffsets(m *Model) any {
+	groups := g.groupPartitions(m)
+	if m.cfg.FeatureLevel < groupLifetimeLevel || g.one(2) {
+		return groupsOf[groupPartitions]{groups}
+	}
+	for i := range groups {
+		if t := m.topics[g.committed(m, groups[i].ID).TopicID]; t != nil && g.one(2) {
+			groups[i].TopicNames = []string{t.name}
+		}
+	}
+	return getOffsets{Groups: groups, Trashed: true}
 }
 
 // committed usually names a partition for which the group has an offset.
@@ -135,7 +148,12 @@ func (g *Gen) committed(m *Model, id string) target {
 
 func (g *Gen) deleteOffsets(m *Model) any {
 	id, epoch := g.group(m)
-	return deleteOffsets{groupPartitions{id, some(g, func() target { return g.committed(m, id) })}, epoch}
+	r := deleteOffsets{groupPartitions: groupPartitions{id, some(g, func() target { return g.committed(m, id) }), nil}, Epoch: epoch}
+	if known := m.groups[id]; known != nil && m.cfg.FeatureLevel >= groupLifetimeLevel && g.one(2) {
+		r.CommittedBefore, r.Generation = max(1, g.clockMs-g.upTo(100_000)), known.Generation-int32(g.upTo(4)/4)
+		r.Sequence = int64(known.sequence) + g.upTo(4)/4
+	}
+	return r
 }
 
 func (g *Gen) deleteGroups(m *Model) any {

@@ -135,5 +135,5 @@ func (g *Gen) listCommitted(m *Model) any {
 }
 
 func (g *Gen) getPending(m *Model) any {
-	return getOffsets{g.getOffsets(m).(groupsOf[groupPartitions]).Groups, true}
+	return getOffsets{Groups: g.groupPartitions(m), Pending: true}
 }

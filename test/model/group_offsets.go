@@ -91,12 +91,14 @@ func (m *Model) commitOffset(g *group, c *offsetCommit, o committedOffset) strin
 type groupPartitions struct {
 	ID         string   `json:"group_id"`
 	Partitions []target `json:"partitions"`
+	TopicNames []string `json:"topic_names,omitempty"`
 }
 
 type groupOffsets struct {
-	ID      string          `json:"group_id"`
-	Offsets []groupOffsetAt `json:"offsets"`
-	Pending []target        `json:"pending,omitempty"`
+	ID       string          `json:"group_id"`
+	Offsets  []groupOffsetAt `json:"offsets"`
+	Pending  []target        `json:"pending,omitempty"`
+	Withheld []string        `json:"withheld,omitempty"`
 }
 
 type groupOffsetAt struct {
@@ -107,13 +109,21 @@ type groupOffsetAt struct {
 type getOffsets struct {
 	Groups  []groupPartitions `json:"groups"`
 	Pending bool              `json:"pending"`
+	Trashed bool              `json:"trashed,omitempty"`
 }
 
 func (m *Model) getOffsets(r getOffsets) (any, string) {
+	if r.Trashed && m.cfg.FeatureLevel < groupLifetimeLevel {
+		return nil, unsupportedLevel
+	}
 	answer := groupsOf[groupOffsets]{[]groupOffsets{}}
 	for _, q := range r.Groups {
-		a := groupOffsets{q.ID, []groupOffsetAt{}, nil}
-		if g := m.groups[q.ID]; g != nil {
+		a := groupOffsets{q.ID, []groupOffsetAt{}, nil, nil}
+		g := m.groups[q.ID]
+		if g != nil && r.Trashed {
+			a.Withheld = m.withheld(g, q)
+		}
+		if g != nil && (len(q.Partitions) > 0 || len(q.TopicNames) == 0) {
 			if r.Pending {
 				a.Pending = g.pendingOf(q.Partitions)
 			}
@@ -133,24 +143,54 @@ func (m *Model) getOffsets(r getOffsets) (any, string) {
 	return answer, ""
 }
 
+func (m *Model) withheld(g *group, q groupPartitions) []string {
+	names := map[string]bool{}
+	for at := range g.offsets {
+		t := m.topics[at.TopicID]
+		if !t.kept() {
+			continue
+		}
+		holder := m.topicNamed(t.name)
+		byID := t.deletedAt != live && slices.ContainsFunc(q.Partitions, func(p target) bool { return p.TopicID == t.id })
+		if byID || slices.Contains(q.TopicNames, t.name) && (holder == nil || holder == t) {
+			names[t.name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
 type deleteOffsets struct {
 	groupPartitions
-	Epoch int64 `json:"group_epoch"`
+	Epoch           int64 `json:"group_epoch"`
+	CommittedBefore int64 `json:"committed_before,omitempty"`
+	Generation      int32 `json:"generation,omitempty"`
+	Sequence        int64 `json:"sequence,omitempty"`
 }
 
 func (m *Model) deleteOffsets(r deleteOffsets) (any, string) {
+	if r.CommittedBefore != 0 && m.cfg.FeatureLevel < groupLifetimeLevel {
+		return nil, unsupportedLevel
+	}
 	g := m.groups[r.ID]
 	if len(r.Partitions) > 0 && (g == nil || g.Epoch != r.Epoch) {
 		return plainAnswer{notCoordinator}, ""
 	}
+	problem := noError
 	for _, at := range r.Partitions {
-		if _, known := g.offsets[at]; known || len(g.pendingOf([]target{at})) > 0 {
+		o, known := g.offsets[at]
+		pending := len(g.pendingOf([]target{at})) > 0
+		inUse := pending || o.CommittedAt >= r.CommittedBefore || g.Generation != r.Generation || int64(g.sequence) != r.Sequence
+		switch {
+		case !known && !pending:
+		case r.CommittedBefore != 0 && inUse:
+			problem = invalidRequest
+		default:
 			delete(g.offsets, at)
 			maps.DeleteFunc(g.pending, func(key pendingAt, _ groupOffset) bool { return key.target == at })
 			m.changed = true
 		}
 	}
-	return plainAnswer{noError}, ""
+	return plainAnswer{problem}, ""
 }
 
 type deleteGroup struct {

@@ -10,6 +10,9 @@ import (
 // history.
 const groupsLevel = 4
 
+// groupLifetimeLevel brings if_exists, trashed and committed_before.
+const groupLifetimeLevel = 8
+
 const (
 	notCoordinator       = "NOT_COORDINATOR"
 	groupNotFound        = "GROUP_ID_NOT_FOUND"
@@ -97,6 +100,7 @@ type claimGroup struct {
 	ID          string  `json:"group_id"`
 	Broker      natural `json:"broker_id"`
 	BrokerEpoch int64   `json:"broker_epoch"`
+	IfExists    bool    `json:"if_exists,omitempty"`
 }
 
 type groupsOf[T any] struct {
@@ -112,11 +116,17 @@ type claimedGroup struct {
 }
 
 func (m *Model) claimGroups(r groupsOf[claimGroup]) (any, string) {
+	if m.cfg.FeatureLevel < groupLifetimeLevel && slices.ContainsFunc(r.Groups, func(c claimGroup) bool { return c.IfExists }) {
+		return nil, unsupportedLevel
+	}
 	return groupsOf[claimedGroup]{mapped(r.Groups, m.claim)}, ""
 }
 
 func (m *Model) claim(c claimGroup) claimedGroup {
 	g := m.groups[c.ID]
+	if g == nil && c.IfExists {
+		return claimedGroup{c.ID, groupNotFound, nobody, none, none}
+	}
 	if g == nil || m.serves(g.Broker, g.BrokerEpoch) != noError {
 		if problem := m.serves(int32(c.Broker), c.BrokerEpoch); problem != noError {
 			return claimedGroup{c.ID, problem, nobody, none, none}

@@ -15,8 +15,8 @@ import (
 type seen struct {
 	code  int16
 	epoch int64
-	// sure says that the group exists. Asking for a group's coordinator makes a row for it. So
-	// a row without members may be a mere name; then the group exists if it has offsets.
+	// sure says that the group exists. A row without members may be a mere name, left by a refused
+	// request or an earlier release; then the group exists if it has offsets.
 	sure      bool
 	described kmsg.DescribeGroupsResponseGroup
 	consumer  func(*kmsg.ConsumerGroupDescribeResponseGroup)
@@ -38,7 +38,7 @@ func (c *Coordinator) visit(ctx context.Context, ids []string, look func(g *grou
 		answers := make([]chan seen, len(batch))
 		for i, id := range batch {
 			answers[i] = make(chan seen, 1)
-			c.enter(id, func(g *group, code int16) {
+			c.enter(id, usesGroup, func(g *group, code int16) {
 				if code != 0 {
 					answers[i] <- seen{code: code}
 					return

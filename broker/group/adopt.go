@@ -50,7 +50,7 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 }
 
 // wake has a group be in memory, where the sessions of its members end.
-func (c *Coordinator) wake(id string) { c.enter(id, func(*group, int16) {}) }
+func (c *Coordinator) wake(id string) { c.enter(id, usesGroup, func(*group, int16) {}) }
 
 // listedAtOnce is how many groups are asked for together.
 const listedAtOnce = 1000

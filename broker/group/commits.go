@@ -35,11 +35,11 @@ type Transaction struct {
 	Number       int64
 }
 
-// Commit queues a commit. Commits are carried out in the order of these calls. The returned
+// Commit queues a commit. The commits of a group are carried out in the order of these calls. The returned
 // function waits for the outcome: one error for the whole commit, or one for each offset.
 func (c *Coordinator) Commit(r Commit) (wait func() (code int16, each []int16)) {
 	w := &commit{Commit: r, each: make([]int16, len(r.Offsets)), done: make(chan struct{})}
-	c.enter(r.Group, func(g *group, code int16) {
+	c.enter(r.Group, intent(r.Generation < 0), func(g *group, code int16) {
 		if code == 0 {
 			code = g.checkCommit(&r)
 		}
@@ -77,6 +77,8 @@ func (g *group) checkCommit(r *Commit) int16 {
 			return code
 		case r.Transaction != nil:
 			return kerr.GroupIDNotFound.Code
+		case !r.WithoutEpoch: // members of the consumer protocol expect neither of the others
+			return kerr.UnknownMemberID.Code
 		}
 		return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
 	}
@@ -126,13 +128,12 @@ type part struct {
 	bytes   int
 	request ops.OffsetCommit
 
-	after func() // instead of all that: called when the commits before it are carried out
+	after func() // instead of a commit: called when its group's commits before it are carried out
 }
 
-// commits are those of all groups, in the order in which they came.
+// commits are those of all groups.
 type commits struct {
-	queue    []*part
-	bytes    int
+	commitQueue
 	under    []*part // way
 	running  bool
 	sequence int64 // of the last one that was taken
@@ -156,11 +157,12 @@ const (
 // commit puts a commit into the queue.
 func (g *group) commit(w *commit) {
 	t := g.term
-	if t.commits.bytes > maxQueuedBytes {
+	if !t.commits.admits(g.id) {
 		w.finish(kerr.CoordinatorLoadInProgress.Code) // another try may help, here
 		return
 	}
 	var p *part
+	var parts []*part
 	negative := levelOf(t.plane) >= ops.KafkaLevel
 	for i, o := range w.Offsets {
 		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
@@ -168,10 +170,13 @@ func (g *group) commit(w *commit) {
 		}
 		if p == nil || p.bytes > maxPartBytes || len(p.at) >= min(t.limits.Items, t.limits.AnswerRows) {
 			p = g.newPart(w)
+			parts = append(parts, p)
 		}
 		p.at, p.request.Offsets = append(p.at, i), append(p.request.Offsets, o)
 		p.bytes += 64 + len(o.Metadata)
-		t.commits.bytes += 64 + len(o.Metadata)
+	}
+	for _, p := range parts {
+		t.enqueue(p)
 	}
 	if w.left == 0 {
 		w.finish(0)
@@ -218,23 +223,21 @@ func (g *group) newPart(w *commit) *part {
 		p.bytes += 64 + len(in.ID)
 	}
 	w.left++
-	t.commits.bytes += p.bytes
-	t.enqueue(p)
 	return p
 }
 
 func (t *term) enqueue(p *part) {
-	t.commits.queue = append(t.commits.queue, p)
+	t.commits.push(p)
 	if !t.commits.running {
 		t.commits.running = true
 		t.running.Go(t.commitAll)
 	}
 }
 
-// afterCommits calls do, under the lock, when all commits that were taken have an outcome.
-func (t *term) afterCommits(do func()) {
-	if t.commits.running {
-		t.enqueue(&part{after: do})
+// afterCommits calls do, under the lock, when the group's commits so far have an outcome.
+func (g *group) afterCommits(do func()) {
+	if t := g.term; t.commits.running {
+		t.enqueue(&part{group: g, after: do})
 		t.commits.hasten()
 	} else {
 		do()
@@ -243,12 +246,12 @@ func (t *term) afterCommits(do func()) {
 
 // refuse answers all commits with an error. One that is under way may still be carried out.
 func (c *commits) refuse(code int16) {
-	for _, p := range append(c.under, c.queue...) {
+	for _, p := range append(c.under, c.drain()...) {
 		if p.of != nil {
 			p.of.finish(code)
 		}
 	}
-	c.queue, c.under, c.bytes = nil, nil, 0
+	c.under = nil
 }
 
 // hasten has what waits sent at once.
@@ -293,25 +296,24 @@ func (t *term) nextCommits() []*part {
 	case <-c.hurry: // whoever asked for it is served now
 	default:
 	}
-	for len(c.queue) > 0 {
-		p := c.queue[0]
+	sending := map[string]bool{}
+	for p := c.peek(); p != nil; p = c.peek() {
 		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) || offsets+len(p.at) > t.limits.AnswerRows || len(c.under) >= t.limits.Items
-		if len(c.under) > 0 && (p.after != nil || full) {
+		if len(c.under) > 0 && full || p.after != nil && sending[p.group.id] {
 			break
 		}
-		c.queue = c.queue[1:]
-		c.bytes -= p.bytes
+		c.pop()
 		switch {
 		case p.after != nil:
 			p.after()
 		case p.group.gone:
 			p.of.finish(kerr.NotCoordinator.Code)
 		default:
-			c.under = append(c.under, p)
+			c.under, sending[p.group.id] = append(c.under, p), true
 			size, offsets = size+p.bytes, offsets+len(p.at)
 		}
 	}
-	if len(c.queue) > 0 {
+	if c.peek() != nil {
 		c.hasten() // it did not fit, and has waited
 	}
 	c.running = len(c.under) > 0
@@ -331,11 +333,8 @@ func (t *term) send(batch []*part) (*ops.CommitOffsetsResponse, int16) {
 			return answer, 0
 		}
 		t.config.Logger.Warn("kafka: offset commit failed", "commits", len(batch), "error", err)
-		switch k := kindOf(err); {
-		case k == unknown:
-			return nil, kerr.RequestTimedOut.Code
-		case k == never || t.now().Sub(began) > patience || !t.wait(&pause):
-			return nil, told(k)
+		if kindOf(err) != later || t.now().Sub(began) > patience || !t.wait(&pause) {
+			return nil, told(err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,7 +51,7 @@ func TestCommitOutcomes(t *testing.T) {
 	a.generation = -1
 	require.NoError(t, a.commit(0)())
 	h.plane.failTimes(1, ops.Errorf(ops.OutcomeUnknown, "test"), true)
-	require.Equal(t, kerr.RequestTimedOut, a.commit(1)())
+	require.Equal(t, kerr.CoordinatorNotAvailable, a.commit(1)())
 	require.Len(t, h.plane.sent, 2)
 	require.NoError(t, a.commit(2)())
 	require.Len(t, h.plane.sent, 3)
@@ -116,7 +117,7 @@ func TestCommitBeforeStaticTakeover(t *testing.T) {
 	next := h.static("i")
 	joins := next.join()
 	h.eventually("the join is answered or queued", func() bool {
-		return len(joins) > 0 || look(h, func(g *group) bool { return len(g.term.commits.queue) > 0 })
+		return len(joins) > 0 || look(h, func(g *group) bool { return g.term.commits.peek() != nil })
 	})
 	early := len(joins) > 0
 	close(release)
@@ -233,4 +234,43 @@ func TestTransactionalCommitIsSentAtOnce(t *testing.T) {
 	}()
 	require.Zero(t, receive(t, code))
 	require.Equal(t, "app", h.plane.sent[1].Commits[0].TransactionalID)
+}
+
+// A group that commits in a loop delays only itself, also when it has filled the queue.
+func TestGroupsTakeTurnsToCommit(t *testing.T) {
+	h := newCluster(t)
+	h.plane.claim(1, 7, "busy")
+	require.Equal(t, []int16{0, 0}, h.CoordinatesEach(t.Context(), []string{"g", "busy"}))
+	reached, release := make(chan struct{}, 1000), make(chan struct{})
+	h.plane.fail(func(any) (error, bool) {
+		reached <- struct{}{}
+		<-release
+		return nil, true
+	})
+	large := Commit{Group: "busy", Generation: -1, Offsets: slices.Repeat([]ops.CommittedOffset{{Metadata: strings.Repeat("m", 4096)}}, 300)}
+	h.Commit(large)
+	receive(t, reached)
+	for range maxQueuedBytes >> 20 {
+		h.Commit(large)
+	}
+	code, _ := h.Commit(large)()
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, code)
+
+	quiet := h.Commit(Commit{Group: "g", Generation: -1, Offsets: []ops.CommittedOffset{{TopicID: topic}}})
+	close(release)
+	code, _ = quiet()
+	require.Zero(t, code)
+	h.Leave()
+	require.Equal(t, "g", h.plane.sent[1].Commits[1].GroupID)
+}
+
+// UNKNOWN_SERVER_ERROR would end a consumer that another broker can serve.
+func TestTroubleOfThisBrokerIsRetriable(t *testing.T) {
+	h := newCluster(t)
+	a := h.consumer()
+	h.gather(a)
+	for _, code := range []ops.Code{ops.ClusterReadOnly, ops.NodeCorrupt, ops.Internal} {
+		h.plane.failTimes(1, ops.Errorf(code, "test"), false)
+		require.Equal(t, kerr.CoordinatorNotAvailable, a.commit(1)(), code)
+	}
 }

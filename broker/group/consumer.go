@@ -31,14 +31,19 @@ type consumerGroup struct {
 	classic  int                 // members that speak the classic protocol
 
 	targeting targeting
+	unmatched []string // changed topics that the expressions have yet to be matched against
+	matching  bool
+
+	silenceDue time.Time // when storeSilence is called next; zero: all members were heard
 }
 
 // consumerMember is one member of such a group, of either protocol.
 type consumerMember struct {
 	memberRow
-	number   uint64 // rises with each that joins
-	deadline time.Time
-	revokeBy time.Time // zero unless it was told to give up partitions
+	number      uint64 // rises with each that joins
+	deadline    time.Time
+	silentSince time.Time // zero once this coordinator has heard from it
+	revokeBy    time.Time // zero unless it was told to give up partitions
 	// committed is when it last did.
 	committed time.Time
 
@@ -68,7 +73,7 @@ func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	for _, p := range slices.Concat(m.Assigned, m.Revoking) {
 		c.owners[p.Log()] = m
 	}
-	if c.alive(m); len(m.Revoking) > 0 {
+	if c.startSession(m); len(m.Revoking) > 0 {
 		c.awaitRelease(m)
 	}
 	return m
@@ -90,7 +95,7 @@ func (c *consumerGroup) enrol(m *consumerMember, compiled *pattern) {
 	}
 	if m.Regex != "" && c.patterns[m.Regex] == nil {
 		c.patterns[m.Regex] = compiled
-		c.group.charge(compiled.bytes)
+		c.group.charge(compiled.Bytes())
 	}
 	c.count(m, 1)
 }
@@ -100,7 +105,7 @@ func (c *consumerGroup) withdraw(m *consumerMember) {
 	c.count(m, -1)
 	if p := c.patterns[m.Regex]; p != nil && p.members == 0 {
 		delete(c.patterns, m.Regex)
-		c.group.charge(-p.bytes)
+		c.group.charge(-p.Bytes())
 	}
 	delete(c.static, m.Instance)
 	if delete(c.members, m.ID); len(c.members) == 0 {
@@ -151,11 +156,20 @@ func (c *consumerGroup) raise() {
 
 // alive gives a member a whole session time-out from now on.
 func (c *consumerGroup) alive(m *consumerMember) {
+	m.silentSince, m.LeaderEpoch = time.Time{}, leaderEpochOf(c.group.term.plane)
+	if m.Silent > 0 { // or the next coordinator would cut its session short
+		m.Silent = 0
+		c.save(m, "")
+	}
+	c.startSession(m)
+}
+
+func (c *consumerGroup) startSession(m *consumerMember) {
 	session := c.group.timing.SessionTimeout
 	if m.Classic != nil {
 		session = m.Classic.Session
 	}
-	m.deadline = c.group.term.now().Add(session)
+	m.deadline = c.group.term.now().Add(session - m.Silent)
 	c.group.by(m.deadline)
 }
 
@@ -166,6 +180,9 @@ func (c *consumerGroup) next(latest time.Time) time.Time {
 		if !m.revokeBy.IsZero() {
 			latest = earliest(latest, m.revokeBy)
 		}
+	}
+	if !c.silenceDue.IsZero() {
+		latest = earliest(latest, c.silenceDue)
 	}
 	if c.targeting.wanted && !c.targeting.running {
 		latest = earliest(latest, c.targeting.notBefore)
@@ -187,6 +204,9 @@ func (c *consumerGroup) expire(now time.Time) {
 			continue
 		}
 		c.remove(m, nil)
+	}
+	if due(c.silenceDue, now) {
+		c.storeSilence(now)
 	}
 	c.beginTarget()
 }

@@ -31,8 +31,9 @@ type world struct {
 	topics map[string]store.TopicID
 	names  map[store.TopicID]string
 
-	brokers int
-	writes  atomic.Int64
+	brokers  int
+	writes   atomic.Int64
+	restores atomic.Int32
 	// onWrite stands between the coordinator and put-group.
 	onWrite atomic.Pointer[func(r *ops.PutGroupRequest, send func() error) error]
 	lagging sync.RWMutex // held while the watch brings nothing
@@ -71,6 +72,8 @@ func (p worldPlane) PutGroup(ctx context.Context, r *ops.PutGroupRequest, _ ...a
 	}
 	return answer, err
 }
+
+func (p worldPlane) LeaderEpoch() int32 { return p.w.restores.Load() }
 
 func (w *world) intercept(through func(r *ops.PutGroupRequest, send func() error) error) {
 	if through == nil {

@@ -31,13 +31,15 @@ func (c *Coordinator) ConsumerHeartbeat(ctx context.Context, client Client, who 
 	if !c.ServesConsumerType() {
 		return refusedBeat(kerr.UnsupportedVersion.Code, "group.protocol=consumer requires feature level 7; run cpnode cluster upgrade")
 	}
-	b, refusal := newBeat(client, who, r)
+	b, refusal := newBeat(ctx, client, who, r)
 	if refusal != nil {
 		return refusal
 	}
 	refused := func(code int16) beatResult { return beatResult{response: refusedBeat(code, "")} }
 	for range 3 {
-		result := ask(ctx, c, r.Group, refused, func(g *group, answer chan beatResult) { g.consumerHeartbeat(b, answer) })
+		result := ask(ctx, c, r.Group, intent(r.MemberEpoch == joinEpoch), refused, func(g *group, answer chan beatResult) {
+			g.consumerHeartbeat(b, answer)
+		})
 		if result.response != nil {
 			return result.response
 		}
@@ -95,13 +97,13 @@ func (c *consumerGroup) find(b *beat) (*consumerMember, *beatResponse) {
 	switch joins := b.MemberEpoch == joinEpoch; {
 	case joins && (static == nil || static == m):
 		return m, nil
-	case joins && m == nil && (static.Away || static.Classic != nil): // a classic one does not leave when it stops
+	case joins && m == nil && (static.Away || static.Classic != nil || c.predatesRestore(static)): // a classic one does not leave when it stops
 		return static, nil
 	case joins:
 		return nil, refusedBeat(kerr.UnreleasedInstanceID.Code, "group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)
-	case static != nil && static != m:
+	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, refusedBeat(kerr.FencedInstanceID.Code, "group.instance.id %q now belongs to member %s", static.Instance, static.ID)
-	case m == nil || m.Classic != nil || b.InstanceID != nil && static == nil:
+	case m == nil || m.Classic != nil || b.InstanceID != nil && static != m:
 		return nil, refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch > 0 && !m.accepts(b):
 		return nil, refusedBeat(kerr.FencedMemberEpoch.Code, "the member's epoch is %d, not %d; it must give up its partitions and join again", m.shownEpoch(), b.MemberEpoch)
@@ -172,7 +174,7 @@ func (g *group) admit(wanted *profile, present *memberRow, members int, compiled
 	size, limit := wanted.size(), g.term.maxProfileBytes()
 	more := size - present.profile.size()
 	if compiled != nil && (g.consumer == nil || g.consumer.patterns[wanted.Regex] == nil) {
-		more += compiled.bytes
+		more += compiled.Bytes()
 	}
 	switch most := g.term.config.Consumer.MaxMembers; {
 	case size > limit:
@@ -199,6 +201,7 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 	}
 	was := m.profile
 	c.redefine(m, wanted, compiled)
+	m.Silent = 0 // the caller stores that in one change with a successor's id
 	if m.Away = false; len(m.Revoking) == 0 {
 		m.revokeBy = time.Time{} // a classic predecessor may have been told to join
 	}

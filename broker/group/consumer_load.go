@@ -23,7 +23,10 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 		for _, stored := range page.Members {
 			row, err := decodeRow(stored.MemberID, stored.State)
 			if err == nil && patterns[row.Regex] == nil {
-				patterns[row.Regex], err = compilePattern(row.Regex)
+				patterns[row.Regex], err = compilePattern(t.ctx, row.Regex)
+			}
+			if t.ctx.Err() != nil {
+				return nil, t.ctx.Err()
 			}
 			if err != nil {
 				g.log().Error("kafka: cannot decode a stored member of a consumer group; removing it", "member", stored.MemberID, "error", err)
@@ -54,6 +57,7 @@ func (g *group) beginConsumer(epoch int32, members []loadedMember) {
 			g.record(&change{removed: m.ID}, nil)
 		}
 	}
+	c.awaitMembers()
 	g.record(fence, nil)
 	c.retarget()
 }

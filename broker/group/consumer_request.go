@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"crypto/rand"
 	"strings"
 
@@ -22,7 +23,7 @@ type beat struct {
 	known   map[string]catalog.Entry // topics that were looked up for a change of the group's type
 }
 
-func newBeat(client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) (*beat, *beatResponse) {
+func newBeat(ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) (*beat, *beatResponse) {
 	if problem := checkBeat(r); problem != "" {
 		return nil, refusedBeat(kerr.InvalidRequest.Code, "%s", problem)
 	}
@@ -31,7 +32,10 @@ func newBeat(client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) (
 	}
 	b := &beat{ConsumerGroupHeartbeatRequest: *r, client: client, viewer: who}
 	var err error
-	if b.pattern, err = compilePattern(text(r.SubscribedTopicRegex)); err != nil {
+	if b.pattern, err = compilePattern(ctx, text(r.SubscribedTopicRegex)); err != nil {
+		if ctx.Err() != nil {
+			return nil, refusedBeat(kerr.CoordinatorNotAvailable.Code, "")
+		}
 		return nil, refusedBeat(kerr.InvalidRegularExpression.Code, "the subscription is not a valid RE2 expression: %.300s", err)
 	}
 	if b.MemberID == "" {

@@ -37,6 +37,8 @@ func TestConsumerProtocol(t *testing.T) {
 		"static with other topics": testStaticWithOtherTopics, "partitions of all groups": testPartitionsOfAllGroupsAreBounded,
 		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
 		"lost grant": testLostGrant, "bad joins": testBadJoins, "config": testGroupConfig, "admin": testConsumerAdmin,
+		"silence": testMemberSilence, "slow expression": testSlowExpression, "subscription": testReadSubscription,
+		"static after a restore": testStaticAfterRestore,
 	})
 }
 
@@ -126,16 +128,6 @@ func testBadJoins(t *testing.T, w *world) {
 	require.Equal(t, "Empty", w.describe().State, "a refusal does not change the type")
 }
 
-func TestPatterns(t *testing.T) {
-	p, err := compilePattern(`a|a-.*?|\Qb)`)
-	require.NoError(t, err)
-	for topic, matches := range map[string]bool{"a": true, "a-long": true, "b)": true, "ab": false, "xa": false} {
-		require.Equal(t, matches, p.matches(topic), topic)
-	}
-	_, err = compilePattern(strings.Repeat(`(?i:[B-\x{1E942}])`, maxWideRunes+1))
-	require.ErrorContains(t, err, "beyond ASCII")
-}
-
 func testMemberTimeouts(t *testing.T, w *world) {
 	a, b, c := w.modern("a", "t"), w.modern("b", "t"), w.modern("c", "t")
 	w.settle([]int{4}, a)
@@ -153,6 +145,77 @@ func testMemberTimeouts(t *testing.T, w *world) {
 	w.advance(time.Second)
 	require.Equal(t, kerr.UnknownMemberID, b.step())
 	w.settle([]int{4}, c)
+}
+
+// However often the coordinator changes, a member that is gone is dropped, and one that was late once is not.
+func testMemberSilence(t *testing.T, w *world) {
+	alive, late, gone := w.modern("alive", "t"), w.modern("late", "t"), w.modern("gone", "t")
+	w.topic("t", 6)
+	w.settle([]int{2, 2, 2}, alive, late, gone)
+	serve := func(beating ...*modern) {
+		w.failOver()
+		for range 4 { // 28 of the session's 45 seconds
+			for _, m := range beating {
+				require.NoError(t, m.step())
+			}
+			w.idle()
+			w.advance(7 * time.Second)
+		}
+		w.idle()
+	}
+	serve(alive)
+	require.Len(t, w.describe().Members, 3)
+	require.NoError(t, late.step())
+	serve(alive)
+	require.Equal(t, kerr.UnknownMemberID, gone.step())
+	require.NoError(t, late.step())
+}
+
+// An expression that would take minutes for all topics keeps neither another group nor Leave waiting.
+func testSlowExpression(t *testing.T, w *world) {
+	other := w.modern("other")
+	other.join.SubscribedTopicRegex = new(w.id + "[tu]")
+	w.settle([]int{4}, other)
+	slow := w.modern("slow")
+	slow.join.Group, slow.join.SubscribedTopicRegex = w.id+"slow", new(strings.Repeat("(?:.?){1000}", 12)+"!")
+	claim := ops.ClaimGroup{GroupID: slow.join.Group, BrokerID: w.current().brokerID, BrokerEpoch: w.current().brokerEpoch}
+	_, err := w.ClaimGroups(t.Context(), &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{claim}})
+	require.NoError(t, err)
+	require.NoError(t, slow.step())
+	var many ops.WatchEvent
+	for i := range maxUnmatched {
+		many.Topics = append(many.Topics, ops.TopicInfo{TopicID: store.TopicID{0xff, byte(i), byte(i >> 8)}, TopicName: fmt.Sprintf("%0249d", i),
+			Partitions: 1, DeletedAt: -1})
+	}
+	w.Apply(&many)
+	w.eventually("the topics are being matched", func() bool { return len(w.catalog.Changed()) == 0 })
+	w.topic("u", 1)
+	w.settle([]int{5}, other)
+	w.Leave()
+}
+
+func testReadSubscription(t *testing.T, w *world) {
+	has := func() (topics []string) {
+		s, err := ReadSubscription(t.Context(), w.Embedded, w.id)
+		require.NoError(t, err)
+		if s == nil {
+			return []string{"any"}
+		}
+		for _, topic := range []string{"t", "matched", "dropped"} {
+			if subscribed, _ := s.Has(t.Context(), w.id+topic); subscribed {
+				topics = append(topics, topic)
+			}
+		}
+		return topics
+	}
+	require.Equal(t, []string{"any"}, has())
+	classic := w.legacy(false, 4)
+	w.settle([]int{4}, classic)
+	require.Equal(t, []string{"t"}, has())
+	m := w.modern("m")
+	m.join.SubscribedTopicRegex = new(w.id + "mat.*")
+	w.settle([]int{4, 0}, classic, m)
+	require.Equal(t, []string{"t", "matched"}, has())
 }
 
 func testStaticTakeOver(t *testing.T, w *world) {
@@ -333,7 +396,7 @@ func testBadHeartbeats(t *testing.T, w *world) {
 	w.config.Consumer.MaxMembers = 1
 	w.failOver()
 	a := w.modern("a", "t")
-	require.Equal(t, kerr.GroupIDNotFound, a.send(a.bare(1)))
+	require.Equal(t, kerr.UnknownMemberID, a.send(a.bare(1)))
 	type request = kmsg.ConsumerGroupHeartbeatRequest
 	bad := func(want *kerr.Error, says string, change func(*request)) {
 		t.Helper()

@@ -51,7 +51,9 @@ func (g *group) toConsumerType(b *beat) beatResult {
 
 func (g *group) checkConversion(b *beat) *beatResponse {
 	switch {
-	case b.MemberEpoch != joinEpoch && g.storing.sequence != 0: // it was the last member of its protocol, and must join again
+	case b.MemberEpoch > joinEpoch, b.MemberEpoch < joinEpoch && g.storing.sequence != 0:
+		// It was the last member of its protocol, or its group is younger than a restored state. This has it join again,
+		// whereas Kafka's GROUP_ID_NOT_FOUND is fatal.
 		return refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch != joinEpoch:
 		return refusedBeat(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")

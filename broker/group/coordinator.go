@@ -49,6 +49,8 @@ type Config struct {
 	Consumer ConsumerConfig
 	// Permissions may be nil: a regular expression then matches any topic.
 	Permissions Permissions
+	// Placement may be nil: only groups whose row names this broker are then served.
+	Placement Placement
 
 	// Clock is what time-outs are measured by; nil is the real one.
 	Clock clockwork.Clock
@@ -198,9 +200,14 @@ func (c *Coordinator) current() *term {
 	return c.term
 }
 
+// intent says whether a request creates its group.
+type intent bool
+
+const usesGroup, createsGroup intent = false, true
+
 // enter calls do with a group, under the lock, once it is loaded. If this broker can do nothing
 // for the group, do gets an error code instead.
-func (c *Coordinator) enter(id string, do func(g *group, code int16)) {
+func (c *Coordinator) enter(id string, to intent, do func(g *group, code int16)) {
 	t := c.current()
 	switch {
 	case !ValidID(id):
@@ -208,11 +215,11 @@ func (c *Coordinator) enter(id string, do func(g *group, code int16)) {
 	case t == nil:
 		do(nil, kerr.NotCoordinator.Code)
 	default:
-		t.enter(id, do)
+		t.enter(id, to, do)
 	}
 }
 
-func (t *term) enter(id string, do func(g *group, code int16)) {
+func (t *term) enter(id string, to intent, do func(g *group, code int16)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.over {
@@ -231,7 +238,7 @@ func (t *term) enter(id string, do func(g *group, code int16)) {
 	case len(g.parked) >= maxParked:
 		do(nil, kerr.CoordinatorNotAvailable.Code)
 	default:
-		g.parked = append(g.parked, do)
+		g.parked, g.wanted = append(g.parked, do), g.wanted || to == createsGroup
 	}
 }
 
@@ -243,7 +250,7 @@ func (t *term) now() time.Time { return t.config.Clock.Now() }
 // Coordinates returns 0 if this broker coordinates the group, or else the error code that makes a
 // client look for the one that does.
 func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
-	return ask(ctx, c, id, func(code int16) int16 { return code }, func(_ *group, answer chan int16) { answer <- 0 })
+	return ask(ctx, c, id, usesGroup, func(code int16) int16 { return code }, func(_ *group, answer chan int16) { answer <- 0 })
 }
 
 // CoordinatesEach is Coordinates for many groups, which are loaded together.
@@ -256,9 +263,9 @@ func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16
 }
 
 // ask enters a group, and waits for the one answer that do gives, at once or later.
-func ask[R any](ctx context.Context, c *Coordinator, id string, refused func(code int16) R, do func(g *group, answer chan R)) R {
+func ask[R any](ctx context.Context, c *Coordinator, id string, to intent, refused func(code int16) R, do func(g *group, answer chan R)) R {
 	answer := make(chan R, 1)
-	c.enter(id, func(g *group, code int16) {
+	c.enter(id, to, func(g *group, code int16) {
 		if code != 0 {
 			answer <- refused(code)
 			return

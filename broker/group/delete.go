@@ -61,10 +61,7 @@ var groupErrors = map[ops.Code]int16{
 // notDone is what clients are told when an administrator's write got no answer.
 func (c *Coordinator) notDone(what string, err error) int16 {
 	c.config.Logger.Warn("kafka: an admin request failed, or its outcome is unknown", "request", what, "error", err)
-	if k := kindOf(err); k != unknown {
-		return told(k)
-	}
-	return kerr.RequestTimedOut.Code
+	return told(err)
 }
 
 // forget drops a group that is deleted, or that another broker coordinates. Members that have
@@ -114,7 +111,11 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 	if s.code != 0 {
 		return s.code, make([]int16, len(offsets)) // when ctx has ended, the other may be written to
 	}
-	_, err := split.Each(unmatched(offsets, each, patterns), c.limits.Items, func(_ int, batch []ops.LogRef) error {
+	logs, err := unmatched(ctx, offsets, each, patterns)
+	if err != nil {
+		return kerr.CoordinatorNotAvailable.Code, each
+	}
+	_, err = split.Each(logs, c.limits.Items, func(_ int, batch []ops.LogRef) error {
 		answer, err := c.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.epoch, Partitions: batch})
 		if err == nil {
 			s.code = cmp.Or(s.code, groupErrors[answer.Error])
@@ -132,14 +133,16 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 
 // unmatched refuses the offsets of topics that an expression matches, and returns the partitions that are not refused.
 // An expression can be slow, so this runs outside the lock that all groups share.
-func unmatched(offsets []Offset, codes []int16, patterns []*pattern) (logs []ops.LogRef) {
+func unmatched(ctx context.Context, offsets []Offset, codes []int16, patterns []*pattern) (logs []ops.LogRef, err error) {
 	matched := map[string]bool{}
 	for i, o := range offsets {
 		if codes[i] != 0 {
 			continue
 		}
 		if _, known := matched[o.Topic]; !known {
-			matched[o.Topic] = slices.ContainsFunc(patterns, func(p *pattern) bool { return p.matches(o.Topic) })
+			if matched[o.Topic], err = matchesAny(ctx, patterns, o.Topic); err != nil {
+				return nil, err
+			}
 		}
 		if matched[o.Topic] {
 			codes[i] = kerr.GroupSubscribedToTopic.Code
@@ -147,7 +150,7 @@ func unmatched(offsets []Offset, codes []int16, patterns []*pattern) (logs []ops
 			logs = append(logs, o.LogRef)
 		}
 	}
-	return logs
+	return logs, nil
 }
 
 // consumerProtocol is the type of groups whose members say which topics they read.

@@ -5,12 +5,12 @@
 // For groups of both types:
 //
 //	coordinator.go  Coordinator: from Serve to Leave this broker coordinates groups
-//	load.go         a group comes from the control plane when it is first asked for
+//	load.go         a group comes from the control plane when it is first asked for; create.go: if it has no row
 //	store.go        how a group is stored
-//	commits.go      offsets, in the order in which they came
+//	commits.go      offsets; commit_queue.go: in which order; subscription.go: which are in use
 //	admin.go        DescribeGroups; list.go, delete.go and inspect.go serve administrators too
 //	adopt.go        groups that have members and no coordinator
-//	alarms.go       time-outs
+//	alarms.go       time-outs; silence.go: across coordinators; restore.go: static members after a restore
 //
 // For classic groups:
 //

@@ -51,38 +51,51 @@ func (t *term) followTopics() {
 			seen = t.config.Permissions.Version()
 		}
 		if names, unknown := t.catalog.Changes(); len(names) > 0 || unknown || seen != before {
-			t.retargetMatching(t.retargetNaming(names, unknown, seen != before), names)
+			t.topicsChanged(names, unknown, seen != before)
 		}
 	}
 }
 
-// retargetNaming takes care of the groups that need no expression matched, and returns those of the others.
-func (t *term) retargetNaming(names []string, unknown, permissions bool) map[*consumerGroup][]*pattern {
+// topicsChanged has the targets computed again that may depend on these topics.
+func (t *term) topicsChanged(names []string, unknown, permissions bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	matching := map[*consumerGroup][]*pattern{}
 	for _, c := range t.consumers {
 		switch {
 		case unknown, permissions && len(c.patterns) > 0, slices.ContainsFunc(names, func(name string) bool { return c.topics[name] > 0 }):
 			c.retarget()
-		case len(c.patterns) > 0:
-			matching[c] = slices.Collect(maps.Values(c.patterns))
+		case len(c.patterns) == 0:
+		case len(c.unmatched)+len(names) > maxUnmatched:
+			c.retarget()
+		default:
+			if c.unmatched = append(c.unmatched, names...); !c.matching {
+				c.matching = true
+				t.running.Go(c.matchChanged)
+			}
 		}
 	}
-	return matching
 }
 
-func (t *term) retargetMatching(groups map[*consumerGroup][]*pattern, names []string) {
-	maps.DeleteFunc(groups, func(_ *consumerGroup, patterns []*pattern) bool {
-		return !slices.ContainsFunc(patterns, func(p *pattern) bool { return slices.ContainsFunc(names, p.matches) })
-	})
+// maxUnmatched names wait for a group's expressions.
+const maxUnmatched = 1000
+
+// matchChanged has the target computed again if an expression matches a changed topic. Each group does this in its own
+// goroutine, so that a slow expression delays no other.
+func (c *consumerGroup) matchChanged() {
+	t := c.group.term
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for c := range groups {
-		if t.consumers[c.group] == c {
+	for len(c.unmatched) > 0 {
+		names, patterns := c.unmatched, slices.Collect(maps.Values(c.patterns))
+		c.unmatched = nil
+		t.mu.Unlock()
+		matches, _ := matchesAny(t.ctx, patterns, names...) // it fails only when the term has ended
+		t.mu.Lock()
+		if matches && t.consumers[c.group] == c {
 			c.retarget()
 		}
 	}
+	c.matching = false
 }
 
 func (t *term) followConfigs() {

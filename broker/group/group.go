@@ -37,6 +37,7 @@ type group struct {
 	gone      bool // dropped: nothing changes it any more
 	kept      bool // it has a stored state, or offsets
 	begun     bool // a client has asked to join it or to commit to it, which creates a group in Kafka
+	wanted    bool // a parked request creates it, if it has no row
 	parked    []func(*group, int16)
 	used      time.Time
 	committed time.Time // when somebody who is no member last did
@@ -70,6 +71,8 @@ type group struct {
 
 	silenceDue    time.Time // when storeSilence is called next; zero: all members were heard
 	silenceStored bool      // the stored state has a silent member
+
+	storedLeaderEpoch int32 // of the state that was loaded
 
 	storing storing
 	alarm   alarm
@@ -144,9 +147,9 @@ func (g *group) drop(code int16) {
 // that has that id now.
 func (g *group) check(id string, instance *string) int16 {
 	if instance != nil {
-		if known, ok := g.static[*instance]; ok && known != id {
+		if known, ok := g.static[*instance]; ok && known != id && !g.predatesRestore(g.members[known]) {
 			return kerr.FencedInstanceID.Code
-		} else if !ok {
+		} else if !ok || known != id {
 			return kerr.UnknownMemberID.Code
 		}
 	}

@@ -38,7 +38,9 @@ func (c *Coordinator) Join(ctx context.Context, client Client, r *kmsg.JoinGroup
 			protocols = append(protocols, protocol{p.Name, bytes.Clone(p.Metadata)}) // the request's bytes are not kept
 		}
 	}
-	return ask(ctx, c, r.Group, refused, func(g *group, answer chan *kmsg.JoinGroupResponse) { g.join(&joining{r, client, protocols, answer}) })
+	return ask(ctx, c, r.Group, intent(r.MemberID == ""), refused, func(g *group, answer chan *kmsg.JoinGroupResponse) {
+		g.join(&joining{r, client, protocols, answer})
+	})
 }
 
 // checkJoin is what can be said of a request without its group.
@@ -264,7 +266,7 @@ func (g *group) joinStatic(j *joining) {
 		g.tryEndJoin()
 	case g.phase == stable && g.vote() == g.protocol && g.storing.doubt != g.generation:
 		// As after a rebalance, the new owner must find the offsets that the old one was allowed to commit.
-		g.store(func(code int16) { g.term.afterCommits(func() { g.answerStatic(m, j, led, code) }) })
+		g.store(func(code int16) { g.afterCommits(func() { g.answerStatic(m, j, led, code) }) })
 	default:
 		g.rebalance("static member " + *m.instance + " rejoined; client reason: " + j.reason())
 	}

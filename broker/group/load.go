@@ -38,16 +38,23 @@ func (t *term) loadAll() {
 			ids[i] = g.id
 		}
 		var reading errgroup.Group
+		var unstored []*group
 		reading.SetLimit(membersReadAtOnce)
 		done, err := t.describeRows(t.ctx, ids, func(i int, row *ops.DescribedGroup) {
-			if row.Sequence == 0 || row.Type != "" && row.Members == 0 {
+			switch {
+			case row.Error == ops.GroupIDNotFound && t.config.Placement != nil:
+				unstored = append(unstored, batch[i])
+			case row.Sequence == 0 || row.Type != "" && row.Members == 0:
 				t.loaded(batch[i], row, nil)
-				return
+			default:
+				reading.Go(func() error { t.loadMembers(batch[i], row); return nil })
 			}
-			reading.Go(func() error { t.loadMembers(batch[i], row); return nil })
 		})
 		if _ = reading.Wait(); err != nil {
 			t.notLoaded(batch[done:], err)
+		}
+		if len(unstored) > 0 {
+			t.create(t.serveUnstored(unstored))
 		}
 	}
 }
@@ -118,6 +125,10 @@ func (g *group) begin(d *ops.DescribedGroup, members []loadedMember) {
 		}
 	}
 	g.by(g.next())
+	g.serveParked()
+}
+
+func (g *group) serveParked() {
 	parked := g.parked
 	g.parked = nil
 	for _, do := range parked {

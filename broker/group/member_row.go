@@ -21,6 +21,10 @@ type memberRow struct {
 	Assigned      partition.Set
 	Revoking      partition.Set // it must give these up, and still holds them
 	Away          bool          // a static member that has left: its partitions wait for its successor
+	// Silent is for how long coordinators have served without hearing from it.
+	Silent time.Duration
+	// LeaderEpoch is the cluster's when the member was last heard. A restore raises it.
+	LeaderEpoch int32
 }
 
 // profile is who a member is, and what it asks for.
@@ -94,18 +98,22 @@ type storedRow struct {
 	SessionMs           int32
 	Protocols           []string // none for a member of the consumer protocol
 	SubscriptionVersion int16
+
+	SilentMs, LeaderEpoch int32
 }
 
 // DecodeMsgpack takes an array with more or fewer fields.
 func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
 	return decodeFields(d, []any{&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned, &s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
-		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost, &s.SessionMs, &s.Protocols, &s.SubscriptionVersion})
+		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost, &s.SessionMs, &s.Protocols, &s.SubscriptionVersion,
+		&s.SilentMs, &s.LeaderEpoch})
 }
 
 func (r *memberRow) encode() []byte {
 	s := &storedRow{Version: stateVersion, Epoch: r.Epoch, PreviousEpoch: r.PreviousEpoch, Assigned: r.Assigned.Encode(r.Epoch), Revoking: r.Revoking.Encode(r.Epoch), Away: r.Away,
 		Instance: r.Instance, Rack: r.Rack, ClientID: r.Client.ID, ClientHost: r.Client.Host, RebalanceMs: int32(r.Rebalance.Milliseconds()),
-		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name, ViewerHost: r.Viewer.Host}
+		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name, ViewerHost: r.Viewer.Host,
+		SilentMs: int32(r.Silent.Milliseconds()), LeaderEpoch: r.LeaderEpoch}
 	if c := r.Classic; c != nil {
 		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
 	}
@@ -119,6 +127,7 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 	}
 	r := memberRow{Epoch: s.Epoch, PreviousEpoch: s.PreviousEpoch, Away: s.Away, profile: profile{ID: id, Instance: s.Instance, Rack: s.Rack, Client: Client{s.ClientID, s.ClientHost},
 		Rebalance: millis(s.RebalanceMs), Topics: s.Topics, Regex: s.Regex, Assignor: s.Assignor, Viewer: Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost}}}
+	r.Silent, r.LeaderEpoch = millis(s.SilentMs), s.LeaderEpoch
 	if len(s.Protocols) > 0 {
 		r.Classic = &classicProfile{millis(s.SessionMs), s.Protocols, s.SubscriptionVersion}
 	}

@@ -12,7 +12,9 @@ func (c *Coordinator) Heartbeat(ctx context.Context, r *kmsg.HeartbeatRequest) *
 	if r.Group == "" {
 		return heartbeatAnswer(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, heartbeatAnswer, func(g *group, answer chan *kmsg.HeartbeatResponse) { answer <- heartbeatAnswer(g.heartbeat(r)) })
+	return ask(ctx, c, r.Group, usesGroup, heartbeatAnswer, func(g *group, answer chan *kmsg.HeartbeatResponse) {
+		answer <- heartbeatAnswer(g.heartbeat(r))
+	})
 }
 
 func heartbeatAnswer(code int16) *kmsg.HeartbeatResponse {
@@ -44,7 +46,7 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, r *kmsg.LeaveGroupRequest)
 	if r.Group == "" {
 		return refused(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, refused, func(g *group, answer chan *kmsg.LeaveGroupResponse) { answer <- g.leave(r) })
+	return ask(ctx, c, r.Group, usesGroup, refused, func(g *group, answer chan *kmsg.LeaveGroupResponse) { answer <- g.leave(r) })
 }
 
 func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {

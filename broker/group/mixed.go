@@ -113,9 +113,9 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subs
 func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMember, int16) {
 	m, static := c.members[id], c.static[text(instance)]
 	switch {
-	case static != nil && static != m:
+	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, kerr.FencedInstanceID.Code
-	case m == nil || m.Classic == nil || text(instance) != "" && static == nil:
+	case m == nil || m.Classic == nil || text(instance) != "" && static != m:
 		return nil, kerr.UnknownMemberID.Code
 	}
 	return m, 0

@@ -1,11 +1,10 @@
 package group
 
 import (
-	"fmt"
-	"regexp"
-	"regexp/syntax"
+	"context"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/expression"
 )
 
 // Viewer is the user of a member, whose permissions decide which topics its regular expression matches.
@@ -24,54 +23,30 @@ type Permissions interface {
 
 // pattern is a regular expression that members subscribe by.
 type pattern struct {
-	matcher *regexp.Regexp
-	bytes   int // about what it takes in memory
+	*expression.Expression
 	members int
 }
 
-// maxInstructions bounds an expression: a short one with counted repetitions can compile to a hundred megabytes.
-const maxInstructions, instructionBytes = 50_000, 48
-
-// wideRunes can end a range of a hundred thousand characters, whose case the parser folds one by one.
-var wideRunes = regexp.MustCompile(`[^[:ascii:]]|\\x\{|\\[pP]`)
-
-const maxWideRunes = 32
-
 // compilePattern returns nil for the empty expression, with which a member ends such a subscription.
-func compilePattern(expression string) (*pattern, error) {
-	if expression == "" {
+func compilePattern(ctx context.Context, text string) (*pattern, error) {
+	if text == "" {
 		return nil, nil
 	}
-	if len(wideRunes.FindAllStringIndex(expression, maxWideRunes+1)) > maxWideRunes {
-		return nil, fmt.Errorf("it has more than %d characters or classes beyond ASCII, which no topic name has", maxWideRunes)
-	}
-	parsed, err := syntax.Parse(expression, syntax.Perl)
+	compiled, err := expression.Compile(ctx, text)
 	if err != nil {
 		return nil, err
 	}
-	size := instructions(parsed)
-	if size > maxInstructions {
-		return nil, fmt.Errorf("it compiles to more than %d instructions", maxInstructions)
-	}
-	// Without anchors, because the client's text could quote what follows it.
-	matcher, err := regexp.Compile(expression)
-	if err != nil {
-		return nil, err
-	}
-	matcher.Longest()
-	return &pattern{matcher: matcher, bytes: size * instructionBytes}, nil
+	return &pattern{Expression: compiled}, nil
 }
 
-// matches reports whether the expression matches the whole name.
-func (p *pattern) matches(topic string) bool {
-	at := p.matcher.FindStringIndex(topic)
-	return at != nil && at[0] == 0 && at[1] == len(topic)
-}
-
-func instructions(r *syntax.Regexp) int {
-	n := 1 + len(r.Rune)
-	for _, sub := range r.Sub {
-		n += instructions(sub)
+// matchesAny reports whether an expression matches one of the topics. It may be slow, so it must not run under the lock.
+func matchesAny(ctx context.Context, patterns []*pattern, topics ...string) (bool, error) {
+	for _, p := range patterns {
+		for _, topic := range topics {
+			if matches, err := p.Matches(ctx, topic); matches || err != nil {
+				return matches, err
+			}
+		}
 	}
-	return n * max(1, r.Min, r.Max)
+	return false, nil
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cpnode/cpnode/api"
@@ -19,10 +20,11 @@ type plane struct {
 	rows   map[string]*row
 	// before is called without the lock; an error is the call's, and done says whether the call is
 	// carried out all the same.
-	before func(request any) (err error, done bool)
-	puts   []*ops.PutGroupRequest
-	sent   []*ops.CommitOffsetsRequest
-	level  uint64
+	before   func(request any) (err error, done bool)
+	puts     []*ops.PutGroupRequest
+	sent     []*ops.CommitOffsetsRequest
+	level    uint64
+	restores atomic.Int32
 }
 
 type row struct {
@@ -42,6 +44,7 @@ func newPlane(t testing.TB) *plane {
 }
 
 func (p *plane) FeatureLevel() uint64   { return p.level }
+func (p *plane) LeaderEpoch() int32     { return p.restores.Load() }
 func (p *plane) Settings() ops.Settings { return ops.DefaultSettings() }
 
 // claim makes a broker the coordinator of groups.

@@ -80,14 +80,21 @@ func (r *resolver) matched(ctx context.Context, p *pattern) ([]catalog.Entry, er
 		return found, nil
 	}
 	all, err := r.catalog.All(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var found []catalog.Entry
-	for _, e := range all {
-		if p.matches(e.Name) {
+	for _, e := range r.updated(slices.Clone(all), func(string) bool { return true }) {
+		matches, err := p.Matches(ctx, e.Name)
+		if err != nil {
+			return nil, err
+		}
+		if matches {
 			found = append(found, e)
 		}
 	}
-	r.matches[p] = r.updated(found, p.matches)
-	return r.matches[p], err
+	r.matches[p] = found
+	return found, nil
 }
 
 // updated puts the newer topics that are wanted in the place of the catalog's.

@@ -47,3 +47,30 @@ func (g *group) storeSilence(now time.Time) {
 		g.silenceDue = now.Add(silenceInterval)
 	}
 }
+
+// memberSilenceInterval is longer than silenceInterval, because each silent member of a consumer-type group is a row.
+const memberSilenceInterval = 5 * time.Second
+
+// awaitMembers starts to count the silence of the members that were loaded.
+func (c *consumerGroup) awaitMembers() {
+	now := c.group.term.now()
+	c.silenceDue = now.Add(c.group.timing.HeartbeatInterval + silenceInterval) // a healthy member has come by then
+	for _, m := range c.members {
+		m.silentSince = now.Add(-m.Silent)
+	}
+}
+
+// storeSilence stores the members that are not heard from, unless earlier changes still wait.
+func (c *consumerGroup) storeSilence(now time.Time) {
+	c.silenceDue = time.Time{}
+	busy := len(c.group.storing.changes) > 0
+	for _, m := range c.members {
+		if m.silentSince.IsZero() {
+			continue
+		}
+		if c.silenceDue = now.Add(memberSilenceInterval); !busy {
+			m.Silent = now.Sub(m.silentSince)
+			c.save(m, "")
+		}
+	}
+}

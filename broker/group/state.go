@@ -29,6 +29,8 @@ type storedGroup struct {
 	SilentMs []int64
 	// Epochs has, by member, the epoch that it had when the group became classic again, or 0; empty: all are 0.
 	Epochs []int32
+	// LeaderEpoch is the cluster's, which a restore raises.
+	LeaderEpoch int32
 }
 
 type storedMember struct {
@@ -45,7 +47,8 @@ type storedMember struct {
 // A stored value is an array of its fields, in the order in which they are declared.
 
 func (s *storedGroup) fields() []any {
-	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs, &s.Epochs}
+	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs, &s.Epochs,
+		&s.LeaderEpoch}
 }
 
 func (m *storedMember) fields() []any {
@@ -64,11 +67,13 @@ func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFi
 func (s *storedGroup) EncodeMsgpack(e *msgpack.Encoder) error {
 	fields := s.fields()
 	switch {
+	case s.LeaderEpoch > 0:
 	case len(s.Epochs) > 0:
-	case s.Outline || len(s.SilentMs) > 0:
 		fields = fields[:len(fields)-1]
+	case s.Outline || len(s.SilentMs) > 0:
+		fields = fields[:len(fields)-2]
 	default:
-		fields = fields[:len(fields)-3]
+		fields = fields[:len(fields)-4]
 	}
 	return e.Encode(fields)
 }
@@ -89,7 +94,7 @@ func decodeFields(dec *msgpack.Decoder, fields []any) error {
 // state is how the group stands.
 func (g *group) state() *storedGroup {
 	s := &storedGroup{Version: stateVersion, Generation: g.generation, Reserved: g.given + ahead, Protocol: g.protocol, Leader: g.leader,
-		Rebalancing: g.phase == preparing || g.phase == completing && !g.assigned}
+		Rebalancing: g.phase == preparing || g.phase == completing && !g.assigned, LeaderEpoch: g.leaderEpoch()}
 	for _, m := range g.sorted() {
 		if m.isNew && g.phase == preparing && !g.reserving {
 			continue // others have yet to join: if this coordinator goes, it joins the next one as a new member
@@ -112,6 +117,7 @@ func (g *group) state() *storedGroup {
 // earlier coordinators waited for them in vain.
 func (g *group) restore(s *storedGroup) {
 	g.generation, g.given, g.protocol, g.leader = s.Generation, max(s.Generation, s.Reserved), s.Protocol, s.Leader
+	g.storedLeaderEpoch = s.LeaderEpoch
 	for i, each := range s.Members {
 		g.term.members++
 		m := &member{id: each.ID, number: g.term.members, instance: each.Instance, client: Client{each.ClientID, each.ClientHost},

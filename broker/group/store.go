@@ -123,7 +123,7 @@ func (t *term) nextStored(g *group) (s *stored) {
 	case len(w.changes) > 0:
 		s = g.takeChanges()
 		s.ready = make(chan struct{})
-		t.afterCommits(func() { close(s.ready) })
+		g.afterCommits(func() { close(s.ready) })
 	default:
 		w.running = false
 		return nil
@@ -146,7 +146,7 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 	case err != nil:
 		g.log().Warn("kafka: cannot store the state of a consumer group", "error", err)
 		kind := kindOf(err)
-		if code = told(kind); s.request.Sequence != 0 {
+		if code = told(err); s.request.Sequence != 0 {
 			g.drop(code) // its members go on from what is stored
 			s.changes, g.storing.changes = append(s.changes, g.storing.changes...), nil
 			break
@@ -190,9 +190,10 @@ func kindOf(err error) kind {
 	return never
 }
 
-// told is the error code that clients get for it.
-func told(k kind) int16 {
-	if k == never {
+// told is the error code that clients get for an error of the control plane. All of them retry after
+// COORDINATOR_NOT_AVAILABLE, and UNKNOWN_SERVER_ERROR ends a consumer: that is only for what no broker could store.
+func told(err error) int16 {
+	if ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge) {
 		return kerr.UnknownServerError.Code
 	}
 	return kerr.CoordinatorNotAvailable.Code

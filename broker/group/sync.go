@@ -13,7 +13,7 @@ func (c *Coordinator) Sync(ctx context.Context, r *kmsg.SyncGroupRequest) *kmsg.
 	if r.Group == "" {
 		return refusedSync(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, refusedSync, func(g *group, answer chan *kmsg.SyncGroupResponse) { g.sync(r, answer) })
+	return ask(ctx, c, r.Group, usesGroup, refusedSync, func(g *group, answer chan *kmsg.SyncGroupResponse) { g.sync(r, answer) })
 }
 
 func refusedSync(code int16) *kmsg.SyncGroupResponse {
@@ -82,7 +82,7 @@ func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 	g.assigned = true
 	generation := g.generation
 	outdated := func() bool { return g.gone || g.phase != completing || g.generation != generation } // a new rebalance has begun
-	g.term.afterCommits(func() {
+	g.afterCommits(func() {
 		if outdated() {
 			return
 		}

@@ -280,7 +280,7 @@ func (h *cluster) answer(r kmsg.Request) kmsg.Response {
 }
 
 func (h *cluster) commitAnswer(r *kmsg.OffsetCommitRequest) kmsg.Response {
-	c := Commit{Group: r.Group, Member: r.MemberID, Generation: r.Generation}
+	c := Commit{WithoutEpoch: r.Version < 9, Group: r.Group, Member: r.MemberID, Generation: r.Generation}
 	asked := r.Topics[0]
 	o := ops.CommittedOffset{TopicID: topic, Partition: asked.Partitions[0].Partition, Offset: asked.Partitions[0].Offset, LeaderEpoch: -1}
 	if asked.Partitions[0].Metadata != nil {

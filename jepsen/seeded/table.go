@@ -258,8 +258,8 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"r.uses != nil && !slices", "r.uses == nil || !slices", groups("churn", grouped.TwoOwners)},
 	{"groups: late write applied", "ops/put_group.go",
 		"r.Follows != g.Sequence || ", "", groups("late-writes", grouped.NeedlessMove)},
-	{"groups: expression not anchored", "broker/group/pattern.go",
-		" && at[1] == len(topic)", "", groups("churn", grouped.NotSubscribed)},
+	{"groups: expression not anchored", "broker/internal/expression/expression.go",
+		"`)$`", "`)`", groups("churn", grouped.NotSubscribed)},
 	{"groups: classic holdings forgotten at conversion", "broker/group/convert.go",
 		"		c.add(row, nil).unstored", "		row.Assigned, row.Revoking = nil, nil\n		c.add(row, nil).unstored",
 		groups("convert,convert,convert,convert,convert", grouped.TwoOwners)}, // one conversion does not always show it

@@ -16,6 +16,8 @@ var meant = []*regexp.Regexp{
 	// A broker's configs are read-only, and their source is the node's configuration.
 	regexp.MustCompile(`^DescribeConfigs.Resources\[BROKER self\].*\.(ReadOnly|Source):`),
 	regexp.MustCompile(`Configs\[min\.insync\.replicas\]\.Source: cpnode "(5|DEFAULT_CONFIG)"`),
+	// A member of a group that no longer exists is told to join again.
+	regexp.MustCompile(`^(ConsumerGroupHeartbeat|OffsetCommit).*ErrorCode: cpnode "UNKNOWN_MEMBER_ID", Kafka "GROUP_ID_NOT_FOUND"`),
 	// What has no meaning here is refused with a reason.
 	regexp.MustCompile(`^(UpdateFeatures|UnregisterBroker).*ErrorCode: cpnode "INVALID_REQUEST"`),
 }

@@ -1,0 +1,67 @@
+package group
+
+// commitQueue has the commits that wait. Those of a group keep their order, and the groups take turns, one part each: a
+// group that commits in a loop delays only itself.
+type commitQueue struct {
+	backlogs map[string]*backlog // by the group's id, because a group may be loaded again while its commits wait
+	turns    []*backlog
+	bytes    int
+}
+
+// backlog is never empty.
+type backlog struct {
+	parts []*part
+	bytes int
+}
+
+// reservedBytes beyond maxQueuedBytes are for the groups that have not filled the queue.
+const reservedBytes = 32 << 20
+
+func (q *commitQueue) admits(group string) bool {
+	if b := q.backlogs[group]; b != nil && b.bytes > maxPartBytes {
+		return q.bytes <= maxQueuedBytes
+	}
+	return q.bytes <= maxQueuedBytes+reservedBytes
+}
+
+func (q *commitQueue) push(p *part) {
+	if q.backlogs == nil {
+		q.backlogs = map[string]*backlog{}
+	}
+	b := q.backlogs[p.group.id]
+	if b == nil {
+		b = &backlog{}
+		q.backlogs[p.group.id], q.turns = b, append(q.turns, b)
+	}
+	b.parts, b.bytes, q.bytes = append(b.parts, p), b.bytes+p.bytes, q.bytes+p.bytes
+}
+
+// peek returns the part whose turn it is; nil if none waits.
+func (q *commitQueue) peek() *part {
+	if len(q.turns) == 0 {
+		return nil
+	}
+	return q.turns[0].parts[0]
+}
+
+// pop removes that part, and gives the turn to the next group.
+func (q *commitQueue) pop() *part {
+	b := q.turns[0]
+	p := b.parts[0]
+	q.turns[0], b.parts[0] = nil, nil
+	q.turns, b.parts = q.turns[1:], b.parts[1:]
+	b.bytes, q.bytes = b.bytes-p.bytes, q.bytes-p.bytes
+	if len(b.parts) > 0 {
+		q.turns = append(q.turns, b)
+	} else {
+		delete(q.backlogs, p.group.id)
+	}
+	return p
+}
+
+func (q *commitQueue) drain() (parts []*part) {
+	for q.peek() != nil {
+		parts = append(parts, q.pop())
+	}
+	return parts
+}

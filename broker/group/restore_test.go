@@ -1,0 +1,38 @@
+package group
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func TestStaticMemberRejoinsAfterARestore(t *testing.T) {
+	h := newCluster(t)
+	stored := h.static("i")
+	h.gather(stored)
+	restarted := *stored
+	restarted.id = "given after the restored point"
+	require.Equal(t, kerr.FencedInstanceID, h.next().as(&restarted).beat())
+
+	h.plane.restores.Add(1)
+	h = h.next().next()
+	require.Equal(t, kerr.UnknownMemberID, h.as(&restarted).beat())
+	rejoined := h.static("i")
+	rejoined.joined(rejoined.join())
+	require.Equal(t, kerr.FencedInstanceID, h.next().as(stored).beat(), "the successor fences others again")
+}
+
+func testStaticAfterRestore(t *testing.T, w *world) {
+	stored, restarted := w.modern("stored", "t").static("i"), w.modern("restarted", "t").static("i")
+	w.settle([]int{4}, stored)
+	w.failOver()
+	require.Equal(t, kerr.FencedInstanceID, restarted.send(restarted.bare(stored.epoch)))
+
+	w.restores.Add(1)
+	w.failOver()
+	require.Equal(t, kerr.UnknownMemberID, restarted.send(restarted.bare(stored.epoch)))
+	w.settle([]int{4}, restarted)
+	w.failOver()
+	require.Equal(t, kerr.FencedInstanceID, stored.step(), "the successor fences others again")
+}

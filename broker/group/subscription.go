@@ -1,0 +1,109 @@
+package group
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// SubscriptionPlane is what ReadSubscription needs of the control plane.
+type SubscriptionPlane interface {
+	DescribeGroups(context.Context, *ops.DescribeGroupsRequest, ...api.Option) (*ops.DescribeGroupsResponse, error)
+	ListGroupMembers(context.Context, *ops.ListGroupMembersRequest, ...api.Option) (*ops.ListGroupMembersResponse, error)
+}
+
+// Subscription is the topics that the stored members of a group subscribe to.
+type Subscription struct {
+	// GroupEpoch, Generation and Sequence identify the stored state that it was read from.
+	GroupEpoch int64
+	Generation int32
+	Sequence   int64
+
+	topics   map[string]bool
+	patterns map[string]*pattern
+}
+
+// ReadSubscription reads a group without its coordinator. It returns nil if the group may read any topic: it has no
+// members, it is rebalancing, or its members cannot be understood.
+func ReadSubscription(ctx context.Context, plane SubscriptionPlane, id string) (*Subscription, error) {
+	described, err := plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: []string{id}})
+	if err != nil {
+		return nil, err
+	}
+	d := &described.Groups[0]
+	if d.Error != ops.None || d.Members == 0 || d.ProtocolType != consumerProtocol {
+		return nil, nil
+	}
+	s := &Subscription{GroupEpoch: d.GroupEpoch, Generation: d.Generation, Sequence: d.Sequence,
+		topics: map[string]bool{}, patterns: map[string]*pattern{}}
+	var known bool
+	if d.Type == ops.ConsumerGroupType {
+		known, err = s.addConsumers(ctx, plane, id)
+	} else {
+		known = s.addClassic(d.State)
+	}
+	if !known {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Subscription) addClassic(state []byte) (known bool) {
+	g, err := decodeState(state)
+	if err != nil || g.Rebalancing || g.Outline {
+		return false
+	}
+	for _, stored := range g.Members {
+		var says kmsg.ConsumerMemberMetadata
+		if m := (member{protocols: stored.Protocols}); says.ReadFrom(m.metadata(g.Protocol)) != nil {
+			return false
+		}
+		s.add(says.Topics)
+	}
+	return true
+}
+
+func (s *Subscription) addConsumers(ctx context.Context, plane SubscriptionPlane, id string) (known bool, err error) {
+	for request := (&ops.ListGroupMembersRequest{GroupID: id}); ; {
+		page, err := plane.ListGroupMembers(ctx, request)
+		if err != nil {
+			return false, err
+		}
+		for _, stored := range page.Members {
+			if request.After = stored.MemberID; !s.addConsumer(ctx, stored) {
+				return false, ctx.Err()
+			}
+		}
+		if !page.More {
+			return true, nil
+		}
+	}
+}
+
+func (s *Subscription) addConsumer(ctx context.Context, stored ops.GroupMember) (known bool) {
+	row, err := decodeRow(stored.MemberID, stored.State)
+	if err == nil && row.Regex != "" && s.patterns[row.Regex] == nil {
+		s.patterns[row.Regex], err = compilePattern(ctx, row.Regex)
+	}
+	s.add(row.Topics)
+	return err == nil
+}
+
+func (s *Subscription) add(topics []string) {
+	for _, topic := range topics {
+		s.topics[topic] = true
+	}
+}
+
+// Has reports whether a member names the topic, or has an expression that matches it. The error is that of ctx.
+func (s *Subscription) Has(ctx context.Context, topic string) (bool, error) {
+	if s.topics[topic] {
+		return true, nil
+	}
+	return matchesAny(ctx, slices.Collect(maps.Values(s.patterns)), topic)
+}

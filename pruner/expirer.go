@@ -39,6 +39,19 @@ type ExpireTotals struct {
 // expire makes one request of a cycle, and says whether another should follow.
 type expire func(context.Context) (removed int64, more bool, err error)
 
+// inTurn makes the requests of first, and then those of second.
+func inTurn(first, second expire) expire {
+	firstDone := false
+	return func(ctx context.Context) (int64, bool, error) {
+		if firstDone {
+			return second(ctx)
+		}
+		removed, more, err := first(ctx)
+		firstDone = !more
+		return removed, true, err
+	}
+}
+
 func newExpirer(name, kind string, interval time.Duration, deps worker.Deps, begin func(now time.Time) expire) *Expirer {
 	m := worker.Metrics{Prefix: "expirer", Labels: prometheus.Labels{"kind": kind}, Registerer: deps.Registerer}
 	return &Expirer{
@@ -78,11 +91,12 @@ var (
 )
 
 // NewOffsetExpirer makes an expirer of what consumer groups have read that were empty for
-// OffsetsRetention, and of the groups. The config is valid.
+// OffsetsRetention, and of the groups. With an *api.Embedded it also expires the offsets of topics to which
+// a group with members no longer subscribes, OffsetsRetention after their commit. The config is valid.
 func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worker.Deps) *Expirer {
 	return newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expire {
 		r := ops.ExpireOffsetsRequest{EmptyBefore: now.Add(-config.OffsetsRetention).UnixMilli(), MaxRows: config.ExpireMaxRows}
-		return func(ctx context.Context) (int64, bool, error) {
+		ofEmptyGroups := func(ctx context.Context) (int64, bool, error) {
 			answer, err := plane.ExpireOffsets(ctx, &r)
 			if err != nil {
 				return 0, false, err
@@ -90,6 +104,10 @@ func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worke
 			r.After = answer.Next
 			return answer.Offsets + answer.Groups, answer.Next != "", nil
 		}
+		if plane, ok := plane.(subscriptionsPlane); ok {
+			return inTurn(ofEmptyGroups, (&unsubscribed{plane: plane, before: r.EmptyBefore}).next)
+		}
+		return ofEmptyGroups
 	})
 }
 

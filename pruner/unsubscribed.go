@@ -1,0 +1,133 @@
+package pruner
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// subscriptionsPlane is an ExpireOffsetsControlPlane with which the offsets of groups that have members expire too.
+type subscriptionsPlane interface {
+	group.SubscriptionPlane
+	FeatureLevel() uint64
+	Settings() ops.Settings
+	ListGroups(context.Context, *ops.ListGroupsRequest, ...api.Option) (*ops.ListGroupsResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	GetOffsets(context.Context, *ops.GetOffsetsRequest, ...api.Option) (*ops.GetOffsetsResponse, error)
+	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...api.Option) (*ops.DeleteOffsetsResponse, error)
+}
+
+var _ subscriptionsPlane = (*api.Embedded)(nil)
+
+// groupTimeout keeps a group with a slow regular expression from holding up the cycle.
+const groupTimeout = 10 * time.Second
+
+// unsubscribed is one cycle of expiring the offsets of topics to which no member of their group subscribes any more.
+// The state cannot decide that, because subscriptions are opaque to it.
+type unsubscribed struct {
+	plane  subscriptionsPlane
+	before int64
+	after  string                   // the last group that was looked at
+	names  map[store.TopicID]string // nil until they are needed
+}
+
+// next looks at one page of groups.
+func (u *unsubscribed) next(ctx context.Context) (removed int64, more bool, err error) {
+	if u.plane.FeatureLevel() < ops.GroupLifetimeLevel || u.before <= 0 {
+		return 0, false, nil
+	}
+	page, err := u.plane.ListGroups(ctx, &ops.ListGroupsRequest{After: u.after, BrokerID: -1, Limit: 1000}, api.Stale())
+	if err != nil {
+		return 0, false, err
+	}
+	for _, g := range page.Groups {
+		if u.after = g.GroupID; g.Members == 0 {
+			continue
+		}
+		n, err := u.expire(ctx, g.GroupID)
+		removed += n
+		if err != nil && !ops.HasCode(err, ops.RequestTooLarge) && !errors.Is(err, context.DeadlineExceeded) {
+			return removed, false, err
+		}
+	}
+	return removed, page.More, nil
+}
+
+func (u *unsubscribed) expire(ctx context.Context, id string) (removed int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	old, err := u.oldOffsets(ctx, id)
+	if err != nil || len(old) == 0 {
+		return 0, err
+	}
+	s, err := group.ReadSubscription(ctx, u.plane, id)
+	if err != nil || s == nil {
+		return 0, err
+	}
+	var expired []ops.LogRef
+	for _, topic := range slices.Sorted(maps.Keys(old)) {
+		subscribed, err := s.Has(ctx, topic)
+		if err != nil {
+			return 0, err
+		}
+		if !subscribed {
+			expired = append(expired, old[topic]...)
+		}
+	}
+	for some := range slices.Chunk(expired, u.plane.Settings().Limits.Items) {
+		response, err := u.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.GroupEpoch, Partitions: some,
+			CommittedBefore: u.before, Generation: s.Generation, Sequence: s.Sequence})
+		if err != nil || response.Error != ops.None { // the group has changed: the next cycle looks again
+			return removed, err
+		}
+		removed += int64(len(some))
+	}
+	return removed, nil
+}
+
+// oldOffsets returns the partitions that the group has not committed within the retention, by the name of their topic.
+func (u *unsubscribed) oldOffsets(ctx context.Context, id string) (map[string][]ops.LogRef, error) {
+	committed, err := u.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: id}}}, api.Stale())
+	if err != nil {
+		return nil, err
+	}
+	offsets := slices.DeleteFunc(committed.Groups[0].Offsets, func(o ops.GroupOffset) bool { return o.CommittedAt >= u.before })
+	if len(offsets) > 0 && u.names == nil {
+		if u.names, err = u.topicNames(ctx); err != nil {
+			return nil, err
+		}
+	}
+	old := map[string][]ops.LogRef{}
+	for _, o := range offsets {
+		if name, ok := u.names[o.TopicID]; ok {
+			old[name] = append(old[name], ops.LogRef{TopicID: o.TopicID, Partition: o.Partition})
+		}
+	}
+	return old, nil
+}
+
+// topicNames leaves out the trash, from which a topic may return under another name.
+func (u *unsubscribed) topicNames(ctx context.Context) (map[store.TopicID]string, error) {
+	names := map[store.TopicID]string{}
+	for request := new(ops.ListTopicsRequest); ; {
+		page, err := u.plane.ListTopics(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		for i := range page.Topics {
+			if t := &page.Topics[i]; t.DeletedAt < 0 {
+				names[t.TopicID] = t.TopicName
+			}
+		}
+		if request.After = page.Next; page.Next == "" {
+			return names, nil
+		}
+	}
+}

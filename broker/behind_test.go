@@ -191,4 +191,15 @@ func TestOffsetsAreNotForgottenWithTheirTopic(t *testing.T) {
 	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, fetched().ErrorCode)
 	request.Groups[0].Topics = nil
 	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, fetched().ErrorCode, "of all topics")
+
+	commit, err := (&kmsg.OffsetCommitRequest{Group: "readers", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+		{Topic: "orders", TopicID: store.TopicID{1, 6: 0x40, 8: 0x80}, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}},
+	}}).RequestWith(ctx, c.SeedBrokers()[0])
+	require.NoError(t, err)
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, commit.Topics[0].Partitions[0].ErrorCode)
+	deleted, err := (&kmsg.OffsetDeleteRequest{Group: "readers", Topics: []kmsg.OffsetDeleteRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}},
+	}}).RequestWith(ctx, c.SeedBrokers()[0])
+	require.NoError(t, err)
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, deleted.ErrorCode)
 }

@@ -88,7 +88,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
-		MaxMembers: config.MaxGroupMembers, Consumer: config.ConsumerGroups, Permissions: b.permissions(), Logger: config.Logger, Registerer: config.Registerer,
+		MaxMembers: config.MaxGroupMembers, Consumer: config.ConsumerGroups, Permissions: b.permissions(), Placement: b.brokers,
+		Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.reader = read.New(plane, objects, read.Config{
 		CacheBytes: config.CacheBytes, ResponseBytes: config.MemoryBytes, MaxFetchBytes: config.MaxFetchBytes, Limits: b.planeLimits(),

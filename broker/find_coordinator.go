@@ -18,8 +18,9 @@ const coordinatesGroups, coordinatesTransactions = 0, 1
 
 type coordinator = kmsg.FindCoordinatorResponseCoordinator
 
-// findCoordinator says who coordinates groups or transactional IDs. A group that nobody coordinates is given to a
-// broker that is in service.
+// findCoordinator says who coordinates groups or transactional IDs. A stored group that nobody coordinates is
+// given to a broker that is in service. Any other is stored by the broker that is named here, once a client joins it or
+// commits to it: looking for a coordinator needs only the permission to describe.
 func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
 	response, keys := kmsg.NewPtrFindCoordinatorResponse(), r.CoordinatorKeys
 	if r.Version < 4 {
@@ -84,6 +85,7 @@ func (b *Broker) claimGroups(ctx context.Context, c *call, groups []*coordinator
 		return
 	}
 	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+	mayLeaveUnstored := b.featureLevel() >= ops.GroupLifetimeLevel
 	done, err := split.Each(groups, b.planeLimits().Items, func(_ int, batch []*coordinator) error {
 		claims := &ops.ClaimGroupsRequest{}
 		for _, g := range batch {
@@ -91,14 +93,19 @@ func (b *Broker) claimGroups(ctx context.Context, c *call, groups []*coordinator
 			if candidate == nil || candidate.Epoch < 0 {
 				return errors.New("no broker is registered with the control plane")
 			}
-			claims.Groups = append(claims.Groups, ops.ClaimGroup{GroupID: g.Key, BrokerID: candidate.ID, BrokerEpoch: candidate.Epoch})
+			claims.Groups = append(claims.Groups, ops.ClaimGroup{GroupID: g.Key, BrokerID: candidate.ID, BrokerEpoch: candidate.Epoch,
+				IfExists: mayLeaveUnstored && candidate.CreatesGroups})
 		}
 		claimed, err := b.plane.ClaimGroups(ctx, claims)
 		if err != nil {
 			return err
 		}
 		for i, g := range batch {
-			if at := brokers.ByID(claimed.Groups[i].BrokerID); claimed.Groups[i].Error == ops.None && at != nil {
+			at := brokers.ByID(claimed.Groups[i].BrokerID)
+			if claimed.Groups[i].Error == ops.GroupIDNotFound {
+				at = brokers.ByID(claims.Groups[i].BrokerID)
+			}
+			if at != nil {
 				g.NodeID, g.Host, g.Port = at.ID, at.Host, at.Port
 			} else { // one that is in service by now, or was: clients ask again
 				g.ErrorCode = kerr.CoordinatorNotAvailable.Code

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/expression"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -21,23 +21,30 @@ var transactionStates = []string{ops.TransactionEmpty, ops.TransactionOngoing, o
 func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	response := kmsg.NewPtrListTransactionsResponse()
 	c.lists(c.needs.transaction.TransactionalID)
-	filter, ok := newTransactionFilter(r)
+	filter, ok := newTransactionFilter(ctx, c, r)
 	response.UnknownStateFilters = filter.unknownStates
 	brokers := cluster.Leaders(b.brokersFor(ctx, c))
 	self, _ := b.brokers.Self()
 	switch {
+	case ctx.Err() != nil:
+		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	case !ok:
 		response.ErrorCode = kerr.InvalidRegularExpression.Code
 	case b.refusesTransactions(): // there are none
 	case brokers.ByID(self) == nil || !b.supportsTransactions():
 		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	default:
-		err := b.eachTransaction(ctx, filter.onlyOpen(), func(t *ops.TransactionInfo) {
-			if brokers.Coordinator(t.TransactionalID).ID == self && filter.matches(t) && c.seesTransaction(t.TransactionalID) {
+		err := b.eachTransaction(ctx, filter.onlyOpen(), func(t *ops.TransactionInfo) error {
+			if brokers.Coordinator(t.TransactionalID).ID != self || !c.seesTransaction(t.TransactionalID) {
+				return nil
+			}
+			matches, err := filter.matches(ctx, t)
+			if matches {
 				c.reserve(ctx, 1, 2*len(t.TransactionalID))
 				response.TransactionStates = append(response.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
 					TransactionalID: t.TransactionalID, ProducerID: t.ProducerID, TransactionState: t.State})
 			}
+			return err
 		})
 		if err != nil {
 			response.ErrorCode, response.TransactionStates = b.transactionFailure(c, err), nil
@@ -46,14 +53,16 @@ func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTran
 	return response
 }
 
-func (b *Broker) eachTransaction(ctx context.Context, open bool, do func(*ops.TransactionInfo)) error {
+func (b *Broker) eachTransaction(ctx context.Context, open bool, do func(*ops.TransactionInfo) error) error {
 	for r := (ops.ListTransactionsRequest{Limit: 1000, Open: open}); ; {
 		page, err := b.transactions.ListTransactions(ctx, &r)
 		if err != nil {
 			return err
 		}
 		for i := range page.Transactions {
-			do(&page.Transactions[i])
+			if err := do(&page.Transactions[i]); err != nil {
+				return err
+			}
 		}
 		if r.After = page.Next; page.Next == "" {
 			return nil
@@ -66,16 +75,16 @@ type transactionFilter struct {
 	states        map[string]bool
 	unknownStates []string
 	producers     map[int64]bool
-	pattern       *regexp.Regexp
+	pattern       *expression.Expression
 	durationMs    int64 // negative: any
 	nowMs         int64
 }
 
-// maxPatternBytes bounds the cost of compiling and matching a client's regular expression.
+// maxPatternBytes is enough for IDs of 1,024 bytes.
 const maxPatternBytes = 4 << 10
 
-// newTransactionFilter reports whether the pattern is valid. Like Kafka's, it has RE2's syntax and matches whole IDs.
-func newTransactionFilter(r *kmsg.ListTransactionsRequest) (f transactionFilter, ok bool) {
+// newTransactionFilter reports whether the pattern is valid.
+func newTransactionFilter(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) (f transactionFilter, ok bool) {
 	f = transactionFilter{states: map[string]bool{}, producers: map[int64]bool{}, durationMs: r.DurationFilterMillis, nowMs: time.Now().UnixMilli()}
 	for _, state := range distinct(r.StateFilters, itself) {
 		if f.states[state] = true; !slices.Contains(transactionStates, state) {
@@ -90,8 +99,8 @@ func newTransactionFilter(r *kmsg.ListTransactionsRequest) (f transactionFilter,
 		return f, pattern == ""
 	}
 	var err error
-	if f.pattern, err = regexp.Compile(pattern); err == nil {
-		f.pattern.Longest()
+	if f.pattern, err = expression.Compile(ctx, pattern); err == nil {
+		c.reserve(ctx, 0, f.pattern.Bytes())
 	}
 	return f, err == nil
 }
@@ -100,12 +109,15 @@ func (f *transactionFilter) onlyOpen() bool {
 	return len(f.states) == 1 && f.states[ops.TransactionOngoing]
 }
 
-func (f *transactionFilter) matches(t *ops.TransactionInfo) bool {
+func (f *transactionFilter) matches(ctx context.Context, t *ops.TransactionInfo) (bool, error) {
 	began := t.StartedAt // -1 in the state Empty, which therefore passes any duration, as in Kafka
 	if t.State == ops.TransactionCompleteCommit || t.State == ops.TransactionCompleteAbort {
 		began = t.UpdatedAt // the start of a completed transaction is not stored
 	}
-	return (len(f.states) == 0 || f.states[t.State]) && (len(f.producers) == 0 || f.producers[t.ProducerID]) &&
-		(f.durationMs < 0 || f.nowMs-began > f.durationMs) &&
-		(f.pattern == nil || f.pattern.FindString(t.TransactionalID) == t.TransactionalID)
+	passes := (len(f.states) == 0 || f.states[t.State]) && (len(f.producers) == 0 || f.producers[t.ProducerID]) &&
+		(f.durationMs < 0 || f.nowMs-began > f.durationMs)
+	if !passes || f.pattern == nil {
+		return passes, nil
+	}
+	return f.pattern.Matches(ctx, t.TransactionalID)
 }

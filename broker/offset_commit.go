@@ -30,7 +30,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 				p.ErrorCode = groupRefused
 				continue
 			}
-			info, code := b.partition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
+			info, code := b.offsetPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
 			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
 			if p.ErrorCode = code; info != nil {
 				offset.TopicID = info.TopicID
@@ -61,3 +61,15 @@ const commitsByEpoch = 9
 
 // namesTopicsByID is the version from which on OffsetCommit and OffsetFetch do.
 const namesTopicsByID = 10
+
+// offsetPartition resolves a partition, with the error codes that clients expect of a group coordinator.
+func (b *Broker) offsetPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
+	info, code := b.partition(ctx, c, name, id, partition)
+	switch {
+	case code == kerr.NotLeaderForPartition.Code: // the look-up failed
+		code = kerr.CoordinatorLoadInProgress.Code
+	case code == kerr.UnknownTopicID.Code && c.GetVersion() < namesTopicsByID: // an empty name
+		code = kerr.UnknownTopicOrPartition.Code
+	}
+	return info, code
+}

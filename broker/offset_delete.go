@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group"
@@ -28,7 +29,10 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 		for j := range asked.Partitions {
 			p := &topic.Partitions[j]
 			p.Partition = asked.Partitions[j].Partition
-			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p.Partition)
+			info, code := b.offsetPartition(ctx, c, asked.Topic, store.TopicID{}, p.Partition)
+			if code == kerr.CoordinatorLoadInProgress.Code { // clients retry only after an error of the whole request
+				return &kmsg.OffsetDeleteResponse{ErrorCode: code}
+			}
 			if p.ErrorCode = code; info != nil {
 				offsets = append(offsets, group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
 				answers = append(answers, &p.ErrorCode)

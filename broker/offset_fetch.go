@@ -56,7 +56,11 @@ type groupOffsets struct {
 	committed []ops.GroupOffset
 	// pending has the partitions with offsets in open transactions, if the request requires stable offsets.
 	pending []ops.LogRef
-	failed  error
+	// missing has the names of the topics that do not exist, and withheld those that have offsets all the same.
+	missing, withheld []string
+	// names has the name of each topic of the response, if the request names topics.
+	names  []string
+	failed error
 }
 
 func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup, stable bool) []kmsg.OffsetFetchResponseGroup {
@@ -71,6 +75,9 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.Offset
 		allowed, requests = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(requests, &groups[i])
 	}
 	for i, code := range b.groups.CheckFetches(ctx, requests) {
+		if code == kerr.CoordinatorNotAvailable.Code { // librdkafka would never ask again, and read nothing
+			code = kerr.CoordinatorLoadInProgress.Code
+		}
 		allowed[i].response.ErrorCode = code
 	}
 	ours := slices.DeleteFunc(allowed, func(g *groupOffsets) bool { return g.response.ErrorCode != 0 })
@@ -82,6 +89,7 @@ func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.Offset
 		if g.failed == nil {
 			g.failed = b.fillOffsets(ctx, c, g)
 			g.hidePending()
+			b.hideWithheld(g, c.GetVersion())
 		}
 		if g.failed != nil { // without an offset a consumer would begin anew, so it must ask again
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
@@ -100,6 +108,7 @@ func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) e
 			last = max(last, p)
 		}
 		info, err := b.topic(ctx, c, asked.Topic, store.TopicID(asked.TopicID), last)
+		g.names = append(g.names, asked.Topic)
 		switch {
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
 			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, topicRefused))
@@ -109,7 +118,11 @@ func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) e
 			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, kerr.UnknownTopicID.Code))
 		case info == nil: // by name, a topic that is not there has no offsets
 			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, 0))
+			if ops.CheckTopicName(asked.Topic) == nil {
+				g.missing = append(g.missing, asked.Topic)
+			}
 		default:
+			g.names[i] = info.TopicName
 			g.name(asked, info)
 		}
 	}
@@ -133,7 +146,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 
 // readOffsets reads the offsets of many groups in few calls.
 func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets, stable bool) {
-	limits := b.planeLimits()
+	limits, trashed := b.planeLimits(), b.featureLevel() >= ops.GroupLifetimeLevel
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
 	var wide []*groupOffsets // they have committed more than one answer holds
 	name := func(g *groupOffsets, logs []ops.LogRef) {
@@ -142,8 +155,8 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 		}
 	}
 	read := func(asked []ops.GroupPartitions, of []*groupOffsets) error {
-		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked, Pending: stable})
-		if len(asked) == 1 && asked[0].Partitions == nil && ops.HasCode(err, ops.RequestTooLarge) {
+		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked, Pending: stable, Trashed: trashed})
+		if len(asked) == 1 && of[0].request.Topics == nil && asked[0].Partitions == nil && ops.HasCode(err, ops.RequestTooLarge) {
 			wide = append(wide, of[0])
 			return nil
 		}
@@ -151,6 +164,7 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 			c.reserve(ctx, len(got.Groups[i].Pending), offsetsBytes(got.Groups[i].Offsets))
 			of[i].committed = append(of[i].committed, got.Groups[i].Offsets...)
 			of[i].pending = append(of[i].pending, got.Groups[i].Pending...)
+			of[i].withheld = append(of[i].withheld, got.Groups[i].Withheld...)
 		}
 		return err
 	}
@@ -160,6 +174,11 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 			batch.add(ops.GroupPartitions{GroupID: g.request.Group}, g)
 		} else if g.failed == nil {
 			name(g, slices.SortedFunc(maps.Keys(g.named), ops.LogRef.Compare))
+		}
+		if trashed && g.failed == nil {
+			for some := range slices.Chunk(g.missing, limits.Items) {
+				batch.add(ops.GroupPartitions{GroupID: g.request.Group, TopicNames: some}, g)
+			}
 		}
 	}
 	batch.ask(limits.Items, read, fail)
@@ -221,6 +240,31 @@ func (g *groupOffsets) hidePending() {
 		if p := g.named[log]; p != nil {
 			*p = fetchedOffset(log.Partition, nil)
 			p.ErrorCode = kerr.UnstableOffsetCommit.Code
+		}
+	}
+}
+
+// knowsUnstableOffsets is the version of OffsetFetch from which on clients retry after UNSTABLE_OFFSET_COMMIT.
+const knowsUnstableOffsets = 7
+
+// hideWithheld has a consumer wait for a topic in the trash. Without an offset it would reset its position, and skip
+// records after an undelete. With the offset it would skip those of a new topic of that name.
+func (b *Broker) hideWithheld(g *groupOffsets, version int16) {
+	code := kerr.UnstableOffsetCommit.Code
+	if version < knowsUnstableOffsets {
+		code = kerr.UnknownTopicOrPartition.Code
+	}
+	slices.Sort(g.withheld)
+	for i, name := range g.names {
+		if _, withheld := slices.BinarySearch(g.withheld, name); !withheld {
+			continue
+		}
+		b.logger.Warn("kafka: a consumer waits for its offsets of a topic in the trash; undelete the topic, create it anew, or delete it for good",
+			"group", g.request.Group, "topic", name)
+		for j := range g.response.Topics[i].Partitions {
+			p := &g.response.Topics[i].Partitions[j]
+			*p = fetchedOffset(p.Partition, nil)
+			p.ErrorCode = code
 		}
 	}
 }

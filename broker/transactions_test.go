@@ -269,6 +269,8 @@ func TestListTransactionsFilters(t *testing.T) {
 		require.Equal(t, want, fmt.Sprint(ids, a.UnknownStateFilters))
 	}
 	require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: new("(")}))
+	huge := "(?:" + strings.Repeat("ab", 50) + "){1000}"
+	require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: &huge}))
 }
 
 // changedPlane is a control plane at another feature level, or read-only.

@@ -15,7 +15,7 @@ var transactionPortMutations = []mutation.Row{
 	{"txn port: offsets are not bound to their transaction", "broker/txn_offset_commit.go",
 		"t.ChecksNumber, t.Number = true,", "t.ChecksNumber, t.Number = false,", test("./broker", "TestWaitingOffsetsStayOut")},
 	{"txn port: require_stable is ignored", "broker/offset_fetch.go",
-		"Pending: stable}", "Pending: false}", test("./broker", "TestOffsetsArePendingUntilTheEnd")},
+		"Pending: stable,", "Pending: false,", test("./broker", "TestOffsetsArePendingUntilTheEnd")},
 	{"txn port: Produce needs no permission on the transactional ID", "broker/produce.go",
 		"case !p.call.mayTransaction(*id):", "case false:", test("./broker", "TestPermissionsOnAnOpenTransaction")},
 	{"txn port: sequences of version 2 begin anywhere", "broker/internal/write/commit.go",

@@ -6,6 +6,7 @@ package cluster
 import (
 	"net"
 	"strconv"
+	"strings"
 
 	"github.com/cpnode/cpnode/ops"
 )
@@ -15,14 +16,22 @@ type Broker struct {
 	ID    int32
 	Epoch int64 // of its registration; -1 if it is not registered
 	Rack  string
+	// CreatesGroups says that it stores a group when a client first joins it or commits to it. Brokers of release 0.3.0
+	// and earlier serve only the groups that FindCoordinator has stored for them.
+	CreatesGroups bool
 	// Listeners has the advertised address of each listener by its name. It is never changed.
 	Listeners map[string]Endpoint
 	// Endpoint is set by whoever has picked one of them for a client.
 	Endpoint
 }
 
-func newBroker(id int32, epoch int64, rack string, endpoints []string, secure string) Broker {
+// createsGroups begins the incarnation ID of such a broker. The feature level cannot tell, because it says nothing of
+// brokers that are no nodes.
+const createsGroups = "g-"
+
+func newBroker(id int32, epoch int64, incarnation, rack string, endpoints []string, secure string) Broker {
 	one := Broker{ID: id, Epoch: epoch, Rack: rack, Listeners: map[string]Endpoint{}}
+	one.CreatesGroups = strings.HasPrefix(incarnation, createsGroups)
 	for _, l := range ops.BrokerListeners(endpoints, secure) {
 		one.Listeners[l.Name] = EndpointOf(l.Addr)
 	}

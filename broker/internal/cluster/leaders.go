@@ -52,10 +52,12 @@ func (l Leaders) Replicas() map[int32][]int32 {
 }
 
 // Coordinator is the broker for a transactional ID, or for a group that has none; nil without brokers.
-func (l Leaders) Coordinator(group string) *Broker {
+func (l Leaders) Coordinator(group string) *Broker { return l.ByID(l.highest(hashOf(group))) }
+
+func hashOf(group string) uint64 {
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(group)) // it never fails
-	return l.ByID(l.highest(hash.Sum64()))
+	return hash.Sum64()
 }
 
 // ByID is nil if there is no such broker.

@@ -31,7 +31,7 @@ func (r *Registry) Start(ctx context.Context) {
 func newIncarnation() string {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // it never fails
-	return hex.EncodeToString(id)
+	return createsGroups + hex.EncodeToString(id)
 }
 
 func (r *Registry) run(ctx context.Context) {
@@ -47,7 +47,8 @@ func (r *Registry) run(ctx context.Context) {
 		switch {
 		case err == nil && response.Error == ops.None:
 			logged, request.Restarted = "", false // or two brokers of one name and address would evict each other for ever
-			r.heartbeat(ctx, newBroker(response.BrokerID, response.BrokerEpoch, request.Rack, request.Endpoints, request.TLSEndpoint), pending)
+			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
+			r.heartbeat(ctx, self, pending)
 			sleep.For(ctx, retryInterval)
 			continue
 		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) && !r.config.Transient:
@@ -68,7 +69,8 @@ func (r *Registry) run(ctx context.Context) {
 
 // standAlone is for a broker without a node, or whose cluster does not know of such brokers yet.
 func (r *Registry) standAlone() {
-	r.extend(newBroker(r.config.BrokerID, -1, r.config.Rack, r.endpoints(), r.config.TLSAdvertisedAddr), time.Now().Add(forever))
+	self := newBroker(r.config.BrokerID, -1, r.incarnation, r.config.Rack, r.endpoints(), r.config.TLSAdvertisedAddr)
+	r.extend(self, time.Now().Add(forever))
 }
 
 // heartbeat keeps the session of a registered broker alive, until it must register again. Sessions are

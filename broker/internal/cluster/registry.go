@@ -43,14 +43,15 @@ type Registry struct {
 
 	incarnation string
 
-	mu     sync.Mutex
-	others map[int32]Broker // in service, as this node's state has them; this one may be among them
-	anew   map[int32]Broker // becomes others when a reset of the watch has ended; nil outside one
-	nodes  map[string]int32 // the broker id of each node that ever had one
-	self   Broker
-	until  time.Time     // when this broker's session ends
-	known  chan struct{} // closed when self and others are known
-	over   *time.Timer   // at until
+	mu      sync.Mutex
+	others  map[int32]Broker // in service, as this node's state has them; this one may be among them
+	anew    map[int32]Broker // becomes others when a reset of the watch has ended; nil outside one
+	nodes   map[string]int32 // the broker id of each node that ever had one
+	self    Broker
+	started bool          // changed was called for the first session, so this broker serves what clients are sent to it for
+	until   time.Time     // when this broker's session ends
+	known   chan struct{} // closed when self and others are known
+	over    *time.Timer   // at until
 
 	stop    context.CancelFunc // of keeping it so
 	running sync.WaitGroup
@@ -76,10 +77,13 @@ const forever = 100 * 365 * 24 * time.Hour
 func (r *Registry) extend(self Broker, until time.Time) {
 	r.mu.Lock()
 	r.self, r.until = self, until
-	r.settle(false)
 	r.over.Reset(time.Until(until))
 	r.mu.Unlock()
 	r.notify()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.started = true
+	r.settle(false)
 }
 
 // notify calls changed if this broker has come into service or dropped out.
@@ -124,7 +128,7 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 			r.nodes[b.NodeID] = b.BrokerID
 		}
 		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
-			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.Rack, b.Endpoints, b.TLSEndpoint)
+			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.IncarnationID, b.Rack, b.Endpoints, b.TLSEndpoint)
 			if b.NodeID == r.config.NodeID && r.config.Transient && b.IncarnationID != r.incarnation && r.self.Epoch > 0 && b.BrokerEpoch > r.self.Epoch {
 				r.logger.Warn("kafka: another broker has registered under this one's name, and both will merge the same records; give each its own name",
 					"name", b.NodeID, "other", b.BrokerID)
@@ -143,7 +147,7 @@ func (r *Registry) settle(longEnough bool) {
 	select {
 	case <-r.known:
 	default:
-		if longEnough || r.self.Listeners != nil && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
+		if longEnough || r.started && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
 			close(r.known)
 		}
 	}
@@ -204,6 +208,21 @@ func (r *Registry) List(ctx context.Context) []Broker {
 	}
 	slices.SortFunc(all, func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) })
 	return all
+}
+
+// Placed returns a test of whether FindCoordinator names this broker for a group that is not stored, on any listener.
+func (r *Registry) Placed(ctx context.Context) func(group string) bool {
+	all := r.List(ctx)
+	self, _ := r.Self()
+	var byListener []Leaders
+	if own := Leaders(all).ByID(self); own != nil {
+		for name := range own.Listeners {
+			byListener = append(byListener, slices.DeleteFunc(slices.Clone(all), func(b Broker) bool { return b.Listeners[name] == Endpoint{} }))
+		}
+	}
+	return func(group string) bool {
+		return slices.ContainsFunc(byListener, func(l Leaders) bool { return l.highest(hashOf(group)) == self })
+	}
 }
 
 // Leave takes this broker out of service, so that clients are sent to others while it still

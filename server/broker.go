@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -30,7 +29,6 @@ type Broker struct {
 	client       *api.Client
 	plane        *api.Remote
 	store        *storehealth.BrokerStore
-	kafka        atomic.Pointer[broker.Broker] // nil until clients may be served
 }
 
 // StartBroker opens the listeners and joins the cluster in the background: see WaitReady. It keeps trying while the
@@ -150,9 +148,7 @@ func (b *Broker) startKafka() error {
 	b.serveKafka(true, func() (*broker.Broker, error) {
 		c := b.brokerConfig(b.plane.ClusterID())
 		c.NodeID, c.Transient = b.name, true
-		kafka, err := broker.New(b.plane, b.guarded, c)
-		b.kafka.Store(kafka)
-		return kafka, err
+		return broker.New(b.plane, b.guarded, c)
 	})
 	b.withdrawKafka(b.store)
 	b.background(b.logReadiness)

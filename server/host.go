@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/internal/usage"
 	"github.com/cpnode/cpnode/objectstore"
@@ -40,6 +42,8 @@ type host struct {
 	ready        func() error  // nil once Kafka clients may be served
 	publicHost   func() string // advertised for a listener on all interfaces
 	kafkaFailed  func(error)
+	kafka        atomic.Pointer[broker.Broker] // nil until clients may be served
+	kafkaEnded   atomic.Bool
 	anyKafkaPort bool // a free port replaces a KafkaAddr that is in use
 
 	running   context.Context // ends with the reason that Err reports

@@ -41,6 +41,7 @@ func (h *host) serveKafka(otherBrokers bool, open func() (*broker.Broker, error)
 			return
 		}
 		defer closeListeners(all)
+		defer h.kafkaEnded.Store(true)
 		if err := h.runBroker(ctx, all, otherBrokers, open); err != nil {
 			h.kafkaFailed(err)
 		}
@@ -82,6 +83,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 	if err != nil {
 		return err
 	}
+	h.kafka.Store(b)
 	h.meter.SetTraffic(b.Traffic)
 	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
 	for i, l := range all {

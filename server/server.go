@@ -29,7 +29,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{host: newHost(config)}
-	s.ready, s.publicHost = s.Ready, s.raftHost
+	s.ready, s.publicHost = s.mayServe, s.raftHost
 	for _, warning := range config.Warnings() {
 		s.logger.Warn(warning)
 	}
@@ -47,8 +47,19 @@ func (s *Server) Plane() *api.Embedded { return s.plane }
 // Node returns the Raft node, for its status and membership. Close the server, not the node.
 func (s *Server) Node() *raftnode.Node { return s.node }
 
-// Ready returns nil if the node can serve requests, and otherwise what it is waiting for.
+// Ready returns nil if the node can serve requests, and otherwise what it is waiting for. With Kafka listeners its broker
+// must be in service too, until they are closed.
 func (s *Server) Ready() error {
+	if err := s.mayServe(); err != nil {
+		return err
+	}
+	if kafka := s.kafka.Load(); len(s.listeners.kafka) > 0 && !s.kafkaEnded.Load() && (kafka == nil || !kafka.InService()) {
+		return errNotRegistered
+	}
+	return nil
+}
+
+func (s *Server) mayServe() error {
 	if err := s.Err(); err != nil {
 		return err
 	}
@@ -65,7 +76,7 @@ func (s *Server) Ready() error {
 }
 
 // WaitReady blocks until Ready returns nil, the server stops, or ctx ends.
-func (s *Server) WaitReady(ctx context.Context) error { return s.waitReady(ctx) }
+func (s *Server) WaitReady(ctx context.Context) error { return s.waitFor(ctx, s.Ready) }
 
 // Done is closed when the server stops serving: on Close, or by itself after an error of its storage or HTTP listener. Close must
 // be called in either case.

@@ -20,10 +20,16 @@ const maxDescribedPartitions = 2000
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
 func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), epoch: b.leaderEpoch(), left: maxDescribedPartitions}
-	if r.ResponsePartitionLimit > 0 {
-		page.left = min(page.left, int(r.ResponsePartitionLimit))
+	if !hasValidCursor(r) {
+		for _, asked := range r.Topics {
+			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+			t.Topic, t.ErrorCode = &asked.Topic, kerr.InvalidRequest.Code
+			response.Topics = append(response.Topics, t)
+		}
+		return response
 	}
+	page := describedPage{call: c, response: response, leaders: cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID), epoch: b.leaderEpoch()}
+	page.left = min(max(int(r.ResponsePartitionLimit), 1), maxDescribedPartitions)
 	c.reserve(ctx, page.left, 0)
 	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()
 	if r.Cursor != nil {
@@ -43,6 +49,9 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		if name < begin.Topic || i > 0 && name == r.Topics[i-1].Topic {
 			continue
 		}
+		if page.endsBefore(name, 0) {
+			break
+		}
 		info, err := b.topic(ctx, c, name, store.TopicID{}, 0)
 		if err != nil || info == nil {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
@@ -61,6 +70,15 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 	return response
 }
 
+// hasValidCursor is false for a cursor that no response to this request can have had.
+func hasValidCursor(r *kmsg.DescribeTopicPartitionsRequest) bool {
+	if r.Cursor == nil {
+		return true
+	}
+	named := slices.ContainsFunc(r.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic == r.Cursor.Topic })
+	return r.Cursor.Partition >= 0 && (named || len(r.Topics) == 0)
+}
+
 // describedPage is an answer that fills up.
 type describedPage struct {
 	call     *call
@@ -68,6 +86,14 @@ type describedPage struct {
 	leaders  cluster.Leaders
 	epoch    int32 // leader epoch
 	left     int   // partitions
+}
+
+// endsBefore reports whether the page is full, and then makes a partition the beginning of the next one.
+func (d *describedPage) endsBefore(topic string, partition int32) bool {
+	if d.left == 0 {
+		d.response.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: topic, Partition: partition}
+	}
+	return d.left == 0
 }
 
 // add adds a topic's partitions, and says whether there may be room for more.
@@ -81,9 +107,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 		if info.TopicName == begin.Topic && from.Partition < begin.Partition {
 			continue
 		}
-		if d.left == 0 {
-			next := kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: info.TopicName, Partition: from.Partition}
-			d.response.NextCursor = &next
+		if d.endsBefore(info.TopicName, from.Partition) {
 			break
 		}
 		d.left--
@@ -92,7 +116,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // Java takes no null
 		t.Partitions = append(t.Partitions, p)
 	}
-	if len(t.Partitions) > 0 {
+	if len(t.Partitions) > 0 || d.response.NextCursor == nil {
 		d.response.Topics = append(d.response.Topics, t)
 	}
 	return d.response.NextCursor == nil

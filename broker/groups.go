@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
@@ -47,6 +48,10 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	if !c.mayGroup(r.Group) {
 		return &kmsg.SyncGroupResponse{ErrorCode: groupRefused}
+	}
+	const namesProtocol = 5 // the version from which on it must
+	if r.Version >= namesProtocol && (r.ProtocolType == nil || r.Protocol == nil) {
+		return &kmsg.SyncGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code}
 	}
 	return b.groups.Sync(ctx, r)
 }

@@ -126,7 +126,8 @@ func TestWhatARequestRepeatsIsAnsweredOnce(t *testing.T) {
 	names := slices.Repeat([]string{name}, 500)
 	for _, r := range []kmsg.Request{
 		&kmsg.MetadataRequest{Version: 1, Topics: slices.Repeat([]kmsg.MetadataRequestTopic{{Topic: &name}}, 500)},
-		&kmsg.DescribeTopicPartitionsRequest{Topics: slices.Repeat([]kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 500)},
+		&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2000,
+			Topics: slices.Repeat([]kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 500)},
 		wide(kmsg.OffsetFetch, 7, names, 3), wide(kmsg.DescribeProducers, 0, names, 3), wide(kmsg.DescribeLogDirs, 4, names, 3),
 	} {
 		require.Equal(t, 3, countNumbers(l.ask(r), ".Partition", func(int64) bool { return true }), "%T", r)

@@ -1,6 +1,11 @@
 package main
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 func (g *generator) apiVersions() kmsg.Request {
 	return &kmsg.ApiVersionsRequest{ClientSoftwareName: pick(g, "a-client.1", "a client", ""), ClientSoftwareVersion: mostly(g, "1.0", "1.")}
@@ -31,7 +36,9 @@ func (g *generator) electLeaders() kmsg.Request {
 }
 
 func (g *generator) listReassignments() kmsg.Request {
-	return kmsg.NewPtrListPartitionReassignmentsRequest()
+	r := kmsg.NewPtrListPartitionReassignmentsRequest()
+	r.Topics = pick(g, nil, []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: g.dataTopic(), Partitions: g.partitions()}})
+	return r
 }
 
 func (g *generator) alterReassignments() kmsg.Request {
@@ -49,18 +56,26 @@ func (g *generator) unregisterBroker() kmsg.Request {
 	return &kmsg.UnregisterBrokerRequest{BrokerID: 77}
 }
 
-// describeQuotas finds none, and has its filters checked.
+// describeQuotas compares the entries of this sequence, in the order of their entities.
 func (g *generator) describeQuotas() kmsg.Request {
+	type entry = kmsg.DescribeClientQuotasResponseEntry
+	entity := func(e entry) string { return *e.Entity[0].Name + " " + e.Entity[0].Type }
+	g.learn = func(response kmsg.Response) {
+		a := response.(*kmsg.DescribeClientQuotasResponse)
+		a.Entries = slices.DeleteFunc(a.Entries, func(e entry) bool { return !strings.HasPrefix(entity(e), g.prefix) })
+		slices.SortFunc(a.Entries, func(x, y entry) int { return strings.Compare(entity(x), entity(y)) })
+	}
 	return &kmsg.DescribeClientQuotasRequest{Strict: pick(g, true, false), Components: some(g, func() kmsg.DescribeClientQuotasRequestComponent {
 		return kmsg.DescribeClientQuotasRequestComponent{EntityType: pick(g, "user", "client-id", "ip"),
-			MatchType: pick[kmsg.QuotasMatchType](g, 0, 1, 2), Match: pick(g, nil, new("ada"))}
+			MatchType: pick[kmsg.QuotasMatchType](g, 0, 1, 2), Match: pick(g, nil, new(g.user()))}
 	})}
 }
 
-// alterQuotas only validates: a quota would throttle the other requests.
+// alterQuotas only validates a default quota, which would throttle the other requests.
 func (g *generator) alterQuotas() kmsg.Request {
-	return &kmsg.AlterClientQuotasRequest{ValidateOnly: true, Entries: []kmsg.AlterClientQuotasRequestEntry{{
-		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: pick(g, "user", "client-id", "other"), Name: pick(g, nil, new("ada"))}},
+	name := pick(g, nil, new(g.user()), new(g.user()))
+	return &kmsg.AlterClientQuotasRequest{ValidateOnly: g.IntN(4) == 0 || name == nil, Entries: []kmsg.AlterClientQuotasRequestEntry{{
+		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: pick(g, "user", "client-id", "other"), Name: name}},
 		Ops: some(g, func() kmsg.AlterClientQuotasRequestEntryOp {
 			return kmsg.AlterClientQuotasRequestEntryOp{Key: pick(g, "producer_byte_rate", "consumer_byte_rate", "other"),
 				Value: pick(g, 1000, 1000, 0, -1, 1.5), Remove: g.IntN(4) == 0}
@@ -79,6 +94,9 @@ func (g *generator) saslAuthenticate() kmsg.Request {
 
 func (g *generator) user() string { return g.prefix + pick(g, "ada", "bob") }
 
+// guarded is the resource of the ACLs, or a name that has it as a prefix.
+func (g *generator) guarded() string { return g.prefix + pick(g, "guarded", "guarded", "guarded-too") }
+
 func (g *generator) createACLs() kmsg.Request {
 	return &kmsg.CreateACLsRequest{Creations: some(g, func() kmsg.CreateACLsRequestCreation {
 		return kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: mostly(g, g.prefix+"guarded", ""),
@@ -88,13 +106,15 @@ func (g *generator) createACLs() kmsg.Request {
 }
 
 func (g *generator) describeACLs() kmsg.Request {
-	return &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourceName: new(g.prefix + "guarded"), ResourcePatternType: kmsg.ACLResourcePatternTypeMatch,
-		Principal: pick(g, nil, new("User:"+g.user())), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}
+	return &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourceName: new(g.guarded()),
+		ResourcePatternType: kmsg.ACLResourcePatternTypeMatch,
+		Principal:           pick(g, nil, new("User:"+g.user())), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}
 }
 
 func (g *generator) deleteACLs() kmsg.Request {
 	return &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: kmsg.ACLResourceTypeTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Principal: new("User:" + g.user()), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}}}
+		ResourceName: pick(g, nil, new(g.guarded())), Principal: new("User:" + g.user()),
+		Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}}}
 }
 
 func (g *generator) alterUsers() kmsg.Request {

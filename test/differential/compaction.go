@@ -28,7 +28,7 @@ func compareCompaction(r *report, cpnode, kafka *side, seed uint64) error {
 			return fmt.Errorf("topic %s: %w", name, err)
 		}
 		r.compare(fmt.Sprintf("seed %d, topic %s", seed, name), &kmsg.FetchRequest{Version: 12}, got, want)
-		r.compacted += len(want)
+		r.compacted.Add(int64(len(want)))
 	}
 	for i, request := range badCompactionInput(cpnode, seed) {
 		got, ours := cpnode.refusalOf(request)
@@ -102,6 +102,10 @@ func (l *compactedLog) write(g *generator, producer *kgo.Client) error {
 		value := fmt.Append(nil, g.Int(), strings.Repeat(".", g.IntN(300))) // clients compress only what gets smaller
 		records[i] = &kgo.Record{Key: mostly(g, fmt.Append(nil, "key", g.IntN(80)), []byte{}), Value: pick(g, value, value, value, nil, []byte{}), Timestamp: l.at,
 			Headers: pick(g, nil, []kgo.RecordHeader{{Key: "h", Value: []byte("v")}, {Key: "h"}, {Value: []byte{}}})}
+	}
+	if l.lags && producer == l.producers[0] {
+		verification.Lock()
+		defer verification.Unlock()
 	}
 	return producer.ProduceSync(l.ctx, records...).FirstErr()
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,9 +28,11 @@ func (g *generator) consumerGroupHeartbeat() kmsg.Request {
 	names, expression, assignor := pick(g, nil, nil, some(g, g.dataTopic)), pick(g, nil, nil, nil, new(g.prefix+"(plain|lim)"), new("")), pick(g, nil, nil, new("range"), new("uniform"))
 	id, instance, leaves := fmt.Sprint("m", g.IntN(1000)), pick(g, nil, new("instance")), g.IntN(8) == 0
 	r.SubscribedTopicNames, r.SubscribedTopicRegex, r.ServerAssignor = names, expression, assignor
+	timeout := pick[int32](g, 60_000, math.MaxInt32)
+	r.RebalanceTimeoutMillis, r.Topics = mostly(g, -1, timeout), pick(g, nil, m.has)
 	switch {
 	case m.epoch == 0:
-		r.MemberID, r.InstanceID, r.RebalanceTimeoutMillis, r.Topics = id, instance, 60_000, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		r.MemberID, r.InstanceID, r.RebalanceTimeoutMillis, r.Topics = id, instance, timeout, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		r.SubscribedTopicNames = append(names, g.prefix+"appended")
 	case leaves:
 		r.MemberEpoch = -1
@@ -58,8 +61,8 @@ var badHeartbeats = []func(*heartbeat, *generator){
 	func(r *heartbeat, _ *generator) { r.MemberEpoch = -3 },
 	func(r *heartbeat, _ *generator) { r.MemberEpoch, r.InstanceID = -2, nil },
 	func(r *heartbeat, _ *generator) { r.MemberEpoch, r.RebalanceTimeoutMillis = 0, -1 },
-	func(r *heartbeat, _ *generator) {
-		r.MemberEpoch, r.Topics = 0, make([]kmsg.ConsumerGroupHeartbeatRequestTopic, 1)
+	func(r *heartbeat, g *generator) {
+		r.MemberEpoch, r.Topics = 0, []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: g.id(g.dataTopic()), Partitions: g.partitions()}}
 	},
 	func(r *heartbeat, _ *generator) {
 		r.MemberEpoch, r.SubscribedTopicNames, r.SubscribedTopicRegex = 0, nil, nil

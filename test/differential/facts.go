@@ -25,7 +25,8 @@ var particular = strings.Fields(`Version UnknownTags ThrottleMillis ErrorMessage
 	SupportedMechanisms LastTimestamp Epoch AssignmentEpoch MemberEpoch`)
 
 // identifying are the fields that name an element.
-var identifying = strings.Fields("Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation TransactionalID")
+var identifying = strings.Fields(`Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation TransactionalID
+	ResourcePatternType Host PermissionType`)
 
 func (s *side) factsOf(response kmsg.Response) facts {
 	f := facts{}
@@ -172,5 +173,5 @@ func describe(r kmsg.Request) string {
 			text = fmt.Appendf(text, " attributes %#x, producer %d, epoch %d, sequence %d", b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence)
 		}
 	}
-	return fmt.Sprintf("%.700s", noise.ReplaceAll(text, nil))
+	return fmt.Sprintf("%.1500s", noise.ReplaceAll(text, nil))
 }

@@ -1,6 +1,7 @@
 // Differential sends the same seeded requests to cpnode and to Apache Kafka, and compares the responses: error
 // codes, offsets, configs and whatever else does not name a particular cluster. It covers every request and version
-// that both serve, and what compaction leaves. The script run, beside it, starts the two brokers.
+// that both serve, and what compaction leaves. A test checks that it varies every field of every request.
+// The script run, beside it, starts the two brokers.
 //
 // Each must be a single broker that creates no topics by itself and has no initial rebalance delay or assignment interval. Kafka needs its
 // StandardAuthorizer, with the anonymous user as a super user.
@@ -13,29 +14,48 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 )
 
 func main() {
 	ours, theirs := flag.String("cpnode", "", "address of cpnode's Kafka port"), flag.String("kafka", "", "address of Apache Kafka")
 	first, seeds := flag.Uint64("seed", 1, "first seed"), flag.Uint64("seeds", 5, "number of sequences")
+	parallel := flag.Int("parallel", 4, "number of sequences that run at once")
+	only := flag.String("only", "", "a regular expression: send only the requests that it matches, and leave out transactions and compaction")
 	r := &report{seen: map[string]int{}, versions: map[[2]int16]bool{}}
 	flag.BoolVar(&r.verbose, "v", false, "print every request with Kafka's response")
 	flag.Parse()
+	chosen, err := regexp.Compile(*only)
+	if err != nil {
+		fmt.Println("FAILED: -only:", err)
+		os.Exit(2)
+	}
+	var sequences errgroup.Group
+	sequences.SetLimit(max(*parallel, 1))
 	for seed := *first; seed < *first+*seeds; seed++ {
-		if err := runSequence(r, *ours, *theirs, seed); err != nil {
-			fmt.Printf("FAILED: seed %d: %v\n", seed, err)
-			os.Exit(1)
-		}
+		sequences.Go(func() error {
+			err := runSequence(r, *ours, *theirs, seed, chosen)
+			if err != nil {
+				fmt.Printf("FAILED: seed %d: %v\n", seed, err)
+			}
+			return err
+		})
+	}
+	if sequences.Wait() != nil {
+		os.Exit(1)
 	}
 	if len(r.seen) > 0 {
 		fmt.Printf("FAILED: %d kinds of differences in %d requests\n", len(r.seen), r.requests)
 		os.Exit(1)
 	}
-	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses; compaction left the same %d records\n", r.requests, len(r.versions), r.compacted)
+	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses; compaction left the same %d records\n", r.requests, len(r.versions), r.compacted.Load())
 }
 
 type step struct {
@@ -45,8 +65,8 @@ type step struct {
 }
 
 // runSequence works on topics and groups of its own.
-func runSequence(r *report, ours, theirs string, seed uint64) error {
-	prefix := fmt.Sprintf("diff%x-", time.Now().UnixMilli())
+func runSequence(r *report, ours, theirs string, seed uint64, only *regexp.Regexp) error {
+	prefix := fmt.Sprintf("diff%x%x-", time.Now().UnixMilli(), seed)
 	cpnode, kafka := newSide(ours, prefix), newSide(theirs, prefix)
 	defer cpnode.disconnect()
 	defer kafka.disconnect()
@@ -59,9 +79,12 @@ func runSequence(r *report, ours, theirs string, seed uint64) error {
 			return fmt.Errorf("%s is served, and this test has no requests of it", key.Name())
 		}
 	}
-	steps := plan(kinds, cpnode, kafka, seed)
-	transactions := len(steps)
-	for i, s := range append(steps, plan(transactionKinds, cpnode, kafka, seed)...) {
+	steps := slices.DeleteFunc(plan(kinds, cpnode, kafka, seed), func(s step) bool { return !only.MatchString(s.key.Name()) })
+	transactions, whole := len(steps), only.String() == ""
+	if whole {
+		steps = append(steps, plan(transactionKinds, cpnode, kafka, seed)...)
+	}
+	for i, s := range steps {
 		if i == transactions {
 			if err := errors.Join(cpnode.setUpTransactions(), kafka.setUpTransactions()); err != nil {
 				return err
@@ -80,8 +103,10 @@ func runSequence(r *report, ours, theirs string, seed uint64) error {
 			break // all later offsets and epochs may differ
 		}
 	}
-	if err := compareCompaction(r, cpnode, kafka, seed); err != nil {
-		return err
+	if whole {
+		if err := compareCompaction(r, cpnode, kafka, seed); err != nil {
+			return err
+		}
 	}
 	return errors.Join(cpnode.tearDown(), kafka.tearDown())
 }
@@ -104,14 +129,17 @@ func plan(kinds map[kmsg.Key]kind, cpnode, kafka *side, seed uint64) (steps []st
 
 // report prints the first difference of each kind.
 type report struct {
+	mu        sync.Mutex
 	requests  int
 	versions  map[[2]int16]bool // by key and version
-	compacted int               // records that were compared
+	compacted atomic.Int64      // records that were compared
 	verbose   bool
 	seen      map[string]int
 }
 
 func (r *report) compare(where string, request kmsg.Request, got, want facts) (same bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.requests++
 	r.versions[[2]int16{request.Key(), request.GetVersion()}] = true
 	if r.verbose {

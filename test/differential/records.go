@@ -6,7 +6,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"math"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -26,7 +29,8 @@ func (g *generator) produce() kmsg.Request {
 			}
 		}
 	}
-	records := g.encode(batch, r.Acks != 2) // one thing at most is odd: the order of checks is not compared
+	tooLarge := topic == g.prefix+"limited" && len(batch.Records) > 400
+	records := g.encode(batch, r.Acks != 2 && !tooLarge) // one thing at most is odd: the order of checks is not compared
 	r.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: g.id(topic),
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}}}
 	return r
@@ -90,16 +94,27 @@ func (g *generator) fetch() kmsg.Request {
 	r := kmsg.NewPtrFetchRequest()
 	r.ReplicaID, r.MaxBytes, r.IsolationLevel, r.SessionEpoch = -1, 1<<20, pick[int8](g, 0, 1), pick[int32](g, -1, 0, 0)
 	session, goesOn, skips := &g.session, g.IntN(3) > 0, mostly[int32](g, 0, 5)
-	if goesOn && session.id != 0 && g.version >= 7 && (session.version >= 13) == (g.version >= 13) {
+	if goesOn && session.id != 0 && g.version >= 7 && sessionFormat(session.version) == sessionFormat(g.version) {
 		r.SessionID, r.SessionEpoch = session.id, session.epoch+skips
 	}
 	r.Topics = distinct(g, g.dataTopic, func(topic string) kmsg.FetchRequestTopic {
 		return kmsg.FetchRequestTopic{Topic: topic, TopicID: g.id(topic), Partitions: distinct(g, g.partition, func(partition int32) kmsg.FetchRequestTopicPartition {
 			p := kmsg.NewFetchRequestTopicPartition()
 			p.Partition, p.FetchOffset, p.PartitionMaxBytes, p.CurrentLeaderEpoch = partition, mostly(g, g.Int64N(6), -1, 9999), 1<<20, pick[int32](g, -1, 0)
+			p.LastFetchedEpoch = pick[int32](g, -1, -1, 0, 0, 3)
 			return p
 		})}
 	})
+	forgotten, partitions := g.dataTopic(), g.partitions()
+	named := slices.ContainsFunc(r.Topics, func(t kmsg.FetchRequestTopic) bool { return t.Topic == forgotten })
+	if g.IntN(2) == 0 && !named { // Kafka serves a partition that is both named and forgotten, if that empties the session
+		r.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: forgotten, TopicID: g.id(forgotten), Partitions: partitions}}
+	}
+	// Among several partitions, the brokers share small limits out differently.
+	if limit := pick[int32](g, 0, 1, 300); g.IntN(2) == 0 && r.SessionEpoch == -1 {
+		r.Topics, r.Topics[0].Partitions = r.Topics[:1], r.Topics[0].Partitions[:1]
+		*pick(g, &r.MaxBytes, &r.Topics[0].Partitions[0].PartitionMaxBytes) = limit
+	}
 	g.learn = func(response kmsg.Response) {
 		if a := response.(*kmsg.FetchResponse); a.ErrorCode == 0 { // in cpnode a connection has one session
 			session.id, session.epoch, session.version = a.SessionID, r.SessionEpoch+1, g.version
@@ -108,15 +123,19 @@ func (g *generator) fetch() kmsg.Request {
 	return r
 }
 
+// sessionFormat is the same for the versions that can share a session: 12 adds diverging epochs, and 13 topic ids.
+func sessionFormat(version int16) int16 { return min(max(version, 11), 13) }
+
 func (g *generator) listOffsets() kmsg.Request {
-	return &kmsg.ListOffsetsRequest{ReplicaID: -1, IsolationLevel: pick[int8](g, 0, 1), TimeoutMillis: 30_000,
+	return &kmsg.ListOffsetsRequest{ReplicaID: pick[int32](g, -1, -1, 0, debuggingConsumer), IsolationLevel: pick[int8](g, 0, 1), TimeoutMillis: 30_000,
 		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.ListOffsetsRequestTopic {
 			return kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: some(g, func() kmsg.ListOffsetsRequestTopicPartition {
-				at := pick(g, -1, -2, firstTimestamp+g.Int64N(1300), pick[int64](g, 0, -3, -4, -5, -6, -7))
-				if at == -3 && topic == g.prefix+"appended" { // batches may share a millisecond on one side only
+				at, partition := pick(g, -1, -2, -3, firstTimestamp+g.Int64N(1300), pick[int64](g, 0, -4, -5, -6, -7)), g.partition()
+				// Appended batches may share a millisecond on one side only, and Kafka still finds a record that was deleted.
+				if at == -3 && (topic == g.prefix+"appended" || g.trimmed[fmt.Sprint(topic, partition)]) {
 					at = -1
 				}
-				return kmsg.ListOffsetsRequestTopicPartition{Partition: g.partition(), CurrentLeaderEpoch: pick[int32](g, -1, 0), Timestamp: at}
+				return kmsg.ListOffsetsRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: pick[int32](g, -1, 0), Timestamp: at}
 			})}
 		})}
 }
@@ -130,6 +149,15 @@ func (g *generator) offsetForLeaderEpoch() kmsg.Request {
 }
 
 func (g *generator) deleteRecords() kmsg.Request {
+	g.learn = func(response kmsg.Response) {
+		for _, t := range response.(*kmsg.DeleteRecordsResponse).Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 && p.LowWatermark > 0 {
+					g.trimmed[fmt.Sprint(t.Topic, p.Partition)] = true
+				}
+			}
+		}
+	}
 	return &kmsg.DeleteRecordsRequest{TimeoutMillis: 30_000, Topics: distinct(g, g.dataTopic, func(topic string) kmsg.DeleteRecordsRequestTopic {
 		return kmsg.DeleteRecordsRequestTopic{Topic: topic, Partitions: distinct(g, g.partition, func(p int32) kmsg.DeleteRecordsRequestTopicPartition {
 			return kmsg.DeleteRecordsRequestTopicPartition{Partition: p, Offset: mostly(g, g.Int64N(4), -1, -2, 9999)}
@@ -137,7 +165,17 @@ func (g *generator) deleteRecords() kmsg.Request {
 	})}
 }
 
-func (g *generator) initProducerID() kmsg.Request { return kmsg.NewPtrInitProducerIDRequest() }
+// initProducerID compares whether the response has the id that the request named.
+func (g *generator) initProducerID() kmsg.Request {
+	r := &kmsg.InitProducerIDRequest{TransactionTimeoutMillis: pick[int32](g, 0, -1, 60_000, math.MaxInt32),
+		ProducerID: pick(g, -1, 0, 0, g.producer, -2), ProducerEpoch: pick[int16](g, -1, 0, 0, 3, math.MaxInt16, -2)}
+	g.learn = func(response kmsg.Response) {
+		if a := response.(*kmsg.InitProducerIDResponse); a.ErrorCode == 0 && (a.ProducerID == r.ProducerID || a.ProducerID == g.producer) {
+			a.ErrorCode = kerr.DuplicateResource.Code // ids themselves are not compared
+		}
+	}
+	return r
+}
 
 func (g *generator) describeProducers() kmsg.Request {
 	return &kmsg.DescribeProducersRequest{Topics: distinct(g, g.dataTopic, func(topic string) kmsg.DescribeProducersRequestTopic {

@@ -29,6 +29,7 @@ type side struct {
 	consumer    consumer
 	producer    int64
 	sequence    map[string]int32 // the next one, by partition
+	trimmed     map[string]bool  // the partitions whose log start is above 0
 	transactors []*transactor    // by version of the transaction protocol
 	session     struct {
 		id, epoch int32
@@ -39,12 +40,13 @@ type side struct {
 // member is the only one of its group, so that no JoinGroup has to wait.
 type member struct {
 	id         string
+	instance   *string // of a static member
 	generation int32
 }
 
 func newSide(addr, prefix string) *side {
 	return &side{addr: addr, prefix: prefix, versions: map[kmsg.Key]kmsg.ApiVersionsResponseApiKey{}, topicIDs: map[string][16]byte{},
-		members: map[string]*member{}, sequence: map[string]int32{}}
+		members: map[string]*member{}, sequence: map[string]int32{}, trimmed: map[string]bool{}}
 }
 
 var errClosed = errors.New("the broker closed the connection")
@@ -189,16 +191,28 @@ func (s *side) findCoordinators() error {
 	return errors.Join(found, loaded)
 }
 
-// take draws the request of a step, which is the same on both sides but for ids, and sends it.
+// draw returns the request of a step, which is the same on both sides but for ids.
+func (s *side) draw(step step, source rand.PCG) (request kmsg.Request, learn func(kmsg.Response)) {
+	g := &generator{Rand: rand.New(&source), side: s, version: step.version}
+	request = step.kind.draw(g)
+	request.SetVersion(step.version)
+	g.varyFreeFields(request)
+	return request, g.learn
+}
+
+// take sends the request of a step.
 func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
-	kind, g := step.kind, &generator{Rand: rand.New(&source), side: s, version: step.version}
+	kind := step.kind
 	if kind.about == aboutGroups || kind.about == changesConsumer {
 		if err := s.findCoordinators(); err != nil {
 			return nil, nil, err
 		}
 	}
-	request := kind.draw(g)
-	request.SetVersion(step.version)
+	request, learn := s.draw(step, source)
+	if s.lags && kind.about == aboutTransactions && (step.key == kmsg.Produce || step.key == kmsg.TxnOffsetCommit) {
+		verification.Lock()
+		defer verification.Unlock()
+	}
 	response, err := s.ask(request)
 	if err == nil && kind.about == aboutTransactions && s.factsOf(response).asksForRetry() {
 		if err = s.settleTransactions(); err == nil {
@@ -210,8 +224,8 @@ func (s *side) take(step step, source rand.PCG) (kmsg.Request, facts, error) {
 	} else if err != nil {
 		return nil, nil, err
 	}
-	if g.learn != nil {
-		g.learn(response)
+	if learn != nil {
+		learn(response)
 	}
 	switch kind.about {
 	case changesMetadata:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 func (g *generator) metadata() kmsg.Request {
@@ -21,9 +23,13 @@ func (g *generator) metadata() kmsg.Request {
 }
 
 func (g *generator) describeTopicPartitions() kmsg.Request {
-	return &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2000, Topics: some(g, func() kmsg.DescribeTopicPartitionsRequestTopic {
+	r := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: pick[int32](g, 2000, 2000, 0, 1, 2, 3), Topics: some(g, func() kmsg.DescribeTopicPartitionsRequestTopic {
 		return kmsg.DescribeTopicPartitionsRequestTopic{Topic: cmp.Or(g.anyTopic(), ".")} // Kafka fails on an empty name
 	})}
+	if g.IntN(3) == 0 {
+		r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: mostly(g, pick(g, r.Topics...).Topic, g.prefix+"other"), Partition: g.partition()}
+	}
+	return r
 }
 
 // settings has values for some keys; the first is valid.
@@ -46,7 +52,17 @@ func (g *generator) setting() (key string, value *string) {
 	return s[0], mostly(g, new(pick(g, s[1], pick(g, s[1:]...))), nil)
 }
 
+// createTopics compares config values as they are stored. Kafka's response has them as they were written.
 func (g *generator) createTopics() kmsg.Request {
+	g.learn = func(response kmsg.Response) {
+		for _, t := range response.(*kmsg.CreateTopicsResponse).Topics {
+			for _, c := range t.Configs {
+				if c.Value != nil {
+					*c.Value = ops.CleanTopicConfig(map[string]string{c.Name: *c.Value})[c.Name]
+				}
+			}
+		}
+	}
 	return &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, ValidateOnly: g.IntN(4) == 0, Topics: some(g, func() kmsg.CreateTopicsRequestTopic {
 		t := kmsg.CreateTopicsRequestTopic{Topic: g.adminTopic(), NumPartitions: 1 + g.Int32N(3), ReplicationFactor: 1}
 		switch key, value := g.setting(); g.IntN(10) { // one thing at most is odd: the order of checks is not compared
@@ -80,7 +96,7 @@ func (g *generator) deleteTopics() kmsg.Request {
 func (g *generator) createPartitions() kmsg.Request {
 	return &kmsg.CreatePartitionsRequest{TimeoutMillis: 30_000, ValidateOnly: g.IntN(4) == 0, Topics: some(g, func() kmsg.CreatePartitionsRequestTopic {
 		return kmsg.CreatePartitionsRequestTopic{Topic: g.adminTopic(), Count: g.Int32N(7) - 1,
-			Assignment: mostly(g, nil, []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{g.broker}}})}
+			Assignment: mostly(g, nil, []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: pick(g, []int32{g.broker}, []int32{})}})}
 	})}
 }
 
@@ -101,6 +117,11 @@ func (g *generator) describeConfigs() kmsg.Request {
 }
 
 func (g *generator) alterConfigs() kmsg.Request {
+	if name, value := g.groupSetting(); g.IntN(6) == 0 {
+		return &kmsg.AlterConfigsRequest{ValidateOnly: g.IntN(4) == 0, Resources: []kmsg.AlterConfigsRequestResource{{
+			ResourceType: mostly(g, kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeUnknown), ResourceName: g.prefix + "unused",
+			Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: name, Value: value}}}}}
+	}
 	return &kmsg.AlterConfigsRequest{ValidateOnly: g.IntN(4) == 0, Resources: distinct(g, g.adminTopic, func(topic string) kmsg.AlterConfigsRequestResource {
 		return kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: some(g, func() (c kmsg.AlterConfigsRequestResourceConfig) {
 			c.Name, c.Value = g.setting()

@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -39,6 +41,10 @@ const (
 	transactionTopic, transactionGroup = "transactional", "copier"
 	transactionTimeoutMs               = 600_000
 )
+
+// verification lets one sequence at a time write in a transaction. Kafka verifies the writes of several producers in one
+// request, and gives all of them the error code for the request version of the first.
+var verification sync.Mutex
 
 var transactionalIDs = []string{"first", "second"}
 
@@ -95,7 +101,10 @@ func (s *side) isOpen(t *transactor) bool {
 // settleTransactions waits for Kafka, which writes the markers after it has answered EndTxn.
 func (s *side) settleTransactions() error {
 	r := &kmsg.ListTransactionsRequest{StateFilters: []string{"PrepareCommit", "PrepareAbort", "PrepareEpochFence"}}
-	_, err := until(s, r, func(a *kmsg.ListTransactionsResponse) bool { return len(a.TransactionStates) == 0 })
+	ours := func(t kmsg.ListTransactionsResponseTransactionState) bool {
+		return strings.HasPrefix(t.TransactionalID, s.prefix)
+	}
+	_, err := until(s, r, func(a *kmsg.ListTransactionsResponse) bool { return !slices.ContainsFunc(a.TransactionStates, ours) })
 	return err
 }
 
@@ -168,8 +177,13 @@ func (g *generator) addPartitionsToTxn() kmsg.Request {
 }
 
 func (g *generator) addOffsetsToTxn() kmsg.Request {
-	_, as := g.transactor(kmsg.AddOffsetsToTxn)
-	return &kmsg.AddOffsetsToTxnRequest{TransactionalID: as.name, ProducerID: as.id, ProducerEpoch: as.epoch, Group: g.prefix + transactionGroup}
+	t, as := g.transactor(kmsg.AddOffsetsToTxn)
+	group := transactionGroup
+	if g.IntN(2) == 0 && t.written[offsetsPartition] { // before that, Kafka would add every group of its offsets partition
+		group = "other-copier"
+	}
+	return &kmsg.AddOffsetsToTxnRequest{TransactionalID: as.name, ProducerID: as.id, ProducerEpoch: as.epoch,
+		Group: g.prefix + group}
 }
 
 func (g *generator) produceInTransaction() kmsg.Request {
@@ -205,6 +219,10 @@ func (g *generator) produceInTransaction() kmsg.Request {
 func (g *generator) txnOffsetCommit() kmsg.Request {
 	t, as := g.transactor(kmsg.TxnOffsetCommit)
 	group, generation := g.prefix+transactionGroup, int32(-1)
+	member, instance := mostly(g, "", "stranger"), mostly(g, nil, new("instance"))
+	if !t.written[offsetsPartition] || as != (identity{t.name, t.id, t.epoch}) { // as for Produce
+		member, instance = "", nil
+	}
 	if odd := g.IntN(12); t.written[offsetsPartition] { // as for Produce
 		if as.name = t.name; odd == 0 && as == (identity{t.name, t.id, t.epoch}) {
 			generation = 3
@@ -225,7 +243,7 @@ func (g *generator) txnOffsetCommit() kmsg.Request {
 			Partition: p, Offset: g.Int64N(1000), LeaderEpoch: pick[int32](g, -1, 0), Metadata: pick(g, nil, new("note"))})
 	}
 	return &kmsg.TxnOffsetCommitRequest{TransactionalID: as.name, ProducerID: as.id, ProducerEpoch: as.epoch, Group: group,
-		Generation: generation, Topics: []kmsg.TxnOffsetCommitRequestTopic{topic}}
+		MemberID: member, InstanceID: instance, Generation: generation, Topics: []kmsg.TxnOffsetCommitRequestTopic{topic}}
 }
 
 // endTxn sometimes ends the open transaction of the other version's producer, as Flink may. That producer then starts

@@ -259,7 +259,7 @@ func (b *Broker) hideWithheld(g *groupOffsets, version int16) {
 		if _, withheld := slices.BinarySearch(g.withheld, name); !withheld {
 			continue
 		}
-		b.logger.Warn("kafka: a consumer waits for its offsets of a topic in the trash; undelete the topic, create it anew, or delete it for good",
+		b.logger.Warn("kafka: a consumer waits for its offsets of a topic in the trash; undelete it, create it anew, or delete it for good",
 			"group", g.request.Group, "topic", name)
 		for j := range g.response.Topics[i].Partitions {
 			p := &g.response.Topics[i].Partitions[j]

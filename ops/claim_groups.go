@@ -19,7 +19,7 @@ type ClaimGroup struct {
 	GroupID     string `json:"group_id" maxlen:"1024" doc:"The empty string is a valid name, as in Kafka."`
 	BrokerID    int32  `json:"broker_id" min:"0"`
 	BrokerEpoch int64  `json:"broker_epoch" doc:"Epoch of the broker's registration."`
-	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Return GROUP_ID_NOT_FOUND instead of creating the group. Requires feature level 8."`
+	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Do not create the group. Requires feature level 8."`
 }
 
 // ClaimGroupsResponse answers each group in the order of the request.

@@ -14,9 +14,9 @@ type DeleteOffsetsRequest struct {
 	GroupEpoch int64    `json:"group_epoch"`
 	Partitions []LogRef `json:"partitions"`
 
-	CommittedBefore int64 `json:"committed_before,omitzero" default:"0" min:"0" doc:"Unix ms: keep later commits. Requires feature level 8."`
-	Generation      int32 `json:"generation,omitzero" default:"0" doc:"With committed_before: keep all unless this is the group's generation."`
-	Sequence        int64 `json:"sequence,omitzero" default:"0" min:"0" doc:"With committed_before: keep all unless this is the group's sequence."`
+	CommittedBefore int64 `json:"committed_before,omitzero" default:"0" min:"0" doc:"Unix ms: keep later commits. Needs feature level 8."`
+	Generation      int32 `json:"generation,omitzero" default:"0" doc:"With committed_before: the group's expected generation."`
+	Sequence        int64 `json:"sequence,omitzero" default:"0" min:"0" doc:"With committed_before: the group's expected sequence."`
 }
 
 // DeleteOffsetsResponse is NOT_COORDINATOR when the group has another epoch, and INVALID_REQUEST when
@@ -35,7 +35,8 @@ func (r *DeleteOffsetsRequest) Validate(lim Limits) error {
 
 // Begin logs entries of s.ItemRows partitions.
 func (r *DeleteOffsetsRequest) Begin(s Settings) Steps {
-	of := deleteOffsets{groupID: r.GroupID, epoch: r.GroupEpoch, committedBefore: r.CommittedBefore, generation: r.Generation, sequence: r.Sequence}
+	of := deleteOffsets{groupID: r.GroupID, epoch: r.GroupEpoch,
+		committedBefore: r.CommittedBefore, generation: r.Generation, sequence: r.Sequence}
 	steps := &together[LogRef, Code]{
 		items: r.Partitions, budget: s.ItemRows, weigh: weightOne[LogRef],
 		decide: of.decide,

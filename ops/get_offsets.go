@@ -10,7 +10,7 @@ import (
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
 	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
-	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also name the topics in the trash whose offsets are left out. Requires feature level 8."`
+	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld. Requires feature level 8."`
 }
 
 // GroupPartitions names partitions of one group. Neither partitions nor topic names mean each that it has committed.

@@ -41,7 +41,8 @@ func init() {
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)
-	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker", "Register a node's built-in broker.").since(GroupsLevel).whenFull()
+	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse]("register-node-broker",
+		"Register a node's built-in broker.").since(GroupsLevel).whenFull()
 	write[BrokerHeartbeatRequest, BrokerHeartbeatResponse, heartbeat]("broker-heartbeat", "Send a broker heartbeat.").since(2).whenFull()
 	write[FenceBrokerRequest, FenceBrokerResponse, fenceBroker]("fence-broker", "Fence a broker.").since(2).whenFull()
 	write[UnfenceBrokerRequest, UnfenceBrokerResponse, unfenceBroker]("unfence-broker", "Unfence a broker.").since(2).whenFull()

@@ -99,7 +99,8 @@ func TestGroupsGrowLittleWithoutSpace(t *testing.T) {
 	require.NoError(t, err)
 	sequence := int64(0)
 	put := func(member string, bytes int) error {
-		_, err := n.Propose(t.Context(), &ops.PutGroupRequest{GroupID: "g", Type: ops.ConsumerGroupType, Sequence: sequence + 1, Follows: sequence,
+		_, err := n.Propose(t.Context(), &ops.PutGroupRequest{GroupID: "g", Type: ops.ConsumerGroupType,
+			Sequence: sequence + 1, Follows: sequence,
 			GroupEpoch:   claimed.Answer.(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch,
 			MemberStates: []ops.GroupMember{{MemberID: member, State: make([]byte, bytes)}}})
 		if err == nil {

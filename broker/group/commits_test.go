@@ -247,7 +247,8 @@ func TestGroupsTakeTurnsToCommit(t *testing.T) {
 		<-release
 		return nil, true
 	})
-	large := Commit{Group: "busy", Generation: -1, Offsets: slices.Repeat([]ops.CommittedOffset{{Metadata: strings.Repeat("m", 4096)}}, 300)}
+	offsets := slices.Repeat([]ops.CommittedOffset{{Metadata: strings.Repeat("m", 4096)}}, 300)
+	large := Commit{Group: "busy", Generation: -1, Offsets: offsets}
 	h.Commit(large)
 	receive(t, reached)
 	for range maxQueuedBytes >> 20 {

@@ -97,7 +97,9 @@ func (c *consumerGroup) find(b *beat) (*consumerMember, *beatResponse) {
 	switch joins := b.MemberEpoch == joinEpoch; {
 	case joins && (static == nil || static == m):
 		return m, nil
-	case joins && m == nil && (static.Away || static.Classic != nil || c.predatesRestore(static)): // a classic one does not leave when it stops
+	case joins && m == nil && (static.Away || static.Classic != nil): // a classic one does not leave when it stops
+		return static, nil
+	case joins && m == nil && c.predatesRestore(static):
 		return static, nil
 	case joins:
 		return nil, refusedBeat(kerr.UnreleasedInstanceID.Code, "group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)

@@ -184,8 +184,8 @@ func testSlowExpression(t *testing.T, w *world) {
 	require.NoError(t, slow.step())
 	var many ops.WatchEvent
 	for i := range maxUnmatched {
-		many.Topics = append(many.Topics, ops.TopicInfo{TopicID: store.TopicID{0xff, byte(i), byte(i >> 8)}, TopicName: fmt.Sprintf("%0249d", i),
-			Partitions: 1, DeletedAt: -1})
+		many.Topics = append(many.Topics, ops.TopicInfo{TopicID: store.TopicID{0xff, byte(i), byte(i >> 8)},
+			TopicName: fmt.Sprintf("%0249d", i), Partitions: 1, DeletedAt: -1})
 	}
 	w.Apply(&many)
 	w.eventually("the topics are being matched", func() bool { return len(w.catalog.Changed()) == 0 })

@@ -105,15 +105,15 @@ type storedRow struct {
 // DecodeMsgpack takes an array with more or fewer fields.
 func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
 	return decodeFields(d, []any{&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned, &s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
-		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost, &s.SessionMs, &s.Protocols, &s.SubscriptionVersion,
-		&s.SilentMs, &s.LeaderEpoch})
+		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost,
+		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch})
 }
 
 func (r *memberRow) encode() []byte {
 	s := &storedRow{Version: stateVersion, Epoch: r.Epoch, PreviousEpoch: r.PreviousEpoch, Assigned: r.Assigned.Encode(r.Epoch), Revoking: r.Revoking.Encode(r.Epoch), Away: r.Away,
 		Instance: r.Instance, Rack: r.Rack, ClientID: r.Client.ID, ClientHost: r.Client.Host, RebalanceMs: int32(r.Rebalance.Milliseconds()),
-		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name, ViewerHost: r.Viewer.Host,
-		SilentMs: int32(r.Silent.Milliseconds()), LeaderEpoch: r.LeaderEpoch}
+		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name,
+		ViewerHost: r.Viewer.Host, SilentMs: int32(r.Silent.Milliseconds()), LeaderEpoch: r.LeaderEpoch}
 	if c := r.Classic; c != nil {
 		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
 	}

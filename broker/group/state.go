@@ -47,8 +47,8 @@ type storedMember struct {
 // A stored value is an array of its fields, in the order in which they are declared.
 
 func (s *storedGroup) fields() []any {
-	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline, &s.SilentMs, &s.Epochs,
-		&s.LeaderEpoch}
+	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline,
+		&s.SilentMs, &s.Epochs, &s.LeaderEpoch}
 }
 
 func (m *storedMember) fields() []any {

@@ -217,7 +217,8 @@ func (r *Registry) Placed(ctx context.Context) func(group string) bool {
 	var byListener []Leaders
 	if own := Leaders(all).ByID(self); own != nil {
 		for name := range own.Listeners {
-			byListener = append(byListener, slices.DeleteFunc(slices.Clone(all), func(b Broker) bool { return b.Listeners[name] == Endpoint{} }))
+			lacks := func(b Broker) bool { return b.Listeners[name] == Endpoint{} }
+			byListener = append(byListener, slices.DeleteFunc(slices.Clone(all), lacks))
 		}
 	}
 	return func(group string) bool {

@@ -105,8 +105,8 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 			"Stop its nodes, and point the clients at the other cluster."})
 	case a.State == "read-only":
 		found = append(found, Finding{Degraded, "", "this restored cluster is read-only", "cluster " + a.Owner + " owns its object store prefix",
-			"After a drill, stop it. If the other cluster's archive is newer (`cpnode archive status`), use `cpnode restore --from-bucket`. " +
-				"To replace that cluster and discard its archive, run `cpnode archive claim`."})
+			"After a drill, stop it. If the other cluster's archive is newer (`cpnode archive status`), " +
+				"use `cpnode restore --from-bucket`. To replace that cluster and discard its archive, run `cpnode archive claim`."})
 	case a.State == "unclaimed":
 		found = append(found, Finding{Degraded, "", "this restored cluster archives nothing and deletes no objects",
 			"cluster " + a.Owner + " owns its object store prefix",

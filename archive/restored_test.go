@@ -24,7 +24,8 @@ func recoverCopy(t *testing.T, n *node) (restarted *node, recovered server.Confi
 	require.NoError(t, n.Close())
 	recovered = configOf(t, n.objects.another())
 	require.NoError(t, os.CopyFS(recovered.Node.DataDir, os.DirFS(n.config.Node.DataDir)))
-	_, err := raftnode.RecoverDir(t.Context(), store.Child{}, recovered.Node.DataDir, []raftnode.Peer{{ID: "a", Addr: recovered.Node.RaftAddr}}, false)
+	peers := []raftnode.Peer{{ID: "a", Addr: recovered.Node.RaftAddr}}
+	_, err := raftnode.RecoverDir(t.Context(), store.Child{}, recovered.Node.DataDir, peers, false)
 	require.NoError(t, err)
 	return start(t, n.config), recovered
 }

@@ -98,7 +98,8 @@ func compareWithArchive(cmd *cobra.Command, r recoverable) error {
 	var ahead bool
 	var newest uint64
 	if err == nil {
-		ahead, newest, err = archive.Ahead(cmd.Context(), objects, store.RestoreOrigin{ClusterID: r.ClusterID, Term: r.LastTerm, Index: r.LastIndex})
+		origin := store.RestoreOrigin{ClusterID: r.ClusterID, Term: r.LastTerm, Index: r.LastIndex}
+		ahead, newest, err = archive.Ahead(cmd.Context(), objects, origin)
 	}
 	p := &printer{w: cmd.ErrOrStderr()}
 	switch {

@@ -228,7 +228,8 @@ func rewriteMembers(child store.Child, dir string, r *RecoverReport, cluster pee
 	if err := r.goOn(config, machine, log, snapshots, raft.Configuration{Servers: servers}); err != nil {
 		return nil, err
 	}
-	if err := beginLineage(state, nil, store.RestoreOrigin{ClusterID: recovered.String(), Term: r.LastTerm, Index: r.LastIndex}); err != nil {
+	origin := store.RestoreOrigin{ClusterID: recovered.String(), Term: r.LastTerm, Index: r.LastIndex}
+	if err := beginLineage(state, nil, origin); err != nil {
 		return nil, err
 	}
 	if err := machine.Sync(); err != nil {

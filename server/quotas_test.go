@@ -134,7 +134,8 @@ func TestTopicDefaultsReachKafkaClients(t *testing.T) {
 	at := dial(t, s.Addresses().Kafka.Listen)
 	created, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 1}}}).RequestWith(t.Context(), at)
 	require.NoError(t, err)
-	require.Contains(t, created.Topics[0].Configs, kmsg.CreateTopicsResponseTopicConfig{Name: "retention.ms", Value: new("3600000"), Source: int8(kmsg.ConfigSourceStaticBrokerConfig)})
+	require.Contains(t, created.Topics[0].Configs,
+		kmsg.CreateTopicsResponseTopicConfig{Name: "retention.ms", Value: new("3600000"), Source: int8(kmsg.ConfigSourceStaticBrokerConfig)})
 	configs, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1000001", ConfigNames: []string{"log.retention.ms"}}}}).RequestWith(t.Context(), at)
 	require.NoError(t, err)

@@ -104,7 +104,8 @@ func TestConfigImportDeletesAndAdmitsNoMoreThanKafka(t *testing.T) {
 	t.Parallel()
 	ca := certs.New(t)
 	own := ca.Issue(t.TempDir())
-	tls := "listeners=A://localhost:9093,B://localhost:9094\nlistener.security.protocol.map=A:SSL,B:SSL\nssl.truststore.location=" + ca.File +
+	tls := "listeners=A://localhost:9093,B://localhost:9094\nlistener.security.protocol.map=A:SSL,B:SSL" +
+		"\nssl.truststore.location=" + ca.File +
 		"\nssl.keystore.location=" + secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile))) + "\n"
 	const retention, protocols = "log.retention.hours=168\nlog.retention.bytes=1000\n", "listener.security.protocol.map"
 	for _, c := range []struct{ text, key, want string }{

@@ -47,3 +47,11 @@ func TestUnsetRemovesTheKeyOrStoresItsDefault(t *testing.T) {
 		require.Equal(t, ops.TopicConfigKeys()["max.message.bytes"].Default, alter(fmt.Sprint(refusal), older.URL)["max.message.bytes"])
 	}
 }
+
+func TestUnsetRestoresTheDefaultRetention(t *testing.T) {
+	t.Parallel()
+	at := "--endpoints=" + startDev(t, filepath.Join(t.TempDir(), "data"), "--log.retention.hours=1").URL()
+	mustRun(t, "topic", "create", "orders", "--config=retention.ms=-1", at)
+	require.Contains(t, mustRun(t, "topic", "alter", "orders", "--unset=retention.ms", at), "retention.ms has its default")
+	require.Contains(t, mustRun(t, "topic", "describe", "orders", at), "retention.ms=3600000 (default)")
+}

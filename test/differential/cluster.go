@@ -108,7 +108,8 @@ func (g *generator) createACLs() kmsg.Request {
 func (g *generator) describeACLs() kmsg.Request {
 	return &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourceName: new(g.guarded()),
 		ResourcePatternType: kmsg.ACLResourcePatternTypeMatch,
-		Principal:           pick(g, nil, new("User:"+g.user())), Operation: pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}
+		Principal:           pick(g, nil, new("User:"+g.user())),
+		Operation:           pick(g, kmsg.ACLOperationAny, kmsg.ACLOperationRead), PermissionType: kmsg.ACLPermissionTypeAny}
 }
 
 func (g *generator) deleteACLs() kmsg.Request {

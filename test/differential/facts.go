@@ -25,8 +25,8 @@ var particular = strings.Fields(`Version UnknownTags ThrottleMillis ErrorMessage
 	SupportedMechanisms LastTimestamp Epoch AssignmentEpoch MemberEpoch`)
 
 // identifying are the fields that name an element.
-var identifying = strings.Fields(`Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation TransactionalID
-	ResourcePatternType Host PermissionType`)
+var identifying = strings.Fields(`Topic Partition Group Key ResourceType ResourceName Name User Mechanism Principal Operation
+	TransactionalID ResourcePatternType Host PermissionType`)
 
 func (s *side) factsOf(response kmsg.Response) facts {
 	f := facts{}

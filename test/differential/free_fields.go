@@ -64,8 +64,9 @@ var freeFields = map[string][]any{
 	"AlterUserSCRAMCredentials.Upsertions.Salt":           {[]byte("a salt of twenty-six bytes")},
 	"AlterUserSCRAMCredentials.Upsertions.SaltedPassword": {[]byte("another password of the 32 bytes")},
 
+	"CreateACLs.Creations.ResourceType": {kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeCluster},
+
 	"CreateACLs.Creations.Host":                {"192.0.2.1"},
-	"CreateACLs.Creations.ResourceType":        {kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeCluster},
 	"CreateACLs.Creations.ResourcePatternType": {kmsg.ACLResourcePatternTypePrefixed},
 	"CreateACLs.Creations.PermissionType":      {kmsg.ACLPermissionTypeDeny},
 	"DescribeACLs.Host":                        {new("*"), new("192.0.2.1"), new("")},

@@ -91,7 +91,8 @@ func (g *generator) leaveGroup() kmsg.Request {
 
 func (g *generator) offsetCommit() kmsg.Request {
 	group, id, generation := g.claim()
-	r := &kmsg.OffsetCommitRequest{Group: group, MemberID: id, InstanceID: g.instanceIn(group), Generation: generation, RetentionTimeMillis: -1,
+	r := &kmsg.OffsetCommitRequest{Group: group, MemberID: id, InstanceID: g.instanceIn(group), Generation: generation,
+		RetentionTimeMillis: -1,
 		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.OffsetCommitRequestTopic {
 			return kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: g.id(topic), Partitions: distinct(g, g.partition, func(p int32) kmsg.OffsetCommitRequestTopicPartition {
 				return kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: mostly(g, g.Int64N(100), -1, -2), LeaderEpoch: pick[int32](g, -1, 0, 4),

@@ -28,7 +28,7 @@ func main() {
 	ours, theirs := flag.String("cpnode", "", "address of cpnode's Kafka port"), flag.String("kafka", "", "address of Apache Kafka")
 	first, seeds := flag.Uint64("seed", 1, "first seed"), flag.Uint64("seeds", 5, "number of sequences")
 	parallel := flag.Int("parallel", 4, "number of sequences that run at once")
-	only := flag.String("only", "", "a regular expression: send only the requests that it matches, and leave out transactions and compaction")
+	only := flag.String("only", "", "send only the requests that match this regular expression, without transactions and compaction")
 	r := &report{seen: map[string]int{}, versions: map[[2]int16]bool{}}
 	flag.BoolVar(&r.verbose, "v", false, "print every request with Kafka's response")
 	flag.Parse()
@@ -55,7 +55,8 @@ func main() {
 		fmt.Printf("FAILED: %d kinds of differences in %d requests\n", len(r.seen), r.requests)
 		os.Exit(1)
 	}
-	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses; compaction left the same %d records\n", r.requests, len(r.versions), r.compacted.Load())
+	fmt.Printf("ok: %d requests, of %d kinds and versions, got the same responses; compaction left the same %d records\n",
+		r.requests, len(r.versions), r.compacted.Load())
 }
 
 type step struct {

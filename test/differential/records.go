@@ -127,7 +127,8 @@ func (g *generator) fetch() kmsg.Request {
 func sessionFormat(version int16) int16 { return min(max(version, 11), 13) }
 
 func (g *generator) listOffsets() kmsg.Request {
-	return &kmsg.ListOffsetsRequest{ReplicaID: pick[int32](g, -1, -1, 0, debuggingConsumer), IsolationLevel: pick[int8](g, 0, 1), TimeoutMillis: 30_000,
+	return &kmsg.ListOffsetsRequest{ReplicaID: pick[int32](g, -1, -1, 0, debuggingConsumer), IsolationLevel: pick[int8](g, 0, 1),
+		TimeoutMillis: 30_000,
 		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.ListOffsetsRequestTopic {
 			return kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: some(g, func() kmsg.ListOffsetsRequestTopicPartition {
 				at, partition := pick(g, -1, -2, -3, firstTimestamp+g.Int64N(1300), pick[int64](g, 0, -4, -5, -6, -7)), g.partition()

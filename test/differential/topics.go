@@ -23,11 +23,13 @@ func (g *generator) metadata() kmsg.Request {
 }
 
 func (g *generator) describeTopicPartitions() kmsg.Request {
-	r := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: pick[int32](g, 2000, 2000, 0, 1, 2, 3), Topics: some(g, func() kmsg.DescribeTopicPartitionsRequestTopic {
+	r := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: pick[int32](g, 2000, 2000, 0, 1, 2, 3)}
+	r.Topics = some(g, func() kmsg.DescribeTopicPartitionsRequestTopic {
 		return kmsg.DescribeTopicPartitionsRequestTopic{Topic: cmp.Or(g.anyTopic(), ".")} // Kafka fails on an empty name
-	})}
+	})
 	if g.IntN(3) == 0 {
-		r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: mostly(g, pick(g, r.Topics...).Topic, g.prefix+"other"), Partition: g.partition()}
+		topic := mostly(g, pick(g, r.Topics...).Topic, g.prefix+"other")
+		r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: topic, Partition: g.partition()}
 	}
 	return r
 }

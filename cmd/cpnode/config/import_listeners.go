@@ -143,7 +143,8 @@ func (m *importer) withOneTrustStore(all []ops.Listener) (kept []ops.Listener) {
 		case first == "":
 			first, trusted = l.Name, store
 		case store != trusted:
-			m.todo("The listener %s is left out: its trust store is not that of %s, and all TLS listeners share tls.client.ca.file.", l.Name, first)
+			m.todo("The listener %s is left out: its trust store is not that of %s, and all TLS listeners share tls.client.ca.file.",
+				l.Name, first)
 			continue
 		}
 		kept = append(kept, l)

@@ -70,6 +70,8 @@ var workerKeys = []Key{
 		"How long an idempotent producer may be idle before its state expires; 0 means never."},
 	{"transactional.id.expiration.ms", false, func(c *Config) value { return millis(&c.Pruner.TransactionalIDExpiration, 0, 10*year) },
 		"How long a transactional id may be unused before it expires; 0 means never."},
-	{"offsets.retention.minutes", false, func(c *Config) value { return minutes(&c.Pruner.OffsetsRetention, 1, maxOffsetsRetentionMinutes) },
+	{"offsets.retention.minutes", false, func(c *Config) value {
+		return minutes(&c.Pruner.OffsetsRetention, 1, maxOffsetsRetentionMinutes)
+	},
 		"How long a consumer group's offsets are retained after its last member left, or after they were committed if that was later."},
 }

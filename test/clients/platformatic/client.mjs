@@ -85,7 +85,8 @@ async function write(compression, n) {
   const producer = new Producer({ ...client, serializers: stringSerializers, idempotent: true, compression })
   const messages = []
   for (let i = written; i < written + n; i++) {
-    messages.push({ topic, partition: i % partitions, key: `${i}`, value: `value ${i}`, headers: { number: `${i}` }, timestamp: began + BigInt(i) })
+    const key = `${i}`
+    messages.push({ topic, partition: i % partitions, key, value: `value ${i}`, headers: { number: key }, timestamp: began + BigInt(i) })
   }
   const { offsets } = await producer.send({ messages })
   await producer.close()
@@ -118,7 +119,8 @@ async function consume(groupId, options, each) {
 function join() {
   return consume(group, { topics: [topic], autocommit: 100 }, ({ partition, offset, key, value, headers }) => {
     const n = Number(offset) * partitions + partition
-    check(key === `${n}` && value === `value ${n}` && headers.get('number') === key, `record ${offset} of partition ${partition} is ${key}: ${value}`)
+    const right = key === `${n}` && value === `value ${n}` && headers.get('number') === key
+    check(right, `record ${offset} of partition ${partition} is ${key}: ${value}`)
     seen.add(n)
   })
 }
@@ -126,7 +128,8 @@ function join() {
 // expect checks that the ledger has these values.
 async function expect(isolationLevel, ...values) {
   const read = []
-  const member = await consume(`${ledger}-${isolationLevel}`, { topics: [ledger], autocommit: false, isolationLevel }, m => read.push(m.value))
+  const options = { topics: [ledger], autocommit: false, isolationLevel }
+  const member = await consume(`${ledger}-${isolationLevel}`, options, m => read.push(m.value))
   await until(`${values} are read`, () => read.length >= values.length)
   await member.leave()
   check(`${read}` === `${values}`, `isolation level ${isolationLevel} reads ${read}, not ${values}`)

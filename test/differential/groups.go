@@ -37,12 +37,15 @@ func (g *generator) findCoordinator() kmsg.Request {
 func (g *generator) joinGroup() kmsg.Request {
 	const minutes = 60_000
 	group, id, _ := g.claim()
+	m, static, restarts := g.members[group], g.IntN(3) == 0, g.IntN(3) == 0
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{g.prefix + mostly(g, "plain", "limited")}}
+	if static || m.instance != nil { // Kafka notices another subscription of a static member only at the next rebalance
+		subscription.Topics[0] = g.prefix + "plain"
+	}
 	protocols := []kmsg.JoinGroupRequestProtocol{{Name: mostly(g, "range", "sticky"), Metadata: subscription.AppendTo(nil)}}
 	r := &kmsg.JoinGroupRequest{Group: mostly(g, group, ""), MemberID: id, SessionTimeoutMillis: mostly[int32](g, 20*minutes, 1, 99*minutes),
 		RebalanceTimeoutMillis: 20 * minutes, ProtocolType: mostly(g, "consumer", ""), Protocols: mostly(g, protocols, nil)}
 	const firstStatic = 5
-	m, static, restarts := g.members[group], g.IntN(3) == 0, g.IntN(3) == 0
 	switch {
 	case g.version < firstStatic:
 	case m.id == "" && static:
@@ -91,12 +94,16 @@ func (g *generator) leaveGroup() kmsg.Request {
 
 func (g *generator) offsetCommit() kmsg.Request {
 	group, id, generation := g.claim()
+	tooLarge := new(strings.Repeat("m", 4097))
+	if generation < 0 { // Kafka lists a group that a rejected commit has created only after its next write
+		tooLarge = nil
+	}
 	r := &kmsg.OffsetCommitRequest{Group: group, MemberID: id, InstanceID: g.instanceIn(group), Generation: generation,
 		RetentionTimeMillis: -1,
 		Topics: distinct(g, g.dataTopic, func(topic string) kmsg.OffsetCommitRequestTopic {
 			return kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: g.id(topic), Partitions: distinct(g, g.partition, func(p int32) kmsg.OffsetCommitRequestTopicPartition {
 				return kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: mostly(g, g.Int64N(100), -1, -2), LeaderEpoch: pick[int32](g, -1, 0, 4),
-					Metadata: mostly(g, new("note"), nil, new("\xff\xfe"), new(strings.Repeat("m", 4097)))}
+					Metadata: mostly(g, new("note"), nil, new("\xff\xfe"), tooLarge)}
 			})}
 		})}
 	if g.IntN(4) == 0 {

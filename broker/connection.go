@@ -44,10 +44,12 @@ type connection struct {
 	throttle  throttle
 	unmuted   chan struct{} // closed when the connection or the broker closes
 	unmute    func()
-	// consumer is made by the first Fetch; for the writer alone.
-	consumer *read.Consumer
+	// These are for the writer alone. The first Fetch makes the consumer.
+	consumer        *read.Consumer
+	fetchMembership membershipCursor
 	// These are for the reader alone.
 	transactions transactionNumbers
+	redirects    producerRedirects
 	sender       write.Sender
 	mutedUntil   time.Time // the next request is not read before
 

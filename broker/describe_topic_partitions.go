@@ -28,8 +28,7 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		}
 		return response
 	}
-	leaders := cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID)
-	page := describedPage{call: c, response: response, leaders: leaders, epoch: b.leaderEpoch()}
+	page := describedPage{call: c, response: response, leaders: b.leadersFor(ctx, c), epoch: b.leaderEpoch()}
 	page.left = min(max(int(r.ResponsePartitionLimit), 1), maxDescribedPartitions)
 	c.reserve(ctx, page.left, 0)
 	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()

@@ -69,5 +69,19 @@ func (f fetchClient) AccessVersion() uint64 {
 func (f fetchClient) InTheWay() bool { return f.call.lease.Pooled() && f.broker.memory.Contended() }
 
 func (f fetchClient) Leaders(ctx context.Context) cluster.Leaders {
-	return cluster.LeadersFor(f.broker.brokersFor(ctx, f.call), f.call.clientID)
+	return f.broker.leadersFor(ctx, f.call)
+}
+
+func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32) bool {
+	if _, settled := f.call.conn.fetchMembership.advance(f.broker.brokers.Membership()); !settled {
+		return nil
+	}
+	relocation := f.broker.relocationFor(ctx, f.call)
+	return func(topic *ops.TopicInfo, partition int32) bool {
+		moves := relocation.moves(topic, partition)
+		if moves {
+			f.broker.metrics.fetchRedirects.Inc()
+		}
+		return moves
+	}
 }

@@ -129,11 +129,11 @@ func topicMetadata(l cluster.Leaders, leaderEpoch int32, info *ops.TopicInfo) km
 	replicas := l.Replicas()
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.Leader, p.LeaderEpoch = int32(i), l.Of(info.TopicID, int32(i)), leaderEpoch
-		if p.Leader < 0 {
-			p.ErrorCode = kerr.LeaderNotAvailable.Code
+		p.Partition, p.LeaderEpoch = int32(i), leaderEpoch
+		if leader := l.Of(info, p.Partition); leader == nil {
+			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
 		} else {
-			p.Replicas = replicas[p.Leader]
+			p.Leader, p.Replicas = leader.ID, replicas[leader.ID]
 			p.ISR = p.Replicas
 		}
 		t.Partitions[i] = p

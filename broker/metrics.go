@@ -8,6 +8,7 @@ type metrics struct {
 	requests    *prometheus.HistogramVec
 
 	produceThrottled, fetchThrottled prometheus.Counter
+	produceRedirects, fetchRedirects prometheus.Counter
 }
 
 // latencies reach from a read out of memory to a producer's patience.
@@ -23,11 +24,15 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	throttled := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_throttle_seconds_total",
 		Help: "Throttle time imposed on clients that exceeded their quota, by request: Produce or Fetch."}, []string{"request"})
 	m.produceThrottled, m.fetchThrottled = throttled.WithLabelValues("Produce"), throttled.WithLabelValues("Fetch")
+	redirects := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_redirects_total",
+		Help: "Partitions that a client was sent to another broker for after brokers joined or left, by request: Produce or Fetch."},
+		[]string{"request"})
+	m.produceRedirects, m.fetchRedirects = redirects.WithLabelValues("Produce"), redirects.WithLabelValues("Fetch")
 	for _, served := range apis {
 		m.requests.WithLabelValues(served.name)
 	}
 	if r != nil {
-		r.MustRegister(m.connections, m.requests, throttled)
+		r.MustRegister(m.connections, m.requests, throttled, redirects)
 	}
 	return m
 }

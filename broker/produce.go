@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -38,6 +39,7 @@ type produceCall struct {
 	batches   []*write.Batch
 	pending   sync.WaitGroup // batches without a result
 	explained int
+	leaders   cluster.Leaders // nil until a batch is redirected
 }
 
 // produce validates the batches of a request, and answers when each of them is committed, or not.
@@ -48,6 +50,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
 	}
 	p.refusal = p.checkTransaction()
+	c.conn.redirects.update(ctx, b, c)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &p.response.Topics[i]
@@ -57,7 +60,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			result := &topic.Partitions[j]
 			*result = kmsg.NewProduceResponseTopicPartition()
 			result.Partition = asked.Partitions[j].Partition
-			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j]); problem != nil {
+			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result); problem != nil {
 				p.refuse(asked, result, problem)
 			} else {
 				p.accept(batch, result)
@@ -99,8 +102,9 @@ func hasTransactionalBatch(r *kmsg.ProduceRequest) bool {
 	return false
 }
 
-// validate checks the batch of one partition.
-func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition) (*write.Batch, *batchError) {
+// validate checks the batch of one partition. If it belongs to another broker, result names that one.
+func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition,
+	result *kmsg.ProduceResponseTopicPartition) (*write.Batch, *batchError) {
 	b, now := p.broker, time.Now()
 	switch {
 	case p.refusal != nil:
@@ -125,6 +129,11 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	records, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
 	if problem != nil {
 		return nil, problem
+	}
+	if p.request.Acks != 0 && p.call.conn.redirects.rejects(info, sent.Partition, records) {
+		b.metrics.produceRedirects.Inc()
+		p.nameLeader(ctx, info, result)
+		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
 	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records,
 		ClientID: p.call.clientID, Topic: info.TopicName, AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}

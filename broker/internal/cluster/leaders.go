@@ -1,12 +1,13 @@
 package cluster
 
 import (
-	"encoding/binary"
+	"cmp"
 	"hash/fnv"
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/internal/placement"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Leaders spread the clients over the brokers, and do nothing else: every broker takes and
@@ -16,7 +17,8 @@ type Leaders []Broker
 // zonePrefix is how a client names its zone in its client.id.
 const zonePrefix = "diskless_az="
 
-// LeadersFor are the brokers of the client's zone, or all where it names none that has any.
+// LeadersFor are the brokers of the client's zone, or all where it names none that has any, in the order of their ranges.
+// all is ordered by id.
 // Clients write more behind the zone, so it is the longest name that fits.
 func LeadersFor(all []Broker, clientID string) Leaders {
 	_, said, _ := strings.Cut(clientID, zonePrefix)
@@ -27,15 +29,32 @@ func LeadersFor(all []Broker, clientID string) Leaders {
 		}
 	}
 	if zone == "" {
-		return all
+		return interleaved(all)
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(m Broker) bool { return m.Rack != zone })
 }
 
-// Of is the leader of a partition, -1 without any. Each broker draws a number for it, and the
-// highest wins: one that comes or goes moves only its own share.
-func (l Leaders) Of(topic store.TopicID, partition int32) int32 {
-	return l.highest(binary.LittleEndian.Uint64(topic[:8]) ^ mix(binary.LittleEndian.Uint64(topic[8:])+uint64(partition)))
+// interleaved orders the brokers of all zones by the middle of the range that each has in its own. With equal zones, a
+// broker's range among all then lies inside that one, so clients without a zone add no partition to any broker.
+func interleaved(all []Broker) Leaders {
+	size, rank := map[string]int{}, make(map[int32]int, len(all))
+	for i := range all {
+		rank[all[i].ID] = size[all[i].Rack]
+		size[all[i].Rack]++
+	}
+	middle := func(b *Broker) float64 { return (float64(rank[b.ID]) + 0.5) / float64(size[b.Rack]) }
+	return slices.SortedFunc(slices.Values(all), func(x, y Broker) int {
+		return cmp.Or(cmp.Compare(middle(&x), middle(&y)), cmp.Compare(x.Rack, y.Rack))
+	})
+}
+
+// Of is the leader of a partition; nil without brokers. Each broker has an equal range, so every zone divides the
+// partitions alike, and an object is read by few brokers. The price is that one change moves about half of them.
+func (l Leaders) Of(topic *ops.TopicInfo, partition int32) *Broker {
+	if len(l) == 0 {
+		return nil
+	}
+	return &l[placement.Range(placement.Position(topic.TopicID, partition, topic.Partitions), len(l))]
 }
 
 // Replicas has, for each leader, the ids of all brokers with that one first: it is the preferred replica.
@@ -70,20 +89,13 @@ func (l Leaders) ByID(id int32) *Broker {
 	return nil
 }
 
+// highest has each broker draw a number. The highest wins, so one that comes or goes moves only its own share.
 func (l Leaders) highest(of uint64) int32 {
 	leader, best := int32(-1), uint64(0)
 	for i := range l {
-		if drawn := mix(of ^ mix(uint64(l[i].ID))); leader < 0 || drawn > best {
+		if drawn := placement.Mix(of ^ placement.Mix(uint64(l[i].ID))); leader < 0 || drawn > best {
 			leader, best = l[i].ID, drawn
 		}
 	}
 	return leader
-}
-
-// mix spreads every bit of x over all others (the finalizer of SplitMix64).
-func mix(x uint64) uint64 {
-	x += 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }

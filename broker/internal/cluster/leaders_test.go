@@ -1,10 +1,13 @@
 package cluster
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -15,23 +18,54 @@ func brokersOf(racks ...string) (all []Broker) {
 	return all
 }
 
-// Each broker leads its share, and one that goes takes only that along.
-func TestLeadersMoveOnlyWithTheirBroker(t *testing.T) {
-	const partitions = 3000
-	all := Leaders(brokersOf("", "", ""))
-	topic, count := store.TopicID{7, 3}, map[int32]int{}
-	for p := range int32(partitions) {
-		before := all.Of(topic, p)
-		count[before]++
-		if after := all[1:].Of(topic, p); before != all[0].ID {
-			require.Equal(t, before, after)
+func topicOf(id byte, partitions int64) *ops.TopicInfo {
+	return &ops.TopicInfo{TopicID: store.TopicID{id, 3}, Partitions: partitions}
+}
+
+func TestLeadersBalanceEveryTopic(t *testing.T) {
+	require.Nil(t, LeadersFor(nil, "").Of(topicOf(1, 1), 0))
+	for _, racks := range []string{"a", "aaa", "abc", "abcabc", "aaaaabc", "abcabcabcabc"} {
+		leaders := LeadersFor(brokersOf(strings.Split(racks, "")...), "")
+		singles := map[int32]int{}
+		for id := range byte(240) {
+			topic, counts := topicOf(id, 1+int64(id)), make([]int, len(leaders))
+			for p := range int32(topic.Partitions) {
+				counts[leaders.Of(topic, p).ID-1_000_001]++
+			}
+			require.LessOrEqual(t, slices.Max(counts)-slices.Min(counts), 1, "%d partitions on %s", topic.Partitions, racks)
+			singles[leaders.Of(topicOf(id, 1), 0).ID]++
 		}
+		require.Len(t, singles, len(leaders), "topics of one partition reach every broker")
 	}
-	for _, n := range count {
-		require.InDelta(t, partitions/3, n, partitions/20)
+}
+
+// readersOf returns, for each broker of one zone, how many brokers of another lead some of its partitions.
+func readersOf(all []Broker, writing, reading string) (counts []int) {
+	topic, readers := topicOf(7, 3000), map[int32]map[int32]bool{}
+	writers, others := LeadersFor(all, zonePrefix+writing), LeadersFor(all, zonePrefix+reading)
+	for p := range int32(topic.Partitions) {
+		writer := writers.Of(topic, p).ID
+		if readers[writer] == nil {
+			readers[writer] = map[int32]bool{}
+		}
+		readers[writer][others.Of(topic, p).ID] = true
 	}
-	require.Len(t, count, 3)
-	require.Equal(t, int32(-1), Leaders(nil).Of(topic, 0))
+	for _, w := range writers {
+		counts = append(counts, len(readers[w.ID]))
+	}
+	return counts
+}
+
+func TestZonesDividePartitionsAlike(t *testing.T) {
+	equal := brokersOf(strings.Split("abbcacbacabc", "")...)
+	require.Equal(t, []int{1, 1, 1, 1}, readersOf(equal, "a", "b"))
+	require.Equal(t, []int{2, 2, 2}, readersOf(brokersOf(strings.Split("aaabbbb", "")...), "a", "b"))
+
+	topic := topicOf(7, 300)
+	for p := range int32(topic.Partitions) {
+		leader := LeadersFor(equal, "no zone").Of(topic, p)
+		require.Equal(t, leader.ID, LeadersFor(equal, zonePrefix+leader.Rack).Of(topic, p).ID)
+	}
 }
 
 func TestLeadersOfAZone(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -42,6 +43,7 @@ type Registry struct {
 	changed func(self Broker, in bool) // called when it comes into service, and when it is out
 
 	incarnation string
+	membership  atomic.Pointer[Membership]
 
 	mu      sync.Mutex
 	others  map[int32]Broker // in service, as this node's state has them; this one may be among them
@@ -66,6 +68,7 @@ type Registry struct {
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
 	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, nodes: map[string]int32{}, known: make(chan struct{})}
 	r.incarnation = newIncarnation()
+	r.membership.Store(&Membership{})
 	r.over = time.AfterFunc(forever, r.notify)
 	return r
 }
@@ -137,6 +140,9 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	}
 	if e.Kind == ops.WatchResetEnd {
 		r.others, r.anew = to, nil
+	}
+	if len(e.Brokers) > 0 || e.Kind == ops.WatchResetEnd {
+		r.noteMembership()
 	}
 	r.settle(false)
 }

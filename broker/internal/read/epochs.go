@@ -92,16 +92,21 @@ func (p *partition) checkEpochs(known int32) {
 	}
 }
 
-// currentLeaders is what a response tells a client with an old epoch, to spare it a Metadata request (KIP-951).
+// currentLeaders is what a response tells a client with an old epoch or an old leader, to spare it a Metadata request (KIP-951).
 type currentLeaders struct {
 	cluster.Leaders
 	epoch int32
 }
 
-// leadersFor is empty unless a partition is fenced.
+// needsLeader reports whether the partition's error makes its client look for the leader.
+func (p *partition) needsLeader() bool {
+	return (p.code == kerr.FencedLeaderEpoch.Code || p.code == kerr.NotLeaderForPartition.Code) && p.topic.info != nil
+}
+
+// leadersFor is empty unless a partition needs its leader.
 func (f *fetch) leadersFor(partitions []*partition) currentLeaders {
 	for _, p := range partitions {
-		if p.code == kerr.FencedLeaderEpoch.Code && f.request.IsFlexible() {
+		if p.needsLeader() && f.request.IsFlexible() {
 			return currentLeaders{f.client.Leaders(f.ctx), p.currentEpoch(f.reader.config.LeaderEpoch())}
 		}
 	}
@@ -120,8 +125,8 @@ func (e *encoder) endPartition(p *partition) {
 	switch {
 	case p.diverging != nil && e.flexible:
 		e.endWithTag(tagDivergingEpoch, append(kbin.AppendInt64(kbin.AppendInt32(nil, p.diverging.Epoch), p.diverging.EndOffset), 0))
-	case p.code == kerr.FencedLeaderEpoch.Code && len(e.leaders.Leaders) > 0:
-		leader := e.leaders.Of(p.log.TopicID, p.index)
+	case p.needsLeader() && len(e.leaders.Leaders) > 0:
+		leader := e.leaders.Of(p.topic.info, p.index).ID
 		e.endWithTag(tagCurrentLeader, append(kbin.AppendInt32(kbin.AppendInt32(nil, leader), e.leaders.epoch), 0))
 	default:
 		e.endStruct()

@@ -45,6 +45,8 @@ type Client interface {
 	InTheWay() bool
 	// Leaders returns the brokers that Metadata would name as leaders.
 	Leaders(ctx context.Context) cluster.Leaders
+	// Relocation is nil except once after a change of the brokers. It then tells which partitions have another leader.
+	Relocation(ctx context.Context) (moves func(topic *ops.TopicInfo, partition int32) bool)
 }
 
 // Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
@@ -124,6 +126,7 @@ func (f *fetch) await() {
 	}
 	f.session.changed()
 	f.look(f.session.active)
+	f.redirectMoved()
 	if f.enough() || f.request.MaxWaitMillis <= 0 || len(f.session.topics) == 0 {
 		return
 	}
@@ -427,6 +430,21 @@ func (f *fetch) redirect() {
 	f.session.each(func(p *partition) {
 		if f.session.activate(p); p.code == 0 && p.size == 0 {
 			p.code = kerr.NotLeaderForPartition.Code
+		}
+	})
+}
+
+// redirectMoved sends a client to the new leaders of its partitions.
+func (f *fetch) redirectMoved() {
+	moves := f.client.Relocation(f.ctx)
+	if moves == nil {
+		return
+	}
+	f.session.each(func(p *partition) {
+		if p.code == 0 && p.topic.info != nil && moves(p.topic.info, p.index) {
+			f.session.activate(p)
+			p.fail(kerr.NotLeaderForPartition.Code)
+			f.satisfied = true
 		}
 	})
 }

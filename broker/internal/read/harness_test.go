@@ -217,6 +217,8 @@ func (h *harness) Resolve(_ context.Context, name string, _ store.TopicID, parti
 
 func (h *harness) Leaders(context.Context) cluster.Leaders { return nil }
 
+func (h *harness) Relocation(context.Context) func(*ops.TopicInfo, int32) bool { return nil }
+
 func (h *harness) InTheWay() bool        { return h.contended.Load() }
 func (h *harness) Gone(store.TopicID)    {}
 func (h *harness) MayRead(string) bool   { return h.revoked.Load() == 0 }

@@ -1,0 +1,26 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Membership identifies a set of brokers in service, as one broker has seen them.
+type Membership struct {
+	Version uint64 // rises with each change
+	Since   time.Time
+
+	ids []int32
+}
+
+// Membership is cheap enough for every request.
+func (r *Registry) Membership() Membership { return *r.membership.Load() }
+
+// noteMembership needs mu.
+func (r *Registry) noteMembership() {
+	ids := slices.Sorted(maps.Keys(r.others))
+	if last := r.membership.Load(); !slices.Equal(ids, last.ids) {
+		r.membership.Store(&Membership{Version: last.Version + 1, Since: time.Now(), ids: ids})
+	}
+}

@@ -1,0 +1,138 @@
+package broker
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Clients refresh their metadata only every five minutes, so a broker that joins would wait that long for its load.
+// After a change of the brokers, a connection that was in use before it therefore gets NOT_LEADER_OR_FOLLOWER for each
+// partition that has another leader now. It gets that once: any broker can serve any partition, and a client that comes
+// back is served. So brokers that disagree about leaders, as in a rolling upgrade, stop nobody.
+
+const (
+	// redirectAfter lets a change reach all brokers, so that the client's next Metadata request shows it.
+	redirectAfter = 500 * time.Millisecond
+	// maxRedirected bounds the partitions that a connection remembers. Others move with the client's metadata.
+	maxRedirected = 1024
+)
+
+// membershipCursor is the change of the brokers up to which a connection's client has been redirected.
+type membershipCursor struct {
+	used    bool
+	version uint64
+}
+
+// advance reports whether the brokers have changed since the last call, and whether that has settled. It reports a
+// settled change once.
+func (m *membershipCursor) advance(now cluster.Membership) (changed, settled bool) {
+	if !m.used {
+		m.used, m.version = true, now.Version
+	}
+	changed = m.version != now.Version
+	settled = changed && time.Since(now.Since) >= redirectAfter
+	if settled {
+		m.version = now.Version
+	}
+	return changed, settled
+}
+
+// leadersFor returns the brokers that Metadata names as leaders to a client.
+func (b *Broker) leadersFor(ctx context.Context, c *call) cluster.Leaders {
+	return cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID)
+}
+
+// relocation says which partitions a client should take to another address. The zero value moves none.
+type relocation struct {
+	leaders cluster.Leaders
+	here    cluster.Endpoint
+}
+
+func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
+	brokers := b.brokersFor(ctx, c)
+	id, _ := b.brokers.Self()
+	self := cluster.Leaders(brokers).ByID(id)
+	if self == nil {
+		return relocation{}
+	}
+	return relocation{cluster.LeadersFor(brokers, c.clientID), self.Endpoint}
+}
+
+// moves compares addresses, because behind one load balancer a client cannot choose its broker.
+func (r relocation) moves(topic *ops.TopicInfo, partition int32) bool {
+	leader := r.leaders.Of(topic, partition)
+	return leader != nil && leader.Endpoint != r.here
+}
+
+// producerRedirects moves the idempotent producers of one connection. Others may not retry, and would lose the batch.
+type producerRedirects struct {
+	cursor     membershipCursor
+	relocation relocation
+	// successors has the partitions that were redirected, each with the batch that follows the rejected ones.
+	successors map[ops.LogRef]batchSequence
+}
+
+type batchSequence struct {
+	producerID int64
+	epoch      int16
+	sequence   int32
+}
+
+var noSuccessor = batchSequence{producerID: -1}
+
+// update is called once for each request.
+func (r *producerRedirects) update(ctx context.Context, b *Broker, c *call) {
+	switch changed, settled := r.cursor.advance(b.brokers.Membership()); {
+	case settled:
+		r.relocation, r.successors = b.relocationFor(ctx, c), map[ops.LogRef]batchSequence{}
+	case changed:
+		r.relocation = relocation{}
+	}
+}
+
+// rejects reports whether a batch is to be sent to another broker. So are the batches in flight behind it, which would
+// be out of sequence without it.
+func (r *producerRedirects) rejects(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
+	if r.successors == nil || records.ProducerID() < 0 {
+		return false
+	}
+	log := ops.LogRef{TopicID: topic.TopicID, Partition: partition}
+	batch := batchSequence{records.ProducerID(), records.ProducerEpoch(), records.Sequence()}
+	successor, redirected := r.successors[log]
+	if redirected && batch != successor { // the client knows, and has come back
+		r.successors[log] = noSuccessor
+		return false
+	}
+	if !redirected && (len(r.successors) >= maxRedirected || !r.relocation.moves(topic, partition)) {
+		return false
+	}
+	batch.sequence = int32((int64(batch.sequence) + int64(records.Count())) & math.MaxInt32)
+	r.successors[log] = batch
+	return true
+}
+
+// produceNamesLeader is the first version of Produce whose response can name a partition's leader (KIP-951).
+const produceNamesLeader = 10
+
+// nameLeader spares a redirected producer its Metadata request, of which franz-go makes at most one in five seconds.
+func (p *produceCall) nameLeader(ctx context.Context, topic *ops.TopicInfo, result *kmsg.ProduceResponseTopicPartition) {
+	if p.request.Version < produceNamesLeader {
+		return
+	}
+	if p.leaders == nil {
+		p.leaders = p.broker.leadersFor(ctx, p.call)
+		for _, l := range p.leaders {
+			p.response.Brokers = append(p.response.Brokers, kmsg.ProduceResponseBroker{NodeID: l.ID, Host: l.Host, Port: l.Port, Rack: l.Zone()})
+		}
+	}
+	if leader := p.leaders.Of(topic, result.Partition); leader != nil {
+		result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leader.ID, p.broker.leaderEpoch()
+	}
+}

@@ -83,6 +83,14 @@ func (g *Guard) Password(ctx context.Context, peer Peer, name, password string) 
 	return g.conclude(ctx, began, id, whyNot)
 }
 
+// TokenExpiry is when a token of the state expires; zero for an unknown one.
+func (g *Guard) TokenExpiry(secret string) time.Time {
+	if t, ok := g.rules().tokens[hashOf(secret)]; ok {
+		return time.UnixMilli(t.expiresAt)
+	}
+	return time.Time{}
+}
+
 // Token logs in whoever has a token of the state, or a session of this node.
 func (g *Guard) Token(ctx context.Context, peer Peer, secret string) (*Identity, error) {
 	began, r, hash := time.Now(), g.rules(), hashOf(secret)

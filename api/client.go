@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
@@ -25,6 +26,8 @@ type ClientConfig struct {
 	Endpoints []string
 	// User and Password, or else Token, say who calls; without them it is the client's certificate, or nobody.
 	User, Password, Token string
+	// CurrentSecret, unless nil, is called for each request, and replaces the Password or the Token that is set.
+	CurrentSecret func() string
 	// Format of bodies; the zero value is JSON, [DefaultClientConfig] msgpack.
 	Format wire.Format
 	// AttemptTimeout bounds the wait for one node's answer. It should exceed the
@@ -42,6 +45,8 @@ type ClientConfig struct {
 	// TLS has the authorities to trust and the certificate to show at endpoints with
 	// https://; nil trusts the system's authorities and shows none.
 	TLS *tls.Config
+	// CurrentRootCAs, unless nil, is called for each new connection, and replaces the RootCAs of TLS.
+	CurrentRootCAs func() *x509.CertPool
 }
 
 // DefaultClientConfig is a client of these endpoints.

@@ -73,10 +73,17 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 func (c *Client) addCredentials(req *http.Request) {
 	switch {
 	case c.config.User != "":
-		req.SetBasicAuth(c.config.User, c.config.Password)
+		req.SetBasicAuth(c.config.User, c.secret(c.config.Password))
 	case c.config.Token != "":
-		req.Header.Set("Authorization", "Bearer "+c.config.Token)
+		req.Header.Set("Authorization", "Bearer "+c.secret(c.config.Token))
 	}
+}
+
+func (c *Client) secret(configured string) string {
+	if c.config.CurrentSecret != nil {
+		return c.config.CurrentSecret()
+	}
+	return configured
 }
 
 func (c *Client) readBody(resp *http.Response) ([]byte, error) {

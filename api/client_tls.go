@@ -67,13 +67,22 @@ func (c *Client) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 		return nil, err
 	}
 	raw.SetDeadline(time.Now().Add(handshakeTimeout))
-	conn, err := handshake(ctx, raw, addr, cmp.Or(c.config.TLS, &tls.Config{}))
+	conn, err := handshake(ctx, raw, addr, c.currentTLS())
 	if err != nil {
 		raw.Close()
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: raw.RemoteAddr(), Err: err}
 	}
 	raw.SetDeadline(time.Time{})
 	return conn, nil
+}
+
+func (c *Client) currentTLS() *tls.Config {
+	config := cmp.Or(c.config.TLS, &tls.Config{})
+	if c.config.CurrentRootCAs != nil {
+		config = config.Clone()
+		config.RootCAs = c.config.CurrentRootCAs()
+	}
+	return config
 }
 
 func handshake(ctx context.Context, raw net.Conn, addr string, given *tls.Config) (*tls.Conn, error) {

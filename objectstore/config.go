@@ -27,6 +27,8 @@ type Config struct {
 	Directory string // root path, for TypeDirectory
 	// S3 locates the bucket, also for TypeGCS and TypeAzure. On Azure the keys are the account's name and key.
 	S3 S3Config
+	// RenewedSecretKey, unless nil, is asked for each request, and replaces the S3.SecretKey that is set.
+	RenewedSecretKey interface{ Current() string }
 	// Prefix is prepended verbatim to every object key, so a path prefix must end in a slash.
 	Prefix string
 	// UntrimmedPrefix, if set, is Prefix with the white space that the environment had around it. Earlier releases

@@ -119,6 +119,8 @@ func newS3(c *Config) (*S3, error) {
 	if c.S3.AccessKey == "" && c.S3.SecretKey == "" {
 		s.found = newAWSCredentials(c)
 		keys = credentials.New(s.found)
+	} else if c.RenewedSecretKey != nil {
+		keys = credentials.New(renewedKeys{c.S3.AccessKey, c.RenewedSecretKey.Current})
 	}
 	s.client, err = minio.New(endpoint.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: c.S3.Region, MaxRetries: s3Attempts, Transport: failFast{s.hazards},

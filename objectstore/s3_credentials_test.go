@@ -179,3 +179,20 @@ func TestS3Hazards(t *testing.T) {
 	require.Contains(t, objectstore.HazardsOf(s).Versioning, "NoncurrentVersionExpiration")
 	require.Equal(t, 1, strings.Count(log.String(), "keeps versions"))
 }
+
+// rotatingKey counts how often it is asked.
+type rotatingKey struct{ asked atomic.Int32 }
+
+func (k *rotatingKey) Current() string { return fmt.Sprint("secret-", k.asked.Add(1)) }
+
+func TestS3AsksForTheRenewedSecretKey(t *testing.T) {
+	t.Parallel()
+	key := &rotatingKey{}
+	bucket := intercepted(t, func(http.ResponseWriter, *http.Request) bool { return false })
+	s, err := objectstore.Open(t.Context(), objectstore.Config{URL: "s3://records", S3: bucket, RenewedSecretKey: key})
+	require.NoError(t, err)
+	defer s.Close()
+	before := key.asked.Load()
+	put(t, s, "a", "x")
+	require.Greater(t, key.asked.Load(), before)
+}

@@ -46,7 +46,8 @@ func StartBroker(ctx context.Context, config BrokerConfig) (*Broker, error) {
 	}
 	// Close undoes these in reverse: the broker leaves while probes are still answered, and the control plane and the
 	// object store are there for its last commits.
-	if err := b.start(b.listen, b.watchCertificate, b.openObjects, b.connect, b.startWorkers, b.startHTTP, b.startKafka); err != nil {
+	if err := b.start(b.listen, b.watchCertificate, b.openObjects, b.connect, b.exportCredentialExpiry,
+		b.startWorkers, b.startHTTP, b.startKafka); err != nil {
 		return nil, err
 	}
 	return b, nil

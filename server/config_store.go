@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
+	"log/slog"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	_ "github.com/cpnode/cpnode/objectstore/azure" // azblob://
@@ -72,26 +73,16 @@ func (c *Config) LazyObjectStore() (*objectstore.Lazy, error) {
 	}
 	config.Logger = cmp.Or(config.Logger, c.Logger)
 	if c.ObjectSecretFile != "" {
-		var err error
-		if config.S3.SecretKey, err = readSecret(c.ObjectSecretFile); err != nil {
+		logger := cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
+		secret, err := keyfiles.WatchSecret("the object store", logger, c.ObjectSecretFile, textfile.Secret)
+		if err != nil {
 			return nil, fmt.Errorf("object.store.secret.key.file: %w", err)
 		}
+		config.S3.SecretKey, config.RenewedSecretKey = secret.Current(), secret
 	}
 	return objectstore.NewLazy(func(ctx context.Context) (objectstore.Store, error) {
 		ctx, cancel := context.WithTimeout(ctx, openTimeout)
 		defer cancel()
 		return objectstore.Open(ctx, config)
 	}), nil
-}
-
-func readSecret(path string) (string, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	secret, err := textfile.Secret(data)
-	if err != nil {
-		return "", fmt.Errorf("%s %w", path, err)
-	}
-	return secret, nil
 }

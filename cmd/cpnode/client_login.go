@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/ownersocket"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/ops"
@@ -59,6 +62,29 @@ func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
 		c.User, c.Password = l.user, l.password
 	case flags.Changed("password-file"):
 		return usagef("--password-file: is the login password and requires --user; a new password is read from standard input")
+	}
+	return err
+}
+
+// reload makes a long-running client log in with the token or password that is in the file now. A pipe was read to its
+// end, so only a regular file is followed.
+func (l *loginFlags) reload(c *api.ClientConfig, logger *slog.Logger) error {
+	path, first := l.passwordFile, c.Password
+	if c.Token != "" {
+		path, first = l.tokenFile, c.Token
+	}
+	if info, err := os.Stat(path); first == "" || err != nil || !info.Mode().IsRegular() {
+		return nil //nolint:nilerr // there is no file to follow
+	}
+	secret, err := keyfiles.WatchSecret("the login to the control plane", logger, path, func(content []byte) (string, error) {
+		line, err := secretIn(bytes.NewReader(content))
+		if line != first { // which may be a password with its spaces
+			line = textfile.Value(line)
+		}
+		return line, err
+	})
+	if err == nil {
+		c.CurrentSecret = secret.Current
 	}
 	return err
 }

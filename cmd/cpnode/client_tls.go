@@ -2,11 +2,13 @@ package main
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
 	"os"
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/textfile"
@@ -36,14 +38,22 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	return &tls.Config{RootCAs: trusted.Pool, Certificates: own.Certificates}, nil
 }
 
-// reload makes a long-running client present the certificate that is in the files now.
-func (f *tlsFlags) reload(c *tls.Config, logger *slog.Logger) error {
+// reload makes a long-running client trust the CAs, and present the certificate, that are in the files now.
+func (f *tlsFlags) reload(c *api.ClientConfig, logger *slog.Logger) error {
+	const user = "TLS to the control plane"
+	if f.ca != "" {
+		trusted, err := keyfiles.Files{CAFile: f.ca}.Watch(user, logger, nil)
+		if err != nil {
+			return err
+		}
+		c.CurrentRootCAs = func() *x509.CertPool { return trusted.Current().Pool }
+	}
 	if f.cert == "" {
 		return nil
 	}
-	keys, err := keyfiles.Files{CertFile: f.cert, KeyFile: f.key}.Watch("TLS to the control plane", logger, func(*keyfiles.TLS) error { return nil })
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		return &keys.Current().Certificates[0], nil
+	own, err := keyfiles.Files{CertFile: f.cert, KeyFile: f.key}.Watch(user, logger, nil)
+	c.TLS.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return &own.Current().Certificates[0], nil
 	}
 	return err
 }

@@ -80,7 +80,7 @@ func (f *brokerFlags) load(cmd *cobra.Command) (c config.Config, controlPlane ap
 }
 
 func (f *brokerFlags) start(ctx context.Context, c config.Config, controlPlane api.ClientConfig) (service, error) {
-	if err := f.tls.reload(controlPlane.TLS, c.Logger); err != nil {
+	if err := errors.Join(f.tls.reload(&controlPlane, c.Logger), f.login.reload(&controlPlane, c.Logger)); err != nil {
 		return service{}, err
 	}
 	b, err := server.StartBroker(ctx, server.BrokerConfig{Config: c.Server(), ControlPlane: controlPlane, AdvertiseDomain: f.domain})

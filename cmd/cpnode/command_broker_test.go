@@ -275,6 +275,22 @@ func TestBrokerWithTLSAndAccessControl(t *testing.T) {
 	}
 	requireRefusal(t, wrong, "token")
 	requireRefusal(t, weak, "lacks a permission")
+
+	tokenFile, caFile := secretFile(t, "not-a-token"), certs.New(t).File
+	renewed, err := d.AddBroker("renewed", d.config, "--ca-file="+caFile, "--token-file="+tokenFile)
+	require.NoError(t, err)
+	renewed.Endpoints = []string{"https://" + addrs[0]}
+	require.NoError(t, renewed.Start())
+	require.NoError(t, nodes.Eventually(t.Context(), "the node's certificate to be refused", func() (bool, error) {
+		reason, err := renewed.NotReady(t.Context())
+		return strings.Contains(reason, "failed verification"), err
+	}))
+	require.NoError(t, os.WriteFile(caFile, certs.Read(t, ca.File), 0o600))
+	require.NoError(t, os.WriteFile(tokenFile, []byte(tokens["broker"]+"\r\n"), 0o600))
+	require.NoError(t, renewed.AwaitReady(t.Context()))
+	_, metrics := httpGet(t, http.DefaultClient, renewed.URL()+"/metrics", tokens["prometheus"])
+	require.Regexp(t, `cpnode_broker_credential_end_timestamp_seconds{credential="token"} [1-9]`, metrics)
+	require.Contains(t, metrics, `cpnode_broker_credential_end_timestamp_seconds{credential="certificate"} 0`)
 }
 
 func TestBadBrokerCommandLines(t *testing.T) {

@@ -52,6 +52,15 @@ groups:
           action: >-
             Replace tls.cert.file and tls.key.file with a new certificate. The node reloads them automatically.
 
+      - alert: CpnodeBrokerCredentialEnds
+        expr: cpnode_broker_credential_end_timestamp_seconds > 0 and cpnode_broker_credential_end_timestamp_seconds < time() + 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the broker's {{ $labels.credential }} for the control plane expires within two weeks"
+          action: >-
+            Write a new token ("cpnode token create") into its --token-file, or replace its --cert-file and --key-file. The broker
+            reloads them automatically.
+
       - alert: CpnodeNoFailureTolerated
         expr: max by (job) (cpnode_failures_tolerated) < 1 and on (job) max by (job) (cpnode_members{role="voter"}) > 1
         for: 5m

@@ -67,6 +67,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 11m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCertificateForClientsEnds", alertstate="firing", job="c", instance="a", severity="warning"}', value: 1}]}
 
+  - name: token of a broker that ends
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_broker_credential_end_timestamp_seconds{job="c", instance="a", credential="token"}', values: '1210200x20'}
+      - {series: 'cpnode_broker_credential_end_timestamp_seconds{job="c", instance="a", credential="certificate"}', values: '0x20'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 11m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeBrokerCredentialEnds", alertstate="firing", credential="token", job="c", instance="a", severity="warning"}', value: 1}]}
+
   - name: node down
     interval: 15s
     input_series:

@@ -45,7 +45,7 @@ func open(ctx context.Context, c *objectstore.Config) (objectstore.Store, error)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	client, err := connect(&c.S3, transport)
+	client, err := connect(c, transport)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}

@@ -27,7 +27,8 @@ var retries = policy.RetryOptions{MaxRetries: 2, RetryDelay: 200 * time.Millisec
 var entraID = func() (azcore.TokenCredential, error) { return azidentity.NewDefaultAzureCredential(nil) }
 
 // connect prefers the configuration to the variables of the Azure CLI, and both to Microsoft Entra ID.
-func connect(c *objectstore.S3Config, transport http.RoundTripper) (*container.Client, error) {
+func connect(config *objectstore.Config, transport http.RoundTripper) (*container.Client, error) {
+	c := &config.S3
 	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Transport: &http.Client{Transport: transport}, Retry: retries, PerCallPolicies: []policy.Policy{startFrom{}},
 	}}
@@ -49,6 +50,9 @@ func connect(c *objectstore.S3Config, transport http.RoundTripper) (*container.C
 		if err != nil {
 			return nil, credentialError(objectstore.CauseBadCredentials, "the account key", err)
 		}
+		if c.SecretKey != "" && config.RenewedSecretKey != nil {
+			options.PerCallPolicies = append(options.PerCallPolicies, renewKey{shared, config.RenewedSecretKey.Current})
+		}
 		return container.NewClientWithSharedKeyCredential(address, shared, options)
 	}
 	if signature := textfile.Getenv("AZURE_STORAGE_SAS_TOKEN"); signature != "" {
@@ -59,6 +63,17 @@ func connect(c *objectstore.S3Config, transport http.RoundTripper) (*container.C
 		return nil, credentialError(objectstore.CauseNoCredentials, "no Azure credentials found", err)
 	}
 	return container.NewClient(address, classifiedTokens{tokens}, options)
+}
+
+// renewKey has each request signed with the present account key.
+type renewKey struct {
+	credential *container.SharedKeyCredential
+	current    func() string
+}
+
+func (r renewKey) Do(request *policy.Request) (*http.Response, error) {
+	_ = r.credential.SetAccountKey(r.current()) // one that is not base64 leaves the previous key in use
+	return request.Next()
 }
 
 func credentialError(cause objectstore.Cause, what string, err error) error {

@@ -18,7 +18,7 @@ func PlainBatch(topic store.TopicID, partition int32, records int64) CommitBatch
 		TopicID: topic, Partition: partition, Magic: 2, ByteOffset: 0, ByteSize: 0, BaseOffset: 0, LastOffset: records - 1,
 		TimestampType: 0, BatchMaxTimestamp: -1,
 		ProducerID: noProducer, ProducerEpoch: noProducer, BaseSequence: noProducer, LastSequence: noProducer, BeginsProducer: false,
-		TransactionalID: "", AddsPartition: false,
+		TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0,
 	}
 }
 

@@ -141,11 +141,14 @@ func TestLargeRequestsHaveABudget(t *testing.T) {
 		}
 		statuses[r.StatusCode]++
 		text, err := io.ReadAll(r.Body)
-		require.NoError(t, err)
 		require.NoError(t, r.Body.Close())
-		if r.StatusCode != http.StatusOK {
+		if r.StatusCode == http.StatusOK {
+			require.NoError(t, err)
+			continue
+		}
+		require.Equal(t, "1", r.Header.Get("Retry-After"))
+		if err == nil { // a client that is still sending may be cut off between the header and the body
 			require.Contains(t, string(text), "OVERLOADED")
-			require.Equal(t, "1", r.Header.Get("Retry-After"))
 		}
 	}
 	require.NotZero(t, statuses[http.StatusOK], statuses)

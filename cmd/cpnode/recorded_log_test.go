@@ -176,10 +176,13 @@ func proposeTransactions(t *testing.T, nodes []embeddedNode) {
 	for i := range int64(5) {
 		p := propose(t, nodes, &ops.InitProducerRequest{TransactionalID: id, TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse)
 		batch := ops.PlainBatch(ref.TopicID, 0, 2).At(0, 100).From(p.ProducerID, p.ProducerEpoch, 0)
-		batch.TransactionalID, batch.AddsPartition = id, true
-		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("transactional/", i), FileSize: 100, Batches: []ops.CommitBatch{batch}})
+		batch.TransactionalID, batch.AddsPartition, batch.ChecksNumber = id, true, true
+		late := batch.From(p.ProducerID, p.ProducerEpoch, 2)
+		late.TransactionNumber = 1
+		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("transactional/", i), FileSize: 100, Batches: []ops.CommitBatch{batch, late}})
 		propose(t, nodes, &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{GroupID: id, GroupEpoch: epoch, Sequence: i, TransactionalID: id,
-			ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, AddsGroup: true, Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: i}}}}})
+			ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, AddsGroup: true, ChecksNumber: true, TransactionNumber: i / 4,
+			Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: i}}}}})
 		switch i {
 		case 0, 1:
 			propose(t, nodes, &ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: i == 1, BumpEpoch: i == 1})
@@ -295,7 +298,12 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 		propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: id, Config: map[string]string{ops.GroupSessionTimeout: "50000"}})
 		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Sequence: 1, MembersOnly: true, MemberStates: []ops.GroupMember{{MemberID: "m", State: ops.Bytes("row")}}})
 		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 2, Sequence: 2, Follows: 1, Type: ops.ConsumerGroupType})
+		propose(t, nodes, &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{
+			{GroupID: "absent", BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch, IfExists: true},
+			{GroupID: id + " too", BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}}})
 		if id == "deleted" {
+			propose(t, nodes, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: epoch, Partitions: []ops.LogRef{ref},
+				CommittedBefore: math.MaxInt64, Generation: 2, Sequence: 2})
 			propose(t, nodes, &ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: id, GroupEpoch: epoch}}})
 		}
 	}

@@ -35,7 +35,7 @@ func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 
 // run reports whether the tests fail. A name that matches no test is an error.
 func (t Test) run(ctx context.Context, binary string) (failed bool, said string, err error) {
-	args := []string{"-test.short", "-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String()}
+	args := []string{"-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String()}
 	if strings.Contains(t.Run, "TestModel") {
 		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // the failure's output is not needed
 	}

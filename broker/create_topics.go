@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -23,7 +25,7 @@ const maxCreatedPartitions = 100_000
 func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	defer b.awaitWrites(ctx, c)
 	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
-	twice, replicas := repeated(r.Topics, name), int16(len(b.brokersFor(ctx, c)))
+	twice, zones := repeated(r.Topics, name), cluster.ZonesOf(b.brokersFor(ctx, c))
 	for _, asked := range distinct(r.Topics, name) {
 		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
@@ -38,6 +40,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why; v.code == 0 {
+			replicas := int16(zones.ReplicationFactor(topic.ReplicationFactor))
 			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
 		}
 		response.Topics = append(response.Topics, t)
@@ -72,7 +75,18 @@ func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopic
 	if t.NumPartitions, v = b.askedPartitions(r); v.code != 0 {
 		return t, v
 	}
+	if b.featureLevel() >= ops.ReplicationFactorLevel {
+		t.ReplicationFactor = askedReplicas(r)
+	}
 	return t, b.allowPartitions(c, 0, t.NumPartitions)
+}
+
+// askedReplicas is 0 for the default.
+func askedReplicas(r *kmsg.CreateTopicsRequestTopic) int16 {
+	if len(r.ReplicaAssignment) > 0 {
+		return int16(min(len(r.ReplicaAssignment[0].Replicas), math.MaxInt16))
+	}
+	return max(r.ReplicationFactor, 0)
 }
 
 // askedPartitions is how many partitions a new topic is to have. Its replicas are checked only for their form:

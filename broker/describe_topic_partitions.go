@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -28,7 +27,7 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		}
 		return response
 	}
-	page := describedPage{call: c, response: response, leaders: b.leadersFor(ctx, c), epoch: b.leaderEpoch()}
+	page := describedPage{call: c, response: response, assigned: assignmentOf(b.brokersFor(ctx, c), c), epoch: b.leaderEpoch()}
 	page.left = min(max(int(r.ResponsePartitionLimit), 1), maxDescribedPartitions)
 	c.reserve(ctx, page.left, 0)
 	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()
@@ -83,7 +82,7 @@ func hasValidCursor(r *kmsg.DescribeTopicPartitionsRequest) bool {
 type describedPage struct {
 	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
-	leaders  cluster.Leaders
+	assigned assignment
 	epoch    int32 // leader epoch
 	left     int   // partitions
 }
@@ -98,7 +97,7 @@ func (d *describedPage) endsBefore(topic string, partition int32) bool {
 
 // add adds a topic's partitions, and says whether there may be room for more.
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
-	known := topicMetadata(d.leaders, d.epoch, info)
+	known := topicMetadata(d.assigned, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	t.Topic, t.TopicID, t.IsInternal = known.Topic, known.TopicID, known.IsInternal
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)

@@ -98,3 +98,23 @@ func TestNobodyMovesBehindOneAddress(t *testing.T) {
 	require.NoError(t, l.errorOf(sequenced(moved, 7, 0)))
 	require.Zero(t, l.fetchBoth()[moved].ErrorCode)
 }
+
+func TestTheReplicationFactorOutlastsAScaleOut(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 2)
+	l := dialLine(t, b.addr)
+	require.Equal(t, []error{nil}, l.create(7, false, newTopic{Topic: "u", NumPartitions: 1, ReplicationFactor: 1}))
+	_, joiner := b.join(t, "")
+	topics := l.ask(&kmsg.MetadataRequest{Version: 9}).(*kmsg.MetadataResponse).Topics
+	both := topics[0].Partitions[0].Replicas
+	require.Len(t, both, 2, "t0 asked for none")
+	require.Len(t, topics[1].Partitions[0].Replicas, 1)
+	reassign := func(replicas ...int32) error {
+		return l.errorOf(&kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: "u", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}}}}})
+	}
+	require.NoError(t, reassign(joiner))
+	require.Equal(t, kerr.InvalidReplicaAssignment, reassign(both...))
+	require.Equal(t, kerr.InvalidReplicaAssignment, reassign(77))
+}

@@ -3,10 +3,13 @@ package broker
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -56,13 +59,13 @@ func (b *Broker) listPartitionReassignments(_ context.Context, c *call, _ *kmsg.
 	return &kmsg.ListPartitionReassignmentsResponse{}
 }
 
-// alterPartitionReassignments refuses to begin one, and finds none to cancel.
+// alterPartitionReassignments accepts one that keeps the replication factor, and changes nothing. So there is none to cancel.
 func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	if response.AllowReplicationFactorChange = r.AllowReplicationFactorChange; !c.mayCluster() {
 		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
 	}
-	why := "every broker serves every partition from the object store, so there is nothing to reassign"
+	zones := cluster.ZonesOf(b.brokersFor(ctx, c))
 	for _, asked := range r.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: asked.Topic}
 		for _, from := range asked.Partitions {
@@ -73,11 +76,33 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *km
 			if p.ErrorCode == 0 && from.Replicas == nil {
 				p.ErrorCode = kerr.NoReassignmentInProgress.Code
 			} else if p.ErrorCode == 0 {
-				p.ErrorCode, p.ErrorMessage = kerr.InvalidReplicaAssignment.Code, &why
+				v := b.checkReassignment(ctx, c, zones, asked.Topic, from.Replicas)
+				p.ErrorCode, p.ErrorMessage = v.code, v.why
 			}
 			topic.Partitions = append(topic.Partitions, p)
 		}
 		response.Topics = append(response.Topics, topic)
 	}
 	return response
+}
+
+func (b *Broker) checkReassignment(ctx context.Context, c *call, zones cluster.Zones, topic string, replicas []int32) verdict {
+	info, err := c.lookup.Find(ctx, b.topics, topic, store.TopicID{}, 0)
+	switch {
+	case err != nil:
+		return unanswered(err)
+	case info == nil:
+		return verdict{code: kerr.UnknownTopicOrPartition.Code}
+	}
+	if n := zones.ReplicationFactor(info.ReplicationFactor); len(replicas) != n {
+		return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("name %d replicas: the object store provides durability, so the "+
+			"replication factor does not change", n))
+	}
+	for i, id := range replicas {
+		live := slices.ContainsFunc(zones, func(zone cluster.Leaders) bool { return zone.ByID(id) != nil })
+		if !live || slices.Contains(replicas[:i], id) {
+			return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
+		}
+	}
+	return verdict{}
 }

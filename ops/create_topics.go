@@ -23,6 +23,8 @@ type CreateTopic struct {
 	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others are unchanged."`
 	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys to reset to their defaults. Requires feature level 7."`
 	Compact        bool              `json:"compact,omitzero" default:"false" doc:"Mark a topic for compaction whose cleanup.policy had compact before feature level 7. Requires that level."`
+
+	ReplicationFactor int16 `json:"replication_factor,omitzero" default:"0" min:"0" doc:"How many replicas Kafka's clients are told of, if the topic is new; 0 = one in each zone. Requires feature level 8."`
 }
 
 // CreateTopicsResponse answers each topic in the order of the request.
@@ -63,7 +65,7 @@ func (r *CreateTopicsRequest) Validate(lim Limits) error {
 
 // Begin logs one entry a topic, all or nothing.
 func (r *CreateTopicsRequest) Begin(s Settings) Steps {
-	return gate(&inTurn[CreateTopic, CreatedTopic]{
+	steps := gate(&inTurn[CreateTopic, CreatedTopic]{
 		items: r.Topics,
 		begin: func(t *CreateTopic) Steps {
 			command := &createTopic{topic: *t, maxPartitions: int64(s.Limits.Partitions)}
@@ -80,6 +82,10 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 		},
 		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
 	}, KafkaLevel, r.laterField())
+	if i := slices.IndexFunc(r.Topics, func(t CreateTopic) bool { return t.ReplicationFactor != 0 }); i >= 0 {
+		return gate(steps, ReplicationFactorLevel, fmt.Sprintf("topics[%d].replication_factor", i))
+	}
+	return steps
 }
 
 // laterField is the path of the first field that needs KafkaLevel; empty if there is none.
@@ -111,7 +117,7 @@ func (*createTopic) Op() string { return "create-topics" }
 func (c *createTopic) fields() []any {
 	t := &c.topic
 	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset},
-		later{&c.marks}, later{&t.Compact}, later{&c.defaults}}
+		later{&c.marks}, later{&t.Compact}, later{&c.defaults}, later{&t.ReplicationFactor}}
 }
 
 // Apply creates the partitions that are missing, at most maxPartitions.
@@ -137,6 +143,7 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 	answer := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
 	if !known {
 		t = newTopic(c.topic.TopicName, nil, nowMs)
+		t.ReplicationFactor = c.topic.ReplicationFactor
 	}
 	configured, refused := c.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
 	if refused != nil {

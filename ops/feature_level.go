@@ -17,7 +17,8 @@ import (
 // level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
 // compaction; client quotas; defaults for new topics;
-// level 8 the rules of the constants below that have this value.
+// level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
+// use and lose the offsets of dropped topics, and replication factors.
 const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -92,6 +93,9 @@ const InheritedConfigLevel = 8
 // GroupLifetimeLevel is the level from which on a claim can leave a group uncreated, get-offsets can name the topics in
 // the trash, and delete-offsets can expire the offsets of a group that has members.
 const GroupLifetimeLevel = 8
+
+// ReplicationFactorLevel is the level from which on a topic remembers the replication factor that it was created with.
+const ReplicationFactorLevel = 8
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

@@ -32,6 +32,8 @@ type TopicInfo struct {
 
 	Defaults  map[string]string `json:"defaults,omitzero" default:"{}" doc:"The default retention that the topic was created with."`
 	Inherited []string          `json:"inherited,omitzero" default:"[]" doc:"The keys of config whose values are from defaults."`
+
+	ReplicationFactor int16 `json:"replication_factor,omitzero" doc:"Only if the topic was created with one."`
 }
 
 // Validate bounds the page and reads the position.
@@ -98,7 +100,7 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
 	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config,
-		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited}
+		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited, ReplicationFactor: t.ReplicationFactor}
 	if t.Deleted {
 		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
 	}

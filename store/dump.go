@@ -195,6 +195,9 @@ func topicValues(key, payload []byte) (values, error) {
 	if t.CompactedSince != 0 {
 		v["compacted_since"] = t.CompactedSince
 	}
+	if t.ReplicationFactor != 0 {
+		v["replication_factor"] = t.ReplicationFactor
+	}
 	if len(t.Defaults) > 0 {
 		defaults := values{}
 		for name, value := range t.Defaults {

@@ -44,6 +44,8 @@ type Topic struct {
 	// that it has not set itself. Config has the values that apply. Neither is changed in place.
 	Defaults  map[string]string
 	Inherited []string
+	// ReplicationFactor is only reported to clients; 0 if none was asked for.
+	ReplicationFactor int16
 }
 
 // LogKey names one partition of one topic.

@@ -109,7 +109,8 @@ func appendTopic(b []byte, t *Topic) []byte {
 	b = binary.AppendVarint(b, t.DeletedAt)
 	b = binary.AppendVarint(b, t.Logs)
 	b = appendConfig(b, t.Config)
-	extended := t.CompactedSince != 0 || len(t.Defaults) > 0
+	hasDefaults := len(t.Defaults) > 0 || t.ReplicationFactor != 0 // the field, which may be empty
+	extended := t.CompactedSince != 0 || hasDefaults
 	if t.Registrations != 0 || t.InTrash() || extended { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, t.Registrations)
 	}
@@ -119,11 +120,14 @@ func appendTopic(b []byte, t *Topic) []byte {
 	if extended {
 		b = binary.AppendVarint(b, t.CompactedSince)
 	}
-	if len(t.Defaults) > 0 {
+	if hasDefaults {
 		b = binary.AppendUvarint(appendConfig(b, t.Defaults), uint64(len(t.Inherited)))
 		for _, k := range t.Inherited {
 			b = appendString(b, k)
 		}
+	}
+	if t.ReplicationFactor != 0 {
+		b = binary.AppendVarint(b, int64(t.ReplicationFactor))
 	}
 	return b
 }
@@ -168,6 +172,9 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 		for range r.count() {
 			t.Inherited = append(t.Inherited, r.string())
 		}
+	}
+	if len(r.buf) > 0 {
+		t.ReplicationFactor = int16(r.int())
 	}
 	return t, r.done(bucketTopics, key)
 }

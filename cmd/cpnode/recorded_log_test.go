@@ -157,7 +157,9 @@ func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 // proposeRetention has one of three batches go, where keeping at most that size would take two.
 func proposeRetention(t *testing.T, nodes []embeddedNode) {
 	id := store.TopicID{0xbb, 15: 1}
-	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", NumPartitions: 1}}})
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", NumPartitions: 1,
+		ReplicationFactor: 2, Config: map[string]string{"retention.bytes": "150"}}}})
+	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", Unset: []string{"retention.bytes"}}}})
 	for i := range 3 {
 		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("sized/", i), FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
 	}
@@ -243,7 +245,7 @@ func openThree(t *testing.T) ([]embeddedNode, *atomic.Int64) {
 		c.NodeID, c.RaftAddr, c.Peers, c.DataDir = p.ID, p.Addr, peers, filepath.Join(dir, p.ID)
 		c.ClockSettle, c.Now = 0, func() time.Time { return time.UnixMilli(clock.Load()) }
 		s := &c.Settings
-		s.InlineBytes = ops.DefaultInlineBytes
+		s.InlineBytes, s.NewTopics.RetentionBytes = ops.DefaultInlineBytes, 1<<40
 		s.PurgeRows, s.PruneRows, s.RetentionRows, s.DeleteRecordsRows, s.ExpireRows, s.ItemRows, s.BrokerRows = 3, 3, 3, 3, 3, 3, 3
 		n, err := raftnode.Open(c)
 		require.NoError(t, err)

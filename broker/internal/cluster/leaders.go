@@ -57,19 +57,6 @@ func (l Leaders) Of(topic *ops.TopicInfo, partition int32) *Broker {
 	return &l[placement.Range(placement.Position(topic.TopicID, partition, topic.Partitions), len(l))]
 }
 
-// Replicas has, for each leader, the ids of all brokers with that one first: it is the preferred replica.
-func (l Leaders) Replicas() map[int32][]int32 {
-	replicas := make(map[int32][]int32, len(l))
-	for i := range l {
-		ids := make([]int32, len(l))
-		for j := range ids {
-			ids[j] = l[(i+j)%len(l)].ID
-		}
-		replicas[l[i].ID] = ids
-	}
-	return replicas
-}
-
 // Coordinator is the broker for a transactional ID, or for a group that has none; nil without brokers.
 func (l Leaders) Coordinator(group string) *Broker { return l.ByID(l.highest(hashOf(group))) }
 

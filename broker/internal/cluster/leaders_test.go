@@ -77,3 +77,27 @@ func TestLeadersOfAZone(t *testing.T) {
 		require.Len(t, LeadersFor(all, client), want, client)
 	}
 }
+
+func TestReplicasAreSpreadOverTheZones(t *testing.T) {
+	for _, racks := range []string{"a", "aaaa", "abc", "abcd", "abcabcabc", "aaaaabc"} {
+		all := brokersOf(strings.Split(racks, "")...)
+		zones := ZonesOf(all)
+		for asked, want := range map[int16]int{0: max(3, len(zones)), 1: 1, 2: 2, 3: 3, 5: 5, 100: 100} {
+			topic := topicOf(1, 30)
+			topic.ReplicationFactor = asked
+			for p := range int32(topic.Partitions) {
+				leader := LeadersFor(all, "").Of(topic, p)
+				ids := zones.Replicas(topic, p, leader)
+				require.Equal(t, leader.ID, ids[0])
+				require.Len(t, slices.Compact(slices.Sorted(slices.Values(ids))), min(want, len(all)))
+				seen := map[string]bool{leader.Rack: true}
+				for _, id := range ids[1:min(len(ids), len(zones))] {
+					rack := Leaders(all).ByID(id).Rack
+					require.False(t, seen[rack], "%v of %s", ids, racks)
+					require.Equal(t, LeadersFor(all, zonePrefix+rack).Of(topic, p).ID, id, "it leads the partition in its zone")
+					seen[rack] = true
+				}
+			}
+		}
+	}
+}

@@ -147,6 +147,9 @@ func TestWhatRunsWhenFull(t *testing.T) {
 
 // The bound of the state file leaves room to delete, and what was deleted counts.
 func TestStateFileIsNeverQuiteFull(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: fills a state file of 64 MiB")
+	}
 	t.Parallel()
 	n := single(t, func(c *Config) { c.StateMaxBytes = 64 << 20 })
 	var err error

@@ -33,6 +33,9 @@ func limited(t *testing.T, files int) (binary string) {
 // Clients that open more connections than a leader may have files keep neither a follower out that comes back, nor
 // new clients.
 func TestIdleClientsLeaveFilesForTheNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: starts three processes, and opens more connections than they have files")
+	}
 	t.Parallel()
 	c, err := nodes.New(limited(t, 512), t.TempDir(), "a", "b", "c")
 	require.NoError(t, err)
@@ -106,6 +109,9 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 // Large requests that come at once take no more memory than there is for them; the others are refused, and small ones
 // are answered.
 func TestLargeRequestsHaveABudget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: sends 150 requests of 8 MiB")
+	}
 	t.Parallel()
 	c := newSingle(t)
 	require.NoError(t, c.Start(t.Context()))

@@ -41,6 +41,9 @@ func testCluster(t *testing.T) *cluster {
 // Writers go through all nodes while the leader is killed, twice; the files of the
 // stopped nodes are whole and equal.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: starts three processes, and kills the leader twice under load")
+	}
 	t.Parallel()
 	c := testCluster(t)
 	l, err := startLoad(t.Context(), c, 4, demoOrders)

@@ -50,6 +50,9 @@ func TestFollowersWiped(t *testing.T) {
 }
 
 func TestSwitch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: starts three processes, and writes through a whole switch")
+	}
 	timeline, err := runs(t, "--once")
 	require.NoError(t, err)
 	require.Regexp(t, `broker 1: offsets 0 to \d+ read: .*\d+ remote`, timeline)
@@ -59,6 +62,9 @@ func TestSwitch(t *testing.T) {
 }
 
 func TestSwitchNeedsTheRemoteBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: starts three processes, and writes through a whole switch")
+	}
 	_, err := runs(t, "--once", "--remote", "none")
 	require.ErrorContains(t, err, "remote segment is listed, but its data is missing")
 }

@@ -41,6 +41,9 @@ func provideReleased(t *testing.T, dir string) string {
 
 // The life of a node: killed, paused, moved to another address, wiped, stopped.
 func TestNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	binary := provideReleased(t, dir)
@@ -91,6 +94,9 @@ func TestNode(t *testing.T) {
 
 // Nodes stop with the same entries applied, also when one lacks some of them before.
 func TestNodesStopAlike(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	binary := provideReleased(t, dir)

@@ -17,6 +17,9 @@ import (
 
 // A node is slow at what it is told to be slow at, for as long as it is told so.
 func TestDelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode")
+	}
 	t.Parallel()
 	const late = 1500 * time.Millisecond
 	dir := t.TempDir()

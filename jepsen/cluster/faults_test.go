@@ -15,6 +15,9 @@ import (
 // The released binary's clock and network cannot be changed from outside: it has no
 // word of it, and refuses the variables like any that it does not know.
 func TestReleaseHasNoFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode twice")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	faulty := filepath.Join(dir, FaultsTag)

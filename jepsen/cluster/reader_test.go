@@ -21,6 +21,9 @@ func provideReleased(t *testing.T, dir string) string {
 
 // What a node says while nobody reads it is in its log later, without what else filled the pipe.
 func TestUnread(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	c, err := localcluster.New(provideReleased(t, dir), dir)

@@ -188,6 +188,9 @@ func usedBytes(t *testing.T, path string) (n int64) {
 
 // The same of segments: whatever byte is changed, after the log was closed.
 func TestFlippedBytesInSegments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: checks the log once for each changed byte")
+	}
 	t.Parallel()
 	path := variedLog(t, WAL)
 	want, err := Check(path)

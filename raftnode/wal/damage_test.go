@@ -95,6 +95,9 @@ func TestTornAppendIsDropped(t *testing.T) {
 // where nothing was written after an append that a crash followed can that append be
 // taken for torn: never once the log was closed.
 func TestFlippedBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: opens the log once for each changed byte")
+	}
 	t.Parallel()
 	dir, list, tail, last, _ := damagedLog(t)
 	closed, closedList := image(t, dir), &memory{data: list.data}

@@ -73,6 +73,9 @@ var wantedOfGroups = []string{
 }
 
 func TestGeneratorReachesEveryOutcome(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: takes thousands of random steps of the model")
+	}
 	for level, more := range map[int][]string{
 		tiersLevel - 1: nil,
 		tiersLevel:     {"prune-diskless-logs OFFSET_OUT_OF_RANGE", "advance-cross-tier-log-start OFFSET_OUT_OF_RANGE"},
@@ -95,6 +98,9 @@ func TestGeneratorReachesTheTrash(t *testing.T) {
 }
 
 func TestGeneratorReachesInlineFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: takes thousands of random steps of the model")
+	}
 	m := atLevel(inlineLevel)
 	m.cfg.InlineBytes = 10_000
 	reachOutcomes(t, m, []string{"commit-file error INLINE_REFUSED", "expire-gathered removed"})
@@ -245,6 +251,9 @@ func countLog(reached map[string]int, op string, before, after *log) {
 }
 
 func TestOnlyChangesMoveTheClock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: takes thousands of random steps of the model")
+	}
 	for _, level := range []int{tiersLevel - 1, tiersLevel, groupsLevel} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { onlyChangesMoveTheClock(t, atLevel(level)) })
 	}

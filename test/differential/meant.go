@@ -27,7 +27,7 @@ func isMeant(d difference) bool {
 }
 
 // forgiveSlowPartitions drops the partitions of a Fetch whose records cpnode has left for the next one. It may do so
-// only in a response that has other records.
+// only in a response that has other records. It may also end a partition's records before a batch that it is still reading.
 func forgiveSlowPartitions(cpnode, kafka facts) {
 	const records = ".RecordBatches"
 	has := false
@@ -35,10 +35,18 @@ func forgiveSlowPartitions(cpnode, kafka facts) {
 		has = has || strings.HasSuffix(path, records) && value != ""
 	}
 	for path, value := range kafka {
-		if partition, ok := strings.CutSuffix(path, records); ok && has && value != "" && cpnode[path] == "" {
-			within := func(other, _ string) bool { return strings.HasPrefix(other, partition+".") }
-			maps.DeleteFunc(cpnode, within)
-			maps.DeleteFunc(kafka, within)
+		partition, ok := strings.CutSuffix(path, records)
+		var dropped string
+		switch {
+		case ok && has && value != "" && cpnode[path] == "":
+			dropped = partition + "."
+		case ok && strings.HasPrefix(value, cpnode[path]+" "):
+			cpnode[path], dropped = value, partition+".AbortedTransactions"
+		default:
+			continue
 		}
+		within := func(other, _ string) bool { return strings.HasPrefix(other, dropped) }
+		maps.DeleteFunc(cpnode, within)
+		maps.DeleteFunc(kafka, within)
 	}
 }

@@ -17,7 +17,7 @@ type cache struct {
 	dirtyTails []*tail
 }
 
-// How many rows of one kind are kept, before all are forgotten. A log with its last block takes about 1 KiB.
+// How many rows of one kind are kept. A log with its last block takes about 1 KiB, and a producer a third of that.
 const (
 	manyRows = 1 << 16
 	fewRows  = 1 << 10
@@ -29,7 +29,7 @@ func (c *cache) lend(tx *WriteTx) {
 	tx.topics.staged = c.topics.within(fewRows)
 	tx.logs.staged = c.logs.within(manyRows)
 	tx.files.staged = c.files.within(fewRows)
-	tx.producers.staged = c.producers.within(manyRows)
+	tx.producers.staged = c.producers.within(2 * manyRows)
 	tx.brokers.staged = c.brokers.within(fewRows)
 	tx.registrations.staged = c.registrations.within(fewRows)
 	tx.groups.staged = c.groups.within(fewRows)

@@ -82,6 +82,7 @@ func (tx *WriteTx) putFile(f *File, p *Replay) {
 func (tx *WriteTx) putFileRow(f *File) []byte {
 	tx.changes++
 	delete(tx.files.slots, f.ID) // it may have been looked for
+	delete(tx.files.older, f.ID)
 	id := appendID(tx.arena.Buf(fileKeySize), f.ID)
 	tx.putNew(bucketFiles, id, appendFile(tx.arena.Buf(128), f))
 	return id

@@ -20,7 +20,8 @@ type table[K comparable, V any] struct {
 // staged is the rows of a table that the writer has decoded.
 type staged[K comparable, V any] struct {
 	slots   map[K]*slot[V]
-	spare   []slot[V] // slots are made many at a time
+	older   map[K]*slot[V] // not used since slots was begun; a row that is used moves there
+	spare   []slot[V]      // slots are made many at a time
 	changed []change[K, V]
 	total   *int64 // counts the rows in the present transaction; nil where the totals go by more than that
 }
@@ -39,10 +40,16 @@ type slot[V any] struct {
 	hint   engine.Hint
 }
 
-// within forgets all rows where there are more than most. None may be changed.
+// within forgets the rows that were not used lately, where there are more than most. None may be changed.
 func (s *staged[K, V]) within(most int) *staged[K, V] {
-	if s.slots == nil || len(s.slots) > most {
+	if len(s.slots)+len(s.older) > most {
+		s.older = nil
+	}
+	switch {
+	case s.slots == nil || len(s.slots) > most+most/2: // one transaction has read that many
 		*s = staged[K, V]{slots: map[K]*slot[V]{}}
+	case s.older == nil && len(s.slots) > most/2:
+		*s = staged[K, V]{slots: map[K]*slot[V]{}, older: s.slots}
 	}
 	return s
 }
@@ -94,6 +101,12 @@ func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []by
 // slot is the staged row of k, read from the file on first touch.
 func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 	if s, ok := t.slots[k]; ok {
+		return s, nil
+	}
+	if old, ok := t.older[k]; ok {
+		s := t.newSlot() // a copy, so that it does not keep the slots that were made with it
+		*s, t.slots[k] = *old, s
+		delete(t.older, k)
 		return s, nil
 	}
 	key := t.appendKey(tx.key[:0], k)

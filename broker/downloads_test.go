@@ -1,0 +1,89 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// meteredStore counts the bytes of the objects that one broker puts and gets.
+type meteredStore struct {
+	objectstore.Store
+	uploaded, downloaded atomic.Int64
+}
+
+func (s *meteredStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	s.uploaded.Add(size)
+	return s.Store.Put(ctx, key, body, size)
+}
+
+func (s *meteredStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	o, err := s.Stat(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	s.downloaded.Add(o.Size)
+	return s.Store.Get(ctx, key)
+}
+
+// Producers in three zones write all partitions, and each partition is read in one zone.
+func TestDownloadsDoNotGrowWithTheBrokers(t *testing.T) {
+	t.Parallel()
+	const zones, partitions = 3, 300
+	for _, brokers := range []int{3, 6, 12} {
+		node := startCounted(t)
+		node.addTopics(t, 1, partitions)
+		require.NoError(t, node.Close())
+		var stores []*meteredStore
+		var lines []line
+		for i := range brokers {
+			config := DefaultConfig()
+			config.NodeID, config.Transient, config.Rack, config.InlineMaxBytes = fmt.Sprint("b", i), true, fmt.Sprint("z", i%zones), 0
+			stores = append(stores, &meteredStore{Store: node.bucket})
+			lines = append(lines, serveBeside(t, node.embedded, stores[i], config))
+		}
+		for _, l := range lines {
+			until(t, "all brokers are listed", func() bool { return len(l.ask(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Brokers) == brokers })
+		}
+		var clients []*kgo.Client
+		for zone := range zones {
+			c, err := kgo.NewClient(kgo.SeedBrokers(lines[0].RemoteAddr().String()), kgo.ClientID(fmt.Sprint("diskless_az=z", zone)),
+				kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			require.NoError(t, err)
+			defer c.Close()
+			var records []*kgo.Record
+			for p := range int32(partitions) {
+				records = append(records, &kgo.Record{Topic: "t0", Partition: p, Value: make([]byte, 100)})
+			}
+			require.NoError(t, c.ProduceSync(t.Context(), records...).FirstErr())
+			clients = append(clients, c)
+		}
+		for zone, c := range clients {
+			own := map[int32]kgo.Offset{}
+			for p := int32(zone); p < partitions; p += zones {
+				own[p] = kgo.NewOffset().At(0)
+			}
+			c.AddConsumePartitions(map[string]map[int32]kgo.Offset{"t0": own})
+			for read := 0; read < partitions; {
+				fetches := c.PollFetches(t.Context())
+				require.NoError(t, fetches.Err())
+				read += fetches.NumRecords()
+			}
+		}
+		var written, downloaded, busiest int64
+		for _, s := range stores {
+			written, downloaded, busiest = written+s.uploaded.Load(), downloaded+s.downloaded.Load(), max(busiest, s.downloaded.Load())
+		}
+		t.Logf("%d brokers download %d bytes of %d, the busiest %d", brokers, downloaded, written, busiest)
+		require.LessOrEqual(t, float64(downloaded)/float64(written), 2.2)
+		require.LessOrEqual(t, float64(busiest)/float64(written), 2.2/float64(brokers))
+	}
+}

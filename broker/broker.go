@@ -97,7 +97,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	})
 	b.writer = write.New(plane, objects, write.Config{
 		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes, InlineBudgetBytes: config.inlineBudget(),
-		KeyPrefix: ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
+		RowsPerSecond: func() int64 { return b.brokers.Membership().Share(config.RowsPerSecond) },
+		KeyPrefix:     ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.topics = cluster.NewTopics(plane)
 	b.running.Go(func() { b.follow(b.ctx) })

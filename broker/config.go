@@ -45,6 +45,9 @@ type Config struct {
 	// CommitInterval is how often records are put into an object, unless it is full before
 	// (produce.commit.interval.ms).
 	CommitInterval time.Duration
+	// RowsPerSecond is the cluster's budget of rows, of which each broker has an equal share. Above it the commit
+	// interval grows, up to a second. 0 is no bound.
+	RowsPerSecond int64
 	// InlineMaxBytes of records travel in one commit instead of an object; 0: none do (produce.inline.max.bytes).
 	// Above InlineRateBytes a second of such batches all go into objects (produce.inline.rate.bytes).
 	// It needs an InlinePlane whose settings have InlineBytes.
@@ -101,7 +104,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		BrokerID: 1, ClusterID: "cpnode",
-		CommitInterval: 250 * time.Millisecond, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
+		CommitInterval: 250 * time.Millisecond, RowsPerSecond: 50_000, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
 		InlineMaxBytes: 64 << 10, InlineRateBytes: defaultInlineRate, InlineBudgetBytes: -1,
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,
@@ -154,6 +157,7 @@ func (c *Config) Validate() error {
 		name         string
 		value, least int64
 	}{
+		{"RowsPerSecond", c.RowsPerSecond, 0},
 		{"BrokerID", int64(c.BrokerID), 0}, {"CommitInterval", int64(c.CommitInterval), 0}, {"MaxMessageBytes", int64(c.MaxMessageBytes), recordbatch.HeaderBytes},
 		{"MaxTimestampAhead", int64(c.MaxTimestampAhead), 0}, {"MaxRequestBytes", int64(c.MaxRequestBytes), 1 << 10},
 		{"MemoryBytes", c.MemoryBytes, int64(c.MaxRequestBytes)}, {"CacheBytes", c.CacheBytes, 0}, {"MaxFetchBytes", int64(c.MaxFetchBytes), 1 << 10},

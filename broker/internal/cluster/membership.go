@@ -14,6 +14,12 @@ type Membership struct {
 	ids []int32
 }
 
+// Share is one broker's part of a cluster's budget, rounded up.
+func (m Membership) Share(budget int64) int64 {
+	brokers := int64(max(len(m.ids), 1))
+	return (budget + brokers - 1) / brokers
+}
+
 // Membership is cheap enough for every request.
 func (r *Registry) Membership() Membership { return *r.membership.Load() }
 

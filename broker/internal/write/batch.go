@@ -29,6 +29,8 @@ type Config struct {
 	InlineMaxBytes    int
 	InlineRateBytes   int64
 	InlineBudgetBytes int64
+	// RowsPerSecond returns this broker's share of the rows that the control plane is to take; 0 or nil is no bound.
+	RowsPerSecond func() int64
 	// KeyPrefix begins the key of every object.
 	KeyPrefix string
 	// Self returns this broker's id, and whether the control plane assigned it.

@@ -12,6 +12,7 @@ type metrics struct {
 	inline, inlineRefused          prometheus.Counter
 	heldBack                       *prometheus.CounterVec
 	putTime, written               prometheus.Histogram
+	interval                       prometheus.Gauge
 }
 
 // latencies reach from a put into a directory to a producer's time-out.
@@ -33,6 +34,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		heldBack: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_held_back_bytes_total",
 			Help: "Records sent through the log, and so to every node, because their producer is held back by its requests in flight. " +
 				ops.BucketAdvice + " move it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
+		interval: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_commit_interval_seconds",
+			Help: "Commit interval of the latest object; above produce.commit.interval.ms while produce.rows.per.second is exceeded."}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,6 +36,7 @@ type Writer struct {
 	keys       string // what the keys of this process's objects begin with
 	maxBatches int    // of a commit
 	failures   lograte.Lines
+	lastRows   atomic.Int64 // of the object that was closed last
 
 	committer *committer
 	inline    *inlineWay
@@ -195,10 +197,29 @@ func (w *Writer) begin() {
 // objects cost money and commits take turns. After a pause a record waits only for those that
 // are sent at the same moment.
 func (w *Writer) linger() time.Duration {
+	interval := w.interval()
+	w.metrics.interval.Set(interval.Seconds())
 	if w.inFlight > 0 {
+		return interval
+	}
+	return max(interval-time.Since(w.sent), w.config.CommitInterval/momentShare)
+}
+
+// longestInterval bounds the latency that the budget of rows adds.
+const longestInterval = time.Second
+
+// interval is longer than configured while objects have more rows than this broker's budget allows. An object has one
+// row for each of its partitions, however long it has filled.
+func (w *Writer) interval() time.Duration {
+	var budget int64
+	if w.config.RowsPerSecond != nil {
+		budget = w.config.RowsPerSecond()
+	}
+	if budget == 0 {
 		return w.config.CommitInterval
 	}
-	return max(w.config.CommitInterval-time.Since(w.sent), w.config.CommitInterval/momentShare)
+	needed := time.Duration(w.lastRows.Load()) * time.Second / time.Duration(budget)
+	return max(w.config.CommitInterval, min(needed, longestInterval))
 }
 
 // momentShare is the part of an interval that is the same moment: 5 of 250 ms.
@@ -212,6 +233,7 @@ func (w *Writer) send() {
 	w.inFlight++
 	go func() {
 		body, placed := o.layOut()
+		w.lastRows.Store(rowsOf(placed))
 		w.write(o, body, placed)
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -281,6 +303,16 @@ func (o *object) layOut() (body []byte, placed []placedBatch) {
 		body = append(body, b.Records...)
 	}
 	return body, placed
+}
+
+// rowsOf counts the partitions of an object that is laid out.
+func rowsOf(placed []placedBatch) (rows int64) {
+	for i := range placed {
+		if i == 0 || placed[i].Log != placed[i-1].Log {
+			rows++
+		}
+	}
+	return rows
 }
 
 // Close sends what is open, and waits until every batch has its result or ctx ends.

@@ -31,7 +31,7 @@ var freeFields = map[string][]any{
 	"JoinGroup.RebalanceTimeoutMillis": {math.MaxInt32},
 	"LeaveGroup.Members.Reason":        {new(""), new("a reason")},
 	"SyncGroup.ProtocolType":           {(*string)(nil), (*string)(nil), new("connect")},
-	"OffsetCommit.RetentionTimeMillis": {0, 86_400_000},
+	"OffsetCommit.RetentionTimeMillis": {43_200_000, 86_400_000}, // Kafka would expire offsets with 0, at some time
 
 	"Metadata.IncludeClusterAuthorizedOperations": {true},
 	"DescribeCluster.IncludeFencedBrokers":        {true},

@@ -15,8 +15,11 @@ import (
 // upgradeEffects is what people must know before the feature level is raised to that of
 // this release; empty when nothing that they have changes.
 func upgradeEffects(ctx context.Context, client *api.Client, level int64) (string, error) {
-	if level >= ops.RetentionLevel {
+	if level >= ops.GroupLifetimeLevel {
 		return "", nil
+	}
+	if level >= ops.RetentionLevel {
+		return droppedOffsetsExpire, nil
 	}
 	effects, err := leftToLeaders(ctx, client, level)
 	if err != nil {
@@ -26,7 +29,8 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction, err
+	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction +
+		droppedOffsetsExpire, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -102,3 +106,7 @@ func hasClassicPrefix(ctx context.Context, client *api.Client, l *ops.LogInfo) (
 	answer, err := client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{{TopicID: l.TopicID, Partition: l.Partition}}})
 	return err == nil && l.LogStartOffset < answer.Responses[0].ClassicToDisklessStartOffset, err
 }
+
+const droppedOffsetsExpire = `A running group loses its offsets of a topic that no member subscribes to, once they are older than
+offsets.retention.minutes, as in Kafka.
+`

@@ -15,9 +15,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// A listing does not show that an object is whole: a power cut can leave a directory store's newest file empty. So the
-// leader reads back what a restore would read, the newest base and the segments after it. It does so after each
-// listing, and skips the objects that it has already read at their present size.
+// A listing does not show that an object is whole: a disk can be damaged, and release 0.3.0 could leave a file empty.
+// So the leader reads back what a restore would read, the newest base and the segments after it. It does so after
+// each listing, and skips the objects that it has already read at their present size.
 
 // scrubber is the writer's knowledge of which objects can be read.
 type scrubber struct {

@@ -141,13 +141,9 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size in
 	return durable.Sync(d.root, parent)
 }
 
-// place durably renames a written file to its key. For a new key it renames first, so that file and directory are
-// synced together, in half the time. An existing object may hold committed records, so it is only replaced by a
-// file that is already synced.
+// place renames a written file to its key. It syncs first: otherwise a power cut could leave the key with an empty file,
+// which a listing shows like a whole one.
 func (d *Directory) place(f *os.File, name, key string) error {
-	if d.root.Link(name, key) == nil {
-		return errors.Join(f.Sync(), d.root.Remove(name))
-	}
 	if err := f.Sync(); err != nil {
 		return err
 	}

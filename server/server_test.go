@@ -4,15 +4,18 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/loopback"
@@ -93,6 +96,28 @@ func TestOneCallRunsKafkaHTTPAndWorkers(t *testing.T) {
 	fetches := kafkaClient(t, restarted, kgo.ConsumeTopics("orders")).PollFetches(t.Context())
 	require.NoError(t, fetches.Err())
 	require.Equal(t, "hello", string(fetches.Records()[0].Value))
+}
+
+func TestANodeIsNotReadyWhileItsBrokerIsNotInService(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.Kafka.NodeID = strings.Repeat("x", 5000) // the control plane rejects its registration
+	s, err := server.Start(t.Context(), c)
+	require.NoError(t, err)
+	defer s.Close()
+	_, err = kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), kafkaClient(t, s).SeedBrokers()[0])
+	require.NoError(t, err, "the broker runs")
+
+	response, err := http.Get("http://" + s.Addresses().HTTP.Advertised + "/readyz")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	reason, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusServiceUnavailable, response.StatusCode)
+	require.Contains(t, string(reason), "broker is not registered")
+
+	s.CloseKafka()
+	require.NoError(t, s.Ready(), "without listeners it needs no broker")
 }
 
 func TestPartsCanBeLeftOut(t *testing.T) {

@@ -72,8 +72,12 @@ func setLineage(tx *store.WriteTx, lineage *store.Lineage, origin store.RestoreO
 	if err != nil {
 		return err
 	}
-	if !origin.Backup && before.Archive == store.ArchiveRestored { // a recovery that is repeated
+	switch {
+	case origin.Backup:
+	case before.Archive == store.ArchiveRestored: // a recovery that is repeated
 		origin = before.Origin()
+	case before.Unclaimed(): // it accepted writes beside the owner, and goes on doing so
+		origin = store.RestoreOrigin{Backup: true}
 	}
 	epoch := NextLeaderEpoch(before.LeaderEpoch, time.Now())
 	return tx.SetLineage(store.Lineage{LeaderEpoch: epoch, Archive: store.ArchiveRestored, Other: origin.String()})

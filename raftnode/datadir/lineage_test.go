@@ -66,6 +66,18 @@ func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 	require.Equal(t, []int{rows, rows}, []int{logs, groups})
 }
 
+// With the origin of a recovery it would become read-only, since it is not the owner.
+func TestAnUnclaimedClusterIsRecoveredAsOne(t *testing.T) {
+	s := formerState(t, ops.ArchiveLevel, 1, 0)
+	require.NoError(t, s.Update(func(tx *store.WriteTx) error { return tx.SetLineage(store.Lineage{LeaderEpoch: 1, Other: "owner"}) }))
+	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "unclaimed", Term: 2, Index: 9}))
+	require.NoError(t, s.View(func(tx *store.ReadTx) error {
+		lineage, err := tx.Lineage()
+		require.Equal(t, store.RestoreOrigin{Backup: true}, lineage.Origin())
+		return err
+	}))
+}
+
 // Brokers learn of each other by replaying the events, so these must have it too.
 func TestFormerBrokersAreFencedAtEveryLevel(t *testing.T) {
 	for level := uint64(ops.GroupsLevel); level <= ops.FeatureLevel; level++ {

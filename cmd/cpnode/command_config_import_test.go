@@ -115,6 +115,7 @@ func TestConfigImportDeletesAndAdmitsNoMoreThanKafka(t *testing.T) {
 		{retention + "log.cleanup.policy=compact, delete", "log.retention.hours", "168"},
 		{retention + "log.message.timestamp.type=LogAppendTime", "log.retention.hours", ""},
 		{"offsets.retention.minutes=2147483647", "offsets.retention.minutes", "5256000"},
+		{"log.retention.check.interval.ms=9223372036854775807", "retention.enforcement.interval.ms", "31536000000"},
 		{"transactional.id.expiration.ms=${MS}", "transactional.id.expiration.ms", "0"},
 		{"log.cleaner.enable=${CLEAN}", "compaction.enable", "false"},
 		{"log.cleaner.min.compaction.lag.ms=1", "compaction.enable", "false"},

@@ -65,6 +65,8 @@ var keepingMost = map[string]string{
 	"transactional.id.expiration.ms": "0",
 	"log.cleaner.enable":             "false",
 	"delete.topic.enable":            "false",
+	// A huge interval is a common way to suspend retention.
+	"log.retention.check.interval.ms": strconv.FormatInt(year, 10),
 }
 
 // replaceUnfitValues keeps a default from taking the place of a value that is a variable, or out of range.

@@ -13,11 +13,14 @@ import (
 
 // apiVersions lists the table. librdkafka takes what codecs there are from the oldest versions
 // of Produce being listed, though their use closes the connection.
-func (b *Broker) apiVersions(_ context.Context, _ *call, r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
+func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	if r.Version >= 3 && (!softwareName.MatchString(r.ClientSoftwareName) || !softwareName.MatchString(r.ClientSoftwareVersion)) {
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return response
+	}
+	if isRelocatable(r.ClientSoftwareName) {
+		c.conn.relocatable.Store(true)
 	}
 	b.addFeatures(response)
 	refused, classicOnly := b.refusesTransactions(), !b.groups.ServesConsumerType()

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -52,6 +53,8 @@ type connection struct {
 	redirects    producerRedirects
 	sender       write.Sender
 	mutedUntil   time.Time // the next request is not read before
+
+	relocatable atomic.Bool // ApiVersions has named one of relocatableClients
 
 	mu         sync.Mutex
 	unanswered int // requests

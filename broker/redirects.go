@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +25,16 @@ const (
 	// maxRedirected bounds the partitions that a connection remembers. Others move with the client's metadata.
 	maxRedirected = 1024
 )
+
+// relocatableClients are the beginnings of the software names (KIP-511) whose clients take a redirect without harm.
+// Others move with their metadata. kafkajs, which sends no name, partitions a rejected send anew, and so loses and
+// duplicates records, and its consumers rebalance. sarama 1.43 fails the records behind a rejected batch, and its name
+// does not differ from that of later releases.
+var relocatableClients = []string{"apache-kafka-java", "librdkafka", "confluent-kafka-", "kgo", "kafka-python"}
+
+func isRelocatable(softwareName string) bool {
+	return slices.ContainsFunc(relocatableClients, func(prefix string) bool { return strings.HasPrefix(softwareName, prefix) })
+}
 
 // membershipCursor is the change of the brokers up to which a connection's client has been redirected.
 type membershipCursor struct {
@@ -56,6 +68,9 @@ type relocation struct {
 }
 
 func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
+	if !c.conn.relocatable.Load() && b.brokers.InService() { // a client cannot stay with a broker that leaves
+		return relocation{}
+	}
 	brokers := b.brokersFor(ctx, c)
 	id, _ := b.brokers.Self()
 	self := cluster.Leaders(brokers).ByID(id)

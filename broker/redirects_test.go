@@ -30,6 +30,13 @@ func (b *countedBroker) join(t *testing.T, advertised string) (partition, leader
 	return -1, -1
 }
 
+// dialWith connects as a client that names its software.
+func dialWith(t *testing.T, addr, software string) line {
+	l := dialLine(t, addr)
+	require.NoError(t, l.errorOf(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"}))
+	return l
+}
+
 // sequenced writes one record to a partition of t0. A producer ID of -1 is not idempotent.
 func sequenced(partition int32, producerID int64, sequence int32) *kmsg.ProduceRequest {
 	r := producing("t0", -1, batchtest.Of(1, func(b *kmsg.RecordBatch) {
@@ -57,7 +64,7 @@ func TestClientsMoveToABrokerThatJoins(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)
 	b.addTopics(t, 1, 2)
-	idempotent, plain, consumer := dialLine(t, b.addr), dialLine(t, b.addr), dialLine(t, b.addr)
+	idempotent, plain, consumer := dialWith(t, b.addr, "kgo"), dialWith(t, b.addr, "kgo"), dialWith(t, b.addr, "confluent-kafka-go")
 	for partition := range int32(2) {
 		require.NoError(t, idempotent.errorOf(sequenced(partition, 7, 0)))
 		require.NoError(t, plain.errorOf(sequenced(partition, -1, 0)))
@@ -78,7 +85,7 @@ func TestClientsMoveToABrokerThatJoins(t *testing.T) {
 	for sequence := int32(1); sequence <= 7; sequence++ {
 		require.NoError(t, idempotent.errorOf(sequenced(moved, 7, sequence)), "a producer that comes back is served")
 	}
-	require.NoError(t, dialLine(t, b.addr).errorOf(sequenced(moved, 7, 8)), "and so is a new connection")
+	require.NoError(t, dialWith(t, b.addr, "kgo").errorOf(sequenced(moved, 7, 8)), "and so is a new connection")
 
 	fetched := consumer.fetchBoth()
 	require.Equal(t, kerr.NotLeaderForPartition.Code, fetched[moved].ErrorCode)
@@ -87,11 +94,28 @@ func TestClientsMoveToABrokerThatJoins(t *testing.T) {
 	require.NotEmpty(t, consumer.fetchBoth()[moved].RecordBatches, "a consumer that comes back is served")
 }
 
+// kafkajs loses and duplicates records when it retries a send of which only a part was rejected.
+func TestUnknownClientsAreNotRedirected(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 2)
+	clients := []line{dialLine(t, b.addr), dialWith(t, b.addr, "sarama")}
+	for i, l := range clients {
+		l.fetchBoth()
+		require.NoError(t, l.errorOf(sequenced(0, int64(i), 0)))
+	}
+	moved, _ := b.join(t, "")
+	for i, l := range clients {
+		require.NoError(t, l.errorOf(sequenced(moved, int64(10+i), 0)))
+		require.Zero(t, l.fetchBoth()[moved].ErrorCode)
+	}
+}
+
 func TestNobodyMovesBehindOneAddress(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)
 	b.addTopics(t, 1, 2)
-	l := dialLine(t, b.addr)
+	l := dialWith(t, b.addr, "kgo")
 	l.fetchBoth()
 	require.NoError(t, l.errorOf(sequenced(0, 6, 0)))
 	moved, _ := b.join(t, b.addr)

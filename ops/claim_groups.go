@@ -20,6 +20,8 @@ type ClaimGroup struct {
 	BrokerID    int32  `json:"broker_id" min:"0"`
 	BrokerEpoch int64  `json:"broker_epoch" doc:"Epoch of the broker's registration."`
 	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Do not create the group. Requires feature level 8."`
+
+	Replaces int64 `json:"replaces,omitzero" default:"0" min:"0" doc:"Take over at this group epoch. Requires feature level 8."`
 }
 
 // ClaimGroupsResponse answers each group in the order of the request.
@@ -54,10 +56,13 @@ func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
 	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.IfExists }); i >= 0 {
 		return gate(steps, GroupLifetimeLevel, fmt.Sprintf("groups[%d].if_exists", i))
 	}
+	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.Replaces != 0 }); i >= 0 {
+		return gate(steps, GroupHandoverLevel, fmt.Sprintf("groups[%d].replaces", i))
+	}
 	return steps
 }
 
-// decide leaves a group to a coordinator that lives, whoever asks.
+// decide leaves a group to a coordinator that lives, whoever asks, unless the claim names the epoch that it replaces.
 func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup], error) {
 	g, known, err := tx.Group(c.GroupID)
 	if err != nil {
@@ -66,7 +71,7 @@ func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup
 	if !known && c.IfExists {
 		return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, GroupIDNotFound, noBroker, -1, -1}}, nil
 	}
-	if known {
+	if known && (c.Replaces == 0 || c.Replaces != g.Epoch) {
 		if code, err := mayCoordinate(tx, g.BrokerID, g.BrokerEpoch); err != nil || code == None {
 			return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, None, g.BrokerID, g.BrokerEpoch, g.Epoch}}, err
 		}

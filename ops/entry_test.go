@@ -66,7 +66,7 @@ func sampleCommands() []Command {
 		&fenceBroker{brokerID: 3, epoch: -1, rows: 92},
 		&wholeCommand[OverrideSwitchRequest, *OverrideSwitchResponse, *OverrideSwitchRequest]{OverrideSwitchRequest{TopicID: idA, Partition: 1, SealOffset: -2, LogStartOffset: 3, LogEndOffset: 4, ClearProducerStates: true}},
 		&registerBroker{RegisterBrokerRequest{BrokerID: 3, IncarnationID: "i", Rack: "r", Endpoints: []string{"a:1", "b:2"}, CleanShutdown: true}, 93},
-		&someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]{[]ClaimGroup{{"a", 1, 2, false}, {"", math.MaxInt32, math.MaxInt64, false}}},
+		&someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]{[]ClaimGroup{{"a", 1, 2, false, 0}, {"", math.MaxInt32, math.MaxInt64, false, 0}}},
 		&wholeCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]{PutGroupRequest{GroupID: "a", GroupEpoch: 1, Generation: 2, ProtocolType: "consumer", Members: 3, State: Bytes{0, 0xff}}},
 		&commitOffsets{[]OffsetCommit{
 			{GroupID: "a", GroupEpoch: 1, Sequence: 2, Offsets: []CommittedOffset{{idA, 3, 4, 5, "m"}, {idB, 0, math.MaxInt64, -1, ""}}},

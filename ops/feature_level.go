@@ -97,6 +97,9 @@ const GroupLifetimeLevel = 8
 // ReplicationFactorLevel is the level from which on a topic remembers the replication factor that it was created with.
 const ReplicationFactorLevel = 8
 
+// GroupHandoverLevel is the level from which on a claim can take a group from a coordinator that is alive.
+const GroupHandoverLevel = 8
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -87,6 +87,28 @@ func TestClaimGroups(t *testing.T) {
 	)...)
 }
 
+func TestClaimReplacesOneEpoch(t *testing.T) {
+	replacing := func(epoch string, s step) step {
+		s.request = strings.Replace(s.request, "}", `, "replaces": `+epoch+`}`, 1)
+		return s
+	}
+	n := newNode(t, ops.DefaultSettings())
+	_, code := n.do("claim-groups", startMs, []byte(replacing("3", claims("g", 1, 1)).request))
+	require.Equal(t, ops.UnsupportedFeatureLevel, code)
+	n.level(ops.GroupHandoverLevel)
+	n.play(startMs, append(nodeBrokers(),
+		claims("g", 1, 1).claimed(1, 1, 3),
+		replacing("2", claims("g", 2, 2)).claimed(1, 1, 3).logs(0),
+		replacing("3", claims("g", 2, 2)).claimed(2, 2, 4),
+		replacing("3", claims("g", 1, 1)).claimed(2, 2, 4).logs(0),
+		replacing("4", claims("g", 2, 2)).claimed(2, 2, 5),
+		fences(1_000_001),
+		replacing("5", claims("g", 1, 1)).logs(0).
+			wants(`{"groups": [{"group_id": "g", "error": "BROKER_NOT_AVAILABLE", "broker_id": -1, "broker_epoch": -1, "group_epoch": -1}]}`),
+		claims("g", 2, 2).claimed(2, 2, 5).logs(0),
+	)...)
+}
+
 func TestClaimOnlyIfTheGroupExists(t *testing.T) {
 	ifExists := func(s step) step {
 		s.request = strings.Replace(s.request, "}", `, "if_exists": true}`, 1)

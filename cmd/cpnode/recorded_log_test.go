@@ -307,6 +307,9 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 			propose(t, nodes, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: epoch, Partitions: []ops.LogRef{ref},
 				CommittedBefore: math.MaxInt64, Generation: 2, Sequence: 2})
 			propose(t, nodes, &ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: id, GroupEpoch: epoch}}})
+		} else {
+			propose(t, nodes, &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{
+				{GroupID: id, BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch, Replaces: epoch}}})
 		}
 	}
 	propose(t, nodes, &ops.ExpireOffsetsRequest{EmptyBefore: math.MaxInt64})

@@ -64,9 +64,13 @@ func (g *Gen) group(m *Model) (id string, epoch int64) {
 
 func (g *Gen) claimGroups(m *Model) any {
 	return groupsOf[claimGroup]{some(g, func() claimGroup {
-		id, _ := g.group(m)
+		id, epoch := g.group(m)
 		b := g.nodeBroker(m)
-		return claimGroup{id, natural(b.ID), b.Epoch, m.cfg.FeatureLevel >= groupLifetimeLevel && g.one(3)}
+		c := claimGroup{ID: id, Broker: natural(b.ID), BrokerEpoch: b.Epoch, IfExists: m.cfg.FeatureLevel >= groupLifetimeLevel && g.one(3)}
+		if m.cfg.FeatureLevel >= groupHandoverLevel && g.one(4) {
+			c.Replaces = natural(max(0, epoch))
+		}
+		return c
 	})}
 }
 

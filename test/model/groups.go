@@ -13,6 +13,9 @@ const groupsLevel = 4
 // groupLifetimeLevel brings if_exists, trashed and committed_before.
 const groupLifetimeLevel = 8
 
+// groupHandoverLevel brings replaces.
+const groupHandoverLevel = 8
+
 const (
 	notCoordinator       = "NOT_COORDINATOR"
 	groupNotFound        = "GROUP_ID_NOT_FOUND"
@@ -101,6 +104,7 @@ type claimGroup struct {
 	Broker      natural `json:"broker_id"`
 	BrokerEpoch int64   `json:"broker_epoch"`
 	IfExists    bool    `json:"if_exists,omitempty"`
+	Replaces    natural `json:"replaces,omitempty"`
 }
 
 type groupsOf[T any] struct {
@@ -119,6 +123,9 @@ func (m *Model) claimGroups(r groupsOf[claimGroup]) (any, string) {
 	if m.cfg.FeatureLevel < groupLifetimeLevel && slices.ContainsFunc(r.Groups, func(c claimGroup) bool { return c.IfExists }) {
 		return nil, unsupportedLevel
 	}
+	if m.cfg.FeatureLevel < groupHandoverLevel && slices.ContainsFunc(r.Groups, func(c claimGroup) bool { return c.Replaces != 0 }) {
+		return nil, unsupportedLevel
+	}
 	return groupsOf[claimedGroup]{mapped(r.Groups, m.claim)}, ""
 }
 
@@ -127,7 +134,7 @@ func (m *Model) claim(c claimGroup) claimedGroup {
 	if g == nil && c.IfExists {
 		return claimedGroup{c.ID, groupNotFound, nobody, none, none}
 	}
-	if g == nil || m.serves(g.Broker, g.BrokerEpoch) != noError {
+	if g == nil || m.serves(g.Broker, g.BrokerEpoch) != noError || int64(c.Replaces) == g.Epoch {
 		if problem := m.serves(int32(c.Broker), c.BrokerEpoch); problem != noError {
 			return claimedGroup{c.ID, problem, nobody, none, none}
 		}

@@ -17,6 +17,9 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, c *call, r *kmsg.AddOffset
 		code, _ = b.addToTransaction(ctx, c, &ops.AddToTransactionRequest{
 			TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, GroupIDs: []string{r.Group}})
 	}
+	if code == 0 {
+		c.conn.wakeLibrdkafka()
+	}
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
 }
 

@@ -22,6 +22,7 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 	if isRelocatable(r.ClientSoftwareName) {
 		c.conn.relocatable.Store(true)
 	}
+	c.conn.librdkafka.Store(isLibrdkafka(r.ClientSoftwareName, r.ClientSoftwareVersion))
 	b.addFeatures(response)
 	refused, classicOnly := b.refusesTransactions(), !b.groups.ServesConsumerType()
 	for key, s := range apis {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/access"
@@ -47,8 +50,10 @@ type Broker struct {
 	ctx     context.Context // of all that is done for clients
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	// adopting begins once there are clients.
+	// adopting begins once there are clients, as does handing groups over.
 	adopting sync.Once
+	// acceptsUntil is nil except during Drain, which accepts the records of producers that may not retry until then.
+	acceptsUntil atomic.Pointer[time.Time]
 
 	mu          sync.Mutex
 	advertised  string // host:port
@@ -124,7 +129,7 @@ func (b *Broker) moved(self cluster.Broker, in bool) {
 	switch {
 	case in:
 		b.writer.Resume()
-	case !closing: // a broker that leaves commits what it has
+	case !closing && !b.draining(): // a broker that leaves commits what it has
 		b.writer.Suspend()
 	}
 }
@@ -190,7 +195,9 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 	if b.advertised == "" && b.config.TLSAdvertisedAddr == "" && b.config.NamedListeners == "" {
 		b.advertised = l.Addr().String()
 	}
-	b.adopting.Do(func() { b.running.Go(func() { b.adopt(b.ctx) }) })
+	b.adopting.Do(func() {
+		b.running.Go(func() { b.adopt(b.ctx) })
+	})
 	b.mu.Unlock()
 	b.brokers.Start(b.ctx)
 	for {
@@ -254,14 +261,17 @@ func (b *Broker) open(conn net.Conn, listener net.Addr, as ops.Listener) {
 	})
 }
 
+func (b *Broker) openConnections() []*connection {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Collect(maps.Keys(b.connections))
+}
+
 // closeTimeout is how long records that were taken may take to be committed at the end.
 const closeTimeout = 10 * time.Second
 
-// leaveTimeout bounds telling the others that this broker goes: they notice by themselves too.
-const leaveTimeout = 2 * time.Second
-
 // Close sends clients to other brokers, takes no more requests, commits and answers what was
-// taken, and closes all connections. Closing again does nothing.
+// taken, and closes all connections. Closing again does nothing. Drain gives clients time to move before.
 func (b *Broker) Close() error {
 	b.mu.Lock()
 	if b.closing {
@@ -273,9 +283,7 @@ func (b *Broker) Close() error {
 	b.mu.Unlock()
 	ctx, cancel := context.WithTimeout(b.ctx, closeTimeout)
 	defer cancel()
-	leaving, left := context.WithTimeout(ctx, leaveTimeout)
-	b.brokers.Leave(leaving)
-	left()
+	b.withdraw()
 	b.mu.Lock()
 	b.finishing = true
 	var err error

@@ -41,6 +41,8 @@ type Config struct {
 	NamedListeners string
 	// Policy says which listeners ask for a user before access is on, and where passwords are taken (kafka.insecure).
 	Policy access.Policy
+	// DrainTime is how long Drain directs clients to the other brokers; 0: Drain does nothing (broker.drain.ms).
+	DrainTime time.Duration
 
 	// CommitInterval is how often records are put into an object, unless it is full before
 	// (produce.commit.interval.ms).
@@ -164,7 +166,7 @@ func (c *Config) Validate() error {
 		{"Partitions", int64(c.Partitions), 1}, {"MinSessionTimeout", int64(c.MinSessionTimeout), 1},
 		{"MaxSessionTimeout", int64(c.MaxSessionTimeout), int64(c.MinSessionTimeout)}, {"InitialRebalanceDelay", int64(c.InitialRebalanceDelay), 0},
 		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1}, {"InlineMaxBytes", int64(c.InlineMaxBytes), 0}, {"InlineRateBytes", c.InlineRateBytes, 0},
-		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0},
+		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0}, {"DrainTime", int64(c.DrainTime), 0},
 	} {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)

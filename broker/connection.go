@@ -54,10 +54,14 @@ type connection struct {
 	sender       write.Sender
 	mutedUntil   time.Time // the next request is not read before
 
-	relocatable atomic.Bool // ApiVersions has named one of relocatableClients
+	relocatable  atomic.Bool // ApiVersions has named one of relocatableClients
+	disconnected atomic.Bool // no more responses are sent
+	librdkafka   atomic.Bool
 
-	mu         sync.Mutex
-	unanswered int // requests
+	mu            sync.Mutex
+	requests      int // so far
+	unanswered    int
+	disconnecting *time.Timer // nil until disconnectUnlessUsed
 }
 
 // answer is what a request comes to. response waits until it is there; nil: none is sent.
@@ -89,6 +93,7 @@ func (c *connection) finish() {
 func (c *connection) took() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.requests++
 	if c.unanswered++; c.unanswered == 1 {
 		connlimit.Busy(c.conn, true)
 	}
@@ -265,7 +270,7 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 		c.close()
 	}
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-	if _, err := parts.WriteTo(c.conn); err != nil {
+	if _, err := parts.WriteTo(c.conn); err != nil && !c.disconnected.Load() {
 		c.close() // the reader ends too
 	}
 	if cap(out) > maxKeptBytes {

@@ -36,10 +36,11 @@ type produceCall struct {
 	deadline time.Time
 	refusal  *batchError // of all batches
 
-	batches   []*write.Batch
-	pending   sync.WaitGroup // batches without a result
-	explained int
-	leaders   cluster.Leaders // nil until a batch is redirected
+	batches     []*write.Batch
+	pending     sync.WaitGroup // batches without a result
+	mayNotRetry bool           // a batch was accepted from a producer that is not idempotent
+	explained   int
+	leaders     cluster.Leaders // nil until a batch is redirected
 }
 
 // produce validates the batches of a request, and answers when each of them is committed, or not.
@@ -109,7 +110,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	switch {
 	case p.refusal != nil:
 		return nil, p.refusal
-	case !b.brokers.InService():
+	case !b.brokers.InService() && !b.draining():
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
 		return nil, &batchError{code: kerr.RequestTimedOut.Code}
@@ -130,7 +131,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if problem != nil {
 		return nil, problem
 	}
-	if p.request.Acks != 0 && p.call.conn.redirects.rejects(info, sent.Partition, records) {
+	if p.belongsElsewhere(info, sent.Partition, records) {
 		b.metrics.produceRedirects.Inc()
 		p.nameLeader(ctx, info, result)
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
@@ -201,6 +202,7 @@ func (p *produceCall) failBatches(e *kerr.Error) {
 
 func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTopicPartition) {
 	p.pending.Add(1)
+	p.mayNotRetry = p.mayNotRetry || batch.Records.ProducerID() < 0
 	batch.Done = func(r write.Result) {
 		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
@@ -226,6 +228,9 @@ func (p *produceCall) refuse(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 // after which it asks for metadata.
 func (p *produceCall) respond() kmsg.Response {
 	p.pending.Wait()
+	if p.mayNotRetry && p.broker.draining() {
+		p.sendAway()
+	}
 	if p.request.Acks != 0 {
 		return p.response
 	}

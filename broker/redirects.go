@@ -74,10 +74,13 @@ func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
 	brokers := b.brokersFor(ctx, c)
 	id, _ := b.brokers.Self()
 	self := cluster.Leaders(brokers).ByID(id)
-	if self == nil {
-		return relocation{}
+	switch {
+	case self != nil:
+		return relocation{cluster.LeadersFor(brokers, c.clientID), self.Endpoint}
+	case b.draining():
+		return relocation{leaders: cluster.LeadersFor(brokers, c.clientID)}
 	}
-	return relocation{cluster.LeadersFor(brokers, c.clientID), self.Endpoint}
+	return relocation{}
 }
 
 // moves compares addresses, because behind one load balancer a client cannot choose its broker.

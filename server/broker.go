@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -62,15 +61,13 @@ func (b *Broker) Addresses() Addresses { return b.listeners.addresses() }
 // KafkaListeners returns all Kafka listeners, with the ports that were picked.
 func (b *Broker) KafkaListeners() []KafkaListener { return b.listeners.describeKafka() }
 
-var errNotRegistered = errors.New("this broker is not registered with the control plane, or its session has timed out")
-
 // Ready returns nil if the broker accepts records and is advertised to clients, and otherwise why not.
 func (b *Broker) Ready() error {
 	if err := b.mayServe(); err != nil {
 		return err
 	}
 	if kafka := b.kafka.Load(); kafka == nil || !kafka.InService() {
-		return errNotRegistered
+		return b.outOfService()
 	}
 	return nil
 }
@@ -94,6 +91,10 @@ func (b *Broker) Done() <-chan struct{} { return b.running.Done() }
 
 // Err is nil until Done is closed, and then the reason.
 func (b *Broker) Err() error { return context.Cause(b.running) }
+
+// Drain withdraws the broker, and directs its clients to the other brokers for Config.Kafka.DrainTime or until ctx ends.
+// Call it once, before Close.
+func (b *Broker) Drain(ctx context.Context) { b.drain(ctx) }
 
 // Close leaves the cluster, commits and acknowledges the records that were accepted, and stops all parts. Further calls
 // return the first call's result.
@@ -167,7 +168,7 @@ const (
 func (b *Broker) logReadiness(ctx context.Context) {
 	var reason string // that was logged last; empty while the broker is ready
 	readyAt, loggedAt := time.Now(), time.Time{}
-	for sleep.For(ctx, withdrawInterval) == nil && b.Err() == nil {
+	for sleep.For(ctx, withdrawInterval) == nil && b.Err() == nil && !b.leaving.Load() {
 		switch err := b.Ready(); {
 		case err == nil:
 			if reason != "" {

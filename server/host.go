@@ -44,6 +44,7 @@ type host struct {
 	kafkaFailed  func(error)
 	kafka        atomic.Pointer[broker.Broker] // nil until clients may be served
 	kafkaEnded   atomic.Bool
+	leaving      atomic.Bool
 	anyKafkaPort bool // a free port replaces a KafkaAddr that is in use
 
 	running   context.Context // ends with the reason that Err reports

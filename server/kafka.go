@@ -22,6 +22,31 @@ import (
 // were accepted, which takes a quorum: to stop a whole cluster, call it on every server before the first Close.
 func (s *Server) CloseKafka() { s.stopKafka() }
 
+// Drain withdraws the node's broker, and directs its clients to the other brokers for Config.Kafka.DrainTime or until ctx
+// ends. Call it once, before Close.
+func (s *Server) Drain(ctx context.Context) { s.drain(ctx) }
+
+// drain does not wait on a host that has failed.
+func (h *host) drain(ctx context.Context) {
+	if kafka := h.kafka.Load(); kafka != nil && h.running.Err() == nil {
+		h.leaving.Store(true)
+		kafka.Drain(ctx)
+	}
+}
+
+var (
+	errNotRegistered = errors.New("this broker is not registered with the control plane, or its session has timed out")
+	errLeaving       = errors.New("this broker is leaving the cluster")
+)
+
+// outOfService is why the host's broker is not advertised.
+func (h *host) outOfService() error {
+	if h.leaving.Load() {
+		return errLeaving
+	}
+	return errNotRegistered
+}
+
 // startKafka serves Kafka clients once the node is ready.
 func (s *Server) startKafka() error {
 	s.serveKafka(len(s.config.Node.Peers) > 1, func() (*broker.Broker, error) {

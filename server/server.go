@@ -54,7 +54,7 @@ func (s *Server) Ready() error {
 		return err
 	}
 	if kafka := s.kafka.Load(); len(s.listeners.kafka) > 0 && !s.kafkaEnded.Load() && (kafka == nil || !kafka.InService()) {
-		return errNotRegistered
+		return s.outOfService()
 	}
 	return nil
 }

@@ -317,3 +317,25 @@ func TestBadBrokerCommandLines(t *testing.T) {
 	}
 	require.Contains(t, typing(t, exitFailed, "", nearly+store+" --kafka.listen.addr "+l.Addr().String()), "is in use")
 }
+
+func TestSecondSignalEndsTheDrain(t *testing.T) {
+	t.Parallel()
+	d := newDiskless(t, "a")
+	d.DrainTime = 10 * time.Minute
+	require.NoError(t, d.Start(t.Context()))
+	d.readyBroker()
+	leaving := d.readyBroker()
+	client, err := kgo.NewClient(kgo.SeedBrokers(leaving.KafkaAddr))
+	require.NoError(t, err)
+	defer client.Close()
+	require.NoError(t, client.Ping(t.Context()))
+
+	process, err := os.FindProcess(leaving.PID())
+	require.NoError(t, err)
+	require.NoError(t, process.Signal(os.Interrupt))
+	require.NoError(t, nodes.Eventually(t.Context(), "the broker to drain", func() (bool, error) {
+		reason, err := leaving.NotReady(t.Context())
+		return strings.Contains(reason, "leaving the cluster"), err
+	}))
+	require.NoError(t, leaving.Stop(), "it exits cleanly")
+}

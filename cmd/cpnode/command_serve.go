@@ -43,7 +43,7 @@ func devConfig() config.Config {
 	c := config.Default()
 	c.Node.NodeID, c.Node.RaftAddr, c.Node.ClockSettle = "dev", "127.0.0.1:0", 0
 	c.KafkaAddr, c.Kafka.AutoCreateTopics, c.Kafka.CommitInterval, c.Kafka.InitialRebalanceDelay = "127.0.0.1:9092", true, 5*time.Millisecond, 0
-	c.Archive.Enable = false
+	c.Archive.Enable, c.Kafka.DrainTime = false, 0
 	return c
 }
 

@@ -30,7 +30,7 @@ const (
 func main() {
 	store.ChildMain() // does not return in a child that looks at a damaged file
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)                        // a second signal ends the process at once
+	context.AfterFunc(ctx, stop)                        // a second signal ends the process at once, but see drain
 	log.SetOutput(asyncwriter.New(os.Stderr, nil, nil)) // for Go's own packages, which would wait for a reader that stands still
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
+	"os/signal"
 	"runtime"
+	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -45,6 +48,7 @@ type lifecycle interface {
 	WaitReady(context.Context) error
 	Done() <-chan struct{}
 	Err() error
+	Drain(context.Context)
 	Close() error
 }
 
@@ -85,7 +89,15 @@ func runService(cmd *cobra.Command, c config.Config, readerGone func(), start fu
 		err = s.Err()
 	}
 	notify(c.Logger, stateStopping)
+	drain(s)
 	return errors.Join(err, s.Close())
+}
+
+// drain gives Kafka clients time to move. A second signal ends only that, so that accepted records are still committed.
+func drain(s service) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	s.Drain(ctx)
 }
 
 // newRegistry has the metrics that exist once in a process: those of Go, the system and the log.

@@ -41,7 +41,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # On SIGTERM a broker leaves the cluster, and commits for up to 10 s what it has accepted.
+      # On SIGTERM a broker leaves the cluster, directs its clients to the others for broker.drain.ms (7 s), and commits
+      # for up to 10 s what it has accepted.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

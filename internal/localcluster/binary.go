@@ -1,9 +1,12 @@
 package localcluster
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 )
 
@@ -29,4 +32,26 @@ func writeProgram(target string, code []byte) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	return os.WriteFile(target, code, 0o700)
+}
+
+// drains has the results of hasDrainKey, by a binary's path and time.
+var drains sync.Map
+
+// hasDrainKey is false for earlier releases, which refuse to start with a key that they do not know.
+func hasDrainKey(binary string) bool {
+	if self, _ := os.Executable(); self == binary {
+		return true
+	}
+	file, err := os.Stat(binary)
+	if err != nil {
+		return false
+	}
+	key := fmt.Sprint(binary, file.ModTime())
+	if has, known := drains.Load(key); known {
+		return has.(bool)
+	}
+	help, _ := exec.Command(binary, "serve", "--help").Output() // starting the node reports a broken binary
+	has := bytes.Contains(help, []byte("--broker.drain.ms"))
+	drains.Store(key, has)
+	return has
 }

@@ -34,6 +34,8 @@ const (
 type Cluster struct {
 	Nodes []*Node
 	Flags []string // of serve, for every node
+	// DrainTime is broker.drain.ms of the nodes and brokers. At zero, Stop does not wait for clients.
+	DrainTime time.Duration
 	// Network, if set, routes the traffic between the nodes. Close closes it.
 	Network Network
 	// PipeLog, if set, is called at each start of a node to put a pipe in front of its log file, which it takes over.

@@ -73,6 +73,9 @@ func (n *Node) Run(args ...string) error {
 	}
 	cmd := exec.Command(n.Binary, args...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, os.Environ()
+	if hasDrainKey(n.Binary) {
+		cmd.Env = append(cmd.Env, fmt.Sprint("CPNODE_BROKER_DRAIN_MS=", n.cluster.DrainTime.Milliseconds()))
+	}
 	for name, value := range n.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}

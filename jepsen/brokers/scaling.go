@@ -32,6 +32,8 @@ const changingTopic = "changing"
 
 // scaling has the brokers go from 1 to 8 to 2 and back, under the clients of the main harness too.
 func (r *running) scaling(ctx context.Context) {
+	// The brokers that start from now on drain when they are stopped.
+	r.cluster.DrainTime = 2 * time.Second
 	var lasting []kafka.Broker // they come and go like the others, and run at the end
 	for i, b := range r.fleet.slots[:len(kafka.Zones)] {
 		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i)})

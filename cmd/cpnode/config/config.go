@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/hostport"
@@ -37,11 +38,15 @@ const (
 	LogJSON = "json"
 )
 
+// defaultDrainTime outlasts the 5 s between the heartbeats of an idle consumer, and ends before Docker's grace of 10 s.
+const defaultDrainTime = 7 * time.Second
+
 // Default returns the default of every key.
 func Default() Config {
 	c := Config{Config: server.DefaultConfig(), LogLevel: slog.LevelInfo, LogFormat: LogText}
 	c.Merge.MaxBytesPerSecond = 32 << 20                   // released as the key's default, and not applied: see Server
 	c.Kafka.InlineBudgetBytes = broker.DefaultInlineBudget // Load knows whether the rate was set
+	c.Kafka.DrainTime = defaultDrainTime
 	return c
 }
 

@@ -20,6 +20,8 @@ var kafkaKeys = []Key{
 			"enabled, they have full access."},
 	{"broker.rack", false, func(c *Config) value { return text(&c.Kafka.Rack, "") },
 		"Availability zone of this node. Clients with diskless_az=ZONE in their client.id are routed to brokers in their zone."},
+	{"broker.drain.ms", false, func(c *Config) value { return millis(&c.Kafka.DrainTime, 0, 600_000) },
+		"How long a broker directs its clients to the other brokers after SIGTERM, before it stops. A second signal ends the wait."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
 		"Minimum interval between object uploads, unless an object fills up sooner. Most object stores charge per upload."},
 	{"produce.rows.per.second", false, func(c *Config) value { return count(&c.Kafka.RowsPerSecond, 0, 100_000_000) },

@@ -1,0 +1,64 @@
+package broker
+
+import (
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/connlimit"
+)
+
+// The protocol has no way to call a client, except to end its connection.
+
+// disconnect ends only the broker's half of the connection, so that records on their way are still read and stored.
+func (c *connection) disconnect() {
+	c.disconnected.Store(true)
+	if half, ok := connlimit.Bare(c.conn).(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+		c.close()
+	}
+}
+
+// disconnectUnlessUsed disconnects after a time, unless another request has come by then. Earlier ones are answered first.
+func (c *connection) disconnectUnlessUsed(within time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.disconnecting != nil {
+		c.disconnecting.Stop()
+	}
+	requests := c.requests
+	c.disconnecting = time.AfterFunc(within, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		switch {
+		case c.requests != requests || c.hasEnded():
+		case c.unanswered > 0:
+			c.disconnecting.Reset(within)
+		default:
+			go c.disconnect() // closing a TLS connection may block
+		}
+	})
+}
+
+func (c *connection) hasEnded() bool {
+	select {
+	case <-c.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// coordinatorCacheAge is a little more than librdkafka remembers a coordinator by default.
+const coordinatorCacheAge = 20 * time.Minute
+
+// wakeLibrdkafka follows AddOffsetsToTxn. librdkafka then waits for a connection to the group's coordinator that it
+// remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
+func (c *connection) wakeLibrdkafka() {
+	if c.librdkafka.Load() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
+		c.disconnectUnlessUsed(quietAfter)
+	}
+}
+
+// isLibrdkafka recognizes the library and its bindings by what they say in ApiVersions.
+func isLibrdkafka(softwareName, softwareVersion string) bool {
+	return strings.Contains(softwareName+softwareVersion, "rdkafka") || strings.HasPrefix(softwareName, "confluent-kafka")
+}

@@ -197,6 +197,7 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 	}
 	b.adopting.Do(func() {
 		b.running.Go(func() { b.adopt(b.ctx) })
+		b.running.Go(func() { b.balanceGroups(b.ctx) })
 	})
 	b.mu.Unlock()
 	b.brokers.Start(b.ctx)

@@ -9,7 +9,7 @@
 //	store.go        how a group is stored
 //	commits.go      offsets; commit_queue.go: in which order; subscription.go: which are in use
 //	admin.go        DescribeGroups; list.go, delete.go and inspect.go serve administrators too
-//	adopt.go        groups that have members and no coordinator
+//	adopt.go        groups that have members and no coordinator; handover.go: those that move to a broker that joins
 //	alarms.go       time-outs; silence.go: across coordinators; restore.go: static members after a restore
 //
 // For classic groups:

@@ -6,6 +6,7 @@ import "github.com/prometheus/client_golang/prometheus"
 type metrics struct {
 	rebalances, silent    prometheus.Counter
 	commits, notCommitted prometheus.Counter
+	handovers             prometheus.Counter
 }
 
 // newMetrics registers them; a nil registerer keeps none.
@@ -16,6 +17,7 @@ func newMetrics(c *Coordinator, r prometheus.Registerer) *metrics {
 	m := &metrics{
 		rebalances:   counter("group_rebalances_total", "Consumer group rebalances that completed with an assignment."),
 		silent:       counter("group_members_silent_total", "Consumer group members removed because their session timed out."),
+		handovers:    counter("group_handovers_total", "Consumer groups that this broker handed over to one that joined."),
 		commits:      counter("offset_commits_total", "Offset commits sent to the control plane."),
 		notCommitted: counter("offset_commits_failed_total", "Offset commits that failed or had an unknown outcome; the consumer received an error."),
 	}
@@ -29,7 +31,7 @@ func newMetrics(c *Coordinator, r prometheus.Registerer) *metrics {
 		return float64(len(t.groups))
 	})
 	if r != nil {
-		r.MustRegister(m.rebalances, m.silent, m.commits, m.notCommitted, groups)
+		r.MustRegister(m.rebalances, m.silent, m.commits, m.notCommitted, m.handovers, groups)
 	}
 	return m
 }

@@ -114,7 +114,7 @@ func (p *plane) ClaimGroups(ctx context.Context, r *ops.ClaimGroupsRequest, _ ..
 		answer := &ops.ClaimGroupsResponse{}
 		for _, g := range r.Groups {
 			row := p.rows[g.GroupID]
-			if !living(row.BrokerID, row.BrokerEpoch) {
+			if !living(row.BrokerID, row.BrokerEpoch) || g.Replaces == row.GroupEpoch {
 				p.epochs++
 				row.BrokerID, row.BrokerEpoch, row.GroupEpoch = g.BrokerID, g.BrokerEpoch, p.epochs
 			}

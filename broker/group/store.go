@@ -15,6 +15,7 @@ type storing struct {
 	running bool
 	then    []func(code int16) // called when the state as it is now, or a later one, is stored
 	failed  bool               // what is stored is older than the group
+	outline bool               // what is stored lacks the members' metadata and assignments
 	// doubt is the generation of a state that was sent, and whose outcome is unknown. It may still
 	// arrive. Where that would do harm, the group must be in a later generation by then.
 	doubt int32
@@ -54,6 +55,7 @@ func (g *group) startStoring() {
 type stored struct {
 	request *ops.PutGroupRequest
 	state   *storedGroup // it shares only bytes that never change with the group
+	whole   bool         // state fits the request
 	then    []func(code int16)
 	changes []*change
 	ready   chan struct{} // closed when the commits before the changes have an outcome
@@ -97,8 +99,7 @@ func (t *term) prepare(g *group, s *stored) {
 		}
 		return
 	}
-	var whole bool
-	if s.request.State, whole = t.pack(s.state); !whole {
+	if s.request.State, s.whole = t.pack(s.state); !s.whole {
 		g.log().Warn("kafka: a consumer group is too large to be stored in full, and will rebalance when its coordinator changes",
 			"members", s.request.Members, "limit", t.maxStateBytes())
 	}
@@ -162,6 +163,7 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 		code = kerr.NotCoordinator.Code
 		g.drop(code)
 	default:
+		g.storing.outline = s.state != nil && !s.whole
 		if g.kept, g.storing.sequence = true, s.request.Sequence; s.state != nil {
 			g.reserved = max(g.reserved, s.state.Reserved)
 		}

@@ -38,6 +38,15 @@ func newBroker(id int32, epoch int64, incarnation, rack string, endpoints []stri
 	return one
 }
 
+func (b *Broker) hasListenersOf(other *Broker) bool {
+	for name, endpoint := range other.Listeners {
+		if endpoint != (Endpoint{}) && b.Listeners[name] == (Endpoint{}) {
+			return false
+		}
+	}
+	return true
+}
+
 // Zone is the rack as a nullable string of the protocol.
 func (b *Broker) Zone() *string {
 	if b.Rack == "" {

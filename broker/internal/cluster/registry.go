@@ -232,6 +232,25 @@ func (r *Registry) Placed(ctx context.Context) func(group string) bool {
 	}
 }
 
+// Successors returns a function that names the broker to which this one should hand a group over; nil if the group stays.
+// The successor has all of this one's listeners, so the group's clients can reach it. It has drawn a higher number for
+// the group than this one, so no group moves in a circle, even while brokers disagree about each other.
+func (r *Registry) Successors(ctx context.Context) func(group string) *Broker {
+	all := r.List(ctx)
+	id, _ := r.Self()
+	self := Leaders(all).ByID(id)
+	if self == nil {
+		return func(string) *Broker { return nil }
+	}
+	candidates := Leaders(slices.DeleteFunc(slices.Clone(all), func(b Broker) bool { return !b.hasListenersOf(self) }))
+	return func(group string) *Broker {
+		if to := candidates.Coordinator(group); to.ID != id && to.CreatesGroups { // an earlier release is about to be replaced
+			return to
+		}
+		return nil
+	}
+}
+
 // Leave takes this broker out of service, so that clients are sent to others while it still
 // answers.
 func (r *Registry) Leave(ctx context.Context) {

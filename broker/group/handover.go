@@ -1,0 +1,141 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Successor is a broker that is to coordinate a group.
+type Successor struct {
+	BrokerID    int32
+	BrokerEpoch int64
+}
+
+// Groups move a few at a time, because the members of each look for their coordinator at once.
+const handedOverAtOnce, handOverPause = 8, 250 * time.Millisecond
+
+// HandOver gives each group of this broker to its successor, if it has one. A group that could not go on without a
+// rebalance stays until a later call. Below ops.GroupHandoverLevel all do. Errors are those of the control plane.
+func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group string) (Successor, bool)) error {
+	t := c.current()
+	if t == nil || levelOf(c.plane) < ops.GroupHandoverLevel {
+		return nil
+	}
+	err := c.eachPage(ctx, func(page []ops.GroupInfo) error {
+		rows := slices.DeleteFunc(page, func(g ops.GroupInfo) bool { return g.BrokerID != t.brokerID || g.BrokerEpoch != t.brokerEpoch })
+		for len(rows) > 0 {
+			var claims []ops.ClaimGroup
+			for ; len(rows) > 0 && len(claims) < min(handedOverAtOnce, c.limits.Items); rows = rows[1:] {
+				if to, ok := successorOf(rows[0].GroupID); ok {
+					claims = append(claims, ops.ClaimGroup{GroupID: rows[0].GroupID, BrokerID: to.BrokerID, BrokerEpoch: to.BrokerEpoch,
+						IfExists: true, Replaces: rows[0].GroupEpoch})
+				}
+			}
+			if err := t.handOver(claims); err != nil {
+				return err
+			}
+			if len(rows) > 0 && sleep.By(ctx, c.config.Clock, handOverPause) != nil {
+				return ctx.Err()
+			}
+		}
+		return nil
+	}, api.Stale()) // a claim for an epoch that is over changes nothing
+	if err != nil {
+		return fmt.Errorf("hand consumer groups over: %w", err)
+	}
+	return nil
+}
+
+// handOver stops serving the groups before it sends their claims: heartbeats are answered from memory, so two
+// coordinators would not notice each other. Requests wait meanwhile, and the row then tells whose the group is.
+func (t *term) handOver(claims []ops.ClaimGroup) error {
+	claims, suspended := t.suspend(claims)
+	if len(claims) == 0 {
+		return nil
+	}
+	defer t.resume(suspended)
+	response, err := t.plane.ClaimGroups(t.ctx, &ops.ClaimGroupsRequest{Groups: claims})
+	switch {
+	case err == nil:
+		claims = t.notMoved(claims, response.Groups)
+	case kindOf(err) != unknown:
+		return err
+	}
+	t.fenceClaims(claims)
+	return err
+}
+
+// suspend replaces each group that can move by one that is not loaded, and returns their claims and the replacements.
+func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspended []*group) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, claim := range claims {
+		g := t.groups[claim.GroupID]
+		if t.over || g != nil && (g.epoch != claim.Replaces || !g.canMove()) {
+			continue
+		}
+		if g != nil {
+			g.drop(kerr.NotCoordinator.Code)
+		}
+		g = newGroup(t, claim.GroupID)
+		t.groups[g.id] = g
+		kept, suspended = append(kept, claim), append(suspended, g)
+	}
+	return kept, suspended
+}
+
+// canMove reports whether all that the next coordinator needs is stored. Commits need not be: each is either applied
+// before the claim, or rejected.
+func (g *group) canMove() bool {
+	switch {
+	case !g.loaded || g.storing.running || g.storing.failed || g.storing.outline || len(g.pending) > 0:
+		return false
+	case g.consumer != nil:
+		return g.consumer.state() == stable || g.consumer.state() == empty
+	}
+	return g.phase == stable || g.phase == empty
+}
+
+func (t *term) resume(suspended []*group) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, g := range suspended {
+		if !g.gone {
+			t.load(g)
+		}
+	}
+}
+
+// notMoved counts the claims that have succeeded, and returns the others.
+func (t *term) notMoved(claims []ops.ClaimGroup, results []ops.ClaimedGroup) (left []ops.ClaimGroup) {
+	for i, claim := range claims {
+		if results[i].BrokerID == claim.BrokerID {
+			t.metrics.handovers.Inc()
+		} else {
+			left = append(left, claim)
+		}
+	}
+	return left
+}
+
+// fenceClaims claims the groups for this broker instead. That ends their epochs, so a copy of the first claim that is
+// still on its way cannot take a group that is served here again.
+func (t *term) fenceClaims(claims []ops.ClaimGroup) {
+	request := &ops.ClaimGroupsRequest{Groups: slices.Clone(claims)}
+	for i := range request.Groups {
+		request.Groups[i].BrokerID, request.Groups[i].BrokerEpoch = t.brokerID, t.brokerEpoch
+	}
+	for began, pause := t.now(), shortPause; len(claims) > 0; {
+		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > patience || !t.wait(&pause) {
+			return
+		}
+	}
+}

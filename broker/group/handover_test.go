@@ -1,0 +1,67 @@
+package group
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// handOver offers all groups to broker 2, and returns who has "g" afterwards.
+func (h *cluster) handOver() (broker int32, err error) {
+	h.eventually("all is stored", func() bool { return look(h, func(g *group) bool { return !g.storing.running }) })
+	err = h.HandOver(h.t.Context(), func(string) (Successor, bool) { return Successor{2, 7}, true })
+	h.plane.mu.Lock()
+	defer h.plane.mu.Unlock()
+	return h.plane.rows["g"].BrokerID, err
+}
+
+func (h *cluster) requireHandedTo(want int32) {
+	h.t.Helper()
+	broker, err := h.handOver()
+	require.NoError(h.t, err)
+	require.Equal(h.t, want, broker)
+}
+
+func TestHandOverWaitsForARebalance(t *testing.T) {
+	h, a, b := pair(t)
+	joins := a.join()
+	h.waitJoined(1)
+	h.requireHandedTo(1)
+	b.joined(b.join())
+	a.joined(joins)
+	h.requireHandedTo(1)
+	a.synced(a.sync())
+	h.requireHandedTo(2)
+	require.Equal(t, kerr.NotCoordinator, a.beat())
+}
+
+func TestHandOverNeedsItsFeatureLevel(t *testing.T) {
+	h, a, _ := pair(t)
+	h.plane.level = ops.GroupHandoverLevel - 1
+	h.requireHandedTo(1)
+	require.NoError(t, a.beat())
+}
+
+// A claim without an outcome may still arrive. It must not take a group that its old coordinator serves again.
+func TestLateHandOverChangesNothing(t *testing.T) {
+	h, a, _ := pair(t)
+	var late *ops.ClaimGroupsRequest
+	h.plane.fail(func(request any) (error, bool) {
+		if claim, ok := request.(*ops.ClaimGroupsRequest); ok && late == nil {
+			late = claim
+			require.False(t, look(h, func(g *group) bool { return g.loaded }), "the group is not served meanwhile")
+			return ops.Errorf(ops.OutcomeUnknown, "no response"), false
+		}
+		return nil, true
+	})
+	_, err := h.handOver()
+	require.Error(t, err)
+	require.NoError(t, a.beat())
+	claimed, err := h.plane.ClaimGroups(t.Context(), late)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, claimed.Groups[0].BrokerID)
+	require.NoError(t, a.commit(1)())
+}

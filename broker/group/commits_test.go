@@ -213,9 +213,9 @@ func TestCommitsGather(t *testing.T) {
 
 	h.advance(oftenWithin)
 	require.NoError(t, a.commit(2)())
-	x = commit("x")
+	next := commit("x") // the last check of Never may still read x
 	require.NoError(t, a.commit(3)())
-	require.Zero(t, receive(t, x))
+	require.Zero(t, receive(t, next))
 	require.Len(t, h.plane.sent, 4)
 }
 

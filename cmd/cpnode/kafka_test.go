@@ -150,6 +150,7 @@ func TestKilledCoordinatorCausesNoRebalance(t *testing.T) {
 	require.Zero(t, joined.ErrorCode)
 	sync := kmsg.NewPtrSyncGroupRequest()
 	sync.Group, sync.Generation, sync.MemberID = "readers", joined.Generation, joined.MemberID
+	sync.ProtocolType, sync.Protocol = joined.ProtocolType, joined.Protocol
 	synced, err := sync.RequestWith(t.Context(), first.Broker(int(coordinator)))
 	require.NoError(t, err)
 	require.Zero(t, synced.ErrorCode)

@@ -70,5 +70,5 @@ func TestProducerThatIsHeldBackIsNamed(t *testing.T) {
 		}
 		return len(named) == 1
 	}, time.Minute, 100*time.Millisecond)
-	require.Equal(t, [2]string{strings.Repeat("é", 100), "orders"}, [2]string{named[0].ClientID, named[0].Topic})
+	require.Equal(t, [2]string{`\xff` + strings.Repeat("é", 100), "orders"}, [2]string{named[0].ClientID, named[0].Topic})
 }

@@ -208,6 +208,9 @@ func TestLostStateFileIsDamage(t *testing.T) {
 // Random operations from several clients, retried on whoever leads, leave three
 // equal states.
 func TestRandomOperationsLeaveEqualStates(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: takes three nodes through many random operations")
+	}
 	t.Parallel()
 	const seed = 5
 	t.Logf("seed %d", seed)

@@ -11,6 +11,9 @@ import (
 // What raft knows to be committed on a follower ends with its log: a node that had just
 // begun to catch up was ready, and the next one was taken down for it.
 func TestFollowerFarBehindIsNotReady(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: lets a follower fall far behind")
+	}
 	t.Parallel()
 	b := &brake{}
 	at := 0

@@ -167,6 +167,9 @@ func (w *twins) verifyFrom(tx *ReadTx, l *Log, from int64) {
 var mergeSeed = flag.Uint64("merge.seed", 0, "seed of the logs that are merged at random; 0: any")
 
 func TestMergedLogReadsAsIfItWereNot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: compares many reads of a merged log with those of a plain one")
+	}
 	seed := *mergeSeed
 	if seed == 0 {
 		seed = rand.Uint64()

@@ -47,6 +47,9 @@ func cuts(t *testing.T, pinned bool, count int) (failed []error) {
 // TestCrashInAnInstall kills and cuts the power before every change of an install and
 // those around it, of each of the latter several times.
 func TestCrashInAnInstall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: crashes at each step of an install")
+	}
 	h, events := makeHistory(), recordLife(t, true)
 	begin := slices.IndexFunc(events, func(e event) bool { return e.Op == store.OpCreate && filepath.Base(e.Path) == "state.db.install" })
 	rename := slices.IndexFunc(events, func(e event) bool { return e.Op == store.OpRename })

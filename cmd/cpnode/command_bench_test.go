@@ -13,6 +13,9 @@ import (
 )
 
 func TestBenchWritesItsReport(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: runs a benchmark")
+	}
 	t.Parallel()
 	page, profile := filepath.Join(t.TempDir(), "page.md"), filepath.Join(t.TempDir(), "cpu")
 	var stdout, stderr bytes.Buffer

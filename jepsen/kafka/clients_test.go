@@ -37,12 +37,6 @@ func TestClientsWriteAHistory(t *testing.T) {
 		require.NoError(t, err)
 		writers = append(writers, w)
 	}
-	var members []*Member
-	for i := range 2 {
-		m, err := clients.Join(Membership{Group: "readers", Name: fmt.Sprint("m", i), Topic: "orders", Static: i == 1, Session: 10 * time.Second})
-		require.NoError(t, err)
-		members = append(members, m)
-	}
 	recorded := func(op string, least int) {
 		t.Helper()
 		require.Eventually(t, func() bool {
@@ -57,7 +51,13 @@ func TestClientsWriteAHistory(t *testing.T) {
 			return n >= least
 		}, 30*time.Second, 20*time.Millisecond, op)
 	}
-	recorded(history.KafkaCommit, 4)
+	var members []*Member
+	for i := range 2 {
+		m, err := clients.Join(Membership{Group: "readers", Name: fmt.Sprint("m", i), Topic: "orders", Static: i == 1, Session: 10 * time.Second})
+		require.NoError(t, err)
+		members = append(members, m)
+		recorded(history.KafkaCommit, 2*(i+1)) // the first member must own a partition before the second joins
+	}
 	brokers.Stop(2)
 	insist := func(what string, do func() error) { // whom the broker served that stops is told no outcome
 		t.Helper()

@@ -17,7 +17,7 @@ const noTransaction = math.MaxInt64
 
 // numbersWrites reports whether every node checks the transaction numbers of batches and offsets.
 func (b *Broker) numbersWrites() bool {
-	return b.transactions.FeatureLevel() >= ops.TransactionNumberLevel
+	return b.supportsTransactions() && b.transactions.FeatureLevel() >= ops.TransactionNumberLevel
 }
 
 // currentTransaction is the state of a transactional ID at the arrival of a request.

@@ -308,6 +308,9 @@ func TestTransactionsNeedTheirFeatureLevelAndPlane(t *testing.T) {
 			p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true)} {
 			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
 		}
+		older := p.batchRequest(0, transactionalBit)
+		older.Version = firstProtocol.produce
+		require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(older))
 	}
 	old.level.Store(ops.TransactionsLevel)
 	endTxn, features := versions(lines[0])

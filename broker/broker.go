@@ -22,6 +22,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/peerlink"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -44,6 +45,8 @@ type Broker struct {
 	reader  *read.Reader
 	memory  *memory.Pool
 	metrics *metrics
+	peerKey *peerlink.Key
+	zones   clientZones
 
 	produceQuotas, fetchQuotas *quota.Limiter
 
@@ -78,6 +81,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
+	b.peerKey = peerlink.NewKey()
+	b.zones, _ = config.clientZones() // validated
 	b.transactions, _ = plane.(TransactionPlane)
 	if guarded, ok := plane.(Guarded); ok {
 		b.guard = guarded.Guard()
@@ -89,6 +94,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.metrics = newMetrics(config.Registerer)
 	b.brokers = cluster.NewRegistry(plane, cluster.Config{
 		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
+		PeerKey: b.peerKey.Public, PeerAddr: config.PeerAddr,
 		NamedEndpoints: config.namedEndpoints(), HeldBack: func() []ops.HeldBackProducer { return b.writer.HeldBack() },
 	}, b.address, b.moved)
 	b.groups = group.New(plane, group.Config{
@@ -204,7 +210,7 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 	for {
 		conn, err := l.Accept()
 		if err == nil {
-			b.open(conn, l.Addr(), as)
+			b.open(b.newConnectionAt(conn, l.Addr(), as))
 			continue
 		}
 		if b.ctx.Err() != nil || b.isClosing() {
@@ -241,14 +247,19 @@ func Refuse(conn net.Conn) {
 	_ = conn.Close()
 }
 
-func (b *Broker) open(conn net.Conn, listener net.Addr, as ops.Listener) {
+func (b *Broker) newConnectionAt(conn net.Conn, listener net.Addr, as ops.Listener) *connection {
 	c := newConnection(b, conn)
 	c.listener = cmp.Or(as.Name, b.defaultListener(conn))
 	c.login.guard, c.login.listener, c.login.requiresSASL = b.guard, listener, as.RequiresSASL()
+	c.zone = b.zones.of(conn.RemoteAddr().String(), c.listener)
+	return c
+}
+
+func (b *Broker) open(c *connection) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.finishing || !c.login.decidable() { // until it finishes clients are answered, and sent to other brokers
-		Refuse(conn)
+		Refuse(c.conn)
 		return
 	}
 	b.connections[c] = struct{}{}

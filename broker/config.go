@@ -12,7 +12,10 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/hostport"
 )
 
 // Config is how a broker behaves. Start from DefaultConfig. The keys of cpnode's
@@ -28,6 +31,9 @@ type Config struct {
 	BrokerID int32
 	// Rack is the zone that this broker is in (broker.rack).
 	Rack string
+	// SubnetZones and ListenerZones tell the zones of clients: "10.0.0.0/20=a,10.0.16.0/20=b" (client.subnet.zone.map), and
+	// "ZONE_A:a,ZONE_B:b" (listener.zone.map). The longest matching prefix counts, and else the listener.
+	SubnetZones, ListenerZones string
 	// ClusterID is what clients are told, and what the keys of objects begin with.
 	ClusterID string
 	// AdvertisedAddr is where clients are told to find this broker; empty: where it listens
@@ -39,6 +45,9 @@ type Config struct {
 	// NamedListeners advertises further listeners, which ServeListener serves: the [ops.Listener.Endpoint] of each, with
 	// commas between them. With any, an empty AdvertisedAddr says that this broker has no listener PLAINTEXT.
 	NamedListeners string
+	// PeerAddr is where other brokers reach one of this broker's listeners, to forward the requests of its groups if they
+	// advertise the same address; empty: they cannot (broker.peer.addr). Only package server makes that work over TLS.
+	PeerAddr string
 	// Policy says which listeners ask for a user before access is on, and where passwords are taken (kafka.insecure).
 	Policy access.Policy
 	// DrainTime is how long Drain directs clients to the other brokers; 0: Drain does nothing (broker.drain.ms).
@@ -141,6 +150,14 @@ func (c *Config) namedEndpoints() []string {
 	return strings.FieldsFunc(c.NamedListeners, func(r rune) bool { return r == ',' })
 }
 
+func (c *Config) validatePeerAddr() error {
+	_, _, err := net.SplitHostPort(c.PeerAddr)
+	if c.PeerAddr != "" && (err != nil || hostport.Wildcard(c.PeerAddr) || len(c.PeerAddr) > cluster.MaxPeerAddr) {
+		return configerr.Errorf("PeerAddr", "%q must be a host:port that other brokers can reach, of at most %d bytes", c.PeerAddr, cluster.MaxPeerAddr)
+	}
+	return nil
+}
+
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.AdvertisedAddr); c.AdvertisedAddr != "" && err != nil {
@@ -148,6 +165,12 @@ func (c *Config) Validate() error {
 	}
 	if _, _, err := net.SplitHostPort(c.TLSAdvertisedAddr); c.TLSAdvertisedAddr != "" && err != nil {
 		return fmt.Errorf("TLSAdvertisedAddr: %q must be host:port", c.TLSAdvertisedAddr)
+	}
+	if err := c.validatePeerAddr(); err != nil {
+		return err
+	}
+	if _, err := c.clientZones(); err != nil {
+		return err
 	}
 	for _, endpoint := range c.namedEndpoints() {
 		_, addr, _ := strings.Cut(endpoint, "://")

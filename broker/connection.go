@@ -36,6 +36,7 @@ type connection struct {
 	broker    *Broker
 	conn      net.Conn
 	listener  string // its name
+	zone      string // of the client, by its subnet or the listener
 	login     login
 	allowance memory.Allowance
 	answers   chan *answer
@@ -45,12 +46,16 @@ type connection struct {
 	throttle  throttle
 	unmuted   chan struct{} // closed when the connection or the broker closes
 	unmute    func()
+	view      atomic.Pointer[cachedView]
+	// forwardedFor is nil unless the connection is a link from another broker.
+	forwardedFor *forwardedClient
 	// These are for the writer alone. The first Fetch makes the consumer.
 	consumer        *read.Consumer
 	fetchMembership membershipCursor
 	// These are for the reader alone.
 	transactions transactionNumbers
 	redirects    producerRedirects
+	forwarder    forwarder
 	sender       write.Sender
 	mutedUntil   time.Time // the next request is not read before
 
@@ -117,6 +122,7 @@ func (c *connection) serve(ctx context.Context) {
 	var writing sync.WaitGroup
 	writing.Go(c.write)
 	err := c.read(ctx)
+	c.forwarder.close()
 	close(c.ended)
 	c.unmute()
 	close(c.answers)
@@ -149,6 +155,12 @@ func (c *connection) read(ctx context.Context) error {
 		defer guard.Watch(c.login.holds, c.close)()
 	}
 	in := bufio.NewReaderSize(c.conn, 4<<10)
+	if _, err := in.Peek(1); err != nil {
+		return err
+	}
+	if c.forwardedFor == nil && beginsLink(in) {
+		return c.acceptLink(ctx)
+	}
 	for {
 		if _, err := in.Peek(1); err != nil { // a client that leaves while it is muted frees its connection
 			return err
@@ -183,7 +195,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	header, came := kbin.Reader{Src: frame}, time.Now()
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
 	served, ok := apis[key]
-	if !ok {
+	if !ok || c.forwardedFor != nil && !isGroupRequest(key) {
 		return nil, strangef("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
 	user, err := c.login.admit(&served)
@@ -213,7 +225,8 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		return nil, err
 	}
 	r := &call{Request: request, clientID: text(client), size: frameSizeBytes + len(frame), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
-	return &answer{request: request, id: id, came: came, time: c.broker.metrics.requests.WithLabelValues(served.name), response: served.handle(c.broker, ctx, r)}, nil
+	latency := c.broker.metrics.requests.WithLabelValues(served.name)
+	return &answer{request: request, id: id, came: came, time: latency, response: c.broker.route(ctx, r, &served)}, nil
 }
 
 // call is a request with who sent it.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -25,7 +24,7 @@ const maxCreatedPartitions = 100_000
 func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	defer b.awaitWrites(ctx, c)
 	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
-	twice, zones := repeated(r.Topics, name), cluster.ZonesOf(b.brokersFor(ctx, c))
+	twice, view := repeated(r.Topics, name), b.viewOf(ctx, c)
 	for _, asked := range distinct(r.Topics, name) {
 		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
@@ -40,7 +39,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why; v.code == 0 {
-			replicas := int16(zones.ReplicationFactor(topic.ReplicationFactor))
+			replicas := int16(view.ReplicationFactor(topic.ReplicationFactor))
 			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
 		}
 		response.Topics = append(response.Topics, t)

@@ -28,7 +28,7 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	if r.IncludeClusterAuthorizedOperations {
 		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
 	}
-	brokers := b.brokersFor(ctx, c)
+	brokers := b.viewOf(ctx, c).Listed
 	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(brokers)
 	for i := range brokers {
 		m := kmsg.DescribeClusterResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}

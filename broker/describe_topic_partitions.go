@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -27,7 +28,7 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		}
 		return response
 	}
-	page := describedPage{call: c, response: response, assigned: assignmentOf(b.brokersFor(ctx, c), c), epoch: b.leaderEpoch()}
+	page := describedPage{call: c, response: response, view: b.viewOf(ctx, c), epoch: b.leaderEpoch()}
 	page.left = min(max(int(r.ResponsePartitionLimit), 1), maxDescribedPartitions)
 	c.reserve(ctx, page.left, 0)
 	begin := kmsg.NewDescribeTopicPartitionsRequestCursor()
@@ -82,7 +83,7 @@ func hasValidCursor(r *kmsg.DescribeTopicPartitionsRequest) bool {
 type describedPage struct {
 	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
-	assigned assignment
+	view     *cluster.View
 	epoch    int32 // leader epoch
 	left     int   // partitions
 }
@@ -97,7 +98,7 @@ func (d *describedPage) endsBefore(topic string, partition int32) bool {
 
 // add adds a topic's partitions, and says whether there may be room for more.
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
-	known := topicMetadata(d.assigned, d.epoch, info)
+	known := topicMetadata(d.view, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	t.Topic, t.TopicID, t.IsInternal = known.Topic, known.TopicID, known.IsInternal
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)

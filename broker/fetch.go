@@ -22,7 +22,7 @@ func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func(
 		if q, limited := b.fetchQuotas.Find(c.quotaClient()); limited {
 			return b.fetchWithin(ctx, c, r, q, first)
 		}
-		return c.conn.consumer.Fetch(ctx, fetchClient{b, c}, r)
+		return c.conn.consumer.Fetch(ctx, fetchClient{b, c, r.Rack}, r)
 	}
 }
 
@@ -35,7 +35,7 @@ func (b *Broker) fetchWithin(ctx context.Context, c *call, r *kmsg.FetchRequest,
 	}
 	throttle.wait(c.conn.unmuted) // a pipelined fetch was read before the one ahead of it was charged
 	r.MaxBytes = int32(min(int64(r.MaxBytes), q.Rate()))
-	response := c.conn.consumer.Fetch(ctx, fetchClient{b, c}, r)
+	response := c.conn.consumer.Fetch(ctx, fetchClient{b, c, r.Rack}, r)
 	response.SetThrottle(throttle.charge(q, response.Size(), b.metrics.fetchThrottled))
 	return response
 }
@@ -47,6 +47,7 @@ func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.Trans
 type fetchClient struct {
 	broker *Broker
 	call   *call
+	rack   string // client.rack
 }
 
 func (f fetchClient) Resolve(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
@@ -76,9 +77,12 @@ func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32)
 	if _, settled := f.call.conn.fetchMembership.advance(f.broker.brokers.Membership()); !settled {
 		return nil
 	}
-	relocation := f.broker.relocationFor(ctx, f.call)
+	relocation, view := f.broker.relocationFor(ctx, f.call), f.broker.viewOf(ctx, f.call)
 	return func(topic *ops.TopicInfo, partition int32) bool {
 		moves := relocation.moves(topic, partition)
+		if replica := f.preferredReplica(view, topic, partition); replica != nil && replica.Endpoint == relocation.here {
+			moves = false
+		}
 		if moves {
 			f.broker.metrics.fetchRedirects.Inc()
 		}

@@ -35,10 +35,16 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 			allowed = append(allowed, &all[i])
 		}
 	}
+	view := b.viewOf(ctx, c)
 	if r.CoordinatorType == coordinatesTransactions {
-		b.spreadTransactions(ctx, c, allowed)
+		b.spreadTransactions(view, allowed)
 	} else {
-		b.claimGroups(ctx, c, allowed)
+		b.claimGroups(ctx, view, allowed)
+	}
+	for _, found := range allowed {
+		if at := view.Listing(view.All.ByID(found.NodeID)); at != nil {
+			found.NodeID, found.Host, found.Port = at.ID, at.Host, at.Port
+		}
 	}
 	if r.Version >= 4 {
 		response.Coordinators = all
@@ -67,24 +73,23 @@ func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) verdict 
 	return verdict{}
 }
 
-// spreadTransactions fills in the coordinators of transactional IDs. Any broker would do, so nothing is stored.
-func (b *Broker) spreadTransactions(ctx context.Context, c *call, ids []*coordinator) {
-	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+// spreadTransactions fills in the node IDs of the coordinators of transactional IDs. Any broker would do, so nothing is stored.
+func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 	for _, id := range ids {
-		if at := brokers.Coordinator(id.Key); at != nil && b.supportsTransactions() {
-			id.NodeID, id.Host, id.Port = at.ID, at.Host, at.Port
+		if at := view.All.Coordinator(id.Key); at != nil && b.supportsTransactions() {
+			id.NodeID = at.ID
 		} else {
 			id.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		}
 	}
 }
 
-// claimGroups fills in the coordinators of groups.
-func (b *Broker) claimGroups(ctx context.Context, c *call, groups []*coordinator) {
+// claimGroups fills in the node IDs of the coordinators of groups.
+func (b *Broker) claimGroups(ctx context.Context, view *cluster.View, groups []*coordinator) {
 	if len(groups) == 0 {
 		return
 	}
-	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+	brokers := view.All
 	mayLeaveUnstored := b.featureLevel() >= ops.GroupLifetimeLevel
 	done, err := split.Each(groups, b.planeLimits().Items, func(_ int, batch []*coordinator) error {
 		claims := &ops.ClaimGroupsRequest{}
@@ -106,7 +111,7 @@ func (b *Broker) claimGroups(ctx context.Context, c *call, groups []*coordinator
 				at = brokers.ByID(claims.Groups[i].BrokerID)
 			}
 			if at != nil {
-				g.NodeID, g.Host, g.Port = at.ID, at.Host, at.Port
+				g.NodeID = at.ID
 			} else { // one that is in service by now, or was: clients ask again
 				g.ErrorCode = kerr.CoordinatorNotAvailable.Code
 			}

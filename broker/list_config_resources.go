@@ -47,7 +47,7 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 		}
 	}
 	if wants(kmsg.ConfigResourceTypeBroker) {
-		for _, broker := range b.brokersFor(ctx, c) {
+		for _, broker := range b.viewOf(ctx, c).Listed {
 			add(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker.ID)))
 		}
 	}

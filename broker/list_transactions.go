@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/expression"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -17,13 +16,13 @@ import (
 var transactionStates = []string{ops.TransactionEmpty, ops.TransactionOngoing, ops.TransactionCompleteCommit, ops.TransactionCompleteAbort,
 	"PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead"}
 
-// listTransactions lists the transactional IDs that FindCoordinator assigns to this broker. Clients ask all brokers.
+// listTransactions lists the transactional IDs that FindCoordinator assigns to this broker's address. Clients ask all brokers.
 func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	response := kmsg.NewPtrListTransactionsResponse()
 	c.lists(c.needs.transaction.TransactionalID)
 	filter, ok := newTransactionFilter(ctx, c, r)
 	response.UnknownStateFilters = filter.unknownStates
-	brokers := cluster.Leaders(b.brokersFor(ctx, c))
+	view := b.viewOf(ctx, c)
 	self, _ := b.brokers.Self()
 	switch {
 	case ctx.Err() != nil:
@@ -31,11 +30,11 @@ func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTran
 	case !ok:
 		response.ErrorCode = kerr.InvalidRegularExpression.Code
 	case b.refusesTransactions(): // there are none
-	case brokers.ByID(self) == nil || !b.supportsTransactions():
+	case view.All.ByID(self) == nil || !b.supportsTransactions():
 		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	default:
 		err := b.eachTransaction(ctx, filter.onlyOpen(), func(t *ops.TransactionInfo) error {
-			if brokers.Coordinator(t.TransactionalID).ID != self || !c.seesTransaction(t.TransactionalID) {
+			if !view.SameAddress(self, view.All.Coordinator(t.TransactionalID).ID) || !c.seesTransaction(t.TransactionalID) {
 				return nil
 			}
 			matches, err := filter.matches(ctx, t)

@@ -15,23 +15,23 @@ import (
 // metadata says which brokers there are, and which topics.
 func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
-	brokers := b.brokersFor(ctx, c)
+	view := b.viewOf(ctx, c)
+	brokers := view.Listed
 	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(brokers)
 	for i := range brokers {
 		m := kmsg.MetadataResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
-	assigned := assignmentOf(brokers, c)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, info := range b.seenTopics(ctx, c) {
 			c.reserve(ctx, int(info.Partitions), 0)
-			response.Topics = append(response.Topics, topicMetadata(assigned, b.leaderEpoch(), &info))
+			response.Topics = append(response.Topics, topicMetadata(view, b.leaderEpoch(), &info))
 		}
 	}
 	r.Topics = distinct(r.Topics, topicNamed)
 	create := b.config.AutoCreateTopics && (r.AllowAutoTopicCreation || r.Version < 4) // before version 4 a client cannot say no
 	for i := range r.Topics {
-		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], create, assigned))
+		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], create, view))
 	}
 	c.addOperations(r, response)
 	return response
@@ -71,7 +71,8 @@ func controller(brokers []cluster.Broker) int32 {
 	return brokers[0].ID
 }
 
-func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool, a assignment) kmsg.MetadataResponseTopic {
+func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool,
+	view *cluster.View) kmsg.MetadataResponseTopic {
 	name := text(r.Topic)
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && r.Topic != nil && store.TopicID(r.TopicID).IsZero() {
@@ -95,7 +96,7 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 		return missing(r, kerr.UnknownTopicOrPartition.Code)
 	}
 	c.reserve(ctx, int(t.Partitions), 0)
-	return topicMetadata(a, b.leaderEpoch(), t)
+	return topicMetadata(view, b.leaderEpoch(), t)
 }
 
 // autoCreate creates a topic that a client asks for. After an error the client asks again.
@@ -119,18 +120,8 @@ func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopi
 	return t
 }
 
-// assignment gives partitions their leaders and replicas, for one client.
-type assignment struct {
-	leaders cluster.Leaders
-	zones   cluster.Zones
-}
-
-func assignmentOf(brokers []cluster.Broker, c *call) assignment {
-	return assignment{cluster.LeadersFor(brokers, c.clientID), cluster.ZonesOf(brokers)}
-}
-
 // topicMetadata is a topic with its partitions. Every broker serves every partition, so all replicas are in sync.
-func topicMetadata(a assignment, leaderEpoch int32, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
+func topicMetadata(view *cluster.View, leaderEpoch int32, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
 	// As in Kafka, the name decides: clients leave a copy of these topics out of lists and expressions.
@@ -139,10 +130,10 @@ func topicMetadata(a assignment, leaderEpoch int32, info *ops.TopicInfo) kmsg.Me
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
 		p.Partition, p.LeaderEpoch = int32(i), leaderEpoch
-		if leader := a.leaders.Of(info, p.Partition); leader == nil {
+		if leader := view.Leaders.Of(info, p.Partition); leader == nil {
 			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
 		} else {
-			p.Leader, p.Replicas = leader.ID, a.zones.Replicas(info, p.Partition, leader)
+			p.Leader, p.Replicas = leader.ID, view.Replicas(info, p.Partition, leader)
 			p.ISR = p.Replicas
 		}
 		t.Partitions[i] = p

@@ -9,6 +9,7 @@ type metrics struct {
 
 	produceThrottled, fetchThrottled prometheus.Counter
 	produceRedirects, fetchRedirects prometheus.Counter
+	forwarded, forwardFailures       prometheus.Counter
 }
 
 // latencies reach from a read out of memory to a producer's patience.
@@ -28,11 +29,15 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		Help: "Partitions that a client was sent to another broker for after brokers joined or left, by request: Produce or Fetch."},
 		[]string{"request"})
 	m.produceRedirects, m.fetchRedirects = redirects.WithLabelValues("Produce"), redirects.WithLabelValues("Fetch")
+	m.forwarded = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forwarded_requests_total",
+		Help: "Group requests forwarded to a coordinator that advertises the same address as this broker."})
+	m.forwardFailures = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forward_failures_total",
+		Help: "Group requests whose coordinator could not be reached, or did not respond; their clients retry."})
 	for _, served := range apis {
 		m.requests.WithLabelValues(served.name)
 	}
 	if r != nil {
-		r.MustRegister(m.connections, m.requests, throttled, redirects)
+		r.MustRegister(m.connections, m.requests, throttled, redirects, m.forwarded, m.forwardFailures)
 	}
 	return m
 }

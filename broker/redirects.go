@@ -56,11 +56,6 @@ func (m *membershipCursor) advance(now cluster.Membership) (changed, settled boo
 	return changed, settled
 }
 
-// leadersFor returns the brokers that Metadata names as leaders to a client.
-func (b *Broker) leadersFor(ctx context.Context, c *call) cluster.Leaders {
-	return cluster.LeadersFor(b.brokersFor(ctx, c), c.clientID)
-}
-
 // relocation says which partitions a client should take to another address. The zero value moves none.
 type relocation struct {
 	leaders cluster.Leaders
@@ -71,14 +66,14 @@ func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
 	if !c.conn.relocatable.Load() && b.brokers.InService() { // a client cannot stay with a broker that leaves
 		return relocation{}
 	}
-	brokers := b.brokersFor(ctx, c)
+	view := b.viewOf(ctx, c)
 	id, _ := b.brokers.Self()
-	self := cluster.Leaders(brokers).ByID(id)
+	self := view.All.ByID(id)
 	switch {
 	case self != nil:
-		return relocation{cluster.LeadersFor(brokers, c.clientID), self.Endpoint}
+		return relocation{view.Leaders, self.Endpoint}
 	case b.draining():
-		return relocation{leaders: cluster.LeadersFor(brokers, c.clientID)}
+		return relocation{leaders: view.Leaders}
 	}
 	return relocation{}
 }

@@ -65,7 +65,7 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *km
 	if response.AllowReplicationFactorChange = r.AllowReplicationFactorChange; !c.mayCluster() {
 		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
 	}
-	zones := cluster.ZonesOf(b.brokersFor(ctx, c))
+	view := b.viewOf(ctx, c)
 	for _, asked := range r.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: asked.Topic}
 		for _, from := range asked.Partitions {
@@ -76,7 +76,7 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *km
 			if p.ErrorCode == 0 && from.Replicas == nil {
 				p.ErrorCode = kerr.NoReassignmentInProgress.Code
 			} else if p.ErrorCode == 0 {
-				v := b.checkReassignment(ctx, c, zones, asked.Topic, from.Replicas)
+				v := b.checkReassignment(ctx, c, view, asked.Topic, from.Replicas)
 				p.ErrorCode, p.ErrorMessage = v.code, v.why
 			}
 			topic.Partitions = append(topic.Partitions, p)
@@ -86,7 +86,7 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *km
 	return response
 }
 
-func (b *Broker) checkReassignment(ctx context.Context, c *call, zones cluster.Zones, topic string, replicas []int32) verdict {
+func (b *Broker) checkReassignment(ctx context.Context, c *call, view *cluster.View, topic string, replicas []int32) verdict {
 	info, err := c.lookup.Find(ctx, b.topics, topic, store.TopicID{}, 0)
 	switch {
 	case err != nil:
@@ -94,13 +94,12 @@ func (b *Broker) checkReassignment(ctx context.Context, c *call, zones cluster.Z
 	case info == nil:
 		return verdict{code: kerr.UnknownTopicOrPartition.Code}
 	}
-	if n := zones.ReplicationFactor(info.ReplicationFactor); len(replicas) != n {
+	if n := view.ReplicationFactor(info.ReplicationFactor); len(replicas) != n {
 		return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("name %d replicas: the object store provides durability, so the "+
 			"replication factor does not change", n))
 	}
 	for i, id := range replicas {
-		live := slices.ContainsFunc(zones, func(zone cluster.Leaders) bool { return zone.ByID(id) != nil })
-		if !live || slices.Contains(replicas[:i], id) {
+		if view.All.ByID(id) == nil || slices.Contains(replicas[:i], id) {
 			return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
 		}
 	}

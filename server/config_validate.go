@@ -82,6 +82,9 @@ func (c *Config) validateKafka() error {
 	kafka := c.Kafka
 	kafka.ClusterID = "unknown" // until the cluster has formed
 	if err := kafka.Validate(); err != nil {
+		if invalid, ok := errors.AsType[*configerr.Error](err); ok && keyNames[invalid.Field] != "" {
+			return withKeyNames(err)
+		}
 		return fmt.Errorf("Kafka.%w", err)
 	}
 	return nil
@@ -94,6 +97,7 @@ var keyNames = map[configerr.Name]string{
 	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
 	"Default.SessionTimeout": "group.consumer.session.timeout.ms", "Max.SessionTimeout": "group.consumer.max.session.timeout.ms",
 	"Max.HeartbeatInterval": "group.consumer.max.heartbeat.interval.ms", "Max.AssignmentInterval": "group.consumer.max.assignment.interval.ms",
+	"SubnetZones": "client.subnet.zone.map", "ListenerZones": "listener.zone.map", "PeerAddr": "broker.peer.addr",
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
 	"URL": "object.store.url", "Type": "object.store.type", "Prefix": "object.store.prefix", "S3.Region": "object.store.region",

@@ -132,6 +132,9 @@ func (h *host) brokerConfig(clusterID string) broker.Config {
 	if c.Registerer == nil {
 		c.Registerer = h.registry
 	}
+	if c.PeerAddr == "" {
+		c.PeerAddr = h.peerAddr()
+	}
 	var named []string
 	c.AdvertisedAddr, c.TLSAdvertisedAddr = "", ""
 	for _, l := range h.listeners.kafka {

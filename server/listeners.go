@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/peerlink"
 	"github.com/cpnode/cpnode/internal/tlsport"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -152,6 +153,18 @@ func (l *listener) completeAdvertised(h *host) {
 	l.kafka.Addr = l.advertised
 }
 
+// peerAddr is where other brokers reach this one: at its first Kafka listener beyond loopback, if it has one.
+func (h *host) peerAddr() string {
+	all := h.listeners.kafka
+	beyond := slices.IndexFunc(all, func(l *listener) bool { return !hostport.Loopback(l.tcp.Addr().String()) })
+	addr := all[max(beyond, 0)].tcp.Addr().String()
+	if !hostport.Wildcard(addr) {
+		return addr
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort(h.publicHost(), port)
+}
+
 // open does nothing without an address.
 func (l *listener) open(h *host, key, addr, advertised string) error {
 	if addr == "" {
@@ -181,7 +194,11 @@ func (l *listeners) wrap(of *listener, tcp net.Listener, r prometheus.Registerer
 	if !of.secure {
 		return tlsport.Plain(limited, refusals)
 	}
-	return tlsport.Listen(limited, tlsport.Config{Keys: l.keys, ClientAuth: l.clientAuth, Protocols: of.protocols, Refusals: refusals})
+	config := tlsport.Config{Keys: l.keys, ClientAuth: l.clientAuth, Protocols: of.protocols, Refusals: refusals}
+	if of.kafka.Name != "" {
+		config.Preface = peerlink.Preface
+	}
+	return tlsport.Listen(limited, config)
 }
 
 // watchCertificate warns before the certificate of the client listeners expires.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,6 +27,9 @@ type Config struct {
 	ClientAuth tls.ClientAuthType
 	Protocols  []string // offered by ALPN
 	Refusals   *Refusals
+	// Preface, unless empty, is five bytes that begin another protocol, which secures itself. Its client must wait for a reply.
+	// Such a connection is handed out as it is, and reads them again.
+	Preface string
 }
 
 // current resumes no sessions, so that each client is checked against the authorities of now.
@@ -94,11 +98,15 @@ func (l *listener) take() {
 func (l *listener) shake(raw net.Conn) {
 	raw.SetDeadline(time.Now().Add(handshakeTimeout))
 	greeted := false
-	conn := tls.Server(raw, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	secure := tls.Server(raw, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		greeted = true
 		return l.config.current(hello)
 	}})
-	if err := conn.HandshakeContext(l.ctx); err != nil {
+	var conn net.Conn = secure
+	err := secure.HandshakeContext(l.ctx)
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil && string(header.RecordHeader[:]) == l.config.Preface {
+		conn = &prefacedConn{raw, io.MultiReader(strings.NewReader(l.config.Preface), raw)}
+	} else if err != nil {
 		if l.ctx.Err() == nil && (greeted || !gone(err)) { // probes of load balancers come and go without a word
 			l.refuse(raw, err)
 		}
@@ -112,6 +120,17 @@ func (l *listener) shake(raw net.Conn) {
 		raw.Close()
 	}
 }
+
+type prefacedConn struct {
+	net.Conn
+	in io.Reader
+}
+
+// Read implements net.Conn.
+func (c *prefacedConn) Read(p []byte) (int, error) { return c.in.Read(p) }
+
+// NetConn is for connlimit.Bare.
+func (c *prefacedConn) NetConn() net.Conn { return c.Conn }
 
 // useHTTPS is the answer to plain HTTP. api.Client knows it by its status.
 const useHTTPS = "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1\r\nConnection: Upgrade, close\r\n" +

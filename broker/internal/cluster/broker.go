@@ -1,12 +1,11 @@
 // Package cluster is what a broker knows of its cluster, kept current from the control plane's watch:
-// [Registry] has the live brokers and this broker's own session, [Topics] caches topics, and [Leaders]
-// assigns partitions and groups to brokers.
+// [Registry] has the live brokers and this broker's own session, [Topics] caches topics, [View] is the
+// brokers as one client sees them, and [Leaders] assigns partitions and groups to them.
 package cluster
 
 import (
 	"net"
 	"strconv"
-	"strings"
 
 	"github.com/cpnode/cpnode/ops"
 )
@@ -19,19 +18,17 @@ type Broker struct {
 	// CreatesGroups says that it stores a group when a client first joins it or commits to it. Brokers of release 0.3.0
 	// and earlier serve only the groups that FindCoordinator has stored for them.
 	CreatesGroups bool
+	// PeerAddr is where other brokers reach it, and PeerKey how they know it. PeerAddr is empty if it takes no links.
+	PeerAddr, PeerKey string
 	// Listeners has the advertised address of each listener by its name. It is never changed.
 	Listeners map[string]Endpoint
 	// Endpoint is set by whoever has picked one of them for a client.
 	Endpoint
 }
 
-// createsGroups begins the incarnation ID of such a broker. The feature level cannot tell, because it says nothing of
-// brokers that are no nodes.
-const createsGroups = "g-"
-
 func newBroker(id int32, epoch int64, incarnation, rack string, endpoints []string, secure string) Broker {
 	one := Broker{ID: id, Epoch: epoch, Rack: rack, Listeners: map[string]Endpoint{}}
-	one.CreatesGroups = strings.HasPrefix(incarnation, createsGroups)
+	one.readIncarnation(incarnation)
 	for _, l := range ops.BrokerListeners(endpoints, secure) {
 		one.Listeners[l.Name] = EndpointOf(l.Addr)
 	}

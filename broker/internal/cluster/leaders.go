@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"hash/fnv"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/internal/placement"
 	"github.com/cpnode/cpnode/ops"
@@ -13,26 +12,6 @@ import (
 // Leaders spread the clients over the brokers, and do nothing else: every broker takes and
 // serves every partition.
 type Leaders []Broker
-
-// zonePrefix is how a client names its zone in its client.id.
-const zonePrefix = "diskless_az="
-
-// LeadersFor are the brokers of the client's zone, or all where it names none that has any, in the order of their ranges.
-// all is ordered by id.
-// Clients write more behind the zone, so it is the longest name that fits.
-func LeadersFor(all []Broker, clientID string) Leaders {
-	_, said, _ := strings.Cut(clientID, zonePrefix)
-	zone := ""
-	for i := range all {
-		if rack := all[i].Rack; len(rack) > len(zone) && strings.HasPrefix(said, rack) {
-			zone = rack
-		}
-	}
-	if zone == "" {
-		return interleaved(all)
-	}
-	return slices.DeleteFunc(slices.Clone(all), func(m Broker) bool { return m.Rack != zone })
-}
 
 // interleaved orders the brokers of all zones by the middle of the range that each has in its own. With equal zones, a
 // broker's range among all then lies inside that one, so clients without a zone add no partition to any broker.

@@ -13,9 +13,14 @@ import (
 
 func brokersOf(racks ...string) (all []Broker) {
 	for i, rack := range racks {
-		all = append(all, Broker{ID: int32(1_000_001 + i), Rack: rack})
+		listeners := map[string]Endpoint{ops.ProtocolPlaintext: {"host", int32(i)}}
+		all = append(all, Broker{ID: int32(1_000_001 + i), Rack: rack, Listeners: listeners})
 	}
 	return all
+}
+
+func leadersFor(all []Broker, clientID string) Leaders {
+	return NewView(all, ops.ProtocolPlaintext, clientID, "").Leaders
 }
 
 func topicOf(id byte, partitions int64) *ops.TopicInfo {
@@ -23,9 +28,9 @@ func topicOf(id byte, partitions int64) *ops.TopicInfo {
 }
 
 func TestLeadersBalanceEveryTopic(t *testing.T) {
-	require.Nil(t, LeadersFor(nil, "").Of(topicOf(1, 1), 0))
+	require.Nil(t, leadersFor(nil, "").Of(topicOf(1, 1), 0))
 	for _, racks := range []string{"a", "aaa", "abc", "abcabc", "aaaaabc", "abcabcabcabc"} {
-		leaders := LeadersFor(brokersOf(strings.Split(racks, "")...), "")
+		leaders := leadersFor(brokersOf(strings.Split(racks, "")...), "")
 		singles := map[int32]int{}
 		for id := range byte(240) {
 			topic, counts := topicOf(id, 1+int64(id)), make([]int, len(leaders))
@@ -42,7 +47,7 @@ func TestLeadersBalanceEveryTopic(t *testing.T) {
 // readersOf returns, for each broker of one zone, how many brokers of another lead some of its partitions.
 func readersOf(all []Broker, writing, reading string) (counts []int) {
 	topic, readers := topicOf(7, 3000), map[int32]map[int32]bool{}
-	writers, others := LeadersFor(all, zonePrefix+writing), LeadersFor(all, zonePrefix+reading)
+	writers, others := leadersFor(all, zonePrefix+writing), leadersFor(all, zonePrefix+reading)
 	for p := range int32(topic.Partitions) {
 		writer := writers.Of(topic, p).ID
 		if readers[writer] == nil {
@@ -63,8 +68,8 @@ func TestZonesDividePartitionsAlike(t *testing.T) {
 
 	topic := topicOf(7, 300)
 	for p := range int32(topic.Partitions) {
-		leader := LeadersFor(equal, "no zone").Of(topic, p)
-		require.Equal(t, leader.ID, LeadersFor(equal, zonePrefix+leader.Rack).Of(topic, p).ID)
+		leader := leadersFor(equal, "no zone").Of(topic, p)
+		require.Equal(t, leader.ID, leadersFor(equal, zonePrefix+leader.Rack).Of(topic, p).ID)
 	}
 }
 
@@ -74,7 +79,7 @@ func TestLeadersOfAZone(t *testing.T) {
 		"": 3, "app": 3, "diskless_az=": 3, "diskless_az=az7": 3,
 		"diskless_az=az1": 2, "diskless_az=az1-producer-3": 2, "app,diskless_az=az10,more": 1,
 	} {
-		require.Len(t, LeadersFor(all, client), want, client)
+		require.Len(t, leadersFor(all, client), want, client)
 	}
 }
 
@@ -86,7 +91,7 @@ func TestReplicasAreSpreadOverTheZones(t *testing.T) {
 			topic := topicOf(1, 30)
 			topic.ReplicationFactor = asked
 			for p := range int32(topic.Partitions) {
-				leader := LeadersFor(all, "").Of(topic, p)
+				leader := leadersFor(all, "").Of(topic, p)
 				ids := zones.Replicas(topic, p, leader)
 				require.Equal(t, leader.ID, ids[0])
 				require.Len(t, slices.Compact(slices.Sorted(slices.Values(ids))), min(want, len(all)))
@@ -94,7 +99,7 @@ func TestReplicasAreSpreadOverTheZones(t *testing.T) {
 				for _, id := range ids[1:min(len(ids), len(zones))] {
 					rack := Leaders(all).ByID(id).Rack
 					require.False(t, seen[rack], "%v of %s", ids, racks)
-					require.Equal(t, LeadersFor(all, zonePrefix+rack).Of(topic, p).ID, id, "it leads the partition in its zone")
+					require.Equal(t, leadersFor(all, zonePrefix+rack).Of(topic, p).ID, id, "it leads the partition in its zone")
 					seen[rack] = true
 				}
 			}

@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"time"
@@ -26,12 +24,6 @@ func (r *Registry) Start(ctx context.Context) {
 		ctx, r.stop = context.WithCancel(ctx)
 		r.running.Go(func() { r.run(ctx) })
 	}
-}
-
-func newIncarnation() string {
-	id := make([]byte, 16)
-	_, _ = rand.Read(id) // it never fails
-	return createsGroups + hex.EncodeToString(id)
 }
 
 func (r *Registry) run(ctx context.Context) {

@@ -29,6 +29,8 @@ type Config struct {
 	TLSAdvertisedAddr string
 	NamedEndpoints    []string
 	Logger            *slog.Logger
+	// PeerKey is the public key of this broker's links, which no other run has. PeerAddr may be empty.
+	PeerKey, PeerAddr string
 	// HeldBack, unless nil, is what heartbeats report.
 	HeldBack func() []ops.HeldBackProducer
 }
@@ -67,7 +69,7 @@ type Registry struct {
 // plaintext address; changed is called when it comes into service or drops out.
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
 	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, nodes: map[string]int32{}, known: make(chan struct{})}
-	r.incarnation = newIncarnation()
+	r.incarnation = incarnationOf(config.PeerKey, config.PeerAddr)
 	r.membership.Store(&Membership{})
 	r.over = time.AfterFunc(forever, r.notify)
 	return r
@@ -189,6 +191,31 @@ func (r *Registry) Alive(id int32, epoch int64) bool {
 	}
 	other, known := r.others[id]
 	return known && other.Epoch == epoch
+}
+
+// HasPeerKey reports whether a broker in service has that key.
+func (r *Registry) HasPeerKey(key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, other := range r.others {
+		if other.PeerKey == key {
+			return true
+		}
+	}
+	return false
+}
+
+// SharesAddress reports whether another broker in service advertises the same address for a listener as this one.
+func (r *Registry) SharesAddress(listener string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	own := r.self.Listeners[listener]
+	for id, other := range r.others {
+		if id != r.self.ID && own != (Endpoint{}) && other.Listeners[listener] == own {
+			return true
+		}
+	}
+	return false
 }
 
 // List returns the brokers in service, ordered by id. It waits, once and within bounds, until they are known.

@@ -26,19 +26,29 @@ func ZonesOf(all []Broker) (zones Zones) {
 	return zones
 }
 
-// ReplicationFactor is the one that a topic asked for, as far as there are brokers. 0 asks for one in each zone.
-func (z Zones) ReplicationFactor(asked int16) int {
-	brokers := 0
+// named returns the brokers of a zone; nil if it has none, or has no name.
+func (z Zones) named(name string) Leaders {
 	for _, zone := range z {
-		brokers += len(zone)
+		if name != "" && zone[0].Rack == name {
+			return zone
+		}
 	}
-	return min(cmp.Or(int(asked), max(usualReplicas, len(z))), brokers)
+	return nil
+}
+
+// replicationFactor is the one that a topic asked for, as far as there are brokers. 0 asks for one in each zone.
+func replicationFactor(asked int16, zones, brokers int) int {
+	return min(cmp.Or(int(asked), max(usualReplicas, zones)), brokers)
 }
 
 // Replicas begins with a partition's leader. Next come the brokers that have its range in the other zones, and then
 // the neighbors of all these.
 func (z Zones) Replicas(topic *ops.TopicInfo, partition int32, leader *Broker) []int32 {
-	ids := append(make([]int32, 0, z.ReplicationFactor(topic.ReplicationFactor)), leader.ID)
+	brokers := 0
+	for _, zone := range z {
+		brokers += len(zone)
+	}
+	ids := append(make([]int32, 0, replicationFactor(topic.ReplicationFactor, len(z), brokers)), leader.ID)
 	position := placement.Position(topic.TopicID, partition, topic.Partitions)
 	home := slices.IndexFunc(z, func(zone Leaders) bool { return zone[0].Rack == leader.Rack })
 	for step := 0; len(ids) < cap(ids); step++ {

@@ -47,6 +47,8 @@ type Client interface {
 	Leaders(ctx context.Context) cluster.Leaders
 	// Relocation is nil except once after a change of the brokers. It then tells which partitions have another leader.
 	Relocation(ctx context.Context) (moves func(topic *ops.TopicInfo, partition int32) bool)
+	// PreferredReplicas is nil unless the client is in another rack. It then tells which broker there should serve a partition.
+	PreferredReplicas(ctx context.Context) (replicaOf func(topic *ops.TopicInfo, partition int32) *cluster.Broker)
 }
 
 // Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
@@ -127,6 +129,7 @@ func (f *fetch) await() {
 	f.session.changed()
 	f.look(f.session.active)
 	f.redirectMoved()
+	f.redirectToRack()
 	if f.enough() || f.request.MaxWaitMillis <= 0 || len(f.session.topics) == 0 {
 		return
 	}
@@ -339,7 +342,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 	limit := min(f.maxBytes, (f.reader.config.ResponseBytes-f.reader.responseBytes.Load())/2)
 	f.looks++
 	for _, p := range f.session.active {
-		if len(p.rows) == 0 && !p.endsInGap(p.offset) {
+		if len(p.rows) == 0 && !p.endsInGap(p.offset) || p.preferred != nil {
 			continue
 		}
 		if !f.mayRead(p.topic) {
@@ -449,8 +452,24 @@ func (f *fetch) redirectMoved() {
 	})
 }
 
+// redirectToRack names the preferred read replica of partitions instead of sending their records (KIP-392).
+func (f *fetch) redirectToRack() {
+	replicaOf := f.client.PreferredReplicas(f.ctx)
+	if replicaOf == nil {
+		return
+	}
+	for _, p := range f.session.active {
+		if p.code != 0 || p.diverging != nil || p.topic.info == nil {
+			continue
+		}
+		if p.preferred = replicaOf(p.topic.info, p.index); p.preferred != nil {
+			p.rows, f.satisfied = nil, true
+		}
+	}
+}
+
 // hasNews reports whether an incremental response must name the partition.
 func (p *partition) hasNews() bool {
-	return p.size > 0 || p.code != 0 || p.diverging != nil || p.highWatermark != p.sentHighWatermark ||
+	return p.size > 0 || p.code != 0 || p.diverging != nil || p.preferred != nil || p.highWatermark != p.sentHighWatermark ||
 		p.lastStable != p.sentLastStable || p.logStart != p.sentLogStart
 }

@@ -217,6 +217,10 @@ func (h *harness) Resolve(_ context.Context, name string, _ store.TopicID, parti
 
 func (h *harness) Leaders(context.Context) cluster.Leaders { return nil }
 
+func (h *harness) PreferredReplicas(context.Context) func(*ops.TopicInfo, int32) *cluster.Broker {
+	return nil
+}
+
 func (h *harness) Relocation(context.Context) func(*ops.TopicInfo, int32) bool { return nil }
 
 func (h *harness) InTheWay() bool        { return h.contended.Load() }

@@ -153,7 +153,11 @@ func (e *encoder) partition(p *partition) {
 	}
 	e.abortedTransactions(p)
 	if e.Version >= firstPreferredReplica {
-		e.buf = kbin.AppendInt32(e.buf, -1)
+		replica := int32(-1)
+		if p.preferred != nil && p.code == 0 {
+			replica = p.preferred.ID
+		}
+		e.buf = kbin.AppendInt32(e.buf, replica)
 	}
 	e.length(p.size)
 	e.records += int64(p.size)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -88,8 +89,9 @@ type partition struct {
 	diverging *kmsg.FetchResponseTopicPartitionDivergingEpoch
 
 	// The part of the present response.
-	batches []placedBatch
-	size    int
+	batches   []placedBatch
+	size      int
+	preferred *cluster.Broker // the replica to fetch from instead; nil: this broker
 }
 
 // update applies a request. For a full fetch it returns the partitions in the request's order. An error is that of the
@@ -234,7 +236,7 @@ func (s *session) rotate() {
 	now, kept := time.Now(), s.active[:0]
 	for _, p := range s.active {
 		switch {
-		case p.size > 0 || p.code != 0 || p.diverging != nil:
+		case p.size > 0 || p.code != 0 || p.diverging != nil || p.preferred != nil:
 			p.waiting, served = time.Time{}, append(served, p)
 		case p.fetchOffset >= p.end():
 			p.waiting, p.active = time.Time{}, false
@@ -244,7 +246,7 @@ func (s *session) rotate() {
 			}
 			kept = append(kept, p)
 		}
-		p.rows, p.aborted, p.batches, p.size = nil, nil, nil, 0
+		p.rows, p.aborted, p.batches, p.size, p.preferred = nil, nil, nil, 0, nil
 	}
 	clear(s.active[len(kept):])
 	s.active = append(kept, served...)

@@ -1,0 +1,142 @@
+package broker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+)
+
+// Brokers that advertise the same address are behind a load balancer, so a client reaches any of them. Any can serve its
+// partitions and transactions, but a group has one coordinator. The others forward the group's requests to that one.
+
+// maxRoutes bounds the groups whose coordinators a connection remembers.
+const maxRoutes = 256
+
+// forwarder is what a client's connection knows of coordinators. It is for the connection's reader, but for stale.
+type forwarder struct {
+	routes  map[string]int32 // the coordinator of each group
+	version uint64           // of the membership that the routes were found in
+	stale   atomic.Bool      // a response has said NOT_COORDINATOR
+	links   map[int32]*link
+}
+
+// route serves a request here, or where its groups are coordinated.
+func (b *Broker) route(ctx context.Context, c *call, s *served) func() kmsg.Response {
+	if b.draining() && !s.needs.nothing && b.brokers.SharesAddress(c.conn.listener) {
+		c.conn.disconnectUnlessUsed(sharedAddressGrace)
+	}
+	if !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || !b.brokers.SharesAddress(c.conn.listener) {
+		return s.handle(b, ctx, c)
+	}
+	view := b.viewOf(ctx, c)
+	parts := b.byCoordinator(ctx, c, view)
+	var responses []func() kmsg.Response
+	for _, id := range slices.Sorted(maps.Keys(parts)) {
+		part := *c
+		part.Request = withGroups(c.Request, parts[id])
+		responses = append(responses, b.serveAt(ctx, &part, s, view.All.ByID(id)))
+	}
+	forwarder := &c.conn.forwarder
+	return func() (merged kmsg.Response) {
+		for _, wait := range responses {
+			response := wait()
+			if response == nil {
+				return nil
+			}
+			merged = mergeResponses(merged, response)
+		}
+		if saysNotCoordinator(merged) {
+			forwarder.stale.Store(true)
+		}
+		return merged
+	}
+}
+
+// here stands for this broker in byCoordinator.
+const here = -1
+
+// byCoordinator parts the groups of a request by the brokers that are to serve them. This one takes those that have an
+// error, and those whose coordinator the client can reach by itself.
+func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View) map[int32][]string {
+	ids := distinct(slices.Clone(groupsOf(c.Request)), itself)
+	if len(ids) == 0 {
+		return map[int32][]string{here: nil}
+	}
+	routes := b.findRoutes(ctx, c, view, ids)
+	self, _ := b.brokers.Self()
+	parts := map[int32][]string{}
+	for _, id := range ids {
+		to, found := routes[id]
+		if !found || to == self || !view.SameAddress(self, to) {
+			to = here
+		}
+		parts[to] = append(parts[to], id)
+	}
+	return parts
+}
+
+// findRoutes returns the coordinators of those groups that have one. As FindCoordinator, it may give a group a coordinator,
+// so it asks for the same permission.
+func (b *Broker) findRoutes(ctx context.Context, c *call, view *cluster.View, ids []string) map[string]int32 {
+	f, version := &c.conn.forwarder, b.brokers.Membership().Version
+	if f.stale.Swap(false) || f.version != version || f.routes == nil {
+		f.routes, f.version = map[string]int32{}, version
+	}
+	routes := f.routes
+	var unknown []*coordinator
+	for _, id := range ids {
+		if _, known := routes[id]; !known && group.ValidID(id) && c.allows(access.Describe.Group(id)) {
+			unknown = append(unknown, &coordinator{Key: id})
+		}
+	}
+	b.claimGroups(ctx, view, unknown)
+	for _, g := range unknown {
+		if g.ErrorCode == 0 {
+			routes[g.Key] = g.NodeID
+		}
+	}
+	if len(routes) > maxRoutes {
+		f.routes = nil
+	}
+	return routes
+}
+
+// serveAt has a request served by a coordinator, or here if that is nil or cannot be reached: the response is then
+// NOT_COORDINATOR. If the request may have arrived and has no response, the client loses its connection, as it would
+// without a load balancer.
+func (b *Broker) serveAt(ctx context.Context, c *call, s *served, to *cluster.Broker) func() kmsg.Response {
+	if to == nil {
+		return s.handle(b, ctx, c)
+	}
+	l, err := b.linkTo(ctx, c, to)
+	if err != nil {
+		b.warnOfForwarding(to, err)
+		return s.handle(b, ctx, c)
+	}
+	b.metrics.forwarded.Inc()
+	response, err := l.roundTrip(ctx, c, func() bool { return b.brokers.Alive(to.ID, to.Epoch) })
+	if err != nil {
+		b.warnOfForwarding(to, err)
+		c.conn.close()
+	}
+	return now(response)
+}
+
+func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {
+	b.metrics.forwardFailures.Inc()
+	b.logger.Warn("kafka: cannot forward a request to its group's coordinator, which has the same address as this broker; "+
+		"brokers must reach each other at broker.peer.addr", "coordinator", to.ID, "peer_addr", to.PeerAddr, "error", err)
+}
+
+// sharedAddressGrace is the pause between two requests in which a draining broker ends a connection to a shared address.
+// No response can direct the client to another broker there, but the load balancer does when it reconnects. A connection
+// is never ended before its first real request: clients take that for a wrong security protocol, and give up.
+const sharedAddressGrace = 5 * time.Millisecond

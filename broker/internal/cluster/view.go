@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// View is the brokers as one client sees them.
+type View struct {
+	// All are the brokers in service that have the client's listener, with their addresses for it, ordered by id.
+	All Leaders
+	// Listed has one broker for each address: the first of those behind it. A client cannot choose among these, and
+	// librdkafka before 2.10 takes brokers with one address for one broker.
+	Listed Leaders
+	// Zone is the client's; empty if that is unknown. It may have no broker.
+	Zone string
+	// Leaders are the listed brokers of that zone, or all if it has none, in the order of their ranges.
+	Leaders Leaders
+
+	zones Zones // of Listed
+}
+
+// NewView takes brokers that are ordered by id. A zone in the client ID counts before the one that is given.
+func NewView(brokers []Broker, listener, clientID, zone string) *View {
+	v := &View{Zone: zone}
+	places := map[Endpoint]int{}
+	for _, b := range brokers {
+		if b.Endpoint = b.Listeners[listener]; b.Endpoint == (Endpoint{}) {
+			continue
+		}
+		v.All = append(v.All, b)
+		switch at, shared := places[b.Endpoint]; {
+		case !shared:
+			places[b.Endpoint], v.Listed = len(v.Listed), append(v.Listed, b)
+		case v.Listed[at].Rack != b.Rack:
+			v.Listed[at].Rack = ""
+		}
+	}
+	if named := zoneIn(clientID, brokers); named != "" {
+		v.Zone = named
+	}
+	v.zones = ZonesOf(v.Listed)
+	if v.Leaders = v.zones.named(v.Zone); v.Leaders == nil {
+		v.Leaders = interleaved(v.Listed)
+	}
+	return v
+}
+
+// zonePrefix is how a client names its zone in its client.id.
+const zonePrefix = "diskless_az="
+
+// zoneIn returns the zone that a client ID names. Clients write more behind it, so it is the longest rack that fits, and
+// all the rest if none does.
+func zoneIn(clientID string, brokers []Broker) (zone string) {
+	_, said, _ := strings.Cut(clientID, zonePrefix)
+	for i := range brokers {
+		if rack := brokers[i].Rack; len(rack) > len(zone) && strings.HasPrefix(said, rack) {
+			zone = rack
+		}
+	}
+	if zone == "" {
+		return said
+	}
+	return zone
+}
+
+// NamesZone reports whether a client ID has a zone, which counts before all other ways to tell it.
+func NamesZone(clientID string) bool { return zoneIn(clientID, nil) != "" }
+
+// Listing returns the listed broker that stands for one of All; nil for nil.
+func (v *View) Listing(b *Broker) *Broker {
+	if b == nil {
+		return nil
+	}
+	return &v.Listed[slices.IndexFunc(v.Listed, func(listed Broker) bool { return listed.Endpoint == b.Endpoint })]
+}
+
+// SameAddress reports whether both brokers are in service, and the client cannot choose between them.
+func (v *View) SameAddress(id, other int32) bool {
+	a, b := v.All.ByID(id), v.All.ByID(other)
+	return a != nil && b != nil && a.Endpoint == b.Endpoint
+}
+
+// Replicas are those of a partition, its leader first. Brokers that are not listed complete the replication factor, as
+// replicas that are offline do in Kafka.
+func (v *View) Replicas(topic *ops.TopicInfo, partition int32, leader *Broker) []int32 {
+	ids := v.zones.Replicas(topic, partition, leader)
+	if len(v.Listed) == len(v.All) {
+		return ids
+	}
+	for _, b := range v.All {
+		if len(ids) < replicationFactor(topic.ReplicationFactor, len(v.zones), len(v.All)) && !slices.Contains(ids, b.ID) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// ReplicationFactor is how many replicas a topic is shown with.
+func (v *View) ReplicationFactor(asked int16) int {
+	return replicationFactor(asked, len(v.zones), len(v.All))
+}
+
+// ReplicaIn returns the replica of a partition in a zone; nil if it has none there.
+func (v *View) ReplicaIn(zone string, topic *ops.TopicInfo, partition int32) *Broker {
+	replica := v.zones.named(zone).Of(topic, partition)
+	if replica == nil || v.ReplicationFactor(topic.ReplicationFactor) >= len(v.zones) {
+		return replica
+	}
+	if slices.Contains(v.Replicas(topic, partition, v.Leaders.Of(topic, partition)), replica.ID) {
+		return replica
+	}
+	return nil
+}
+
+// SpansZones reports whether the brokers are in more than one zone.
+func (v *View) SpansZones() bool {
+	return slices.ContainsFunc(v.All, func(b Broker) bool { return b.Rack != v.All[0].Rack })
+}

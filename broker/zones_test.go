@@ -1,0 +1,118 @@
+package broker
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestZoneOfAClient(t *testing.T) {
+	config := Config{
+		SubnetZones:   " 10.0.0.0/8 = far,10.1.0.7/16=a, 2001:db8::/32=b,\r\n10.1.2.3/32=c,",
+		ListenerZones: "inside:a, OUTSIDE=b",
+	}
+	zones, err := config.clientZones()
+	require.NoError(t, err)
+	for _, c := range []struct{ remote, listener, want string }{
+		{"10.9.0.1:1", "", "far"}, {"10.1.0.1:1", "OUTSIDE", "a"}, {"10.1.2.3:1", "", "c"}, {"[::ffff:10.1.0.1]:1", "", "a"},
+		{"[2001:db8::1%eth0]:1", "", "b"}, {"192.0.2.1:1", "INSIDE", "a"}, {"192.0.2.1:1", "OTHER", ""}, {"pipe", "OUTSIDE", "b"},
+	} {
+		require.Equal(t, c.want, zones.of(c.remote, c.listener), c)
+	}
+	for _, wrong := range []Config{
+		{SubnetZones: "10.0.0.0=a"}, {SubnetZones: "10.0.0.0/8"}, {SubnetZones: "a=10.0.0.0/8"}, {SubnetZones: "10.0.0.0/8=a 11.0.0.0/8=b"},
+		{SubnetZones: "10.0.0.0/8=a,10.0.0.1/8=b"}, {ListenerZones: "INSIDE"}, {ListenerZones: "X:a,x:b"},
+	} {
+		_, err := wrong.clientZones()
+		require.ErrorContains(t, err, "Zones: ", wrong)
+	}
+}
+
+// startZones starts two brokers in each of the zones z0, z1 and z2, with a topic t0.
+func startZones(t *testing.T, adjust func(c *Config)) *pool {
+	return startPool(t, 6, func(i int, c *Config) {
+		c.AdvertisedAddr, c.Rack, c.CommitInterval = "", fmt.Sprint("z", i%3), time.Millisecond
+		adjust(c)
+	})
+}
+
+// fetchedByZone has a consumer read a record from each partition, and returns which zones have served any.
+func (p *pool) fetchedByZone(t *testing.T, options ...kgo.Opt) map[string]bool {
+	before := map[*Broker]int64{}
+	for _, b := range p.brokers {
+		before[b] = b.Traffic().FetchedBytes
+	}
+	c := p.client(t, append(options, kgo.ConsumeTopics("t0"))...)
+	defer c.Close()
+	for read := 0; read < 6; {
+		fetches := c.PollFetches(t.Context())
+		require.NoError(t, fetches.Err())
+		read += fetches.NumRecords()
+	}
+	served := map[string]bool{}
+	for _, b := range p.brokers {
+		if b.Traffic().FetchedBytes > before[b] {
+			served[b.config.Rack] = true
+		}
+	}
+	return served
+}
+
+func (p *pool) fillPartitions(t *testing.T) {
+	var records []*kgo.Record
+	for partition := range int32(6) {
+		records = append(records, &kgo.Record{Topic: "t0", Partition: partition})
+	}
+	require.NoError(t, p.client(t, kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), records...).FirstErr())
+}
+
+func TestClientsStayInTheirZone(t *testing.T) {
+	t.Parallel()
+	p := startZones(t, func(c *Config) { c.SubnetZones = "127.0.0.0/8=z1" })
+	p.fillPartitions(t)
+	for _, b := range p.brokers {
+		require.Equal(t, b.config.Rack == "z1", b.Traffic().ProducedBytes > 0, b.config.Rack)
+	}
+	require.Equal(t, map[string]bool{"z1": true}, p.fetchedByZone(t))
+	require.Equal(t, map[string]bool{"z2": true}, p.fetchedByZone(t, kgo.Rack("z2")))
+	require.Equal(t, map[string]bool{"z1": true}, p.fetchedByZone(t, kgo.Rack("no broker")))
+	require.Equal(t, map[string]bool{"z0": true}, p.fetchedByZone(t, kgo.Rack("z2"), kgo.ClientID("diskless_az=z0")))
+}
+
+func TestClientWhoseZoneHasNoBrokerUsesTheOthers(t *testing.T) {
+	t.Parallel()
+	p := startZones(t, func(c *Config) { c.ListenerZones = "PLAINTEXT:z9" })
+	p.fillPartitions(t)
+	require.Len(t, p.fetchedByZone(t), 3)
+	require.Equal(t, map[string]bool{"z2": true}, p.fetchedByZone(t, kgo.Rack("z2")))
+}
+
+// Java ignores any other, and asks the leader again.
+func TestPreferredReplicaIsOneThatMetadataLists(t *testing.T) {
+	t.Parallel()
+	p := startZones(t, func(*Config) {})
+	l := dialLine(t, p.direct[0])
+	for factor, wantPreferred := range map[int16]int{1: 2, 2: 4, 3: 6} {
+		name := fmt.Sprint("factor", factor)
+		topic := ops.CreateTopic{TopicID: newTopicID(), TopicName: name, NumPartitions: 6, ReplicationFactor: factor}
+		_, err := p.brokers[0].plane.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+		require.NoError(t, err)
+		metadata := l.ask(&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).(*kmsg.MetadataResponse)
+		preferred := 0
+		for _, partition := range metadata.Topics[0].Partitions {
+			fetch := fetchFrom(name, partition.Partition, 0, 0)
+			fetch.Rack = "z1"
+			if replica := l.ask(fetch).(*kmsg.FetchResponse).Topics[0].Partitions[0].PreferredReadReplica; replica >= 0 {
+				require.Contains(t, partition.Replicas, replica)
+				preferred++
+			}
+		}
+		require.Equal(t, wantPreferred, preferred, name)
+	}
+}

@@ -100,6 +100,10 @@ const ReplicationFactorLevel = 8
 // GroupHandoverLevel is the level from which on a claim can take a group from a coordinator that is alive.
 const GroupHandoverLevel = 8
 
+// MergeRangesLevel is the level from which on brokers merge by ranges, and by the lifetimes of partitions. It has no rule
+// for entries: brokers of earlier releases share the work in another way, and all must change at once.
+const MergeRangesLevel = 8
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/cpnode/cpnode/internal/placement"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -26,6 +26,8 @@ type FindBatchesToMergeRequest struct {
 	MaxTimestamp           int64  `json:"max_timestamp" default:"0" min:"0" doc:"End before a batch that was appended later, in Unix ms; 0 = no limit."`
 	MaxBatchesPerPartition int64  `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = only the response size limit applies."`
 	MaxBytesPerPartition   int64  `json:"max_bytes_per_partition" default:"0" min:"0" doc:"End after the batch that exceeds this; 0 = no limit."`
+
+	ByPosition bool `json:"by_position,omitzero" default:"false" doc:"The shards are the ranges that so many brokers of a zone would lead."`
 }
 
 // FindBatchesToMergeResponse is one page; Next is empty on the last one. A page may be empty and
@@ -34,8 +36,10 @@ type FindBatchesToMergeResponse struct {
 	Partitions []PartitionToMerge `json:"partitions" doc:"By topic id and partition."`
 	Files      []FileToMerge      `json:"files" doc:"The files of these batches."`
 	Next       string             `json:"next"`
-	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, and the names of transient brokers, by broker id. They share the merging."`
+	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, and the names of transient brokers, by broker id or, with ranges, in the order of theirs. They share the merging."`
 	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
+
+	Ranges int32 `json:"ranges,omitzero" doc:"From feature level 8: into how many ranges the brokers divide the first merge."`
 }
 
 // PartitionToMerge is a partition with at least one listed batch.
@@ -46,6 +50,10 @@ type PartitionToMerge struct {
 	LogBatches int64          `json:"log_batches" doc:"Its batches of all levels."`
 	LogBytes   int64          `json:"log_bytes" doc:"Their size."`
 	Batches    []BatchToMerge `json:"batches" doc:"Consecutive, oldest first."`
+
+	TopicPartitions int64 `json:"topic_partitions,omitzero" doc:"From feature level 8, like the following: how many its topic has."`
+	LifetimeMs      int64 `json:"lifetime_ms,omitzero" doc:"How long retention is expected to keep a batch; absent = for ever."`
+	Compacted       bool  `json:"compacted,omitzero"`
 }
 
 // BatchToMerge is where the records of one batch lie.
@@ -115,13 +123,7 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	}
 	answer := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
 		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
-	err = tx.Brokers(func(_ int32, b *store.Broker) bool {
-		if b.NodeID != "" && !b.Fenced && !slices.Contains(answer.NodeIDs, b.NodeID) { // two of one name do the same share
-			answer.NodeIDs = append(answer.NodeIDs, b.NodeID)
-		}
-		return true
-	})
-	if err != nil || tx.Meta().FeatureLevel < MergesLevel {
+	if err := listMergers(tx, answer); err != nil || tx.Meta().FeatureLevel < MergesLevel {
 		return answer, err
 	}
 	logs, shards := tx.Meta().Totals.LiveLogs, int64(max(r.Shards, 1))
@@ -129,6 +131,9 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 		from: logs * int64(r.Shard) / shards, to: logs * int64(r.Shard+1) / shards}
 	if r.Shard+1 >= r.Shards {
 		s.to = math.MaxInt64 // logs may have gone since the last page
+	}
+	if r.ByPosition {
+		s.from, s.to = 0, math.MaxInt64
 	}
 	if err := s.topics(); !errors.Is(err, errScanEnded) {
 		return answer, err
@@ -150,6 +155,9 @@ type mergeScan struct {
 	read, listed int
 	files        map[uint64]*scannedFile
 	batches      []BatchToMerge // shared by the partitions, to save allocations
+
+	partitions int64 // of the present topic
+	retention  Retention
 }
 
 type scannedFile struct {
@@ -161,7 +169,7 @@ func (s *mergeScan) topics() error {
 	if t, ok, err := s.tx.Topic(s.at.key.Topic); err != nil {
 		return err
 	} else if ok && !t.Deleted {
-		if err := s.tx.LogsOfTopic(s.at.key.Topic, s.at.key.Partition, s.log); err != nil {
+		if err := s.logs(&t); err != nil {
 			return err
 		}
 	}
@@ -169,8 +177,21 @@ func (s *mergeScan) topics() error {
 		if err := s.advance(store.LogKey{Topic: id, Partition: -1}); err != nil || t.Deleted {
 			return true, err
 		}
-		return true, s.tx.LogsOfTopic(id, -1, s.log)
+		return true, s.logs(t)
 	})
+}
+
+// logs goes through the rest of the present topic.
+func (s *mergeScan) logs(t *store.Topic) error {
+	s.partitions, s.retention = max(t.Logs, t.Registrations), RetentionOf(t)
+	return s.tx.LogsOfTopic(s.at.key.Topic, s.at.key.Partition, s.log)
+}
+
+func (s *mergeScan) inShard(k store.LogKey) bool {
+	if r := s.request; r.ByPosition {
+		return placement.Range(placement.Position(k.Topic, k.Partition, s.partitions), int(r.Shards)) == int(r.Shard)
+	}
+	return s.at.seen > s.from
 }
 
 // advance moves on to a topic or a log, unless the page or the shard ends before it.
@@ -193,15 +214,20 @@ func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
 	}
 	s.at.seen++
 	count := l.BatchesOfLevel(int(s.request.Level))
-	if s.at.seen <= s.from || count < max(s.request.MinCount, 1) {
+	if count < max(s.request.MinCount, 1) || !s.inShard(k) {
 		return true, nil
 	}
 	first := len(s.batches)
 	err := s.listBatches(l)
 	if last := len(s.batches); last > first {
 		s.listed += last - first
-		s.answer.Partitions = append(s.answer.Partitions, PartitionToMerge{TopicID: k.Topic, Partition: k.Partition,
-			Count: count, LogBatches: l.Batches(), LogBytes: l.ByteSize, Batches: s.batches[first:last:last]})
+		p := PartitionToMerge{TopicID: k.Topic, Partition: k.Partition,
+			Count: count, LogBatches: l.Batches(), LogBytes: l.ByteSize, Batches: s.batches[first:last:last]}
+		if meta := s.tx.Meta(); meta.FeatureLevel >= MergeRangesLevel {
+			life := s.retention.Lifetime(l, meta.LastClockMs)
+			p.TopicPartitions, p.LifetimeMs, p.Compacted = s.partitions, life.Ms, life.Compacted
+		}
+		s.answer.Partitions = append(s.answer.Partitions, p)
 	}
 	return true, err
 }

@@ -58,10 +58,7 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 	})
 	w := &world{t: t, state: s, objects: objectstore.NewMemory(nil), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_800_000_000_000)),
 		written: make([]int64, partitions), problems: map[string][]error{}}
-	require.NoError(t, s.Update(func(tx *store.WriteTx) error {
-		tx.SetFeatureLevel(ops.InlineLevel)
-		return nil
-	}))
+	w.setLevel(ops.InlineLevel)
 	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: int32(partitions)}}})
 	config := DefaultConfig()
 	w.bucket = &bucket{Store: w.objects, gets: map[string]int{}}
@@ -71,6 +68,13 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 	require.NoError(t, config.Validate())
 	w.merger = New(config, w, w.read, w.bucket, func() string { return prefix }, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
 	return w
+}
+
+func (w *world) setLevel(level uint64) {
+	require.NoError(w.t, w.state.Update(func(tx *store.WriteTx) error {
+		tx.SetFeatureLevel(level)
+		return nil
+	}))
 }
 
 func (w *world) read(_ context.Context, fn func(*store.ReadTx) error) error { return w.state.View(fn) }

@@ -36,6 +36,8 @@ type run struct {
 	bytes int64
 	// stays: the rows remain in their objects and only rise a level, so that those behind them can be merged.
 	stays bool
+	life  lifeClass
+	shard int32 // that reads it at the next level
 }
 
 // job is the runs whose rows are in memory at the same time, in the order of partitions and offsets.
@@ -61,7 +63,7 @@ func (c *cycle) addJobs(ctx context.Context, p *pipeline, r ops.FindBatchesToMer
 		for _, f := range page.Files {
 			keys[f.FileID] = f.ObjectKey
 		}
-		for _, one := range s.runs(page.Partitions, r.Level) {
+		for _, one := range s.runs(page.Partitions, r.Level, c.ring) {
 			if !next.hasRoom(&one, m.sizes.window) {
 				err := p.add(next)
 				if late = !s.deadline.IsZero() && m.worker.Clock.Now().After(s.deadline); err != nil || late {
@@ -95,7 +97,7 @@ func (j *job) add(r run, keys map[int64]string) {
 }
 
 // runs groups the listed rows of the partitions.
-func (s *selection) runs(partitions []ops.PartitionToMerge, level int32) (runs []run) {
+func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers ring) (runs []run) {
 	for i := range partitions {
 		p := &partitions[i]
 		if s.wants != nil && !s.wants(p) {
@@ -105,9 +107,14 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32) (runs [
 		for k := range rows {
 			rows[k].BatchToMerge = &p.Batches[k]
 		}
+		life, shard := classOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted}), int32(0)
+		if brokers.ranges > 0 {
+			shard = spanOf(p, int32(len(brokers.nodes))).index
+		}
 		for len(rows) > 0 {
 			r := firstRun(rows)
-			r.log, r.stays, rows = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}, !r.worthCopying(level), rows[len(r.rows):]
+			r.log, r.life, r.shard = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}, life, shard
+			r.stays, rows = spared(p) || !r.worthCopying(level), rows[len(r.rows):]
 			if full := len(rows) > 0 || len(r.rows) == ops.MaxReplaced || r.bytes >= rowBytes; full || !s.fullRuns {
 				runs = append(runs, r)
 			}

@@ -38,7 +38,7 @@ func (c *cycle) mergeUpper(ctx context.Context) (again bool, err error) {
 	shard, shards, ok := c.ring.shard(c.turn())
 	deadline, before := m.worker.Clock.Now().Add(upperBudget), c.swapped
 	for level := int32(1); ok && level <= 2; level++ {
-		r := ops.FindBatchesToMergeRequest{Level: level, Shard: shard, Shards: shards, MaxTimestamp: c.upTo}
+		r := ops.FindBatchesToMergeRequest{Level: level, Shard: shard, Shards: shards, ByPosition: c.ring.ranges > 0, MaxTimestamp: c.upTo}
 		if complete, err := c.mergeLevel(ctx, r, deadline); err != nil || !complete {
 			return true, err
 		}
@@ -68,7 +68,8 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 	if err != nil {
 		return r, nil, err
 	}
-	if depth := summary.sweepDepth(c.merger.sizes.window, r.Shards); r.Level == 1 && depth > 0 {
+	sharing := max(r.Shards/max(c.ring.ranges, 1), 1) // shards that read one window of level 0
+	if depth := summary.sweepDepth(c.merger.sizes.window, sharing); r.Level == 1 && depth > 0 {
 		cut, err := c.findCut(ctx, r, depth)
 		if err != nil || cut > 0 {
 			r.MaxTimestamp, r.MaxBatchesPerPartition = cut, drainRows
@@ -91,7 +92,7 @@ func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 		r.MinCount, r.MaxBatchesPerPartition = drainRows/2, 1
 	}
 	err = c.merger.partitions(ctx, r, func(p *ops.PartitionToMerge) {
-		if size := p.Batches[0].ByteSize; size < largeRow {
+		if size := p.Batches[0].ByteSize; size < largeRow && !spared(p) {
 			s.layer += max(size, min(p.Batches[len(p.Batches)-1].ByteSize, largeRow))
 			s.rows[min(p.Count, drainRows)] += p.Count
 		}
@@ -142,7 +143,7 @@ func (c *cycle) findCut(ctx context.Context, r ops.FindBatchesToMergeRequest, de
 	sampled := 0
 	err := c.merger.pages(ctx, r, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		for _, p := range page.Partitions {
-			if p.Batches[0].ByteSize >= largeRow {
+			if p.Batches[0].ByteSize >= largeRow || spared(&p) {
 				continue
 			}
 			if sampled++; int64(len(p.Batches)) == depth {

@@ -54,6 +54,7 @@ type Merger struct {
 	mu        sync.Mutex // held by a cycle
 	buffer    buffer
 	takeover  takeover
+	stalls    map[span]stall
 	prepared  *prepared
 	upperDone int64 // the last turn in which the upper levels had nothing left
 }
@@ -112,6 +113,10 @@ type cycle struct {
 	ring     ring
 	maxItems int
 
+	span       span // this broker's at level 0
+	owners     ring // of the span
+	partitions int  // that have rows of level 0
+
 	totals  Totals
 	swapped int // runs that the state took
 }
@@ -159,13 +164,19 @@ func (c *cycle) turn() int64 { return c.upTo / c.merger.intervalMs() }
 // share does this broker's part. Level 0 comes first: it removes the most rows, and others wait for it.
 func (c *cycle) share(ctx context.Context) (time.Duration, error) {
 	m := c.merger
-	b, err := c.look(ctx, m.nodeID)
+	b, oldest, err := c.look(ctx, m.nodeID)
 	if err != nil || c.ring.self < 0 {
 		return never, err
 	}
 	wait, err := c.sweep(ctx, &b)
-	if err != nil || m.prepared != nil || m.upperDone == c.turn() {
+	if err != nil || m.prepared != nil {
 		return wait, err
+	}
+	if merged, err := c.rescue(ctx, oldest); err != nil || merged {
+		return 0, err
+	}
+	if m.upperDone == c.turn() {
+		return wait, nil
 	}
 	again, err := c.mergeUpper(ctx)
 	if again {
@@ -175,15 +186,24 @@ func (c *cycle) share(ctx context.Context) (time.Duration, error) {
 	return wait, err
 }
 
-// look finds the backlog of level 0, and the brokers to share with.
-func (c *cycle) look(ctx context.Context, self string) (backlog, error) {
+// look finds the brokers to share with, this one's backlog at level 0, and the oldest unmerged file of each range.
+func (c *cycle) look(ctx context.Context, self string) (b backlog, oldest map[span]int64, err error) {
 	m := c.merger
-	b, err := m.findBacklog(ctx, c.upTo)
+	if oldest, err = c.findOldest(ctx, self); err != nil {
+		return b, nil, err
+	}
+	c.span, c.owners = c.ring.ownSpan()
+	switch first, found := oldest[c.span]; {
+	case !found:
+	case c.span == everything:
+		b, err = m.listFiles(ctx, first, c.upTo, c.maxItems)
+	default:
+		b, err = m.listSpan(ctx, c.span, c.upTo, c.partitions)
+	}
 	if err == nil {
-		c.ring, c.maxItems = newRing(b.nodes, self), b.maxItems
 		m.lag.first.Store(max(m.dueSince(b.files).UnixMilli(), 0))
 	}
-	return b, err
+	return b, oldest, err
 }
 
 // RunOnce merges all that is due now, in all partitions and whoever's turn it is, after a cycle
@@ -197,7 +217,7 @@ func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 		m.dropPrepared(ctx)
 		for before := -1; c.swapped > before; {
 			before = c.swapped
-			b, err := c.look(ctx, "")
+			b, _, err := c.look(ctx, "")
 			if err == nil {
 				_, err = c.sweep(ctx, &b)
 			}

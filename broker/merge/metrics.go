@@ -41,7 +41,7 @@ func (m *metrics) add(t Totals) {
 // lag is since when work has been due, in Unix ms, or 0. Times rather than durations let it grow
 // while a cycle hangs.
 type lag struct {
-	first atomic.Int64 // at level 0, in the whole cluster
+	first atomic.Int64 // at level 0, in this broker's range
 	upper atomic.Int64 // above, in this broker's shard
 }
 

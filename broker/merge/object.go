@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,8 +18,9 @@ type object struct {
 	body    body
 }
 
-// layOut distributes a job that was read over objects, in the order of its runs.
+// layOut distributes a job that was read over objects: each lifetime has its own, in which a shard's rows are adjacent.
 func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
+	slices.SortStableFunc(j.runs, func(a, b run) int { return cmp.Or(cmp.Compare(a.life, b.life), cmp.Compare(a.shard, b.shard)) })
 	var o *object
 	room := func(bytes int64) {
 		if o == nil || len(o.request.Batches) == maxItems || o.request.FileSize+bytes > m.config.MaxObjectBytes {
@@ -27,6 +29,9 @@ func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
 		}
 	}
 	for i := range j.runs {
+		if i > 0 && j.runs[i].life != j.runs[i-1].life {
+			o = nil
+		}
 		for _, r := range j.runs[i].aroundDamage() {
 			if !r.stays {
 				room(r.bytes)

@@ -1,8 +1,12 @@
 package merge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -84,61 +88,90 @@ func (m *Merger) partitions(ctx context.Context, r ops.FindBatchesToMergeRequest
 // backlogFiles bounds how far a cycle looks ahead.
 const backlogFiles = 10_000
 
-// backlog is what waits for its first merge, and who is there to do it.
+// backlogRows does so for a range, together with a least number for each partition.
+const backlogRows = 4 * jobRows
+
+// backlog is what waits for its first merge.
 type backlog struct {
 	files     []sourceFile // from the oldest that has such a row, in the order of their commits
 	truncated bool         // more are old enough
-	nodes     []string
-	maxItems  int
 }
 
-// sourceFile is an object that a broker wrote for its producers.
+// sourceFile is an object that a broker wrote for its producers, or the part of it that lies in a range.
 type sourceFile struct {
 	id, size, rows int64
 	committed      int64 // Unix ms; never before that of the file before it
 }
 
-// findBacklog looks at the files that were committed up to a time.
-func (m *Merger) findBacklog(ctx context.Context, upTo int64) (b backlog, err error) {
-	oldest := int64(0)
-	heads := ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: 1}
-	err = m.pages(ctx, heads, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
-		b.nodes, b.maxItems = page.NodeIDs, int(page.MaxItems)
-		for _, f := range page.Files {
-			if oldest == 0 || f.FileID < oldest {
-				oldest = f.FileID
-			}
+// findOldest learns who shares the work, and returns the oldest file of each range that has a row to merge.
+func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[span]int64, err error) {
+	heads := ops.FindBatchesToMergeRequest{MaxTimestamp: c.upTo, MaxBatchesPerPartition: 1}
+	err = c.merger.pages(ctx, heads, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
+		if oldest == nil {
+			oldest, c.partitions = map[span]int64{}, 0
+			c.ring, c.maxItems = newRing(page.NodeIDs, self, page.Ranges), int(page.MaxItems)
 		}
+		for i := range page.Partitions {
+			p := &page.Partitions[i]
+			s, file := spanOf(p, max(c.ring.ranges, 1)), p.Batches[0].FileID
+			oldest[s] = min(cmp.Or(oldest[s], file), file)
+		}
+		c.partitions += len(page.Partitions)
 		return true, nil
 	})
-	if err != nil || oldest == 0 {
-		return b, err
-	}
-	return b, m.listFiles(ctx, &b, oldest, upTo)
+	return oldest, err
 }
 
-func (m *Merger) listFiles(ctx context.Context, b *backlog, oldest, upTo int64) error {
-	r := ops.ListFilesRequest{After: strconv.FormatInt(oldest-1, 10), Limit: int64(min(b.maxItems, 500)), State: store.FileUploaded.String()}
+// listSpan adds up what each file has in a range. partitions is how many have such rows in all ranges.
+func (m *Merger) listSpan(ctx context.Context, s span, upTo int64, partitions int) (b backlog, err error) {
+	depth := min(max(backlogRows*int(s.of)/max(partitions, 1), 2*sweepFiles), backlogFiles)
+	r := s.narrow(ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: int64(depth)})
+	files, known := map[int64]sourceFile{}, int64(math.MaxInt64) // of later files, not all rows are listed
+	err = m.partitions(ctx, r, func(p *ops.PartitionToMerge) {
+		for i := range p.Batches {
+			row := &p.Batches[i]
+			f := files[row.FileID]
+			files[row.FileID] = sourceFile{row.FileID, min(f.size+min(row.ByteSize, maxFileSize), maxFileSize), f.rows + 1, row.LogAppendTimestamp}
+		}
+		if len(p.Batches) == depth {
+			known, b.truncated = min(known, p.Batches[depth-1].FileID), true
+		}
+	})
+	committed := int64(0)
+	for _, id := range slices.Sorted(maps.Keys(files)) {
+		if f := files[id]; id <= known {
+			committed = max(committed, f.committed)
+			b.files = append(b.files, sourceFile{id, f.size, f.rows, committed})
+		}
+	}
+	return b, err
+}
+
+// maxFileSize keeps sums from overflowing: commit-file accepts any size.
+const maxFileSize = 1 << 40
+
+// listFiles is listSpan of everything, for which the files' own rows are enough.
+func (m *Merger) listFiles(ctx context.Context, oldest, upTo int64, maxItems int) (b backlog, err error) {
+	r := ops.ListFilesRequest{After: strconv.FormatInt(oldest-1, 10), Limit: int64(min(maxItems, 500)), State: store.FileUploaded.String()}
 	prefix, committed := m.prefix(), int64(0)
 	for seen := 0; seen < backlogFiles; seen += int(r.Limit) {
 		page, err := m.planner.ListFiles(ctx, &r, m.readOptions()...)
 		if err != nil {
-			return fmt.Errorf("looking for files to merge: %w", err)
+			return b, fmt.Errorf("looking for files to merge: %w", err)
 		}
 		for i := range page.Files {
 			f := &page.Files[i]
 			if committed = max(committed, f.CommittedAt); committed > upTo {
-				return nil
+				return b, nil
 			}
 			if f.Reason != store.FileReasonMerge.String() && holdsRecords(f.ObjectKey, prefix) {
-				size := min(max(f.Size, 0), 1<<40) // commit-file accepts any size, and sums must not overflow
-				b.files = append(b.files, sourceFile{f.FileID, size, f.BatchCount, committed})
+				b.files = append(b.files, sourceFile{f.FileID, min(max(f.Size, 0), maxFileSize), f.BatchCount, committed})
 			}
 		}
 		if r.After = page.Next; r.After == "" {
-			return nil
+			return b, nil
 		}
 	}
 	b.truncated = true
-	return nil
+	return b, nil
 }

@@ -12,7 +12,7 @@ const (
 	patience = 20 * time.Second
 	// passOverFor is how long nobody waits again for a broker whose slot had to be taken over.
 	passOverFor = time.Minute
-	// maxShards bounds the GETs that sharing adds at the upper levels: one for each shard and window.
+	// maxShards is how many brokers work at the upper levels below ops.MergeRangesLevel.
 	maxShards = 8
 	// shardTurns is after how many intervals a shard moves on to the next broker, so that a broker
 	// that does not merge holds up no partition for long.
@@ -23,16 +23,18 @@ const (
 type ring struct {
 	nodes []string
 	self  int // -1: this broker is not in service
+	// ranges is into how many level 0 is divided. It is 0 while the cluster may have brokers that know no ranges.
+	ranges int32
 }
 
 // alone is the ring of a merger that does everything.
 var alone = ring{nodes: []string{""}}
 
-func newRing(nodes []string, self string) ring {
+func newRing(nodes []string, self string, ranges int32) ring {
 	if self == "" || len(nodes) == 0 {
 		return alone
 	}
-	return ring{nodes, slices.Index(nodes, self)}
+	return ring{nodes, slices.Index(nodes, self), ranges}
 }
 
 // ahead is the brokers that come before this one for a time slot, its owner first. None: the slot is this one's.
@@ -46,7 +48,10 @@ func (r ring) ahead(slot int64) (nodes []string) {
 // shard is this broker's range of partitions in the turn-th interval of the epoch, if it has one.
 func (r ring) shard(turn int64) (shard, shards int32, ok bool) {
 	n := int64(len(r.nodes))
-	shard, shards = int32((int64(r.self)+turn/shardTurns)%n), int32(min(n, maxShards))
+	shard, shards = int32((int64(r.self)+turn/shardTurns)%n), int32(n)
+	if r.ranges == 0 {
+		shards = min(shards, maxShards)
+	}
 	return shard, shards, shard < shards
 }
 

@@ -32,23 +32,28 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T, brokers int) *cluster {
-	c := &cluster{world: newWorld(t, partitions, nil), wake: make([]time.Time, brokers), stopped: map[int]bool{}}
+	c := &cluster{world: newWorld(t, partitions, nil), stopped: map[int]bool{}}
+	for range brokers {
+		c.join("")
+	}
+	return c
+}
+
+// join adds a broker in a zone.
+func (c *cluster) join(zone string) {
 	config := DefaultConfig()
 	config.MinAge, config.MaxObjectBytes = 10*time.Second, config.MaxObjectBytes/scale
 	plane := struct {
 		ControlPlane
 		Planner
 	}{c.world, newStatePlanner(c.world, c.read)}
-	for i := range brokers {
-		node := fmt.Sprint("node-", i)
-		b := c.do(&ops.RegisterNodeBrokerRequest{NodeID: node, IncarnationID: node}).(*ops.RegisterNodeBrokerResponse)
-		c.do(&ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
-		m := NewShared(config, plane, node, c.bucket, func() string { return prefix }, worker.Deps{Clock: c.clock})
-		m.sizes = sizes{window: defaultSizes.window / scale, buffer: defaultSizes.buffer / scale}
-		t.Cleanup(m.buffer.release)
-		c.mergers, c.ids = append(c.mergers, m), append(c.ids, b.BrokerID)
-	}
-	return c
+	node := fmt.Sprint("node-", len(c.mergers))
+	b := c.do(&ops.RegisterNodeBrokerRequest{NodeID: node, IncarnationID: node, Rack: zone}).(*ops.RegisterNodeBrokerResponse)
+	c.do(&ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
+	m := NewShared(config, plane, node, c.bucket, func() string { return prefix }, worker.Deps{Clock: c.clock})
+	m.sizes = sizes{window: defaultSizes.window / scale, buffer: defaultSizes.buffer / scale}
+	c.t.Cleanup(m.buffer.release)
+	c.mergers, c.ids, c.wake = append(c.mergers, m), append(c.ids, b.BrokerID), append(c.wake, time.Time{})
 }
 
 // load commits the nth object.

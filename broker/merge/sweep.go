@@ -17,6 +17,7 @@ const (
 
 // prepared is a time slot whose objects are written, and whose swaps wait for the slots before it.
 type prepared struct {
+	span      span
 	firstFile int64
 	objects   []*object
 }
@@ -24,12 +25,15 @@ type prepared struct {
 // sweep does this broker's part at level 0. It returns how soon to look again, or never.
 func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	m := c.merger
+	if m.prepared != nil && m.prepared.span != c.span { // brokers have come or gone, and others may have its rows
+		m.dropPrepared(ctx)
+	}
 	if m.prepared != nil && (len(b.files) == 0 || b.files[0].id >= m.prepared.firstFile) {
 		objects := m.prepared.objects
 		m.prepared = nil
 		return 0, c.swapAll(ctx, objects)
 	}
-	if len(c.ring.nodes) == 1 {
+	if len(c.owners.nodes) == 1 {
 		return c.sweepAlone(ctx, b)
 	}
 	slots := m.bySlot(b.files, c.upTo)
@@ -40,9 +44,9 @@ func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	if len(later) == 0 && m.prepared == nil && !b.truncated && !m.worthSweep(first) || len(first) == 0 {
 		return never, nil
 	}
-	ahead := c.ring.ahead(m.slotOf(first[0]))
+	ahead := c.owners.ahead(m.slotOf(first[0]))
 	if m.takeover.due(m.worker.Clock.Now(), first[0].id, ahead, patience+c.pace(m.sizes.window)) {
-		return c.sweepNow(ctx, first)
+		return c.sweepNow(ctx, c.span, first)
 	}
 	if len(later) == 0 && m.prepared == nil {
 		return patience, nil
@@ -58,17 +62,17 @@ func (c *cycle) sweepAlone(ctx context.Context, b *backlog) (time.Duration, erro
 	if next := c.merger.prepared; next != nil { // the other brokers have left since
 		files = files[:sortedBefore(files, next.firstFile)]
 	}
-	wait, err := c.sweepNow(ctx, files)
+	wait, err := c.sweepNow(ctx, c.span, files)
 	if !b.truncated && len(files) == len(b.files) {
 		wait = never // what has come of age meanwhile fills no window yet
 	}
 	return wait, err
 }
 
-// sweepNow merges the oldest files.
-func (c *cycle) sweepNow(ctx context.Context, files []sourceFile) (time.Duration, error) {
+// sweepNow merges the oldest files of a range.
+func (c *cycle) sweepNow(ctx context.Context, s span, files []sourceFile) (time.Duration, error) {
 	p := c.newPipeline(ctx, false)
-	_, err := p.finish(c.addWindows(ctx, p, files))
+	_, err := p.finish(c.addWindows(ctx, p, s, files))
 	if c.swapped == 0 { // all was refused: asking again at once would only repeat that
 		return c.merger.slot(), err
 	}
@@ -79,24 +83,24 @@ func (c *cycle) sweepNow(ctx context.Context, files []sourceFile) (time.Duration
 func (c *cycle) prepare(ctx context.Context, slots [][]sourceFile) error {
 	m := c.merger
 	own := slices.IndexFunc(slots, func(files []sourceFile) bool {
-		return m.heavy(files) && len(c.ring.ahead(m.slotOf(files[0]))) == 0
+		return m.heavy(files) && len(c.owners.ahead(m.slotOf(files[0]))) == 0
 	})
 	if m.prepared != nil || own < 0 {
 		return nil
 	}
 	p := c.newPipeline(ctx, true)
-	objects, err := p.finish(c.addWindows(ctx, p, slots[own]))
+	objects, err := p.finish(c.addWindows(ctx, p, c.span, slots[own]))
 	if err == nil {
-		m.prepared = &prepared{slots[own][0].id, objects}
+		m.prepared = &prepared{c.span, slots[own][0].id, objects}
 	}
 	return err
 }
 
-// addWindows adds all rows of level 0 that lie in the files.
-func (c *cycle) addWindows(ctx context.Context, p *pipeline, files []sourceFile) error {
+// addWindows adds all rows of level 0 that lie in the range and in the files.
+func (c *cycle) addWindows(ctx context.Context, p *pipeline, s span, files []sourceFile) error {
 	for len(files) > 0 {
 		n := c.merger.nextWindow(files)
-		r := ops.FindBatchesToMergeRequest{AfterFileID: files[0].id - 1, MaxFileID: files[n-1].id}
+		r := s.narrow(ops.FindBatchesToMergeRequest{AfterFileID: files[0].id - 1, MaxFileID: files[n-1].id})
 		if _, err := c.addJobs(ctx, p, r, selection{}); err != nil {
 			return err
 		}

@@ -92,6 +92,7 @@ type Client struct {
 	http       *http.Client
 	route      *router
 	pin        *pin          // nil but for a Remote
+	rack       string        // of a Remote
 	gatherings []gathering   // by endpoint
 	silence    time.Duration // tests lengthen it
 	// doubled calls ask more than one node at this moment.

@@ -64,6 +64,7 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	mediaType := protocol.MediaTypes[c.config.Format]
 	req.Header["Content-Type"], req.Header["Accept"] = []string{mediaType}, []string{mediaType}
 	c.addCredentials(req)
+	c.acceptCompressed(req, cl)
 	if c.pin.mark(req); cl.verb.write {
 		c.pin.stamp(req, endpoint)
 	}
@@ -98,7 +99,7 @@ func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 	if int64(body.Len()) > c.config.MaxAnswerBytes {
 		return nil, fmt.Errorf("response exceeds %d bytes", c.config.MaxAnswerBytes)
 	}
-	return body.Bytes(), nil
+	return decompressResponse(resp, body.Bytes())
 }
 
 // answer is what a node's answer says. An answer that is not a node's, such as a

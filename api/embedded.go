@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/sessions"
@@ -100,6 +101,7 @@ type Embedded struct {
 	rack       string
 	cluster    atomic.Pointer[string] // its id, once there is one
 	strangers  fedStrangers
+	compressor compression.Compressor // of responses
 }
 
 // Moved returns a channel that is closed once stale reads of this node may see something new.

@@ -19,13 +19,16 @@ type wireCall struct {
 	in, out wire.Format
 	read    raftnode.ReadOptions
 	body    []byte
+	// acceptsCompressed is set by a node that forwards the call.
+	acceptsCompressed bool
 }
 
 // wireAnswer is an answer in bytes: of the response, or of the error object.
 type wireAnswer struct {
-	code ops.Code // empty when the call was carried out
-	info Info
-	body []byte
+	code       ops.Code // empty when the call was carried out
+	info       Info
+	body       []byte
+	compressed bool // the body
 	// moved: see there.
 	moved bool
 }

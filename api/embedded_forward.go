@@ -55,6 +55,9 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireAnswer, error)
 			return wireAnswer{}, e.unsure(err)
 		}
 	}
+	if c.op.name == findBatchesName && e.node.FeatureLevel() >= ops.InlineCompressionLevel {
+		version = forwardAcceptsCompressed
+	}
 	const roomForHead = 128
 	call := appendCall(make([]byte, 0, roomForHead+len(c.body)), version, c)
 	a, err := e.forwardOnce(ctx, call)
@@ -101,6 +104,9 @@ func (e *Embedded) answerForwarded(ctx context.Context, frame []byte) []byte {
 	a := e.carry(ctx, &c, nil)
 	if a.moved {
 		return nil
+	}
+	if c.acceptsCompressed {
+		e.compress(&a)
 	}
 	return appendAnswer(a)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -16,6 +17,7 @@ import (
 //
 // From ops.AccessLevel on the call has version 2, and the caller between operation and body. A call of version 1 is
 // anonymous: a node that is behind, and knows nothing of users yet, cannot lend its own rights to a client.
+// Version 3, from ops.InlineCompressionLevel on, is version 2 that accepts an answer of version 2, whose body is compressed.
 //
 // The answer, from its end, so that the body is encoded in place:
 //
@@ -23,10 +25,12 @@ import (
 //
 // Only what must be linearizable is forwarded, so there are no read options.
 const (
-	forwardVersion     = 1
-	forwardWithCaller  = 2
-	forwardCallHead    = 4
-	forwardAnswerTrail = 18
+	forwardVersion           = 1
+	forwardWithCaller        = 2
+	forwardAcceptsCompressed = 3
+	forwardCompressedAnswer  = 2
+	forwardCallHead          = 4
+	forwardAnswerTrail       = 18
 )
 
 var errForwardFrame = errors.New("forwarded frame is truncated or has an unsupported version")
@@ -34,7 +38,7 @@ var errForwardFrame = errors.New("forwarded frame is truncated or has an unsuppo
 func appendCall(dst []byte, version byte, c *wireCall) []byte {
 	dst = append(dst, version, byte(c.in), byte(c.out), byte(len(c.op.name)))
 	dst = append(dst, c.op.name...)
-	if version == forwardWithCaller {
+	if version >= forwardWithCaller {
 		dst = appendCaller(dst, c.by)
 	}
 	return append(dst, c.body...)
@@ -42,7 +46,8 @@ func appendCall(dst []byte, version byte, c *wireCall) []byte {
 
 // parseCall reads a call; op is its operation, which this release may not know.
 func parseCall(frame []byte) (op string, c wireCall, err error) {
-	if len(frame) < forwardCallHead || frame[0] != forwardVersion && frame[0] != forwardWithCaller || len(frame) < forwardCallHead+int(frame[3]) {
+	if len(frame) < forwardCallHead || frame[0] < forwardVersion || frame[0] > forwardAcceptsCompressed ||
+		len(frame) < forwardCallHead+int(frame[3]) {
 		return "", c, errForwardFrame
 	}
 	c.in, c.out = wire.Format(frame[1]), wire.Format(frame[2])
@@ -51,7 +56,8 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 	}
 	name := frame[forwardCallHead:][:frame[3]]
 	c.by, c.body = &access.Identity{Port: access.PortHTTP}, frame[forwardCallHead+len(name):]
-	if frame[0] == forwardWithCaller {
+	c.acceptsCompressed = frame[0] == forwardAcceptsCompressed
+	if frame[0] >= forwardWithCaller {
 		c.body, err = parseCaller(c.body, c.by)
 	}
 	return string(name), c, err
@@ -93,12 +99,15 @@ func appendAnswer(a wireAnswer) []byte {
 	dst := append(a.body, a.code...)
 	dst = binary.BigEndian.AppendUint64(dst, a.info.Index)
 	dst = binary.BigEndian.AppendUint64(dst, a.info.AppliedIndex)
+	if a.compressed {
+		return append(dst, byte(len(a.code)), forwardCompressedAnswer)
+	}
 	return append(dst, byte(len(a.code)), forwardVersion)
 }
 
 func parseAnswer(frame []byte) (a wireAnswer, err error) {
 	rest := len(frame) - forwardAnswerTrail
-	if rest < 0 || frame[len(frame)-1] != forwardVersion {
+	if rest < 0 || frame[len(frame)-1] != forwardVersion && frame[len(frame)-1] != forwardCompressedAnswer {
 		return a, errForwardFrame
 	}
 	trail := frame[rest:]
@@ -108,5 +117,8 @@ func parseAnswer(frame []byte) (a wireAnswer, err error) {
 	}
 	a.body, a.code = frame[:rest], ops.Code(frame[rest:len(frame)-forwardAnswerTrail])
 	a.info.Index, a.info.AppliedIndex = binary.BigEndian.Uint64(trail), binary.BigEndian.Uint64(trail[8:])
-	return a, nil
+	if frame[len(frame)-1] == forwardCompressedAnswer {
+		a.body, err = compression.DecompressFrame(a.body)
+	}
+	return a, err
 }

@@ -47,6 +47,40 @@ func TestFollowersForward(t *testing.T) {
 	require.EqualValues(t, 2, testutil.ToFloat64(follower.embedded.metrics.sent), "a stale read stays here")
 }
 
+// forwardCounter counts the bytes of the responses to forwarded calls.
+type forwardCounter struct {
+	Node
+	level    uint64
+	received int
+}
+
+func (n *forwardCounter) FeatureLevel() uint64 { return n.level }
+
+func (n *forwardCounter) Forward(ctx context.Context, call []byte) ([]byte, error) {
+	frame, err := n.Node.Forward(ctx, call)
+	n.received = len(frame)
+	return frame, err
+}
+
+func TestForwardedInlineRecordsAreCompressed(t *testing.T) {
+	t.Parallel()
+	follower := three(t, func(c *raftnode.Config) { c.Settings.InlineBytes = ops.DefaultInlineBytes })[1]
+	_, err := follower.embedded.CreateTopics(t.Context(), newTopic(1))
+	require.NoError(t, err)
+	content := strings.Repeat("record", 10_000)
+	_, err = follower.embedded.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "a", FileSize: int64(len(content)), Bytes: ops.Bytes(content),
+		Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, 0, 1).At(0, int64(len(content)))}})
+	require.NoError(t, err)
+	for _, level := range []uint64{ops.InlineCompressionLevel - 1, ops.InlineCompressionLevel} {
+		counter := &forwardCounter{Node: follower.node, level: level}
+		found, err := NewEmbedded(counter, EmbeddedConfig{}).FindBatches(t.Context(),
+			&ops.FindBatchesRequest{Inline: true, Requests: []ops.FindBatches{{TopicID: testTopic}}})
+		require.NoError(t, err)
+		require.Equal(t, ops.Content(content), found.Responses[0].Batches[0].Bytes)
+		require.Equal(t, level == ops.InlineCompressionLevel, counter.received < len(content)/10, counter.received)
+	}
+}
+
 func TestFollowersForwardRefusals(t *testing.T) {
 	t.Parallel()
 	follower := three(t, nil)[1]
@@ -173,12 +207,12 @@ func TestForwardedCallOfAnotherRelease(t *testing.T) {
 	a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
 	require.NoError(t, err)
 	require.Equal(t, ops.UnsupportedFeatureLevel, a.code)
-	frame[0]++
+	frame[0] = forwardAcceptsCompressed + 1
 	a, err = parseAnswer(e.answerForwarded(t.Context(), frame))
 	require.NoError(t, err)
 	require.Equal(t, ops.UnsupportedFeatureLevel, a.code)
 	frame = appendAnswer(a)
-	frame[len(frame)-1]++
+	frame[len(frame)-1] = forwardCompressedAnswer + 1
 	_, err = parseAnswer(frame)
 	require.ErrorIs(t, err, errForwardFrame)
 }

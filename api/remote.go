@@ -72,6 +72,7 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	own.Format, own.RetryFor = wire.MsgpackRaw, min(own.RetryFor, remoteRetryFor)
 	r := &Remote{client: clientOver(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
 	r.Operations, r.client.pin = Operations{r}, &pin{clocks: map[int]nodeClock{}}
+	r.client.rack = config.Rack
 	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer})
 	r.facts.Store(&feedFacts{Settings: ops.DefaultSettings()})
 	r.logs.init()

@@ -53,6 +53,7 @@ func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation
 		w.Header().Set(protocol.HeaderClock, s.clock.now())
 	}
 	challenge(w, r, a.code)
+	s.compressResponse(w, r, &c, &a)
 	send(w, c.out, a)
 }
 
@@ -146,7 +147,7 @@ func send(w http.ResponseWriter, f wire.Format, a wireAnswer) {
 		h.Set("Retry-After", retryAfter)
 	}
 	end := "" // JSON is also read in terminals
-	if f == wire.JSON {
+	if f == wire.JSON && !a.compressed {
 		end = "\n"
 	}
 	h.Set("Content-Type", protocol.MediaTypes[f])

@@ -147,6 +147,7 @@ func tailCosts(t *testing.T, consumers int) (calls int, bytes int64) {
 	}
 	batch := batchtest.Of(1, func(b *kmsg.RecordBatch) {
 		r := kmsg.Record{Value: make([]byte, recordBytes)}
+		rand.NewChaCha8([32]byte{}).Read(r.Value) // or they would be compressed
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		b.Records = r.AppendTo(nil)
 	})

@@ -17,6 +17,7 @@ type CommitFileRequest struct {
 	FileSize         int64         `json:"file_size" doc:"Size of the object in bytes."`
 	Batches          []CommitBatch `json:"batches" doc:"Record batches, in the order in which offsets are assigned."`
 	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"Inline content, instead of an object: held in the state until it is flushed to object storage. Requires feature level 6."`
+	Compression      string        `json:"compression,omitzero" default:"" doc:"zstd if bytes is compressed; file_size, at most 16 MiB, and the batches then describe the content before compression. Requires feature level 8."`
 }
 
 // CommitBatch is one record batch of an object, made by PlainBatch. BaseOffset and
@@ -79,7 +80,7 @@ func (r *CommitFileRequest) Begin(s Settings) Steps {
 	if !r.inline() { // the entry is one that earlier releases read
 		c.request.Bytes, c.inlineBytes = nil, 0
 	}
-	if len(r.Bytes) > smallCommitBytes {
+	if r.inline() && r.FileSize > smallCommitBytes {
 		c.inlineBytes -= c.inlineBytes / reservedPart
 	}
 	return &commitSteps{command: c}
@@ -90,7 +91,8 @@ func (r *CommitFileRequest) knownAt(tx *store.ReadTx) error {
 	if err := needsLevel(tx, InlineLevel, "bytes", r.inline()); err != nil {
 		return err
 	}
-	return cmp.Or(r.batchNeeds(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
+	return cmp.Or(needsLevel(tx, InlineCompressionLevel, "compression", r.Compression != ""),
+		r.batchNeeds(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
 		r.batchNeeds(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }),
 		r.batchNeeds(tx, TransactionNumberLevel, "checks_number", func(b CommitBatch) bool { return b.ChecksNumber || b.TransactionNumber != 0 }))
 }
@@ -119,14 +121,26 @@ func (s *commitSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		return nil, err
 	}
 	result, err := s.command.settled(tx, nowMs)
-	if err != nil || result == nil {
-		return &s.command, err
+	if err != nil {
+		return nil, err
+	}
+	if result == nil {
+		return s.unlessDamaged()
 	}
 	if refused, ok := result.(*Error); ok {
 		return nil, refused
 	}
 	s.Took(result)
 	return nil, nil
+}
+
+// unlessDamaged keeps bytes that do not decompress out of the log, where the decoders of all later releases would have to
+// agree on them.
+func (s *commitSteps) unlessDamaged() (Command, error) {
+	if _, refusal := s.command.request.content(); refusal != nil {
+		return nil, refusal
+	}
+	return &s.command, nil
 }
 
 func (s *commitSteps) Took(result any) bool {
@@ -159,6 +173,10 @@ func (c *commitFile) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	if result, err := c.settled(&tx.ReadTx, nowMs); err != nil || result != nil {
 		return result, err
 	}
+	content, refusal := c.request.content()
+	if refusal != nil {
+		return refusal, nil
+	}
 	p := newCommitPlan(c, nowMs)
 	defer p.release()
 	answer := &CommitFileResponse{Batches: make([]CommittedBatch, len(c.request.Batches))}
@@ -167,5 +185,5 @@ func (c *commitFile) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			return nil, err
 		}
 	}
-	return answer, p.write(tx)
+	return answer, p.write(tx, content)
 }

@@ -3,6 +3,7 @@ package ops
 import (
 	"fmt"
 
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -47,10 +48,14 @@ func (r *CommitFileRequest) inline() bool { return len(r.Bytes) > 0 }
 
 // validateBytes refuses batches that could not be read from the bytes, or would be larger when gathered.
 func (r *CommitFileRequest) validateBytes() error {
-	if !r.inline() {
+	switch compressed := r.Compression != ""; {
+	case compressed && (r.Compression != compression.Name || !r.inline()):
+		return invalid("compression", "must be %s, and requires bytes", compression.Name)
+	case !r.inline():
 		return nil
-	}
-	if r.FileSize != int64(len(r.Bytes)) {
+	case compressed && (r.FileSize < 1 || r.FileSize > compression.MaxBytes):
+		return invalid("file_size", "must be the size of bytes before compression, from 1 to %d", compression.MaxBytes)
+	case !compressed && r.FileSize != int64(len(r.Bytes)):
 		return invalid("file_size", "must be %d, the size of bytes", len(r.Bytes))
 	}
 	end := int64(0)
@@ -62,6 +67,18 @@ func (r *CommitFileRequest) validateBytes() error {
 		end = b.ByteOffset + b.ByteSize
 	}
 	return nil
+}
+
+// content is what the state keeps of an inline commit. It is not compressed, so that a batch can be read by itself.
+func (r *CommitFileRequest) content() ([]byte, *Error) {
+	if r.Compression == "" {
+		return r.Bytes, nil
+	}
+	content, err := compression.Decompress(r.Bytes, r.FileSize)
+	if err != nil {
+		return nil, Errorf(InvalidRequest, "bytes: must be zstd that decompresses to file_size (%d) bytes", r.FileSize)
+	}
+	return content, nil
 }
 
 // refusesBytes is the result of a new commit whose bytes the state does not take, else nil.
@@ -103,9 +120,13 @@ func (p *commitPlan) written() (logs []store.LogKey) {
 	return logs
 }
 
-// withoutRecords has zeros in their place.
+// withoutRecords has zeros in their place. They are not compressed, so that the command still assigns its offsets.
 func (c *commitFile) withoutRecords() any {
 	hidden := *c
-	hidden.request.Bytes, hidden.logged = make(Bytes, len(c.request.Bytes)), nil
+	size := len(c.request.Bytes)
+	if content, refusal := c.request.content(); refusal == nil {
+		size, hidden.request.Compression = len(content), ""
+	}
+	hidden.request.Bytes, hidden.logged = make(Bytes, size), nil
 	return &hidden
 }

@@ -2,11 +2,14 @@ package ops_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -169,4 +172,68 @@ func TestRetentionBySizeKeepsAGatheredBatchUntilAllOfItIsDue(t *testing.T) {
 		n.takes(small(key), startMs)
 	}
 	require.EqualValues(t, 3, start())
+}
+
+func compressedCommit(key string, content []byte) *ops.CommitFileRequest {
+	compressed, _ := new(compression.Compressor).Compress(content)
+	return &ops.CommitFileRequest{ObjectKey: key, FileSize: int64(len(content)), Bytes: compressed, Compression: compression.Name,
+		Batches: []ops.CommitBatch{ops.PlainBatch(smallTopic, 0, 1).At(0, int64(len(content)))}}
+}
+
+func TestCompressedCommitIsLoggedSmallAndReadWhole(t *testing.T) {
+	content := bytes.Repeat([]byte("hello"), 10_000)
+	inlineNode(t, ops.InlineCompressionLevel-1, nil).refusesUnlogged(compressedCommit("a", content), "compression: requires feature level 8")
+	n := inlineNode(t, ops.InlineCompressionLevel, nil)
+	n.settings.InlineBytes = 110_000
+	n.takes(compressedCommit("a", content), startMs)
+	require.Less(t, len(n.log[len(n.log)-1]), 300)
+	require.True(t, n.takes(compressedCommit("a", content), startMs).(*ops.CommitFileResponse).Replayed)
+	found := n.takes(&ops.FindBatchesRequest{Inline: true, Requests: []ops.FindBatches{{TopicID: smallTopic}}}, startMs)
+	require.Equal(t, ops.Content(content), found.(*ops.FindBatchesResponse).Responses[0].Batches[0].Bytes)
+	n.refusesUnlogged(compressedCommit("b", content), "50000 are already stored inline, the limit is 82500")
+
+	e, err := ops.Decode(n.log[len(n.log)-1])
+	require.NoError(t, err)
+	hidden, _ := ops.WithoutSecrets(e.Command)
+	entry, err := ops.Encode(hidden, startMs)
+	require.NoError(t, err)
+	require.True(t, bytes.Contains(entry, make([]byte, len(content))))
+}
+
+func TestDamagedCompressedCommitIsRejected(t *testing.T) {
+	n := inlineNode(t, ops.InlineCompressionLevel, nil)
+	n.settings.InlineBytes = ops.DefaultInlineBytes
+	for _, test := range []struct {
+		says   string
+		damage func(*ops.CommitFileRequest)
+	}{
+		{"compression: must be zstd", func(r *ops.CommitFileRequest) { r.Compression = "gzip" }},
+		{"requires bytes", func(r *ops.CommitFileRequest) { r.Bytes = nil }},
+		{"file_size: must be the size", func(r *ops.CommitFileRequest) { r.FileSize = compression.MaxBytes + 1 }},
+		{"batches[0].byte_offset", func(r *ops.CommitFileRequest) { r.FileSize-- }},
+		{"bytes: must be zstd", func(r *ops.CommitFileRequest) { r.FileSize++ }},
+		{"bytes: must be zstd", func(r *ops.CommitFileRequest) { r.FileSize, r.Batches[0].ByteSize = 10, 10 }},
+		{"bytes: must be zstd", func(r *ops.CommitFileRequest) { r.Bytes[len(r.Bytes)-1]++ }},
+		{"bytes: must be zstd", func(r *ops.CommitFileRequest) { r.Bytes = r.Bytes[:len(r.Bytes)/2] }},
+	} {
+		r := compressedCommit("a", bytes.Repeat(smallBytes, 10))
+		test.damage(r)
+		n.refusesUnlogged(r, test.says)
+	}
+	require.Zero(t, n.takes(small("a"), startMs).(*ops.CommitFileResponse).Batches[0].AssignedBaseOffset, "none left a trace")
+}
+
+func TestEntryWithDamagedBytesIsAResult(t *testing.T) {
+	leader, follower := inlineNode(t, ops.InlineCompressionLevel, nil), inlineNode(t, ops.InlineCompressionLevel, nil)
+	leader.settings.InlineBytes = ops.DefaultInlineBytes
+	r := compressedCommit("a", bytes.Repeat(smallBytes, 10))
+	leader.takes(r, startMs)
+	entry := leader.log[len(leader.log)-1]
+	entry[bytes.Index(entry, r.Bytes)+len(r.Bytes)-1]++
+	binary.BigEndian.PutUint32(entry[1:], crc32.Checksum(entry[5:], crc32.MakeTable(crc32.Castagnoli)))
+	before := follower.meta().Totals
+	results, err := follower.apply(entry)
+	require.NoError(t, err)
+	require.Equal(t, ops.InvalidRequest, results[0].(*ops.Error).Code)
+	require.Equal(t, before, follower.meta().Totals)
 }

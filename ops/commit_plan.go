@@ -283,8 +283,8 @@ func (p *commitPlan) coalesces(part int, b *CommitBatch) bool {
 		b.ByteOffset > row.batch.ByteOffset && b.ByteOffset-row.batch.ByteOffset == row.batch.ByteSize // their sum may not fit
 }
 
-// write carries the plan out.
-func (p *commitPlan) write(tx *store.WriteTx) error {
+// write carries the plan out. content is that of an inline commit.
+func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 	id := tx.NextFileID()
 	for i := range p.rows {
 		row := &p.rows[i]
@@ -309,7 +309,7 @@ func (p *commitPlan) write(tx *store.WriteTx) error {
 	if !req.inline() {
 		return tx.CreateFile(f, p.kept)
 	}
-	tx.CreateInlineFile(f, p.kept, req.Bytes, p.written())
+	tx.CreateInlineFile(f, p.kept, content, p.written())
 	return nil
 }
 

@@ -18,7 +18,7 @@ import (
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
 // compaction; client quotas; defaults for new topics;
 // level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
-// use and lose the offsets of dropped topics, and replication factors.
+// use and lose the offsets of dropped topics, replication factors, and compressed inline bytes.
 const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -103,6 +103,9 @@ const GroupHandoverLevel = 8
 // MergeRangesLevel is the level from which on brokers merge by ranges, and by the lifetimes of partitions. It has no rule
 // for entries: brokers of earlier releases share the work in another way, and all must change at once.
 const MergeRangesLevel = 8
+
+// InlineCompressionLevel is the level from which on the inline bytes of a commit may be compressed.
+const InlineCompressionLevel = 8
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

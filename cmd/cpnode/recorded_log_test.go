@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/ops"
@@ -139,7 +140,7 @@ func proposeTrash(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 	propose(t, nodes, &ops.PurgeDeletedLogsRequest{})
 }
 
-// proposeInline has two of three inline commits gathered into one batch, and forgotten.
+// proposeInline has two inline commits gathered into one batch, and forgotten. Others stay, one of them compressed.
 func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 	id := store.TopicID{0xcc, 15: 1}
 	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "small", NumPartitions: 1}}})
@@ -147,6 +148,9 @@ func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("inline/", i), FileSize: 1200, Bytes: ops.Bytes(strings.Repeat("record", 200)),
 			Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
 	}
+	compressed, _ := new(compression.Compressor).Compress([]byte(strings.Repeat("record", 200)))
+	propose(t, nodes, &ops.CommitFileRequest{ObjectKey: "compressed", FileSize: 1200, Bytes: compressed, Compression: compression.Name,
+		Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
 	first := firstBatch(t, nodes[0], ops.LogRef{TopicID: id})
 	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "gathered", FileSize: 2400, Gathers: true, Batches: []ops.MergeBatch{
 		{TopicID: id, FirstBatchID: first, Replaced: 1, ByteSize: 1200}, {TopicID: id, FirstBatchID: first + 1, Replaced: 1, ByteOffset: 1200, ByteSize: 1200}}})

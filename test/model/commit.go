@@ -8,12 +8,13 @@ import (
 )
 
 type commitRequest struct {
-	ObjectKey string        `json:"object_key"`
-	Format    int64         `json:"format"`
-	Uploader  int32         `json:"uploader_broker_id"`
-	FileSize  int64         `json:"file_size"`
-	Batches   []commitBatch `json:"batches"`
-	Bytes     []byte        `json:"bytes,omitempty"`
+	ObjectKey   string        `json:"object_key"`
+	Format      int64         `json:"format"`
+	Uploader    int32         `json:"uploader_broker_id"`
+	FileSize    int64         `json:"file_size"`
+	Batches     []commitBatch `json:"batches"`
+	Bytes       []byte        `json:"bytes,omitempty"`
+	Compression string        `json:"compression,omitempty"`
 }
 
 // UnmarshalJSON fills in the defaults.
@@ -64,7 +65,7 @@ type commitBatchAnswer struct {
 }
 
 func (m *Model) commitFile(r commitRequest) (any, string) {
-	if !m.wellFormed(r) || len(r.Bytes) > 0 && !r.holdsItsBatches() {
+	if !m.wellFormed(r) || !r.knownCompression() || len(r.Bytes) > 0 && !r.holdsItsBatches() {
 		return nil, invalidRequest
 	}
 	if len(r.Batches) == 0 {
@@ -73,7 +74,7 @@ func (m *Model) commitFile(r commitRequest) (any, string) {
 	if m.cfg.FeatureLevel < groupsLevel && slices.ContainsFunc(r.Batches, func(b commitBatch) bool { return b.Begins }) {
 		return nil, unsupportedLevel
 	}
-	if m.cfg.FeatureLevel < inlineLevel && len(r.Bytes) > 0 {
+	if m.cfg.FeatureLevel < inlineLevel && len(r.Bytes) > 0 || m.cfg.FeatureLevel < inlineCompressionLevel && r.Compression != "" {
 		return nil, unsupportedLevel
 	}
 	if f := m.file(r.ObjectKey); f != nil {
@@ -84,6 +85,9 @@ func (m *Model) commitFile(r commitRequest) (any, string) {
 	}
 	if len(r.Bytes) > 0 && !m.takesBytes(r) {
 		return nil, "INLINE_REFUSED"
+	}
+	if len(r.Bytes) > 0 && int64(len(r.content())) != r.FileSize {
+		return nil, invalidRequest
 	}
 	return m.commitNew(r), ""
 }
@@ -117,7 +121,7 @@ func (m *Model) commitNew(r commitRequest) commitAnswer {
 	m.nextFileID++
 	f := &file{
 		id: m.nextFileID, key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize,
-		committedAt: m.now, markedAt: live, reason: "produce", bytes: r.Bytes,
+		committedAt: m.now, markedAt: live, reason: "produce", bytes: r.content(),
 	}
 	m.files = append(m.files, f)
 	var answer commitAnswer

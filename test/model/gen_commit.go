@@ -27,6 +27,9 @@ func (g *Gen) commitFile(m *Model) any {
 	}
 	if m.cfg.FeatureLevel >= inlineLevel && !g.one(3) {
 		g.addBytes(&r, offset)
+		if m.cfg.FeatureLevel >= inlineCompressionLevel && g.one(2) {
+			g.compress(&r)
+		}
 	}
 	g.spoil(&r)
 	g.commits = append(g.commits, r)

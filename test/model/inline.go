@@ -3,10 +3,37 @@ package model
 import (
 	"cmp"
 	"slices"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // inlineLevel is the feature level that added inline commits.
 const inlineLevel = 6
+
+// inlineCompressionLevel added their compression, for up to maxCompressedFile bytes.
+const inlineCompressionLevel, maxCompressedFile = 8, 16 << 20
+
+// Without options these cannot fail.
+var (
+	zstdEncoder, _ = zstd.NewWriter(nil)
+	zstdDecoder, _ = zstd.NewReader(nil)
+)
+
+func (r commitRequest) knownCompression() bool {
+	return r.Compression == "" || r.Compression == "zstd" && len(r.Bytes) > 0 && r.FileSize > 0 && r.FileSize <= maxCompressedFile
+}
+
+// content is nil for damaged bytes.
+func (r commitRequest) content() []byte {
+	if r.Compression == "" {
+		return r.Bytes
+	}
+	content, err := zstdDecoder.DecodeAll(r.Bytes, nil)
+	if err != nil {
+		return nil
+	}
+	return content
+}
 
 const unsupportedLevel = "UNSUPPORTED_FEATURE_LEVEL"
 
@@ -15,16 +42,16 @@ func (f *file) inline() bool { return len(f.bytes) > 0 }
 func (r commitRequest) holdsItsBatches() bool {
 	end := int64(0)
 	for _, b := range r.Batches {
-		if b.ByteOffset < end || uint64(b.ByteOffset)+uint64(b.ByteSize) > uint64(len(r.Bytes)) {
+		if b.ByteOffset < end || uint64(b.ByteOffset)+uint64(b.ByteSize) > uint64(r.FileSize) {
 			return false
 		}
 		end = b.ByteOffset + b.ByteSize
 	}
-	return r.FileSize == int64(len(r.Bytes))
+	return r.Compression != "" || r.FileSize == int64(len(r.Bytes))
 }
 
 func (m *Model) takesBytes(r commitRequest) bool {
-	held := len(r.Bytes)
+	held := int(r.FileSize)
 	for _, f := range m.files {
 		if f.state() == "inline" {
 			held += int(f.size)
@@ -96,6 +123,17 @@ func (g *Gen) addBytes(r *commitRequest, size int64) {
 	r.Bytes = make([]byte, r.FileSize)
 	for i := range r.Bytes {
 		r.Bytes[i] = byte(g.r.Intn(256))
+	}
+}
+
+// compress compresses the bytes of a commit, and occasionally damages them or their size.
+func (g *Gen) compress(r *commitRequest) {
+	r.Bytes, r.Compression = zstdEncoder.EncodeAll(r.Bytes, nil), "zstd"
+	switch {
+	case g.one(20):
+		r.Bytes[len(r.Bytes)-1]++
+	case g.one(20):
+		r.FileSize++
 	}
 }
 

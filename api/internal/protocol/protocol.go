@@ -35,6 +35,9 @@ const (
 	HeaderClock   = "X-Cpnode-Clock"
 )
 
+// HeaderRack is the zone of a caller, percent-encoded. A node in the same zone does not compress its response.
+const HeaderRack = "X-Cpnode-Rack"
+
 // A watch begins after the index in its query parameter; the header, which a client that comes back sends, wins over it.
 const (
 	ParamFromIndex    = "from_index"

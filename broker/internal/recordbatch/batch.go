@@ -93,6 +93,9 @@ func (b Batch) Count() int32 { return b.int32At(atRecords) }
 // Intact says whether the checksum is right.
 func (b Batch) Intact() bool { return b.checksum() == uint32(b.int32At(atChecksum)) }
 
+// IsCompressed says whether the records have any codec.
+func (b Batch) IsCompressed() bool { return b.attributes()&codecBits != codecNone }
+
 // IsZstd says whether the records are compressed with zstd, which older clients cannot read.
 func (b Batch) IsZstd() bool { return b.attributes()&codecBits == codecZstd }
 

@@ -50,9 +50,10 @@ func newCommitter(w *Writer) *committer {
 
 // file is what a commit is about: an object that is put, or bytes that go with it.
 type file struct {
-	key   string
-	size  int64
-	bytes []byte
+	key         string
+	size        int64 // before compression
+	bytes       []byte
+	compression string // of bytes
 }
 
 // commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
@@ -65,9 +66,11 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		ctx := placed[0].session // all that are wanted have the same
 		response, err := c.send(ctx, c.request(f, placed))
 		if err == nil {
-			c.writer.metrics.inline.Add(float64(len(f.bytes)))
 			if f.bytes == nil {
 				c.writer.noteAnswered(placed)
+			} else {
+				c.writer.metrics.inline.Add(float64(f.size))
+				c.writer.metrics.inlineSent.Add(float64(len(f.bytes)))
 			}
 			c.respond(placed, response)
 			return nil, nil
@@ -108,7 +111,7 @@ func (c *committer) wanted(placed []placedBatch) []placedBatch {
 func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest {
 	uploader, registered := c.writer.config.Self()
 	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: f.size, Bytes: f.bytes,
-		Batches: make([]ops.CommitBatch, len(placed))}
+		Compression: f.compression, Batches: make([]ops.CommitBatch, len(placed))}
 	appendTime := c.appendTime()
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -253,6 +254,36 @@ func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
 			}
 			l.verify(t)
 			require.NotZero(t, l.plane.inline, "seed %d", seed)
+		})
+	}
+}
+
+func TestCommitsAreCompressedWhereThatPays(t *testing.T) {
+	const gzip = 1
+	for name, test := range map[string]struct {
+		level       uint64
+		attributes  int16
+		size        int
+		compression string
+	}{
+		"plain":                      {ops.InlineCompressionLevel, 0, 4096, "zstd"},
+		"tiny":                       {ops.InlineCompressionLevel, 0, 300, ""},
+		"compressed by the producer": {ops.InlineCompressionLevel, gzip, 4096, ""},
+		"a lower level":              {ops.InlineCompressionLevel - 1, 0, 4096, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, sent := newLanes(), (*ops.CommitFileRequest)(nil)
+			l.plane.level, l.plane.meddle = test.level, func(r *ops.CommitFileRequest) error {
+				sent = r
+				return nil
+			}
+			records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = test.attributes }), make([]byte, test.size)...)
+			l.Add(&Sender{}, []*Batch{{Records: records, Deadline: time.Now().Add(time.Hour), Done: func(Result) {}}})
+			l.Close(t.Context())
+			require.Equal(t, test.compression, sent.Compression, name)
+			require.NoError(t, sent.Validate(ops.DefaultLimits()), name)
+			require.EqualValues(t, len(records), testutil.ToFloat64(l.metrics.inline), name)
+			require.EqualValues(t, len(sent.Bytes), testutil.ToFloat64(l.metrics.inlineSent), name)
 		})
 	}
 }

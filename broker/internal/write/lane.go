@@ -3,6 +3,9 @@ package write
 import (
 	"slices"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // laneCount is the small lane and the bulk lane.
@@ -16,7 +19,8 @@ type lane struct {
 	maxBuffers int
 	interval   time.Duration // between two commits, unless a full buffer waits
 
-	next time.Time // of a commit at the earliest; for the goroutine that sends them
+	next       time.Time // of a commit at the earliest; for the goroutine that sends them
+	compressor compression.Compressor
 
 	// These need the writer's mu.
 	buffers []*object     // not sent yet
@@ -84,7 +88,7 @@ func (l *lane) shift() *object {
 // object without leaving the lane, so nothing overtakes it.
 func (w *Writer) writeInline(l *lane, o *object) (written []*object) {
 	body, placed := o.layOut()
-	left, refusal := w.committer.commit(file{key: o.key, size: int64(len(body)), bytes: body}, placed)
+	left, refusal := w.committer.commit(w.inlineFile(l, o, body), placed)
 	if refusal == nil {
 		return []*object{o}
 	}
@@ -96,6 +100,29 @@ func (w *Writer) writeInline(l *lane, o *object) (written []*object) {
 	body, placed = instead.layOut()
 	w.write(instead, body, placed)
 	return append([]*object{o}, along...)
+}
+
+// inlineFile compresses the content of a buffer where that pays. It stays so up to the state of each node.
+func (w *Writer) inlineFile(l *lane, o *object, body []byte) file {
+	f := file{key: o.key, size: int64(len(body)), bytes: body}
+	if !w.inline.hasLevel(ops.InlineCompressionLevel) || o.mostlyCompressed() {
+		return f
+	}
+	if compressed, ok := l.compressor.Compress(body); ok {
+		f.bytes, f.compression = compressed, compression.Name
+	}
+	return f
+}
+
+// mostlyCompressed reports whether producers have compressed over three quarters of the bytes.
+func (o *object) mostlyCompressed() bool {
+	compressed := 0
+	for _, b := range o.batches {
+		if b.Records.IsCompressed() {
+			compressed += len(b.Records)
+		}
+	}
+	return 4*compressed > 3*o.bytes
 }
 
 // replace makes an object of refused batches. It takes along the buffers behind them, which would wait for a put each.

@@ -8,11 +8,11 @@ import (
 )
 
 type metrics struct {
-	produced, notCommitted, hedged prometheus.Counter
-	inline, inlineRefused          prometheus.Counter
-	heldBack                       *prometheus.CounterVec
-	putTime, written               prometheus.Histogram
-	interval                       prometheus.Gauge
+	produced, notCommitted, hedged    prometheus.Counter
+	inline, inlineSent, inlineRefused prometheus.Counter
+	heldBack                          *prometheus.CounterVec
+	putTime, written                  prometheus.Histogram
+	interval                          prometheus.Gauge
 }
 
 // latencies reach from a put into a directory to a producer's time-out.
@@ -37,6 +37,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		interval: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_commit_interval_seconds",
 			Help: "Commit interval of the latest object; above produce.commit.interval.ms while produce.rows.per.second is exceeded."}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
+		inlineSent:    counter("inline_compressed_bytes_total", "Inline records as they were sent to every node: after compression, where that pays."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
 	m.heldBack.WithLabelValues("", "")

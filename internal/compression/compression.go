@@ -1,0 +1,94 @@
+// Package compression compresses inline records with zstd on their way between zones. A [Compressor] decides where that
+// pays. [Decompress] runs below the log: its result depends only on its arguments.
+package compression
+
+import (
+	"errors"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+const (
+	// Name is that of the format, in requests and in HTTP headers.
+	Name = "zstd"
+	// MaxBytes is the largest payload before compression. It decides the results of log entries, so it must never change.
+	MaxBytes = 16 << 20
+
+	// minBytes is about the size of the headers around a payload: a smaller one saves next to nothing.
+	minBytes = 512
+	// Compression pays if it saves one part in minSaving.
+	minSaving = 8
+	// maxWasted bytes are compressed in vain before payloads are skipped. From then on one part in sampled is tried.
+	maxWasted, sampled = 1 << 20, 16
+
+	// windowBytes bounds the memory of an encoder, and maxConcurrency their number.
+	windowBytes, maxConcurrency = 1 << 20, 4
+	// slackBytes after the output let the decoder copy in whole words.
+	slackBytes = 16
+)
+
+// The options are constant, so these cannot fail.
+var (
+	encoder = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes),
+			zstd.WithEncoderConcurrency(min(runtime.GOMAXPROCS(0), maxConcurrency)))
+		return e
+	})
+	decoder = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes),
+			zstd.WithDecoderConcurrency(maxConcurrency))
+		return d
+	})
+)
+
+// ErrDamaged is the only error of decompression. It has no details, which may differ between versions of the library.
+var ErrDamaged = errors.New("not valid zstd of the declared size")
+
+// Compressor compresses one stream of payloads. While they do not shrink it tries only a sample of them. The zero value is
+// ready, and may be used from any goroutine.
+type Compressor struct {
+	wasted atomic.Int64 // bytes that were compressed in vain, less what later payloads have made up for
+}
+
+// Compress returns one zstd frame with its size and a checksum, or false if the payload should be sent as it is.
+func (c *Compressor) Compress(payload []byte) (compressed []byte, ok bool) {
+	size := len(payload)
+	if size < minBytes || size > MaxBytes {
+		return nil, false
+	}
+	if c.wasted.Load() >= maxWasted {
+		c.wasted.Add(-int64(size / (sampled - 1)))
+		return nil, false
+	}
+	compressed = encoder().EncodeAll(payload, make([]byte, 0, size/2))
+	if len(compressed) > size-size/minSaving {
+		c.wasted.Add(int64(size))
+		return nil, false
+	}
+	c.wasted.Store(0)
+	return compressed, true
+}
+
+// Decompress returns exactly size bytes, or ErrDamaged. It stops within one block of that size, whatever the input declares.
+func Decompress(compressed []byte, size int64) ([]byte, error) {
+	if size <= 0 || size > MaxBytes {
+		return nil, ErrDamaged
+	}
+	payload, err := decoder().DecodeAll(compressed, make([]byte, 0, size+slackBytes))
+	if err != nil || int64(len(payload)) != size {
+		return nil, ErrDamaged
+	}
+	return payload, nil
+}
+
+// DecompressFrame is Decompress for a frame that declares its size, as those of a Compressor do.
+func DecompressFrame(frame []byte) ([]byte, error) {
+	var header zstd.Header
+	if header.Decode(frame) != nil {
+		return nil, ErrDamaged
+	}
+	return Decompress(frame, int64(header.FrameContentSize))
+}

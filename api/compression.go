@@ -13,6 +13,9 @@ import (
 // zone. A commit arrives compressed: see ops.CommitFileRequest.Compression.
 const findBatchesName = "find-batches"
 
+// responseCompressors work at a time, which bounds the cores that brokers in other zones can take from a node.
+const responseCompressors = 4
+
 // acceptCompressed is for the requests of a Remote. Nodes of earlier releases ignore both headers.
 func (c *Client) acceptCompressed(req *http.Request, cl *call) {
 	if c.pin == nil || cl.verb.name != findBatchesName {

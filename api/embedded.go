@@ -138,6 +138,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		node: node, id: node.Status().NodeID, rack: config.Rack, limits: config.Limits, logger: config.Logger,
 		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},
 	}
+	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
 	e.guard = access.New(node, access.Config{SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer})
 	e.metrics = newMetrics(config.Registerer, e.memory)
@@ -151,7 +152,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	e.backups = e.metrics.of(protocol.BackupName)
 	e.watches = newWatchMetrics(e.metrics, config.Registerer)
 	e.sessions = sessions.New(node, sessions.Config{Timeout: time.Duration(node.Settings().BrokerSessionMs) * time.Millisecond,
-		Clock: config.Clock, Logger: config.Logger, Registerer: config.Registerer})
+		InlineBudgetBytes: node.Settings().InlineBudgetBytes, Clock: config.Clock, Logger: config.Logger, Registerer: config.Registerer})
 	node.WhileLeading(e.sessions.Run)
 	e.Operations = Operations{e}
 	node.HandleForwarded(e.answerForwarded)

@@ -111,6 +111,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		RowsPerSecond: func() int64 { return b.brokers.Membership().Share(config.RowsPerSecond) },
 		KeyPrefix:     ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
 	})
+	b.brokers.ShareBudget(b.writer)
 	b.topics = cluster.NewTopics(plane)
 	b.running.Go(func() { b.follow(b.ctx) })
 	if quotas, ok := plane.(QuotaPlane); ok {

@@ -11,6 +11,8 @@ type BrokerHeartbeatRequest struct {
 	// HeldBack is text because programs compare these requests, which a slice would forbid.
 	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log. Nodes running a5dc3e1 or older reject this field."`
 	Usage    string `json:"usage,omitzero" default:"" maxlen:"8192" doc:"A JSON object for the web UI: this broker's traffic and its requests to the object store. Nodes running a5dc3e1 or older reject this field."`
+
+	InlineDemand int64 `json:"inline_demand,omitzero" default:"0" min:"0" doc:"Bytes per second that this broker wants of inline.budget.bytes. Nodes below feature level 8 may reject this field."`
 }
 
 // BrokerHeartbeatResponse says how the broker stands; SessionMs is -1 when it failed.
@@ -18,6 +20,8 @@ type BrokerHeartbeatResponse struct {
 	Error     Code  `json:"error"`
 	Fenced    bool  `json:"fenced" doc:"true when the broker must not serve."`
 	SessionMs int64 `json:"session_ms" doc:"Session timeout in milliseconds, after which the broker is fenced."`
+
+	InlineShare int64 `json:"inline_share,omitzero" doc:"Only with inline_demand: the bytes per second that the broker may use; absent = no bound."`
 }
 
 // Validate has nothing to check beyond the fields' bounds.

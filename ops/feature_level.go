@@ -18,7 +18,7 @@ import (
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
 // compaction; client quotas; defaults for new topics;
 // level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
-// use and lose the offsets of dropped topics, replication factors, and compressed inline bytes.
+// use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers.
 const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -106,6 +106,9 @@ const MergeRangesLevel = 8
 
 // InlineCompressionLevel is the level from which on the inline bytes of a commit may be compressed.
 const InlineCompressionLevel = 8
+
+// InlineBudgetLevel is the level from which on brokers share Settings.InlineBudgetBytes through their heartbeats.
+const InlineBudgetLevel = 8
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

@@ -69,6 +69,9 @@ type Settings struct {
 	// InlineBytes bounds what commits may have brought along and nobody has gathered yet. It is 0,
 	// which refuses all, until somebody sets it who runs a merge.Gatherer.
 	InlineBytes int64
+	// InlineBudgetBytes a second are what all brokers together send through the log for producers that are held back; 0 is no
+	// bound. The leader divides them in its responses to heartbeats.
+	InlineBudgetBytes int64
 	// Compaction says whether create-topics marks topics for compaction, and passes begin.
 	Compaction bool
 	// NewTopics is what create-topics copies into a topic that it creates.
@@ -82,6 +85,6 @@ func DefaultSettings() Settings {
 		ReplayRetentionMs: 86_400_000, ForgottenKeyRetentionMs: 600_000, ObjectFenceRetentionMs: 604_800_000,
 		PurgeRows: 250, PruneRows: 250, RetentionRows: 250, DeleteRecordsRows: 250, MergeRows: 250, ExpireRows: 250, ItemRows: 500,
 		BrokerRows: 250, BrokerSessionMs: 9000, EventHistory: store.DefaultEventHistory, UndeleteWindowMs: 86_400_000,
-		Compaction: true,
+		InlineBudgetBytes: 16 << 20, Compaction: true,
 	}
 }

@@ -29,6 +29,8 @@ type Node interface {
 type Config struct {
 	// Timeout is the silence after which a broker is fenced.
 	Timeout time.Duration
+	// InlineBudgetBytes a second are divided among the brokers that ask for them; 0 is no bound.
+	InlineBudgetBytes int64
 	// Clock is what silence is measured by; nil is the real one.
 	Clock clockwork.Clock
 	// Logger takes a line for each broker that is fenced; nil drops them.
@@ -62,6 +64,12 @@ type session struct {
 	mergeLagMs int64
 	heldBack   string
 	usage      string
+	inline     inlineUse
+}
+
+// report takes in what a heartbeat reports.
+func (s *session) report(r *ops.BrokerHeartbeatRequest) {
+	s.mergeLagMs, s.heldBack, s.usage, s.inline = r.MergeLagMs, r.HeldBack, r.Usage, inlineUseOf(r)
 }
 
 // New keeps sessions on node, while Run runs.
@@ -82,17 +90,18 @@ func New(node Node, config Config) *Sessions {
 func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest) (answer *ops.BrokerHeartbeatResponse, index uint64, err error) {
 	if s.hear(r) {
 		s.metrics.memory.Inc()
-		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds()}, 0, nil
+		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}, 0, nil
 	}
 	s.metrics.state.Inc()
-	seen := session{epoch: r.BrokerEpoch, events: s.node.Events(), mergeLagMs: r.MergeLagMs, heldBack: r.HeldBack, usage: r.Usage} // before it is asked: what changes meanwhile counts
+	seen := session{epoch: r.BrokerEpoch, events: s.node.Events()} // before it is asked: what changes meanwhile counts
+	seen.report(r)
 	result, err := s.node.Propose(ctx, r)
 	if err != nil {
 		return nil, 0, err
 	}
 	answer = result.Answer.(*ops.BrokerHeartbeatResponse)
 	if answer.Error == ops.None {
-		answer.SessionMs = s.config.Timeout.Milliseconds()
+		answer.SessionMs, answer.InlineShare = s.config.Timeout.Milliseconds(), s.inlineShare(r)
 		s.remember(r.BrokerID, seen)
 	}
 	return answer, result.Index, nil
@@ -106,7 +115,8 @@ func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
 	if !ok || known.epoch != r.BrokerEpoch {
 		return false
 	}
-	known.heard, known.mergeLagMs, known.heldBack, known.usage = s.config.Clock.Now(), r.MergeLagMs, r.HeldBack, r.Usage
+	known.heard = s.config.Clock.Now()
+	known.report(r)
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }

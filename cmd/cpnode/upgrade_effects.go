@@ -19,7 +19,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 		return "", nil
 	}
 	if level >= ops.RetentionLevel {
-		return droppedOffsetsExpire, nil
+		return droppedOffsetsExpire + budgetIsShared, nil
 	}
 	effects, err := leftToLeaders(ctx, client, level)
 	if err != nil {
@@ -30,7 +30,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 		effects += recordsOnDisks
 	}
 	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction +
-		droppedOffsetsExpire, err
+		droppedOffsetsExpire + budgetIsShared, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -48,7 +48,7 @@ available. They cost nothing until they are used; classic groups stay as they ar
 `
 
 const heldBackUseTheLog = `Producers that their requests in flight hold back, such as Java's with its defaults, will go through the log:
-up to 16 MiB/s for each broker, unless produce.inline.budget.bytes or produce.inline.rate.bytes is set. Those
+up to 16 MiB/s, unless produce.inline.budget.bytes or produce.inline.rate.bytes is set. Those
 records are written to every node's disk and to the archive, and cross zones two or three times: on AWS,
 $0.04 to $0.06 for each GB.
 `
@@ -109,4 +109,8 @@ func hasClassicPrefix(ctx context.Context, client *api.Client, l *ops.LogInfo) (
 
 const droppedOffsetsExpire = `A running group loses its offsets of a topic that no member subscribes to, once they are older than
 offsets.retention.minutes, as in Kafka.
+`
+
+const budgetIsShared = `Producers that are held back will share inline.budget.bytes (16 MiB/s) through the log, however many brokers
+there are. Raise it on the nodes if they send more today.
 `

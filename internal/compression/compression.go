@@ -4,7 +4,6 @@ package compression
 
 import (
 	"errors"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -24,25 +23,16 @@ const (
 	// maxWasted bytes are compressed in vain before payloads are skipped. From then on one part in sampled is tried.
 	maxWasted, sampled = 1 << 20, 16
 
-	// windowBytes bounds the memory of an encoder, and maxConcurrency their number.
-	windowBytes, maxConcurrency = 1 << 20, 4
+	// windowBytes bounds the memory of an encoder.
+	windowBytes = 1 << 20
+	// decoders work at a time.
+	decoders = 4
 	// slackBytes after the output let the decoder copy in whole words.
 	slackBytes = 16
 )
 
-// The options are constant, so these cannot fail.
-var (
-	encoder = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes),
-			zstd.WithEncoderConcurrency(min(runtime.GOMAXPROCS(0), maxConcurrency)))
-		return e
-	})
-	decoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes),
-			zstd.WithDecoderConcurrency(maxConcurrency))
-		return d
-	})
-)
+// The options are constant, so this cannot fail.
+var decoder, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes), zstd.WithDecoderConcurrency(decoders))
 
 // ErrDamaged is the only error of decompression. It has no details, which may differ between versions of the library.
 var ErrDamaged = errors.New("not valid zstd of the declared size")
@@ -50,7 +40,12 @@ var ErrDamaged = errors.New("not valid zstd of the declared size")
 // Compressor compresses one stream of payloads. While they do not shrink it tries only a sample of them. The zero value is
 // ready, and may be used from any goroutine.
 type Compressor struct {
-	wasted atomic.Int64 // bytes that were compressed in vain, less what later payloads have made up for
+	// Concurrency is how many payloads are compressed at a time, with about 3 MiB each; 0 is one.
+	Concurrency int
+
+	start   sync.Once
+	encoder *zstd.Encoder
+	wasted  atomic.Int64 // bytes that were compressed in vain, less what later payloads have made up for
 }
 
 // Compress returns one zstd frame with its size and a checksum, or false if the payload should be sent as it is.
@@ -63,7 +58,8 @@ func (c *Compressor) Compress(payload []byte) (compressed []byte, ok bool) {
 		c.wasted.Add(-int64(size / (sampled - 1)))
 		return nil, false
 	}
-	compressed = encoder().EncodeAll(payload, make([]byte, 0, size/2))
+	c.start.Do(c.newEncoder)
+	compressed = c.encoder.EncodeAll(payload, make([]byte, 0, size/2))
 	if len(compressed) > size-size/minSaving {
 		c.wasted.Add(int64(size))
 		return nil, false
@@ -72,12 +68,17 @@ func (c *Compressor) Compress(payload []byte) (compressed []byte, ok bool) {
 	return compressed, true
 }
 
+func (c *Compressor) newEncoder() {
+	c.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes), // the options are valid
+		zstd.WithEncoderConcurrency(max(c.Concurrency, 1)))
+}
+
 // Decompress returns exactly size bytes, or ErrDamaged. It stops within one block of that size, whatever the input declares.
 func Decompress(compressed []byte, size int64) ([]byte, error) {
 	if size <= 0 || size > MaxBytes {
 		return nil, ErrDamaged
 	}
-	payload, err := decoder().DecodeAll(compressed, make([]byte, 0, size+slackBytes))
+	payload, err := decoder.DecodeAll(compressed, make([]byte, 0, size+slackBytes))
 	if err != nil || int64(len(payload)) != size {
 		return nil, ErrDamaged
 	}

@@ -72,7 +72,7 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 	for {
 		sent := time.Now()
 		asking, cancel := context.WithTimeout(ctx, session)
-		beat := &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch, HeldBack: r.heldBack()}
+		beat := &ops.BrokerHeartbeatRequest{BrokerID: self.ID, BrokerEpoch: self.Epoch, HeldBack: r.heldBack(), InlineDemand: r.demand()}
 		response, err := r.plane.BrokerHeartbeat(asking, beat)
 		cancel()
 		switch {
@@ -85,11 +85,12 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 		default:
 			session = max(time.Duration(response.SessionMs)*time.Millisecond, time.Millisecond)
 			r.extend(self, sent.Add(session))
+			r.setShare(response.InlineShare)
 			if pending != nil && r.addTLSEndpoint(ctx, pending, session/beatsPerSession) {
 				pending = nil
 			}
 		}
-		if sleep.For(ctx, time.Until(sent.Add(session/beatsPerSession))) != nil {
+		if r.awaitHeartbeat(ctx, sent, session/beatsPerSession, beat.InlineDemand) != nil {
 			return
 		}
 	}

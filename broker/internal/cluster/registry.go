@@ -44,6 +44,7 @@ type Registry struct {
 	addr    func() string              // where clients find this broker
 	changed func(self Broker, in bool) // called when it comes into service, and when it is out
 
+	budget      Budget // may be nil
 	incarnation string
 	membership  atomic.Pointer[Membership]
 

@@ -12,7 +12,7 @@ type metrics struct {
 	inline, inlineSent, inlineRefused prometheus.Counter
 	heldBack                          *prometheus.CounterVec
 	putTime, written                  prometheus.Histogram
-	interval                          prometheus.Gauge
+	interval, budget                  prometheus.Gauge
 }
 
 // latencies reach from a put into a directory to a producer's time-out.
@@ -36,6 +36,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 				ops.BucketAdvice + " move it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
 		interval: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_commit_interval_seconds",
 			Help: "Commit interval of the latest object; above produce.commit.interval.ms while produce.rows.per.second is exceeded."}),
+		budget: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_inline_budget_bytes",
+			Help: "Bytes per second that held-back producers may send through this broker: produce.inline.budget.bytes, " +
+				"or its share of inline.budget.bytes if that is less."}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
 		inlineSent:    counter("inline_compressed_bytes_total", "Inline records as they were sent to every node: after compression, where that pays."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),

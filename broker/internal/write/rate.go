@@ -27,6 +27,16 @@ func (r *rate) add(bytes int, now time.Time) {
 	r.high = perSecond > r.limit || r.high && perSecond >= r.limit/2
 }
 
+// peak is the bytes a second of the busiest two seconds.
+func (r *rate) peak(now time.Time) float64 {
+	r.add(0, now)
+	var most int64
+	for second := max(r.second-rateSeconds+2, 1); second <= r.second; second++ {
+		most = max(most, r.bytes[(second-1)%rateSeconds]+r.bytes[second%rateSeconds])
+	}
+	return float64(most) / 2
+}
+
 // remove takes out, and empties, a rate that has counted some of the same bytes since the same beginning.
 func (r *rate) remove(part *rate, now time.Time) {
 	part.began = r.began

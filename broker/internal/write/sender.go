@@ -7,7 +7,8 @@ import "time"
 // through the log, within the broker's budget.
 //
 // On the bucket it shows by stalls: it sends nothing until an object is committed, and then at once, and its last
-// request before the next stall is no smaller than the first. It stays on the log if it proves faster there.
+// request before the next stall is no smaller than the first. A producer that sends a burst and waits for it
+// stalls too, whatever the size of its batches. Either stays on the log if it proves faster there.
 //
 // The zero Sender is ready. It needs the writer's mu.
 type Sender struct {
@@ -17,8 +18,14 @@ type Sender struct {
 	sent, settled uint64
 	round         round
 	small         rate // its part of the broker's
+	inObjects     rate
+
+	width        int // the most batches in one of its requests, since widest
+	widest       time.Time
+	backlogSince time.Time // zero while it keeps up
 
 	heldBack bool
+	bursts   bool    // it is held back by waiting for its bursts
 	onBucket float64 // bytes a second, when it stalled there
 	// owes are the bytes that it has yet to send by due, to prove that it needs the log.
 	owes    int
@@ -26,8 +33,9 @@ type Sender struct {
 	onTrial bool  // it has not proved that once
 	counted int64 // the last second in which the budget has counted it
 
-	notBefore time.Time     // until then it is not taken for held back
-	pause     time.Duration // after the last failed trial
+	largeUntil time.Time     // until then only its bursts count
+	notBefore  time.Time     // until then it is not taken for held back
+	pause      time.Duration // after the last failed trial
 }
 
 // round is the requests between two silences.
@@ -36,16 +44,25 @@ type round struct {
 	stalled                        bool // before it
 	alone                          bool // no earlier request was in flight
 	requests, bytes, largest, last int
+	lastBatches                    int
 }
 
+// keptUp reports whether the producer had sent all it had: its last request was small, or for few of its partitions.
+func (r *round) keptUp(width int) bool { return 2*r.last < r.largest || 2*r.lastBatches < width }
+
 // backlog reports whether the producer had more to send. One request beside others in flight does not tell.
-func (r *round) backlog() bool { return (r.requests > 1 || r.alone) && 2*r.last >= r.largest }
+func (r *round) backlog(width int) bool { return (r.requests > 1 || r.alone) && !r.keptUp(width) }
+
+// isBurst reports whether the producer sent a little, and waited although it could have had more in flight.
+func (r *round) isBurst() bool {
+	return r.alone && r.requests < usualInFlight && r.bytes > 0 && r.bytes <= maxBurst
+}
 
 // request is what a Sender is judged by.
 type request struct {
-	bytes         int  // that could go through the log
-	large         bool // a batch shows that the producer can gather more records than go inline
-	transactional bool
+	bytes, batches int  // that could go through the log
+	large          bool // a batch shows that the producer can gather more records than go inline
+	transactional  bool
 }
 
 const (
@@ -58,40 +75,78 @@ const (
 	leastPause, mostPause = 10 * time.Second, 10 * time.Minute
 	// largeFor is how long one large batch keeps its producer on the bucket.
 	largeFor = time.Minute
+	// usualInFlight is the limit of idempotent producers. One that sends steadily reaches it during every put.
+	usualInFlight = 5
+	// maxBurst is the largest burst that goes through the log. The bucket takes 2 MB/s in such bursts.
+	maxBurst = 512 << 10
+	// With requests for more than wide partitions the bucket takes several MB/s, and soon clears the backlog of a start or of a
+	// slow put. Such a producer is tried only once its backlog has lasted for wideBacklog.
+	wide, wideBacklog = 16, 10 * time.Second
+	// widthLasts is how long a producer is known by its widest request.
+	widthLasts = time.Minute
 	// silence ends a round. It is longer than a producer lingers by default, and shorter than a put.
 	silence = 50 * time.Millisecond
 	// mostDelay is the time for each of five requests in flight on the bucket. If the budget makes one wait longer, the
 	// log is no faster.
 	mostDelay = 70 * time.Millisecond
+	// mostBurstDelay is the same for a producer that waits for each burst.
+	mostBurstDelay = 250 * time.Millisecond
 )
 
 // judge takes a request in, and reports whether it goes through the log as that of a producer which is held back. The
 // sender's next request must wait for the delay.
 func (w *Writer) judge(s *Sender, r request, now time.Time) (heldBack bool, delay time.Duration) {
-	ended := s.advance(r.bytes, now)
+	ended := s.advance(r, now)
 	switch {
-	case r.large:
-		s.heldBack, s.notBefore = false, now.Add(max(largeFor, s.notBefore.Sub(now)))
+	case s.heldBack && r.large && !(s.bursts && r.fitsBurst()):
+		s.heldBack = false
 	case s.heldBack:
 		s.prove(r.bytes, now)
-	case now.Before(s.notBefore) || w.budget.delay(r.bytes, now) > mostDelay/2:
-	case r.transactional && w.inline.rate.high: // it waits for its records before each commit
-		w.holdBack(s, 0, now)
-	case ended.stalled && s.round.stalled && ended.backlog():
-		w.holdBack(s, float64(ended.bytes)/now.Sub(ended.began).Seconds(), now)
+	case !now.Before(s.notBefore) && w.budget.delay(r.bytes, now) <= mostDelay/2:
+		w.consider(s, r, &ended, now)
 	}
-	if s.heldBack && w.budget.delay(r.bytes, now) > mostDelay {
+	if s.heldBack && w.budget.delay(r.bytes, now) > s.mostDelay() {
 		s.giveUp(now)
 	}
 	if !s.heldBack {
 		return false, 0
 	}
-	return true, w.budget.spend(s, r.bytes, now)
+	w.announceDemand()
+	return true, min(w.budget.spend(s, r.bytes, now), mostBurstDelay) // the debt remains, and sends it back to the bucket
+}
+
+func (r request) fitsBurst() bool { return r.bytes > 0 && r.bytes <= maxBurst }
+
+func (s *Sender) mostDelay() time.Duration {
+	if s.bursts {
+		return mostBurstDelay
+	}
+	return mostDelay
+}
+
+// consider holds a producer back if the round that has ended shows that the log may be faster for it.
+func (w *Writer) consider(s *Sender, r request, ended *round, now time.Time) {
+	small := !now.Before(s.largeUntil)
+	if r.transactional && small && w.inline.rate.high { // it waits for its records before each commit
+		w.holdBack(s, 0, now)
+		return
+	}
+	if !ended.stalled || !s.round.stalled {
+		return
+	}
+	bursts := ended.isBurst() && s.round.alone && r.fitsBurst() && !r.transactional
+	backlog := small && ended.backlog(s.width) && (s.width <= wide || now.Sub(s.backlogSince) >= wideBacklog)
+	// One round may have had a slow put. Measured by that alone, a steady producer would need the log for ever.
+	onBucket := max(float64(ended.bytes)/now.Sub(ended.began).Seconds(), s.inObjects.peak(now))
+	if (bursts || backlog) && speedUp*onBucket <= float64(w.budget.perSecond) {
+		w.holdBack(s, onBucket, now)
+		s.bursts = bursts
+	}
 }
 
 // holdBack begins a trial. What the producer has sent so far no longer keeps small writes of others from the log.
 func (w *Writer) holdBack(s *Sender, onBucket float64, now time.Time) {
-	s.heldBack, s.onTrial, s.onBucket = true, true, onBucket
+	s.heldBack, s.onTrial, s.bursts, s.onBucket, s.backlogSince = true, true, false, onBucket, time.Time{}
 	s.owes, s.due = int(speedUp*onBucket*trialTime.Seconds()), now.Add(trialTime)
 	w.inline.rate.remove(&s.small, now)
 }
@@ -103,18 +158,36 @@ func (w *Writer) noteAnswered(placed []placedBatch) {
 	now := time.Now()
 	for _, b := range placed {
 		b.sender.answered, b.sender.settled = now, max(b.sender.settled, b.ticket)
+		b.sender.inObjects.add(len(b.Records), now)
 	}
 }
 
 // advance adds a request to the round. After a silence it begins the next one, and returns the one that has ended.
-func (s *Sender) advance(bytes int, now time.Time) (ended round) {
+func (s *Sender) advance(r request, now time.Time) (ended round) {
 	if gap := now.Sub(s.arrived); gap >= silence {
 		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.answered) < gap/4, alone: s.settled == s.sent}
+		s.noteBacklog(&ended, now)
+	}
+	if r.batches >= s.width || now.Sub(s.widest) >= widthLasts {
+		s.width, s.widest = r.batches, now
+	}
+	if r.large {
+		s.largeUntil = now.Add(largeFor)
 	}
 	s.arrived = now
 	s.round.requests++
-	s.round.bytes, s.round.largest, s.round.last = s.round.bytes+bytes, max(s.round.largest, bytes), bytes
+	s.round.bytes, s.round.largest, s.round.last = s.round.bytes+r.bytes, max(s.round.largest, r.bytes), r.bytes
+	s.round.lastBatches = r.batches
 	return ended
+}
+
+func (s *Sender) noteBacklog(ended *round, now time.Time) {
+	switch {
+	case ended.keptUp(s.width) || ended.requests == 0:
+		s.backlogSince = time.Time{}
+	case s.backlogSince.IsZero():
+		s.backlogSince = now
+	}
 }
 
 func (s *Sender) prove(bytes int, now time.Time) {

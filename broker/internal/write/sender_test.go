@@ -27,11 +27,14 @@ type client struct {
 	linger        time.Duration
 	transactional bool
 	latency       ops.Latency
+	backlog       int // records that are due at the start
+	flushEvery    int // records; it then waits for all of them
 }
 
 var (
 	java    = client{perSecond: 1000, inFlight: 5, batchRecords: 16, partitions: 1, linger: 5 * time.Millisecond}
 	franzGo = client{perSecond: 1000, inFlight: 5, batchRecords: 1000, partitions: 1, linger: 10 * time.Millisecond}
+	flushes = client{perSecond: 10_000, inFlight: 1000, batchRecords: 1000, partitions: 1, linger: 5 * time.Millisecond, flushEvery: 200}
 )
 
 func (c client) with(change func(*client)) client {
@@ -49,7 +52,12 @@ func (l *lanes) produce(ctx context.Context, c client, number int) *outcome {
 		var inFlight atomic.Int64
 		s, began, sentAt, sent := &Sender{}, time.Now(), time.Now(), 0
 		for sleep.For(ctx, time.Millisecond) == nil {
-			due := int(time.Since(began).Seconds()*float64(c.perSecond)) - sent
+			due := int(time.Since(began).Seconds()*float64(c.perSecond)) + c.backlog - sent
+			if c.flushEvery > 0 && (due < c.flushEvery || inFlight.Load() > 0) {
+				continue
+			} else if c.flushEvery > 0 {
+				due, sent = c.flushEvery, sent+due-c.flushEvery // it does not catch up
+			}
 			if due == 0 || inFlight.Load() == int64(c.inFlight) || due < c.batchRecords*c.partitions && time.Since(sentAt) < c.linger {
 				continue
 			}
@@ -128,6 +136,9 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
 		"franz-go":              {franzGo, false, 1000},
 		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
+		"flushes":               {flushes, true, 10_000},
+		"flushes, wide":         {flushes.with(func(c *client) { c.partitions = 100 }), true, 10_000},
+		"flushes large bursts":  {flushes.with(func(c *client) { c.flushEvery = 900 }), false, 0},
 		"bucket":                {java.with(func(c *client) { c.latency = ops.LatencyBucket }), false, 0},
 		"low, large batches":    {franzGo.with(func(c *client) { c.latency, c.perSecond = ops.LatencyLow, 20_000 }), true, 20_000},
 	} {
@@ -160,6 +171,59 @@ func TestRateIsTheBoundWithoutABudgetOrTheLevel(t *testing.T) {
 			require.Empty(t, l.HeldBack())
 		})
 	}
+}
+
+func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {
+	for name, test := range map[string]struct {
+		client client
+		tried  bool
+	}{
+		"100 partitions": {java.with(func(c *client) { c.partitions, c.perSecond, c.backlog = 64, 3300, 30_000 }), false},
+		"33 partitions":  {java.with(func(c *client) { c.partitions, c.perSecond, c.backlog = 33, 1100, 15_000 }), false},
+		"10 partitions":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 500 }), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				l := newBulkLanes(defaultBudget)
+				l.inline.rate.limit = 1
+				l.store.takes = func(put int) time.Duration {
+					if put == 10 || put == 11 { // the second is the hedge
+						return 3 * time.Second
+					}
+					return 150 * time.Millisecond
+				}
+				_, slow := l.steadyState(t, test.client)
+				require.InDelta(t, 1, slow, 0, "the share that waited for a put")
+				require.Equal(t, test.tried, len(l.heldBack.named) > 0)
+			})
+		})
+	}
+}
+
+func TestWideProducerWithALastingBacklogGoesThroughTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkLanes(defaultBudget)
+		ctx, cancel := context.WithCancel(t.Context())
+		l.produce(ctx, java.with(func(c *client) { c.partitions, c.perSecond = 20, 10_000 }), 0)
+		time.Sleep(wideBacklog)
+		require.Empty(t, l.HeldBack())
+		time.Sleep(5 * time.Second)
+		require.NotEmpty(t, l.HeldBack())
+		cancel()
+		time.Sleep(mostDelay)
+		l.Close(t.Context())
+	})
+}
+
+func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
+	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{}, time.Now()
+	w.holdBack(s, 1000, now)
+	s.bursts = true
+	heldBack, _ := w.judge(s, request{bytes: maxBurst, large: true}, now)
+	require.True(t, heldBack)
+	heldBack, _ = w.judge(s, request{bytes: maxBurst + 1, large: true}, now)
+	require.False(t, heldBack)
 }
 
 func TestSmallTransactionsNeverWaitForAPut(t *testing.T) {

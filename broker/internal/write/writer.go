@@ -87,9 +87,10 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
 		inline: newInlineWay(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
-		budget: budget{perSecond: config.InlineBudgetBytes, began: time.Now()}, heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
+		budget: newBudget(config.InlineBudgetBytes), heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
+	m.budget.Set(float64(config.InlineBudgetBytes))
 	w.idle = sync.NewCond(&w.mu)
 	w.committer = newCommitter(w)
 	w.session, w.endSession = context.WithCancel(w.committer.ctx)
@@ -120,8 +121,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now, heldBack := time.Now(), false
+	s.small.began, s.inObjects.began = w.inline.rate.began, w.inline.rate.began
 	r, bytes := w.sumUp(batches)
-	if r.bytes > 0 && w.budget.perSecond > 0 || r.large {
+	if w.budget.own > 0 && (r.bytes > 0 || r.large) {
 		heldBack, delay = w.judge(s, r, now)
 	}
 	for _, b := range batches {
@@ -133,7 +135,6 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		s.sent = w.ticket
 		b.ticket, b.session, b.sender, b.tiny = w.ticket, w.session, s, bytes <= tinyRequest
 		if b.claimsLog = (heldBack || b.Latency == ops.LatencyLow) && w.inline.mayClaim(b); !b.claimsLog && w.inline.isSmall(b) {
-			s.small.began = w.inline.rate.began
 			s.small.add(len(b.Records), now)
 			w.inline.rate.add(len(b.Records), now)
 		}
@@ -151,7 +152,7 @@ func (w *Writer) sumUp(batches []*Batch) (r request, bytes int) {
 		r.large = r.large || !w.inline.isSmall(b) && b.Records.Count() > 1
 		r.transactional = r.transactional || b.TransactionalID != ""
 		if w.inline.mayClaim(b) {
-			r.bytes += len(b.Records)
+			r.bytes, r.batches = r.bytes+len(b.Records), r.batches+1
 		}
 	}
 	return r, bytes

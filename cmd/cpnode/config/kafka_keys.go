@@ -41,7 +41,8 @@ var kafkaKeys = []Key{
 			"writes resume below half this rate."},
 	{"produce.inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineBudgetBytes, 0, gib) },
 		"Bytes per second that this broker stores inline beyond that rate, for producers that are held back by their requests in " +
-			"flight. 0 disables this, and is the default if produce.inline.rate.bytes is set. Requires feature level 7."},
+			"flight, within its share of inline.budget.bytes. 0 disables this, and is the default if produce.inline.rate.bytes is set. " +
+			"Requires feature level 7."},
 	{"max.message.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxMessageBytes, 1024, gib) },
 		"Maximum size of a record batch, as sent (after compression)."},
 	{"message.max.bytes", false, func(c *Config) value { return optional(&c.MessageMaxBytes, bytes(&c.MessageMaxBytes, 1024, gib)) },

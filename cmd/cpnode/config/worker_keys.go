@@ -52,6 +52,9 @@ var workerKeys = []Key{
 	{"inline.max.bytes", false, func(c *Config) value { return bytes(&c.InlineBytes, 0, 16*gib) },
 		"Cluster-wide limit on inline records held in the state until they are flushed to object storage; beyond it, writes " +
 			"go to the object store. 0 disables inline writes."},
+	{"inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Node.Settings.InlineBudgetBytes, 0, gib) },
+		"Bytes per second that all brokers together store inline for producers that are held back; the leader divides them among " +
+			"the busy brokers. 0 leaves produce.inline.budget.bytes as the only limit. Requires feature level 8."},
 	{"inline.gather.bytes", false, func(c *Config) value { return bytes(&c.Gather.Bytes, 1024, 16*mib) },
 		"Inline records are flushed to an object when they reach this size, or half of inline.max.bytes."},
 	{"inline.gather.max.age.ms", false, func(c *Config) value { return millis(&c.Gather.MaxAge, 0, day) },

@@ -1,12 +1,16 @@
 package kafka
 
 import (
+	"bytes"
+	"encoding/json"
 	"math"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -30,6 +34,42 @@ func TestQuickRun(t *testing.T) {
 	saved, err := filepath.Glob(filepath.Join(profiles, "tail-live-*"))
 	require.NoError(t, err)
 	require.Len(t, saved, 2*len(zones))
+}
+
+func TestQuickBill(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: builds cpnode and starts three nodes")
+	}
+	if _, err := exec.LookPath("ss"); err != nil {
+		t.Skip("counting traffic needs ss of iproute2")
+	}
+	report, err := Run(t.Context(), Options{Quick: true, Only: "bill", Objects: t.TempDir()})
+	require.NoError(t, err)
+	require.Contains(t, report.Rows, Row{Work: "the bill of cpnode: 100 partitions", Figure: "bytes of clients that cross zones",
+		Measured: report.Rows[2].Measured, Target: "≤ 1 %"})
+}
+
+func TestBillOfKnownCounts(t *testing.T) {
+	records := recordsIn(100)
+	kafka := billCounts{written: records, logGrowth: 300e6, zoneTraffic: zoneTraffic{clientsAcross: 50e6, brokersAcross: 200e6}}
+	require.InDelta(t, 622+1296, kafka.billAt(10).total(), 1)
+
+	own := billCounts{written: records, counters: counters{produced: 100e6}, phase: phase{took: 10 * time.Second}}
+	own.billed = s3sim.Stats{Puts: 120, PutBytes: 100e6}
+	own.Stats = own.billed
+	require.InDelta(t, 59.6+2.4+155.5, own.billAt(10).total(), 0.1)
+	require.InDelta(t, 155.5, own.billAt(100).requests, 0.1, "the objects are just not full")
+	require.InDelta(t, 1545, own.billAt(1000).requests, 1)
+}
+
+func TestJSONRecordsCompressThreefold(t *testing.T) {
+	encoder, err := zstd.NewWriter(nil)
+	require.NoError(t, err)
+	records := jsonRecords(16)
+	require.True(t, json.Valid(records[0]))
+	batch := bytes.Join(records, nil)
+	require.Len(t, batch, 16<<10)
+	require.InDelta(t, 3, ratio(len(batch), len(encoder.EncodeAll(batch, nil))), 0.1)
 }
 
 func TestVerifier(t *testing.T) {

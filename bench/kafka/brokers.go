@@ -52,8 +52,14 @@ func brokerZones(brokers int) (all []string) {
 
 // growTo starts brokers without disks, all at once, until there are so many.
 func (p *peer) growTo(ctx context.Context, brokers int) error {
-	for _, zone := range brokerZones(brokers)[len(p.brokers):] {
-		b, err := p.cluster.AddBroker("broker-" + zone)
+	return p.addBrokers(ctx, brokerZones(brokers)[len(p.brokers):])
+}
+
+// addBrokers starts a broker without disks in each of these zones, all at once.
+func (p *peer) addBrokers(ctx context.Context, in []string) error {
+	for _, zone := range in {
+		p.brokersAdded++
+		b, err := p.cluster.AddBroker(fmt.Sprint("broker-", zone, p.brokersAdded))
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,32 +14,45 @@ import (
 // consumer reads a stream from its beginning, in the background, and verifies it.
 type consumer struct {
 	stream     *stream
-	partitions int // it reads the first so many
+	partitions []int32 // that it reads, in order
 	close      func()
 	progress   chan struct{} // has a token after a poll
 
 	mu       sync.Mutex
 	received int64
-	ages     latencies // from sending to arrival, since the last takeAges
+	ages     latencies     // from sending to arrival, since the last takeAges
+	last     time.Duration // when the latest records came; 0 after takeAges
+	pause    time.Duration // the longest time between two of those
 	err      error
 }
 
 // consume reads all partitions, and those of other topics, which must stay empty.
 func (s *stream) consume(ctx context.Context, zone string, others ...string) (*consumer, error) {
-	return s.startConsumer(ctx, zone, s.partitions, kgo.ConsumeTopics(append(others, s.topic)...))
+	return s.startConsumer(ctx, zone, firstPartitions(s.partitions), kgo.ConsumeTopics(append(others, s.topic)...))
 }
 
 // consumeSome reads only the first partitions.
 func (s *stream) consumeSome(ctx context.Context, zone string, partitions int) (*consumer, error) {
+	return s.consumeOnly(ctx, zone, firstPartitions(partitions))
+}
+
+func firstPartitions(n int) (all []int32) {
+	for partition := range int32(n) {
+		all = append(all, partition)
+	}
+	return all
+}
+
+func (s *stream) consumeOnly(ctx context.Context, zone string, partitions []int32) (*consumer, error) {
 	offsets := map[int32]kgo.Offset{}
-	for partition := range int32(partitions) {
+	for _, partition := range partitions {
 		offsets[partition] = kgo.NewOffset().AtStart()
 	}
 	return s.startConsumer(ctx, zone, partitions, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: offsets}))
 }
 
-func (s *stream) startConsumer(ctx context.Context, zone string, partitions int, assignment kgo.Opt) (*consumer, error) {
-	client, err := s.peer.client(zone, assignment)
+func (s *stream) startConsumer(ctx context.Context, zone string, partitions []int32, assignment ...kgo.Opt) (*consumer, error) {
+	client, err := s.peer.client(zone, assignment...)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +69,7 @@ func (s *stream) startConsumer(ctx context.Context, zone string, partitions int,
 }
 
 func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
-	v := newVerifier(c.partitions, len(c.stream.producers))
+	v := newVerifier(c.stream.partitions, len(c.stream.producers))
 	for {
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
@@ -63,7 +77,10 @@ func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 		}
 		arrived := now()
 		c.mu.Lock()
-		c.err = cmp.Or(c.err, fetches.Err())
+		if c.last > 0 {
+			c.pause = max(c.pause, arrived-c.last)
+		}
+		c.last, c.err = arrived, cmp.Or(c.err, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			s, err := v.check(r)
 			if c.received, c.ages = c.received+1, append(c.ages, arrived-s.sent); c.err == nil {
@@ -80,8 +97,9 @@ func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 
 // missing counts the records sent to its partitions that it has not received.
 func (c *consumer) missing() (int64, error) {
-	sent, all, some := c.stream.sent, int64(c.stream.partitions), int64(c.partitions)
-	expected := sent/all*some + min(sent%all, some)
+	sent, all := c.stream.sent, int64(c.stream.partitions)
+	inLastRound, _ := slices.BinarySearch(c.partitions, int32(sent%all))
+	expected := sent/all*int64(len(c.partitions)) + int64(inLastRound)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -134,6 +152,12 @@ func (s *stream) verify(ctx context.Context, zone string, partitions int) error 
 func (c *consumer) takeAges() (ages latencies) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ages, c.ages = c.ages, nil
+	ages, c.ages, c.last = c.ages, nil, 0
 	return ages
+}
+
+func (c *consumer) longestPause() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pause
 }

@@ -4,21 +4,18 @@ import (
 	"context"
 	"fmt"
 	"time"
-)
 
-const (
-	// List prices of S3 Standard, in dollars a request. A LIST costs as a PUT, a HEAD as a GET.
-	putPrice, getPrice = 0.005 / 1000, 0.0004 / 1000
-	month              = 30 * 24 * time.Hour
+	"github.com/cpnode/cpnode/api/cost"
 )
 
 // monthlyCost is that of the phase's requests, if they went on.
 func (p phase) monthlyCost() float64 {
-	return (float64(p.billed.Puts+p.billed.Lists)*putPrice + float64(p.billed.Gets+p.billed.Heads)*getPrice) * ratio(month, p.took)
+	seconds := p.took.Seconds()
+	return cost.ListPrices().OfRequests(float64(p.billed.Puts+p.billed.Lists)/seconds, float64(p.billed.Gets+p.billed.Heads)/seconds)
 }
 
-// cost counts requests once merging is under way, which a lower age brings about sooner.
-func cost(ctx context.Context, r *run) error {
+// requestCost counts requests once merging is under way, which a lower age brings about sooner.
+func requestCost(ctx context.Context, r *run) error {
 	const partitions, minAge = 100, "5000"
 	r.describe("a month of requests at S3's list prices: %d partitions written in one zone, read in the two others, and merged", partitions)
 	r.setting("`merge.min.age.ms=" + minAge + "`")

@@ -163,6 +163,9 @@ func (p *peer) watchNodes() {
 
 // withoutLatency speeds up a work's set-up.
 func (p *peer) withoutLatency(setUp func() error) error {
+	if p.bucket == nil {
+		return setUp()
+	}
 	p.bucket.SetLatency(s3sim.Latency{})
 	defer p.bucket.SetLatency(s3sim.S3Latency())
 	return setUp()
@@ -218,7 +221,7 @@ func (p *peer) counters(ctx context.Context) (c counters, _ error) {
 		if err != nil {
 			return c, err
 		}
-		c.produced += metrics["cpnode_kafka_produced_bytes_total"]
+		c.produced += metrics[producedSeries]
 		c.inline += metrics["cpnode_kafka_inline_bytes_total"]
 		if !slices.Contains(p.brokers, n) {
 			c.commits += metrics[`cpnode_requests_total{operation="commit-file",outcome="OK"}`]

@@ -53,7 +53,7 @@ func javaProducer(ctx context.Context, r *run) error {
 		return err
 	}
 	r.atLeast("MB/s against Apache Kafka's", results[0].rate/results[1].rate, 2, " times")
-	r.atLeast("MB for a second of CPU against Apache Kafka's", results[0].efficiency/results[1].efficiency, 6, " times")
+	r.atLeast("MB for a second of CPU against Apache Kafka's", results[0].efficiency/results[1].efficiency, 8, " times")
 	return nil
 }
 

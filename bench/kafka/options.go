@@ -6,6 +6,7 @@
 // --kafka SCRIPT compares with Apache Kafka.
 // SCRIPT runs Apache Kafka. `SCRIPT start DIR PORT 3` takes six ports from PORT on, prints the
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
+// It runs `java` with the broker's properties as the last argument.
 // `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs. `start` takes a broker's heap in MiB from PEER_HEAP,
 // and more lines of its server.properties from PEER_CONF.
 package kafka
@@ -36,6 +37,7 @@ type Options struct {
 	Quick    bool          // small sizes, as a smoke test
 	Duration time.Duration // of a measured phase; 0 is the workload's default
 	Profiles string        // directory for profiles; optional
+	Charts   string        // existing directory for charts; optional
 	Objects  string        // directory for the bucket's objects
 	Keep     bool          // keep the brokers' logs
 	Serve    string        // space-separated extra flags of cpnode serve
@@ -48,6 +50,7 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Only, "only", "", "Kafka `workloads` to run, comma-separated\ndefault: "+workNames(false)+"\nothers: "+workNames(true))
 	flags.DurationVar(&o.Duration, "for", 0, "length of each timed phase, instead of the workload's default")
 	flags.StringVar(&o.Profiles, "profile", "", "`directory` for CPU and heap profiles of each broker in each measured phase")
+	flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
 	flags.StringVar(&o.Serve, "serve", "", "extra `flags` of cpnode serve, space-separated")
@@ -63,10 +66,13 @@ func (o Options) resolve() (options, error) {
 	if o.Duration != 0 && o.Duration < time.Second {
 		return options{}, errors.New("--for must be at least 1s")
 	}
+	if info, err := os.Stat(o.Charts); o.Charts != "" && (err != nil || !info.IsDir()) {
+		return options{}, fmt.Errorf("--charts: %s is not a directory", o.Charts)
+	}
 	works, err := selectWorks(o.Only)
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
-		profiles: o.Profiles, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
+		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
 	}, err
 }
 
@@ -79,6 +85,7 @@ type options struct {
 	quick    bool
 	duration time.Duration // of a measured phase; 0: the work's own
 	profiles string        // directory
+	charts   string        // directory
 	objects  string        // directory
 	keep     bool
 	flags    []string // of cpnode serve
@@ -130,7 +137,7 @@ func (o options) runWorks(ctx context.Context, dir string) (_ *Report, err error
 			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))
 		}
 	}
-	return results.report(), errors.Join(err, ctx.Err())
+	return results.report(), errors.Join(err, ctx.Err(), results.writeCharts(o.charts))
 }
 
 func selectWorks(only string) (selected []work, _ error) {

@@ -24,12 +24,12 @@ const anyZone = ""
 
 // peer is three brokers, of cpnode or of Apache Kafka.
 type peer struct {
-	run                *run
-	name               string
-	dir                string
-	addrs              []string
-	pids               []int
-	topics, partitions int // created so far
+	run                              *run
+	name                             string
+	dir                              string
+	addrs                            []string
+	pids                             []int
+	topics, partitions, brokersAdded int // created so far
 
 	// The remaining fields are nil for Apache Kafka.
 	cluster    *localcluster.Cluster

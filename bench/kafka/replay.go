@@ -39,6 +39,10 @@ func (s *stream) coldReplay(ctx context.Context, by replayer) (measured phase, r
 	if err := s.peer.restart(ctx, noMerging...); err != nil {
 		return measured, 0, err
 	}
+	return s.timeReplay(ctx, by)
+}
+
+func (s *stream) timeReplay(ctx context.Context, by replayer) (measured phase, read int64, err error) {
 	var c *consumer
 	measured, err = s.peer.measure(ctx, by.phase, func() (err error) {
 		if c, err = s.consume(ctx, by.zone); err != nil {
@@ -154,21 +158,40 @@ func (p *peer) mergeAll(ctx context.Context) error {
 	}
 }
 
+// replayOnePartition compares the bucket with Apache Kafka's page cache, from which it reads a second time.
 func replayOnePartition(ctx context.Context, r *run) error {
-	total := size(r, 1000.0, 30)
+	total, by := size(r, 1000.0, 30), replayers[0]
 	r.describe("cold replay of one partition, %s MB", number(total))
-	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
+	var own float64
+	err := r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
 		s, err := p.backlog(ctx, 1, 8, total)
 		if err != nil {
 			return err
 		}
-		by := replayers[0]
 		measured, read, err := s.coldReplay(ctx, by)
 		if err != nil {
 			return err
 		}
-		s.reportReplayRate(measured, read, "consumer "+by.text, 300)
+		own = measured.rate(read)
+		s.reportReplay(measured, read, "consumer "+by.text, number(own)+" MB/s", target{})
 		r.note("bytes read for a byte served", ratio(measured.GetBytes, read*recordBytes), "")
 		return nil
 	}, noMerging...)
+	if err != nil || r.kafka == "" {
+		return err
+	}
+	return r.onKafka(ctx, func(ctx context.Context, p *peer) error {
+		s, err := p.backlog(ctx, 1, 8, total)
+		if err != nil {
+			return err
+		}
+		flushDisks()
+		if _, err := s.replay(ctx, by.zone, replayLimit); err != nil {
+			return err
+		}
+		measured, read, err := s.timeReplay(ctx, by)
+		r.note(p.name+", from its page cache", measured.rate(read), " MB/s")
+		r.atLeast("against Apache Kafka", ratio(own, measured.rate(read)), 1, " times")
+		return err
+	})
 }

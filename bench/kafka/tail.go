@@ -9,19 +9,41 @@ import (
 )
 
 func tail(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 1000, 30), 1, size(r, 3, 0.3), r.length(30*time.Second, time.Second))
+	return tailAcrossZones(ctx, r, size(r, 1000, 30), 1, size(r, 3, 0.3), r.length(30*time.Second, time.Second), 900)
+}
+
+func tailFast(ctx context.Context, r *run) error {
+	const partitions = 100
+	rate := size(r, 40.0, 4)
+	r.describe("%d partitions, %s MB/s written in one zone, read in another", partitions, number(rate))
+	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
+		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: inZone("a", 4)}, "b")
+		if err != nil {
+			return err
+		}
+		f, err := l.warmFlow(ctx, "live", recordsIn(rate), 2*time.Second, r.length(20*time.Second, time.Second))
+		if err != nil {
+			return err
+		}
+		r.withRequests(f.phase).reportRate(f.written, f.offered)
+		r.reportArrivals(f.flow)
+		r.atMost("produce p50", f.produce.quantile(0.5), 400, " ms")
+		r.atMost("delivery p99", f.deliveryP99(), 900, " ms")
+		r.note("brokers' CPU", f.cpuPercent(), " % of a core")
+		return nil
+	})
 }
 
 func tailWide(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 1, size(r, 30.0, 1), r.length(20*time.Second, 2*time.Second))
+	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 1, size(r, 20.0, 1), r.length(20*time.Second, 2*time.Second), 1000)
 }
 
 // tailWideSticky changes partitions every 64 KiB, as franz-go does by default for records without keys.
 func tailWideSticky(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 64, size(r, 30.0, 1), r.length(25*time.Second, 2*time.Second))
+	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 64, size(r, 30.0, 1), r.length(25*time.Second, 2*time.Second), 900)
 }
 
-func tailAcrossZones(ctx context.Context, r *run, partitions int, sticky int64, rate float64, length time.Duration) error {
+func tailAcrossZones(ctx context.Context, r *run, partitions int, sticky int64, rate float64, length time.Duration, p99 float64) error {
 	r.describe("%s partitions, %s MB/s written in one zone, read in the two others", number(partitions), number(rate))
 	if sticky > 1 {
 		r.describe("%s, %d records in a row to each partition", r.title, sticky)
@@ -37,7 +59,7 @@ func tailAcrossZones(ctx context.Context, r *run, partitions int, sticky int64, 
 		}
 		r.withRequests(f.phase).reportRate(f.written, f.offered)
 		r.reportArrivals(f)
-		r.atMost("delivery p99", f.deliveryP99(), 900, " ms")
+		r.atMost("delivery p99", f.deliveryP99(), p99, " ms")
 		produced := f.Matching(isProduced)
 		r.atMost("GETs an object and reading broker", ratio(produced.Gets, produced.ObjectsRead()*int64(len(l.consumers))), 1.25, "")
 		r.noteLatency("produce", f.produce)

@@ -20,11 +20,12 @@ type work struct {
 // works are in the order of the table.
 var works = []work{
 	{name: "tail", measure: tail, limit: 2 * time.Minute},
+	{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
 	{name: "tail-wide", measure: tailWide, limit: 3 * time.Minute},
 	{name: "tail-wide-sticky", measure: tailWideSticky, limit: 3 * time.Minute},
 	{name: "replay", measure: replayUnmerged, limit: 2 * time.Minute},
 	{name: "replay-merged", measure: replayMerged, limit: 4 * time.Minute},
-	{name: "replay-one", measure: replayOnePartition, limit: 2 * time.Minute},
+	{name: "replay-one", measure: replayOnePartition, limit: 6 * time.Minute},
 	{name: "tail-beside-replay", measure: tailBesideReplay, limit: 3 * time.Minute},
 	{name: "idle-consumers", measure: idleConsumers, limit: 2 * time.Minute},
 	{name: "wide-consumer", measure: wideConsumer, limit: 2 * time.Minute},
@@ -35,7 +36,11 @@ var works = []work{
 	{name: "low-latency", measure: lowLatency, limit: 6 * time.Minute, follows: "untuned"},
 	{name: "small-beside-bulk", measure: smallBesideBulk, limit: 3 * time.Minute},
 	{name: "brokers", measure: brokersWithoutDisks, limit: 10 * time.Minute},
-	{name: "cost", measure: cost, limit: 6 * time.Minute},
+	{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
+	{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
+	{name: "rollout", measure: rollout, limit: 3 * time.Minute},
+	{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
+	{name: "cost", measure: requestCost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 4 * time.Minute},
 
 	{name: "small", measure: smallWrites, limit: 6 * time.Minute, extra: true},

@@ -1,0 +1,197 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+const (
+	billRate      = 10.0 // MB/s
+	billRetention = 3 * 24 * time.Hour
+	// replacedFor is how long an object stays after it was merged, and so does a segment of the archive.
+	replacedFor = time.Hour
+	// gp3Price is that of a GB for a month. Kafka's disks are taken to be full, and a node's to have 10 GB.
+	gp3Price, nodeDiskBytes = 0.08, 10e9
+	// fullObjectBytes is where a broker closes an object before its time.
+	fullObjectBytes = 8 << 20
+)
+
+// billCounts is what a system did under a load.
+type billCounts struct {
+	phase
+	counters
+	zoneTraffic
+	written, read int64 // records
+	logGrowth     int64 // bytes, of all replicas
+}
+
+// bill is a month without machines, in dollars.
+type bill struct{ storage, requests, zones float64 }
+
+func (b bill) total() float64 { return b.storage + b.requests + b.zones }
+
+// billAt prices the counts as if so many MB/s had been written. All grows with the bytes, except the objects that brokers
+// write: those follow the clock until they are full.
+func (c billCounts) billAt(rate float64) (b bill) {
+	prices, seconds := cost.ListPrices(), c.took.Seconds()
+	perSecond := func(n int64) float64 { return float64(n) / megabytes(c.written) * rate }
+	b.zones = prices.OfZones(perSecond(c.clientsAcross + c.brokersAcross))
+	if c.produced == 0 { // Apache Kafka
+		b.storage = perSecond(c.logGrowth) * billRetention.Seconds() / cost.Gigabyte * gp3Price
+		return b
+	}
+	kept, replaced := perSecond(int64(c.produced)), perSecond(max(c.billed.PutBytes-int64(c.produced), 0))
+	b.storage = prices.OfStorage(kept*billRetention.Seconds()+replaced*replacedFor.Seconds()) + 3*nodeDiskBytes/cost.Gigabyte*gp3Price
+	rewritten := c.Matching(func(key string) bool { return !isProduced(key) })
+	puts := float64(c.billed.Puts+c.billed.Lists-rewritten.Puts) / seconds
+	growth := max(perSecond(c.PutBytes-rewritten.PutBytes)/fullObjectBytes/puts, 1)
+	gets := float64(c.billed.Gets+c.billed.Heads-rewritten.Gets) / seconds
+	b.requests = prices.OfRequests(puts*growth+perSecond(rewritten.Puts), gets*growth+perSecond(rewritten.Gets))
+	return b
+}
+
+// monthlyBill counts each load on a new cluster of cpnode, and then all on one of Apache Kafka.
+func monthlyBill(ctx context.Context, r *run) error {
+	const minAge = "5000" // so that merging is under way
+	loads := size(r, []billLoad{{100, false}, {100, true}, {3, false}, {3, true}}, []billLoad{{100, false}})
+	r.setting("`client.subnet.zone.map`; `merge.min.age.ms=" + minAge + "`; a Java producer with its defaults and a member of one group " +
+		"in each zone; JSON records; Apache Kafka's consumers set `client.rack`")
+	own, theirs := map[billLoad]billCounts{}, map[billLoad]billCounts{}
+	for _, load := range loads {
+		err := r.onNodes(ctx, inSubnets, func(ctx context.Context, p *peer) (err error) {
+			for _, zone := range zones {
+				err = errors.Join(err, p.relay(ctx, zone))
+			}
+			if err == nil {
+				own[load], err = p.countBill(ctx, load)
+			}
+			return err
+		}, "--merge.min.age.ms", minAge)
+		if err != nil {
+			return err
+		}
+	}
+	if r.kafka == "" {
+		return nil
+	}
+	env, err := r.withRacks()
+	if err != nil {
+		return err
+	}
+	err = r.onKafka(ctx, func(ctx context.Context, p *peer) (err error) {
+		for _, load := range loads {
+			if theirs[load], err = p.countBill(ctx, load); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, env)
+	if err == nil {
+		r.compareBills(loads, own, theirs)
+	}
+	return err
+}
+
+func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts) {
+	drawn := chart{name: "bill", title: "A month of 10 MB/s, kept for three days, without machines", format: "$%s",
+		parts: []string{"storage", "requests", "between zones"}}
+	r.describe("the bill against Apache Kafka's")
+	for _, load := range loads {
+		a, b := own[load], theirs[load]
+		share := func(rate float64) float64 { return a.billAt(rate).total() / b.billAt(rate).total() }
+		switch {
+		case load.lz4:
+			r.note(load.String(), share(billRate), " times")
+		case load.partitions > len(zones):
+			r.atMost(load.String(), share(billRate), 1.0/7, " times")
+			r.atMost(load.String()+", worked out for 100 MB/s", share(10*billRate), 1.0/20, " times")
+		default:
+			r.atMost(load.String(), share(billRate), 0.4, " times")
+			r.atLeast(load.String()+", throughput", min(a.rate(a.written), billRate)/min(b.rate(b.written), billRate), sustainedShare, " times")
+		}
+		for i, counts := range []billCounts{a, b} {
+			of := counts.billAt(billRate)
+			drawn.bars = append(drawn.bars, bar{[]string{"cpnode", "Kafka"}[i] + ", " + load.String(), []float64{of.storage, of.requests, of.zones}})
+		}
+	}
+	r.table.charts = append(r.table.charts, drawn)
+}
+
+// countBill runs a load, and counts once it is steady.
+func (p *peer) countBill(ctx context.Context, load billLoad) (c billCounts, _ error) {
+	topic, topicErr := p.createTopic(ctx, load.partitions, byDefault)
+	admin, clientErr := p.client(anyZone)
+	if err := errors.Join(topicErr, clientErr); err != nil {
+		return c, err
+	}
+	defer admin.Close()
+	var read atomic.Int64
+	group, running := errgroup.WithContext(ctx)
+	running, stop := context.WithCancel(running)
+	group.Go(func() error { return p.runLoad(running, topic.Topic, load, &read) })
+	group.Go(func() error {
+		defer stop()
+		err := localcluster.Eventually(running, "the first record", func() (bool, error) { return read.Load() > 0, nil })
+		if err = errors.Join(err, sleep.For(running, size(p.run, 15*time.Second, 5*time.Second))); err != nil {
+			return err
+		}
+		c, err = p.countSteady(running, admin, topic.Topic, load, &read)
+		return err
+	})
+	if err := group.Wait(); err != nil {
+		return c, err
+	}
+	p.reportBill(load, c)
+	return c, nil
+}
+
+func (p *peer) countSteady(ctx context.Context, admin *kgo.Client, topic string, load billLoad, read *atomic.Int64) (c billCounts, err error) {
+	totals := func(sign int64) error {
+		written, writtenErr := storedRecords(ctx, admin, topic)
+		dirs, dirsErr := kadm.NewClient(admin).DescribeAllLogDirs(ctx, nil)
+		c.written, c.read = c.written+sign*written, c.read+sign*read.Load()
+		dirs.Each(func(dir kadm.DescribedLogDir) { c.logGrowth += sign * dir.Size() })
+		return errors.Join(writtenErr, dirsErr)
+	}
+	c.counters, err = p.count(ctx, func() (err error) {
+		c.phase, err = p.measure(ctx, fmt.Sprint(load.partitions, "-", load.lz4), func() error {
+			beforeErr := totals(-1)
+			c.zoneTraffic, err = p.countTraffic(ctx, p.run.length(20*time.Second, 2*time.Second))
+			return errors.Join(beforeErr, err, totals(1))
+		})
+		return err
+	})
+	return c, err
+}
+
+func (p *peer) reportBill(load billLoad, c billCounts) {
+	r, written := p.run, float64(c.written)*recordBytes
+	r.describe("the bill of %s: %s", p.name, load)
+	if p.cluster != nil {
+		r.withRequests(c.phase)
+	}
+	r.note("written", c.rate(c.written), " MB/s")
+	r.note("read", c.rate(c.read), " MB/s")
+	if across := 100 * ratio(c.clientsAcross, c.clients); p.cluster != nil {
+		r.atMost("bytes of clients that cross zones", across, 1, " %")
+		r.note("bytes through the log", c.logShare(), " %")
+	} else {
+		r.note("bytes of clients that cross zones", across, " %")
+	}
+	r.note("bytes between zones for a byte written", float64(c.clientsAcross+c.brokersAcross)/written, "")
+	b := c.billAt(billRate)
+	r.report("a month at 10 MB/s", fmt.Sprintf("$%s: storage %s, requests %s, zones %s",
+		number(b.total()), number(b.storage), number(b.requests), number(b.zones)), target{})
+	r.report("worked out for 100 MB/s", "$"+number(c.billAt(10*billRate).total()), target{})
+}

@@ -1,0 +1,149 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// billLoad is a producer and a member of one group in each zone. No client.id names a zone.
+type billLoad struct {
+	partitions int
+	lz4        bool
+}
+
+func (l billLoad) String() string {
+	if l.lz4 {
+		return fmt.Sprintf("%d partitions, lz4", l.partitions)
+	}
+	return fmt.Sprintf("%d partitions", l.partitions)
+}
+
+// distinctRecords are too many for a batch to have one twice.
+const distinctRecords = 20_000
+
+// inSubnets has cpnode tell zones by subnets. Its brokers have a name that a hosts file can lead to a relay.
+func inSubnets(p *peer) {
+	for _, n := range p.cluster.Nodes {
+		n.Env[zoneVariable] = n.ID
+		n.Flags = append(n.Flags, "--client.subnet.zone.map", subnetMap(), "--kafka.advertised.addr", byName(n.KafkaAddr))
+	}
+}
+
+func byName(addr string) string { return strings.ReplaceAll(addr, "127.0.0.1", "localhost") }
+
+// rackScript stands in for java, because the script of --kafka gives all brokers the same settings.
+const rackScript = `#!/bin/sh
+for last; do :; done
+case "$*" in *kafka.Kafka*)
+	export ` + zoneVariable + `="$(sed -n 's/^node.id=//p' "$last" | tr 123 abc)"
+	set -- "$@" --override broker.rack="$` + zoneVariable + `" \
+		--override replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
+esac
+exec '%s' "$@"
+`
+
+// withRacks returns the environment that gives each broker of Apache Kafka a zone, and lets it serve consumers there.
+func (r *run) withRacks() (env string, _ error) {
+	java, err := exec.LookPath("java")
+	dir := filepath.Join(r.dir, "path")
+	err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "java"), fmt.Appendf(nil, rackScript, java), 0o700))
+	return "PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH"), err
+}
+
+// zoneClient is in a subnet. With Apache Kafka it also sets client.rack.
+func (p *peer) zoneClient(zone string, options ...kgo.Opt) (*kgo.Client, error) {
+	if options = append(options, kgo.Dialer(dialerIn(zone))); p.cluster == nil {
+		options = append(options, kgo.Rack(zone))
+	}
+	return p.client(anyZone, options...)
+}
+
+// runLoad writes and reads a topic until ctx ends, and counts the records that were read.
+func (p *peer) runLoad(ctx context.Context, topic string, load billLoad, read *atomic.Int64) error {
+	records, perSecond := jsonRecords(distinctRecords), recordsIn(size(p.run, billRate, 3.0))/int64(len(zones))
+	payload := filepath.Join(p.dir, "orders")
+	if err := os.WriteFile(payload, append(bytes.Join(records, []byte("\n")), '\n'), 0o600); err != nil {
+		return err
+	}
+	clients, ctx := errgroup.WithContext(ctx)
+	for _, zone := range zones {
+		clients.Go(func() error { return p.consumeInZone(ctx, zone, topic, read) })
+		clients.Go(func() error {
+			if p.run.kafka == "" {
+				return p.produceInZone(ctx, zone, topic, load, records, perSecond)
+			}
+			return p.javaInZone(ctx, zone, topic, load, payload, perSecond)
+		})
+	}
+	return clients.Wait()
+}
+
+func (p *peer) consumeInZone(ctx context.Context, zone, topic string, read *atomic.Int64) error {
+	c, err := p.zoneClient(zone, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for ctx.Err() == nil {
+		read.Add(int64(c.PollFetches(ctx).NumRecords()))
+	}
+	return nil
+}
+
+func (p *peer) javaInZone(ctx context.Context, zone, topic string, load billLoad, payload string, perSecond int64) error {
+	config, hosts := filepath.Join(p.dir, zone+".config"), filepath.Join(p.dir, zone+".hosts")
+	properties := "bootstrap.servers=" + strings.Join(p.addrs, ",") + "\n"
+	if p.cluster != nil {
+		properties = byName(properties)
+	}
+	if load.lz4 {
+		properties += "compression.type=lz4\n"
+	}
+	err := errors.Join(os.WriteFile(config, []byte(properties), 0o600), os.WriteFile(hosts, fmt.Appendln(nil, hostIn(zone), "localhost"), 0o600))
+	if err != nil {
+		return err
+	}
+	// The quick compiler alone takes less of the cores that the brokers need.
+	env := []string{zoneVariable + "=" + zone, "_JAVA_OPTIONS=-XX:TieredStopAtLevel=1 -Djdk.net.hosts.file=" + hosts}
+	out, err := p.run.script(ctx, env, "tool", "org.apache.kafka.tools.ProducerPerformance", "--topic", topic, "--payload-file", payload,
+		"--num-records", fmt.Sprint(math.MaxInt32), "--throughput", fmt.Sprint(perSecond), "--command-config", config)
+	if ctx.Err() != nil {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("ProducerPerformance ended early: %s", out), err)
+}
+
+// produceInZone stands in for Java without the script of --kafka.
+func (p *peer) produceInZone(ctx context.Context, zone, topic string, load billLoad, records [][]byte, perSecond int64) error {
+	const batchBytes, tick = 16 << 10, 10 * time.Millisecond
+	codec := kgo.NoCompression()
+	if load.lz4 {
+		codec = kgo.Lz4Compression()
+	}
+	c, err := p.zoneClient(zone, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(batchBytes),
+		kgo.ProducerLinger(5*time.Millisecond), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(batchBytes, true, true, nil)))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for began, sent := time.Now(), 0; sleep.For(ctx, tick) == nil; {
+		for due := int(time.Since(began).Seconds() * float64(perSecond)); sent < due; sent++ {
+			c.Produce(ctx, kgo.SliceRecord(records[sent%len(records)]), nil)
+		}
+	}
+	return nil
+}

@@ -18,6 +18,7 @@ var adminVerbs = []*verb{
 	direct("cluster-status", "Get the status of the cluster members.", false, clusterStatus),
 	looking("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.", clusterHealth),
 	looking("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
+	looking("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.", getCost),
 	looking("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
 	direct("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 		instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})

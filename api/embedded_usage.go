@@ -48,7 +48,14 @@ func (e *Embedded) usageNote() usageNote {
 	reports, room := e.sessions.Usage(), maxUsageBytes
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		usage := new(console.Usage)
-		if room -= max(len(reports[id]), leastUsageBytes); room >= 0 && json.Unmarshal([]byte(reports[id]), usage) == nil {
+		if json.Unmarshal([]byte(reports[id]), usage) != nil {
+			continue
+		}
+		if len(reports[id]) > maxUsageBytes/len(reports) && usage.Flows != nil { // in a large cluster the totals matter more
+			usage.Flows.Topics, usage.Flows.Clients = nil, nil
+		}
+		text, _ := json.Marshal(usage) // strings and numbers
+		if room -= max(len(text), leastUsageBytes); room >= 0 {
 			n.Brokers[id] = usage
 		}
 	}

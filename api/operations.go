@@ -337,6 +337,11 @@ func (o Operations) FindLogsToCompact(ctx context.Context, r *ops.FindLogsToComp
 	return do[ops.FindLogsToCompactResponse](ctx, o.by, "find-logs-to-compact", r, opts)
 }
 
+// FindTopics looks up live topics by name and by id, without their logs. Those that do not exist are left out.
+func (o Operations) FindTopics(ctx context.Context, r *ops.FindTopicsRequest, opts ...Option) (*ops.FindTopicsResponse, error) {
+	return do[ops.FindTopicsResponse](ctx, o.by, "find-topics", r, opts)
+}
+
 // GetCrossTierLogStart asks for the lowest offsets readable in tiered storage.
 func (o Operations) GetCrossTierLogStart(ctx context.Context, r *ops.GetCrossTierLogStartRequest, opts ...Option) (*ops.GetCrossTierLogStartResponse, error) {
 	return do[ops.GetCrossTierLogStartResponse](ctx, o.by, "get-cross-tier-log-start", r, opts)
@@ -567,6 +572,12 @@ func (o Operations) ClusterUpgrade(ctx context.Context, r *ClusterUpgradeRequest
 // fails by itself, in no particular order. A [Client] does this unasked for calls of CommitFile that come at once.
 func (o Operations) CommitFiles(ctx context.Context, r *CommitFilesRequest, opts ...Option) (*CommitFilesResponse, error) {
 	return do[CommitFilesResponse](ctx, o.by, "commit-files", r, opts)
+}
+
+// GetCost asks what the next 30 days cost, by cause and by topic. Prices are decimal numbers in any one currency;
+// an empty one is that of AWS in dollars.
+func (o Operations) GetCost(ctx context.Context, r *GetCostRequest, opts ...Option) (*GetCostResponse, error) {
+	return do[GetCostResponse](ctx, o.by, "get-cost", r, opts)
 }
 
 // GetGroupLag asks how far a consumer group is behind in each partition that it has

@@ -61,7 +61,8 @@ func TestOverviewWhileNodesFail(t *testing.T) {
 		return err == nil && len(o.Groups) == 1
 	})
 	for verb, c := range map[string]struct{ body, has string }{
-		"cluster-health": {`{}`, `"verdict":"down"`}, "get-overview": {`{}`, `"bytes":300`}, "get-group-lag": {`{"group_id":"g"}`, `"lag_records":18`},
+		"cluster-health": {`{}`, `"verdict":"down"`}, "get-overview": {`{}`, `"bytes":300`},
+		"get-cost": {`{}`, `"ready":true`}, "get-group-lag": {`{"group_id":"g"}`, `"lag_records":18`},
 	} {
 		r := alone.post(t, verb+"?consistency=stale", c.body)
 		validate(verb, r)

@@ -103,7 +103,7 @@ func (r *Remote) awaitAccess(ctx context.Context, index uint64) {
 // sharedReads are the linearizable reads whose number grows with a broker's clients.
 var sharedReads = map[string]bool{
 	"list-offsets": true, "find-batches": true, "list-topics": true, "describe-topic": true, "get-offsets": true, "describe-groups": true, "list-groups": true,
-	"describe-transactions": true,
+	"describe-transactions": true, "find-topics": true,
 }
 
 // maxLeaderReads of those are at the leader at a time. The others share one call for the leader's index, and read a

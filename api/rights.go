@@ -41,9 +41,9 @@ var needs = []struct {
 	}},
 	{forBrokers, true, []string{"create-topics", "delete-topics", "trash-topics", "delete-records", "delete-offsets", "delete-groups", "put-group-config"}},
 	{forObservers, false, []string{
-		"cluster-status", "list-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
+		"cluster-status", "list-topics", "find-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
-		"list-users", "list-quotas", "describe-acls", "access-status", "cluster-health", "get-overview", "get-group-lag",
+		"list-users", "list-quotas", "describe-acls", "access-status", "cluster-health", "get-overview", "get-cost", "get-group-lag",
 		"describe-transactions", "list-transactions", "list-group-members", "list-group-configs",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jonboulle/clockwork"
+
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
@@ -19,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/quota"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/internal/lograte"
@@ -45,6 +48,7 @@ type Broker struct {
 	reader  *read.Reader
 	memory  *memory.Pool
 	metrics *metrics
+	meter   *traffic.Meter
 	peerKey *peerlink.Key
 	zones   clientZones
 
@@ -81,7 +85,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
-	b.peerKey = peerlink.NewKey()
+	b.meter, b.peerKey = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer), peerlink.NewKey()
 	b.zones, _ = config.clientZones() // validated
 	b.transactions, _ = plane.(TransactionPlane)
 	if guarded, ok := plane.(Guarded); ok {

@@ -225,6 +225,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		return nil, err
 	}
 	r := &call{Request: request, clientID: text(client), size: frameSizeBytes + len(frame), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
+	r.lookup.Request = r
 	latency := c.broker.metrics.requests.WithLabelValues(served.name)
 	return &answer{request: request, id: id, came: came, time: latency, response: c.broker.route(ctx, r, &served)}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -33,6 +34,7 @@ type produceCall struct {
 	call     *call
 	request  *kmsg.ProduceRequest
 	response *kmsg.ProduceResponse
+	client   traffic.Client
 	deadline time.Time
 	refusal  *batchError // of all batches
 
@@ -50,7 +52,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited { // with acks=0 the mute alone holds the client back
 		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
 	}
-	p.refusal = p.checkTransaction()
+	p.client, p.refusal = b.locate(ctx, c, ""), p.checkTransaction()
 	c.conn.redirects.update(ctx, b, c)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
@@ -205,6 +207,9 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 	p.mayNotRetry = p.mayNotRetry || batch.Records.ProducerID() < 0
 	batch.Done = func(r write.Result) {
 		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
+		if r.Code == 0 {
+			p.broker.meter.Produced(p.client, batch.Log.TopicID, len(batch.Records), r.LoggedBytes)
+		}
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code
 		}

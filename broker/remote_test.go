@@ -373,3 +373,22 @@ func TestRemoteBrokersMergeAndReportTheirLag(t *testing.T) {
 	require.Equal(t, want, fetched(l.ask(fetchFrom("orders", 0, 0, 0))).RecordBatches)
 	require.Zero(t, b.calls(t, "linearizable"))
 }
+
+func TestRemoteBrokerLooksUpNamedTopicsTogether(t *testing.T) {
+	t.Parallel()
+	p := startNodes(t, 1)
+	byName, byID := &kmsg.MetadataRequest{Version: 12}, &kmsg.MetadataRequest{Version: 12}
+	for i := range 20 {
+		p.addTopic(t, fmt.Sprint("named", i), 1)
+		byName.Topics = append(byName.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint("named", i))},
+			kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint("missing", i))})
+		byID.Topics = append(byID.Topics, kmsg.MetadataRequestTopic{TopicID: p.addTopic(t, fmt.Sprint("numbered", i), 1)})
+	}
+	b := p.startBroker(t, "b")
+	l := dialLine(t, b.addr)
+	require.Len(t, codesIn(l.ask(byName)), 20)
+	require.Equal(t, 2, b.calls(t, "find-topics"), "one for all, and one at the leader for those that are missing")
+	require.Empty(t, codesIn(l.ask(byID)))
+	require.LessOrEqual(t, b.calls(t, "find-topics"), 4)
+	require.Zero(t, b.calls(t, "describe-topic"))
+}

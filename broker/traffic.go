@@ -1,8 +1,15 @@
 package broker
 
 import (
+	"context"
+
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/traffic"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Traffic is the bytes of records that a broker has moved since its start, and its open connections.
@@ -16,6 +23,34 @@ type Traffic struct {
 func (b *Broker) Traffic() Traffic {
 	produced, inline := b.writer.Counters()
 	return Traffic{valueOf(produced), valueOf(inline), valueOf(b.reader.Fetched()), valueOf(b.metrics.connections)}
+}
+
+// Flows returns the records of the last minutes by what they cost.
+func (b *Broker) Flows() *console.Flows { return b.meter.Report() }
+
+// locate tells whether the records of a request cross zones. rack is a consumer's client.rack.
+func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Client {
+	view, own := b.recentViewOf(ctx, c), b.config.Rack
+	client := traffic.Client{ID: c.clientID, Zone: view.Zone}
+	if rack != "" && !cluster.NamesZone(c.clientID) && (client.Zone == "" || view.HasZone(rack)) {
+		client.Zone = rack
+	}
+	switch {
+	case own != "" && client.Zone != "" && client.Zone != own:
+		client.Locality = traffic.CrossZone
+	case own == "" && len(view.All) > 1, client.Zone == "" && view.SpansZones():
+		client.Locality = traffic.UnknownZone
+	}
+	return client
+}
+
+// Counter implements read.Client.
+func (f fetchClient) Counter(ctx context.Context) func(store.TopicID, int) {
+	client := f.broker.locate(ctx, f.call, f.rack)
+	if client.Locality == traffic.Local {
+		return nil
+	}
+	return func(topic store.TopicID, bytes int) { f.broker.meter.Fetched(client, topic, bytes) }
 }
 
 func valueOf(counterOrGauge prometheus.Metric) int64 {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -83,6 +84,9 @@ func TestClientsStayInTheirZone(t *testing.T) {
 	require.Equal(t, map[string]bool{"z2": true}, p.fetchedByZone(t, kgo.Rack("z2")))
 	require.Equal(t, map[string]bool{"z1": true}, p.fetchedByZone(t, kgo.Rack("no broker")))
 	require.Equal(t, map[string]bool{"z0": true}, p.fetchedByZone(t, kgo.Rack("z2"), kgo.ClientID("diskless_az=z0")))
+	for _, b := range p.brokers {
+		require.Empty(t, b.Flows().Clients, "no byte has crossed zones")
+	}
 }
 
 func TestClientWhoseZoneHasNoBrokerUsesTheOthers(t *testing.T) {
@@ -90,6 +94,11 @@ func TestClientWhoseZoneHasNoBrokerUsesTheOthers(t *testing.T) {
 	p := startZones(t, func(c *Config) { c.ListenerZones = "PLAINTEXT:z9" })
 	p.fillPartitions(t)
 	require.Len(t, p.fetchedByZone(t), 3)
+	for _, b := range p.brokers {
+		moved := b.Traffic()
+		require.Equal(t, []console.ClientFlow{{ClientID: "kgo", Zone: "z9", Produced: moved.ProducedBytes, Fetched: moved.FetchedBytes}},
+			b.Flows().Clients)
+	}
 	require.Equal(t, map[string]bool{"z2": true}, p.fetchedByZone(t, kgo.Rack("z2")))
 }
 

@@ -94,6 +94,9 @@ const InheritedConfigLevel = 8
 // the trash, and delete-offsets can expire the offsets of a group that has members.
 const GroupLifetimeLevel = 8
 
+// FindTopicsLevel is the level from which on every node serves find-topics.
+const FindTopicsLevel = 8
+
 // ReplicationFactorLevel is the level from which on a topic remembers the replication factor that it was created with.
 const ReplicationFactorLevel = 8
 

@@ -97,6 +97,7 @@ func init() {
 
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
+	read[FindTopicsRequest, FindTopicsResponse]("find-topics", "Look up topics by name or id.").since(FindTopicsLevel)
 	read[DescribeTopicRequest, DescribeTopicResponse]("describe-topic", "Describe a topic and its logs.")
 	read[ListFilesRequest, ListFilesResponse]("list-files", "List files.")
 

@@ -59,6 +59,9 @@ func (h *host) measureUsage(member storehealth.Member) func() console.Usage {
 	return func() console.Usage {
 		usage, problem := h.meter.Report(), member.StoreReport().Problem
 		usage.Store, usage.StoreProblem = kind, strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
+		if kafka := h.kafka.Load(); kafka != nil {
+			usage.Flows = kafka.Flows()
+		}
 		return usage
 	}
 }

@@ -70,6 +70,8 @@ type Usage struct {
 	// Recent covers about 10 s. Long covers up to 15 minutes, which evens out merging and archiving.
 	Recent Counts `json:"recent"`
 	Long   Counts `json:"long"`
+	// Flows is nil for a process without a broker, and for one of release 0.3.0.
+	Flows *Flows `json:"flows,omitempty"`
 }
 
 // Counts are what was counted within Ms.

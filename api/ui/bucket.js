@@ -1,10 +1,10 @@
 // @ts-check
 // The object store: whether it works, how fast, how much it is used, and what that costs.
-/** @import {Cluster, Overview, View} from './types.js' */
+/** @import {Cluster, Estimate, Overview, View} from './types.js' */
 /** @import {Process} from './usage.js' */
-import { changePrices, estimate, itemTable, priceForm, topicCosts } from './cost.js';
+import { changePrices, crossZoneSection, estimate, itemTable, monthlyCost, priceForm, topicCosts } from './cost.js';
 import { h } from './dom.js';
-import { about, capital, count, dash, exact, latency, money, size, span } from './format.js';
+import { about, capital, count, dash, exact, latency, size, span } from './format.js';
 import { empty, facts, from, heading, name, prose, section, table, tag, tile } from './parts.js';
 import { surveyed, surveyFeed } from './survey.js';
 import { cluster, meanTime, processes, rate, total } from './usage.js';
@@ -44,14 +44,15 @@ export function bucketTiles(c, o) {
   const times = kinds.slice(0, 2).filter(kind => meanTime(all, kind) >= 0).map(kind => `${kind.toUpperCase()} ${latency(meanTime(all, kind))}`);
   return [
     tile('bucket', 'Bucket', state(all), counted ? size(o.bytes) : dash, [...times, `${perSecond(all, kinds)} requests/s`].join(', ')),
-    tile('bucket', 'Monthly cost', measuredMs(c) < settledMs ? `rough: from ${measured(c)}` : 'estimate', counted ? money(estimate(c, o).dollars) : dash, 'Storage, requests and zone traffic'),
+    tile('bucket', 'Monthly cost', measuredMs(c) < settledMs ? `rough: from ${measured(c)}` : 'estimate', monthlyCost(estimate.value),
+      estimate.value?.priced === false ? 'A directory has no price' : 'Storage, requests and zone traffic'),
   ];
 }
 
 /** @param {Cluster} c @param {Overview} o */
 const summary = (c, o) => h('section.card.figures', facts([
   ['Object store', [storeName(c), ' ', state(users(c))]], ['Records stored', size(o.bytes)], ['PUT latency', latency(meanTime(users(c), 'put'))],
-  ['GET latency', latency(meanTime(users(c), 'get'))], ['Monthly cost', money(estimate(c, o).dollars)],
+  ['GET latency', latency(meanTime(users(c), 'get'))], ['Monthly cost', monthlyCost(estimate.value)],
 ]));
 
 /** @param {Cluster} c */
@@ -70,23 +71,20 @@ const byProcess = c => section('By node and broker', false, table(processes(c), 
   ['Failed', p => (p.usage ? failed([p], kinds) : dash), 'num.wide'],
 ]));
 
-/** @param {Cluster} c @param {Overview} o */
-function costs(c, o) {
-  const e = estimate(c, o), silent = processes(c).filter(p => !p.usage).length;
-  return [
-    section('Cost of the next 30 days', `${money(e.dollars)}, without machines`,
-      h('p.note.lead', `If requests go on as in the last ${measured(c)}, and topics grow at their present rate up to their retention.`,
-        silent > 0 && ` It leaves out ${count(silent, 'process', 'processes')} without a report.`), itemTable(e)),
-    section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
-    section('Cost by topic', o.topics.length < o.topic_count && `Among the ${count(o.topics.length, 'largest topic')}`,
-      h('p.note.lead', 'Topics share objects, so requests and traffic are divided by the bytes written.'), topicCosts(e, o)),
-  ];
-}
+/** @param {Estimate} e */
+const costs = e => h('div',
+  section('Cost of the next 30 days', e.priced ? `About ${monthlyCost(e)}, without machines` : 'A directory has no price; set one below',
+    h('p.note.lead', `If traffic goes on as in the last ${span(e.measured_ms)}, and topics grow at their present rate up to their retention.`,
+      e.silent > 0 && ` It leaves out ${count(e.silent, 'process', 'processes')} without a report.`), itemTable(e)),
+  section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
+  section('Cost by topic', 'The 100 most expensive',
+    h('p.note.lead', 'Topics share objects, so requests are divided by the bytes written.'), topicCosts(e)),
+  crossZoneSection());
 
 /** @returns {View} */
 export function bucketView() {
-  const survey = surveyFeed({ limit: 1000 });
+  const survey = surveyFeed({ limit: 1 });
   const draw = () => [heading('Bucket', 'The object store that holds the records.'), from(cluster, c => (users(c).length === 0 ? empty(prose(noStore))
-    : surveyed(survey, o => [problems(c), summary(c, o), costs(c, o), requests(c), byProcess(c)])))];
-  return { title: 'Bucket', feeds: [cluster, survey], draw, handle: changePrices };
+    : surveyed(survey, o => [problems(c), summary(c, o), from(estimate, costs), requests(c), byProcess(c)])))];
+  return { title: 'Bucket', feeds: [cluster, survey, estimate], draw, handle: changePrices };
 }

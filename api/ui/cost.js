@@ -1,88 +1,81 @@
 // @ts-check
-// What 30 days cost if the present rates last. docs/scaling.md has the same model.
-/** @import {Cluster, Overview, Topic} from './types.js' */
-/** @import {Process} from './usage.js' */
+// What 30 days cost if the present rates last. The node works that out, as for `cpnode cost`.
+/** @import {Estimate} from './types.js' */
+import { read } from './api.js';
 import { h, set } from './dom.js';
-import { about, flow, money, size } from './format.js';
-import { health } from './health.js';
-import { button, empty, labelled, name, share, table, to } from './parts.js';
-import { processes, rate, total } from './usage.js';
+import { Feed } from './feed.js';
+import { about, dash, flow, money, size } from './format.js';
+import { button, empty, labelled, name, prose, section, share, table, to } from './parts.js';
 
-const monthSeconds = 30 * 86_400, gigabyte = 1e9, pricesKey = 'cpnode.prices';
+const pricesKey = 'cpnode.prices';
 
-/** The list prices of S3 Standard and EC2 in us-east-1. */
+/** The list prices of S3 Standard and EC2 in us-east-1, as the node has them. */
 const listPrices = { storage: 0.023, put: 0.005, get: 0.0004, zones: 0.02 };
 const labels = { storage: 'Storage, $ per GB-month', put: 'PUT and LIST, $ per 1,000', get: 'GET, $ per 1,000', zones: 'Between zones, $ per GB' };
 const priceNames = /** @type {(keyof typeof listPrices)[]} */ (Object.keys(listPrices));
 
-/** @param {keyof typeof listPrices} what */
+/** The user's own price, or nothing. @param {keyof typeof listPrices} what */
 function price(what) {
   const own = parseFloat(localStorage.getItem(`${pricesKey}.${what}`) ?? '');
-  return own >= 0 && own < Infinity ? own : listPrices[what];
+  return own >= 0 && own <= 1e6 ? String(own) : '';
 }
+
+/** @type {Feed<Estimate>} */
+export const estimate = new Feed(
+  () => read('get-cost', { storage_price: price('storage'), put_price: price('put'), get_price: price('get'), zone_price: price('zones'), limit: 100 }),
+  e => (e.ready ? 2000 : 200));
 
 /** @param {Event} event */
 export function changePrices({ type, target }) {
   if (type === 'input' && target instanceof HTMLInputElement) localStorage.setItem(`${pricesKey}.${target.name}`, target.value);
   if (type === 'click' && target instanceof HTMLButtonElement && target.name === 'list-prices') {
-    for (const what of priceNames) localStorage.removeItem(`${pricesKey}.${what}`);
-    for (const input of target.form?.querySelectorAll('input') ?? []) input.value = String(price(/** @type {keyof typeof listPrices} */ (input.name)));
+    for (const input of target.form?.querySelectorAll('input') ?? []) {
+      input.value = String(listPrices[/** @type {keyof typeof listPrices} */ (input.name)]);
+      localStorage.setItem(`${pricesKey}.${input.name}`, input.value);
+    }
   }
+  estimate.hurry();
 }
 
 export const priceForm = () => h('form.card.controls.prices',
-  priceNames.map(what => labelled(labels[what], set(h('input'), { type: 'number', name: what, min: 0, step: 'any', value: price(what) }))),
+  priceNames.map(what => labelled(labels[what],
+    set(h('input'), { type: 'number', name: what, min: 0, step: 'any', value: price(what) || listPrices[what] }))),
   button('list-prices', 'Use list prices'));
 
-/**
- * How often an inline byte crosses a zone: to the leader, and from there to the other nodes. What has no zone is taken to
- * have one of its own.
- * @param {Cluster} c @param {Process} writer
- */
-function crossings(c, writer) {
-  const nodes = processes(c).slice(0, c.nodes.length), leader = nodes.find(n => n.name === health.value?.status.leader_id) ?? nodes[0];
-  return [writer, ...nodes].filter(p => p.name !== leader.name && (!p.zone || p.zone !== leader.zone)).length;
+/** @param {Estimate} e @param {number} cents */
+const cost = (e, cents) => (e.priced ? money(cents / 100) : dash);
+
+/** @param {Estimate | undefined} e */
+export function monthlyCost(e) {
+  if (!e?.ready) return dash;
+  return e.priced ? cost(e, e.bill.cents) : 'None';
 }
 
-/** @param {number} n */
-const rough = n => Number(n.toPrecision(2));
-
-/** @param {number} bytes */
-const storageCost = bytes => bytes / gigabyte * price('storage');
-
-/** @param {Cluster} c @param {Overview} o */
-export function estimate(c, o) {
-  const all = processes(c), stored = o.month_bytes ?? 0;
-  const puts = monthSeconds * total(all, u => rate(u.long, n => n.put.count + n.list.count));
-  const gets = monthSeconds * total(all, u => rate(u.long, n => n.get.count));
-  const crossing = monthSeconds * total(all, (u, p) => rate(u.long, n => n.inline_bytes) * crossings(c, p));
-  const items = [
-    { title: 'Storage', amount: `${size(stored)} on average`, dollars: storageCost(stored) },
-    { title: 'PUT and LIST requests', amount: about(rough(puts)), dollars: puts / 1000 * price('put') },
-    { title: 'GET requests', amount: about(rough(gets)), dollars: gets / 1000 * price('get') },
-    { title: 'Inline records between zones', amount: size(crossing), dollars: crossing / gigabyte * price('zones') },
-  ];
-  const dollars = items.reduce((sum, item) => sum + item.dollars, 0);
-  return { items, dollars, traffic: dollars - items[0].dollars };
+/** @param {Estimate['items'][number]} item */
+function amount({ cause, amount }) {
+  if (cause === 'requests') return about(amount);
+  return cause === 'storage' ? `${size(amount)} on average` : `${size(amount)} between zones`;
 }
 
-/** @param {ReturnType<typeof estimate>} e */
+/** @param {Estimate} e */
 export const itemTable = e => table(e.items, [
-  ['Item', i => [i.title, h('small.narrow', i.amount)]], ['In 30 days', i => i.amount, 'num.wide'],
-  ['Share', i => share(i.dollars, e.dollars), 'wide'], ['Cost', i => h('b', money(i.dollars)), 'num'],
+  ['Item', i => [i.title, h('small.narrow', amount(i))]], ['In 30 days', amount, 'num.wide'],
+  ['Share', i => share(i.cents, e.bill.cents), 'wide'], ['Cost', i => h('b', cost(e, i.cents)), 'num'],
 ]);
 
-/** Topics share objects, so they share the requests by what they write. @param {ReturnType<typeof estimate>} e @param {Overview} o */
-export function topicCosts(e, o) {
-  /** @param {Topic} t */
-  const costOf = t => {
-    const storage = storageCost(t.month_bytes ?? 0), traffic = e.traffic * (t.bytes_per_second ?? 0) / (o.bytes_per_second || 1);
-    return { topic: t, storage, traffic, dollars: storage + traffic };
-  };
-  const rows = o.topics.map(costOf).sort((a, b) => b.dollars - a.dollars).slice(0, 100);
-  return rows.length === 0 ? empty('No topics yet.') : table(rows, [
-    ['Topic', r => name(r.topic.topic_name)], ['Written', r => flow(r.topic.bytes_per_second ?? 0), 'num.wide'],
-    ['Size now', r => size(r.topic.bytes), 'num'], ['30-day average', r => size(r.topic.month_bytes ?? 0), 'num.wide'],
-    ['Storage', r => money(r.storage), 'num.wide'], ['Requests and traffic', r => money(r.traffic), 'num.wide'], ['Cost', r => h('b', money(r.dollars)), 'num'],
-  ], r => to('topic', { name: r.topic.topic_name }));
+/** @param {Estimate} e */
+export const topicCosts = e => (e.topics.length === 0 ? empty('No topics yet.') : table(e.topics, [
+  ['Topic', t => name(t.topic_name)], ['Written', t => flow(t.bytes_per_second), 'num.wide'], ['30-day average', t => size(t.month_bytes), 'num'],
+  ['Storage', t => cost(e, t.bill.storage_cents), 'num.wide'], ['Requests', t => cost(e, t.bill.request_cents), 'num.wide'],
+  ['Zones', t => cost(e, t.bill.zone_cents), 'num.wide'], ['Cost', t => h('b', cost(e, t.bill.cents)), 'num'],
+], t => to('topic', { name: t.topic_name })));
+
+/** Shown only while there are any. */
+export function crossZoneSection() {
+  const e = estimate.value;
+  return !!e?.clients.length && section('Clients that cross zones', 'Whole cluster, last 5 to 10 min', table(e.clients, [
+    ['Client ID', c => name(c.client_id)], ['Zone', c => (c.zone ? name(c.zone) : h('i', 'unknown'))],
+    ['Produces', c => flow(c.produce_bytes_per_second), 'num.wide'], ['Fetches', c => flow(c.fetch_bytes_per_second), 'num.wide'],
+    ['In 30 days', c => cost(e, c.cents), 'num.wide'], ['Cure', c => prose(c.cure), 'wraps'],
+  ]));
 }

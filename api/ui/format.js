@@ -54,7 +54,7 @@ export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 export function money(dollars) {
   if (!(dollars >= 0)) return dash;
   if (dollars > 0 && dollars < 0.005) return '< $0.01';
-  return `$${dollars < 99.995 ? dollars.toFixed(2) : exact(dollars)}`;
+  return `$${dollars < 9.995 ? dollars.toFixed(2) : exact(dollars)}`;
 }
 
 /** Local time, to the millisecond. @param {number} ms since 1970 */

@@ -4,6 +4,7 @@
 import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
 import { brokersTile, brokersView } from './brokers.js';
 import { bucketTiles, bucketView } from './bucket.js';
+import { crossZoneSection, estimate } from './cost.js';
 import { h, patch, set } from './dom.js';
 import { Feed } from './feed.js';
 import { span } from './format.js';
@@ -22,10 +23,10 @@ import { waitingSection, waitingView } from './waiting.js';
 function homeView() {
   const survey = surveyFeed({ limit: 5 });
   const glance = () => h('section', h('h2.unseen', 'Brokers and bucket'), from(cluster, c => h('div.cards', brokersTile(c), bucketTiles(c, survey.value))));
-  const parts = [verdictPanel, glance, trafficSection, heldBackSection, waitingSection, groupsSection, topicsSection, nodesSection];
+  const parts = [verdictPanel, glance, trafficSection, heldBackSection, crossZoneSection, waitingSection, groupsSection, topicsSection, nodesSection];
   // All parts need the same right, so its lack is said once.
   const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => h('div', part(survey))));
-  return { title: 'Overview', feeds: [survey, cluster], draw };
+  return { title: 'Overview', feeds: [survey, cluster, estimate], draw };
 }
 
 /** @type {Map<string, [tab: string, open: (query: URLSearchParams) => View]>} */

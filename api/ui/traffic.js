@@ -60,7 +60,7 @@ export function heldBackSection() {
       + 'of 2 MiB for each partition.')),
     table(s.held_back, [
       ['Client ID', p => name(p.client_id)], ['Topic', p => link(to('topic', { name: p.topic }), name(p.topic)), 'wraps'],
-      ['Through the log', p => flow(p.bytes_per_second), 'num'], ['Between zones', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num.wide'],
+      ['Through the log', p => flow(p.bytes_per_second), 'num'], ['Between zones, before compression', p => `≥ ${flow(copies * p.bytes_per_second)}`, 'num.wide'],
     ]));
 }
 

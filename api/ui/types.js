@@ -52,6 +52,12 @@
  * @typedef {{id: number, name: string, diskless: boolean, zone: string, fenced: boolean,
  *   listeners: {name: string, protocol: string, addr: string}[] | null,
  *   usage: Usage | null}} Broker
+ * @typedef {{cents: number, storage_cents: number, request_cents: number, zone_cents: number}} Bill
+ * @typedef {{ready: boolean, priced: boolean, measured_ms: number, silent: number, bill: Bill,
+ *   items: {cause: string, title: string, amount: number, cents: number}[],
+ *   topics: {topic_name: string, bytes_per_second: number, month_bytes: number, bill: Bill}[],
+ *   clients: {client_id: string, zone: string, produce_bytes_per_second: number, fetch_bytes_per_second: number, cents: number,
+ *   cure: string}[]}} Estimate
  * @typedef {{brokers: Broker[], nodes: {id: string, zone: string, usage: Usage | null}[]}} Cluster
  */
 

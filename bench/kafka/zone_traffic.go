@@ -23,7 +23,7 @@ import (
 // of its subnet, or else that in the environment of its process. The bucket has none, and costs no traffic.
 
 // zoneVariable has the zone of a process.
-const zoneVariable = "CPNODE_BENCH_ZONE"
+const zoneVariable = "BENCH_ZONE"
 
 // subnetOf is a part of loopback that stands for the network of a zone.
 func subnetOf(zone string) netip.Prefix {

@@ -34,7 +34,8 @@ cluster and manages it, with no ZooKeeper, no database and no partitions to move
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), txnCommand())
 	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Manage a cluster:", clusterCommand(), switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
+	addCommands(root, "Manage a cluster:", clusterCommand(), costCommand(),
+		switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())

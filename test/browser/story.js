@@ -211,8 +211,11 @@ await tell({
 
   async 'the bucket has a price'() {
     await go('Bucket');
-    await sees('.figures', /Directory healthy.*PUT latency[\d.]+ ms.*Monthly cost\$\d/);
+    await sees('.figures', /Directory healthy.*PUT latency[\d.]+ ms.*Monthly costNone/);
+    await page.getByText('Use list prices').click();
+    await sees('.figures', /Monthly cost\$\d/);
     await sees('tr', /clicks.*\$\d/);
+    await sees('tr', /unknown.*Add its subnet to client.subnet.zone.map/);
     await picture('bucket');
     for (const price of await page.locator('.prices input').all()) await price.fill('0');
     await sees('.figures', 'Monthly cost$0.00');

@@ -115,6 +115,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= consumerGroupsLevel && g.one(30) {
 		chosen, plain = pick(g, consumerGroupGenerators...), true
 	}
+	if m.cfg.FeatureLevel >= findTopicsLevel && g.one(100) {
+		chosen, plain = generator{op: "find-topics", make: (*Gen).findTopics}, true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -90,6 +90,8 @@ func (g *Gen) listTopics(*Model) any {
 	return r
 }
 
+func (g *Gen) findTopics(*Model) any { return findTopics{some(g, g.topicName), some(g, g.topicID)} }
+
 func (g *Gen) describeTopic(*Model) any {
 	switch g.r.Intn(10) {
 	case 0:

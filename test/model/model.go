@@ -181,6 +181,7 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"trash-topics":                    decoded((*Model).trashTopics),
 	"undelete-topic":                  decoded((*Model).undeleteTopic),
 	"list-topics":                     decoded((*Model).listTopics),
+	"find-topics":                     decoded((*Model).findTopics),
 	"describe-topic":                  decoded((*Model).describeTopic),
 	"commit-file":                     decoded((*Model).commitFile),
 	"find-batches":                    decoded((*Model).findBatches),

@@ -244,6 +244,30 @@ func (m *Model) listTopics(r listRequest) (any, string) {
 	return answer, ""
 }
 
+// findTopicsLevel is the feature level that added find-topics.
+const findTopicsLevel = 8
+
+type findTopics struct {
+	Names []string  `json:"topic_names,omitzero"`
+	IDs   []topicID `json:"topic_ids,omitzero"`
+}
+
+func (m *Model) findTopics(r findTopics) (any, string) {
+	rows := []topicRow{}
+	add := func(t *topic) {
+		if t != nil && t.deletedAt == live {
+			rows = append(rows, t.row())
+		}
+	}
+	for _, name := range r.Names {
+		add(m.topicNamed(name))
+	}
+	for _, id := range r.IDs {
+		add(m.topics[id])
+	}
+	return map[string]any{"topics": rows}, ""
+}
+
 func (t *topic) row() topicRow {
 	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt, t.markedAt}
 }

@@ -43,7 +43,7 @@ func (m *method) Operation() string {
 // later are the methods that came after the interfaces were released. A method more would break
 // those who implement them, so these are on Operations alone.
 var later = []string{
-	"AlterQuota", "ListQuotas",
+	"AlterQuota", "ListQuotas", "FindTopics", "GetCost",
 	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
 	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
 	"FindLogsToCompact", "BeginCompaction", "CompactBatches",

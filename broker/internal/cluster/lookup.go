@@ -14,6 +14,9 @@ const leaderLookups = 8
 
 // Lookup resolves the topics of one request, each at most once. Its zero value is ready, for one goroutine at a time.
 type Lookup struct {
+	// Request, unless nil, has its topics looked up together if the cache lacks one of them.
+	Request TopicNamer
+
 	known map[topicRef]*ops.TopicInfo // nil: there is no such topic
 	index uint64                      // of the state that the leader last answered from
 	err   error                       // after a failure the rest of the request fails without waiting again
@@ -29,6 +32,10 @@ type topicRef struct {
 func (l *Lookup) Find(ctx context.Context, c *Topics, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
 	if t := c.cached(name, id, partition); t != nil {
 		return t, nil
+	}
+	if c.lazy && l.Request != nil {
+		l.preload(ctx, c)
+		return l.Find(ctx, c, name, id, partition)
 	}
 	if _, known := l.known[refOf(name, id)]; c.lazy && !known && l.err == nil && possible(name, id) {
 		var t *ops.TopicInfo

@@ -115,6 +115,11 @@ func (v *View) ReplicaIn(zone string, topic *ops.TopicInfo, partition int32) *Br
 	return nil
 }
 
+// HasZone reports whether a broker is in that zone.
+func (v *View) HasZone(zone string) bool {
+	return slices.ContainsFunc(v.All, func(b Broker) bool { return b.Rack == zone })
+}
+
 // SpansZones reports whether the brokers are in more than one zone.
 func (v *View) SpansZones() bool {
 	return slices.ContainsFunc(v.All, func(b Broker) bool { return b.Rack != v.All[0].Rack })

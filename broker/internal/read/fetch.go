@@ -49,6 +49,8 @@ type Client interface {
 	Relocation(ctx context.Context) (moves func(topic *ops.TopicInfo, partition int32) bool)
 	// PreferredReplicas is nil unless the client is in another rack. It then tells which broker there should serve a partition.
 	PreferredReplicas(ctx context.Context) (replicaOf func(topic *ops.TopicInfo, partition int32) *cluster.Broker)
+	// Counter returns a function that is told the size of the records of each partition in a response; nil if that does not matter.
+	Counter(ctx context.Context) (count func(topic store.TopicID, bytes int))
 }
 
 // Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
@@ -114,10 +116,22 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 		full = pick(c.session.active, (*partition).hasNews)
 	}
 	response := c.reader.encode(r, 0, c.session.id, full, f.leadersFor(full))
+	if sent > 0 {
+		f.count()
+	}
 	c.ahead.settle(sent, behind)
 	c.session.rotate()
 	c.reader.rows.Add(-f.rows)
 	return response
+}
+
+func (f *fetch) count() {
+	count := f.client.Counter(f.ctx)
+	for _, p := range f.session.active {
+		if count != nil && p.size > 0 {
+			count(p.topic.info.TopicID, p.size)
+		}
+	}
 }
 
 // await returns when the control plane has enough records, or the time is over. It reads no object.

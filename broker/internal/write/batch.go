@@ -76,6 +76,7 @@ type Result struct {
 	Code                       int16 // Kafka's error code
 	BaseOffset, LogStartOffset int64
 	LogAppendTime              int64 // -1 unless the batch has AppendTime
+	LoggedBytes                int   // its share of an inline commit, after compression; 0 in an object
 }
 
-func refused(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1} }
+func refused(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1, 0} }

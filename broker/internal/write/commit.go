@@ -72,7 +72,7 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 				c.writer.metrics.inline.Add(float64(f.size))
 				c.writer.metrics.inlineSent.Add(float64(len(f.bytes)))
 			}
-			c.respond(placed, response)
+			c.respond(f, placed, response)
 			return nil, nil
 		}
 		if f.bytes != nil && refusesBytes(err) {
@@ -184,7 +184,12 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 	return batch
 }
 
-func (c *committer) respond(placed []placedBatch, response *ops.CommitFileResponse) {
+// shareOf is how many of the bytes that go with a commit are for a batch, rounded up.
+func (f file) shareOf(b *Batch) int {
+	return int((int64(len(b.Records))*int64(len(f.bytes)) + f.size - 1) / f.size)
+}
+
+func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFileResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, b := range placed {
@@ -197,7 +202,7 @@ func (c *committer) respond(placed []placedBatch, response *ops.CommitFileRespon
 			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
-			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended})
+			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
 		case a.Error == ops.OutOfOrderSequence && c.isEarly(b.Batch):
 			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:

@@ -1,0 +1,71 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// GetCostRequest asks what the next 30 days cost, by cause and by topic. Prices are decimal numbers in any one currency;
+// an empty one is that of AWS in dollars.
+type GetCostRequest struct {
+	StoragePrice string `json:"storage_price" default:"" maxlen:"32" doc:"For a GB and a month."`
+	PutPrice     string `json:"put_price" default:"" maxlen:"32" doc:"For 1,000 PUT or LIST requests."`
+	GetPrice     string `json:"get_price" default:"" maxlen:"32" doc:"For 1,000 GET requests."`
+	ZonePrice    string `json:"zone_price" default:"" maxlen:"32" doc:"For a GB between zones, both sides together."`
+	Limit        int64  `json:"limit" default:"20" min:"1" doc:"Maximum topics, at most 1,000."`
+}
+
+// GetCostResponse is an estimate from the reports of all nodes and brokers, and the node's last survey of its state.
+type GetCostResponse struct{ cost.Estimate }
+
+// Validate reads the prices.
+func (r *GetCostRequest) Validate(ops.Limits) error {
+	_, err := r.prices()
+	return cmp.Or(err, checkRows(r.Limit))
+}
+
+// maxPrice keeps every amount finite.
+const maxPrice = 1e6
+
+// prices is nil if the request has none.
+func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
+	p := cost.ListPrices()
+	for _, field := range []struct {
+		name, text string
+		to         *float64
+	}{
+		{"storage_price", r.StoragePrice, &p.Storage}, {"put_price", r.PutPrice, &p.Put},
+		{"get_price", r.GetPrice, &p.Get}, {"zone_price", r.ZonePrice, &p.Zones},
+	} {
+		if field.text == "" {
+			continue
+		}
+		price, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(field.text), "$"), 64)
+		if err != nil || !(price >= 0 && price <= maxPrice) {
+			return nil, ops.Errorf(ops.InvalidRequest, "%s: %q is not a number from 0 to 1000000, such as 0.023", field.name, field.text)
+		}
+		*field.to, given = price, &p
+	}
+	return given, nil
+}
+
+func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions) (*GetCostResponse, raftnode.ReadInfo, error) {
+	overview, saw, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
+	if err != nil {
+		return nil, saw, err
+	}
+	processes, err := e.describeCluster(ctx)
+	if err != nil {
+		return nil, saw, err
+	}
+	prices, err := r.prices()
+	c := cost.Cluster{Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview}
+	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, saw, err
+}

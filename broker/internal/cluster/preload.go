@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// batchPlane is a TopicPlane that looks up many topics in one call, from ops.FindTopicsLevel on.
+type batchPlane interface {
+	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
+	FeatureLevel() uint64
+	Settings() ops.Settings
+}
+
+var _ batchPlane = (*api.Remote)(nil)
+
+// TopicNamer lists the topics that a request names, each by its name or else by its id.
+type TopicNamer interface {
+	EachTopic(func(name string, id store.TopicID))
+}
+
+// preload reads all topics of the request that a lazy cache lacks, since each look-up would be a round trip. What it does
+// not find for an error is looked up alone.
+func (l *Lookup) preload(ctx context.Context, c *Topics) {
+	plane, ok := c.plane.(batchPlane)
+	request := l.Request
+	l.Request = nil // once is enough
+	if !ok || plane.FeatureLevel() < ops.FindTopicsLevel {
+		return
+	}
+	var missing []topicRef
+	listed := map[topicRef]bool{}
+	request.EachTopic(func(name string, id store.TopicID) {
+		if ref := refOf(name, id); !listed[ref] && possible(name, id) && c.cached(name, id, 0) == nil {
+			listed[ref], missing = true, append(missing, ref)
+		}
+	})
+	if len(missing) < 2 {
+		return
+	}
+	for some := range slices.Chunk(missing, max(plane.Settings().Limits.Items, 1)) {
+		if l.loadAll(ctx, c, plane, some) != nil {
+			return
+		}
+	}
+}
+
+// loadAll asks a state that may lag first, which needs no leader. Only the leader can say that a topic does not exist.
+func (l *Lookup) loadAll(ctx context.Context, c *Topics, plane batchPlane, refs []topicRef) error {
+	if _, err := c.findAll(ctx, plane, refs, api.Stale()); err != nil {
+		return err
+	}
+	refs = slices.DeleteFunc(refs, func(ref topicRef) bool { return c.cached(ref.name, ref.id, 0) != nil })
+	if len(refs) == 0 {
+		return nil
+	}
+	found, err := c.findAll(ctx, plane, refs)
+	if err != nil {
+		return err
+	}
+	if l.known == nil {
+		l.known = map[topicRef]*ops.TopicInfo{}
+	}
+	for _, ref := range refs {
+		l.known[ref] = found[ref]
+	}
+	return nil
+}
+
+// findAll returns the topics that exist, and caches them unless a change of them may have passed.
+func (c *Topics) findAll(ctx context.Context, plane batchPlane, refs []topicRef, options ...api.Option) (map[topicRef]*ops.TopicInfo, error) {
+	request := &ops.FindTopicsRequest{}
+	for _, ref := range refs {
+		if ref.name != "" {
+			request.TopicNames = append(request.TopicNames, ref.name)
+		} else {
+			request.TopicIDs = append(request.TopicIDs, ref.id)
+		}
+	}
+	var read api.Info
+	response, err := plane.FindTopics(ctx, request, append(options, api.Observe(&read))...)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found := map[topicRef]*ops.TopicInfo{}
+	for _, t := range response.Topics {
+		found[topicRef{name: t.TopicName}], found[topicRef{id: t.TopicID}] = &t, &t
+		if int64(read.AppliedIndex) >= c.index {
+			c.put(t)
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,194 @@
+// Package traffic counts a broker's records by what they cost: by topic for the bill, and by client ID for those that
+// cross zones. It keeps bounded tables, so whatever does not fit counts only in the totals.
+package traffic
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// period is half of the longest time that a report covers.
+	period = 5 * time.Minute
+	// maxTopics and maxClients are told apart in each period.
+	maxTopics, maxClients = 10_000, 100
+	// reportedTopics and reportedClients keep a report within a heartbeat, also if JSON escapes every byte of a name.
+	reportedTopics, reportedClients = 16, 5
+	maxClientID, maxZone            = 80, 32
+)
+
+// Locality is where a client is, seen from the broker.
+type Locality uint8
+
+// The localities. All clients are local where there is only one zone.
+const (
+	Local Locality = iota
+	CrossZone
+	UnknownZone
+)
+
+// Client is who sends or receives records. Its Zone matters only with CrossZone.
+type Client struct {
+	ID, Zone string
+	Locality Locality
+}
+
+// Meter is safe for concurrent use.
+type Meter struct {
+	clock  clockwork.Clock
+	series *prometheus.CounterVec
+
+	mu                sync.Mutex
+	previous, current *tables
+}
+
+type tables struct {
+	began   time.Time
+	total   console.Flow
+	topics  map[store.TopicID]*console.Flow
+	clients map[Client]*clientRow
+}
+
+type clientRow struct {
+	console.ClientFlow
+	produced, fetched prometheus.Counter
+}
+
+func newTables(now time.Time) *tables {
+	return &tables{began: now, topics: map[store.TopicID]*console.Flow{}, clients: map[Client]*clientRow{}}
+}
+
+// NewMeter registers its metric, unless r is nil.
+func NewMeter(clock clockwork.Clock, r prometheus.Registerer) *Meter {
+	m := &Meter{clock: clock, previous: newTables(clock.Now()), current: newTables(clock.Now())}
+	m.series = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_cross_zone_bytes_total",
+		Help: "Records of clients that are in another zone than this broker, or whose client_zone is unknown (empty), by request: " +
+			"Produce or Fetch. Beyond 100 active clients, further ones share empty labels. To avoid them, set client.subnet.zone.map, " +
+			"and run a broker in each zone."}, []string{"client_id", "client_zone", "request"})
+	m.newRow(Client{})
+	if r != nil {
+		r.MustRegister(m.series)
+	}
+	return m
+}
+
+// Produced counts a batch that was stored. logged is what it added to the log; 0 if it went into an object.
+func (m *Meter) Produced(c Client, topic store.TopicID, bytes, logged int) {
+	flow := console.Flow{Log: int64(logged)}
+	if logged == 0 {
+		flow.Bucket = int64(bytes)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if row := m.add(c, topic, flow, bytes); row != nil {
+		row.Produced += int64(bytes)
+		row.produced.Add(float64(bytes))
+	}
+}
+
+// Fetched counts records that were sent.
+func (m *Meter) Fetched(c Client, topic store.TopicID, bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if row := m.add(c, topic, console.Flow{}, bytes); row != nil {
+		row.Fetched += int64(bytes)
+		row.fetched.Add(float64(bytes))
+	}
+}
+
+// add returns the client's row; nil for a local one.
+func (m *Meter) add(c Client, topic store.TopicID, flow console.Flow, clientBytes int) *clientRow {
+	switch c.Locality {
+	case CrossZone:
+		flow.CrossZone = int64(clientBytes)
+	case UnknownZone:
+		flow.UnknownZone, c.Zone = int64(clientBytes), ""
+	}
+	t := m.rotate()
+	t.total.Add(flow)
+	if own := t.topics[topic]; own != nil {
+		own.Add(flow)
+	} else if len(t.topics) < maxTopics {
+		t.topics[topic] = new(flow)
+	}
+	if c.Locality == Local {
+		return nil
+	}
+	c = Client{ID: c.ID[:min(len(c.ID), maxClientID)], Zone: c.Zone[:min(len(c.Zone), maxZone)]}
+	if t.clients[c] == nil && len(t.clients) >= maxClients {
+		c = Client{}
+	}
+	if t.clients[c] == nil {
+		c.ID, c.Zone = strings.Clone(c.ID), strings.Clone(c.Zone)
+		t.clients[c] = m.newRow(c)
+	}
+	return t.clients[c]
+}
+
+func (m *Meter) newRow(c Client) *clientRow {
+	id, zone := label(c.ID, maxClientID), label(c.Zone, maxZone)
+	return &clientRow{ClientFlow: console.ClientFlow{ClientID: id, Zone: zone},
+		produced: m.series.WithLabelValues(id, zone, "Produce"), fetched: m.series.WithLabelValues(id, zone, "Fetch")}
+}
+
+// label makes a name fit for a metric and for a terminal.
+func label(name string, most int) string {
+	name = safetext.Printable(name)
+	return strings.ToValidUTF8(name[:min(len(name), most)], "")
+}
+
+// rotate begins a period if one is over, and drops the series of clients that were silent in it.
+func (m *Meter) rotate() *tables {
+	if m.clock.Since(m.current.began) < period {
+		return m.current
+	}
+	for c, row := range m.previous.clients {
+		if m.current.clients[c] == nil && c != (Client{}) {
+			m.series.DeletePartialMatch(prometheus.Labels{"client_id": row.ClientID, "client_zone": row.Zone})
+		}
+	}
+	m.previous, m.current = m.current, newTables(m.clock.Now())
+	return m.current
+}
+
+// Report covers the last five to ten minutes.
+func (m *Meter) Report() *console.Flows {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rotate()
+	report := &console.Flows{Ms: m.clock.Since(m.previous.began).Milliseconds()}
+	topics, clients := map[store.TopicID]console.TopicFlow{}, map[Client]console.ClientFlow{}
+	for _, t := range []*tables{m.previous, m.current} {
+		report.Total.Add(t.total)
+		for id, flow := range t.topics {
+			sum := console.TopicFlow{TopicID: id, Flow: topics[id].Flow}
+			sum.Add(*flow)
+			topics[id] = sum
+		}
+		for c, row := range t.clients {
+			sum := row.ClientFlow
+			sum.Produced, sum.Fetched = sum.Produced+clients[c].Produced, sum.Fetched+clients[c].Fetched
+			clients[c] = sum
+		}
+	}
+	// A byte in the log crosses zones about three times, and one in an object costs about a tenth of a crossing.
+	report.Topics = highest(topics, reportedTopics, func(f console.TopicFlow) int64 { return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10 })
+	report.Clients = highest(clients, reportedClients, func(f console.ClientFlow) int64 { return f.Produced + f.Fetched })
+	return report
+}
+
+func highest[K comparable, V any](all map[K]V, n int, weight func(V) int64) []V {
+	sorted := slices.SortedFunc(maps.Values(all), func(a, b V) int { return cmp.Compare(weight(b), weight(a)) })
+	return sorted[:min(len(sorted), n)]
+}

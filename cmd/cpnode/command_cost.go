@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func costCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "cost", Args: cobra.NoArgs, SuggestFor: []string{"bill", "price"},
+		Short: "Estimate a month's bill by cause and by topic",
+		Long: `Estimates the next 30 days without machines, if the rates of the last minutes go on
+and topics grow up to their retention. Amounts are rounded to two digits. Prices default
+to those of AWS in dollars; a directory has none unless you give one. Requires the
+permission describe on the cluster.`,
+		Example: "  cpnode cost\n  cpnode cost --storage-price 0.02 --zone-price 0.01 --topics 100 -o json",
+	}
+	request, list := &api.GetCostRequest{}, cost.ListPrices()
+	price := func(to *string, name, of string, fallback float64) {
+		c.Flags().StringVar(to, name, "", fmt.Sprintf("`price` of %s (default %g)", of, fallback))
+	}
+	price(&request.StoragePrice, "storage-price", "a GB for a month", list.Storage)
+	price(&request.PutPrice, "put-price", "1,000 PUT or LIST requests", list.Put)
+	price(&request.GetPrice, "get-price", "1,000 GET requests", list.Get)
+	price(&request.ZonePrice, "zone-price", "a GB between zones, both sides together", list.Zones)
+	c.Flags().Int64Var(&request.Limit, "topics", 20, "how many topics to list, up to 1000")
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		if request.Limit < 1 {
+			return usagef("--topics: must be at least 1")
+		}
+		if err := request.Validate(ops.Limits{}); err != nil {
+			return usagef("--%s", strings.NewReplacer("_price", "-price", "limit", "topics").Replace(err.(*ops.Error).Message))
+		}
+		answer, err := measuredCost(ctx, s, request)
+		return s.report(answer, err, func(p *printer) { printCost(p, &answer.Estimate) })
+	})
+}
+
+// measuredCost waits for the node to have scanned its topics twice, since their rates come from the difference.
+func measuredCost(ctx context.Context, s *session, request *api.GetCostRequest) (*api.GetCostResponse, error) {
+	const poll, window, longest = 500 * time.Millisecond, 2000, time.Minute
+	for began := time.Now(); time.Since(began) < longest; {
+		overview, err := s.GetOverview(ctx, &api.GetOverviewRequest{Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		if overview.WindowMs >= window {
+			break
+		}
+		if err := sleep.For(ctx, poll); err != nil {
+			return nil, err
+		}
+	}
+	return s.GetCost(ctx, request)
+}
+
+func printCost(p *printer, e *cost.Estimate) {
+	money := func(cents int64) string {
+		switch {
+		case !e.Priced:
+			return "-"
+		case cents >= 1000:
+			return "$" + humanize.Comma(cents/100)
+		}
+		return fmt.Sprintf("$%.2f", float64(cents)/100)
+	}
+	printCostSummary(p, e, money(e.Bill.Cents))
+	for _, item := range e.Items {
+		amount := humanize.Bytes(uint64(item.Amount))
+		if item.Cause == cost.Requests {
+			amount = humanize.Comma(item.Amount)
+		}
+		p.row(item.Cause, item.Title, amount, money(item.Cents))
+	}
+	p.table("CAUSE", "ITEM", "AMOUNT", "COST")
+	p.line("")
+	for _, t := range e.Topics {
+		p.row(t.TopicName, size(t.BytesPerSecond)+"/s", money(t.Bill.StorageCents), money(t.Bill.RequestCents), money(t.Bill.ZoneCents),
+			money(t.Bill.Cents))
+	}
+	p.tableOr("no topics", "TOPIC", "WRITTEN", "STORAGE", "REQUESTS", "ZONES", "COST")
+	if len(e.Clients) == 0 {
+		return
+	}
+	p.line("")
+	for _, c := range e.Clients {
+		p.row(orDash(c.ClientID), orDash(c.Zone), size(c.ProducePerSecond+c.FetchPerSecond)+"/s", money(c.Cents), c.Cure)
+	}
+	p.table("CLIENT", "ZONE", "TRAFFIC", "COST", "CURE")
+}
+
+func printCostSummary(p *printer, e *cost.Estimate, total string) {
+	if measured := duration(e.MeasuredMs / 1000); e.Priced {
+		p.linef("about %s for the next 30 days without machines, from the rates of the last %s", total, measured)
+	} else {
+		p.line("a directory has no price; give one, such as --storage-price 0.023, to see what a bucket would cost")
+	}
+	if !e.Ready {
+		p.line("the topics are still being counted; try again")
+	}
+	if e.Silent > 0 {
+		p.linef("nodes and brokers that have not reported, and are left out: %d", e.Silent)
+	}
+	p.line("")
+}

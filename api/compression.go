@@ -38,7 +38,10 @@ func decompressResponse(resp *http.Response, body []byte) ([]byte, error) {
 // compressResponse compresses the response to a client that accepts it, unless that is in this node's zone.
 func (s *Server) compressResponse(w http.ResponseWriter, r *http.Request, c *wireCall, a *wireAnswer) {
 	e := s.embedded
-	if c.op.name != findBatchesName || !acceptsCompressed(r.Header) || e.rack != "" && r.Header.Get(protocol.HeaderRack) == url.QueryEscape(e.rack) {
+	if c.op.name != findBatchesName || !acceptsCompressed(r.Header) {
+		return
+	}
+	if e.rack != "" && r.Header.Get(protocol.HeaderRack) == url.QueryEscape(e.rack) {
 		return
 	}
 	if e.compress(a); a.compressed {

@@ -68,8 +68,8 @@ func TestForwardedInlineRecordsAreCompressed(t *testing.T) {
 	_, err := follower.embedded.CreateTopics(t.Context(), newTopic(1))
 	require.NoError(t, err)
 	content := strings.Repeat("record", 10_000)
-	_, err = follower.embedded.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "a", FileSize: int64(len(content)), Bytes: ops.Bytes(content),
-		Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, 0, 1).At(0, int64(len(content)))}})
+	_, err = follower.embedded.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "a", FileSize: int64(len(content)),
+		Bytes: ops.Bytes(content), Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, 0, 1).At(0, int64(len(content)))}})
 	require.NoError(t, err)
 	for _, level := range []uint64{ops.InlineCompressionLevel - 1, ops.InlineCompressionLevel} {
 		counter := &forwardCounter{Node: follower.node, level: level}

@@ -25,28 +25,32 @@ func refuseBatch(e *kerr.Error, format string, args ...any) *batchError {
 	return &batchError{code: e.Code, reason: fmt.Sprintf(format, args...)}
 }
 
+// checkedBatch is a batch that checkBatch has accepted.
+type checkedBatch struct {
+	recordbatch.Batch
+	recordsBytes int64 // without compression
+}
+
 // zstdVersion is the first version of Produce that may carry zstd.
 const zstdVersion = 7
 
 // checkBatch returns the batch that a producer sent for one partition, with the timestamp fields of its header
 // corrected in place. Whatever it accepts, every consumer can read and the control plane can commit.
-func (a *accepted) checkBatch(sent []byte, version int16, now time.Time) (recordbatch.Batch, *batchError) {
+func (a *accepted) checkBatch(sent []byte, version int16, now time.Time) (checkedBatch, *batchError) {
 	b, problem := onlyBatch(sent)
 	switch {
 	case problem != nil:
-		return nil, problem
 	case b.IsZstd() && version < zstdVersion:
-		return nil, refuseBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
+		problem = refuseBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
 	case len(b) > a.maxBytes:
-		return nil, refuseBatch(kerr.MessageTooLarge, "the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
-	}
-	if problem = checkHeader(b); problem == nil {
-		problem = a.checkRecords(b, now)
+		problem = refuseBatch(kerr.MessageTooLarge, "the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
+	default:
+		problem = checkHeader(b)
 	}
 	if problem != nil {
-		return nil, problem
+		return checkedBatch{}, problem
 	}
-	return b, nil
+	return a.checkRecords(b, now)
 }
 
 func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
@@ -82,21 +86,21 @@ func checkHeader(b recordbatch.Batch) *batchError {
 	return nil
 }
 
-func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) *batchError {
+func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) (checkedBatch, *batchError) {
 	earliest, latest := a.timestampBounds(now)
 	found, err := b.Validate(earliest, latest, a.maxDecompressed)
 	switch {
 	case errors.Is(err, recordbatch.ErrTooLarge): // the Java client then splits the batch
-		return refuseBatch(kerr.MessageTooLarge, "%v", err)
+		return checkedBatch{}, refuseBatch(kerr.MessageTooLarge, "%v", err)
 	case err != nil:
-		return refuseBatch(kerr.InvalidRecord, "%v", err)
+		return checkedBatch{}, refuseBatch(kerr.InvalidRecord, "%v", err)
 	case a.appendTime && b.HasAppendTime():
-		return refuseBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
+		return checkedBatch{}, refuseBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
 	case len(found.Outside) > 0 || a.needsKeys && len(found.Keyless()) > 0:
-		return a.refuseRecords(&found, earliest, latest)
+		return checkedBatch{}, a.refuseRecords(&found, earliest, latest)
 	}
 	b.SetCreateTime(found.Max)
-	return nil
+	return checkedBatch{b, found.Bytes}, nil
 }
 
 type recordError = kmsg.ProduceResponseTopicPartitionErrorRecord

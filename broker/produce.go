@@ -38,11 +38,12 @@ type produceCall struct {
 	deadline time.Time
 	refusal  *batchError // of all batches
 
-	batches     []*write.Batch
-	pending     sync.WaitGroup // batches without a result
-	mayNotRetry bool           // a batch was accepted from a producer that is not idempotent
-	explained   int
-	leaders     cluster.Leaders // nil until a batch is redirected
+	batches      []*write.Batch
+	pending      sync.WaitGroup // batches without a result
+	mayNotRetry  bool           // a batch was accepted from a producer that is not idempotent
+	explained    int
+	recompressed int64           // bytes of memory for batches with another codec
+	leaders      cluster.Leaders // nil until a batch is redirected
 }
 
 // produce validates the batches of a request, and answers when each of them is committed, or not.
@@ -129,16 +130,20 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	}
 	accepted := b.config.accepted(info.Config)
 	accepted.needsKeys = info.CompactedSince != 0
-	records, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
+	checked, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
 	if problem != nil {
 		return nil, problem
 	}
-	if p.belongsElsewhere(info, sent.Partition, records) {
+	if p.belongsElsewhere(info, sent.Partition, checked.Batch) {
 		b.metrics.produceRedirects.Inc()
 		p.nameLeader(ctx, info, result)
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
-	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records,
+	records, refusal := p.recompress(ctx, checked, info.Config, accepted.maxBytes)
+	if refusal != nil {
+		return nil, refusal
+	}
+	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, SentBytes: len(checked.Batch),
 		ClientID: p.call.clientID, Topic: info.TopicName, AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}
 	if records.OfTransaction() {
 		return p.inTransaction(batch)

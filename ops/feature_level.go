@@ -113,6 +113,9 @@ const InlineCompressionLevel = 8
 // InlineBudgetLevel is the level from which on brokers share Settings.InlineBudgetBytes through their heartbeats.
 const InlineBudgetLevel = 8
 
+// RecompressionLevel is the level from which on brokers store record batches with the compression.type of their topic.
+const RecompressionLevel = 8
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -90,7 +90,8 @@ func New(node Node, config Config) *Sessions {
 func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest) (answer *ops.BrokerHeartbeatResponse, index uint64, err error) {
 	if s.hear(r) {
 		s.metrics.memory.Inc()
-		return &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}, 0, nil
+		answer = &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}
+		return answer, 0, nil
 	}
 	s.metrics.state.Inc()
 	seen := session{epoch: r.BrokerEpoch, events: s.node.Events()} // before it is asked: what changes meanwhile counts

@@ -14,17 +14,16 @@ var effectiveConfigs = []string{
 	"cleanup.policy", "retention.ms", "retention.bytes", "diskless.latency", "max.message.bytes", "max.decompressed.message.bytes",
 	"message.timestamp.type", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms",
 	"delete.retention.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms", "segment.bytes",
+	"compression.type", "compression.gzip.level", "compression.lz4.level", "compression.zstd.level",
 }
 
 // inert says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
 func inert(key, value string) string {
 	switch {
-	case slices.Contains(effectiveConfigs, key), key == "diskless.enable" && value == "true", key == "compression.type" && value == "producer":
+	case slices.Contains(effectiveConfigs, key), key == "diskless.enable" && value == "true":
 		return ""
 	case key == "diskless.enable":
 		return "every topic of cpnode's brokers is diskless"
-	case strings.HasPrefix(key, "compression."):
-		return "batches are stored as the producer compressed them"
 	case key == "min.insync.replicas", key == "unclean.leader.election.enable", strings.HasSuffix(key, ".throttled.replicas"):
 		return "partitions have no replicas; the object store keeps their records"
 	case strings.HasPrefix(key, "remote."), strings.HasPrefix(key, "local."):

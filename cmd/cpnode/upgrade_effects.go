@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,8 +19,13 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level >= ops.GroupLifetimeLevel {
 		return "", nil
 	}
+	recompression, err := recompressionBegins(ctx, client)
+	if err != nil {
+		return "", err
+	}
+	level8 := droppedOffsetsExpire + budgetIsShared + recompression
 	if level >= ops.RetentionLevel {
-		return droppedOffsetsExpire + budgetIsShared, nil
+		return level8, nil
 	}
 	effects, err := leftToLeaders(ctx, client, level)
 	if err != nil {
@@ -29,8 +35,7 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction +
-		droppedOffsetsExpire + budgetIsShared, err
+	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction + level8, err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -88,6 +93,21 @@ func compactionBegins(ctx context.Context, client *api.Client) (string, error) {
 		effects += fmt.Sprintf("These topics have that policy already, and keep every record until `%s topic compact NAME`: %s.\n", program, firstNames(names))
 	}
 	return effects, err
+}
+
+// recompressionBegins names the topics whose compression.type has had no effect so far.
+func recompressionBegins(ctx context.Context, client *api.Client) (string, error) {
+	names, err := topicNamesWithout(func(t ops.TopicInfo) bool {
+		return t.DeletedAt >= 0 || cmp.Or(t.Config["compression.type"], "producer") == "producer"
+	})(ctx, client, "")
+	if err != nil || len(names) == 0 {
+		return "", err
+	}
+	slices.Sort(names)
+	return fmt.Sprintf(`New records of these topics will be stored with their compression.type, as in Kafka: %s.
+Their consumers need that codec, and max.message.bytes applies to the result too. To keep the producers'
+codecs, set compression.type=producer first.
+`, firstNames(names)), nil
 }
 
 func firstNames(names []string) string {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -45,6 +46,25 @@ func TestUpgradeNamesTopicsLeftToLeaders(t *testing.T) {
 	require.Contains(t, said, "in another tier: switched.\n")
 	require.Contains(t, said, retentionKeepsAtLeast)
 	require.NotContains(t, said, recordsOnDisks)
+}
+
+func TestUpgradeNamesTopicsThatWillBeRecompressed(t *testing.T) {
+	n := startDev(t, t.TempDir())
+	for i, codec := range []string{"producer", "zstd", "uncompressed"} {
+		said, err := upgradeEffects(t.Context(), n.client, ops.RecompressionLevel-1)
+		require.NoError(t, err)
+		require.Equal(t, i == 2, strings.Contains(said, "compression.type"))
+		_, err = n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
+			{TopicID: store.TopicID{15: byte(i + 1)}, TopicName: codec, NumPartitions: 1,
+				Config: map[string]string{"compression.type": codec}}}})
+		require.NoError(t, err)
+	}
+	for _, level := range []int64{ops.RetentionLevel - 1, ops.RecompressionLevel - 1} {
+		said, err := upgradeEffects(t.Context(), n.client, level)
+		require.NoError(t, err)
+		require.Contains(t, said, "as in Kafka: uncompressed, zstd.\n")
+		require.Contains(t, said, budgetIsShared)
+	}
 }
 
 func sealedAt100(t *testing.T, client *api.Client, id store.TopicID) {

@@ -32,7 +32,8 @@ const (
 )
 
 // The options are constant, so this cannot fail.
-var decoder, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes), zstd.WithDecoderConcurrency(decoders))
+var decoder, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(MaxBytes),
+	zstd.WithDecoderConcurrency(decoders))
 
 // ErrDamaged is the only error of decompression. It has no details, which may differ between versions of the library.
 var ErrDamaged = errors.New("not valid zstd of the declared size")

@@ -67,7 +67,7 @@ var bugs = []mutation.Row{
 	{"refused records written all the same", "broker/produce.go",
 		"	if problem != nil {\n",
 		`	if problem != nil {
-		b.writer.Add([]*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: sent.Records,
+		b.writer.Add(new(write.Sender), []*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: sent.Records,
 			Deadline: time.Now().Add(leastTimeout), Done: func(write.Result) {}}})
 `,
 		kafka(10, checker.CheckSent)},

@@ -111,11 +111,13 @@ func (s *side) nameOf(element reflect.Value, index int) (name string, ours bool)
 	return name, !foreign.MatchString(name)
 }
 
-// batchesIn is the offsets of whole record batches.
+const codecBits = 0b111
+
+// batchesIn is the offsets and codecs of whole record batches.
 func batchesIn(data []byte) string {
 	var offsets []string
 	for batch := (kmsg.RecordBatch{}); len(data) > 0 && batch.ReadFrom(data) == nil; data = data[12+batch.Length:] {
-		offsets = append(offsets, fmt.Sprintf("%d+%d", batch.FirstOffset, batch.NumRecords))
+		offsets = append(offsets, fmt.Sprintf("%d+%d/%d", batch.FirstOffset, batch.NumRecords, batch.Attributes&codecBits))
 	}
 	return strings.Join(offsets, " ")
 }

@@ -117,7 +117,7 @@ func distinct[T any, K comparable](g *generator, key func() K, draw func(K) T) (
 }
 
 func (g *generator) dataTopic() string {
-	return g.prefix + mostly(g, pick(g, "plain", "plain", "appended", "limited"), "missing")
+	return g.prefix + mostly(g, pick(g, "plain", "plain", "appended", "limited", "zstd", "uncompressed"), "missing")
 }
 
 // adminTopic is one that comes, changes and goes.

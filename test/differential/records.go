@@ -29,7 +29,8 @@ func (g *generator) produce() kmsg.Request {
 			}
 		}
 	}
-	tooLarge := topic == g.prefix+"limited" && len(batch.Records) > 400
+	limited := topic == g.prefix+"limited" || topic == g.prefix+"uncompressed"
+	tooLarge := limited && len(batch.Records) > 400
 	records := g.encode(batch, r.Acks != 2 && !tooLarge) // one thing at most is odd: the order of checks is not compared
 	r.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: g.id(topic),
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}}}
@@ -111,7 +112,8 @@ func (g *generator) fetch() kmsg.Request {
 		r.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: forgotten, TopicID: g.id(forgotten), Partitions: partitions}}
 	}
 	// Among several partitions, the brokers share small limits out differently.
-	if limit := pick[int32](g, 0, 1, 300); g.IntN(2) == 0 && r.SessionEpoch == -1 {
+	// Their zstd batches differ in size.
+	if limit := pick[int32](g, 0, 1, 300); g.IntN(2) == 0 && r.SessionEpoch == -1 && r.Topics[0].Topic != g.prefix+"zstd" {
 		r.Topics, r.Topics[0].Partitions = r.Topics[:1], r.Topics[0].Partitions[:1]
 		*pick(g, &r.MaxBytes, &r.Topics[0].Partitions[0].PartitionMaxBytes) = limit
 	}

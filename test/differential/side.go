@@ -110,6 +110,9 @@ var dataTopics = map[string][]kmsg.CreateTopicsRequestTopicConfig{
 	"plain":    nil,
 	"appended": {{Name: "message.timestamp.type", Value: new("LogAppendTime")}},
 	"limited":  {{Name: "max.message.bytes", Value: new("500")}},
+	"zstd":     {{Name: "compression.type", Value: new("zstd")}},
+	// A gzip batch may be within the limit only as it is sent.
+	"uncompressed": {{Name: "compression.type", Value: new("uncompressed")}, {Name: "max.message.bytes", Value: new("500")}},
 
 	// Kafka would end a segment, and so a Fetch, between old records and a marker with the present time.
 	transactionTopic: {{Name: "segment.ms", Value: new("9000000000000")}},

@@ -1,7 +1,8 @@
 // Package recordbatch reads and changes Kafka's record batches in place. They are stored and served as
 // they came, so most work needs only the header (batch.go). Records are read in a stream (records.go, reader.go),
 // through decoders that the whole process shares and whose memory is bounded (decoders.go, codecs.go).
-// Only compaction takes batches apart (unpack.go) and makes new ones (builder.go).
+// Only compaction takes batches apart (unpack.go) and makes new ones (builder.go). A topic may ask for another
+// codec (recompress.go, encoders.go).
 package recordbatch
 
 import (

@@ -3,13 +3,8 @@ package recordbatch
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
+	"io"
 	"math"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/snappy/xerial"
-	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
 )
 
 // MaxOffsets is how many offsets one batch can cover.
@@ -27,9 +22,6 @@ type Builder struct {
 	records                 []byte
 
 	compressed bytes.Buffer
-	gzip       *gzip.Writer
-	lz4        *lz4.Writer
-	zstd       *zstd.Encoder
 }
 
 // Size is that of the records so far, without compression.
@@ -46,11 +38,8 @@ func (w *Builder) Reset() { w.count, w.records = 0, w.records[:0] }
 
 // Takes reports whether a record of a batch can follow those that the builder has, within a size of the finished batch.
 func (w *Builder) Takes(from Batch, r *Record, maxBytes int) bool {
-	size := len(w.records) + r.Size()
-	if w.attributes&codecBits != codecNone {
-		size += size/6 + 64 // the most that any codec adds
-	}
-	return w.count > 0 && HeaderBytes+size <= maxBytes && r.Offset-w.base < MaxOffsets &&
+	size := Compression{codec: w.attributes & codecBits}.MaxBatchBytes(int64(len(w.records) + r.Size()))
+	return w.count > 0 && size <= int64(maxBytes) && r.Offset-w.base < MaxOffsets &&
 		from.attributes()&(codecBits|logAppendTimeBit) == w.attributes && (!from.HasAppendTime() || r.Timestamp == w.firstTime)
 }
 
@@ -82,37 +71,16 @@ func (w *Builder) Finish(out []byte) ([]byte, error) {
 	return out, nil
 }
 
-func (w *Builder) compress() (_ []byte, err error) {
-	w.compressed.Reset()
-	switch w.attributes & codecBits {
-	case codecGzip:
-		if w.gzip == nil {
-			w.gzip = gzip.NewWriter(nil)
-		}
-		w.gzip.Reset(&w.compressed)
-		_, err = w.gzip.Write(w.records)
-		err = errors.Join(err, w.gzip.Close())
-	case codecSnappy:
-		w.compressed.Write(xerial.Encode(w.compressed.AvailableBuffer(), w.records))
-	case codecLz4:
-		if w.lz4 == nil {
-			w.lz4 = lz4.NewWriter(nil)
-		}
-		w.lz4.Reset(&w.compressed)
-		if err = w.lz4.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false)); err == nil {
-			_, err = w.lz4.Write(w.records)
-		}
-		err = errors.Join(err, w.lz4.Close())
-	case codecZstd:
-		if w.zstd == nil {
-			if w.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false)); err != nil {
-				return nil, err
-			}
-		}
-		w.compressed.Write(w.zstd.EncodeAll(w.records, w.compressed.AvailableBuffer()))
-	default:
+func (w *Builder) compress() ([]byte, error) {
+	codec := w.attributes & codecBits
+	if codec == codecNone {
 		return w.records, nil
 	}
+	w.compressed.Reset()
+	err := compressionOf(codec, nil).encode(&w.compressed, int64(len(w.records)), func(out io.Writer) error {
+		_, err := out.Write(w.records)
+		return err
+	})
 	return w.compressed.Bytes(), err
 }
 

@@ -132,6 +132,8 @@ func (b Batch) EachRecord(fn func(offset, timestamp int64) bool) error {
 type Findings struct {
 	// Max is the largest timestamp, and at least NoTimestamp.
 	Max int64
+	// Bytes is the size of the records without compression.
+	Bytes int64
 	// Outside are the first MaxOutside records whose time is out of bounds.
 	Outside []RecordTime
 
@@ -190,6 +192,7 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Findings, erro
 		if r.more() { // which also has the codec verify its checksum
 			r.malformed(trailingBytes)
 		}
+		found.Bytes = r.position()
 		return r.err
 	})
 	return found, err

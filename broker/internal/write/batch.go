@@ -45,6 +45,8 @@ type Config struct {
 type Batch struct {
 	Log     ops.LogRef
 	Records recordbatch.Batch
+	// SentBytes is the size in which its producer sent it, if Records may have another codec.
+	SentBytes int
 	// ClientID and Topic name a producer that is held back.
 	ClientID, Topic string
 	// TransactionalID is empty unless the batch is transactional. With AddsPartition the commit adds the partition to

@@ -43,11 +43,13 @@ func (*sharing) View(context.Context, raftnode.ReadOptions, func(*store.ReadTx) 
 	return raftnode.ReadInfo{}, nil
 }
 
-func (s *sharing) RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...api.Option) (*ops.RegisterNodeBrokerResponse, error) {
+func (s *sharing) RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest,
+	...api.Option) (*ops.RegisterNodeBrokerResponse, error) {
 	return &ops.RegisterNodeBrokerResponse{Error: ops.None, BrokerID: s.ids.Add(1)}, nil
 }
 
-func (s *sharing) BrokerHeartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest, _ ...api.Option) (*ops.BrokerHeartbeatResponse, error) {
+func (s *sharing) BrokerHeartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest,
+	_ ...api.Option) (*ops.BrokerHeartbeatResponse, error) {
 	s.beats.Add(1)
 	s.demands.Add(min(r.InlineDemand, 1))
 	response, _, err := s.leader.Load().Heartbeat(ctx, r)

@@ -40,7 +40,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Help: "Bytes per second that held-back producers may send through this broker: produce.inline.budget.bytes, " +
 				"or its share of inline.budget.bytes if that is less."}),
 		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
-		inlineSent:    counter("inline_compressed_bytes_total", "Inline records as they were sent to every node: after compression, where that pays."),
+		inlineSent:    counter("inline_compressed_bytes_total", "Inline records as sent to every node: compressed, where that pays."),
 		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
 	m.heldBack.WithLabelValues("", "")

@@ -87,7 +87,8 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
 		inline: newInlineWay(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
-		budget: newBudget(config.InlineBudgetBytes), heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
+		budget:   newBudget(config.InlineBudgetBytes),
+		heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
 		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
 	m.budget.Set(float64(config.InlineBudgetBytes))
@@ -149,7 +150,7 @@ func (w *Writer) sumUp(batches []*Batch) (r request, bytes int) {
 		if bytes += len(b.Records); b.Latency != ops.LatencyInline {
 			continue
 		}
-		r.large = r.large || !w.inline.isSmall(b) && b.Records.Count() > 1
+		r.large = r.large || cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1
 		r.transactional = r.transactional || b.TransactionalID != ""
 		if w.inline.mayClaim(b) {
 			r.bytes, r.batches = r.bytes+len(b.Records), r.batches+1

@@ -60,11 +60,11 @@ var otherKeys = []struct {
 	{regexp.MustCompile(`^(replica\.|num\.replica\.|default\.replication\.|min\.insync\.|unclean\.leader\.|auto\.leader\.|leader\.imbalance\.|controlled\.shutdown\.)`),
 		"partitions have no replicas"},
 	{regexp.MustCompile(`^(security\.)?inter\.broker\.|^control\.plane\.listener\.`), "brokers do not connect to each other's Kafka listeners"},
-	{regexp.MustCompile(`^log\.(cleanup\.policy|message\.timestamp\.|cleaner\.(delete\.retention|min\.cleanable|m..\.compaction))`),
+	{regexp.MustCompile(`^compression\.|^log\.(cleanup\.policy|message\.timestamp\.|` +
+		`cleaner\.(delete\.retention|min\.cleanable|m..\.compaction))`),
 		"there is no broker default for it; set it on each topic with cpnode topic alter"},
 	{regexp.MustCompile(`^log\.cleaner\.`), "compaction is tuned with the compaction.* keys"},
 	{regexp.MustCompile(`^(log\.(segment|roll|flush|index|preallocate|local|message)|remote\.log\.|rsm\.|rlmm\.|num\.recovery\.)`), "there are no local log segments"},
-	{regexp.MustCompile(`^compression\.`), "batches are stored as the producer compressed them"},
 	{regexp.MustCompile(`^(num\.(network|io)\.threads|background\.threads|queued\.max\.|socket\.(send|receive|listen)|max\.connection|connections\.max\.)`),
 		"threads, socket buffers and connection limits are sized automatically"},
 	{regexp.MustCompile(`^(metric\.reporters|metrics\.|kafka\.metrics\.|auto\.include\.jmx)`), "metrics are served to Prometheus at /metrics"},

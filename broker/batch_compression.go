@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// topicCompression returns false if a topic keeps the codecs of its producers.
+func topicCompression(config map[string]string) (recordbatch.Compression, bool) {
+	name, set := config["compression.type"]
+	if !set {
+		return recordbatch.Compression{}, false
+	}
+	if level, err := strconv.Atoi(config["compression."+name+".level"]); err == nil {
+		return recordbatch.CompressionOf(name, &level)
+	}
+	return recordbatch.CompressionOf(name, nil)
+}
+
+// recompress gives a batch the codec of its topic. As in Kafka, one that has it is kept whatever its level, and any other
+// must be within max.message.bytes both before and after.
+func (p *produceCall) recompress(ctx context.Context, b checkedBatch, config map[string]string,
+	maxBytes int) (recordbatch.Batch, *batchError) {
+	target, ok := topicCompression(config)
+	if !ok || b.Has(target) || p.broker.featureLevel() < ops.RecompressionLevel {
+		return b.Batch, nil
+	}
+	// The request memory lets one request exceed it, so small batches that grow need a bound of their own.
+	room := min(target.MaxBatchBytes(b.recordsBytes), int64(maxBytes))
+	if p.recompressed > 0 && p.recompressed+room > int64(p.broker.config.MaxRequestBytes) {
+		return nil, refuseBatch(kerr.RequestTimedOut,
+			"with the compression.type of its topics the request exceeds socket.request.max.bytes; send this record batch again")
+	}
+	p.recompressed += room
+	if p.call.lease.Grow(ctx, room) != nil {
+		return nil, &batchError{code: kerr.RequestTimedOut.Code}
+	}
+	stored, err := b.Recompress(target, b.recordsBytes, int(room))
+	switch {
+	case errors.Is(err, recordbatch.ErrExceedsLimit):
+		return nil, refuseBatch(kerr.MessageTooLarge, "with compression.type=%s the record batch exceeds max.message.bytes (%d)",
+			config["compression.type"], maxBytes)
+	case err != nil:
+		return nil, refuseBatch(kerr.UnknownServerError, "cannot recompress the record batch: %v", err)
+	}
+	return stored, nil
+}

@@ -19,10 +19,7 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return response
 	}
-	if isRelocatable(r.ClientSoftwareName) {
-		c.conn.relocatable.Store(true)
-	}
-	c.conn.librdkafka.Store(isLibrdkafka(r.ClientSoftwareName, r.ClientSoftwareVersion))
+	c.conn.named.Store(&software{r.ClientSoftwareName, r.ClientSoftwareVersion})
 	b.addFeatures(response)
 	refused, classicOnly := b.refusesTransactions(), !b.groups.ServesConsumerType()
 	for key, s := range apis {

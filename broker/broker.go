@@ -58,9 +58,8 @@ type Broker struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	// adopting begins once there are clients, as does handing groups over.
-	adopting sync.Once
-	// acceptsUntil is nil except during Drain, which accepts the records of producers that may not retry until then.
-	acceptsUntil atomic.Pointer[time.Time]
+	adopting   sync.Once
+	drainBegan atomic.Pointer[time.Time] // nil before Drain
 
 	mu          sync.Mutex
 	advertised  string // host:port

@@ -59,13 +59,14 @@ type connection struct {
 	sender       write.Sender
 	mutedUntil   time.Time // the next request is not read before
 
-	relocatable  atomic.Bool // ApiVersions has named one of relocatableClients
-	disconnected atomic.Bool // no more responses are sent
-	librdkafka   atomic.Bool
+	named        atomic.Pointer[software] // nil before ApiVersions
+	disconnected atomic.Bool              // no more responses are sent
+	kept         atomic.Bool              // its producer is served until the drain ends
 
 	mu            sync.Mutex
 	requests      int // so far
 	unanswered    int
+	endsWhenIdle  bool
 	disconnecting *time.Timer // nil until disconnectUnlessUsed
 }
 
@@ -90,7 +91,11 @@ const finishTime = 200 * time.Millisecond
 
 // finish lets the connection take no more requests, but for those on their way; all are answered.
 func (c *connection) finish() {
-	_ = c.conn.SetReadDeadline(time.Now().Add(finishTime))
+	deadline := time.Now()
+	if !c.kept.Load() { // that producer must find the connection closed, and not be rejected
+		deadline = deadline.Add(finishTime)
+	}
+	_ = c.conn.SetReadDeadline(deadline)
 	c.unmute()
 }
 
@@ -109,6 +114,9 @@ func (c *connection) answered() {
 	defer c.mu.Unlock()
 	if c.unanswered--; c.unanswered == 0 {
 		connlimit.Busy(c.conn, false)
+		if c.endsWhenIdle {
+			go c.disconnect() // closing a TLS connection may block
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/connlimit"
@@ -9,7 +8,7 @@ import (
 
 // The protocol has no way to call a client, except to end its connection.
 
-// disconnect ends only the broker's half of the connection, so that records on their way are still read and stored.
+// disconnect ends only the broker's half of the connection, so that records with acks=0 on their way are still stored.
 func (c *connection) disconnect() {
 	c.disconnected.Store(true)
 	if half, ok := connlimit.Bare(c.conn).(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
@@ -38,6 +37,14 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 	})
 }
 
+// disconnectAfterResponse disconnects as soon as a response leaves no request unanswered. A client that waits for its
+// responses is least likely to send just then.
+func (c *connection) disconnectAfterResponse() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endsWhenIdle = true
+}
+
 func (c *connection) hasEnded() bool {
 	select {
 	case <-c.ended:
@@ -53,12 +60,7 @@ const coordinatorCacheAge = 20 * time.Minute
 // wakeLibrdkafka follows AddOffsetsToTxn. librdkafka then waits for a connection to the group's coordinator that it
 // remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
 func (c *connection) wakeLibrdkafka() {
-	if c.librdkafka.Load() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
+	if c.software().isLibrdkafka() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
 		c.disconnectUnlessUsed(quietAfter)
 	}
-}
-
-// isLibrdkafka recognizes the library and its bindings by what they say in ApiVersions.
-func isLibrdkafka(softwareName, softwareVersion string) bool {
-	return strings.Contains(softwareName+softwareVersion, "rdkafka") || strings.HasPrefix(softwareName, "confluent-kafka")
 }

@@ -17,6 +17,13 @@ const (
 	// drainThrottle holds a producer back, so that it has no request in flight when its connection is closed, which is
 	// throttledAfter its last response.
 	drainThrottle, throttledAfter = 500 * time.Millisecond, 100 * time.Millisecond
+	// drainFetchWait bounds the wait of a fetch, so that a consumer that is kept moves as soon as its metadata says so.
+	drainFetchWait = 250 * time.Millisecond
+	// acceptsUntil is the part of the drain for which producers that may not retry are served.
+	acceptsUntil = 0.5
+	// keepsUntil is the part for which clients are left alone that an error would harm. By default it is a little more than
+	// the five seconds for which some of them keep their metadata.
+	keepsUntil = 0.85
 )
 
 // Drain withdraws this broker from the cluster, which frees its groups and partitions for the others, and directs its
@@ -29,15 +36,22 @@ func (b *Broker) Drain(ctx context.Context) {
 		return
 	}
 	b.logger.Info("kafka: directing clients to the other brokers", "duration", b.config.DrainTime)
-	b.acceptsUntil.Store(new(time.Now().Add(b.config.DrainTime / 2)))
-	defer b.acceptsUntil.Store(nil)
+	b.drainBegan.Store(new(time.Now()))
 	b.withdraw()
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		c.disconnectUnlessUsed(min(quietAfter, b.config.DrainTime/4))
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.config.DrainTime)
-	defer cancel()
-	for ctx.Err() == nil && b.hasOthers(ctx) && !b.isClosing() {
+	b.awaitDrained(ctx, keepsUntil)
+	for _, c := range b.openConnections() {
+		if c.kept.Load() { // some then ask for metadata, while this broker can still name the others
+			c.disconnectAfterResponse()
+		}
+	}
+	b.awaitDrained(ctx, 1)
+}
+
+func (b *Broker) awaitDrained(ctx context.Context, part float64) {
+	for !b.hasDrained(part) && ctx.Err() == nil && b.hasOthers(ctx) && !b.isClosing() {
 		sleep.For(ctx, drainPoll)
 	}
 }
@@ -52,7 +66,28 @@ func (b *Broker) withdraw() {
 	b.brokers.Leave(ctx)
 }
 
-func (b *Broker) draining() bool { return b.acceptsUntil.Load() != nil }
+// draining is true from the beginning of Drain on.
+func (b *Broker) draining() bool { return b.drainBegan.Load() != nil }
+
+// hasDrained reports whether that part of the drain's time is over. The broker must be draining.
+func (b *Broker) hasDrained(part float64) bool {
+	return time.Since(*b.drainBegan.Load()).Seconds() >= part*b.config.DrainTime.Seconds()
+}
+
+// behindBalancer reports whether the client reaches other brokers at this one's address. It then takes the connection for
+// one to any of them, so an error would only bring it back. It moves when the connection ends.
+func (b *Broker) behindBalancer(c *call) bool { return b.brokers.SharesAddress(c.conn.listener) }
+
+// keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
+func (b *Broker) keepsConsumer(c *call) bool {
+	return b.draining() && (b.behindBalancer(c) || c.conn.software().mayFailOnRedirect(c.GetVersion()) && !b.hasDrained(keepsUntil))
+}
+
+// keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
+// kafkajs does not retry AddOffsetsToTxn, and looks for its coordinator before each request anyway.
+func (b *Broker) keepsTransactions(c *call) bool {
+	return b.draining() && (b.behindBalancer(c) || !c.conn.software().isRelocatable())
+}
 
 func (b *Broker) hasOthers(ctx context.Context) bool {
 	self, _ := b.brokers.Self()
@@ -64,19 +99,32 @@ func (b *Broker) hasOthers(ctx context.Context) bool {
 // still accepts the batches of producers that may not retry, and moves those with sendAway. If that has not worked after half
 // of its time, an error is the better end, because the producer then knows what was stored.
 func (p *produceCall) belongsElsewhere(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
-	switch until := p.broker.acceptsUntil.Load(); {
+	b, conn := p.broker, p.call.conn
+	switch {
 	case p.request.Acks == 0:
 		return false
-	case until != nil && !p.broker.brokers.InService():
-		return records.ProducerID() >= 0 || time.Now().After(*until)
+	case conn.disconnected.Load(): // the producer gets no response, and will send the batch again
+		return true
+	case !b.draining() || b.brokers.InService():
+		return conn.redirects.rejects(topic, partition, records)
+	case b.behindBalancer(p.call) || conn.software().mayRepartition(p.request.Version):
+		conn.kept.Store(true)
+		return false
+	case records.ProducerID() < 0:
+		return b.hasDrained(acceptsUntil) && !conn.software().isFranzGo() // which asks for metadata when it cannot connect
+	case conn.software().isFranzGo():
+		return conn.redirects.rejects(topic, partition, records)
 	}
-	return p.call.conn.redirects.rejects(topic, partition, records)
+	return true
 }
 
 // sendAway moves a producer without an error: the end of its connection makes it ask for metadata.
 func (p *produceCall) sendAway() {
 	if p.request.Acks == 0 { // it waits for no response
 		p.call.conn.disconnect()
+		return
+	}
+	if p.call.conn.software().mayRepartition(p.request.Version) { // it would fail the request that waits for the throttle
 		return
 	}
 	p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(drainThrottle.Milliseconds()))

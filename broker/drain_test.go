@@ -2,12 +2,15 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,6 +44,10 @@ func (b *countedBroker) startDrain(t *testing.T, other line) (done <-chan struct
 	t.Cleanup(running.Wait)
 	until(t, "the broker has withdrawn", func() bool { return len(other.brokers()) == 1 })
 	return ended, cancel
+}
+
+func (b *countedBroker) skipDrainTo(part float64) {
+	b.drainBegan.Store(new(time.Now().Add(-time.Duration(part * float64(b.config.DrainTime)))))
 }
 
 func (l line) brokers() []kmsg.MetadataResponseBroker {
@@ -120,6 +127,10 @@ func TestDrainLosesNothingOfProducersThatDoNotRetry(t *testing.T) {
 	require.Positive(t, response.ThrottleMillis, "so it has nothing in flight when its connection ends")
 	acknowledged.requireDisconnected()
 
+	acknowledged.send(sequenced(0, -1, 0)) // sarama notices the end only now, and sends this again elsewhere
+	until(t, "it is rejected", func() bool { return testutil.ToFloat64(b.metrics.produceRedirects) == 1 })
+	require.EqualValues(t, 1, other.highWatermark(0))
+
 	unacknowledged, request := dialLine(t, b.addr), sequenced(1, -1, 0)
 	request.Acks = 0
 	unacknowledged.send(request)
@@ -127,8 +138,88 @@ func TestDrainLosesNothingOfProducersThatDoNotRetry(t *testing.T) {
 	unacknowledged.send(request) // it was on its way
 	until(t, "both are stored", func() bool { return other.highWatermark(1) == 2 })
 
-	b.acceptsUntil.Store(new(time.Now()))
+	b.skipDrainTo(acceptsUntil)
 	require.Equal(t, kerr.NotLeaderForPartition, dialLine(t, b.addr).errorOf(sequenced(0, -1, 0)), "it has had its time")
+}
+
+func TestDrainNeverRejectsKafkajs(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	b.startDrain(t, other)
+	b.skipDrainTo(acceptsUntil)
+	l := dialLine(t, b.addr)
+	for _, producerID := range []int64{7, -1} {
+		response := l.ask(inVersion(kafkajsProduce, sequenced(0, producerID, 0))).(*kmsg.ProduceResponse)
+		require.NoError(t, firstError(response))
+		require.Zero(t, response.ThrottleMillis, "a request that waits for it would fail with the connection")
+	}
+	require.NoError(t, l.errorOf(l.initTransactor("tx", firstProtocol).addGroupRequest()), "it would not retry")
+	require.Equal(t, kerr.CoordinatorNotAvailable, dialWith(t, b.addr, "librdkafka").errorOf(initRequest("other")))
+
+	b.skipDrainTo(keepsUntil)
+	until(t, "it is disconnected after a response", func() bool {
+		l.send(&kmsg.MetadataRequest{})
+		_, err := l.frame()
+		return err != nil
+	})
+}
+
+// It may have to wait five seconds for its next Metadata request.
+func TestDrainServesFranzGoBetweenRedirects(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	b.startDrain(t, other)
+	l, sequence := dialWith(t, b.addr, "kgo"), int32(0)
+	for range 2 {
+		until(t, "it is redirected", func() bool {
+			err := l.errorOf(sequenced(0, 7, sequence))
+			if err == nil {
+				sequence++
+			}
+			return errors.Is(err, kerr.NotLeaderForPartition)
+		})
+		require.NoError(t, l.errorOf(sequenced(0, 7, sequence)))
+		sequence++
+	}
+}
+
+func TestDrainLetsPlatformaticMoveByItself(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	b.startDrain(t, other)
+	r := kmsg.NewPtrFetchRequest()
+	r.Version, r.MinBytes, r.MaxWaitMillis = fetchNamesTopicIDs, 1, math.MaxInt32
+	r.Topics = []kmsg.FetchRequestTopic{{Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+	r.Topics[0].TopicID = other.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics[0].TopicID
+	fetch := func(l line) error {
+		return kerr.ErrorForCode(l.ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode)
+	}
+	require.NoError(t, fetch(dialLine(t, b.addr)))
+	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialWith(t, b.addr, "kgo")))
+	b.skipDrainTo(keepsUntil)
+	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialLine(t, b.addr)))
+}
+
+// A client takes its connection for one to the leader, and would repeat a rejected request on it.
+func TestDrainRejectsNobodyBehindOneAddress(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	config := DefaultConfig()
+	config.NodeID, config.Transient, config.AdvertisedAddr = "added", true, b.addr
+	other := serveBeside(t, b.embedded, b.bucket, config)
+	until(t, "the broker is listed", func() bool { return len(b.brokers.List(t.Context())) == 2 })
+	dialLine(t, b.addr).brokers()
+	b.startDrain(t, other)
+	b.skipDrainTo(acceptsUntil)
+	l := dialWith(t, b.addr, "apache-kafka-java")
+	require.NoError(t, l.errorOf(sequenced(0, 7, 0)))
+	require.Zero(t, l.fetchBoth()[1].ErrorCode)
+	require.NoError(t, l.errorOf(initRequest("tx")))
+	require.NoError(t, l.errorOf(sequenced(0, -1, 0)))
+	l.requireDisconnected()
 }
 
 func TestLastBrokerDoesNotDrain(t *testing.T) {

@@ -15,6 +15,9 @@ import (
 // fetch begins when the connection's earlier responses are sent, so that no more than one waits in memory.
 func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func() kmsg.Response {
 	return func() kmsg.Response {
+		if b.draining() {
+			r.MaxWaitMillis = min(r.MaxWaitMillis, int32(drainFetchWait.Milliseconds()))
+		}
 		first := c.conn.consumer == nil
 		if first {
 			c.conn.consumer = b.reader.NewConsumer(c.conn.ended)
@@ -73,7 +76,12 @@ func (f fetchClient) Leaders(ctx context.Context) cluster.Leaders {
 	return f.broker.leadersFor(ctx, f.call)
 }
 
+func (f fetchClient) Stays() bool { return f.broker.keepsConsumer(f.call) }
+
 func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32) bool {
+	if f.Stays() {
+		return nil
+	}
 	if _, settled := f.call.conn.fetchMembership.advance(f.broker.brokers.Membership()); !settled {
 		return nil
 	}

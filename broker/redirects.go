@@ -2,9 +2,8 @@ package broker
 
 import (
 	"context"
+	"maps"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,19 +21,11 @@ import (
 const (
 	// redirectAfter lets a change reach all brokers, so that the client's next Metadata request shows it.
 	redirectAfter = 500 * time.Millisecond
+	// franz-go is redirected again at this interval, until it has been free to ask for metadata. It is served in between.
+	redirectAgainAfter, redirectAgainFor = 750 * time.Millisecond, 7 * time.Second
 	// maxRedirected bounds the partitions that a connection remembers. Others move with the client's metadata.
 	maxRedirected = 1024
 )
-
-// relocatableClients are the beginnings of the software names (KIP-511) whose clients take a redirect without harm.
-// Others move with their metadata. kafkajs, which sends no name, partitions a rejected send anew, and so loses and
-// duplicates records, and its consumers rebalance. sarama 1.43 fails the records behind a rejected batch, and its name
-// does not differ from that of later releases.
-var relocatableClients = []string{"apache-kafka-java", "librdkafka", "confluent-kafka-", "kgo", "kafka-python"}
-
-func isRelocatable(softwareName string) bool {
-	return slices.ContainsFunc(relocatableClients, func(prefix string) bool { return strings.HasPrefix(softwareName, prefix) })
-}
 
 // membershipCursor is the change of the brokers up to which a connection's client has been redirected.
 type membershipCursor struct {
@@ -63,7 +54,11 @@ type relocation struct {
 }
 
 func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
-	if !c.conn.relocatable.Load() && b.brokers.InService() { // a client cannot stay with a broker that leaves
+	relocatable := c.conn.software().isRelocatable()
+	if c.Key() == int16(kmsg.Produce) {
+		relocatable = c.conn.software().relocatesProducer(c.GetVersion())
+	}
+	if !relocatable && b.brokers.InService() { // a client cannot stay with a broker that leaves
 		return relocation{}
 	}
 	view := b.viewOf(ctx, c)
@@ -88,6 +83,7 @@ func (r relocation) moves(topic *ops.TopicInfo, partition int32) bool {
 type producerRedirects struct {
 	cursor     membershipCursor
 	relocation relocation
+	renewed    time.Time // the relocation
 	// successors has the partitions that were redirected, each with the batch that follows the rejected ones.
 	successors map[ops.LogRef]batchSequence
 }
@@ -103,11 +99,23 @@ var noSuccessor = batchSequence{producerID: -1}
 // update is called once for each request.
 func (r *producerRedirects) update(ctx context.Context, b *Broker, c *call) {
 	switch changed, settled := r.cursor.advance(b.brokers.Membership()); {
-	case settled:
-		r.relocation, r.successors = b.relocationFor(ctx, c), map[ops.LogRef]batchSequence{}
+	case settled || !changed && r.isDueAgain(b, c):
+		r.relocation, r.renewed = b.relocationFor(ctx, c), time.Now()
+		if r.successors == nil {
+			r.successors = map[ops.LogRef]batchSequence{}
+		}
+		// The others stay, because batches may still be in flight behind a rejected one.
+		maps.DeleteFunc(r.successors, func(_ ops.LogRef, successor batchSequence) bool { return successor == noSuccessor })
 	case changed:
 		r.relocation = relocation{}
 	}
+}
+
+func (r *producerRedirects) isDueAgain(b *Broker, c *call) bool {
+	if !c.conn.software().isFranzGo() || time.Since(r.renewed) < redirectAgainAfter {
+		return false
+	}
+	return b.draining() || len(r.successors) > 0 && time.Since(b.brokers.Membership().Since) < redirectAgainFor
 }
 
 // rejects reports whether a batch is to be sent to another broker. So are the batches in flight behind it, which would
@@ -134,7 +142,8 @@ func (r *producerRedirects) rejects(topic *ops.TopicInfo, partition int32, recor
 // produceNamesLeader is the first version of Produce whose response can name a partition's leader (KIP-951).
 const produceNamesLeader = 10
 
-// nameLeader spares a redirected producer its Metadata request, of which franz-go makes at most one in five seconds.
+// nameLeader tells a redirected producer the new leader. The leader epoch has not risen, so most ask for metadata anyway.
+// franz-go then retries here meanwhile; without the hint it would pause for up to five seconds.
 func (p *produceCall) nameLeader(ctx context.Context, topic *ops.TopicInfo, result *kmsg.ProduceResponseTopicPartition) {
 	if p.request.Version < produceNamesLeader {
 		return

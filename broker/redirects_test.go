@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // join starts a broker without a disk, and waits until b redirects its clients. It returns the partition of t0 that the
@@ -64,7 +65,8 @@ func TestClientsMoveToABrokerThatJoins(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)
 	b.addTopics(t, 1, 2)
-	idempotent, plain, consumer := dialWith(t, b.addr, "kgo"), dialWith(t, b.addr, "kgo"), dialWith(t, b.addr, "confluent-kafka-go")
+	idempotent, plain := dialWith(t, b.addr, "apache-kafka-java"), dialWith(t, b.addr, "kgo")
+	consumer := dialWith(t, b.addr, "confluent-kafka-go")
 	for partition := range int32(2) {
 		require.NoError(t, idempotent.errorOf(sequenced(partition, 7, 0)))
 		require.NoError(t, plain.errorOf(sequenced(partition, -1, 0)))
@@ -106,9 +108,44 @@ func TestUnknownClientsAreNotRedirected(t *testing.T) {
 	}
 	moved, _ := b.join(t, "")
 	for i, l := range clients {
-		require.NoError(t, l.errorOf(sequenced(moved, int64(10+i), 0)))
+		require.NoError(t, l.errorOf(inVersion(saramaKeepsOrder-1, sequenced(moved, int64(10+i), 0))))
 		require.Zero(t, l.fetchBoth()[moved].ErrorCode)
 	}
+}
+
+func inVersion(version int16, r *kmsg.ProduceRequest) *kmsg.ProduceRequest {
+	r.Version = version
+	return r
+}
+
+// A producer of sarama would never move by itself.
+func TestRecentSaramaIsRedirected(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 2)
+	l := dialWith(t, b.addr, "sarama")
+	require.NoError(t, l.errorOf(sequenced(0, 6, 0)))
+	moved, _ := b.join(t, "")
+	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(inVersion(saramaKeepsOrder, sequenced(moved, 7, 0))))
+}
+
+// The first batch of a producer may have any sequence, so the second would be stored, and the first never.
+func TestBatchBehindARedirectedOneIsRejectedAfterAnotherChange(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 2)
+	l := dialWith(t, b.addr, "apache-kafka-java")
+	require.NoError(t, l.errorOf(sequenced(0, 6, 0)))
+	moved, joiner := b.join(t, "")
+	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(sequenced(moved, 7, 0)))
+	before := b.brokers.Membership().Version
+	_, err := b.embedded.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: joiner})
+	require.NoError(t, err)
+	until(t, "the change has settled", func() bool {
+		now := b.brokers.Membership()
+		return now.Version > before && time.Since(now.Since) > redirectAfter
+	})
+	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(sequenced(moved, 7, 1)))
 }
 
 func TestNobodyMovesBehindOneAddress(t *testing.T) {

@@ -67,6 +67,7 @@ func (b *Broker) admitTransaction(c *call, id string) int16 {
 		return kerr.InvalidRequest.Code
 	case !b.supportsTransactions():
 		return kerr.CoordinatorNotAvailable.Code
+	case b.keepsTransactions(c):
 	case !b.brokers.InService() && c.Key() != int16(kmsg.EndTxn): // a broker that is leaving can still end a transaction
 		return kerr.CoordinatorNotAvailable.Code
 	}

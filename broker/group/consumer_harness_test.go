@@ -91,13 +91,23 @@ func (w *world) failOver() {
 		require.NoError(w.t, err)
 		w.Leave()
 	}
+	var b Successor
+	w.Coordinator, b = w.addBroker()
+	claim := ops.ClaimGroup{GroupID: w.id, BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch}
+	_, err := w.ClaimGroups(ctx, &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{claim}})
+	require.NoError(w.t, err)
+}
+
+// addBroker starts a coordinator without groups.
+func (w *world) addBroker() (*Coordinator, Successor) {
+	ctx := w.t.Context()
 	w.brokers++
 	b, err := w.RegisterNodeBroker(ctx, &ops.RegisterNodeBrokerRequest{NodeID: fmt.Sprint(w.id, w.brokers), IncarnationID: "1", Endpoints: []string{"127.0.0.1:1"}})
 	require.NoError(w.t, err)
 	_, err = w.UnfenceBroker(ctx, &ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
 	require.NoError(w.t, err)
 	c := New(worldPlane{w.Embedded, w}, w.config)
-	c.gatherFor, w.Coordinator = 0, c
+	c.gatherFor = 0
 	c.Serve(b.BrokerID, b.BrokerEpoch)
 	w.t.Cleanup(c.Leave)
 	watching := c.current().ctx
@@ -109,8 +119,7 @@ func (w *world) failOver() {
 			w.lagging.RUnlock()
 		}
 	}()
-	_, err = w.ClaimGroups(ctx, &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: w.id, BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch}}})
-	require.NoError(w.t, err)
+	return c, Successor{b.BrokerID, b.BrokerEpoch}
 }
 
 // topic creates a topic, or adds partitions to it.

@@ -65,3 +65,37 @@ func TestLateHandOverChangesNothing(t *testing.T) {
 	require.EqualValues(t, 1, claimed.Groups[0].BrokerID)
 	require.NoError(t, a.commit(1)())
 }
+
+func TestHandOverOfAConsumerGroup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, newNode(t))
+	w.topic("t", 4)
+	next, to := w.addBroker()
+	handOver := func() {
+		w.idle()
+		require.NoError(t, w.HandOver(t.Context(), func(string) (Successor, bool) { return to, true }))
+	}
+	a, b := w.modern("a", "t"), w.modern("b", "t")
+	w.settle([]int{4}, a)
+	require.NoError(t, b.step())
+	handOver()
+	require.Zero(t, w.Coordinates(t.Context(), w.id), "a has partitions to release")
+
+	w.settle([]int{2, 2}, a, b)
+	require.NoError(t, w.commit("a", a.epoch, "t", 0))
+	epoch, held := a.epoch, [][]string{a.holds(), b.holds()}
+	handOver()
+	require.Equal(t, kerr.NotCoordinator, a.step())
+	require.Equal(t, kerr.NotCoordinator, w.commit("a", epoch, "t", 0))
+
+	w.Coordinator = next
+	for i, m := range []*modern{a, b} {
+		require.NoError(t, m.send(m.bare(m.epoch)))
+		require.NoError(t, m.step())
+		require.Equal(t, epoch, m.epoch, "there is no rebalance")
+		require.Equal(t, held[i], m.holds())
+	}
+	require.NoError(t, w.commit("a", epoch, "t", 0))
+	w.topic("t", 6)
+	w.settle([]int{2, 2, 2}, a, b, w.modern("c", "t"))
+}

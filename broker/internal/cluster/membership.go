@@ -23,6 +23,19 @@ func (m Membership) Share(budget int64) int64 {
 // Membership is cheap enough for every request.
 func (r *Registry) Membership() Membership { return *r.membership.Load() }
 
+// SharesAddress reports whether another broker in service advertises this one's address for a listener.
+func (r *Registry) SharesAddress(listener string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	own, has := r.self.Listeners[listener]
+	for id, other := range r.others {
+		if has && id != r.self.ID && other.Listeners[listener] == own {
+			return true
+		}
+	}
+	return false
+}
+
 // noteMembership needs mu.
 func (r *Registry) noteMembership() {
 	ids := slices.Sorted(maps.Keys(r.others))

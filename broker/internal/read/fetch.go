@@ -45,6 +45,8 @@ type Client interface {
 	InTheWay() bool
 	// Leaders returns the brokers that Metadata would name as leaders.
 	Leaders(ctx context.Context) cluster.Leaders
+	// Stays reports whether the client is served although the broker is out of service.
+	Stays() bool
 	// Relocation is nil except once after a change of the brokers. It then tells which partitions have another leader.
 	Relocation(ctx context.Context) (moves func(topic *ops.TopicInfo, partition int32) bool)
 	// PreferredReplicas is nil unless the client is in another rack. It then tells which broker there should serve a partition.
@@ -109,7 +111,7 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	f := fetch{Consumer: c, ctx: ctx, client: client, request: r, began: time.Now(), maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes))}
 	f.await()
 	sent, behind := f.collect()
-	if !c.reader.config.InService() {
+	if !c.reader.config.InService() && !client.Stays() {
 		f.redirect()
 	}
 	if full == nil {

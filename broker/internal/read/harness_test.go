@@ -223,6 +223,8 @@ func (h *harness) PreferredReplicas(context.Context) func(*ops.TopicInfo, int32)
 
 func (h *harness) Counter(context.Context) func(store.TopicID, int) { return nil }
 
+func (h *harness) Stays() bool { return false }
+
 func (h *harness) Relocation(context.Context) func(*ops.TopicInfo, int32) bool { return nil }
 
 func (h *harness) InTheWay() bool        { return h.contended.Load() }

@@ -71,7 +71,7 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 		return b.config.topicEntries(info), v
 	case kmsg.ConfigResourceTypeBroker:
 		id, _ := b.brokers.Self()
-		if asked, err := strconv.ParseInt(name, 10, 32); err == nil && b.viewOf(ctx, c).SameAddress(id, int32(asked)) {
+		if asked, err := strconv.ParseInt(name, 10, 32); err == nil && b.hasOwnAddress(c, b.viewOf(ctx, c).ByID(int32(asked))) {
 			id = int32(asked) // the client has no other way to that broker
 		}
 		if name == "" { // the defaults that were set for all brokers while they run: there are none

@@ -213,7 +213,7 @@ func TestDrainRejectsNobodyBehindOneAddress(t *testing.T) {
 	until(t, "the broker is listed", func() bool { return len(b.brokers.List(t.Context())) == 2 })
 	dialLine(t, b.addr).brokers()
 	b.startDrain(t, other)
-	b.skipDrainTo(acceptsUntil)
+	until(t, "it has withdrawn", func() bool { return !b.InService() })
 	l := dialWith(t, b.addr, "apache-kafka-java")
 	require.NoError(t, l.errorOf(sequenced(0, 7, 0)))
 	require.Zero(t, l.fetchBoth()[1].ErrorCode)

@@ -30,7 +30,7 @@ type forwarder struct {
 
 // route serves a request here, or where its groups are coordinated.
 func (b *Broker) route(ctx context.Context, c *call, s *served) func() kmsg.Response {
-	if b.draining() && !s.needs.nothing && b.brokers.SharesAddress(c.conn.listener) {
+	if !s.needs.nothing && b.returnsToBalancer(c) {
 		c.conn.disconnectUnlessUsed(sharedAddressGrace)
 	}
 	if !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || !b.brokers.SharesAddress(c.conn.listener) {
@@ -60,6 +60,21 @@ func (b *Broker) route(ctx context.Context, c *call, s *served) func() kmsg.Resp
 	}
 }
 
+// returnsToBalancer reports whether a client is to reconnect, because this broker is out of service. One that drains
+// serves it for a while, until the load balancer has noticed: the client would come back, and spend its retries.
+func (b *Broker) returnsToBalancer(c *call) bool {
+	if b.brokers.InService() || !b.behindBalancer(c) {
+		return false
+	}
+	return !b.draining() || b.hasDrained(balancerNoticesAfter)
+}
+
+// hasOwnAddress reports whether the client knows a broker, which may be nil, by this one's address. That holds during a
+// drain too, when this broker is in no view.
+func (b *Broker) hasOwnAddress(c *call, other *cluster.Broker) bool {
+	return other != nil && other.Endpoint == b.brokers.Endpoint(c.conn.listener)
+}
+
 // here stands for this broker in byCoordinator.
 const here = -1
 
@@ -75,7 +90,7 @@ func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View)
 	parts := map[int32][]string{}
 	for _, id := range ids {
 		to, found := routes[id]
-		if !found || to == self || !view.SameAddress(self, to) {
+		if !found || to == self || !b.hasOwnAddress(c, view.All.ByID(to)) {
 			to = here
 		}
 		parts[to] = append(parts[to], id)
@@ -119,6 +134,9 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *served, to *cluster.Br
 	l, err := b.linkTo(ctx, c, to)
 	if err != nil {
 		b.warnOfForwarding(to, err)
+		if b.draining() { // a coordinator that has joined since does not know this broker's key
+			c.conn.disconnectUnlessUsed(sharedAddressGrace)
+		}
 		return s.handle(b, ctx, c)
 	}
 	b.metrics.forwarded.Inc()
@@ -136,7 +154,10 @@ func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {
 		"brokers must reach each other at broker.peer.addr", "coordinator", to.ID, "peer_addr", to.PeerAddr, "error", err)
 }
 
-// sharedAddressGrace is the pause between two requests in which a draining broker ends a connection to a shared address.
+// sharedAddressGrace is the pause between two requests in which a broker ends a connection to a shared address.
 // No response can direct the client to another broker there, but the load balancer does when it reconnects. A connection
 // is never ended before its first real request: clients take that for a wrong security protocol, and give up.
 const sharedAddressGrace = 5 * time.Millisecond
+
+// balancerNoticesAfter is the part of a drain that a load balancer has for its health checks.
+const balancerNoticesAfter = 0.5

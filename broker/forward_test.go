@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -105,6 +106,10 @@ func TestBrokersWithOneAddressAreListedAsOne(t *testing.T) {
 	configs, err := kadm.NewClient(p.client(t)).DescribeBrokerConfigs(t.Context(), listed.NodeID)
 	require.NoError(t, err)
 	require.NoError(t, configs[0].Err)
+
+	p.brokers[0].withdraw()
+	until(t, "the first broker has left", func() bool { return len(p.brokers[2].brokers.List(t.Context())) == 3 })
+	require.Equal(t, metadata.Brokers, l.brokers(), "clients see no change")
 }
 
 func TestEveryBrokerBehindOneAddressServesEveryGroup(t *testing.T) {
@@ -197,6 +202,32 @@ func TestUnreachableCoordinatorIsARetriableError(t *testing.T) {
 	heartbeat := dialLine(t, p.direct[1]).joinAlone(p.groupAt(t, 1))
 	require.Equal(t, kerr.NotCoordinator, dialLine(t, p.direct[0]).beat(heartbeat))
 	require.EqualValues(t, 1, valueOf(p.brokers[0].metrics.forwardFailures))
+}
+
+func TestDrainingBrokerForwardsUntilTheBalancerHasNoticed(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 2, func(_ int, c *Config) { c.DrainTime = time.Hour })
+	heartbeat := dialLine(t, p.direct[1]).joinAlone(p.groupAt(t, 1))
+	leaving := &countedBroker{Broker: p.brokers[0]}
+	dialLine(t, p.direct[0]).brokers()
+	leaving.startDrain(t, dialLine(t, p.direct[1]))
+	until(t, "it has left", func() bool { return len(p.brokers[1].brokers.List(t.Context())) == 1 })
+
+	l := dialLine(t, p.direct[0])
+	require.NoError(t, l.beat(heartbeat))
+	leaving.skipDrainTo(balancerNoticesAfter)
+	require.NoError(t, l.beat(heartbeat))
+	l.requireDisconnected()
+}
+
+// Its errors cannot send the client anywhere else.
+func TestFencedBrokerBehindOneAddressEndsConnections(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 2)
+	p.brokers[0].withdraw()
+	l := dialLine(t, p.direct[0])
+	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(sequenced(0, 7, 0)))
+	l.requireDisconnected()
 }
 
 func TestGroupsGoOnBehindOneAddressWhileABrokerLeaves(t *testing.T) {

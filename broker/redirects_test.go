@@ -27,8 +27,8 @@ func (b *countedBroker) join(t *testing.T, advertised string) (partition, leader
 			return p.Partition, p.Leader
 		}
 	}
-	require.Equal(t, b.addr, advertised, "the new broker leads neither partition")
-	return 0, self
+	require.Fail(t, "the new broker leads neither partition")
+	return -1, -1
 }
 
 // dialWith connects as a client that names its software.
@@ -129,7 +129,6 @@ func TestRecentSaramaIsRedirected(t *testing.T) {
 	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(inVersion(saramaKeepsOrder, sequenced(moved, 7, 0))))
 }
 
-// The first batch of a producer may have any sequence, so the second would be stored, and the first never.
 func TestBatchBehindARedirectedOneIsRejectedAfterAnotherChange(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)

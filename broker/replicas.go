@@ -99,7 +99,7 @@ func (b *Broker) checkReassignment(ctx context.Context, c *call, view *cluster.V
 			"replication factor does not change", n))
 	}
 	for i, id := range replicas {
-		if view.All.ByID(id) == nil || slices.Contains(replicas[:i], id) {
+		if view.ByID(id) == nil || slices.Contains(replicas[:i], id) {
 			return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
 		}
 	}

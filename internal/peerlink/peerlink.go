@@ -36,7 +36,7 @@ const (
 	maxGreetingBytes = 512 << 10
 )
 
-var errUnknownKey = errors.New("the peer's key is not that of a broker in service")
+var errUnknownKey = errors.New("the peer's key is not that of a known broker")
 
 // Key identifies one run of a broker.
 type Key struct {

@@ -12,6 +12,8 @@ type Membership struct {
 	Since   time.Time
 
 	ids []int32
+	// peerKeys has those of the brokers in service, with a zero time, and of the brokers that have left, with the time of that.
+	peerKeys map[string]time.Time
 }
 
 // Share is one broker's part of a cluster's budget, rounded up.
@@ -23,23 +25,33 @@ func (m Membership) Share(budget int64) int64 {
 // Membership is cheap enough for every request.
 func (r *Registry) Membership() Membership { return *r.membership.Load() }
 
-// SharesAddress reports whether another broker in service advertises this one's address for a listener.
-func (r *Registry) SharesAddress(listener string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	own, has := r.self.Listeners[listener]
-	for id, other := range r.others {
-		if has && id != r.self.ID && other.Listeners[listener] == own {
-			return true
-		}
-	}
-	return false
+// peerKeyOutlasts is how long a broker that has left can still forward the requests of its clients, while it drains.
+const peerKeyOutlasts = time.Minute
+
+// HasPeerKey reports whether a broker has that key that is in service, or has just left.
+func (r *Registry) HasPeerKey(key string) bool {
+	left, known := r.Membership().peerKeys[key]
+	return known && (left.IsZero() || time.Since(left) < peerKeyOutlasts)
 }
 
 // noteMembership needs mu.
 func (r *Registry) noteMembership() {
-	ids := slices.Sorted(maps.Keys(r.others))
-	if last := r.membership.Load(); !slices.Equal(ids, last.ids) {
-		r.membership.Store(&Membership{Version: last.Version + 1, Since: time.Now(), ids: ids})
+	now := r.Membership()
+	if ids := slices.Sorted(maps.Keys(r.others)); !slices.Equal(ids, now.ids) {
+		now.Version, now.Since, now.ids = now.Version+1, time.Now(), ids
 	}
+	keys := map[string]time.Time{}
+	for key, left := range now.peerKeys {
+		if left.IsZero() {
+			left = time.Now()
+		}
+		if time.Since(left) < peerKeyOutlasts {
+			keys[key] = left
+		}
+	}
+	for _, other := range r.others {
+		keys[other.PeerKey] = time.Time{}
+	}
+	now.peerKeys = keys
+	r.membership.Store(&now)
 }

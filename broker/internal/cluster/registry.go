@@ -194,16 +194,11 @@ func (r *Registry) Alive(id int32, epoch int64) bool {
 	return known && other.Epoch == epoch
 }
 
-// HasPeerKey reports whether a broker in service has that key.
-func (r *Registry) HasPeerKey(key string) bool {
+// Endpoint is the address that this broker advertises for a listener, in service or not.
+func (r *Registry) Endpoint(listener string) Endpoint {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, other := range r.others {
-		if other.PeerKey == key {
-			return true
-		}
-	}
-	return false
+	return r.self.Listeners[listener]
 }
 
 // SharesAddress reports whether another broker in service advertises the same address for a listener as this one.

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,8 +13,8 @@ import (
 type View struct {
 	// All are the brokers in service that have the client's listener, with their addresses for it, ordered by id.
 	All Leaders
-	// Listed has one broker for each address: the first of those behind it. A client cannot choose among these, and
-	// librdkafka before 2.10 takes brokers with one address for one broker.
+	// Listed has one broker for each address, ordered by id. A client cannot choose among those behind an address, and
+	// librdkafka before 2.10 takes them for one broker.
 	Listed Leaders
 	// Zone is the client's; empty if that is unknown. It may have no broker.
 	Zone string
@@ -31,13 +33,17 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 			continue
 		}
 		v.All = append(v.All, b)
-		switch at, shared := places[b.Endpoint]; {
-		case !shared:
+		at, shared := places[b.Endpoint]
+		if !shared {
 			places[b.Endpoint], v.Listed = len(v.Listed), append(v.Listed, b)
-		case v.Listed[at].Rack != b.Rack:
+			continue
+		}
+		v.Listed[at].ID = sharedID(b.Endpoint)
+		if v.Listed[at].Rack != b.Rack {
 			v.Listed[at].Rack = ""
 		}
 	}
+	slices.SortFunc(v.Listed, func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) })
 	if named := zoneIn(clientID, brokers); named != "" {
 		v.Zone = named
 	}
@@ -47,6 +53,18 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 	}
 	return v
 }
+
+// The IDs of shared addresses lie above those that the control plane gives to brokers.
+const firstSharedID, sharedIDs = 1_100_000_000, 1_000_000_000
+
+// sharedID stays the same while the brokers behind an address come and go. librdkafka fails the requests to a broker that is
+// no longer listed, and with them a transaction.
+func sharedID(e Endpoint) int32 {
+	return firstSharedID + int32(hashOf(fmt.Sprint(e.Host, ":", e.Port))%sharedIDs)
+}
+
+// ByID returns a broker that is in service or listed; nil if there is none.
+func (v *View) ByID(id int32) *Broker { return cmp.Or(v.All.ByID(id), v.Listed.ByID(id)) }
 
 // zonePrefix is how a client names its zone in its client.id.
 const zonePrefix = "diskless_az="

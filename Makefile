@@ -122,9 +122,9 @@ jepsen-compaction:
 jepsen-groups:
 	go run ./jepsen/groups --for 30m $(RUN)
 
-# Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour.
+# Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour. OLD=BINARY mixes in an earlier release.
 jepsen-scaling:
-	go run ./jepsen/brokers --test scaling --for 15m $(RUN)
+	go run ./jepsen/brokers --test scaling --for 15m $(if $(OLD),--old "$(OLD)") $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
 # Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs

@@ -20,12 +20,13 @@ const mostBrokers = 8
 
 // fleet is the brokers without disks of a run. Each has a slot with fixed addresses, and proxies to the nodes.
 type fleet struct {
-	run     *running
-	links   *network.Links
-	slots   []*localcluster.Node
-	up      []*localcluster.Node
-	started int
-	stopped map[bool]int // by whether they were killed
+	run        *running
+	links      *network.Links
+	slots      []*localcluster.Node
+	up         []*localcluster.Node
+	started    int
+	startedOld int
+	stopped    map[bool]int // by whether they were killed
 }
 
 // equipFleet gives the nodes and the brokers one configuration file, made of flags and their values.
@@ -39,6 +40,7 @@ func (r *running) equipFleet(flags []string) {
 	r.cluster.Flags = slices.Concat(r.cluster.Flags, config)
 	f := &fleet{run: r, links: network.New(), stopped: map[bool]int{}}
 	r.fleet = f
+	r.mixNodes()
 	for i := range mostBrokers {
 		b := must.Get(r.cluster.AddBroker(fmt.Sprint("broker-", i), append(slices.Clip(config), "--broker.rack", zoneOf(i), "--name", "")...))
 		for j, n := range r.cluster.Nodes { // in turns, so that each node is some broker's first
@@ -59,6 +61,7 @@ func (f *fleet) start(b *localcluster.Node) {
 	if *name = ""; f.run.random.IntN(2) == 0 {
 		*name = fmt.Sprint("pod-", f.started)
 	}
+	f.chooseRelease(b)
 	must.Do(b.Start())
 	f.up = append(f.up, b)
 	f.started++
@@ -157,7 +160,8 @@ func (f *fleet) checkRows(ctx context.Context) {
 		rows = f.rows(ctx)
 		return rows == len(f.up), nil
 	})
-	fmt.Fprintf(f.run.out, "brokers: %d started, %d stopped, %d killed; %d run, and the state has %d\n", f.started, f.stopped[false], f.stopped[true], len(f.up), rows)
+	fmt.Fprintf(f.run.out, "brokers: %d started (%d of an earlier release), %d stopped, %d killed; %d run, and the state has %d\n",
+		f.started, f.startedOld, f.stopped[false], f.stopped[true], len(f.up), rows)
 	if err != nil {
 		f.run.clients.Failed("brokers", fmt.Sprintf("%d run, and the state has %d: %v", len(f.up), rows, err))
 	}

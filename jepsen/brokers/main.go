@@ -1,7 +1,7 @@
 // Command brokers tests the Kafka port of three real processes under faults, with clients that
 // others wrote.
 //
-//	go run ./jepsen/brokers --test leaders|coordinator|objects|small|scaling|scaling-quick [--for 10m] [--seed N] DIR
+//	go run ./jepsen/brokers --test leaders|coordinator|objects|small|scaling|scaling-quick [--for 10m] [--seed N] [--old BINARY] DIR
 //
 // leaders: producers of Java, librdkafka and franz-go write while the puts of one broker take 2 s, it
 // is fenced and comes back, and the raft leader is killed; then again when nobody remembers them.
@@ -11,6 +11,7 @@
 // gathering, and leaders are killed between its put and its entry.
 // scaling: the nodes have no Kafka port, and brokers without disks go from 1 to 8 to 2 by SIGTERM and SIGKILL, and are
 // cut off from the nodes, which have faults too. scaling-quick is one round of it with fewer clients.
+// With --old, two of the nodes run that earlier release for half of the time, and half of the brokers that start do.
 //
 // DIR must not exist yet. It is left with history, faults, logs and data, and can be judged again by
 // go run ./jepsen/check DIR. The exit code is 1 when anything is wrong.
@@ -67,6 +68,7 @@ type options struct {
 	length time.Duration
 	seed   uint64
 	binary string // of cpnode; empty: built from this module
+	old    string // binary of an earlier release; empty: one version runs
 }
 
 func parse(args []string) (o options) {
@@ -76,8 +78,10 @@ func parse(args []string) (o options) {
 	flags.DurationVar(&o.length, "for", 10*time.Minute, "how long faults go on; each test takes at least one round of them")
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "what chooses nodes and times")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run, of a build with the tag faults; built from this module when not given")
+	flags.StringVar(&o.old, "old", "", "binary of an earlier release, which some nodes and brokers of a scaling test run")
 	must.Do(flags.Parse(args))
 	must.Hold(tests[o.test].run != nil, "test must be one of %s", names)
+	must.Hold(o.old == "" || tests[o.test].fleet, "old needs the test scaling or %s", quickTest)
 	o.dir = must.Get(command.NewDir(flags))
 	return o
 }

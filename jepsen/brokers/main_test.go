@@ -40,8 +40,9 @@ func TestLeadersMove(t *testing.T) {
 func TestCommandLine(t *testing.T) {
 	for want, args := range map[string][]string{
 		"test must be one of coordinator, leaders, objects": {"--test", "followers", "dir"},
-		"name one directory": {"--test", "leaders"},
-		"file exists":        {"--test", "leaders", t.TempDir()},
+		"old needs the test scaling":                        {"--test", "leaders", "--old", "cpnode", "dir"},
+		"name one directory":                                {"--test", "leaders"},
+		"file exists":                                       {"--test", "leaders", t.TempDir()},
 	} {
 		require.ErrorContains(t, start(t.Context(), args, io.Discard), want)
 	}

@@ -107,7 +107,11 @@ func (r *running) scale(ctx context.Context, nodeFaults string) {
 		r.setLatency(ctx, changingTopic, latencies[r.random.IntN(len(latencies))])
 		must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.length/10, 4*time.Second)))
 	}
+	defer r.startMovers(ctx)()
 	for round := 1; round == 1 || r.more(); round++ {
+		if round > 1 && time.Duration(r.recorder.Now()) > r.length/2 {
+			r.upgradeNodes(ctx)
+		}
 		f.shrinkTo(ctx, 1)
 		steady()
 		f.growTo(mostBrokers)
@@ -123,6 +127,15 @@ func (r *running) scale(ctx context.Context, nodeFaults string) {
 		steady()
 		fmt.Fprintf(r.out, "%7.1fs  %d rounds, %d rows of brokers\n", time.Duration(r.recorder.Now()).Seconds(), round, f.rows(ctx))
 	}
+}
+
+// startMovers has new producers with two requests in flight at every broker.
+func (r *running) startMovers(ctx context.Context) (stop func()) {
+	var brokers []kafka.Broker
+	for _, b := range r.fleet.slots {
+		brokers = append(brokers, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr})
+	}
+	return must.Get(r.clients.StartMovers(ctx, r.admin, brokers))
 }
 
 // checkScaled checks that the run has met what it is for, and that brokers leave nothing behind.

@@ -44,3 +44,8 @@ func withoutReadersFilter(by tool) mutation.Catcher {
 func withoutStableListing(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "ops/find_batches.go", Old: "end = a.LastStableOffset", New: "end = l.HighWatermark"}, by}
 }
+
+// withoutFirstSequenceCheck lets a producer begin in a partition with any sequence, as Apache Kafka does.
+func withoutFirstSequenceCheck(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && again &&", New: "(registered || again) &&"}, by}
+}

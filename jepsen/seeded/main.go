@@ -81,6 +81,11 @@ func small(says string) tool {
 	return tool{"./jepsen/brokers", []string{"--test", "small", "--for", "1s"}, says}
 }
 
+// scaling finds a bug in how clients move between brokers.
+func scaling(says string) tool {
+	return tool{"./jepsen/brokers", []string{"--test", "scaling-quick"}, says}
+}
+
 // recovery finds a bug in the archive with one fault of that scenario.
 func recovery(fault, says string) tool {
 	return tool{"./jepsen/recovery", []string{"--faults", fault}, says}

@@ -1,12 +1,14 @@
 # shellcheck shell=bash
 # What the scripts share that run one node with a directory as its bucket. They set port, and work in this folder.
-cpnode=$PWD/../../bin/cpnode
+# CPNODE names another binary, and KEEP a folder for a copy of the logs and data.
+cpnode=${CPNODE:-$PWD/../../bin/cpnode}
 # shellcheck disable=SC2154
 addr=127.0.0.1:$port http=127.0.0.1:$((port + 1)) raft=127.0.0.1:$((port + 2))
 work=$(mktemp -d)
 node= children=()
 stop() {
 	{ kill -9 $node "${children[@]}" && wait; } 2>/dev/null || true
+	[ -z "${KEEP:-}" ] || cp -r "$work" "$KEEP"
 	rm -rf "$work"
 }
 trap stop EXIT

@@ -23,11 +23,13 @@ var (
 	began   = time.Now()
 	topic   = fmt.Sprintf("sarama-%d", began.UnixNano())
 	group   = "readers-of-" + topic
-	admin   = newAdmin()
 	written = 0 // record n goes to partition n%4, has offset n/4, and is n ms younger than began
 )
 
 func main() {
+	if len(os.Args) == 4 && os.Args[2] == "steady" {
+		steady(os.Args[3])
+	}
 	if len(os.Args) == 3 {
 		readCompacted(os.Args[2])
 		return
@@ -54,7 +56,7 @@ func main() {
 }
 
 func createTopic() {
-	must(admin.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: -1}, false))
+	must(admin().CreateTopic(topic, &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: -1}, false))
 }
 
 func produceWithEveryCodec() {
@@ -103,17 +105,17 @@ func commitAndComeBack() {
 }
 
 func deleteRecords() {
-	must(admin.DeleteRecords(topic, map[int32]int64{0: 50}))
+	must(admin().DeleteRecords(topic, map[int32]int64{0: 50}))
 	first := readOne(0, offsetAt(0, sarama.OffsetOldest))
 	check(first.Offset == 50, "partition 0 begins at %d, not 50", first.Offset)
 }
 
 func deleteTopic() {
-	must(admin.DeleteConsumerGroup(group))
-	must(admin.DeleteTopic(ledger))
-	must(admin.DeleteTopic(topic))
+	must(admin().DeleteConsumerGroup(group))
+	must(admin().DeleteTopic(ledger))
+	must(admin().DeleteTopic(topic))
 	until("the topic is gone", func() bool {
-		topics, err := admin.ListTopics()
+		topics, err := admin().ListTopics()
 		must(err)
 		_, there := topics[topic]
 		return !there
@@ -252,7 +254,8 @@ func config() *sarama.Config {
 	return c
 }
 
-func newAdmin() sarama.ClusterAdmin {
+// admin connects anew for each call: a ClusterAdmin does not retry when a broker has left since its last one.
+func admin() sarama.ClusterAdmin {
 	a, err := sarama.NewClusterAdmin(os.Args[1:2], config())
 	must(err)
 	return a

@@ -13,7 +13,7 @@ import (
 var ledger = topic + "-ledger"
 
 func commitAndAbort() {
-	must(admin.CreateTopic(ledger, &sarama.TopicDetail{NumPartitions: 2, ReplicationFactor: -1}, false))
+	must(admin().CreateTopic(ledger, &sarama.TopicDetail{NumPartitions: 2, ReplicationFactor: -1}, false))
 	producer := transactional("a", time.Minute)
 	for i, value := range []string{"first", "aborted", "second", "aborted"} {
 		begin(producer, value)
@@ -25,7 +25,7 @@ func commitAndAbort() {
 		}
 	}
 	must(producer.Close())
-	offsets, err := admin.ListConsumerGroupOffsets(ledger, map[string][]int32{topic: {0}})
+	offsets, err := admin().ListConsumerGroupOffsets(ledger, map[string][]int32{topic: {0}})
 	must(err)
 	offset := offsets.GetBlock(topic, 0).Offset
 	check(offset == 3, "the group's offset is %d, not 3", offset)

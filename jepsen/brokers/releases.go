@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
@@ -18,7 +20,16 @@ func (r *running) mixNodes() {
 	}
 	for _, n := range r.cluster.Nodes[1:] {
 		n.Binary = r.old
+		clear(n.Env) // a release has no hooks for faults, so it dials the other nodes without a proxy
 	}
+}
+
+// possible leaves out the partitions of nodes while some have no proxies.
+func (r *running) possible(nodeFaults string) string {
+	if !slices.ContainsFunc(r.cluster.Nodes, func(n *localcluster.Node) bool { return n.Binary == r.old }) {
+		return nodeFaults
+	}
+	return strings.Join(slices.DeleteFunc(strings.Split(nodeFaults, ","), func(kind string) bool { return kind == "cut" }), ",")
 }
 
 // chooseRelease decides what a broker runs from its next start on.
@@ -41,6 +52,7 @@ func (r *running) upgradeNodes(ctx context.Context) {
 		r.fleet.note("node upgraded", n, func() {
 			must.Do(n.Stop())
 			n.Binary = r.path(checker.BinaryFile)
+			must.Do(r.cluster.Network.Connect(r.cluster))
 			must.Do(n.Start())
 			must.Do(r.cluster.AwaitReady(ctx))
 		})

@@ -98,8 +98,9 @@ func (r *running) setLatency(ctx context.Context, topic, latency string) {
 // scale does round after round. Each fault of the nodes comes while brokers join, are cut off, or have just died.
 func (r *running) scale(ctx context.Context, nodeFaults string) {
 	f := r.fleet
-	n := &nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.recorder.Now, Kinds: must.Get(nemesis.Select(nodeFaults))}
+	n := &nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.recorder.Now}
 	nodeFault := func() {
+		n.Kinds = must.Get(nemesis.Select(r.possible(nodeFaults)))
 		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error { return nemesis.Append(r.path(checker.FaultsFile), f) }))
 	}
 	steady := func() { // long enough for clients to use the brokers that there are

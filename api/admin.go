@@ -1,6 +1,9 @@
 package api
 
-import "github.com/cpnode/cpnode/ops"
+import (
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
 
 var _, _ Admin = (*Embedded)(nil), (*Client)(nil)
 
@@ -26,6 +29,8 @@ type ClusterStatusResponse struct {
 	Archive            ArchiveStatus          `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
 	HeldBack           []ops.HeldBackProducer `json:"held_back,omitzero" doc:"The busiest producers whose records go through the log because their requests in flight hold them back."`
 	Brokers            []BrokerStatus         `json:"brokers,omitzero" doc:"The Kafka brokers; absent from one node's local view."`
+
+	Storage store.ObjectBytes `json:"storage,omitzero" doc:"The size of the objects with records; absent from one node's local view."`
 }
 
 // MemberStatus is one member. Numbers that are not known are -1.

@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
 
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
@@ -76,6 +77,10 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 { // the members matter most when the state cannot be read
 		answer.Brokers = brokers
 	}
+	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) { // likewise
+		answer.Storage, err = tx.ObjectBytes()
+		return err
+	})
 	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())

@@ -326,10 +326,20 @@ func (o Operations) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, 
 	return do[ops.FindBatchesResponse](ctx, o.by, "find-batches", r, opts)
 }
 
+// FindBatchesInFile lists the batches that keep an object from being deleted.
+func (o Operations) FindBatchesInFile(ctx context.Context, r *ops.FindBatchesInFileRequest, opts ...Option) (*ops.FindBatchesInFileResponse, error) {
+	return do[ops.FindBatchesInFileResponse](ctx, o.by, "find-batches-in-file", r, opts)
+}
+
 // FindBatchesToMerge lists, by partition, the oldest batches that were merged a given number
 // of times. A partition's list ends before a batch that is inline, or in another program's object.
 func (o Operations) FindBatchesToMerge(ctx context.Context, r *ops.FindBatchesToMergeRequest, opts ...Option) (*ops.FindBatchesToMergeResponse, error) {
 	return do[ops.FindBatchesToMergeResponse](ctx, o.by, "find-batches-to-merge", r, opts)
+}
+
+// FindFilesToReclaim lists objects of cpnode's brokers that have both batches and dead bytes.
+func (o Operations) FindFilesToReclaim(ctx context.Context, r *ops.FindFilesToReclaimRequest, opts ...Option) (*ops.FindFilesToReclaimResponse, error) {
+	return do[ops.FindFilesToReclaimResponse](ctx, o.by, "find-files-to-reclaim", r, opts)
 }
 
 // FindLogsToCompact lists the partitions whose compaction is due or running.
@@ -365,6 +375,11 @@ func (o Operations) GetOffsets(ctx context.Context, r *ops.GetOffsetsRequest, op
 // GetProducerState asks what is remembered of the idempotent producers of logs.
 func (o Operations) GetProducerState(ctx context.Context, r *ops.GetProducerStateRequest, opts ...Option) (*ops.GetProducerStateResponse, error) {
 	return do[ops.GetProducerStateResponse](ctx, o.by, "get-producer-state", r, opts)
+}
+
+// IndexFiles takes one step in finding out how much is live of the files from before feature level 8.
+func (o Operations) IndexFiles(ctx context.Context, r *ops.IndexFilesRequest, opts ...Option) (*ops.IndexFilesResponse, error) {
+	return do[ops.IndexFilesResponse](ctx, o.by, "index-files", r, opts)
 }
 
 // InitDisklessLog begins the diskless part of logs, with the producers
@@ -434,6 +449,11 @@ func (o Operations) ListUsers(ctx context.Context, r *ops.ListUsersRequest, opts
 // run of them as one batch.
 func (o Operations) MergeBatches(ctx context.Context, r *ops.MergeBatchesRequest, opts ...Option) (*ops.MergeBatchesResponse, error) {
 	return do[ops.MergeBatchesResponse](ctx, o.by, "merge-batches", r, opts)
+}
+
+// MoveBatches commits one object with copies of batches, so that the objects in which they were can be deleted.
+func (o Operations) MoveBatches(ctx context.Context, r *ops.MoveBatchesRequest, opts ...Option) (*ops.MoveBatchesResponse, error) {
+	return do[ops.MoveBatchesResponse](ctx, o.by, "move-batches", r, opts)
 }
 
 // OverrideSwitch is an operator's change of where a partition stands in its

@@ -32,6 +32,7 @@ var needs = []struct {
 	{forBrokers, false, []string{
 		"commit-file", "commit-files", "find-batches", "find-batches-to-merge", "merge-batches", "list-files", "get-files-to-delete", "delete-files", "is-safe-to-delete-file",
 		"find-logs-to-compact", "begin-compaction", "compact-batches",
+		"find-files-to-reclaim", "find-batches-in-file", "move-batches", "index-files",
 		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
 		"expire-producers", "expire-fences", "expire-replays", "expire-gathered", "expire-offsets",
 		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",

@@ -286,11 +286,19 @@ func (p *commitPlan) coalesces(part int, b *CommitBatch) bool {
 // write carries the plan out. content is that of an inline commit.
 func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 	id := tx.NextFileID()
+	var added store.NewBatches
+	tracked := !p.cmd.request.inline() && tx.Meta().FeatureLevel >= ReclaimLevel
+	if tracked {
+		added.Places = make([]store.Place, 0, len(p.rows))
+	}
 	for i := range p.rows {
 		row := &p.rows[i]
 		row.batch.FileID = id
 		if err := tx.AppendBatch(&p.parts[row.part].log, row.batch, row.offsets); err != nil {
 			return err
+		}
+		if part := &p.parts[row.part]; tracked {
+			added.Add(part.key, part.log.HighWatermark-1, row.batch.ByteSize)
 		}
 	}
 	if err := p.writeParts(tx); err != nil {
@@ -307,7 +315,10 @@ func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 		UploaderBrokerID: req.UploaderBrokerID, CommittedAt: p.nowMs, Size: req.FileSize, BatchCount: int64(len(p.rows)),
 	}
 	if !req.inline() {
-		return tx.CreateFile(f, p.kept)
+		if err := tx.CreateFile(f, p.kept); err != nil {
+			return err
+		}
+		return tx.TrackFile(&f, &added)
 	}
 	tx.CreateInlineFile(f, p.kept, content, p.written())
 	return nil

@@ -171,6 +171,10 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 func (b *CompactBatch) replace(tx *store.WriteTx, l *store.Log, f *swapFile, r store.Rewrite, nowMs int64) error {
 	if !r.Stays {
 		r.Into.FileID = f.id(tx)
+		k := store.LogKey{Topic: b.TopicID, Partition: b.Partition}
+		if err := f.noteCopy(&tx.ReadTx, k, l, copied{b.BaseOffset, b.EndOffset - 1, b.ByteSize}, nowMs); err != nil {
+			return err
+		}
 		last, ok, err := tx.LastCompacted(l)
 		if err != nil {
 			return err

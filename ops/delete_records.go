@@ -174,6 +174,11 @@ func (d *recordsDecision) apply(tx *store.WriteTx, nowMs, limit int64) (taken in
 	if !finished {
 		start = first.BaseOffset
 	}
+	if ok && start > max(first.BaseOffset, d.log.LogStartOffset) {
+		if err := tx.NoteDeletedRecords(&first, nowMs); err != nil {
+			return 0, false, err
+		}
+	}
 	d.log.LogStartOffset = max(d.log.LogStartOffset, start)
 	followStart(&tx.ReadTx, &d.log, start)
 	return t.Batches, finished, tx.PutLog(d.key, d.log)

@@ -99,6 +99,9 @@ func sampleCommands() []Command {
 		&compactBatches{CompactBatchesRequest{"compacted/1", 4, 300, []CompactBatch{
 			{idA, 1, 5, 10, 900, 256, 7000, 20, 280, 1_700_000_000_000, true, 800, -1, false}, {idB, 2, 6, 0, 3, 1, 50, -1, 50, 0, false, 0, 2, true}}},
 			swapProgress{"000102030405060708090a0b0c0d0e0f", "\x00\x02"}},
+		&moveBatches{MoveBatchesRequest{"merged/2", 4, 300, []MoveBatch{{idA, 1, 5, 10, 19, 20, 280, 12, true}}},
+			swapProgress{"000102030405060708090a0b0c0d0e0f", "\x00\x02"}},
+		&wholeCommand[IndexFilesRequest, *IndexFilesResponse, *IndexFilesRequest]{IndexFilesRequest{2000}},
 	}
 }
 

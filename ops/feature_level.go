@@ -18,7 +18,8 @@ import (
 // committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
 // compaction; client quotas; defaults for new topics;
 // level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
-// use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers.
+// use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers;
+// the live bytes of objects, and batches that move.
 const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -115,6 +116,9 @@ const InlineBudgetLevel = 8
 
 // RecompressionLevel is the level from which on brokers store record batches with the compression.type of their topic.
 const RecompressionLevel = 8
+
+// ReclaimLevel is the level from which on the state knows the live bytes of each object, and batches can be moved.
+const ReclaimLevel = store.UsageLevel
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

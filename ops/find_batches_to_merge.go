@@ -39,7 +39,7 @@ type FindBatchesToMergeResponse struct {
 	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, and the names of transient brokers, by broker id or, with ranges, in the order of theirs. They share the merging."`
 	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
 
-	Ranges int32 `json:"ranges,omitzero" doc:"From feature level 8: into how many ranges the brokers divide the first merge."`
+	Ranges int32 `json:"ranges,omitzero" doc:"From feature level 8: into how many ranges the brokers divide the first merge. Only without shards."`
 }
 
 // PartitionToMerge is a partition with at least one listed batch.
@@ -123,7 +123,7 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	}
 	answer := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
 		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
-	if err := listMergers(tx, answer); err != nil || tx.Meta().FeatureLevel < MergesLevel {
+	if err := listMergers(tx, answer, r.Shards == 0); err != nil || tx.Meta().FeatureLevel < MergesLevel {
 		return answer, err
 	}
 	logs, shards := tx.Meta().Totals.LiveLogs, int64(max(r.Shards, 1))
@@ -270,8 +270,13 @@ func (s *mergeScan) file(b *store.Batch) (*scannedFile, error) {
 		return f, err
 	}
 	f.key, err = s.tx.ObjectKey(b.FileID)
-	f.mergeable = s.request.KeyPrefix != "" && strings.HasPrefix(f.key, s.request.KeyPrefix) || IsBrokerKey(f.key)
+	f.mergeable = holdsRecords(f.key, s.request.KeyPrefix)
 	return f, err
+}
+
+// holdsRecords reports whether an object is known to hold Kafka record batches.
+func holdsRecords(key, prefix string) bool {
+	return prefix != "" && strings.HasPrefix(key, prefix) || IsBrokerKey(key)
 }
 
 func (s *mergeScan) list(b *store.Batch, f *scannedFile) {

@@ -56,6 +56,9 @@ type merge struct {
 func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int64) error {
 	if b.ByteOffset != inPlace {
 		m.into.FileID, m.into.ByteOffset = f.id(tx), b.ByteOffset
+		if err := f.noteCopy(&tx.ReadTx, m.key, &m.log, copied{m.into.BaseOffset, m.into.LastOffset, b.ByteSize}, nowMs); err != nil {
+			return err
+		}
 		joined, err := f.joinLast(tx, m)
 		if err != nil {
 			return err

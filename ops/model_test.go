@@ -89,7 +89,7 @@ func (r *modelRun) operation(rt *rapid.T) {
 	answer := r.both(op, nowMs, request)
 	require.Equal(rt, r.model.ClockMs(), r.node.meta().LastClockMs, "clock after %s %s", op, request)
 	r.checkEntries(op, request, before, len(r.node.log)-logged)
-	if (op == "commit-file" || op == "merge-batches" || op == "compact-batches") && answer != nil {
+	if (op == "commit-file" || op == "merge-batches" || op == "compact-batches" || op == "move-batches") && answer != nil {
 		r.both(op, nowMs, request) // the answer again, or the empty one
 	}
 	switch r.rand.Intn(100) {

@@ -38,6 +38,11 @@ func init() {
 	read[FindLogsToCompactRequest, FindLogsToCompactResponse]("find-logs-to-compact", "List partitions whose compaction is due.").since(CompactionLevel)
 	frees[BeginCompactionRequest, BeginCompactionResponse, beginPasses]("begin-compaction", "Begin compaction passes, or renew their leases.").since(CompactionLevel)
 	frees[CompactBatchesRequest, CompactBatchesResponse, compactBatches]("compact-batches", "Replace batches with what compaction has left of them.").since(CompactionLevel).Background = true
+	read[FindFilesToReclaimRequest, FindFilesToReclaimResponse]("find-files-to-reclaim", "List objects with dead bytes.").since(ReclaimLevel)
+	read[FindBatchesInFileRequest, FindBatchesInFileResponse]("find-batches-in-file", "List the batches of an object.").since(ReclaimLevel)
+	frees[MoveBatchesRequest, MoveBatchesResponse, moveBatches]("move-batches", "Replace batches with their copies in another "+
+		"object.").since(ReclaimLevel).Background = true
+	writeWhole[IndexFilesRequest, IndexFilesResponse]("index-files", "Count the live bytes of older objects.").since(ReclaimLevel).Background = true
 
 	// Brokers, their partitions, and the switch.
 	write[RegisterBrokerRequest, RegisterBrokerResponse, registerBroker]("register-broker", "Register a broker that has started.").since(2)

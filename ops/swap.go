@@ -1,14 +1,15 @@
 package ops
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 
 	"github.com/cpnode/cpnode/store"
 )
 
-// merge-batches and compact-batches both commit an object whose batches take the place of older ones. They share how a
-// request is cut into entries, how it is answered again, and how the object gets its file.
+// merge-batches, compact-batches and move-batches commit an object whose batches take the place of older ones. They share
+// how a request is cut into entries, how it is answered again, and how the object gets its file.
 
 // swapProgress says how far a request has come.
 type swapProgress struct {
@@ -35,6 +36,32 @@ type swapFile struct {
 	store.File
 	exists bool
 	added  int64 // batches
+	copies store.NewBatches
+}
+
+// copied is a range of offsets whose records have come into the object, and their size there.
+type copied struct{ first, last, bytes int64 }
+
+// noteCopy is called before the batches of the range are replaced. Deleted records that were copied along are no younger
+// for that.
+func (f *swapFile) noteCopy(tx *store.ReadTx, k store.LogKey, l *store.Log, c copied, nowMs int64) error {
+	f.copies.Add(k, c.last, c.bytes)
+	if c.first >= l.LogStartOffset || tx.Meta().FeatureLevel < ReclaimLevel {
+		return nil
+	}
+	first, _, err := firstBatch(tx, l)
+	if err != nil {
+		return err
+	}
+	since := nowMs
+	u, indexed, err := tx.Usage(first.FileID)
+	if indexed {
+		since = u.DeadSince()
+	}
+	if since != 0 {
+		f.copies.DeadSince = min(cmp.Or(f.copies.DeadSince, since), since)
+	}
+	return err
 }
 
 func (f *swapFile) id(tx *store.WriteTx) uint64 {
@@ -118,13 +145,19 @@ func (s swap) keep(tx *store.WriteTx, f *swapFile, outcomes string, nowMs int64)
 	}
 	copy(kept.Digest[:], digest)
 	if f.exists {
-		return tx.ExtendFile(f.ID, f.added, kept)
+		if err := tx.ExtendFile(f.ID, f.added, kept); err != nil {
+			return err
+		}
+		return tx.TrackMore(f.ID, &f.copies)
 	}
 	if f.added == 0 {
 		return nil
 	}
 	s.object.ID, s.object.Reason, s.object.CommittedAt, s.object.BatchCount = f.ID, store.FileReasonMerge, nowMs, f.added
-	return tx.CreateFile(s.object, kept)
+	if err := tx.CreateFile(s.object, kept); err != nil {
+		return err
+	}
+	return tx.TrackFile(&s.object, &f.copies)
 }
 
 // swapSteps goes through the batches of a request in their order. How far it came is in the state, with

@@ -34,6 +34,10 @@ var (
 	descNoLeader  = stateDesc("cpnode_switch_partitions_without_leader", "Registered partitions that have no leader.")
 	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of the node's data, by file: state; raft_log (votes, and "+
 		"entries if raft.log.store is boltdb); raft_wal (entry segments).", "file")
+	descObjectBytes = stateDesc("cpnode_object_bytes", "Size of the objects with records, by state: live; dead (the rest of "+
+		"objects that have live batches); deleting (objects that have none). Requires feature level 8.", "state")
+	descUnindexed = stateDesc("cpnode_files_unindexed", "Objects from before feature level 8 that cpnode_object_bytes does not include yet.")
+	descDeadAge   = stateDesc("cpnode_object_dead_oldest_age_seconds", "The longest that an object with live batches has had dead bytes; 0 if none has.")
 	descFreeBytes = stateDesc("cpnode_store_free_bytes", "Size of the free pages available for reuse, by file.", "file")
 )
 
@@ -44,7 +48,7 @@ func stateDesc(name, help string, labels ...string) *prometheus.Desc {
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes,
-		descTransactionalIDs, descOpenTransactions, descEndedTransactions, descTransactionAge} {
+		descTransactionalIDs, descOpenTransactions, descEndedTransactions, descTransactionAge, descObjectBytes, descUnindexed, descDeadAge} {
 		to <- d
 	}
 }
@@ -58,12 +62,20 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	var trash int64
 	var oldest store.File
 	var transactions []prometheus.Metric
+	var objects store.ObjectBytes
+	var deadSince int64
 	err := c.node.store.View(func(tx *store.ReadTx) (err error) {
 		t = tx.Meta().Totals
 		if oldest, err = tx.OldestInline(); err != nil {
 			return err
 		}
 		if transactions, err = c.transactions(tx); err != nil {
+			return err
+		}
+		if objects, err = tx.ObjectBytes(); err != nil {
+			return err
+		}
+		if deadSince, err = tx.OldestDead(); err != nil {
 			return err
 		}
 		trash, err = tx.LogsInTrash()
@@ -82,9 +94,14 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(descFiles, t.FilesDeleting, "deleting")
 		gauge(descFiles, t.FilesInline, "inline")
 		gauge(descFiles, t.FilesGathered, "gathered")
+		gauge(descObjectBytes, objects.Live, "live")
+		gauge(descObjectBytes, objects.Dead, "dead")
+		gauge(descObjectBytes, objects.Deleting, "deleting")
+		gauge(descUnindexed, objects.Unindexed)
+		gauge(descDeadAge, c.secondsSince(deadSince))
 		gauge(descInline, t.InlineBytes)
 		gauge(descInlineMax, c.node.config.Settings.InlineBytes)
-		gauge(descInlineAge, c.secondsSince(&oldest))
+		gauge(descInlineAge, c.secondsSince(oldest.CommittedAt))
 		gauge(descReplays, t.Replays)
 		gauge(descProducers, t.ProducerStates)
 		gauge(descFences, t.Fences)
@@ -127,10 +144,10 @@ func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, err
 	}, err
 }
 
-// secondsSince is the age of a file, 0 of none.
-func (c stateCollector) secondsSince(f *store.File) int64 {
-	if f.ID == 0 {
+// secondsSince is the age of a time in Unix ms, 0 of none.
+func (c stateCollector) secondsSince(ms int64) int64 {
+	if ms == 0 {
 		return 0
 	}
-	return max(0, c.node.config.Now().UnixMilli()-f.CommittedAt) / 1000
+	return max(0, c.node.config.Now().UnixMilli()-ms) / 1000
 }

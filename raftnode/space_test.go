@@ -137,6 +137,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
 		"init-producer": false, "add-to-transaction": false, "end-transaction": true, "abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
 		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
+		"move-batches": true, "index-files": false,
 	}, runs)
 	for _, name := range []string{"checkpoint-digest", "raise-feature-level"} {
 		op, ok := ops.Lookup(name)

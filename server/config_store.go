@@ -52,7 +52,20 @@ func (c *Config) ValidateObjectStore() error {
 	if least := c.FileCleaner.LongestDeletion().Milliseconds(); c.Node.Settings.ForgottenKeyRetentionMs < least {
 		return fmt.Errorf("forgotten.key.retention.ms: must be at least %d on a node that deletes objects: a deletion can take that long, and its key must not be reused meanwhile", least)
 	}
-	return c.validateStoreName()
+	return cmp.Or(c.validateDeadAge(), c.validateStoreName())
+}
+
+// validateDeadAge leaves a quarter of the bound for an emptied object to be deleted.
+func (c *Config) validateDeadAge() error {
+	grace := c.FileCleaner.Retention
+	if c.Archive.Enable {
+		grace = max(grace, c.ArchiveWindow)
+	}
+	if age, least := c.Merge.MaxDeadAge, 4*(grace+c.FileCleaner.Interval+c.Merge.Interval); age > 0 && age < least {
+		return fmt.Errorf("reclaim.max.dead.age.ms: must be 0 or at least %d, since an emptied object is kept for %s: "+
+			"raise it, or lower file.cleaner.retention.period.ms and file.cleaner.interval.ms", least.Milliseconds(), grace)
+	}
+	return nil
 }
 
 func (c *Config) validateStoreName() error {

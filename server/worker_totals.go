@@ -34,6 +34,7 @@ func mergeTotals(t merge.Totals) []api.WorkerTotal {
 	return []api.WorkerTotal{
 		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced}, {Name: "batches", Value: t.Merged},
 		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: oneIf(t.More)}, {Name: "batches_damaged", Value: t.Damaged},
+		{Name: "batches_moved", Value: t.Moved}, {Name: "bytes_moved", Value: t.MovedBytes},
 	}
 }
 

@@ -140,7 +140,7 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 		}
 		before := t.Bytes
 		first, err := tx.trimLevel(&only, limit-t.Batches, drop, &t, func(b *Batch) error {
-			marked, err := tx.releaseFile(b.FileID, nowMs)
+			marked, err := tx.releaseFile(b, nowMs)
 			if marked {
 				t.FilesMarked++
 			}

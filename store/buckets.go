@@ -50,7 +50,11 @@ const (
 	bucketGroupMembers bucket = 39 // group, member id -> what its coordinator keeps
 	bucketGroupConfigs bucket = 40 // group id -> its config
 
-	bucketCount = 41
+	bucketFileUsage  bucket = 41 // file id -> Usage; metaKey -> their totals
+	bucketFilePlaces bucket = 42 // file id, number -> places of its batches
+	bucketDeadFiles  bucket = 43 // class, since when it has dead bytes, file id -> nothing
+
+	bucketCount = 44
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -113,6 +117,10 @@ var bucketTable = [bucketCount]struct {
 
 	bucketGroupMembers: {name: "group_members", logical: true, late: true},
 	bucketGroupConfigs: {name: "group_configs", logical: true, late: true},
+
+	bucketFileUsage:  {name: "file_usage", fill: 1, late: true},
+	bucketFilePlaces: {name: "file_places", fill: 1, late: true},
+	bucketDeadFiles:  {name: "dead_files", late: true},
 }
 
 // metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.

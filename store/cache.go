@@ -12,6 +12,8 @@ type cache struct {
 	groups        staged[string, Group]
 	groupOffsets  staged[groupOffsetKey, GroupOffset]
 	transactions  staged[string, Transaction]
+	usage         staged[uint64, Usage]
+	usageState    staged[struct{}, usageState]
 
 	tails      map[uint64]*tail // by the id of their list
 	dirtyTails []*tail
@@ -35,6 +37,8 @@ func (c *cache) lend(tx *WriteTx) {
 	tx.groups.staged = c.groups.within(fewRows)
 	tx.groupOffsets.staged = c.groupOffsets.within(manyRows)
 	tx.transactions.staged = c.transactions.within(manyRows)
+	tx.usage.staged = c.usage.within(fewRows)
+	tx.usageState.staged = c.usageState.within(fewRows)
 	totals := &tx.meta.Totals
 	c.transactions.total = &totals.Transactions
 	c.producers.total, c.brokers.total = &totals.ProducerStates, &totals.Brokers

@@ -118,6 +118,7 @@ func (c *checker) run() {
 	c.checkAccess()
 	c.checkQuotas()
 	c.checkEvents()
+	c.checkUsage()
 	c.checkIndexes()
 	if c.totals != c.meta.Totals {
 		c.problem("totals: stored %+v, counted %+v", c.meta.Totals, c.totals)
@@ -244,6 +245,7 @@ func (c *checker) checkIndexes() {
 	for _, b := range []bucket{
 		bucketTopicNames, bucketDeletedLogs, bucketBatchTimes, bucketFileKeys, bucketDeletingFiles, bucketFenceTimes,
 		bucketReplicas, bucketTrash, bucketGatheredFiles, bucketOpenTransactions, bucketUnstableOffsets, bucketTransactionOffsets,
+		bucketFilePlaces, bucketDeadFiles,
 	} {
 		var rows int64
 		c.scan(b, max(0, dumpTable[b].keySize), func([]byte, []byte) error { rows++; return nil })

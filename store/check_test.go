@@ -46,6 +46,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleLineage(t, tx)
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
+		sampleUsage(t, tx, w.logs[0].key)
 		require.NoError(t, tx.DropReplay(2))
 		require.NoError(t, tx.SetApplied(77, 3))
 		tx.SetClock(w.now)

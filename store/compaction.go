@@ -147,7 +147,7 @@ func (tx *WriteTx) RewriteBatches(l *Log, r Rewrite, nowMs int64) error {
 func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 	release := func(b *Batch) (err error) {
 		if !r.Stays {
-			_, err = tx.releaseFile(b.FileID, nowMs)
+			_, err = tx.releaseFile(b, nowMs)
 		}
 		return err
 	}
@@ -160,7 +160,7 @@ func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 			return err
 		}
 		if r.Whole -= t.Batches; r.Part > 0 && only.Batches() > 0 {
-			if err := tx.cutFirst(&only, r.Into.LastOffset+1, r.Part); err != nil {
+			if err := tx.cutFirst(&only, r.Into.LastOffset+1, r.Part, nowMs); err != nil {
 				return err
 			}
 			t.Bytes, r.Part = t.Bytes+r.Part, 0
@@ -174,7 +174,7 @@ func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 }
 
 // cutFirst has the first batch of a list begin at a later offset, so many bytes further on.
-func (tx *WriteTx) cutFirst(l *Log, offset, size int64) error {
+func (tx *WriteTx) cutFirst(l *Log, offset, size, nowMs int64) error {
 	tx.closeTail(l.ID)
 	c := tx.newCursor(bucketBatches)
 	if c.Seek(appendID(tx.key[:0], l.ID)); !c.inList(l.ID) {
@@ -188,12 +188,15 @@ func (tx *WriteTx) cutFirst(l *Log, offset, size int64) error {
 	if !r.next() {
 		return corrupt(bucketBatches, r.key, "block does not decode")
 	}
-	b := &r.batch
+	b, fileID := &r.batch, r.batch.FileID
 	tx.meta.Digest.sub(batchHash(l.ID, b))
 	b.BaseOffset, b.ByteOffset, b.ByteSize = offset, b.ByteOffset+size, b.ByteSize-size
 	tx.meta.Digest.add(batchHash(l.ID, b))
 	tx.putRaw(bucketBatches, r.key, tx.remainder(&r, len(payload)))
-	return r.err()
+	if err := r.err(); err != nil {
+		return err
+	}
+	return tx.noteDead(fileID, size, false, nowMs)
 }
 
 // EndPass makes what the running pass has written the clean list. It must have taken all of the old one: CleanEnd is 0.

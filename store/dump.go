@@ -97,6 +97,10 @@ var dumpTable = [bucketCount]struct {
 	bucketTransactionGroups:  {-transactionGroupKeyPrefix, transactionGroupOfKey, noValues},
 	bucketPendingOffsets:     {pendingKeySize, pendingOfKey, groupOffsetValues},
 	bucketTransactionOffsets: {pendingKeySize, transactionOffsetOfKey, noValues},
+
+	bucketFileUsage:  {0, usageOfKey, usageValues},
+	bucketFilePlaces: {placesKeySize, placesOfKey, placesValues},
+	bucketDeadFiles:  {deadFileKeySize, deadFileOfKey, noValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {

@@ -105,13 +105,19 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 }
 
 // releaseFile takes one batch from a file and says whether its object may be deleted now.
-func (tx *WriteTx) releaseFile(id uint64, nowMs int64) (marked bool, err error) {
+func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
+	id := b.FileID
 	s, err := tx.files.slot(&tx.ReadTx, id)
 	if err != nil {
 		return false, err
 	}
 	if !s.exists || s.value.BatchCount <= 0 {
 		return false, corrupt(bucketFiles, appendID(nil, id), "file of a batch is missing or has a batch count of 0")
+	}
+	if s.value.State == FileUploaded {
+		if err := tx.noteDead(id, b.ByteSize, s.value.BatchCount == 1, nowMs); err != nil {
+			return false, err
+		}
 	}
 	tx.files.touch(id, s)
 	if s.value.BatchCount--; s.value.BatchCount > 0 {
@@ -175,6 +181,11 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 		return err
 	}
 	*total--
+	if f.State == FileDeleting {
+		if err := tx.forgetUsage(f.ID); err != nil {
+			return err
+		}
+	}
 	_, ok, err := tx.Replay(f.ID)
 	if err != nil || !ok {
 		return err

@@ -95,7 +95,7 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 		if b.FileID == into.FileID {
 			return nil
 		}
-		_, err := tx.releaseFile(b.FileID, nowMs)
+		_, err := tx.releaseFile(b, nowMs)
 		return err
 	}); err != nil {
 		return err

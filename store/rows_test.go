@@ -68,6 +68,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleLineage(t, tx)
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
+		sampleUsage(t, tx, LogKey{a, 7})
 		require.NoError(t, tx.SetApplied(1235, 5))
 	})
 }

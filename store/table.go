@@ -120,10 +120,18 @@ func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 		if s.value, err = t.decode(key, payload); err != nil {
 			return nil, err
 		}
-		s.hash = rowHash(t.bucket, key, payload)
+		s.hash = t.hash(key, payload)
 	}
 	t.slots[k] = s
 	return s, nil
+}
+
+// hash is what a row adds to the digest.
+func (t *table[K, V]) hash(key, payload []byte) Digest {
+	if !bucketTable[t.bucket].logical {
+		return Digest{}
+	}
+	return rowHash(t.bucket, key, payload)
 }
 
 const slotsAtOnce = 64
@@ -183,7 +191,7 @@ func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
 	}
 	if s.exists {
 		payload := t.appendRow(key[len(key):], &s.value)
-		s.hash = rowHash(t.bucket, key, payload)
+		s.hash = t.hash(key, payload)
 		tx.meta.Digest.add(s.hash)
 		tx.kv.Put(int(t.bucket), key, payload, &s.hint)
 	} else if s.stored {

@@ -28,6 +28,9 @@ type ReadTx struct {
 	groupOffsets table[groupOffsetKey, GroupOffset]
 
 	transactions table[string, Transaction]
+
+	usage      table[uint64, Usage]
+	usageState table[struct{}, usageState]
 }
 
 // WriteTx changes the state. Its reads see its own changes. After an error from
@@ -62,6 +65,9 @@ func (tx *ReadTx) init() error {
 	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
 	tx.transactions = table[string, Transaction]{bucket: bucketTransactions, appendRow: appendTransaction, decode: decodeTransaction,
 		appendKey: func(b []byte, id string) []byte { return append(b, id...) }}
+	tx.usage = table[uint64, Usage]{bucket: bucketFileUsage, appendRow: appendUsage, decode: decodeUsage, appendKey: appendID}
+	tx.usageState = table[struct{}, usageState]{bucket: bucketFileUsage, appendRow: appendUsageState, decode: decodeUsageState,
+		appendKey: func(b []byte, _ struct{}) []byte { return append(b, metaKey...) }}
 	payload, ok, err := tx.get(bucketMeta, metaKey)
 	if err != nil {
 		return err
@@ -221,4 +227,6 @@ func (tx *WriteTx) flush() {
 	tx.groups.flush(tx)
 	tx.groupOffsets.flush(tx)
 	tx.transactions.flush(tx)
+	tx.usage.flush(tx)
+	tx.usageState.flush(tx)
 }

@@ -19,6 +19,9 @@ type Config struct {
 	MaxBytesPerSecond int64
 	// MaxObjectBytes bounds a merged object.
 	MaxObjectBytes int64
+	// MaxDeadAge bounds how long dead bytes stay in an object, however live it is; 0: nothing does. The merger empties the
+	// object within three quarters of it, and leaves the rest to the file cleaner.
+	MaxDeadAge time.Duration
 }
 
 // DefaultConfig is what docs/configuration.md says.
@@ -34,6 +37,7 @@ func (c *Config) Validate() error {
 	return cmp.Or(
 		configerr.AtLeast("Interval", c.Interval, 1),
 		configerr.AtLeast("MinAge", c.MinAge, 0),
+		configerr.AtLeast("MaxDeadAge", c.MaxDeadAge, 0),
 		configerr.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
 	)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -150,11 +151,14 @@ func (g *Gatherer) read(tx *store.ReadTx) (round []*gathering, err error) {
 	progress := taken{logs: map[store.LogKey]uint64{}}
 	for len(round) < gatheredAtOnce {
 		// Twice what is due: the object takes along what has come since.
-		next := &gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
-		if err := next.fill(tx, &progress); err != nil || len(next.batches) == 0 {
+		like := gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		next, err := like.fill(tx, &progress)
+		if err != nil || len(next) == 0 {
 			return round, err
 		}
-		if round = append(round, next); len(next.batches) == next.maxBatches || tx.Meta().Totals.InlineBytes-progress.bytes < g.config.Bytes {
+		round = append(round, next...)
+		full := slices.ContainsFunc(next, func(o *gathering) bool { return len(o.batches) == o.maxBatches })
+		if full || tx.Meta().Totals.InlineBytes-progress.bytes < g.config.Bytes {
 			break
 		}
 	}

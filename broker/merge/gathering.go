@@ -36,11 +36,11 @@ type taken struct {
 	bytes int64
 }
 
-// fill reads the rows and bytes that follow those taken, sorted by partition.
-func (g *gathering) fill(tx *store.ReadTx, before *taken) error {
+// fill reads the rows and bytes that follow those taken, sorted by partition, into an object like g for each lifetime.
+func (g *gathering) fill(tx *store.ReadTx, before *taken) (objects []*gathering, err error) {
 	upTo := map[store.LogKey]uint64{} // as taken.logs
 	size, files := int64(0), 0
-	err := tx.InlineFiles(func(f *store.File, logs []store.LogKey) bool {
+	err = tx.InlineFiles(func(f *store.File, logs []store.LogKey) bool {
 		if f.ID <= before.file {
 			return true
 		}
@@ -51,17 +51,27 @@ func (g *gathering) fill(tx *store.ReadTx, before *taken) error {
 		return size < g.maxBytes && files < gatheredFiles && len(upTo) < g.maxBatches
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	g.body = make([]byte, 0, size)
-	for _, k := range slices.SortedFunc(maps.Keys(upTo), store.LogKey.Compare) {
-		if err := g.addLog(tx, k, before.logs[k], upTo[k]); err != nil {
-			return err
+	groups, err := groupByLifetime(tx, before.logs, upTo, size)
+	if err != nil {
+		return nil, err
+	}
+	for _, group := range groups {
+		next := *g
+		next.body = make([]byte, 0, group.bytes)
+		for _, k := range group.logs {
+			if err := next.addLog(tx, k, before.logs[k], upTo[k]); err != nil {
+				return nil, err
+			}
+		}
+		if len(next.batches) > 0 {
+			objects = append(objects, &next)
 		}
 	}
 	maps.Copy(before.logs, upTo)
 	before.bytes += size
-	return nil
+	return objects, nil
 }
 
 // addLog adds the batches of a log that were never merged, behind those of one file and up to those of another. Only

@@ -32,18 +32,19 @@ const prefix = "cluster/"
 
 // world is a state to which operations come as on a node, with objects beside it, and a Merger.
 type world struct {
-	t        testing.TB
-	state    *store.Store
-	objects  objectstore.Store
-	bucket   *bucket // what mergers see of objects
-	clock    *clockwork.FakeClock
-	merger   *Merger
-	index    uint64
-	commits  int
-	written  []int64    // for each partition, numbers of the records so far
-	writing  sync.Mutex // as the log orders writes
-	mu       sync.Mutex
-	problems map[string][]error // by operation: what it answers instead of the next answers
+	t         testing.TB
+	state     *store.Store
+	objects   objectstore.Store
+	bucket    *bucket // what mergers see of objects
+	clock     *clockwork.FakeClock
+	merger    *Merger
+	index     uint64
+	commits   int
+	filesRead int        // by find-batches-in-file
+	written   []int64    // for each partition, numbers of the records so far
+	writing   sync.Mutex // as the log orders writes
+	mu        sync.Mutex
+	problems  map[string][]error // by operation: what it answers instead of the next answers
 }
 
 func newWorld(t testing.TB, partitions int, change func(*Config)) *world {

@@ -86,8 +86,11 @@ func TestMarkerCountsOnceForEachPartition(t *testing.T) {
 		w.transact(100, false)
 	}
 	next := gathering{maxBytes: 3 * partitions * store.MarkerBytes, maxBatches: 10_000}
-	require.NoError(t, w.state.View(func(tx *store.ReadTx) error { return next.fill(tx, &taken{logs: map[store.LogKey]uint64{}}) }))
-	require.Len(t, next.body, 3*partitions*store.MarkerBytes)
+	require.NoError(t, w.state.View(func(tx *store.ReadTx) error {
+		objects, err := next.fill(tx, &taken{logs: map[store.LogKey]uint64{}})
+		require.Len(t, objects[0].body, 3*partitions*store.MarkerBytes)
+		return err
+	}))
 }
 
 // noInline is a cluster that has turned inline writes off.

@@ -55,8 +55,10 @@ type Merger struct {
 	buffer    buffer
 	takeover  takeover
 	stalls    map[span]stall
+	busySince map[span]int64 // Unix ms
 	prepared  *prepared
-	upperDone int64 // the last turn in which the upper levels had nothing left
+	reclaimer reclaimer
+	upperDone int64 // the last turn in which the upper levels and reclaiming had nothing left
 }
 
 // Totals is what one cycle did.
@@ -68,12 +70,16 @@ type Totals struct {
 	Refused  int64 // runs that had changed meanwhile
 	More     bool  // there was more to merge than a cycle takes
 	Damaged  int64 // batches that were left where they are, because they could not be read
+
+	Moved      int64 // batches that were copied out of objects with dead bytes
+	MovedBytes int64 // the size of their new objects
 }
 
 func (t *Totals) add(more Totals) {
 	t.Objects, t.Bytes = t.Objects+more.Objects, t.Bytes+more.Bytes
 	t.Replaced, t.Merged = t.Replaced+more.Replaced, t.Merged+more.Merged
 	t.Refused, t.Damaged = t.Refused+more.Refused, t.Damaged+more.Damaged
+	t.Moved, t.MovedBytes = t.Moved+more.Moved, t.MovedBytes+more.MovedBytes
 }
 
 // New makes a Merger for all partitions, of which one in a cluster is enough. It does nothing
@@ -81,10 +87,12 @@ func (t *Totals) add(more Totals) {
 // begin with. Objects with that prefix and those of cpnode's brokers (ops.IsBrokerKey) hold record
 // batches; rows in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	return NewShared(config, struct {
+	m := NewShared(config, struct {
 		ControlPlane
 		Planner
 	}{plane, newStatePlanner(plane, state)}, "", objects, prefix, deps)
+	m.reclaimer.plane, _ = plane.(ReclaimPlane)
+	return m
 }
 
 // NewShared makes the Merger of the broker that is registered for nodeID. Its Run shares the work
@@ -96,6 +104,8 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 		config:  config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
 		lines: lograte.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
 	}
+	m.reclaimer.deferred = map[int64]deferral{}
+	m.reclaimer.plane, _ = plane.(ReclaimPlane)
 	m.metrics = newMetrics(names, m.Lag)
 	if remote, ok := plane.(interface {
 		ReportMergeLag(lag func() time.Duration)
@@ -108,10 +118,11 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 
 // cycle is one look at the state, and the work that follows from it.
 type cycle struct {
-	merger   *Merger
-	upTo     int64 // Unix ms: later commits are too young
-	ring     ring
-	maxItems int
+	merger     *Merger
+	upTo       int64 // Unix ms: later commits are too young
+	ring       ring
+	maxItems   int
+	canReclaim bool
 
 	span       span // this broker's at level 0
 	owners     ring // of the span
@@ -132,16 +143,14 @@ func (m *Merger) Run(ctx context.Context) {
 	defer m.mu.Unlock()
 	m.dropPrepared(ctx)
 	m.buffer.release()
-	m.lag.first.Store(0)
-	m.lag.upper.Store(0)
+	m.lag.reset()
 }
 
 // step is one cycle of Run, and returns the wait for the next. All brokers look at the same
 // moments: when another interval's commits have come of age.
 func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
 	if m.readOnly() != nil {
-		m.lag.first.Store(0)
-		m.lag.upper.Store(0)
+		m.lag.reset()
 		return m.config.Interval, nil
 	}
 	var next time.Time
@@ -179,7 +188,12 @@ func (c *cycle) share(ctx context.Context) (time.Duration, error) {
 		return wait, nil
 	}
 	again, err := c.mergeUpper(ctx)
-	if again {
+	if err != nil {
+		return 0, err
+	}
+	// It has its own time, since a busy cluster always has more to merge.
+	more, err := c.reclaimShare(ctx, false)
+	if again || more {
 		return 0, err
 	}
 	m.upperDone = c.turn()
@@ -206,7 +220,7 @@ func (c *cycle) look(ctx context.Context, self string) (b backlog, oldest map[sp
 	return b, oldest, err
 }
 
-// RunOnce merges all that is due now, in all partitions and whoever's turn it is, after a cycle
+// RunOnce merges and reclaims all that is due now, in all partitions and whoever's turn it is, after a cycle
 // that is under way. The totals are true also with an error.
 func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 	if err := m.readOnly(); err != nil {
@@ -215,7 +229,7 @@ func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 	return m.inCycle(ctx, func(c *cycle) error {
 		defer m.buffer.release()
 		m.dropPrepared(ctx)
-		for before := -1; c.swapped > before; {
+		for before, more := -1, false; c.swapped > before || more; {
 			before = c.swapped
 			b, _, err := c.look(ctx, "")
 			if err == nil {
@@ -223,6 +237,9 @@ func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 			}
 			if err == nil {
 				c.totals.More, err = c.mergeUpper(ctx)
+			}
+			if err == nil && c.swapped == before {
+				more, err = c.reclaimShare(ctx, true)
 			}
 			if err != nil {
 				return err
@@ -242,6 +259,9 @@ func (m *Merger) inCycle(ctx context.Context, work func(*cycle) error) (Totals, 
 	})
 	if t := c.totals; t.Replaced > 0 {
 		m.worker.Logger.Info("merged batches", "replaced", t.Replaced, "by", t.Merged, "objects", t.Objects, "bytes", t.Bytes)
+	}
+	if t := c.totals; t.Moved > 0 {
+		m.worker.Logger.Info("moved batches out of objects with dead bytes", "batches", t.Moved, "bytes", t.MovedBytes)
 	}
 	return c.totals, err
 }

@@ -11,6 +11,7 @@ import (
 
 type metrics struct {
 	written, bytes, replaced, merged, refused, damaged, gets, read prometheus.Counter
+	moved, movedBytes, unmovable                                   prometheus.Counter
 }
 
 func newMetrics(m worker.Metrics, lag func() time.Duration) *metrics {
@@ -26,6 +27,10 @@ func newMetrics(m worker.Metrics, lag func() time.Duration) *metrics {
 			"counted up to three times."),
 		gets: m.Counter("gets_total", "GET requests, including retries."),
 		read: m.Counter("read_bytes_total", "Bytes requested by GET requests."),
+
+		moved:      m.Counter("batches_moved_total", "Batches copied out of objects with dead bytes."),
+		movedBytes: m.Counter("moved_bytes_total", "Size of the objects written for them."),
+		unmovable:  m.Counter("batches_unmovable_total", "Batches that could not be read, and so keep the dead bytes of their objects."),
 	}
 }
 
@@ -36,18 +41,27 @@ func (m *metrics) add(t Totals) {
 	m.merged.Add(float64(t.Merged))
 	m.refused.Add(float64(t.Refused))
 	m.damaged.Add(float64(t.Damaged))
+	m.moved.Add(float64(t.Moved))
+	m.movedBytes.Add(float64(t.MovedBytes))
 }
 
 // lag is since when work has been due, in Unix ms, or 0. Times rather than durations let it grow
 // while a cycle hangs.
 type lag struct {
-	first atomic.Int64 // at level 0, in this broker's range
-	upper atomic.Int64 // above, in this broker's shard
+	first  atomic.Int64 // at level 0, in this broker's range
+	others atomic.Int64 // at level 0, in all ranges that are busy
+	upper  atomic.Int64 // above, in this broker's shard
+}
+
+func (l *lag) reset() {
+	l.first.Store(0)
+	l.others.Store(0)
+	l.upper.Store(0)
 }
 
 // Lag is how long rows that are due have been waiting to be merged. It may be called from any goroutine.
 func (m *Merger) Lag() (longest time.Duration) {
-	for _, since := range []int64{m.lag.first.Load(), m.lag.upper.Load()} {
+	for _, since := range []int64{m.lag.first.Load(), m.lag.others.Load(), m.lag.upper.Load()} {
 		if since > 0 {
 			longest = max(longest, m.worker.Clock.Since(time.UnixMilli(since)))
 		}

@@ -16,6 +16,7 @@ type object struct {
 	request ops.MergeBatchesRequest
 	damage  map[int]error // by place in the request: why that row stays
 	body    body
+	moves   []ops.MoveBatch // of an object for move-batches, whose request has only the key and the size
 }
 
 // layOut distributes a job that was read over objects: each lifetime has its own, in which a shard's rows are adjacent.
@@ -51,9 +52,13 @@ func (o *object) addCopy(r *run) {
 	o.request.Batches = append(o.request.Batches, ops.MergeBatch{TopicID: r.log.TopicID, Partition: r.log.Partition,
 		FirstBatchID: r.rows[0].BatchID, Replaced: int64(len(r.rows)), ByteOffset: o.request.FileSize, ByteSize: r.bytes})
 	for _, one := range r.rows {
-		o.body.starts, o.body.parts = append(o.body.starts, o.request.FileSize), append(o.body.parts, one.content)
-		o.request.FileSize += one.ByteSize
+		o.append(one.content)
 	}
+}
+
+func (o *object) append(content []byte) {
+	o.body.starts, o.body.parts = append(o.body.starts, o.request.FileSize), append(o.body.parts, content)
+	o.request.FileSize += int64(len(content))
 }
 
 func (o *object) addInPlace(log ops.LogRef, one row) {

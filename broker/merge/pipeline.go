@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -81,8 +82,14 @@ func (p *pipeline) add(j *job) error {
 		_ = p.failure(m.putAll(p.ctx, objects)) // the next add, or finish, returns it
 		p.stored <- objects
 	}()
-	if rest := p.cycle.pace(j.bytes) - m.worker.Clock.Since(began); rest > 0 {
-		return sleep.By(p.ctx, m.worker.Clock, rest)
+	return p.cycle.keepPace(p.ctx, j.bytes, began)
+}
+
+// keepPace waits for the rest of the time that a job of so many bytes must take.
+func (c *cycle) keepPace(ctx context.Context, bytes int64, began time.Time) error {
+	clock := c.merger.worker.Clock
+	if rest := c.pace(bytes) - clock.Since(began); rest > 0 {
+		return sleep.By(ctx, clock, rest)
 	}
 	return nil
 }

@@ -106,19 +106,27 @@ type sourceFile struct {
 // findOldest learns who shares the work, and returns the oldest file of each range that has a row to merge.
 func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[span]int64, err error) {
 	heads := ops.FindBatchesToMergeRequest{MaxTimestamp: c.upTo, MaxBatchesPerPartition: 1}
+	busy := map[span]int64{} // the oldest commit of partitions that have enough rows for a sweep
 	err = c.merger.pages(ctx, heads, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		if oldest == nil {
 			oldest, c.partitions = map[span]int64{}, 0
 			c.ring, c.maxItems = newRing(page.NodeIDs, self, page.Ranges), int(page.MaxItems)
+			c.canReclaim = page.Ranges > 0 // the same feature level brought both
 		}
 		for i := range page.Partitions {
 			p := &page.Partitions[i]
 			s, file := spanOf(p, max(c.ring.ranges, 1)), p.Batches[0].FileID
 			oldest[s] = min(cmp.Or(oldest[s], file), file)
+			if at := p.Batches[0].LogAppendTimestamp; p.Count >= sweepFiles && s != everything {
+				busy[s] = min(cmp.Or(busy[s], at), at)
+			}
 		}
 		c.partitions += len(page.Partitions)
 		return true, nil
 	})
+	if err == nil {
+		c.noteBusy(busy)
+	}
 	return oldest, err
 }
 

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -38,6 +39,19 @@ func (r ring) ownSpan() (span, ring) {
 	s := span{int32(r.self * int(r.ranges) / len(r.nodes)), r.ranges}
 	from, to := r.firstOwner(s), r.firstOwner(span{s.index + 1, s.of})
 	return s, ring{nodes: r.nodes[from:to], self: r.self - from}
+}
+
+// noteBusy lets every broker report the lag of all ranges, given the oldest unmerged commit of those that are busy. The
+// rows of a trickle were not due before this broker saw their range busy.
+func (c *cycle) noteBusy(oldest map[span]int64) {
+	m, since, due := c.merger, map[span]int64{}, int64(0)
+	for s, committed := range oldest {
+		since[s] = cmp.Or(m.busySince[s], m.worker.Clock.Now().UnixMilli())
+		at := max(committed+m.config.MinAge.Milliseconds(), since[s])
+		due = min(cmp.Or(due, at), at)
+	}
+	m.busySince = since
+	m.lag.others.Store(due)
 }
 
 // stall is since when the oldest unmerged file of another range has been the same.

@@ -164,7 +164,10 @@ func TestARangeWhoseBrokersNeverMergeIsRescued(t *testing.T) {
 	c := newZones(t, 3)
 	c.stopped[0], c.stopped[1] = true, true
 	c.run(3, thin(3))
-	c.run(8, nil)
+	c.run(1, nil)
+	require.GreaterOrEqual(t, c.mergers[2].Lag(), maxSlot, "it reports the other ranges too")
+	c.run(7, nil)
+	require.Zero(t, c.mergers[2].Lag())
 	c.requireMerged()
 	sources, _ := c.bucket.counts()
 	require.Equal(t, c.commits, sources)
@@ -217,4 +220,15 @@ func (p withoutRanges) FindBatchesToMerge(
 		page.Ranges = 0
 	}
 	return page, err
+}
+
+// Behind a load balancer every object has a little of every range.
+func TestWideObjectsAreStillReadOnce(t *testing.T) {
+	c := newZones(t, 6)
+	c.pause(2, sparse)
+	c.holdUpper(2, sparse)
+	c.holdUpper(3, nil)
+	c.requireMerged()
+	sources, _ := c.bucket.counts()
+	require.LessOrEqual(t, sources, 2*c.commits)
 }

@@ -118,6 +118,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= findTopicsLevel && g.one(100) {
 		chosen, plain = generator{op: "find-topics", make: (*Gen).findTopics}, true
 	}
+	if m.cfg.FeatureLevel >= reclaimLevel && g.one(10) {
+		chosen, plain = generator{op: "move-batches", make: (*Gen).moveBatches}, false
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

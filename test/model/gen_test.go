@@ -129,6 +129,11 @@ func TestGeneratorReachesCompaction(t *testing.T) {
 		"compact-batches replayed", "compact-batches error INVALID_REQUEST", "compact-batches error OBJECT_KEY_CONFLICT", "compact-batches error OBJECT_KEY_FENCED"})
 }
 
+func TestGeneratorReachesMoves(t *testing.T) {
+	reachOutcomes(t, atLevel(reclaimLevel), []string{"move-batches NONE", "move-batches UNKNOWN_TOPIC_OR_PARTITION",
+		"move-batches OFFSET_OUT_OF_RANGE", "move-batches INVALID_REQUEST", "move-batches error OBJECT_KEY_CONFLICT"})
+}
+
 // atLevel is a model at a feature level.
 func atLevel(level int) *Model {
 	cfg := DefaultConfig()

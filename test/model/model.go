@@ -241,6 +241,7 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"find-logs-to-compact":            decoded((*Model).findLogsToCompact),
 	"begin-compaction":                decoded((*Model).beginCompaction),
 	"compact-batches":                 decoded((*Model).compactBatches),
+	"move-batches":                    decoded((*Model).moveBatches),
 }
 
 func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any, string) {

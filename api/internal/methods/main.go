@@ -47,6 +47,7 @@ var later = []string{
 	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
 	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
 	"FindLogsToCompact", "BeginCompaction", "CompactBatches",
+	"FindFilesToReclaim", "FindBatchesInFile", "MoveBatches", "IndexFiles",
 	"ListGroupMembers", "PutGroupConfig", "ListGroupConfigs",
 }
 

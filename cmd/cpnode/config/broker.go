@@ -12,7 +12,7 @@ import (
 // brokerKeyNames are the keys of `cpnode broker` beyond the groups Kafka, TLS for clients and Object store.
 var brokerKeyNames = []string{
 	"http.addr", "http.insecure", "http.allowed.hosts", "insecure", "pprof.addr", "log.level", "log.format",
-	"merge.interval.ms", "merge.min.age.ms", "merge.max.bytes.per.second", "merge.max.object.bytes",
+	"merge.interval.ms", "merge.min.age.ms", "merge.max.bytes.per.second", "merge.max.object.bytes", "reclaim.max.dead.age.ms",
 	"compaction.enable", "compaction.interval.ms", "compaction.max.wait.ms", "compaction.memory.bytes", "compaction.max.bytes.per.second",
 }
 

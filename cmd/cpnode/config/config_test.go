@@ -276,6 +276,8 @@ func TestValidateNamesTheKey(t *testing.T) {
 		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x", "--object.store.bucket=b", "--object.store.access.key=k"}, "object.store.access.key, object.store.secret.key.file: set both or neither"},
 		{[]string{"--node-id=a", "--object.store.type=memory", "--kafka.listen.addr=127.0.0.1:9092", "--group.max.session.timeout.ms=5s"}, "group.max.session.timeout.ms: must be at least"},
 		{[]string{"--node-id=a", "--merge.max.object.bytes=4194303"}, "merge.max.object.bytes: must be at least 4194304"},
+		{[]string{"--node-id=a", "--object.store.url=file:///objects", "--reclaim.max.dead.age.ms=3600000"},
+			"reclaim.max.dead.age.ms: must be 0 or at least 14920000"},
 		{[]string{"--node-id=a", "--object.store.type=memory", "--forgotten.key.retention.ms=359999"}, "forgotten.key.retention.ms: must be at least 360000"},
 	} {
 		l, err := load(t, "", nil, c.args...)

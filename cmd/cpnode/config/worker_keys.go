@@ -37,6 +37,10 @@ var workerKeys = []Key{
 		"Cluster-wide limit on merge throughput. It applies only if set explicitly: at its default or at 0, there is no limit."},
 	{"merge.max.object.bytes", false, func(c *Config) value { return bytes(&c.Merge.MaxObjectBytes, 1024, gib) },
 		"Maximum size of an object of merged batches, at least 4 MiB. Objects never exceed 128 MiB."},
+	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, 0, year) },
+		"Maximum time that deleted records stay in an object, however much of it is live; 0 means no limit. At least four times " +
+			"the sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same value on all nodes " +
+			"and brokers. Requires feature level 8."},
 	{"compaction.enable", false, func(c *Config) value { return boolean(&c.Node.Settings.Compaction) },
 		"Whether topics with cleanup.policy=compact are compacted. If it is false on the leader, no topic is marked for " +
 			"compaction and no pass begins. Requires feature level 7."},

@@ -1,0 +1,62 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// FindBatchesInFileRequest lists the batches that keep an object from being deleted.
+type FindBatchesInFileRequest struct {
+	FileID int64 `json:"file_id" min:"0"`
+}
+
+// FindBatchesInFileResponse is empty for a file that is unknown, inline or not indexed yet.
+type FindBatchesInFileResponse struct {
+	Batches []BatchInFile `json:"batches" doc:"Without those of topics that are being purged."`
+}
+
+// BatchInFile is where the records of one batch lie, and how long they are going to stay.
+type BatchInFile struct {
+	TopicID        store.TopicID `json:"topic_id"`
+	Partition      int32         `json:"partition"`
+	BaseOffset     int64         `json:"base_offset"`
+	LastOffset     int64         `json:"last_offset"`
+	ByteOffset     int64         `json:"byte_offset"`
+	ByteSize       int64         `json:"byte_size"`
+	LogStartOffset int64         `json:"log_start_offset" doc:"Its records below this offset are deleted."`
+	ExpiresAt      int64         `json:"expires_at" doc:"When retention or the purge is expected to remove it, in Unix ms; 0 = never."`
+	Compacted      bool          `json:"compacted" doc:"Its topic is."`
+	Trashed        bool          `json:"trashed" doc:"Its topic is."`
+	Unmerged       bool          `json:"unmerged" doc:"It was never merged."`
+}
+
+// Validate has nothing to add to the tags.
+func (*FindBatchesInFileRequest) Validate(Limits) error { return nil }
+
+// Query reads a few rows for each batch that the file's commit had, which Limits.Batches bounded.
+func (r *FindBatchesInFileRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
+	answer := &FindBatchesInFileResponse{Batches: []BatchInFile{}}
+	if _, indexed, err := tx.Usage(uint64(r.FileID)); err != nil || !indexed {
+		return answer, err
+	}
+	var id store.TopicID
+	var topic store.Topic
+	var retention Retention
+	return answer, tx.BatchesInFile(uint64(r.FileID), func(k store.LogKey, l *store.Log, b *store.Batch) (err error) {
+		if k.Topic != id || topic.Logs == 0 {
+			topic, _, err = tx.Topic(k.Topic)
+			id, retention = k.Topic, RetentionOf(&topic)
+		}
+		if err != nil || topic.Deleted && !topic.InTrash() {
+			return err
+		}
+		found := BatchInFile{
+			TopicID: k.Topic, Partition: k.Partition, BaseOffset: b.BaseOffset, LastOffset: b.LastOffset,
+			ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, LogStartOffset: l.LogStartOffset, ExpiresAt: topic.PurgeAt,
+			Compacted: retention.compacted, Trashed: topic.InTrash(), Unmerged: l.LevelOf(b.BaseOffset) == 0,
+		}
+		// Retention removes the oldest batch first, so none goes before that one.
+		if life := retention.Lifetime(l, tx.Meta().LastClockMs); life.Ms > 0 && !found.Trashed {
+			found.ExpiresAt = after(max(b.Timestamp(), l.EarliestBatchTimestamp, 0), life.Ms)
+		}
+		answer.Batches = append(answer.Batches, found)
+		return nil
+	})
+}

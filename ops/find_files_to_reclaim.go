@@ -1,0 +1,100 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// FindFilesToReclaimRequest lists objects of cpnode's brokers that have both batches and dead bytes.
+type FindFilesToReclaimRequest struct {
+	Class      int32  `json:"class" default:"0" min:"0" doc:"0 = less than half live; 1 = less than four fifths; 2 = the others."`
+	DeadBefore int64  `json:"dead_before" min:"0" doc:"Only files that have had dead bytes since before this time, in Unix ms."`
+	After      string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
+	KeyPrefix  string `json:"key_prefix" default:"" maxlen:"1024" doc:"As for find-batches-to-merge."`
+	Shard      int32  `json:"shard" default:"0" min:"0" doc:"Which of shards equal shares of the files."`
+	Shards     int32  `json:"shards" default:"0" min:"0" doc:"0 = all files."`
+}
+
+// FindFilesToReclaimResponse is one page; Next is empty on the last one. A page may be empty and still have a Next.
+type FindFilesToReclaimResponse struct {
+	Files   []FileToReclaim   `json:"files" doc:"Those that have had dead bytes longest come first."`
+	Next    string            `json:"next"`
+	Storage store.ObjectBytes `json:"storage" doc:"Of all objects."`
+}
+
+// FileToReclaim is one such object.
+type FileToReclaim struct {
+	FileID    int64  `json:"file_id"`
+	ObjectKey string `json:"object_key"`
+	Size      int64  `json:"size"`
+	LiveBytes int64  `json:"live_bytes"`
+	DeadSince int64  `json:"dead_since" doc:"No byte of it was dead before, in Unix ms."`
+}
+
+// PositionAfter is the After with which a listing goes on behind one of its files.
+func PositionAfter(f *FileToReclaim) string { return fmt.Sprintf("%d:%d", f.DeadSince, f.FileID) }
+
+// reclaimPageFiles ends a page.
+const reclaimPageFiles = 256
+
+// Validate checks the class, the shard and the position.
+func (r *FindFilesToReclaimRequest) Validate(Limits) error {
+	switch {
+	case r.Class > int32(store.MostlyLive):
+		return invalid("class", "must be 0 to %d", store.MostlyLive)
+	case r.Shard >= max(r.Shards, 1):
+		return invalid("shard", "must be below shards")
+	}
+	_, err := r.after()
+	return err
+}
+
+func (r *FindFilesToReclaimRequest) after() (store.DeadFile, error) {
+	sinceText, idText, _ := strings.Cut(cmp.Or(r.After, "0:0"), ":")
+	since, badSince := strconv.ParseInt(sinceText, 10, 64)
+	id, badID := strconv.ParseUint(idText, 10, 63)
+	if badSince != nil || badID != nil {
+		return store.DeadFile{}, invalid("after", "is not a position returned by a previous response")
+	}
+	return store.DeadFile{Class: store.DeadClass(r.Class), Since: since, ID: id}, nil
+}
+
+// Query is one forward scan of an index, of lim.AnswerRows rows at most. It reads no batch.
+func (r *FindFilesToReclaimRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	last, err := r.after()
+	if err != nil {
+		return nil, err
+	}
+	answer, read := &FindFilesToReclaimResponse{Files: []FileToReclaim{}}, 0
+	if answer.Storage, err = tx.ObjectBytes(); err != nil {
+		return nil, err
+	}
+	return answer, tx.DeadFiles(last, func(d store.DeadFile) (bool, error) {
+		if d.Since >= r.DeadBefore {
+			return false, nil
+		}
+		if read == lim.AnswerRows || len(answer.Files) == reclaimPageFiles {
+			answer.Next = PositionAfter(&FileToReclaim{FileID: int64(last.ID), DeadSince: last.Since})
+			return false, nil
+		}
+		last, read = d, read+1
+		return true, r.list(tx, d, answer)
+	})
+}
+
+func (r *FindFilesToReclaimRequest) list(tx *store.ReadTx, d store.DeadFile, answer *FindFilesToReclaimResponse) error {
+	if d.ID%uint64(max(r.Shards, 1)) != uint64(r.Shard) {
+		return nil
+	}
+	key, err := tx.ObjectKey(d.ID)
+	if err != nil || !holdsRecords(key, r.KeyPrefix) {
+		return err
+	}
+	u, _, err := tx.Usage(d.ID)
+	answer.Files = append(answer.Files, FileToReclaim{int64(d.ID), key, u.Size, u.Live, d.Since})
+	return err
+}

@@ -1,0 +1,35 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// IndexFilesRequest takes one step in finding out how much is live of the files from before feature level 8.
+type IndexFilesRequest struct {
+	MaxRows int64 `json:"max_rows" default:"2000" min:"0" doc:"How many rows the step reads, about: 1 to 10,000."`
+}
+
+// IndexFilesResponse says whether another step is needed.
+type IndexFilesResponse struct {
+	UnindexedFiles int64 `json:"unindexed_files" doc:"Before this step."`
+}
+
+const maxIndexRows = 10_000
+
+// Validate bounds the entry.
+func (r *IndexFilesRequest) Validate(Limits) error {
+	if r.MaxRows < 1 || r.MaxRows > maxIndexRows {
+		return invalid("max_rows", "must be 1 to %d", maxIndexRows)
+	}
+	return nil
+}
+
+// Begin logs one entry, or none if all files are indexed.
+func (r *IndexFilesRequest) Begin(Settings) Steps { return logWhole(r) }
+
+func (r *IndexFilesRequest) decide(tx *store.ReadTx, _ int64) (change[*IndexFilesResponse], error) {
+	bytes, err := tx.ObjectBytes()
+	c := change[*IndexFilesResponse]{answer: &IndexFilesResponse{bytes.Unindexed}}
+	if bytes.Unindexed > 0 {
+		c.write = func(tx *store.WriteTx) error { return tx.IndexFiles(r.MaxRows) }
+	}
+	return c, err
+}

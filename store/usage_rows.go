@@ -1,0 +1,63 @@
+package store
+
+import "bytes"
+
+func appendUsage(b []byte, u *Usage) []byte {
+	return appendBool(appendBool(appendInts(b, u.Size, u.Live, u.unfilled, u.createdAt, u.diedAt, u.chunks), u.counted), u.deleting)
+}
+
+func decodeUsage(key, payload []byte) (Usage, error) {
+	r := rowReader{buf: payload}
+	u := Usage{r.int(), r.int(), r.int(), r.int(), r.int(), r.int(), r.byte() == 1, r.byte() == 1}
+	return u, r.done(bucketFileUsage, key)
+}
+
+func appendUsageState(b []byte, s *usageState) []byte {
+	w := &s.walk
+	b = appendInts(b, s.bytes.Live, s.bytes.Dead, s.bytes.Deleting, s.files, int64(w.next.Log.Partition), w.next.Offset, int64(w.file))
+	return appendBool(append(b, w.next.Log.Topic[:]...), w.located)
+}
+
+func decodeUsageState(key, payload []byte) (usageState, error) {
+	r := rowReader{buf: payload}
+	s := usageState{bytes: ObjectBytes{Live: r.int(), Dead: r.int(), Deleting: r.int()}, files: r.int()}
+	w := &s.walk
+	w.next.Log.Partition, w.next.Offset, w.file = int32(r.int()), r.int(), uint64(r.int())
+	copy(w.next.Log.Topic[:], r.bytes(topicKeySize))
+	w.located = r.byte() == 1
+	return s, r.done(bucketFileUsage, key)
+}
+
+func usageOfKey(key []byte) values {
+	if len(key) != fileKeySize {
+		return values{}
+	}
+	return fileOfKey(key)
+}
+
+func usageValues(key, payload []byte) (values, error) {
+	if bytes.Equal(key, metaKey) {
+		s, err := decodeUsageState(key, payload)
+		return values{"live_bytes": s.bytes.Live, "dead_bytes": s.bytes.Dead, "deleting_bytes": s.bytes.Deleting, "files": s.files}, err
+	}
+	u, err := decodeUsage(key, payload)
+	return values{"size": u.Size, "live_bytes": u.Live, "dead_since": u.DeadSince(), "indexed": u.counted}, err
+}
+
+func placesOfKey(key []byte) values {
+	return values{"file_id": decodeID(key), "chunk": decodeID(key[8:])}
+}
+
+func placesValues(key, payload []byte) (values, error) {
+	places, err := readPlaces(nil, key, payload)
+	all := make([]values, len(places))
+	for i, p := range places {
+		all[i] = values{"topic_id": p.Log.Topic.String(), "partition": p.Log.Partition, "offset": p.Offset}
+	}
+	return values{"places": all}, err
+}
+
+func deadFileOfKey(key []byte) values {
+	d := decodeDeadFile(key)
+	return values{"class": uint8(d.Class), "dead_since": d.Since, "file_id": d.ID}
+}

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -7,7 +7,7 @@ SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -109,6 +109,10 @@ jepsen-long:
 jepsen-recovery:
 	go run ./jepsen/recovery $(RUN)-s3
 	go run ./jepsen/recovery --store directory $(RUN)-directory
+
+# Reclaims dead bytes beside retention, compaction, transactions and restores, for a quarter of an hour.
+jepsen-reclaim:
+	go run ./jepsen/recovery --for 15m $(RUN)
 
 # Java, librdkafka and franz-go copy records in transactions under faults, for half an hour.
 jepsen-transactions:

@@ -30,6 +30,8 @@ const (
 	lastValueLost = "the last value of a key is lost"
 	archiveEnded  = "a stale disk took over from a newer archive"
 	notMerged     = "objects of earlier clusters are not merged"
+	notReclaimed  = "nothing was reclaimed"
+	abortedRead   = "an aborted record was read"
 )
 
 // randomPoints of each window are verified, beside its floor and its end.
@@ -99,9 +101,10 @@ func (s *scenario) checkLosses(ctx context.Context, next *generation, lostAt tim
 	for i := range s.acks.all() {
 		kept[i.kind]++
 	}
-	must.Hold(len(kept) == 4, "records, updates, group offsets or users were never acknowledged: %v", kept)
-	s.say("  restored index %d with %d records, %d updates, %d group offsets and %d users; %d later ones are lost, from %s before the loss on",
-		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
+	must.Hold(len(kept) == 5, "records, updates, transactions, group offsets or users were never acknowledged: %v", kept)
+	s.say("  restored index %d with %d records, %d updates, %d committed records, %d group offsets and %d users; "+
+		"%d later ones are lost, from %s before the loss on",
+		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindCommitted], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
 }
 
 // checkEnd waits for a cluster that outlived its restore to notice, and then destroys it.

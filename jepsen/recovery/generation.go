@@ -33,7 +33,7 @@ var pace = []string{
 	"--archive.interval.ms", ms(interval), "--file.cleaner.retention.period.ms", ms(window), "--file.cleaner.interval.ms", "700",
 	"--merge.interval.ms", "500", "--merge.min.age.ms", "1500", "--retention.enforcement.interval.ms", "500", "--clock.settle.ms", "1000",
 	"--produce.commit.interval.ms", "100", "--produce.inline.max.bytes", strconv.Itoa(largeBytes / 2), "--inline.gather.max.age.ms", "1000",
-	"--broker.session.timeout.ms", "3000",
+	"--broker.session.timeout.ms", "3000", "--reclaim.max.dead.age.ms", "21000",
 	// The low rate keeps a pass under way most of the time.
 	"--compaction.interval.ms", "200", "--compaction.max.bytes.per.second", "32KiB",
 }

@@ -18,10 +18,11 @@ import (
 )
 
 const (
-	kindRecord = "record"
-	kindUpdate = "update" // of the compacted topic
-	kindOffset = "group offset"
-	kindUser   = "user"
+	kindRecord    = "record"
+	kindUpdate    = "update"           // of the compacted topic
+	kindCommitted = "committed record" // of the transactional topic
+	kindOffset    = "group offset"
+	kindUser      = "user"
 )
 
 // item is something that a cluster holds.
@@ -34,14 +35,17 @@ type item struct {
 
 func recordItem(r *kgo.Record) item {
 	kind := kindRecord
-	if r.Topic == compactedTopic {
+	switch r.Topic {
+	case compactedTopic:
 		kind = kindUpdate
+	case transactionalTopic:
+		kind = kindCommitted
 	}
 	return item{kind, string(r.Key), r.Partition, r.Offset, crc32.ChecksumIEEE(r.Value)}
 }
 
 func (i item) String() string {
-	if i.kind == kindRecord || i.kind == kindUpdate {
+	if i.kind == kindRecord || i.kind == kindUpdate || i.kind == kindCommitted {
 		return fmt.Sprintf("%s %s at offset %d of partition %d", i.kind, i.name, i.offset, i.partition)
 	}
 	return i.kind + " " + i.name
@@ -107,6 +111,7 @@ func readAll(ctx context.Context, g *generation, acks *ledger) map[item]bool {
 	defer client.Close()
 	held := readRecords(ctx, client)
 	readUpdates(ctx, g, acks, held)
+	readCommitted(ctx, g, acks, held)
 	for _, u := range must.Get(g.client.ListUsers(ctx, &ops.ListUsersRequest{})).Users {
 		held[item{kind: kindUser, name: u.Name}] = true
 	}

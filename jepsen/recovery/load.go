@@ -58,6 +58,8 @@ func createTopics(ctx context.Context, g *generation) {
 	must.Get(admin.CreateTopic(ctx, partitions, -1, nil, keptTopic))
 	must.Get(admin.CreateTopic(ctx, partitions, -1, map[string]*string{"retention.ms": new("1000")}, agedTopic))
 	must.Get(admin.CreateTopic(ctx, 1, -1, compactedConfig, compactedTopic))
+	must.Get(admin.CreateTopic(ctx, 1, -1, nil, emptiedTopic))
+	must.Get(admin.CreateTopic(ctx, 1, -1, nil, transactionalTopic))
 }
 
 func startLoad(ctx context.Context, g *generation, acks *ledger) *load {
@@ -67,6 +69,8 @@ func startLoad(ctx context.Context, g *generation, acks *ledger) *load {
 	l.produce(acks, 100*time.Millisecond, uniqueRecords(g.id, keptTopic, largeBytes))
 	l.produce(acks, 100*time.Millisecond, uniqueRecords(g.id, agedTopic, largeBytes))
 	l.produce(acks, 30*time.Millisecond, randomUpdate)
+	l.leaveDeadBytes(acks)
+	l.transact(acks, g.id)
 	l.commitOffsets(acks)
 	l.addUsers(acks, g.client)
 	l.every(200*time.Millisecond, func() { l.sample(g.client) })
@@ -113,7 +117,7 @@ func (l *load) produce(acks *ledger, pause time.Duration, next func(number int64
 		client.Produce(l.ctx, r, func(_ *kgo.Record, err error) { done <- err })
 		select {
 		case err := <-done:
-			if err == nil && r.Topic != agedTopic {
+			if err == nil && r.Topic != agedTopic && r.Topic != emptiedTopic {
 				acks.add(recordItem(r), sent)
 			}
 		case <-l.ctx.Done():

@@ -1,10 +1,10 @@
 // Command recovery shows on real processes that the bucket alone restores a cluster.
 //
-//	go run ./jepsen/recovery [--store s3|directory] [--faults loss,race] [--rounds 3] [--seed N] DIR
+//	go run ./jepsen/recovery [--store s3|directory] [--faults loss,race] [--rounds 3 | --for 15m] [--seed N] DIR
 //
-// Three nodes serve Kafka clients while merging, compaction and retention run. Each fault ends with the loss of all
-// disks and `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged, and meets
-// the next fault. One consumer runs through all of it.
+// Three nodes serve Kafka clients while merging, compaction, retention and reclaiming run. Each fault ends with the
+// loss of all disks and `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged,
+// and meets the next fault. One consumer runs through all of it.
 //
 // DIR must not exist yet; it is left with the logs of every cluster. The exit code is 1 after any finding.
 package main
@@ -16,6 +16,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/command"
@@ -30,6 +31,7 @@ type options struct {
 	store  string
 	faults []fault
 	rounds int
+	lasts  time.Duration // takes the place of rounds
 	seed   uint64
 }
 
@@ -61,11 +63,13 @@ func start(ctx context.Context, args []string, out io.Writer) (err error) {
 	flags.StringVar(&o.store, "store", objectstore.TypeS3, "s3 for a simulated S3 endpoint, or directory")
 	names := flags.String("faults", "all", "all that the store allows, or some of "+faultNames())
 	flags.IntVar(&o.rounds, "rounds", 1, "how often each fault is injected")
+	flags.DurationVar(&o.lasts, "for", 0, "inject faults for this long instead")
 	flags.Uint64Var(&o.seed, "seed", rand.Uint64N(1e9), "of the order of faults and the points that are verified")
 	flags.StringVar(&o.binary, "cpnode", "", "binary to run, with the build tag faults; built from this module when not given")
 	must.Do(flags.Parse(args))
 	must.Hold(o.store == objectstore.TypeS3 || o.store == objectstore.TypeDirectory, "store must be s3 or directory")
 	must.Hold(o.rounds > 0, "rounds must be at least 1")
+	must.Hold(o.lasts >= 0, "for must not be negative")
 	o.faults = selectFaults(*names, o.store == objectstore.TypeS3)
 	o.dir = must.Get(command.NewDir(flags))
 	run(ctx, o, out)

@@ -24,7 +24,8 @@ type scenario struct {
 	consumer *consumer
 	current  *generation
 	all      []*generation
-	inPasses int // restores to a point inside a compaction pass
+	inPasses int    // restores to a point inside a compaction pass
+	moved    uint64 // rows, by reclaiming
 }
 
 // run leaves no process behind.
@@ -42,17 +43,28 @@ func run(ctx context.Context, o options, out io.Writer) {
 	s.say("seed %d, store %s, under %s", o.seed, o.store, o.dir)
 	s.begin(ctx)
 	defer s.consumer.stop()
-	for range o.rounds {
-		for _, i := range s.random.Perm(len(o.faults)) {
-			s.say("fault %s", o.faults[i].name)
-			must.In("fault "+o.faults[i].name, func() {
-				s.awaitDeletion(ctx)
-				o.faults[i].run(s, ctx)
-			})
+	restores := 0
+	for order := []int(nil); s.goesOn(restores); restores, order = restores+1, order[1:] {
+		if len(order) == 0 {
+			order = s.random.Perm(len(o.faults))
 		}
+		f := o.faults[order[0]]
+		s.say("fault %s", f.name)
+		must.In("fault "+f.name, func() {
+			s.awaitDeletion(ctx)
+			s.awaitReclaiming(ctx)
+			f.run(s, ctx)
+		})
 	}
-	s.say("no violation in %d restores, %d of them inside a compaction pass; the consumer was told of %d truncations",
-		o.rounds*len(o.faults), s.inPasses, s.consumer.stop())
+	s.say("no violation in %d restores, %d of them inside a compaction pass; at least %d rows were moved; the consumer was told of %d truncations",
+		restores, s.inPasses, s.moved, s.consumer.stop())
+}
+
+func (s *scenario) goesOn(restores int) bool {
+	if s.lasts > 0 {
+		return restores == 0 || time.Since(s.began) < s.lasts
+	}
+	return restores < s.rounds*len(s.faults)
 }
 
 func (s *scenario) say(format string, args ...any) {

@@ -1,6 +1,7 @@
 package write
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -299,12 +300,13 @@ type placedBatch struct {
 // in which they came, so that the control plane keeps one row for them, and a reader reads one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
 	slices.SortFunc(o.batches, func(x, y *Batch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.ticket, y.ticket)) })
-	body, placed = make([]byte, 0, o.bytes), make([]placedBatch, len(o.batches))
+	placed = make([]placedBatch, len(o.batches))
+	parts, at := make([][]byte, len(o.batches)), int64(0)
 	for i, b := range o.batches {
-		placed[i] = placedBatch{b, int64(len(body))}
-		body = append(body, b.Records...)
+		placed[i], parts[i] = placedBatch{b, at}, b.Records
+		at += int64(len(b.Records))
 	}
-	return body, placed
+	return bytes.Join(parts, nil), placed // unlike make, it does not clear the memory first
 }
 
 // rowsOf counts the partitions of an object that is laid out.

@@ -94,7 +94,13 @@ func (b *Body) Reader() *io.SectionReader { return io.NewSectionReader(b.source,
 
 // Sum returns the content's checksum. It fails if the content is shorter than its size.
 func (b *Body) Sum(h hash.Hash) ([]byte, error) {
-	n, err := io.Copy(h, b.Reader())
+	var content io.Reader = b.Reader()
+	if memory, ok := b.source.(*bytes.Reader); ok && b.from == 0 && memory.Size() == b.size {
+		whole := *memory // it writes its bytes without a copy, which a SectionReader cannot
+		_, _ = whole.Seek(0, io.SeekStart)
+		content = &whole
+	}
+	n, err := io.Copy(h, content)
 	return h.Sum(nil), short(n, b.size, err)
 }
 

@@ -8,7 +8,7 @@ import (
 
 // What one object takes: more would be a long put, or a long log entry.
 const (
-	objectBytes   = 8 << 20
+	objectBytes   = 12 << 20
 	objectBatches = 5000
 )
 

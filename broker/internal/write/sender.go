@@ -16,6 +16,7 @@ type Sender struct {
 	answered time.Time // when an object last gave one of its batches a result
 	// sent and settled are the tickets of its last batch, and of the last one with such a result.
 	sent, settled uint64
+	window        requestWindow
 	round         round
 	small         rate // its part of the broker's
 	inObjects     rate

@@ -142,6 +142,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		w.dispatch(b, now)
 	}
+	w.endRequest(s)
 	return delay
 }
 

@@ -1,0 +1,47 @@
+package write
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+func TestObjectsCloseEarlyOnlyIfFullOrStalled(t *testing.T) {
+	records := batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Records = make([]byte, 1<<20) })
+	type request struct{ sender, mebibytes int }
+	for name, c := range map[string]struct {
+		requests []request
+		closed   int
+	}{
+		"a request is not split":   {[]request{{0, 6}, {1, 5}}, 1},
+		"unless it is very large":  {[]request{{0, 13}}, 1},
+		"its producer has stalled": {[]request{{0, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}}, 1},
+		"it may send one more":     {[]request{{0, 4}, {0, 1}, {0, 1}, {0, 1}}, 0},
+		"another one may":          {[]request{{1, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}}, 0},
+		"it is too small":          {[]request{{0, 1}, {0, 1}, {0, 1}, {0, 0}, {0, 0}}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, senders := newWritten(), [2]Sender{}
+			w.store.takes = func(int) time.Duration { return 100 * time.Millisecond }
+			for _, r := range c.requests {
+				var batches []*Batch
+				for range r.mebibytes {
+					batches = append(batches, &Batch{Log: ops.LogRef{TopicID: store.TopicID{1}}, Records: records,
+						Deadline: time.Now().Add(time.Minute), Done: func(Result) {}})
+				}
+				w.Add(&senders[r.sender], batches)
+			}
+			synctest.Wait()
+			require.Equal(t, c.closed, w.store.puts, name)
+			require.Equal(t, c.closed == 0 || len(c.requests) == 1, w.open != nil, name)
+			w.Close(t.Context())
+		})
+	}
+}

@@ -38,7 +38,11 @@ func (s *meteredStore) Get(ctx context.Context, key string) (io.ReadCloser, erro
 func TestDownloadsDoNotGrowWithTheBrokers(t *testing.T) {
 	t.Parallel()
 	const zones, partitions = 3, 300
-	for _, brokers := range []int{3, 6, 12} {
+	// An object of a zone with m brokers is read by (m + n - gcd(m, n)) / m of the n in another, on average.
+	for racks, want := range map[string]struct{ all, busiest float64 }{
+		"012": {2.2, 0.73}, "012012": {2.2, 0.37}, "012012012012": {2.2, 0.18}, "01201201201": {3.2, 0.37}, "011222": {3.8, 0.73},
+	} {
+		brokers := len(racks)
 		node := startCounted(t)
 		node.addTopics(t, 1, partitions)
 		require.NoError(t, node.Close())
@@ -46,7 +50,7 @@ func TestDownloadsDoNotGrowWithTheBrokers(t *testing.T) {
 		var lines []line
 		for i := range brokers {
 			config := DefaultConfig()
-			config.NodeID, config.Transient, config.Rack, config.InlineMaxBytes = fmt.Sprint("b", i), true, fmt.Sprint("z", i%zones), 0
+			config.NodeID, config.Transient, config.Rack, config.InlineMaxBytes = fmt.Sprint("b", i), true, "z"+racks[i:i+1], 0
 			stores = append(stores, &meteredStore{Store: node.bucket})
 			lines = append(lines, serveBeside(t, node.embedded, stores[i], config))
 		}
@@ -83,7 +87,7 @@ func TestDownloadsDoNotGrowWithTheBrokers(t *testing.T) {
 			written, downloaded, busiest = written+s.uploaded.Load(), downloaded+s.downloaded.Load(), max(busiest, s.downloaded.Load())
 		}
 		t.Logf("%d brokers download %d bytes of %d, the busiest %d", brokers, downloaded, written, busiest)
-		require.LessOrEqual(t, float64(downloaded)/float64(written), 2.2)
-		require.LessOrEqual(t, float64(busiest)/float64(written), 2.2/float64(brokers))
+		require.LessOrEqual(t, float64(downloaded)/float64(written), want.all, racks)
+		require.LessOrEqual(t, float64(busiest)/float64(written), want.busiest, racks)
 	}
 }

@@ -42,12 +42,12 @@ type bill struct{ storage, requests, zones float64 }
 func (b bill) total() float64 { return b.storage + b.requests + b.zones }
 
 // billAt prices the counts as if so many MB/s had been written. All grows with the bytes, except the objects that brokers
-// write: those follow the clock until they are full.
+// write, and their commits: those follow the clock until the objects are full.
 func (c billCounts) billAt(rate float64) (b bill) {
 	prices, seconds := cost.ListPrices(), c.took.Seconds()
 	perSecond := func(n int64) float64 { return float64(n) / megabytes(c.written) * rate }
-	b.zones = prices.OfZones(perSecond(c.clientsAcross + c.brokersAcross))
 	if c.produced == 0 { // Apache Kafka
+		b.zones = prices.OfZones(perSecond(c.clientsAcross + c.brokersAcross))
 		b.storage = perSecond(c.logGrowth) * billRetention.Seconds() / cost.Gigabyte * gp3Price
 		return b
 	}
@@ -58,6 +58,8 @@ func (c billCounts) billAt(rate float64) (b bill) {
 	growth := max(perSecond(c.PutBytes-rewritten.PutBytes)/fullObjectBytes/puts, 1)
 	gets := float64(c.billed.Gets+c.billed.Heads-rewritten.Gets) / seconds
 	b.requests = prices.OfRequests(puts*growth+perSecond(rewritten.Puts), gets*growth+perSecond(rewritten.Gets))
+	ofRecords := min(c.brokersAcross, int64(c.inline)*int64(len(zones)))
+	b.zones = prices.OfZones(perSecond(c.clientsAcross+ofRecords) + float64(c.brokersAcross-ofRecords)/seconds*growth)
 	return b
 }
 
@@ -193,5 +195,7 @@ func (p *peer) reportBill(load billLoad, c billCounts) {
 	b := c.billAt(billRate)
 	r.report("a month at 10 MB/s", fmt.Sprintf("$%s: storage %s, requests %s, zones %s",
 		number(b.total()), number(b.storage), number(b.requests), number(b.zones)), target{})
-	r.report("worked out for 100 MB/s", "$"+number(c.billAt(10*billRate).total()), target{})
+	if load.partitions > len(zones) { // the log does not carry that much
+		r.report("worked out for 100 MB/s", "$"+number(c.billAt(10*billRate).total()), target{})
+	}
 }

@@ -18,7 +18,7 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, c *call, r *kmsg.AddOffset
 			TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, GroupIDs: []string{r.Group}})
 	}
 	if code == 0 {
-		c.conn.wakeLibrdkafka()
+		c.conn.sendsOffsets = true
 	}
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
 }

@@ -54,6 +54,7 @@ type connection struct {
 	fetchMembership membershipCursor
 	// These are for the reader alone.
 	transactions transactionNumbers
+	sendsOffsets bool // from AddOffsetsToTxn to the end of that transaction
 	redirects    producerRedirects
 	forwarder    forwarder
 	sender       write.Sender
@@ -235,7 +236,9 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	r := &call{Request: request, clientID: text(client), size: frameSizeBytes + len(frame), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
 	r.lookup.Request = r
 	latency := c.broker.metrics.requests.WithLabelValues(served.name)
-	return &answer{request: request, id: id, came: came, time: latency, response: c.broker.route(ctx, r, &served)}, nil
+	response := c.broker.route(ctx, r, &served)
+	c.wakeLibrdkafka(kmsg.Key(key))
+	return &answer{request: request, id: id, came: came, time: latency, response: response}, nil
 }
 
 // call is a request with who sent it.

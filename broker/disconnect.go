@@ -3,6 +3,8 @@ package broker
 import (
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
@@ -57,10 +59,14 @@ func (c *connection) hasEnded() bool {
 // coordinatorCacheAge is a little more than librdkafka remembers a coordinator by default.
 const coordinatorCacheAge = 20 * time.Minute
 
-// wakeLibrdkafka follows AddOffsetsToTxn. librdkafka then waits for a connection to the group's coordinator that it
+// wakeLibrdkafka follows each request. After AddOffsetsToTxn, librdkafka waits for a connection to the group's coordinator that it
 // remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
-func (c *connection) wakeLibrdkafka() {
-	if c.software().isLibrdkafka() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
+// It may add partitions meanwhile, so only the end of the transaction shows that it has gone on.
+func (c *connection) wakeLibrdkafka(after kmsg.Key) {
+	if after == kmsg.EndTxn || after == kmsg.InitProducerID {
+		c.sendsOffsets = false
+	}
+	if c.sendsOffsets && c.software().isLibrdkafka() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
 		c.disconnectUnlessUsed(quietAfter)
 	}
 }

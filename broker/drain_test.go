@@ -249,7 +249,9 @@ func TestLibrdkafkaIsDisconnectedWhenItSendsNoOffsets(t *testing.T) {
 	}
 	java, prompt := addOffsets("apache-kafka-java"), addOffsets("confluent-kafka-go")
 	require.NoError(t, prompt.errorOf(prompt.endRequest(false)))
-	addOffsets("librdkafka").requireDisconnected()
+	stuck := addOffsets("librdkafka")
+	require.NoError(t, stuck.errorOf(stuck.addRequest(0)))
+	stuck.requireDisconnected()
 	require.Len(t, java.brokers(), 1)
 	require.Len(t, prompt.brokers(), 1)
 }

@@ -31,7 +31,11 @@ func (l *Load) sendAsNewcomers(topic topicRef) {
 func (d *direct) sendAsNewcomer(ctx context.Context, topic topicRef, writer string) {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	producer, err := (&kmsg.InitProducerIDRequest{}).RequestWith(ctx, d)
+	initRequest := &kmsg.InitProducerIDRequest{}
+	if d.MayBeOld { // that release gives all such producers the same ID
+		initRequest = kmsg.NewPtrInitProducerIDRequest()
+	}
+	producer, err := initRequest.RequestWith(ctx, d)
 	if err != nil || producer.ErrorCode != 0 {
 		return // nothing was sent
 	}

@@ -23,7 +23,9 @@ func (w *world) FindFilesToReclaim(
 	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(w, w.read), r)
 }
 
-func (w *world) FindBatchesInFile(ctx context.Context, r *ops.FindBatchesInFileRequest, _ ...api.Option) (*ops.FindBatchesInFileResponse, error) {
+func (w *world) FindBatchesInFile(
+	ctx context.Context, r *ops.FindBatchesInFileRequest, _ ...api.Option,
+) (*ops.FindBatchesInFileResponse, error) {
 	w.filesRead++
 	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(w, w.read), r)
 }
@@ -80,7 +82,7 @@ func (w *world) clean() {
 	}
 }
 
-// stored is the bucket's size. The state must know the same.
+// storage is the bucket's size. The state must know the same.
 func (w *world) storage() (bucket int64, known store.ObjectBytes) {
 	require.NoError(w.t, w.objects.List(w.t.Context(), "", "", func(o objectstore.Object) bool {
 		bucket += o.Size

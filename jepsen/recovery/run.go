@@ -56,8 +56,8 @@ func run(ctx context.Context, o options, out io.Writer) {
 			f.run(s, ctx)
 		})
 	}
-	s.say("no violation in %d restores, %d of them inside a compaction pass; at least %d rows were moved; the consumer was told of %d truncations",
-		restores, s.inPasses, s.moved, s.consumer.stop())
+	s.say("no violation in %d restores, %d of them inside a compaction pass; at least %d rows were moved; "+
+		"the consumer was told of %d truncations", restores, s.inPasses, s.moved, s.consumer.stop())
 }
 
 func (s *scenario) goesOn(restores int) bool {

@@ -34,7 +34,8 @@ func (m *Model) moveBatches(r moveRequest) (any, string) {
 	if !m.legalKey(r.ObjectKey) || r.FileSize < 0 || slices.ContainsFunc(r.Batches, malformed) {
 		return nil, invalidRequest
 	}
-	return m.swap(r, &file{key: r.ObjectKey, format: 1, uploader: r.Uploader, size: r.FileSize}, len(r.Batches), func(f *file, i int) itemAnswer {
+	object := &file{key: r.ObjectKey, format: 1, uploader: r.Uploader, size: r.FileSize}
+	return m.swap(r, object, len(r.Batches), func(f *file, i int) itemAnswer {
 		return itemAnswer{r.Batches[i].target, m.moveBatch(f, r.Batches[i])}
 	})
 }

@@ -134,6 +134,7 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		"one request at a time": {java.with(func(c *client) { c.inFlight = 1 }), true, 1000},
 		"Java, tuned":           {java.with(func(c *client) { c.batchRecords, c.linger = 1000, 100*time.Millisecond }), false, 1000},
 		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
+		"Java, 16 partitions":   {java.with(func(c *client) { c.partitions, c.perSecond = wide, 700 }), false, 700},
 		"franz-go":              {franzGo, false, 1000},
 		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
 		"flushes":               {flushes, true, 10_000},

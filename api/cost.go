@@ -10,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
 
 // GetCostRequest asks what the next 30 days cost, by cause and by topic. Prices are decimal numbers in any one currency;
@@ -65,7 +66,15 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 	if err != nil {
 		return nil, saw, err
 	}
+	var objects store.ObjectBytes
+	_, err = e.node.View(ctx, read, func(tx *store.ReadTx) (err error) {
+		objects, err = tx.ObjectBytes()
+		return err
+	})
+	if err != nil {
+		return nil, saw, err
+	}
 	prices, err := r.prices()
-	c := cost.Cluster{Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview}
+	c := cost.Cluster{Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting}
 	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, saw, err
 }

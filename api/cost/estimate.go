@@ -59,6 +59,8 @@ type Cluster struct {
 	console.Cluster
 	LeaderID string
 	Overview survey.Overview
+	// DeadBytes are in objects, and belong to no topic any more.
+	DeadBytes int64
 }
 
 // dollars is a Bill before rounding.
@@ -89,16 +91,17 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 	if !e.Priced {
 		prices = Prices{}
 	}
-	stored, month := float64(c.Overview.MonthBytes), Month.Seconds()
+	stored, dead, month := float64(c.Overview.MonthBytes), float64(c.DeadBytes), Month.Seconds()
 	e.Items = []Item{
 		{Storage, "Records", rough(stored), cents(prices.OfStorage(stored))},
+		{Storage, "Dead bytes not yet deleted", rough(dead), cents(prices.OfStorage(dead))},
 		{Requests, "PUT and LIST requests", rough(r.puts * month), cents(prices.OfRequests(r.puts, 0))},
 		{Requests, "GET requests", rough(r.gets * month), cents(prices.OfRequests(0, r.gets))},
 		{Zones, "Records through the log", rough(r.total.log * month), cents(prices.OfZones(r.total.log))},
 		{Zones, "Clients in another zone", rough(r.total.cross * month), cents(prices.OfZones(r.total.cross))},
 		{Zones, "Clients of unknown zone", rough(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
 	}
-	all := dollars{prices.OfStorage(stored), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
+	all := dollars{prices.OfStorage(stored + dead), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
 	e.Bill, e.Topics, e.Clients = all.bill(), c.topics(r, prices, all.requests, limit), r.busiestClients(prices)
 	return e
 }

@@ -48,8 +48,18 @@ func TestDirectoryHasNoPrice(t *testing.T) {
 	e := c.Estimate(nil, 10)
 	require.False(t, e.Priced)
 	require.Zero(t, e.Bill)
-	require.EqualValues(t, 10e6, e.Items[1].Amount, "requests are still counted")
+	require.EqualValues(t, 10e6, e.Items[2].Amount, "requests are still counted")
 	require.Equal(t, Bill{Cents: 100_000, StorageCents: 100_000}, c.Estimate(&Prices{Storage: 1}, 10).Bill)
+}
+
+func TestDeadBytesAreBilledToNoTopic(t *testing.T) {
+	c := threeZones("s3")
+	before := c.Estimate(nil, 10)
+	c.DeadBytes = 2e12
+	e := c.Estimate(nil, 10)
+	require.Contains(t, e.Items, Item{Storage, "Dead bytes not yet deleted", 2e12, 4600})
+	require.EqualValues(t, 6900, e.Bill.StorageCents)
+	require.Equal(t, before.Topics, e.Topics)
 }
 
 func TestRough(t *testing.T) {

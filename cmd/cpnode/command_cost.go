@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -35,11 +36,11 @@ permission describe on the cluster.`,
 	price(&request.ZonePrice, "zone-price", "a GB between zones, both sides together", list.Zones)
 	c.Flags().Int64Var(&request.Limit, "topics", 20, "how many topics to list, up to 1000")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		if request.Limit < 1 {
-			return usagef("--topics: must be at least 1")
+		if request.Limit < 1 || request.Limit > survey.MaxRows {
+			return usagef("--topics: must be from 1 to %d", survey.MaxRows)
 		}
 		if err := request.Validate(ops.Limits{}); err != nil {
-			return usagef("--%s", strings.NewReplacer("_price", "-price", "limit", "topics").Replace(err.(*ops.Error).Message))
+			return usagef("--%s", strings.Replace(err.(*ops.Error).Message, "_price", "-price", 1))
 		}
 		answer, err := measuredCost(ctx, s, request)
 		return s.report(answer, err, func(p *printer) { printCost(p, &answer.Estimate) })

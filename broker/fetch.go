@@ -88,8 +88,9 @@ func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32)
 	relocation, view := f.broker.relocationFor(ctx, f.call), f.broker.viewOf(ctx, f.call)
 	return func(topic *ops.TopicInfo, partition int32) bool {
 		moves := relocation.moves(topic, partition)
-		if replica := f.preferredReplica(view, topic, partition); replica != nil && replica.Endpoint == relocation.here {
-			moves = false
+		// Also if the leader stays: older Java clients ignore a preferred replica until an error makes them ask for metadata.
+		if replica := f.preferredReplica(view, topic, partition); replica != nil && relocation.leaders != nil {
+			moves = replica.Endpoint != relocation.here
 		}
 		if moves {
 			f.broker.metrics.fetchRedirects.Inc()

@@ -14,9 +14,12 @@ import (
 
 // join starts a broker without a disk, and waits until b redirects its clients. It returns the partition of t0 that the
 // new one leads, and its id.
-func (b *countedBroker) join(t *testing.T, advertised string) (partition, leader int32) {
+func (b *countedBroker) join(t *testing.T, advertised string, adjust ...func(*Config)) (partition, leader int32) {
 	config := DefaultConfig()
 	config.NodeID, config.Transient, config.AdvertisedAddr = "joiner", true, advertised
+	for _, change := range adjust {
+		change(&config)
+	}
 	serveBeside(t, b.embedded, b.bucket, config)
 	require.Eventually(t, func() bool {
 		return len(b.brokers.List(t.Context())) == 2 && time.Since(b.brokers.Membership().Since) > redirectAfter

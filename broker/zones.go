@@ -68,7 +68,10 @@ func parseListenerZones(text string) (map[string]string, error) {
 }
 
 // isZoneName notices a missing comma.
-func isZoneName(zone string) bool { return zone != "" && !strings.ContainsAny(zone, "=;\n") }
+func isZoneName(zone string) bool {
+	_, rest, _ := strings.Cut(zone, " ")
+	return zone != "" && !strings.ContainsAny(zone, "=;\n") && !strings.Contains(rest, ":")
+}
 
 func splitList(text string) (items []string) {
 	for item := range strings.SplitSeq(text, ",") {

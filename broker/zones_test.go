@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,7 +29,7 @@ func TestZoneOfAClient(t *testing.T) {
 	}
 	for _, wrong := range []Config{
 		{SubnetZones: "10.0.0.0=a"}, {SubnetZones: "10.0.0.0/8"}, {SubnetZones: "a=10.0.0.0/8"}, {SubnetZones: "10.0.0.0/8=a 11.0.0.0/8=b"},
-		{SubnetZones: "10.0.0.0/8=a,10.0.0.1/8=b"}, {ListenerZones: "INSIDE"}, {ListenerZones: "X:a,x:b"},
+		{SubnetZones: "10.0.0.0/8=a,10.0.0.1/8=b"}, {ListenerZones: "INSIDE"}, {ListenerZones: "X:a,x:b"}, {ListenerZones: "X:a Y:b"},
 	} {
 		_, err := wrong.clientZones()
 		require.ErrorContains(t, err, "Zones: ", wrong)
@@ -100,6 +101,28 @@ func TestClientWhoseZoneHasNoBrokerUsesTheOthers(t *testing.T) {
 			b.Flows().Clients)
 	}
 	require.Equal(t, map[string]bool{"z2": true}, p.fetchedByZone(t, kgo.Rack("z2")))
+}
+
+// Older Java clients do not ask for metadata when they are told of a preferred replica that they do not know. They ask the
+// leader again, and read nothing for up to five minutes.
+func TestConsumerLearnsOfABrokerThatJoinsItsRack(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 2)
+	consumers := []line{dialWith(t, b.addr, "apache-kafka-java"), dialWith(t, b.addr, "apache-kafka-java")}
+	fetch := func(partition int) kmsg.FetchResponseTopicPartition {
+		r := fetchFrom("t0", int32(partition), 0, 0)
+		r.Rack = "z1"
+		return consumers[partition].ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+	}
+	for partition := range consumers {
+		require.EqualValues(t, -1, fetch(partition).PreferredReadReplica)
+	}
+	_, joiner := b.join(t, "", func(c *Config) { c.Rack = "z1" })
+	for partition := range consumers { // one of them keeps its leader
+		require.Equal(t, kerr.NotLeaderForPartition.Code, fetch(partition).ErrorCode)
+		require.Equal(t, joiner, fetch(partition).PreferredReadReplica)
+	}
 }
 
 // Java ignores any other, and asks the leader again.

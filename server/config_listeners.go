@@ -41,7 +41,20 @@ func (c *Config) kafkaListeners() ([]kafkaListenerConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	return all, cmp.Or(c.setProtocols(all), c.setAdvertised(all))
+	return all, cmp.Or(c.setProtocols(all), c.setAdvertised(all), c.checkZonedListeners(all))
+}
+
+// checkZonedListeners notices a misspelled name, whose clients would cross zones. A node without listeners may share its file
+// with brokers. The broker checks the syntax.
+func (c *Config) checkZonedListeners(all []kafkaListenerConfig) error {
+	for _, item := range listItems(c.Kafka.ListenerZones) {
+		name, _, _ := strings.Cut(strings.Replace(item, "=", ":", 1), ":")
+		name = strings.ToUpper(strings.TrimSpace(name))
+		if len(all) > 0 && name != "" && !slices.ContainsFunc(all, func(l kafkaListenerConfig) bool { return l.Name == name }) {
+			return fmt.Errorf("listener.zone.map: there is no listener %q; correct the name, or add it to %s", name, listenersKey)
+		}
+	}
+	return nil
 }
 
 func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {

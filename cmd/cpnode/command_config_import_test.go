@@ -89,6 +89,33 @@ func TestConfigImport(t *testing.T) {
 	require.Contains(t, report, "log.retention.ms overrides it")
 }
 
+func TestConfigImportAdvisesOnZones(t *testing.T) {
+	t.Parallel()
+	_, report := importing(t, "node.id=1\nbroker.rack=a\nreplica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
+	require.Regexp(t, `replica.selector.class +consumers with client.rack always`, report)
+	require.Contains(t, report, "Set client.subnet.zone.map")
+	_, report = importing(t, "node.id=1")
+	require.NotContains(t, report, "client.subnet.zone.map")
+}
+
+func TestZoneKeysInAFile(t *testing.T) {
+	t.Parallel()
+	file := func(text string) string {
+		return secretFile(t, "node.id: &own a\nkafka.listen.addr: 127.0.0.1:9092\nobject.store.url: file://"+t.TempDir()+"\n"+text)
+	}
+	good := file("client.subnet:\r\n  zone.map:\r\n    10.0.0.0/20: *own\r\n    2001:db8::/56: b\r\nlistener.zone.map: [plaintext: a]\r\n")
+	mustRun(t, "config", "validate", "--config", good)
+	require.Contains(t, mustRun(t, "config", "print", "--config", good), " 10.0.0.0/20=a,2001:db8::/56=b ")
+	for text, says := range map[string]string{
+		"client.subnet.zone.map:\n  10.0.0.0/20: ~": `client.subnet.zone.map: "10.0.0.0/20=" is not SUBNET=ZONE`,
+		"listener.zone.map: PLAIN:a":                `listener.zone.map: there is no listener "PLAIN"`,
+		"listener.zone.map: PLAINTEXT:a SSL:b":      "separate entries with commas",
+		"client.rack: a":                            "a broker has broker.rack",
+	} {
+		require.Contains(t, cpnode(t, "config", "validate", "--config", file(text)).stderr, says)
+	}
+}
+
 func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {
 	t.Parallel()
 	ca := certs.New(t)

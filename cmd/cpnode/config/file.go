@@ -146,7 +146,11 @@ func plainValue(k Key, value *yaml.Node) (text string, ok bool) {
 			list = append(list, item.Value)
 		case yaml.MappingNode:
 			for i := 0; i+1 < len(item.Content); i += 2 {
-				list = append(list, item.Content[i].Value+"="+item.Content[i+1].Value)
+				entry := item.Content[i].Value + "="
+				if of := cmp.Or(item.Content[i+1].Alias, item.Content[i+1]); of.Tag != "!!null" {
+					entry += of.Value
+				}
+				list = append(list, entry)
 			}
 		default:
 			return "", false

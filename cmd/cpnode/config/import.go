@@ -149,6 +149,10 @@ func (m *importer) adviseOnDefaults() {
 	if strings.Contains(m.from.Get("log.cleanup.policy"), "compact") {
 		m.todo("log.cleanup.policy is not imported: create topics with cleanup.policy=compact, or they are not compacted.")
 	}
+	if m.Settings["broker.rack"] != "" && m.Settings["client.subnet.zone.map"] == "" && m.Settings["listener.zone.map"] == "" {
+		m.todo("Set client.subnet.zone.map, such as 10.0.16.0/20=us-east-1a. Otherwise producers, and consumers without client.rack, " +
+			"use the brokers of all zones.")
+	}
 	for _, key := range unenforcedKeys {
 		if m.from.Get(key) != "" {
 			m.todo("%s is not enforced: cpnode accepts what it made Kafka reject.", key)

@@ -57,6 +57,8 @@ var otherKeys = []struct {
 	{regexp.MustCompile(`^(zookeeper\.|controller\.|process\.roles$|metadata\.|broker\.(id\.gen|heartbeat|session)|reserved\.broker\.)`), "the nodes are their own Raft quorum: see peers"},
 	{regexp.MustCompile(`^log\.dirs?$`), "records are in the object store; data.dir has the node's state, and must be a new directory"},
 	{regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log|share\.coordinator)\.`), "there are no internal topics"},
+	{regexp.MustCompile(`^client\.rack$`), "it belongs in a consumer's configuration; a broker has broker.rack and client.subnet.zone.map"},
+	{regexp.MustCompile(`^replica\.selector\.class$`), "consumers with client.rack always fetch from a broker with that broker.rack"},
 	{regexp.MustCompile(`^(replica\.|num\.replica\.|default\.replication\.|min\.insync\.|unclean\.leader\.|auto\.leader\.|leader\.imbalance\.|controlled\.shutdown\.)`),
 		"partitions have no replicas"},
 	{regexp.MustCompile(`^(security\.)?inter\.broker\.|^control\.plane\.listener\.`), "brokers do not connect to each other's Kafka listeners"},

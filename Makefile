@@ -138,6 +138,7 @@ clients: build
 	test/clients/applications "$(ADDR)"
 	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/clients/applications)
 	$(if $(ADDR),,test/clients/scaling)
+	$(if $(ADDR),,test/clients/zones)
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/clients/compacted)
 	$(if $(ADDR),,test/clients/upgrade)

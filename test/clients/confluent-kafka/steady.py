@@ -10,6 +10,8 @@ from confluent_kafka import Consumer, KafkaException, Producer
 PARTITIONS = 6
 addr, name = sys.argv[1:]
 config = {"bootstrap.servers": addr}
+if rack := os.environ.get("CLIENT_RACK"):
+    config["client.rack"] = rack
 if password := os.environ.get("SASL_PASSWORD"):
     config |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": name, "sasl.password": password}
 

@@ -32,7 +32,7 @@ func steadyOptions(name string, options ...kgo.Opt) []kgo.Opt {
 	if password := os.Getenv("SASL_PASSWORD"); password != "" {
 		options = append(options, kgo.SASL(plain.Auth{User: name, Pass: password}.AsMechanism()))
 	}
-	return append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	return append(options, kgo.Rack(os.Getenv("CLIENT_RACK")), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
 func copyInTransactions(name string) {

@@ -74,6 +74,10 @@ public class Steady {
     static Map<String, Object> config(Map<String, String> more) {
         var config = new HashMap<String, Object>(more);
         config.put("bootstrap.servers", address);
+        var rack = System.getenv("CLIENT_RACK");
+        if (rack != null) {
+            config.put("client.rack", rack);
+        }
         var password = System.getenv("SASL_PASSWORD");
         if (password != null) {
             config.putAll(Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config",

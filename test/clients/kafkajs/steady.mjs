@@ -11,7 +11,7 @@ const kafka = new kafkajs.Kafka({ brokers: [address], sasl, logLevel: kafkajs.lo
 const report = error => console.log(`error ${error}`)
 process.on('unhandledRejection', report)
 
-const consumer = kafka.consumer({ groupId: topic })
+const consumer = kafka.consumer({ groupId: topic, rackId: process.env.CLIENT_RACK })
 consumer.on(consumer.events.CRASH, e => report(e.payload.error))
 await consumer.connect()
 await consumer.subscribe({ topic, fromBeginning: true })

@@ -18,6 +18,9 @@ func steady(name string) {
 	if password := os.Getenv("SASL_PASSWORD"); password != "" {
 		c.Net.SASL.Enable, c.Net.SASL.User, c.Net.SASL.Password = true, name, password
 	}
+	if c.RackID = os.Getenv("CLIENT_RACK"); c.RackID != "" {
+		c.Version = sarama.MaxVersion // its default is older than KIP-392
+	}
 	c.Consumer.Offsets.Initial = sarama.OffsetOldest
 	c.Producer.Idempotent, c.Net.MaxOpenRequests = true, 1
 	c.Producer.RequiredAcks = sarama.WaitForAll

@@ -21,18 +21,15 @@ type Accounts interface {
 	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...api.Option) (*ops.DeleteAclsResponse, error)
 }
 
-var _ Accounts = (*api.Embedded)(nil)
-
 // accounts is nil for a client who may not use them.
 func (b *Broker) accounts(c *call) (Accounts, verdict) {
-	accounts, ok := b.plane.(Accounts)
 	switch {
 	case !c.mayCluster():
 		return nil, verdict{clusterRefused, c.lacks()}
-	case !ok:
+	case !b.planeHas.accounts:
 		return nil, because(kerr.SecurityDisabled, "this broker's control plane does not support users and ACLs")
 	}
-	return accounts, verdict{}
+	return b.plane, verdict{}
 }
 
 // changed is the verdict on a change of users or ACLs. Kafka's answers have no place for the nodes that lack it.

@@ -62,7 +62,7 @@ func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
 		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: featureName, MinVersionLevel: level, MaxVersionLevel: level}}
 	}
 	// The level decides alone: the Java client ignores features whose epoch it has already seen.
-	if b.transactions != nil && level >= ops.TransactionsLevel {
+	if b.planeHas.transactions && level >= ops.TransactionsLevel {
 		addFeature(response, transactionFeature, transactionVersion)
 	}
 	if b.groups.ServesConsumerType() {

@@ -34,9 +34,9 @@ import (
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.
 type Broker struct {
 	config        Config
-	plane         ControlPlane
-	transactions  TransactionPlane // nil unless the plane is one
-	guard         *access.Guard    // nil unless the plane is Guarded
+	plane         fullPlane
+	planeHas      planeFeatures
+	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors lograte.Lines
 	audits        loglimit.Limiter
@@ -79,46 +79,47 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	}
 	config.Logger = loglimit.Wrap(config.Logger)
 	b := &Broker{
-		config: config, plane: plane, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
+		config: config, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
 		audits:    loglimit.Limiter{Burst: auditBurst, Every: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
 	b.meter, b.peerKey = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer), peerlink.NewKey()
 	b.zones, _ = config.clientZones() // validated
-	b.transactions, _ = plane.(TransactionPlane)
-	if guarded, ok := plane.(Guarded); ok {
-		b.guard = guarded.Guard()
-	}
+	b.plane, b.planeHas = adaptPlane(plane, b.logger)
+	b.guard = b.plane.Guard()
 	if b.guard == nil && config.Policy.AskBeyondLoopback {
 		return nil, errors.New("Policy: requires authentication, so the control plane must implement broker.Guarded")
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer)
-	b.brokers = cluster.NewRegistry(plane, cluster.Config{
+	b.brokers = cluster.NewRegistry(b.plane, cluster.Config{
 		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
 		PeerKey: b.peerKey.Public, PeerAddr: config.PeerAddr,
 		NamedEndpoints: config.namedEndpoints(), HeldBack: func() []ops.HeldBackProducer { return b.writer.HeldBack() },
 	}, b.address, b.moved)
+	// Package group is public and accepts any group.Plane, so it gets the plane as the caller gave it.
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout: config.MinSessionTimeout, MaxSessionTimeout: config.MaxSessionTimeout, InitialRebalanceDelay: config.InitialRebalanceDelay,
 		MaxMembers: config.MaxGroupMembers, Consumer: config.ConsumerGroups, Permissions: b.permissions(), Placement: b.brokers,
 		Logger: config.Logger, Registerer: config.Registerer,
 	})
-	b.reader = read.New(plane, objects, read.Config{
+	b.reader = read.New(b.plane, objects, read.Config{
 		CacheBytes: config.CacheBytes, ResponseBytes: config.MemoryBytes, MaxFetchBytes: config.MaxFetchBytes, Limits: b.planeLimits(),
+		Watcher: b.planeHas.logWatcher, Follower: b.planeHas.logFollower,
 		Transactions: b.readsTransactions, Inline: b.readsInline, InService: b.brokers.InService, LeaderEpoch: b.leaderEpoch, Logger: config.Logger, Registerer: config.Registerer,
 	})
-	b.writer = write.New(plane, objects, write.Config{
+	b.writer = write.New(b.plane, objects, write.Config{
 		CommitInterval: config.CommitInterval, InlineMaxBytes: config.InlineMaxBytes, InlineRateBytes: config.InlineRateBytes, InlineBudgetBytes: config.inlineBudget(),
+		Limits: b.plane.Settings().Limits, Inline: b.inlinePlane(),
 		RowsPerSecond: func() int64 { return b.brokers.Membership().Share(config.RowsPerSecond) },
 		KeyPrefix:     ObjectPrefix(config.ClusterID), Self: b.brokers.Self, Uploaded: b.reader.Keep, Logger: config.Logger, Registerer: config.Registerer,
 	})
 	b.brokers.ShareBudget(b.writer)
-	b.topics = cluster.NewTopics(plane)
+	b.topics = cluster.NewTopics(b.plane, b.planeHas.stateless, b.planeHas.topicFinder)
 	b.running.Go(func() { b.follow(b.ctx) })
-	if quotas, ok := plane.(QuotaPlane); ok {
-		b.running.Go(func() { b.followQuotas(b.ctx, quotas) })
+	if b.planeHas.quotas {
+		b.running.Go(func() { b.followQuotas(b.ctx) })
 	}
 	return b, nil
 }

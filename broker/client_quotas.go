@@ -22,8 +22,6 @@ type QuotaPlane interface {
 	QuotaVersion() int64
 }
 
-var _, _ QuotaPlane = (*api.Embedded)(nil), (*api.Remote)(nil)
-
 // Kafka's entity types and quota keys.
 const (
 	entityUser, entityClientID, entityIP = "user", "client-id", "ip"
@@ -61,16 +59,15 @@ func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterCl
 }
 
 func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, validateOnly bool) verdict {
-	plane, ok := b.plane.(QuotaPlane)
 	switch {
-	case !ok:
+	case !b.planeHas.quotas:
 		return because(kerr.InvalidRequest, "this broker's control plane does not support client quotas")
 	case b.featureLevel() < ops.QuotasLevel:
 		return because(kerr.InvalidRequest, "client quotas require feature level 7; run cpnode cluster upgrade")
 	case validateOnly:
 		return verdict{}
 	}
-	switch answer, err := plane.AlterQuota(ctx, change); {
+	switch answer, err := b.plane.AlterQuota(ctx, change); {
 	case err != nil:
 		return unanswered(err)
 	case answer.Error != ops.None:
@@ -146,11 +143,10 @@ func (b *Broker) describeClientQuotas(ctx context.Context, c *call, r *kmsg.Desc
 		return refuse(v)
 	}
 	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // Java takes no null
-	plane, ok := b.plane.(QuotaPlane)
-	if !ok || b.featureLevel() < ops.QuotasLevel {
+	if !b.planeHas.quotas || b.featureLevel() < ops.QuotasLevel {
 		return response
 	}
-	listed, err := plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
+	listed, err := b.plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
 	if err != nil {
 		return refuse(unanswered(err))
 	}

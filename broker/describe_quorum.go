@@ -18,8 +18,6 @@ type quorumPlane interface {
 	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 }
 
-var _ quorumPlane = (*api.Embedded)(nil)
-
 // quorumTopic is Kafka's name for the log of its controllers.
 const quorumTopic = "__cluster_metadata"
 
@@ -48,11 +46,10 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 }
 
 func (b *Broker) quorumStatus(ctx context.Context) (*api.ClusterStatusResponse, verdict) {
-	plane, ok := b.plane.(quorumPlane)
-	if !ok {
+	if !b.planeHas.quorum {
 		return nil, because(kerr.InvalidRequest, "this broker's control plane does not expose its members")
 	}
-	status, err := plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	status, err := b.plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	switch {
 	case err != nil:
 		return nil, unanswered(err)

@@ -24,7 +24,7 @@ func (b *Broker) describeTransactions(ctx context.Context, c *call, r *kmsg.Desc
 		}
 	}
 	batch.ask(b.planeLimits().Items, func(ids []string, states []*transactionState) error {
-		described, err := b.transactions.DescribeTransactions(ctx, &ops.DescribeTransactionsRequest{TransactionalIDs: ids})
+		described, err := b.plane.DescribeTransactions(ctx, &ops.DescribeTransactionsRequest{TransactionalIDs: ids})
 		for i := 0; err == nil && i < len(described.Transactions); i++ {
 			c.reserve(ctx, len(described.Transactions[i].Partitions), 0)
 			c.describeTransaction(states[i], &described.Transactions[i])

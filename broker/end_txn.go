@@ -52,6 +52,6 @@ func (b *Broker) endTransaction(ctx context.Context, c *call, r *kmsg.EndTxnRequ
 		request.Number = current.numberFor(r.ProducerID, r.ProducerEpoch)
 	}
 	return retryTransaction(ctx, b, func(ctx context.Context) (*ops.EndTransactionResponse, error) {
-		return b.transactions.EndTransaction(ctx, request)
+		return b.plane.EndTransaction(ctx, request)
 	})
 }

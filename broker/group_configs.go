@@ -18,18 +18,13 @@ import (
 
 // groupConfigPlane is a ControlPlane that keeps the configs of groups.
 type groupConfigPlane interface {
-	group.ConsumerPlane
+	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
 	PutGroupConfig(context.Context, *ops.PutGroupConfigRequest, ...api.Option) (*ops.PutGroupConfigResponse, error)
 }
 
-var _, _ groupConfigPlane = (*api.Embedded)(nil), (*api.Remote)(nil)
-
-// groupConfigs is nil where groups have no configs.
-func (b *Broker) groupConfigs() groupConfigPlane {
-	if plane, ok := b.plane.(groupConfigPlane); ok && b.groups.ServesConsumerType() {
-		return plane
-	}
-	return nil
+// hasGroupConfigs reports whether groups can have configs, all of which concern the consumer protocol.
+func (b *Broker) hasGroupConfigs() bool {
+	return b.planeHas.groupConfigs && b.groups.ServesConsumerType()
 }
 
 func (c *Config) consumerGroups() *group.ConsumerConfig {
@@ -41,7 +36,7 @@ func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string,
 	if id == "" || !group.ValidID(id) {
 		return nil, because(kerr.InvalidRequest, "a group id of 1 to 1024 bytes of UTF-8 is required")
 	}
-	found, err := b.groupConfigs().ListGroupConfigs(ctx, &ops.ListGroupConfigsRequest{GroupIDs: []string{id}})
+	found, err := b.plane.ListGroupConfigs(ctx, &ops.ListGroupConfigsRequest{GroupIDs: []string{id}})
 	switch {
 	case err != nil:
 		return nil, unanswered(err)
@@ -53,7 +48,7 @@ func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string,
 
 // groupEntries are all keys of a group's config.
 func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configEntry, v verdict) {
-	if b.groupConfigs() == nil {
+	if !b.hasGroupConfigs() {
 		return nil, v
 	}
 	config, v := b.groupConfig(ctx, id)
@@ -78,7 +73,7 @@ func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configE
 }
 
 func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) verdict {
-	if b.groupConfigs() == nil {
+	if !b.hasGroupConfigs() {
 		return because(kerr.InvalidRequest, "group configs require feature level 7; run cpnode cluster upgrade")
 	}
 	present, v := b.groupConfig(ctx, change.name)
@@ -107,7 +102,7 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 	if validateOnly {
 		return v
 	}
-	if _, err := b.groupConfigs().PutGroupConfig(ctx, request); err != nil {
+	if _, err := b.plane.PutGroupConfig(ctx, request); err != nil {
 		v = unanswered(err)
 	}
 	c.audit(v.code, "group %q, config %v, unset %v", change.name, request.Config, request.Unset)
@@ -124,11 +119,11 @@ func canonicalNumber(value string) string {
 
 // configuredGroups are the ids of the groups that have a config.
 func (b *Broker) configuredGroups(ctx context.Context, c *call) (ids []string, err error) {
-	if b.groupConfigs() == nil {
+	if !b.hasGroupConfigs() {
 		return nil, nil
 	}
 	for request, more := new(ops.ListGroupConfigsRequest), true; more; {
-		page, err := b.groupConfigs().ListGroupConfigs(ctx, request)
+		page, err := b.plane.ListGroupConfigs(ctx, request)
 		if err != nil {
 			return nil, err
 		}

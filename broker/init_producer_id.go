@@ -52,7 +52,7 @@ func (b *Broker) initTransactionalProducer(ctx context.Context, c *call, r *kmsg
 		})
 		return refuse(kerr.InvalidTransactionTimeout.Code)
 	}
-	producer, err := b.transactions.InitProducer(ctx, &ops.InitProducerRequest{
+	producer, err := b.plane.InitProducer(ctx, &ops.InitProducerRequest{
 		TransactionalID: *r.TransactionalID, TimeoutMs: r.TransactionTimeoutMillis, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch})
 	switch {
 	case err != nil:

@@ -54,7 +54,7 @@ func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTran
 
 func (b *Broker) eachTransaction(ctx context.Context, open bool, do func(*ops.TransactionInfo) error) error {
 	for r := (ops.ListTransactionsRequest{Limit: 1000, Open: open}); ; {
-		page, err := b.transactions.ListTransactions(ctx, &r)
+		page, err := b.plane.ListTransactions(ctx, &r)
 		if err != nil {
 			return err
 		}

@@ -7,11 +7,12 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ControlPlane is what a broker needs of the control plane.
+// ControlPlane is the least that a broker needs of the control plane. Transactions, quotas, access control and more take
+// further methods, and New logs a warning for those that are missing. To wrap a plane, embed *api.Embedded or *api.Remote,
+// which have them all, and not this interface.
 type ControlPlane interface {
 	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
@@ -33,20 +34,23 @@ type ControlPlane interface {
 	Moved() <-chan struct{}
 }
 
-var _ ControlPlane = (*api.Embedded)(nil)
-
-// A broker without disks does all that a node's broker does.
-var _ interface {
+// fullPlane is all that a broker's handlers call. A new call belongs here and in adaptPlane, since the exported
+// interfaces cannot gain methods.
+type fullPlane interface {
 	ControlPlane
 	InlinePlane
 	TransactionPlane
+	QuotaPlane
 	Accounts
 	Trash
 	quorumPlane
-	read.LogFollower
+	groupConfigPlane
 	LeaderEpoch() int32
 	ReadOnly() error
-} = (*api.Remote)(nil)
+}
+
+// A broker without disks does all that a node's broker does.
+var _, _ fullPlane = (*api.Embedded)(nil), (*api.Remote)(nil)
 
 // InlinePlane is a ControlPlane through which a broker can write and read records that lie in the state.
 // With any other it writes objects only, and reads inline records once they are gathered.
@@ -56,51 +60,36 @@ type InlinePlane interface {
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
 }
 
-var _ InlinePlane = (*api.Embedded)(nil)
-
 // readsInline reports whether every node understands requests for inline records.
-func (b *Broker) readsInline() bool {
-	plane, ok := b.plane.(InlinePlane)
-	return ok && plane.FeatureLevel() >= ops.InlineLevel
+func (b *Broker) readsInline() bool { return b.planeHas.inline && b.featureLevel() >= ops.InlineLevel }
+
+// inlinePlane is nil if the broker writes objects only.
+func (b *Broker) inlinePlane() InlinePlane {
+	if !b.planeHas.inline {
+		return nil
+	}
+	return b.plane
 }
 
 // planeLimits are what the control plane accepts in one request.
 func (b *Broker) planeLimits() ops.Limits {
-	if plane, ok := b.plane.(interface{ Settings() ops.Settings }); ok {
-		return cmp.Or(plane.Settings().Limits, ops.DefaultLimits())
-	}
-	return ops.DefaultLimits()
+	return cmp.Or(b.plane.Settings().Limits, ops.DefaultLimits())
 }
 
 // topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
 func (b *Broker) topicDefaults() map[string]string {
-	if plane, ok := b.plane.(interface{ Settings() ops.Settings }); ok && b.featureLevel() >= ops.TopicDefaultsLevel {
-		return plane.Settings().NewTopics.Config()
+	if b.featureLevel() < ops.TopicDefaultsLevel {
+		return nil
 	}
-	return nil
+	return b.plane.Settings().NewTopics.Config()
 }
 
 // featureLevel is the cluster's; 0 if the control plane does not tell.
-func (b *Broker) featureLevel() uint64 {
-	if plane, ok := b.plane.(interface{ FeatureLevel() uint64 }); ok {
-		return plane.FeatureLevel()
-	}
-	return 0
-}
+func (b *Broker) featureLevel() uint64 { return b.plane.FeatureLevel() }
 
 // leaderEpoch is the current epoch of all partitions. Only a restore or a recovery raises it: a change of leader moves
 // no records.
-func (b *Broker) leaderEpoch() int32 {
-	if plane, ok := b.plane.(interface{ LeaderEpoch() int32 }); ok {
-		return plane.LeaderEpoch()
-	}
-	return 0
-}
+func (b *Broker) leaderEpoch() int32 { return b.plane.LeaderEpoch() }
 
 // readOnly is why the cluster accepts no records, or nil.
-func (b *Broker) readOnly() error {
-	if plane, ok := b.plane.(interface{ ReadOnly() error }); ok {
-		return plane.ReadOnly()
-	}
-	return nil
-}
+func (b *Broker) readOnly() error { return b.plane.ReadOnly() }

@@ -8,15 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // Guarded is what a ControlPlane also has if clients log in and are held to their rights. Without it every client
 // may do everything.
 type Guarded interface{ Guard() *access.Guard }
-
-var _ Guarded = (*api.Embedded)(nil)
 
 // needs is what a request asks of its client, as in Apache Kafka. Most refusals are for one item, in a shape of the
 // request's own. So its handler asks, by mayTopic, mayGroup and the like, and these go by the table.

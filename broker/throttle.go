@@ -19,15 +19,15 @@ import (
 const quotaInterval, quotaTimeout = 500 * time.Millisecond, 10 * time.Second
 
 // followQuotas keeps the limiters up to date until ctx ends. Without a control plane they keep what they have.
-func (b *Broker) followQuotas(ctx context.Context, plane QuotaPlane) {
+func (b *Broker) followQuotas(ctx context.Context) {
 	for version := int64(0); ctx.Err() == nil; sleep.For(ctx, quotaInterval) {
 		b.produceQuotas.Sweep(time.Now())
 		b.fetchQuotas.Sweep(time.Now())
-		if plane.QuotaVersion() == version {
+		if b.plane.QuotaVersion() == version {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, quotaTimeout)
-		listed, err := plane.ListQuotas(asking, &ops.ListQuotasRequest{UnlessVersion: version}, api.Stale())
+		listed, err := b.plane.ListQuotas(asking, &ops.ListQuotasRequest{UnlessVersion: version}, api.Stale())
 		cancel()
 		if err != nil {
 			b.logger.Debug("kafka: cannot read client quotas; retrying", "error", err)

@@ -17,7 +17,7 @@ const noTransaction = math.MaxInt64
 
 // numbersWrites reports whether every node checks the transaction numbers of batches and offsets.
 func (b *Broker) numbersWrites() bool {
-	return b.supportsTransactions() && b.transactions.FeatureLevel() >= ops.TransactionNumberLevel
+	return b.supportsTransactions() && b.featureLevel() >= ops.TransactionNumberLevel
 }
 
 // currentTransaction is the state of a transactional ID at the arrival of a request.
@@ -40,7 +40,7 @@ func (b *Broker) readTransaction(ctx context.Context, id string, partitions []op
 	read := func(_ int, some []ops.LogRef) error {
 		request := &ops.DescribeTransactionsRequest{TransactionalIDs: []string{id}, Brief: b.numbersWrites(), Partitions: some}
 		response, err := retryTransaction(ctx, b, func(ctx context.Context) (*ops.DescribeTransactionsResponse, error) {
-			return b.transactions.DescribeTransactions(ctx, request)
+			return b.plane.DescribeTransactions(ctx, request)
 		})
 		if err != nil {
 			return err

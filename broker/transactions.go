@@ -28,8 +28,6 @@ type TransactionPlane interface {
 	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
 }
 
-var _ TransactionPlane = (*api.Embedded)(nil)
-
 func init() {
 	answered(0, 3, needs{transaction: access.Write, topic: access.Write}, (*Broker).addPartitionsToTxn)
 	answered(0, 4, needs{transaction: access.Write, group: access.Read}, (*Broker).addOffsetsToTxn)
@@ -44,13 +42,13 @@ var transactionAPIs = []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, 
 
 // supportsTransactions reports whether every node understands requests about transactions.
 func (b *Broker) supportsTransactions() bool {
-	return b.transactions != nil && b.transactions.FeatureLevel() >= ops.TransactionsLevel
+	return b.planeHas.transactions && b.featureLevel() >= ops.TransactionsLevel
 }
 
 // refusesTransactions reports whether transactions are known to be unsupported. A broker that is not in service
 // cannot tell, because its node may lag; and clients treat the refusal as fatal.
 func (b *Broker) refusesTransactions() bool {
-	return b.transactions == nil || !b.supportsTransactions() && b.brokers.InService()
+	return !b.planeHas.transactions || !b.supportsTransactions() && b.brokers.InService()
 }
 
 // admitTransaction is 0 if the request for a transactional ID may go to the control plane.
@@ -143,7 +141,7 @@ func (b *Broker) addToTransaction(ctx context.Context, c *call, r *ops.AddToTran
 		return kerr.PolicyViolation.Code, nil
 	}
 	added, err := retryTransaction(ctx, b, func(ctx context.Context) (*ops.AddToTransactionResponse, error) {
-		return b.transactions.AddToTransaction(ctx, r)
+		return b.plane.AddToTransaction(ctx, r)
 	})
 	if err != nil {
 		return b.transactionFailure(c, err), nil

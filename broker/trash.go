@@ -14,17 +14,12 @@ type Trash interface {
 	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...api.Option) (*ops.TrashTopicsResponse, error)
 }
 
-var _ Trash = (*api.Embedded)(nil)
-
 // discard deletes a topic; for good where the cluster has no trash yet.
 func (b *Broker) discard(ctx context.Context, id store.TopicID, done *api.Info) error {
 	ids := []store.TopicID{id}
-	if trash, ok := b.plane.(Trash); ok {
-		_, err := trash.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))
-		if !errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
-			return err
-		}
+	_, err := b.plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))
+	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
+		_, err = b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids}, api.Observe(done))
 	}
-	_, err := b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids}, api.Observe(done))
 	return err
 }

@@ -163,7 +163,7 @@ func (g *group) commit(w *commit) {
 	}
 	var p *part
 	var parts []*part
-	negative := levelOf(t.plane) >= ops.KafkaLevel
+	negative := t.featureLevel() >= ops.KafkaLevel
 	for i, o := range w.Offsets {
 		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
 			continue

@@ -156,7 +156,7 @@ func (c *consumerGroup) raise() {
 
 // alive gives a member a whole session time-out from now on.
 func (c *consumerGroup) alive(m *consumerMember) {
-	m.silentSince, m.LeaderEpoch = time.Time{}, leaderEpochOf(c.group.term.plane)
+	m.silentSince, m.LeaderEpoch = time.Time{}, c.group.term.clusterEpoch()
 	if m.Silent > 0 { // or the next coordinator would cut its session short
 		m.Silent = 0
 		c.save(m, "")

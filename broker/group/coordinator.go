@@ -77,13 +77,11 @@ func (c *Config) Validate() error {
 
 // Coordinator is this broker's part in all groups.
 type Coordinator struct {
-	plane   Plane
+	plane Plane
+	optionalParts
 	config  Config
-	limits  ops.Limits
 	metrics *metrics
-	// consumerPlane and catalog are nil unless plane is a ConsumerPlane.
-	consumerPlane ConsumerPlane
-	catalog       *catalog.Catalog
+	catalog *catalog.Catalog // nil without a consumerPlane
 	// gatherFor is how long commits of offsets wait for each other.
 	gatherFor time.Duration
 
@@ -129,17 +127,17 @@ func New(plane Plane, config Config) *Coordinator {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	config.Consumer = cmp.Or(config.Consumer, DefaultConsumerConfig())
-	c := &Coordinator{plane: plane, config: config, limits: limitsOf(plane), gatherFor: gatherFor}
+	c := &Coordinator{plane: plane, config: config, optionalParts: optionalPartsOf(plane), gatherFor: gatherFor}
 	c.metrics = newMetrics(c, config.Registerer)
-	if p, ok := plane.(ConsumerPlane); ok {
-		c.consumerPlane, c.catalog = p, catalog.New(p)
+	if c.consumerPlane != nil {
+		c.catalog = catalog.New(c.consumerPlane)
 	}
 	return c
 }
 
 // ServesConsumerType reports whether groups may have the consumer protocol.
 func (c *Coordinator) ServesConsumerType() bool {
-	return c.consumerPlane != nil && levelOf(c.plane) >= ops.ConsumerGroupsLevel
+	return c.consumerPlane != nil && c.featureLevel() >= ops.ConsumerGroupsLevel
 }
 
 // Serve says that this broker is registered under an epoch. From then on it coordinates the

@@ -26,7 +26,7 @@ const handedOverAtOnce, handOverPause = 8, 250 * time.Millisecond
 // rebalance stays until a later call. Below ops.GroupHandoverLevel all do. Errors are those of the control plane.
 func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group string) (Successor, bool)) error {
 	t := c.current()
-	if t == nil || levelOf(c.plane) < ops.GroupHandoverLevel {
+	if t == nil || c.featureLevel() < ops.GroupHandoverLevel {
 		return nil
 	}
 	err := c.eachPage(ctx, func(page []ops.GroupInfo) error {

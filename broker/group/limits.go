@@ -1,32 +1,6 @@
 package group
 
-import (
-	"cmp"
-	"unicode/utf8"
-
-	"github.com/cpnode/cpnode/ops"
-)
-
-// versionedPlane is a Plane that tells what it accepts. Any other is taken to have the default limits and the
-// lowest feature level.
-type versionedPlane interface {
-	FeatureLevel() uint64
-	Settings() ops.Settings
-}
-
-func limitsOf(plane Plane) ops.Limits {
-	if p, ok := plane.(versionedPlane); ok {
-		return cmp.Or(p.Settings().Limits, ops.DefaultLimits())
-	}
-	return ops.DefaultLimits()
-}
-
-func levelOf(plane Plane) uint64 {
-	if p, ok := plane.(versionedPlane); ok {
-		return p.FeatureLevel()
-	}
-	return ops.GroupsLevel
-}
+import "unicode/utf8"
 
 // maxGroupID is how long a group's id may be, in bytes.
 const maxGroupID = 1024

@@ -4,20 +4,13 @@ package group
 // FENCED_INSTANCE_ID and UNRELEASED_INSTANCE_ID would end it. So members are stored with the cluster's leader epoch, which
 // a restore raises, and one from an earlier epoch fences nobody until a coordinator has heard from it.
 
-func leaderEpochOf(plane Plane) int32 {
-	if p, ok := plane.(interface{ LeaderEpoch() int32 }); ok {
-		return p.LeaderEpoch()
-	}
-	return 0
-}
-
 // predatesRestore reports whether a member of a classic group may have been replaced in a history that is lost.
 func (g *group) predatesRestore(m *member) bool {
-	return !m.silentSince.IsZero() && g.storedLeaderEpoch < leaderEpochOf(g.term.plane)
+	return !m.silentSince.IsZero() && g.storedLeaderEpoch < g.term.clusterEpoch()
 }
 
 func (c *consumerGroup) predatesRestore(m *consumerMember) bool {
-	return !m.silentSince.IsZero() && m.LeaderEpoch < leaderEpochOf(c.group.term.plane)
+	return !m.silentSince.IsZero() && m.LeaderEpoch < c.group.term.clusterEpoch()
 }
 
 // leaderEpoch is the one to store: it rises once all members have been heard.
@@ -27,5 +20,5 @@ func (g *group) leaderEpoch() int32 {
 			return g.storedLeaderEpoch
 		}
 	}
-	return leaderEpochOf(g.term.plane)
+	return g.term.clusterEpoch()
 }

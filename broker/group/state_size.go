@@ -33,7 +33,7 @@ func (c *Coordinator) pack(s *storedGroup) (state []byte, whole bool) {
 	if state = s.encode(); len(state) <= c.maxStateBytes() {
 		return state, true
 	}
-	if levelOf(c.plane) >= ops.KafkaLevel { // every possible next coordinator can read it
+	if c.featureLevel() >= ops.KafkaLevel { // every possible next coordinator can read it
 		if state = compress(state); len(state) <= c.maxStateBytes() {
 			return state, true
 		}

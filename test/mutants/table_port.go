@@ -9,7 +9,7 @@ var portMutations = []mutation.Row{
 	{"port: offset metadata that is not UTF-8 shares a request", "broker/group/commits.go",
 		"= validText(o.Metadata),", "= o.Metadata,", test("./broker", "TestControlPlaneAcceptsWhatThePortAccepts|TestBadNames")},
 	{"port: a negative offset reaches an earlier release", "broker/group/commits.go",
-		"levelOf(t.plane) >= ops.KafkaLevel", "levelOf(t.plane) >= ops.GroupsLevel", test("./broker/group", "TestNegativeOffsetNeedsItsFeatureLevel")},
+		"t.featureLevel() >= ops.KafkaLevel", "t.featureLevel() >= ops.GroupsLevel", test("./broker/group", "TestNegativeOffsetNeedsItsFeatureLevel")},
 	{"port: each coordinator gives a silent member a whole session", "broker/group/silence.go",
 		"now.Add(m.session-silent)", "now.Add(m.session)", test("./broker/group", "TestSilenceOutlivesCoordinators")},
 	{"port: a group that was stored as an outline goes on", "broker/group/state_size.go",

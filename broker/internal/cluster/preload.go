@@ -9,14 +9,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// batchPlane is a TopicPlane that looks up many topics in one call, from ops.FindTopicsLevel on.
-type batchPlane interface {
+// TopicFinder looks up many topics in one call, from ops.FindTopicsLevel on.
+type TopicFinder interface {
 	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
 	FeatureLevel() uint64
 	Settings() ops.Settings
 }
-
-var _ batchPlane = (*api.Remote)(nil)
 
 // TopicNamer lists the topics that a request names, each by its name or else by its id.
 type TopicNamer interface {
@@ -26,10 +24,9 @@ type TopicNamer interface {
 // preload reads all topics of the request that a lazy cache lacks, since each look-up would be a round trip. What it does
 // not find for an error is looked up alone.
 func (l *Lookup) preload(ctx context.Context, c *Topics) {
-	plane, ok := c.plane.(batchPlane)
 	request := l.Request
 	l.Request = nil // once is enough
-	if !ok || plane.FeatureLevel() < ops.FindTopicsLevel {
+	if c.finder == nil || c.finder.FeatureLevel() < ops.FindTopicsLevel {
 		return
 	}
 	var missing []topicRef
@@ -42,23 +39,23 @@ func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	if len(missing) < 2 {
 		return
 	}
-	for some := range slices.Chunk(missing, max(plane.Settings().Limits.Items, 1)) {
-		if l.loadAll(ctx, c, plane, some) != nil {
+	for some := range slices.Chunk(missing, max(c.finder.Settings().Limits.Items, 1)) {
+		if l.loadAll(ctx, c, some) != nil {
 			return
 		}
 	}
 }
 
 // loadAll asks a state that may lag first, which needs no leader. Only the leader can say that a topic does not exist.
-func (l *Lookup) loadAll(ctx context.Context, c *Topics, plane batchPlane, refs []topicRef) error {
-	if _, err := c.findAll(ctx, plane, refs, api.Stale()); err != nil {
+func (l *Lookup) loadAll(ctx context.Context, c *Topics, refs []topicRef) error {
+	if _, err := c.findAll(ctx, refs, api.Stale()); err != nil {
 		return err
 	}
 	refs = slices.DeleteFunc(refs, func(ref topicRef) bool { return c.cached(ref.name, ref.id, 0) != nil })
 	if len(refs) == 0 {
 		return nil
 	}
-	found, err := c.findAll(ctx, plane, refs)
+	found, err := c.findAll(ctx, refs)
 	if err != nil {
 		return err
 	}
@@ -72,7 +69,7 @@ func (l *Lookup) loadAll(ctx context.Context, c *Topics, plane batchPlane, refs 
 }
 
 // findAll returns the topics that exist, and caches them unless a change of them may have passed.
-func (c *Topics) findAll(ctx context.Context, plane batchPlane, refs []topicRef, options ...api.Option) (map[topicRef]*ops.TopicInfo, error) {
+func (c *Topics) findAll(ctx context.Context, refs []topicRef, options ...api.Option) (map[topicRef]*ops.TopicInfo, error) {
 	request := &ops.FindTopicsRequest{}
 	for _, ref := range refs {
 		if ref.name != "" {
@@ -82,7 +79,7 @@ func (c *Topics) findAll(ctx context.Context, plane batchPlane, refs []topicRef,
 		}
 	}
 	var read api.Info
-	response, err := plane.FindTopics(ctx, request, append(options, api.Observe(&read))...)
+	response, err := c.finder.FindTopics(ctx, request, append(options, api.Observe(&read))...)
 	if err != nil {
 		return nil, err
 	}

@@ -24,8 +24,9 @@ type TopicPlane interface {
 type Topics struct {
 	plane TopicPlane
 	// lazy is for a control plane whose watch does not begin with the topics: the cache has those that were asked for.
-	lazy  bool
-	loads singleflight.Group
+	lazy   bool
+	finder TopicFinder // may be nil
+	loads  singleflight.Group
 
 	mu     sync.RWMutex
 	byName map[string]*ops.TopicInfo
@@ -34,10 +35,13 @@ type Topics struct {
 	moved  wake.All // when that changes
 }
 
-// NewTopics returns an empty cache, which Apply fills.
-func NewTopics(plane TopicPlane) *Topics {
-	remote, ok := plane.(interface{ Stateless() bool })
-	return &Topics{plane: plane, lazy: ok && remote.Stateless(), byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}}
+// NewTopics returns an empty cache, which Apply fills. A lazy one holds only the topics that were asked for, and loads
+// those of a request in one call if it has a finder.
+func NewTopics(plane TopicPlane, lazy bool, finder TopicFinder) *Topics {
+	return &Topics{
+		plane: plane, lazy: lazy, finder: finder,
+		byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{},
+	}
 }
 
 // Apply updates the cache from an event of the watch.

@@ -82,6 +82,7 @@ func newHarness(t *testing.T, cacheBytes int64) *harness {
 	h.objects, err = objectstore.OpenS3(t.Context(), h.bucket.S3Config())
 	require.NoError(t, err)
 	h.Reader = New(h.plane, h.objects, Config{CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
+		Watcher:      h.plane,
 		LeaderEpoch:  func() int32 { return 0 },
 		Transactions: func() bool { return !h.belowLevel.Load() },
 		Inline:       func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})

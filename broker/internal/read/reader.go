@@ -50,6 +50,9 @@ type Config struct {
 	MaxFetchBytes int32
 	// Limits are those of the control plane: wider requests are split.
 	Limits ops.Limits
+	// Follower, or else Watcher, tells which logs have changed. With neither, every change of the state wakes all fetches.
+	Follower LogFollower
+	Watcher  LogWatcher
 	// Inline reports whether the control plane can be asked for inline records.
 	Inline func() bool
 	// Transactions reports whether the control plane can be asked for last stable offsets and aborted transactions.
@@ -70,7 +73,7 @@ type Reader struct {
 	metrics  *metrics
 	cache    *cache
 	notifier *notifier
-	tails    *tails // nil unless the plane is a LogFollower
+	tails    *tails // nil without Config.Follower
 	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
 	watched    bool
 	unreadable lograte.Lines // by object key: a consumer that is stuck at one asks again and again
@@ -90,13 +93,13 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: lograte.Lines{For: time.Minute}, stop: stop}
 	r.metrics = newMetrics(config.Registerer, r)
 	r.cache = newCache(ctx, config.CacheBytes, newLoader(objects, r.metrics).load, r.metrics)
-	if follower, ok := plane.(LogFollower); ok {
-		r.watched = true
-		r.startTails(ctx, follower)
+	r.watched = config.Follower != nil || config.Watcher != nil
+	if config.Follower != nil {
+		r.startTails(ctx, config.Follower)
 		return r
 	}
-	watcher, watched := plane.(LogWatcher)
-	if r.watched = watched; !watched {
+	watcher := config.Watcher
+	if watcher == nil {
 		watcher = coarseWatcher{plane}
 	}
 	r.running.Go(func() { r.notifier.watch(ctx, watcher) })

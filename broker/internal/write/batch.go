@@ -29,6 +29,10 @@ type Config struct {
 	InlineMaxBytes    int
 	InlineRateBytes   int64
 	InlineBudgetBytes int64
+	// Limits are those of the control plane; the zero value limits no commit.
+	Limits ops.Limits
+	// Inline is nil if the control plane takes no records in commits.
+	Inline InlinePlane
 	// RowsPerSecond returns this broker's share of the rows that the control plane is to take; 0 or nil is no bound.
 	RowsPerSecond func() int64
 	// KeyPrefix begins the key of every object.

@@ -46,9 +46,9 @@ type inlineWay struct {
 	rate        rate // of the small batches that have no claim to the log, whichever way they take
 }
 
-func newInlineWay(plane Plane, config *Config) *inlineWay {
+func newInlineWay(config *Config) *inlineWay {
 	way := &inlineWay{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
-	if way.plane, _ = plane.(InlinePlane); way.plane == nil {
+	if way.plane = config.Inline; way.plane == nil {
 		return way
 	}
 	s := way.plane.Settings()

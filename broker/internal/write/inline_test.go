@@ -90,6 +90,7 @@ func newBulkLanes(budget int64) *lanes {
 	w.config.InlineBudgetBytes = budget
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
 	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
+	w.config.Limits, w.config.Inline = p.Settings().Limits, p
 	return &lanes{New(p, w.store, w.config), p, w.store, map[int32][]int64{}}
 }
 

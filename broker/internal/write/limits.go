@@ -21,12 +21,10 @@ const (
 
 // maxBatches is how many batches fit into one commit within the control plane's limits. A commit beyond them is
 // refused as a whole, so one producer with many small batches would fail all others.
-func maxBatches(plane Plane) int {
-	limited, ok := plane.(interface{ Settings() ops.Settings })
-	if !ok || limited.Settings().Limits == (ops.Limits{}) {
+func maxBatches(l ops.Limits) int {
+	if l == (ops.Limits{}) {
 		return objectBatches
 	}
-	l := limited.Settings().Limits
 	return max(1, min(objectBatches, l.Batches, (l.EntryBytes-commitBytes)/entryBatchBytes, (l.RequestBytes-commitBytes)/requestBatchBytes))
 }
 

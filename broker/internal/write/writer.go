@@ -86,8 +86,8 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	m := newMetrics(config.Registerer)
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
-	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(plane),
-		inline: newInlineWay(plane, &config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
+	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(config.Limits),
+		inline: newInlineWay(&config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
 		budget:   newBudget(config.InlineBudgetBytes),
 		heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.

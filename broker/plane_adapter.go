@@ -1,0 +1,146 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// planeFeatures tells which optional parts the caller's ControlPlane has. A part that is false here has no fallback:
+// a handler checks it, and rejects the request instead of calling the plane.
+type planeFeatures struct {
+	transactions, quotas, accounts, quorum, groupConfigs, inline bool
+
+	// A plane on a node has the state at hand and reports changes of all logs.
+	logWatcher read.LogWatcher
+	// A stateless plane reports changes of the logs that it is asked for, and topics are looked up on demand.
+	stateless   bool
+	logFollower read.LogFollower
+	topicFinder cluster.TopicFinder
+}
+
+// planeAdapter makes a fullPlane of any ControlPlane. The embedded interfaces are nil where planeFeatures is false.
+type planeAdapter struct {
+	ControlPlane
+	TransactionPlane
+	QuotaPlane
+	Accounts
+	InlinePlane
+	quorumPlane
+	groupConfigPlane
+	Trash
+
+	// These are nil where the method of the same name falls back.
+	guarded  Guarded
+	level    interface{ FeatureLevel() uint64 }
+	settings interface{ Settings() ops.Settings }
+	epoch    interface{ LeaderEpoch() int32 }
+	readOnly interface{ ReadOnly() error }
+}
+
+// adaptPlane is the one place where a broker asks what its control plane can do. It logs what is missing, because a
+// wrapper that embeds the interface ControlPlane hides all other methods without an error from the compiler.
+func adaptPlane(plane ControlPlane, logger *slog.Logger) (fullPlane, planeFeatures) {
+	a, check := &planeAdapter{ControlPlane: plane}, &planeCheck{plane: plane}
+	var has planeFeatures
+	a.guarded, _ = optional[Guarded](check, "authentication and authorization (broker.Guarded)")
+	a.Accounts, has.accounts = optional[Accounts](check, "managing users and ACLs (broker.Accounts)")
+	a.TransactionPlane, has.transactions = optional[TransactionPlane](check, "transactions (broker.TransactionPlane)")
+	a.QuotaPlane, has.quotas = optional[QuotaPlane](check, "client quotas (broker.QuotaPlane)")
+	a.InlinePlane, has.inline = optional[InlinePlane](check, "inline records (broker.InlinePlane)")
+	a.Trash, _ = optional[Trash](check, "undeleting topics (broker.Trash)")
+	_, _ = optional[group.ConsumerPlane](check, "the consumer group protocol (group.ConsumerPlane)") // group.New decides
+	a.groupConfigPlane, has.groupConfigs = optional[groupConfigPlane](check, "group configs (ListGroupConfigs, PutGroupConfig)")
+	a.quorumPlane, has.quorum = optional[quorumPlane](check, "describing the quorum (ClusterStatus)")
+	a.level, _ = optional[interface{ FeatureLevel() uint64 }](check, "whatever requires a feature level (FeatureLevel)")
+	a.settings, _ = optional[interface{ Settings() ops.Settings }](check, "configured limits and topic defaults (Settings)")
+	a.epoch, _ = optional[interface{ LeaderEpoch() int32 }](check, "leader epochs after a restore (LeaderEpoch)")
+	a.readOnly, _ = optional[interface{ ReadOnly() error }](check, "early rejection of writes to a read-only cluster (ReadOnly)")
+
+	if has.logFollower, _ = plane.(read.LogFollower); has.logFollower == nil {
+		has.logWatcher, _ = optional[read.LogWatcher](check, "waking fetches by partition (WatchLogs or FollowLogs)")
+	}
+	if remote, ok := plane.(interface{ Stateless() bool }); ok && remote.Stateless() {
+		has.stateless = true
+		has.topicFinder, _ = optional[cluster.TopicFinder](check, "looking up many topics at once (FindTopics)")
+	}
+	check.report(logger)
+	return a, has
+}
+
+// planeCheck collects the features that a plane lacks.
+type planeCheck struct {
+	plane   ControlPlane
+	missing []string
+}
+
+// optional returns the plane as a T, or else notes that the feature is missing.
+func optional[T any](c *planeCheck, feature string) (T, bool) {
+	part, ok := c.plane.(T)
+	if !ok {
+		c.missing = append(c.missing, feature)
+	}
+	return part, ok
+}
+
+func (c *planeCheck) report(logger *slog.Logger) {
+	if len(c.missing) > 0 {
+		logger.Warn("kafka: the control plane lacks methods, so these features are disabled; "+
+			"a wrapper keeps them by embedding *api.Embedded or *api.Remote", "disabled", strings.Join(c.missing, "; "))
+	}
+}
+
+// Guard falls back to nil: every client may do everything.
+func (a *planeAdapter) Guard() *access.Guard {
+	if a.guarded == nil {
+		return nil
+	}
+	return a.guarded.Guard()
+}
+
+// FeatureLevel falls back to 0, which is below every level.
+func (a *planeAdapter) FeatureLevel() uint64 {
+	if a.level == nil {
+		return 0
+	}
+	return a.level.FeatureLevel()
+}
+
+// Settings falls back to the zero value, which stands for the default limits and no topic defaults.
+func (a *planeAdapter) Settings() ops.Settings {
+	if a.settings == nil {
+		return ops.Settings{}
+	}
+	return a.settings.Settings()
+}
+
+// LeaderEpoch falls back to the epoch of a cluster that was never restored.
+func (a *planeAdapter) LeaderEpoch() int32 {
+	if a.epoch == nil {
+		return 0
+	}
+	return a.epoch.LeaderEpoch()
+}
+
+// ReadOnly falls back to nil: the commit is rejected instead.
+func (a *planeAdapter) ReadOnly() error {
+	if a.readOnly == nil {
+		return nil
+	}
+	return a.readOnly.ReadOnly()
+}
+
+// TrashTopics falls back to the response of a cluster that has no trash yet.
+func (a *planeAdapter) TrashTopics(ctx context.Context, r *ops.TrashTopicsRequest, opts ...api.Option) (*ops.TrashTopicsResponse, error) {
+	if a.Trash == nil {
+		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "this broker's control plane has no trash")
+	}
+	return a.Trash.TrashTopics(ctx, r, opts...)
+}

@@ -77,11 +77,11 @@ func (c *Config) Validate() error {
 
 // Coordinator is this broker's part in all groups.
 type Coordinator struct {
-	plane Plane
-	optionalParts
-	config  Config
-	metrics *metrics
-	catalog *catalog.Catalog // nil without a consumerPlane
+	plane          Plane
+	*optionalParts // a pointer, so that the type stays comparable
+	config         Config
+	metrics        *metrics
+	catalog        *catalog.Catalog // nil without a consumerPlane
 	// gatherFor is how long commits of offsets wait for each other.
 	gatherFor time.Duration
 

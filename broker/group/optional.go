@@ -22,8 +22,8 @@ type optionalParts struct {
 
 // optionalPartsOf is the one place where a coordinator asks what its plane can do. A bare Plane is taken to have the
 // default limits, the lowest feature level with groups, and no restore behind it. broker.New logs what is missing.
-func optionalPartsOf(plane Plane) optionalParts {
-	parts := optionalParts{
+func optionalPartsOf(plane Plane) *optionalParts {
+	parts := &optionalParts{
 		limits:       ops.DefaultLimits(),
 		featureLevel: func() uint64 { return ops.GroupsLevel },
 		clusterEpoch: func() int32 { return 0 },

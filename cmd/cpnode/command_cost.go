@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -39,8 +40,8 @@ permission describe on the cluster.`,
 		if request.Limit < 1 || request.Limit > survey.MaxRows {
 			return usagef("--topics: must be from 1 to %d", survey.MaxRows)
 		}
-		if err := request.Validate(ops.Limits{}); err != nil {
-			return usagef("--%s", strings.Replace(err.(*ops.Error).Message, "_price", "-price", 1))
+		if wrong, ok := errors.AsType[*ops.Error](request.Validate(ops.Limits{})); ok {
+			return usagef("--%s", strings.Replace(wrong.Message, "_price", "-price", 1))
 		}
 		answer, err := measuredCost(ctx, s, request)
 		return s.report(answer, err, func(p *printer) { printCost(p, &answer.Estimate) })

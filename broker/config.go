@@ -115,7 +115,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		BrokerID: 1, ClusterID: "cpnode",
-		CommitInterval: 250 * time.Millisecond, RowsPerSecond: 50_000, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
+		CommitInterval: 250 * time.Millisecond, RowsPerSecond: 60_000, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
 		InlineMaxBytes: 64 << 10, InlineRateBytes: defaultInlineRate, InlineBudgetBytes: -1,
 		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
 		Partitions:        1,

@@ -31,8 +31,8 @@ var kafkaKeys = []Key{
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
 		"Minimum interval between object uploads, unless an object fills up sooner. Most object stores charge per upload."},
 	{"produce.rows.per.second", false, func(c *Config) value { return count(&c.Kafka.RowsPerSecond, 0, 100_000_000) },
-		"Rows per second that all brokers together commit before each lengthens its commit interval, up to 1 s. An object has a " +
-			"row for each of its partitions. 0 never lengthens it."},
+		"Rows per second for the cluster, in equal shares. A broker above its share lengthens its commit interval, up to 1 s. " +
+			"An object has a row for each of its partitions. 0 never lengthens it."},
 	{"produce.inline.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineMaxBytes, 0, mib/2) },
 		"Maximum size of the records stored inline in one commit, without an upload; larger batches go to the object store. 0 " +
 			"disables inline writes. Requires feature level 6."},

@@ -110,6 +110,10 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 	if t := tx.cache.tails[l.ID]; t != nil {
 		return t, nil
 	}
+	if t := tx.cache.olderTails[l.ID]; t != nil {
+		tx.cache.putTail(l.ID, t)
+		return t, nil
+	}
 	c := tx.newCursor(bucketBatches)
 	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
 		return nil, corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
@@ -126,7 +130,7 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 	}
 	t := &tail{payload: append(make([]byte, 0, len(payload)+tailRoom), payload...), last: r.batch}
 	copy(t.key[:], c.Key)
-	tx.cache.tails[l.ID] = t
+	tx.cache.putTail(l.ID, t)
 	return t, nil
 }
 
@@ -143,7 +147,7 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	if t == nil {
 		t = &tail{payload: binary.AppendVarint(make([]byte, 0, tailRoom), b.BaseOffset)}
 		appendBatchKey(t.key[:0], l.ID, b.BaseOffset)
-		tx.cache.tails[l.ID] = t
+		tx.cache.putTail(l.ID, t)
 	}
 	t.payload = appendBlockBatch(t.payload, &t.last, &b)
 	if !t.dirty {
@@ -178,6 +182,7 @@ func (tx *WriteTx) flushTail(t *tail) {
 func (tx *WriteTx) closeTail(id uint64) {
 	tx.flushTail(tx.cache.tails[id])
 	delete(tx.cache.tails, id)
+	delete(tx.cache.olderTails, id)
 }
 
 func (tx *WriteTx) flushTails() {

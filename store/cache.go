@@ -16,6 +16,7 @@ type cache struct {
 	usageState    staged[struct{}, usageState]
 
 	tails      map[uint64]*tail // by the id of their list
+	olderTails map[uint64]*tail // as in staged; none is dirty
 	dirtyTails []*tail
 }
 
@@ -43,7 +44,24 @@ func (c *cache) lend(tx *WriteTx) {
 	c.transactions.total = &totals.Transactions
 	c.producers.total, c.brokers.total = &totals.ProducerStates, &totals.Brokers
 	c.groups.total, c.groupOffsets.total = &totals.Groups, &totals.GroupOffsets
-	if c.tails == nil || len(c.tails) > manyRows {
-		c.tails = map[uint64]*tail{}
+	c.keepTails(manyRows)
+}
+
+// keepTails forgets the tails that were not used lately, where there are more than most. None may be dirty.
+func (c *cache) keepTails(most int) {
+	if len(c.tails)+len(c.olderTails) > most {
+		c.olderTails = nil
 	}
+	switch {
+	case c.tails == nil || len(c.tails) > most+most/2:
+		c.tails = map[uint64]*tail{}
+	case c.olderTails == nil && len(c.tails) > most/2:
+		c.tails, c.olderTails = map[uint64]*tail{}, c.tails
+	}
+}
+
+// putTail notes that a tail is in use.
+func (c *cache) putTail(id uint64, t *tail) {
+	c.tails[id] = t
+	delete(c.olderTails, id)
 }

@@ -24,3 +24,30 @@ func TestTheCacheKeepsTheRowsThatAreUsed(t *testing.T) {
 		})
 	}
 }
+
+// Every transaction moves or drops tails, so appends and cuts meet them in both generations.
+func TestAFewTailsServeManyLogs(t *testing.T) {
+	const most = 6
+	for seed := range uint64(4) {
+		w, keptOlder := newWorld(t, seed, 9), 0
+		for range 400 {
+			update(t, w.s, func(tx *WriteTx) {
+				tx.cache.keepTails(most)
+				require.LessOrEqual(t, len(tx.cache.tails)+len(tx.cache.olderTails), most+most/2)
+				keptOlder += len(tx.cache.olderTails)
+				p := w.logs[w.rand.IntN(len(w.logs))]
+				if w.rand.IntN(3) == 0 {
+					w.trim(tx, p, w.rand.IntN(1+len(p.batches)))
+				}
+				w.commit(tx, 1+w.rand.IntN(3))
+				w.verify(&tx.ReadTx, p)
+			})
+		}
+		require.Positive(t, keptOlder)
+		view(t, w.s, func(tx *ReadTx) {
+			for _, p := range w.logs {
+				w.verify(tx, p)
+			}
+		})
+	}
+}

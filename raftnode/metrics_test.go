@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,6 +98,38 @@ func TestMetrics(t *testing.T) {
 	require.Equal(t, 2.0, sample(t, registry, "cpnode_batches", ""), "the first is still there")
 	require.NoError(t, n.Close())
 	require.NoError(t, openNode(t, other).Close())
+}
+
+func TestMetricsOfObjectBytes(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	var ahead atomic.Int64
+	n := single(t, func(c *Config) {
+		c.Registerer = registry
+		c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	})
+	requireBytes := func(live, dead, deleting float64) {
+		t.Helper()
+		flushed(t, n)
+		for state, want := range map[string]float64{"live": live, "dead": dead, "deleting": deleting} {
+			require.Equal(t, want, sample(t, registry, "cpnode_object_bytes", state), state)
+		}
+		require.Equal(t, dead > 0, sample(t, registry, "cpnode_object_dead_oldest_age_seconds", "") >= 10)
+		require.Zero(t, sample(t, registry, "cpnode_files_unindexed", ""))
+	}
+	propose := func(request ops.Write) {
+		_, err := n.Propose(t.Context(), request)
+		require.NoError(t, err)
+		ahead.Add(int64(10 * time.Second))
+	}
+	both := commitOf("a", 0)
+	both.FileSize, both.Batches = 130, append(both.Batches, ops.PlainBatch(testTopic, 1, 10).At(100, 30))
+	propose(both)
+	requireBytes(130, 0, 0)
+	propose(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 0, Offset: 10}}})
+	requireBytes(30, 100, 0)
+	propose(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 1, Offset: 10}}})
+	requireBytes(0, 0, 130)
 }
 
 // The leader, whichever it is, shows the others by name: how far each is behind, and

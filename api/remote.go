@@ -25,11 +25,11 @@ type RemoteConfig struct {
 	Logger *slog.Logger
 	// Registerer takes the metrics; nil keeps none.
 	Registerer prometheus.Registerer
-	// Rack is the broker's zone: a follower in it is preferred.
+	// Rack is the broker's zone: a node in it is preferred, even the leader.
 	Rack string
 }
 
-// Remote is the control plane for a Kafka broker that is no node. It holds no copy of the state: one node, a follower
+// Remote is the control plane for a Kafka broker that is no node. It holds no copy of the state: one node, in its zone
 // if possible, streams to it what has changed, and answers its stale reads. Those see at least all that the Remote has
 // been told of, and its own commits. It may be used from any goroutine.
 //

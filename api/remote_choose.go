@@ -30,8 +30,8 @@ type offer struct {
 	err      error
 }
 
-// choose asks all endpoints at once, and takes a follower, in this broker's zone if there is one, and else any: brokers
-// that start together spread over the nodes.
+// choose asks all endpoints at once, and takes any of the nodes with the lowest cost: brokers that start together spread
+// over them.
 func (r *Remote) choose(ctx context.Context) (offer, error) {
 	var good []offer
 	var errs []error
@@ -54,12 +54,13 @@ func (r *Remote) choose(ctx context.Context) (offer, error) {
 	return slices.MinFunc(good, func(a, b offer) int { return cmp.Compare(r.costOf(a), r.costOf(b)) }), nil
 }
 
+// costOf puts the zone first: inline records from another one are billed, while the leader only takes its share of the reads.
 func (r *Remote) costOf(o offer) (cost int) {
 	if o.Leads {
-		cost += 2
+		cost++
 	}
 	if r.config.Rack != "" && o.Rack != r.config.Rack {
-		cost++
+		cost += 2
 	}
 	return cost
 }

@@ -22,8 +22,8 @@ import (
 const (
 	// feedStall is the silence after which a node is taken for frozen.
 	feedStall = missedBeats * feedBeat
-	// leaveLeaderEvery is about how often a Remote that the leader feeds looks for a follower.
-	leaveLeaderEvery = 5 * time.Second
+	// chooseAgainEvery is about how often a Remote that is fed by the leader, or from another zone, looks for a better node.
+	chooseAgainEvery = 5 * time.Second
 	// strangersEvery is how often anonymous clients are reported.
 	strangersEvery = 2 * time.Second
 )
@@ -85,7 +85,7 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	r.config.Logger.Info("following the control plane", "node", resp.Header.Get(protocol.HeaderNode), "cluster", o.ClusterID)
 	r.change(func() { r.problem, r.fed = nil, true })
 	defer r.change(func() { r.fed = false })
-	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitFollower(ctx) }} {
+	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitBetter(ctx, o) }} {
 		helpers.Go(func() {
 			defer cancel()
 			help()
@@ -98,13 +98,14 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	return nil
 }
 
-// awaitFollower returns when the leader feeds this Remote, and a follower would; or when ctx ends.
-func (r *Remote) awaitFollower(ctx context.Context) {
-	for sleep.For(ctx, about(leaveLeaderEvery)) == nil {
-		if !r.facts.Load().Leads || len(r.client.config.Endpoints) == 1 {
+// awaitBetter returns when a node with a lower cost than the present one would feed this Remote, or when ctx ends.
+func (r *Remote) awaitBetter(ctx context.Context, present offer) {
+	for sleep.For(ctx, about(chooseAgainEvery)) == nil {
+		present.Leads = r.facts.Load().Leads
+		if r.costOf(present) == 0 || len(r.client.config.Endpoints) == 1 {
 			continue
 		}
-		if o, err := r.choose(ctx); err == nil && !o.Leads {
+		if o, err := r.choose(ctx); err == nil && r.costOf(o) < r.costOf(present) {
 			return
 		}
 	}

@@ -82,18 +82,48 @@ func TestRemoteBrokersAreACluster(t *testing.T) {
 	}
 }
 
-func TestRemoteChoosesAFollowerInItsZone(t *testing.T) {
+func feeds(t *testing.T, n *planeNode) int { return metric(t, n.registry, "cpnode_watch_broker_feeds") }
+
+func inZoneOf(node int) func(*api.ClientConfig, *Config) {
+	return func(_ *api.ClientConfig, c *Config) { c.Rack = fmt.Sprint("zone", node) }
+}
+
+func TestRemoteChoosesTheNodeInItsZone(t *testing.T) {
 	t.Parallel()
 	p := startNodes(t, 3)
-	follower := slices.IndexFunc(p.nodes, func(n *planeNode) bool { return n != p.leader() })
-	feeds := func(n *planeNode) int { return metric(t, n.registry, "cpnode_watch_broker_feeds") }
-	// A slow answer may be passed over, so this is about most brokers.
-	for i := range 10 {
-		p.startBroker(t, fmt.Sprint(i), func(_ *api.ClientConfig, c *Config) { c.Rack = fmt.Sprint("zone", follower) })
+	for i, n := range p.nodes { // the leader too
+		p.startBroker(t, fmt.Sprint(i), inZoneOf(i))
+		until(t, "the node of its zone feeds it", func() bool { return feeds(t, n) == 1 })
 	}
-	require.GreaterOrEqual(t, feeds(p.nodes[follower]), 8)
-	require.NoError(t, p.leader().node.Transfer(t.Context(), p.nodes[follower].node.Status().NodeID))
-	until(t, "the brokers leave the new leader", func() bool { return feeds(p.nodes[follower]) == 0 })
+}
+
+func TestRemoteReturnsToItsZone(t *testing.T) {
+	t.Parallel()
+	p := startNodes(t, 3)
+	own := slices.IndexFunc(p.nodes, func(n *planeNode) bool { return n != p.leader() })
+	b := p.startBroker(t, "b", inZoneOf(own))
+	func() {
+		b.cables[own].frozen.Lock()
+		defer b.cables[own].frozen.Unlock()
+		until(t, "another node feeds it", func() bool { return feeds(t, p.nodes[(own+1)%3])+feeds(t, p.nodes[(own+2)%3]) == 1 })
+	}()
+	until(t, "it has left that one", func() bool {
+		return feeds(t, p.nodes[own]) == 1 && feeds(t, p.nodes[(own+1)%3])+feeds(t, p.nodes[(own+2)%3]) == 0
+	})
+}
+
+func TestRemoteWithoutAZoneLeavesANewLeader(t *testing.T) {
+	t.Parallel()
+	p := startNodes(t, 3)
+	p.startBroker(t, "b")
+	until(t, "a follower feeds it", func() bool { return feeds(t, p.leader()) == 0 })
+	var feeder int
+	until(t, "the feed has begun", func() bool {
+		feeder = slices.IndexFunc(p.nodes, func(n *planeNode) bool { return feeds(t, n) == 1 })
+		return feeder >= 0
+	})
+	require.NoError(t, p.leader().node.Transfer(t.Context(), p.nodes[feeder].node.Status().NodeID))
+	until(t, "it leaves the new leader", func() bool { return feeds(t, p.nodes[feeder]) == 0 })
 }
 
 // A commit that the frozen node never tells of wakes the consumer all the same.

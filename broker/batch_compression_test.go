@@ -7,6 +7,7 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -50,6 +51,18 @@ func TestBatchesAreStoredWithTheCodecOfTheirTopic(t *testing.T) {
 		require.EqualValues(t, 7, stored.ProducerID())
 		require.Equal(t, codec == "snappy", slices.Equal(sent[recordbatch.HeaderBytes:], stored[recordbatch.HeaderBytes:]), name)
 	}
+}
+
+func TestClientsAreBilledForTheBytesThatTheySent(t *testing.T) {
+	p := startZones(t, func(c *Config) { c.ListenerZones, c.InlineMaxBytes, c.InlineBudgetBytes = "PLAINTEXT:z9", 0, 0 })
+	_, err := kadm.NewClient(p.client(t)).CreateTopic(t.Context(), 1, -1, map[string]*string{"compression.type": new("uncompressed")}, "plain")
+	require.NoError(t, err)
+	l, sent := dialLine(t, p.direct[0]), snappyBatch(5000, nil)
+	require.Zero(t, l.produce("plain", sent).ErrorCode)
+	flows := p.brokers[0].Flows()
+	require.EqualValues(t, len(sent), flows.Total.CrossZone)
+	require.EqualValues(t, len(sent), flows.Clients[0].Produced)
+	require.EqualValues(t, len(storedBatch(l, "plain")), flows.Total.Bucket)
 }
 
 func TestRecompressedBatchesAreBounded(t *testing.T) {

@@ -213,7 +213,7 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 	batch.Done = func(r write.Result) {
 		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
 		if r.Code == 0 {
-			p.broker.meter.Produced(p.client, batch.Log.TopicID, len(batch.Records), r.LoggedBytes)
+			p.broker.meter.Produced(p.client, batch.Log.TopicID, batch.SentBytes, len(batch.Records), r.LoggedBytes)
 		}
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code

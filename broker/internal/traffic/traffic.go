@@ -83,17 +83,18 @@ func NewMeter(clock clockwork.Clock, r prometheus.Registerer) *Meter {
 	return m
 }
 
-// Produced counts a batch that was stored. logged is what it added to the log; 0 if it went into an object.
-func (m *Meter) Produced(c Client, topic store.TopicID, bytes, logged int) {
+// Produced counts a batch that was stored. Its size differs from what was sent if its topic has another codec. logged is what
+// it added to the log; 0 if it went into an object.
+func (m *Meter) Produced(c Client, topic store.TopicID, sent, stored, logged int) {
 	flow := console.Flow{Log: int64(logged)}
 	if logged == 0 {
-		flow.Bucket = int64(bytes)
+		flow.Bucket = int64(stored)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if row := m.add(c, topic, flow, bytes); row != nil {
-		row.Produced += int64(bytes)
-		row.produced.Add(float64(bytes))
+	if row := m.add(c, topic, flow, sent); row != nil {
+		row.Produced += int64(sent)
+		row.produced.Add(float64(sent))
 	}
 }
 

@@ -18,10 +18,10 @@ import (
 func TestReportCoversTwoPeriods(t *testing.T) {
 	clock, topic := clockwork.NewFakeClock(), store.TopicID{1}
 	m := NewMeter(clock, nil)
-	m.Produced(Client{ID: "gone", Locality: UnknownZone}, topic, 1, 0)
+	m.Produced(Client{ID: "gone", Locality: UnknownZone}, topic, 1, 1, 0)
 	clock.Advance(period)
-	m.Produced(Client{ID: "near"}, topic, 30, 10)
-	m.Produced(Client{"far", "b", CrossZone}, topic, 200, 0)
+	m.Produced(Client{ID: "near"}, topic, 30, 30, 10)
+	m.Produced(Client{"far", "b", CrossZone}, topic, 200, 200, 0)
 	clock.Advance(period)
 	m.Fetched(Client{"far", "b", CrossZone}, topic, 400)
 	m.Fetched(Client{"lost", "b", UnknownZone}, topic, 5)
@@ -36,8 +36,8 @@ func TestClientsCannotFillAHeartbeatOrTheMetrics(t *testing.T) {
 	m := NewMeter(clockwork.NewFakeClock(), nil)
 	for i := range 1000 {
 		name := fmt.Sprint(i, strings.Repeat("<", 1000), "\xff")
-		m.Produced(Client{name, name, CrossZone}, store.TopicID{byte(i)}, math.MaxInt32*1000, math.MaxInt32*1000)
-		m.Produced(Client{"\xff\n", "", UnknownZone}, store.TopicID{byte(i)}, math.MaxInt32*1000, 0)
+		m.Produced(Client{name, name, CrossZone}, store.TopicID{byte(i)}, math.MaxInt32*1000, math.MaxInt32*1000, math.MaxInt32*1000)
+		m.Produced(Client{"\xff\n", "", UnknownZone}, store.TopicID{byte(i)}, math.MaxInt32*1000, math.MaxInt32*1000, 0)
 	}
 	require.Equal(t, 2*(maxClients+1), testutil.CollectAndCount(m.series))
 	text, err := json.Marshal(m.Report())

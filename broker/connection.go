@@ -204,7 +204,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	header, came := kbin.Reader{Src: frame}, time.Now()
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
 	served, ok := apis[key]
-	if !ok || c.forwardedFor != nil && !isGroupRequest(key) {
+	if !ok || c.forwardedFor != nil && !crossesLinks(key) {
 		return nil, strangef("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
 	user, err := c.login.admit(&served)

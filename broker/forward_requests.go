@@ -19,6 +19,9 @@ func isGroupRequest(key int16) bool {
 	return false
 }
 
+// crossesLinks reports whether a broker may send a request to another on behalf of a client.
+func crossesLinks(key int16) bool { return isGroupRequest(key) || kmsg.Key(key) == kmsg.ListGroups }
+
 // fetchesManyGroups is the version of OffsetFetch from which on it has a list of groups.
 const fetchesManyGroups = 8
 

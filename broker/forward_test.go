@@ -142,6 +142,29 @@ func TestEveryBrokerBehindOneAddressServesEveryGroup(t *testing.T) {
 	}
 }
 
+func TestGroupsBehindOneAddressAreListedInTheirRealState(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 3)
+	stable, joining := p.groupAt(t, 1), p.groupAt(t, 2)
+	dialLine(t, p.direct[1]).joinAlone(stable)
+	require.NoError(t, dialLine(t, p.direct[2]).errorOf(&kmsg.JoinGroupRequest{Version: 2, Group: joining, SessionTimeoutMillis: 600_000,
+		RebalanceTimeoutMillis: 600_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}))
+	list := func(l line, states ...string) (listed []string) {
+		for _, g := range l.ask(&kmsg.ListGroupsRequest{Version: 4, StatesFilter: states}).(*kmsg.ListGroupsResponse).Groups {
+			listed = append(listed, g.Group+" "+g.GroupState)
+		}
+		return listed
+	}
+	for _, addr := range p.direct {
+		l := dialLine(t, addr)
+		require.ElementsMatch(t, []string{stable + " Stable", joining + " CompletingRebalance"}, list(l))
+		require.Equal(t, []string{stable + " Stable"}, list(l, "Stable"))
+	}
+	admin := dialLine(t, p.direct[0])
+	admin.addUser("observer", allowing("observer", "describe", "group", joining))
+	require.Equal(t, []string{joining + " CompletingRebalance"}, list(dialAs(t, p.direct[0], "observer")))
+}
+
 // Each kind of request must be one that groupsOf knows, or it would be served by a broker that is not the coordinator.
 func TestEveryGroupRequestIsForwarded(t *testing.T) {
 	t.Parallel()
@@ -202,6 +225,8 @@ func TestUnreachableCoordinatorIsARetriableError(t *testing.T) {
 	heartbeat := dialLine(t, p.direct[1]).joinAlone(p.groupAt(t, 1))
 	require.Equal(t, kerr.NotCoordinator, dialLine(t, p.direct[0]).beat(heartbeat))
 	require.EqualValues(t, 1, valueOf(p.brokers[0].metrics.forwardFailures))
+	listed := dialLine(t, p.direct[0]).ask(&kmsg.ListGroupsRequest{Version: 4}).(*kmsg.ListGroupsResponse)
+	require.Len(t, listed.Groups, 1, "its groups are listed as they are stored")
 }
 
 func TestDrainingBrokerForwardsUntilTheBalancerHasNoticed(t *testing.T) {

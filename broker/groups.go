@@ -107,11 +107,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 
 func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	c.lists(c.needs.group.Group)
-	view := b.viewOf(ctx, c)
-	self, _ := b.brokers.Self()
-	// Clients ask each address once, so this broker lists the groups of all that are behind its own.
-	listsItself := func(id int32, epoch int64) bool { return b.brokers.Alive(id, epoch) && !view.SameAddress(self, id) }
-	response := b.groups.List(ctx, r, listsItself)
+	response := b.listGroupsOfAddress(ctx, c, r)
 	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
 	c.reserve(ctx, len(response.Groups), 0)
 	return response

@@ -55,6 +55,7 @@ func devCommand() *cobra.Command {
   cpnode dev --ephemeral   deletes it on exit`,
 	}
 	config.AddFlags(c.Flags(), devConfig())
+	c.Flags().Lookup("object.store.type").DefValue = objectstore.TypeDirectory // see devObjects
 	ephemeral := c.Flags().Bool("ephemeral", false, "keep the data in a temporary directory that is removed on exit")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		ctx, end := untilUnattended(cmd.Context())

@@ -16,8 +16,6 @@ import (
 // Config is the configuration of a cpnode process: that of its server, and what belongs to the process.
 type Config struct {
 	server.Config
-	// MergeRateSet reports whether the operator has set Merge.MaxBytesPerSecond.
-	MergeRateSet bool
 	// Retention becomes Node.Settings.NewTopics.RetentionMs.
 	Retention Retention
 	// MessageMaxBytes replaces Kafka.MaxMessageBytes, unless it is 0.
@@ -44,21 +42,16 @@ const defaultDrainTime = 7 * time.Second
 // Default returns the default of every key.
 func Default() Config {
 	c := Config{Config: server.DefaultConfig(), LogLevel: slog.LevelInfo, LogFormat: LogText}
-	c.Merge.MaxBytesPerSecond = 32 << 20                   // released as the key's default, and not applied: see Server
 	c.Kafka.InlineBudgetBytes = broker.DefaultInlineBudget // Load knows whether the rate was set
 	c.Kafka.DrainTime = defaultDrainTime
 	return c
 }
 
-// Server returns the configuration to start the server with. The merge rate is unlimited unless the operator has
-// set it: below the producers' rate, the state would grow without bound.
+// Server returns the configuration to start the server with.
 func (c *Config) Server() server.Config {
 	s := c.Config
 	s.Node.Settings.NewTopics.RetentionMs = c.Retention.millis()
 	s.Kafka.MaxMessageBytes = cmp.Or(int(c.MessageMaxBytes), s.Kafka.MaxMessageBytes)
-	if !c.MergeRateSet {
-		s.Merge.MaxBytesPerSecond = 0
-	}
 	return s
 }
 

@@ -1,6 +1,8 @@
 package config_test
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,6 +53,13 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 	samples := map[string]string{
 		"int": "77", "bytes": "7777", "ms": "777", "min": "777", "hours": "777", "string": "sample", "address": "127.0.0.1:77", "list": "x=127.0.0.1:78",
 	}
+	implied := map[string]map[string]string{
+		"produce.inline.rate.bytes": {"produce.inline.budget.bytes": "0"}, // a rate that is set stays the bound
+		"archive.enable":            {"file.cleaner.retention.period.ms": "60000"},
+		"object.store.type":         {"file.cleaner.retention.period.ms": "60000"},
+		"message.max.bytes":         {"max.message.bytes": "7777"},
+		"insecure":                  {"http.insecure": "true", "kafka.insecure": "true", "raft.insecure": "true"},
+	}
 	for _, k := range config.Keys {
 		sample := samples[k.Type()]
 		switch k.Name {
@@ -84,11 +93,9 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			got, err := l()
 			require.NoError(t, err, "%s from %s", k.Name, source)
 			for _, other := range config.Keys {
-				want := other.Value(&defaults)
+				want := cmp.Or(implied[k.Name][other.Name], other.Value(&defaults))
 				if other.Name == k.Name {
 					want = sample
-				} else if k.Name == "produce.inline.rate.bytes" && other.Name == "produce.inline.budget.bytes" {
-					want = "0" // a rate that is set stays the bound
 				}
 				require.Equal(t, want, other.Value(&got.Config), "%s from %s, seen at %s", k.Name, source, other.Name)
 			}
@@ -387,6 +394,40 @@ func TestFilesThatAreNamedAreLookedAt(t *testing.T) {
 	}
 }
 
+// An operator who copies a printed value into the file must get the server that ran before.
+func TestSettingAPrintedDefaultChangesNothing(t *testing.T) {
+	applied := func(l *config.Loaded) []string {
+		s := l.Server()
+		if s.Archive.Enable {
+			s.FileCleaner.Retention = max(s.FileCleaner.Retention, s.ArchiveWindow)
+		}
+		s.ArchiveWindow = 0
+		return strings.Fields(fmt.Sprintf("%+v", s)) // it has functions, which are never equal
+	}
+	for _, given := range []string{"", "archive.enable: false\n"} {
+		before, err := load(t, given, nil)
+		require.NoError(t, err)
+		for _, k := range config.Keys {
+			printed := k.Value(&before.Config)
+			if printed == "" || k.Name == "produce.inline.rate.bytes" { // which turns the budget off, as its description says
+				continue
+			}
+			after, err := load(t, given, nil, "--"+k.Flag()+"="+printed)
+			require.NoError(t, err)
+			if k.Name == "object.store.checksum" { // auto is the name of the empty value
+				after.ObjectStore.S3.Checksum = ""
+			}
+			require.Equal(t, applied(before), applied(after), k.Name)
+		}
+	}
+}
+
+func TestGracePeriodThatIsSetReplacesTheArchiveWindow(t *testing.T) {
+	l, err := load(t, "", nil, "--file.cleaner.retention.period.ms=60000")
+	require.NoError(t, err)
+	require.Equal(t, time.Minute, max(l.Server().FileCleaner.Retention, l.Server().ArchiveWindow))
+}
+
 func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
 	for want, environ := range map[int64][]string{0: nil, 32 << 20: {"CPNODE_MERGE_MAX_BYTES_PER_SECOND=32MiB"}} {
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -394,7 +435,6 @@ func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
 		l, err := config.Load(config.Default(), flags, environ)
 		require.NoError(t, err)
 		require.Equal(t, want, l.Server().Merge.MaxBytesPerSecond)
-		require.EqualValues(t, 32<<20, l.Merge.MaxBytesPerSecond)
 	}
 }
 

@@ -104,18 +104,25 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 	return l, nil
 }
 
-// derive changes the defaults that depend on whether another key was set.
+// derive changes the values that depend on another key, so that what is printed is what applies.
 func (l *Loaded) derive() {
-	if l.Origins["file.cleaner.retention.period.ms"] != "default" {
-		l.ArchiveWindow = 0 // the key is the window
-	}
 	if l.Origins["produce.inline.rate.bytes"] != "default" && l.Origins["produce.inline.budget.bytes"] == "default" {
 		l.Kafka.InlineBudgetBytes = 0 // the rate was chosen as the bound
 	}
 	if l.KafkaListeners != "" && l.Origins["kafka.listen.addr"] == "default" {
 		l.KafkaAddr = "" // they replace the listener of cpnode dev
 	}
-	l.MergeRateSet = l.MergeRateSet || l.Origins["merge.max.bytes.per.second"] != "default"
+	if l.MessageMaxBytes != 0 {
+		l.Kafka.MaxMessageBytes, l.Origins["max.message.bytes"] = int(l.MessageMaxBytes), l.Origins["message.max.bytes"]
+	}
+	if l.Insecure {
+		implied := map[string]*bool{"http.insecure": &l.HTTPInsecure, "kafka.insecure": &l.KafkaInsecure, "raft.insecure": &l.Node.Insecure}
+		for name, insecure := range implied {
+			if !*insecure {
+				*insecure, l.Origins[name] = true, l.Origins["insecure"]
+			}
+		}
+	}
 }
 
 func (l *Loaded) set(k Key, text, origin string) error {

@@ -1,6 +1,9 @@
 package config
 
-import "github.com/cpnode/cpnode/broker/merge"
+import (
+	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/objectstore"
+)
 
 const maxOffsetsRetentionMinutes = 10 * year / 60_000
 
@@ -12,10 +15,10 @@ var workerKeys = []Key{
 	{"file.cleaner.interval.ms", false, func(c *Config) value { return millis(&c.FileCleaner.Interval, 1, year) },
 		"How often the leader deletes objects that no longer contain live batches, if an object store is configured; a tenth " +
 			"of this after a cycle that reached its limit."},
-	{"file.cleaner.retention.period.ms", false, func(c *Config) value { return millis(&c.FileCleaner.Retention, 0, year) },
+	{"file.cleaner.retention.period.ms", false, gracePeriod,
 		"Grace period between a file losing its last batch and the deletion of its object. Consumers may still be reading it, " +
-			"and a backup stays complete for this long. With an archive it is also how far back the cluster can be restored, " +
-			"and it is one hour unless set explicitly."},
+			"and a backup stays complete for this long. With an archive it is also how far back the cluster can be restored. " +
+			"While the cluster has no archive, the default is one minute."},
 	{"file.cleaner.max.files.per.cycle", false, func(c *Config) value { return count(&c.FileCleaner.MaxFilesPerCycle, 0, unbounded) },
 		"Maximum objects deleted per cycle; 0 means no limit."},
 	{"archive.enable", false, func(c *Config) value { return boolean(&c.Archive.Enable) },
@@ -34,7 +37,7 @@ var workerKeys = []Key{
 	{"merge.min.age.ms", false, func(c *Config) value { return millis(&c.Merge.MinAge, 0, year) },
 		"Minimum age of batches before their first merge."},
 	{"merge.max.bytes.per.second", false, func(c *Config) value { return bytes(&c.Merge.MaxBytesPerSecond, 0, 1024*gib) },
-		"Cluster-wide limit on merge throughput. It applies only if set explicitly: at its default or at 0, there is no limit."},
+		"Cluster-wide limit on merge throughput; 0 means no limit. Below the producers' rate, the state grows without bound."},
 	{"merge.max.object.bytes", false, func(c *Config) value { return bytes(&c.Merge.MaxObjectBytes, 1024, gib) },
 		"Maximum size of an object of merged batches, at least 4 MiB. Objects never exceed 128 MiB."},
 	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, 0, year) },
@@ -81,4 +84,25 @@ var workerKeys = []Key{
 		return minutes(&c.Pruner.OffsetsRetention, 1, maxOffsetsRetentionMinutes)
 	},
 		"How long a consumer group's offsets are retained after its last member left, or after they were committed if that was later."},
+}
+
+// gracePeriod is one key for two fields of the server. It shows the longer one where there is to be an archive, and a
+// value that is set applies with and without one.
+func gracePeriod(c *Config) value {
+	retention := millis(&c.FileCleaner.Retention, 0, year)
+	v := retention
+	v.set = func(text string) error {
+		if err := retention.set(text); err != nil {
+			return err
+		}
+		c.ArchiveWindow = 0
+		return nil
+	}
+	v.get = func() string {
+		if c.Archive.Enable && c.ObjectStore.Type != objectstore.TypeMemory && c.ArchiveWindow > c.FileCleaner.Retention {
+			return millis(&c.ArchiveWindow, 0, year).get()
+		}
+		return retention.get()
+	}
+	return v
 }

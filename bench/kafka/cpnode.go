@@ -61,6 +61,30 @@ func (r *run) onNodes(ctx context.Context, adjust func(*peer), m measure, flags 
 	return m(ctx, p)
 }
 
+// inTurnsWithBaseline measures this release and the baseline in order and then in reverse, to cancel out drift.
+func (r *run) inTurnsWithBaseline(ctx context.Context, ours, baseline measure) error {
+	for _, isBaseline := range []bool{false, true, true, false} {
+		var err error
+		switch {
+		case !isBaseline:
+			err = r.onCpnode(ctx, ours)
+		case r.baseline != "":
+			err = r.onNodes(ctx, (*peer).useBaseline, baseline)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *peer) useBaseline() {
+	p.baseline = true
+	for _, n := range p.cluster.Nodes {
+		n.Binary = p.run.baseline
+	}
+}
+
 func (p *peer) startBucket() error {
 	dir, err := os.MkdirTemp(p.run.objects, "cpnode-bench-objects-")
 	if err != nil {

@@ -35,7 +35,7 @@ func javaProducer(ctx context.Context, r *run) error {
 	r.setting("Kafka's ProducerPerformance with `" + strings.Join(largeBatches, " ") + "`, after a run that warms up the brokers")
 	var results []javaResult
 	err := r.onBoth(ctx, func(ctx context.Context, p *peer) error {
-		if _, err := p.producerPerformance(ctx, "warm-up", size(r, 400.0, 5), largeBatches, 0); err != nil {
+		if _, err := p.producerPerformance(ctx, "warm-up", size(r, 1200.0, 5), largeBatches, 0); err != nil {
 			return err
 		}
 		result, err := p.producerPerformance(ctx, "large", size(r, 2000.0, 30), largeBatches, 0)

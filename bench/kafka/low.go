@@ -37,7 +37,7 @@ const lowRate = 10
 
 // lowLatency begins with Apache Kafka, which untuned may have left running.
 func lowLatency(ctx context.Context, r *run) error {
-	r.describe("%s at %d MB/s", viaLog, lowRate)
+	r.describe("%d MB/s with %s, and with %s", lowRate, viaLog, viaBucket)
 	var kafka countedFlow
 	if r.kafka != "" {
 		warmUp := size(r, 30*time.Second, time.Second)
@@ -45,7 +45,7 @@ func lowLatency(ctx context.Context, r *run) error {
 			warmUp /= 6
 		}
 		err := r.onKafka(ctx, func(ctx context.Context, p *peer) (err error) {
-			kafka, err = p.lowFlow(ctx, warmUp)
+			kafka, err = p.lowFlow(ctx, p.name, viaLog, warmUp)
 			return err
 		})
 		if err != nil {
@@ -53,7 +53,8 @@ func lowLatency(ctx context.Context, r *run) error {
 		}
 	}
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		f, err := p.lowFlow(ctx, size(r, 5*time.Second, time.Second))
+		warmUp := size(r, 5*time.Second, time.Second)
+		f, err := p.lowFlow(ctx, "through the log", viaLog, warmUp)
 		if err != nil {
 			return err
 		}
@@ -62,27 +63,28 @@ func lowLatency(ctx context.Context, r *run) error {
 			r.atMost("produce p99 against Apache Kafka's", ratio(f.produce.quantile(0.99), kafka.produce.quantile(0.99)), 1, " times")
 		}
 		r.atMost("bytes written to a node's disk for a byte of records, the highest", f.diskAmplification(), 1.5, "")
-		return nil
+		_, err = p.lowFlow(ctx, "through the bucket", viaBucket, warmUp)
+		return err
 	})
 }
 
-func (p *peer) lowFlow(ctx context.Context, warmUp time.Duration) (f countedFlow, _ error) {
+func (p *peer) lowFlow(ctx context.Context, name string, route route, warmUp time.Duration) (f countedFlow, _ error) {
 	r := p.run
-	l, err := p.live(ctx, streamConfig{partitions: 10, route: viaLog, producers: zones})
+	l, err := p.live(ctx, streamConfig{partitions: 10, route: route, producers: zones})
 	if err != nil {
 		return f, err
 	}
 	defer l.closeProducers()
 	flushDisks()
-	if f, err = l.warmFlow(ctx, "low", recordsIn(lowRate), warmUp, r.length(20*time.Second, time.Second)); err != nil {
+	if f, err = l.warmFlow(ctx, string(route), recordsIn(lowRate), warmUp, r.length(20*time.Second, time.Second)); err != nil {
 		return f, err
 	}
 	if p.bucket != nil {
 		r.withRequests(f.phase)
 	}
-	r.noteLatency(p.name+", produce", f.produce)
+	r.noteLatency(name+", produce", f.produce)
 	r.reportRate(f.written, f.offered)
-	r.note(p.name+", brokers' CPU", f.cpuPercent(), " % of a core")
+	r.note(name+", brokers' CPU", f.cpuPercent(), " % of a core")
 	return f, l.verify(ctx, "b", l.partitions)
 }
 

@@ -22,27 +22,14 @@ func (t *cpuTally) perRecord() float64 {
 	return 1000 * t.busy.cpu.Seconds() / float64(len(t.produce))
 }
 
-// smallCPU measures this release and the baseline in order and then in reverse, to cancel out drift.
 func smallCPU(ctx context.Context, r *run) error {
 	r.describe("CPU of three nodes that take %d records a second", smallRate)
 	var ours, baseline cpuTally
-	turns := []*cpuTally{&ours, &ours}
+	if err := r.inTurnsWithBaseline(ctx, ours.turn, baseline.turn); err != nil {
+		return err
+	}
+	ours.report(r, "cpnode")
 	if r.baseline != "" {
-		turns = []*cpuTally{&ours, &baseline, &baseline, &ours}
-	}
-	for _, tally := range turns {
-		err := r.onNodes(ctx, func(p *peer) {
-			if p.baseline = tally == &baseline; p.baseline {
-				for _, n := range p.cluster.Nodes {
-					n.Binary = r.baseline
-				}
-			}
-		}, tally.turn)
-		if err != nil {
-			return err
-		}
-	}
-	if ours.report(r, "cpnode"); r.baseline != "" {
 		baseline.report(r, "baseline")
 		r.atMost("for each record, against the baseline", ratio(ours.perRecord(), baseline.perRecord()), 0.5, " times")
 	}

@@ -13,11 +13,23 @@ func tail(ctx context.Context, r *run) error {
 }
 
 func tailFast(ctx context.Context, r *run) error {
-	const partitions = 100
-	rate := size(r, 40.0, 4)
-	r.describe("%d partitions, %s MB/s written in one zone, read in another", partitions, number(rate))
+	return tailInAnotherZone(ctx, r, 100, 4, size(r, 40.0, 4), func(f flow) {
+		r.atMost("produce p50", f.produce.quantile(0.5), 400, " ms")
+		r.atMost("delivery p99", f.deliveryP99(), 900, " ms")
+	})
+}
+
+func tailWide(ctx context.Context, r *run) error {
+	return tailInAnotherZone(ctx, r, size(r, 10_000, 300), 1, size(r, 20.0, 1), func(f flow) {
+		r.note("produce p50", f.produce.quantile(0.5), " ms")
+		r.atMost("delivery p99", f.deliveryP99(), 1000, " ms")
+	})
+}
+
+func tailInAnotherZone(ctx context.Context, r *run, partitions, producers int, rate float64, reportLatency func(flow)) error {
+	r.describe("%s partitions, %s MB/s written in one zone, read in another", number(partitions), number(rate))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: inZone("a", 4)}, "b")
+		l, err := p.live(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: inZone("a", producers)}, "b")
 		if err != nil {
 			return err
 		}
@@ -27,15 +39,10 @@ func tailFast(ctx context.Context, r *run) error {
 		}
 		r.withRequests(f.phase).reportRate(f.written, f.offered)
 		r.reportArrivals(f.flow)
-		r.atMost("produce p50", f.produce.quantile(0.5), 400, " ms")
-		r.atMost("delivery p99", f.deliveryP99(), 900, " ms")
+		reportLatency(f.flow)
 		r.note("brokers' CPU", f.cpuPercent(), " % of a core")
 		return nil
 	})
-}
-
-func tailWide(ctx context.Context, r *run) error {
-	return tailAcrossZones(ctx, r, size(r, 10_000, 300), 1, size(r, 20.0, 1), r.length(20*time.Second, 2*time.Second), 1000)
 }
 
 // tailWideSticky changes partitions every 64 KiB, as franz-go does by default for records without keys.

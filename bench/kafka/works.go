@@ -40,6 +40,8 @@ var works = []work{
 	{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
 	{name: "rollout", measure: rollout, limit: 3 * time.Minute},
 	{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
+	{name: "log-cpu", measure: logCPU, limit: 4 * time.Minute},
+	{name: "reclaim", measure: reclaim, limit: 4 * time.Minute},
 	{name: "cost", measure: requestCost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 4 * time.Minute},
 

@@ -46,7 +46,7 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&b.suite, "suite", "", "what to measure: plane, kafka or all (default: the suites whose flags are given, else "+b.Default+")")
 	flags.BoolVar(&b.quick, "quick", false, "small sizes and short measurements")
 	flags.StringVar(&b.markdown, "markdown", "", "also write the report to this file, as Markdown")
-	flags.StringVar(&b.baseline, "baseline", "", "`binary` of an earlier release, which takes turns with this one in small-cpu and in the commits beside etcd")
+	flags.StringVar(&b.baseline, "baseline", "", "`binary` of an earlier release, which takes turns with this one in small-cpu, log-cpu and the commits beside etcd")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of the run to this file")
 	_ = flags.MarkHidden("cpuprofile") // fails only for an unknown flag
 

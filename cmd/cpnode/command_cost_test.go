@@ -38,7 +38,7 @@ func TestCostNamesTopicsClientsAndDeadBytes(t *testing.T) {
 	addr, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr="+addr, "--broker.rack=a",
-		"--client.subnet.zone.map=127.0.0.0/8=b")
+		"--client.subnet.zone.map=127.0.0.0/8=b", "--retention.enforcement.interval.ms=200")
 	e := "--endpoints=" + n.URL()
 	client := kafkaClient(t, addr, kgo.ClientID("shop\x1b[2J"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for _, topic := range []string{"orders", "expired"} {

@@ -35,11 +35,13 @@ func TestExampleCanBeCopied(t *testing.T) {
 func TestPageShowsThisProgram(t *testing.T) {
 	page, err := os.ReadFile("../../docs/embedding.md")
 	require.NoError(t, err)
-	program, err := os.ReadFile("main.go")
-	require.NoError(t, err)
 	known := map[string]bool{}
-	for line := range strings.Lines(string(program)) {
-		known[strings.TrimSpace(line)] = true
+	for _, name := range []string{"main.go", "traced_test.go"} {
+		source, err := os.ReadFile(name)
+		require.NoError(t, err)
+		for line := range strings.Lines(string(source)) {
+			known[strings.TrimSpace(line)] = true
+		}
 	}
 	_, rest, found := strings.Cut(string(page), "```go\n")
 	require.True(t, found)
@@ -47,7 +49,7 @@ func TestPageShowsThisProgram(t *testing.T) {
 		var code string
 		code, rest, _ = strings.Cut(rest, "```")
 		for line := range strings.Lines(code) {
-			require.True(t, known[strings.TrimSpace(line)], "%q is not a line of main.go", line)
+			require.True(t, known[strings.TrimSpace(line)], "%q is not a line of the example", line)
 		}
 		_, rest, found = strings.Cut(rest, "```go\n")
 	}

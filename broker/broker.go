@@ -145,21 +145,6 @@ func (b *Broker) moved(self cluster.Broker, in bool) {
 	}
 }
 
-// adoptInterval is how soon a group is found whose coordinator and members have ended together.
-const adoptInterval = time.Minute
-
-// adopt looks after groups that nobody asks for, so that their offsets expire.
-func (b *Broker) adopt(ctx context.Context) {
-	for sleep.For(ctx, adoptInterval) == nil {
-		if !b.brokers.InService() {
-			continue
-		}
-		if err := b.groups.Adopt(ctx, b.brokers.Alive); err != nil && ctx.Err() == nil {
-			b.logger.Warn("kafka: cannot adopt consumer groups without a coordinator; retrying", "error", err)
-		}
-	}
-}
-
 // follow keeps what is known of topics and brokers up to date until ctx ends.
 func (b *Broker) follow(ctx context.Context) {
 	for ctx.Err() == nil {

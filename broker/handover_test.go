@@ -3,12 +3,14 @@ package broker
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/raftnode"
 )
 
 func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {
@@ -33,4 +35,22 @@ func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {
 		require.Equal(t, kerr.NotCoordinator, other.beat(r))
 	}
 	require.InDelta(t, 10, moved, 7)
+}
+
+func TestDeadMembersOfAGroupThatWasHandedOverExpire(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MinSessionTimeout = time.Second })
+	first := dialLine(t, b.addr)
+	for i := range 20 {
+		joined := first.ask(&kmsg.JoinGroupRequest{Version: 2, Group: fmt.Sprint("g", i), SessionTimeoutMillis: 4000,
+			RebalanceTimeoutMillis: 600_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+		}).(*kmsg.JoinGroupResponse)
+		require.NoError(t, first.errorOf(&kmsg.SyncGroupRequest{Group: fmt.Sprint("g", i), Generation: joined.Generation, MemberID: joined.MemberID}))
+	}
+	added, _ := b.addBroker(t)
+	require.NoError(t, b.handOverGroups(t.Context()))
+	listed := func(state string) int { // unlike other requests, this one loads no group
+		return len(added.ask(&kmsg.ListGroupsRequest{Version: 4, StatesFilter: []string{state}}).(*kmsg.ListGroupsResponse).Groups)
+	}
+	until(t, "the sessions have ended", func() bool { return listed("Stable") == 0 && listed("Empty") > 0 })
 }

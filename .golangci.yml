@@ -28,6 +28,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: github.com/hashicorp/raft, desc: the state does not know how entries come}
             - {pkg: math/rand, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
         engine:
           files: ["${base-path}/store/internal/**.go"]
           list-mode: lax
@@ -53,6 +54,7 @@ linters:
             - {pkg: github.com/hashicorp/raft, desc: an operation does not know how entries come}
             - {pkg: go.etcd.io/bbolt, desc: only store touches the file}
             - {pkg: math/rand, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
         fsm:
           files: ["${base-path}/fsm/**.go", "!$test"]
           deny:
@@ -61,6 +63,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: go.etcd.io/bbolt, desc: only store touches the file}
             - {pkg: math/rand, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
         raftnode:
           files: ["${base-path}/raftnode/**.go", "!$test"]
           deny:

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -29,12 +29,8 @@ var repeatable = map[string]bool{
 	"report-remote-offsets":        true,
 }
 
-// The pause before an attempt doubles from the first to the longest, and is
-// anything between its half and its whole, so that clients do not come in step.
-const (
-	firstPause   = 20 * time.Millisecond
-	longestPause = time.Second
-)
+// retryBackoff spaces the attempts of a call, a watch or a feed.
+var retryBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
 // defaultSilence is how long a node may say nothing before another one is asked as well: a frozen node
 // takes a request and never answers. It is a small part of a broker's session.
@@ -89,7 +85,7 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 	endpoints := len(r.client.config.Endpoints)
 	r.asked, r.ended = make([]time.Time, endpoints), make(chan outcome, endpoints)
 	r.begin(ctx, r.client.route.first(r.call.stale))
-	next, pause := time.NewTimer(r.client.silence), firstPause
+	next, retry := time.NewTimer(r.client.silence), 0
 	defer next.Stop()
 	for {
 		select {
@@ -99,9 +95,9 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 			}
 			r.note(&o)
 			again := !r.refused.all(o.endpoint, endpoints, o.err) && r.again(o.err)
-			if again && ctx.Err() == nil && r.inTime(pause) {
-				next.Reset(about(pause))
-				pause = min(2*pause, longestPause)
+			if again && ctx.Err() == nil && r.inTime(retryBackoff.Ceiling(retry)) {
+				next.Reset(retryBackoff.Delay(retry))
+				retry++
 			} else if !again || r.open == 0 {
 				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, o.err)))
 			}
@@ -213,9 +209,6 @@ func (r *retries) again(err error) bool {
 	}
 	return protocol.Errors[e.Code].Elsewhere
 }
-
-// about is anything between half of a pause and all of it.
-func about(pause time.Duration) time.Duration { return pause/2 + rand.N(pause/2) }
 
 // giveUp is the error of a call whose last attempt ended with err. One that may
 // have taken effect still may, unless the object key is refused: then its entry is

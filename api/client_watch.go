@@ -14,7 +14,6 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -52,7 +51,7 @@ const mostGarbled = 3
 var errEnough = errors.New("the consumer stopped the watch")
 
 func (w *clientWatch) run(ctx context.Context) error {
-	pause := firstPause
+	retry := 0
 	var refused refusals
 	for endpoint := 0; ; endpoint = (endpoint + 1) % len(w.client.config.Endpoints) {
 		before := w.reached
@@ -68,12 +67,12 @@ func (w *clientWatch) run(ctx context.Context) error {
 			return err
 		}
 		if w.reached != before {
-			pause = firstPause
+			retry = 0
 		}
-		if sleep.For(ctx, about(pause)) != nil {
+		if retryBackoff.Wait(ctx, retry) != nil {
 			return endedBy(ctx, err)
 		}
-		pause = min(2*pause, longestPause)
+		retry++
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -30,7 +31,7 @@ const (
 
 // run keeps a feed open until ctx ends.
 func (r *Remote) run(ctx context.Context) {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for retry := 0; ; retry++ {
 		began := time.Now()
 		o, err := r.choose(ctx)
 		if err == nil {
@@ -41,10 +42,10 @@ func (r *Remote) run(ctx context.Context) {
 		}
 		if err != nil {
 			r.fail(err)
-		} else if time.Since(began) > longestPause {
-			pause = firstPause
+		} else if time.Since(began) > retryBackoff.Max {
+			retry = 0
 		}
-		sleep.For(ctx, about(pause))
+		_ = retryBackoff.Wait(ctx, retry) // the next round notices the end of ctx
 	}
 }
 
@@ -100,7 +101,7 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 
 // awaitBetter returns when a node with a lower cost than the present one would feed this Remote, or when ctx ends.
 func (r *Remote) awaitBetter(ctx context.Context, present offer) {
-	for sleep.For(ctx, about(chooseAgainEvery)) == nil {
+	for sleep.For(ctx, backoff.Jitter(chooseAgainEvery)) == nil {
 		present.Leads = r.facts.Load().Leads
 		if r.costOf(present) == 0 || len(r.client.config.Endpoints) == 1 {
 			continue

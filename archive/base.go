@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -85,7 +83,7 @@ func (w *partWriter) flush() error {
 		if err == nil {
 			break
 		}
-		if attempt == partAttempts || sleep.For(w.ctx, time.Duration(attempt)*100*time.Millisecond) != nil {
+		if attempt == partAttempts || requestBackoff.Wait(w.ctx, attempt-1) != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -61,6 +61,8 @@ func (b bucket) get(ctx context.Context, key string, limit int64) ([]byte, error
 	return content.Bytes(), nil
 }
 
+var requestBackoff = backoff.Policy{First: 150 * time.Millisecond, Max: time.Second}
+
 // getWithRetries is for a restore, which one failed request among thousands must not end.
 func (b bucket) getWithRetries(ctx context.Context, key string, limit int64) (content []byte, err error) {
 	const attempts = 4
@@ -69,7 +71,7 @@ func (b bucket) getWithRetries(ctx context.Context, key string, limit int64) (co
 		if err == nil || attempt == attempts || ctx.Err() != nil || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, errDamaged) {
 			return content, err
 		}
-		sleep.For(ctx, time.Duration(attempt)*100*time.Millisecond)
+		_ = requestBackoff.Wait(ctx, attempt-1) // the next attempt fails if ctx has ended
 	}
 }
 

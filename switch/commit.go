@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -132,7 +133,8 @@ func (g *Gate) answered(p *partition, kind commitKind, code ops.Code, err error)
 	} else {
 		a.unknown = a.unknown || err != nil
 	}
-	a.next = g.clock.Now().Add(min(g.config.RetryInitial<<min(a.failures, 20), g.config.RetryMax))
+	// No jitter: Config promises these pauses.
+	a.next = g.clock.Now().Add(backoff.Policy{First: g.config.RetryInitial, Max: g.config.RetryMax}.Ceiling(a.failures))
 	a.failures++
 	if err != nil || code != ops.None {
 		g.logger.Warn("a commit failed", "operation", kind.String(), "topic", p.ref.TopicID.String(),

@@ -9,6 +9,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -131,22 +132,10 @@ func (w *Worker) pause(t *troubles, wait time.Duration, err error) time.Duration
 	default:
 		w.Logger.Warn("worker failed; retrying", "error", err)
 	}
-	wait = backoff(t.failures, w.Random())
+	wait = backoff.JitterBy(cycleBackoff.Ceiling(t.failures), w.Random())
 	*t = troubles{t.failures + 1, away}
 	w.metrics.backoff.Set(wait.Seconds())
 	return wait
 }
 
-const (
-	firstBackoff = 100 * time.Millisecond
-	maxBackoff   = time.Minute
-)
-
-// backoff is half to the whole of a time that doubles with each failure before.
-func backoff(failures int, random float64) time.Duration {
-	whole := maxBackoff
-	if failures < 10 { // 100 ms doubled ten times is beyond the maximum
-		whole = min(firstBackoff<<failures, maxBackoff)
-	}
-	return whole/2 + time.Duration(random*float64(whole/2))
-}
+var cycleBackoff = backoff.Policy{First: 100 * time.Millisecond, Max: time.Minute}

@@ -44,10 +44,8 @@ func TestUnavailable(t *testing.T) {
 
 func TestBackoff(t *testing.T) {
 	for failures, want := range []time.Duration{100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600, 51200, 60000, 60000} {
-		require.Equal(t, want*time.Millisecond/2, backoff(failures, 0))
-		require.Equal(t, want*time.Millisecond*3/4, backoff(failures, 0.5))
+		require.Equal(t, want*time.Millisecond, cycleBackoff.Ceiling(failures))
 	}
-	require.Equal(t, maxBackoff/2, backoff(1000, 0))
 }
 
 // Failures are said when they begin, change and end, a control plane that is away apart

@@ -327,13 +327,13 @@ func (t *term) send(batch []*part) (*ops.CommitOffsetsResponse, int16) {
 	for i, p := range batch {
 		request.Commits[i] = p.request
 	}
-	for began, pause := t.now(), shortPause; ; {
+	for began, retry := t.now(), 0; ; {
 		answer, err := t.plane.CommitOffsets(t.ctx, request)
 		if err == nil {
 			return answer, 0
 		}
 		t.config.Logger.Warn("kafka: offset commit failed", "commits", len(batch), "error", err)
-		if kindOf(err) != later || t.now().Sub(began) > patience || !t.wait(&pause) {
+		if kindOf(err) != later || t.now().Sub(began) > patience || !t.wait(&retry) {
 			return nil, told(err)
 		}
 	}

@@ -133,8 +133,8 @@ func (t *term) fenceClaims(claims []ops.ClaimGroup) {
 	for i := range request.Groups {
 		request.Groups[i].BrokerID, request.Groups[i].BrokerEpoch = t.brokerID, t.brokerEpoch
 	}
-	for began, pause := t.now(), shortPause; len(claims) > 0; {
-		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > patience || !t.wait(&pause) {
+	for began, retry := t.now(), 0; len(claims) > 0; {
+		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > patience || !t.wait(&retry) {
 			return
 		}
 	}

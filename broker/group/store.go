@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -72,19 +73,19 @@ func (s *stored) settle(code int16) {
 
 // storeAll stores the group until nobody asks for it any more, one write at a time.
 func (t *term) storeAll(g *group) {
-	began, pause := t.now(), shortPause
+	began, retry := t.now(), 0
 	patient := func() bool { return t.now().Sub(began) < patience }
 	for s := t.nextStored(g); s != nil; s = t.nextStored(g) {
 		t.prepare(g, s)
 		answer, err := t.plane.PutGroup(t.ctx, s.request)
 		// A write with a sequence is carried out once, so it is sent until its outcome is known.
-		for err != nil && s.request.Sequence != 0 && kindOf(err) != never && patient() && t.wait(&pause) {
+		for err != nil && s.request.Sequence != 0 && kindOf(err) != never && patient() && t.wait(&retry) {
 			answer, err = t.plane.PutGroup(t.ctx, s.request)
 		}
 		if t.settleStored(g, s, answer, err, patient()) {
-			began, pause = t.now(), shortPause
+			began, retry = t.now(), 0
 		} else {
-			t.wait(&pause)
+			t.wait(&retry)
 		}
 	}
 }
@@ -201,11 +202,11 @@ func told(err error) int16 {
 	return kerr.CoordinatorNotAvailable.Code
 }
 
-const shortPause, longPause = 20 * time.Millisecond, time.Second
+var planeBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// wait waits a little, longer each time, and says whether the term goes on.
-func (t *term) wait(pause *time.Duration) bool {
-	err := sleep.By(t.ctx, t.config.Clock, *pause)
-	*pause = min(2**pause, longPause)
+// wait backs off, counts the retry, and reports whether the term goes on.
+func (t *term) wait(retry *int) bool {
+	err := sleep.By(t.ctx, t.config.Clock, planeBackoff.Delay(*retry))
+	*retry++
 	return err == nil
 }

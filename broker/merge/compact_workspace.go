@@ -74,12 +74,8 @@ func (s *scratch) Put(ctx context.Context, content []byte) (string, error) {
 }
 
 // ReadAt implements latest.Scratch.
-func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []byte) (err error) {
-	for try := range requestTries {
-		if err = s.transfer.get(ctx, &extent{key: key, from: offset}, into, try); err == nil || ctx.Err() != nil {
-			break
-		}
-	}
+func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []byte) error {
+	err := retry(ctx, func(try int) error { return s.transfer.get(ctx, &extent{key: key, from: offset}, into, try) })
 	if err != nil {
 		return fmt.Errorf("reading the keys of a compaction pass: %w", err)
 	}

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )
@@ -27,7 +27,6 @@ const (
 	extentBytes = 32 << 20
 	// requestTries is how often a GET or PUT is sent before its job fails.
 	requestTries = 3
-	retryPause   = 20 * time.Millisecond
 	// A request has stalled after stallAfter, plus its bytes at stallRate a second. Each try gets twice the time.
 	stallAfter, stallRate = 3 * time.Second, 8 << 20
 )
@@ -109,17 +108,27 @@ const (
 	maxFailing  = 10_000
 )
 
-// read gives each row of an extent its checked and stamped content, or its damage. Only what the
-// store says on the last try counts as damage. After an error the job cannot go on.
-func (r *transfer) read(ctx context.Context, e *extent, into []byte) (err error) {
-	for try := range requestTries {
-		if err = r.get(ctx, e, into, try); err == nil {
-			err = e.check(into)
-		}
-		if err == nil || try == requestTries-1 || sleep.For(ctx, retryPause<<try) != nil {
-			break
+var requestBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
+
+// retry sends a request until it succeeds, at most requestTries times, and returns its last error.
+func retry(ctx context.Context, request func(try int) error) error {
+	for try := 0; ; try++ {
+		err := request(try)
+		if err == nil || try == requestTries-1 || requestBackoff.Wait(ctx, try) != nil {
+			return err
 		}
 	}
+}
+
+// read gives each row of an extent its checked and stamped content, or its damage. Only what the
+// store says on the last try counts as damage. After an error the job cannot go on.
+func (r *transfer) read(ctx context.Context, e *extent, into []byte) error {
+	err := retry(ctx, func(try int) error {
+		if err := r.get(ctx, e, into, try); err != nil {
+			return err
+		}
+		return e.check(into)
+	})
 	if errors.Is(err, objectstore.ErrShort) {
 		err = r.readTruncated(ctx, e, into)
 	}
@@ -174,16 +183,13 @@ func (g *gets) start(e *extent, into []byte) bool {
 }
 
 // put stores an object, and releases its body.
-func (r *transfer) put(ctx context.Context, key string, content *body, size int64) (err error) {
+func (r *transfer) put(ctx context.Context, key string, content *body, size int64) error {
 	defer content.release()
-	for try := range requestTries {
-		bounded, cancel := context.WithTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
-		err = r.objects.Put(bounded, key, io.NewSectionReader(content, 0, size), size)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			break
-		}
-	}
+	err := retry(ctx, func(try int) error {
+		ctx, cancel := context.WithTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
+		defer cancel()
+		return r.objects.Put(ctx, key, io.NewSectionReader(content, 0, size), size)
+	})
 	if err != nil {
 		return fmt.Errorf("writing an object: %w", err)
 	}

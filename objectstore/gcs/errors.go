@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,22 +14,21 @@ import (
 
 	"google.golang.org/api/googleapi"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
-const (
-	// attempts bounds the attempts of one request. Workers retry later anyway.
-	attempts = 3
-	backoff  = 200 * time.Millisecond
-)
+// attempts bounds the attempts of one request. Workers retry later anyway.
+const attempts = 3
+
+var retryBackoff = backoff.Policy{First: 300 * time.Millisecond, Max: time.Second}
 
 // retry repeats a request after a transient failure, which the generated client does not.
 func retry(ctx context.Context, request func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := request()
-		if !transient(err) || attempt == attempts || sleep.For(ctx, rand.N(backoff<<attempt)) != nil {
+		if !transient(err) || attempt == attempts || retryBackoff.Wait(ctx, attempt-1) != nil {
 			return err
 		}
 	}

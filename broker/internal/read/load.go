@@ -6,18 +6,19 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
 const (
 	// getLatency is what S3 takes for a small range.
 	getLatency = 30 * time.Millisecond
-	// The time-out and the pause double with each try. All tries take about a minute.
+	// The time-out doubles with each try. All tries take about a minute.
 	tries        = 5
 	firstTimeout = 2 * time.Second
-	firstPause   = 10 * time.Millisecond
 )
+
+var getBackoff = backoff.Policy{First: 10 * time.Millisecond, Max: time.Second}
 
 // loader reads ranges of objects from the store.
 type loader struct {
@@ -38,7 +39,7 @@ func (l *loader) load(ctx context.Context, key string, from, size int64) ([]byte
 		content, err := l.hedged(ctx, key, from, size, firstTimeout<<try)
 		// Objects do not grow, so one that is short twice stays short.
 		final := errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) && try > 0
-		if err == nil || final || try == tries-1 || sleep.For(ctx, firstPause<<try) != nil {
+		if err == nil || final || try == tries-1 || getBackoff.Wait(ctx, try) != nil {
 			return content, err
 		}
 	}

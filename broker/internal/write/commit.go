@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -56,10 +57,12 @@ type file struct {
 	compression string // of bytes
 }
 
+var commitBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
+
 // commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
 // batches without an answer. None of them is committed, or ever will be under this key.
 func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	for retry := 0; ; retry++ {
 		if placed = c.wanted(placed); len(placed) == 0 {
 			return nil, nil
 		}
@@ -84,7 +87,7 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 			c.giveUp(placed)
 			return nil, nil
 		}
-		_ = sleep.For(ctx, pause)
+		_ = commitBackoff.Wait(ctx, retry)
 	}
 }
 
@@ -147,7 +150,7 @@ func (c *committer) send(ctx context.Context, request *ops.CommitFileRequest) (*
 		}
 		// A deleted object's key is forgotten after a while, and a repeated commit would then count
 		// twice: long before that, and when the session ends, the producers are left to ask again.
-		if sleep.For(ctx, 100*time.Millisecond) != nil || elapsed(began) > repeated {
+		if sleep.For(ctx, backoff.Jitter(100*time.Millisecond)) != nil || elapsed(began) > repeated {
 			return nil, ops.Errorf(ops.OutcomeUnknown, "%v", err)
 		}
 	}

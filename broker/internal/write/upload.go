@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -26,9 +26,11 @@ func newUploader(objects objectstore.Store, logger *slog.Logger, m *metrics) *up
 	return &uploader{objects: objects, logger: logger, hedger: hedge.New(putLatency, m.hedged)}
 }
 
+var putBackoff = backoff.Policy{First: 50 * time.Millisecond, Max: 2 * time.Second}
+
 // put tries until ctx ends: a store that is slow, busy or unavailable for a while costs time only.
 func (p *uploader) put(ctx context.Context, key string, body []byte) error {
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+	for retry := 0; ; retry++ {
 		_, err := hedge.Do(ctx, p.hedger, int64(len(body)), func(ctx context.Context) (struct{}, error) {
 			return struct{}{}, p.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
 		})
@@ -36,7 +38,7 @@ func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 			return nil
 		}
 		p.logger.Debug("kafka: an object upload failed", "object", key, "error", err)
-		if sleep.For(ctx, pause) != nil {
+		if putBackoff.Wait(ctx, retry) != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ type Broker struct {
 	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors lograte.Lines
-	audits        loglimit.Limiter
+	audits        lograte.Lines
 
 	topics  *cluster.Topics
 	brokers *cluster.Registry
@@ -80,7 +80,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	config.Logger = loglimit.Wrap(config.Logger)
 	b := &Broker{
 		config: config, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
-		audits:    loglimit.Limiter{Burst: auditBurst, Every: auditInterval},
+		audits:    lograte.Lines{Burst: auditBurst, For: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}

@@ -6,59 +6,23 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/lograte"
 )
-
-// Limiter has a token bucket for each kind of line. Its keys must not be chosen by clients.
-type Limiter struct {
-	Burst int           // lines in a row
-	Every time.Duration // and one more after each
-
-	mu      sync.Mutex
-	buckets map[string]*bucket
-}
-
-type bucket struct {
-	full       time.Time // when it has all its tokens again
-	suppressed int
-}
-
-// Allow reports whether a line may be written, and how many of its kind were suppressed before it.
-func (l *Limiter) Allow(key string) (ok bool, suppressed int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	b, now := l.buckets[key], time.Now()
-	if b == nil {
-		if l.buckets == nil {
-			l.buckets = map[string]*bucket{}
-		}
-		b = &bucket{}
-		l.buckets[key] = b
-	}
-	if b.full.Before(now) {
-		b.full = now
-	}
-	if b.full.Sub(now) > time.Duration(l.Burst-1)*l.Every {
-		b.suppressed++
-		return false, 0
-	}
-	suppressed = b.suppressed
-	b.full, b.suppressed = b.full.Add(l.Every), 0
-	return true, suppressed
-}
 
 // handler limits lines by their message, which is a constant of the code.
 type handler struct {
 	slog.Handler
-	warnings, events *Limiter
+	warnings, events *lograte.Lines
 }
 
 // Wrap returns a logger that writes each message at a limited rate, with values of a limited length. A line that
 // follows suppressed ones has their number. Events, such as rebalances, get more room than warnings; debug lines
 // are not limited.
 func Wrap(logger *slog.Logger) *slog.Logger {
-	return slog.New(&handler{logger.Handler(), &Limiter{Burst: 10, Every: 10 * time.Second}, &Limiter{Burst: 200, Every: time.Second}})
+	warnings, events := &lograte.Lines{Burst: 10, For: 10 * time.Second}, &lograte.Lines{Burst: 200, For: time.Second}
+	return slog.New(&handler{logger.Handler(), warnings, events})
 }
 
 // Handle implements slog.Handler.

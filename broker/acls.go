@@ -8,15 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/ops"
 )
-
-func init() {
-	answered(0, 3, needs{cluster: access.Describe}, (*Broker).describeACLs)
-	answered(0, 3, needs{cluster: access.Alter}, (*Broker).createACLs)
-	answered(0, 3, needs{cluster: access.Alter}, (*Broker).deleteACLs)
-}
 
 // words are those of the control plane, by Kafka's numbers. The empty one is ANY, of filters.
 type words[N ~int8] []string

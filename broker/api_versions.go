@@ -22,7 +22,7 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 	c.conn.named.Store(&software{r.ClientSoftwareName, r.ClientSoftwareVersion})
 	b.addFeatures(response)
 	refused, classicOnly := b.refusesTransactions(), !b.groups.ServesConsumerType()
-	for key, s := range apis {
+	for key, s := range b.apis {
 		if refused && slices.Contains(transactionAPIs, kmsg.Key(key)) || classicOnly && slices.Contains(consumerGroupAPIs, kmsg.Key(key)) {
 			continue
 		}
@@ -37,10 +37,11 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 }
 
 // unsupportedVersion is the answer, in version 0, to a version of ApiVersions that is not known.
-func unsupportedVersion() *kmsg.ApiVersionsResponse {
+func (b *Broker) unsupportedVersion() *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code
-	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: apis[apiVersionsKey].min, MaxVersion: apis[apiVersionsKey].max}
+	s := b.apis[apiVersionsKey]
+	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: s.min, MaxVersion: s.max}
 	response.ApiKeys = append(response.ApiKeys, k)
 	return response
 }

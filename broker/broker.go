@@ -36,6 +36,7 @@ type Broker struct {
 	config        Config
 	plane         fullPlane
 	planeHas      planeFeatures
+	apis          apiTable
 	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors lograte.Lines
@@ -80,6 +81,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	config.Logger = loglimit.Wrap(config.Logger)
 	b := &Broker{
 		config: config, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
+		apis:      newAPITable(),
 		audits:    lograte.Lines{Burst: auditBurst, For: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
@@ -92,7 +94,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		return nil, errors.New("Policy: requires authentication, so the control plane must implement broker.Guarded")
 	}
 	b.ctx, b.stop = context.WithCancel(context.Background())
-	b.metrics = newMetrics(config.Registerer)
+	b.metrics = newMetrics(config.Registerer, b.apis)
 	b.brokers = cluster.NewRegistry(b.plane, cluster.Config{
 		NodeID: config.NodeID, Transient: config.Transient, BrokerID: config.BrokerID, Rack: config.Rack, TLSAdvertisedAddr: config.TLSAdvertisedAddr, Logger: config.Logger,
 		PeerKey: b.peerKey.Public, PeerAddr: config.PeerAddr,

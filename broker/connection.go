@@ -203,7 +203,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	}
 	header, came := kbin.Reader{Src: frame}, time.Now()
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
-	served, ok := apis[key]
+	served, ok := c.broker.apis[key]
 	if !ok || c.forwardedFor != nil && !crossesLinks(key) {
 		return nil, strangef("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
@@ -217,7 +217,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 			return nil, strangef("unsupported version %d of %s; supported versions are %d to %d", version, kmsg.NameForKey(key), served.min, served.max)
 		}
 		request.SetVersion(0) // a newer client asks again with what this answer lists
-		return &answer{request: request, id: id, response: now(unsupportedVersion())}, nil
+		return &answer{request: request, id: id, response: now(c.broker.unsupportedVersion())}, nil
 	}
 	request.SetVersion(version)
 	client := header.NullableString()

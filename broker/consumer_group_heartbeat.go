@@ -15,11 +15,6 @@ import (
 // with their own advice.
 var consumerGroupAPIs = []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}
 
-func init() {
-	answered(0, 1, needs{group: access.Read, topic: access.Describe}, (*Broker).consumerGroupHeartbeat)
-	answered(0, 1, needs{group: access.Describe, topic: access.Describe}, (*Broker).consumerGroupDescribe)
-}
-
 func (b *Broker) consumerGroupHeartbeat(ctx context.Context, c *call, r *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
 	switch {
 	case !c.mayGroup(r.Group):

@@ -9,23 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // What coordinates groups knows no connections and no topics: both are looked up here.
-
-func init() {
-	answered(0, 6, needs{group: access.Describe, transaction: access.Describe}, (*Broker).findCoordinator)
-	answered(0, 9, needs{group: access.Read}, (*Broker).joinGroup)
-	answered(0, 5, needs{group: access.Read}, (*Broker).syncGroup)
-	answered(0, 4, needs{group: access.Read}, (*Broker).heartbeat)
-	answered(0, 5, needs{group: access.Read}, (*Broker).leaveGroup)
-	answered(0, 6, needs{group: access.Describe}, (*Broker).describeGroups)
-	answered(0, 2, needs{group: access.Delete}, (*Broker).deleteGroups)
-	answered(0, 5, needs{group: access.Describe, orCluster: access.Describe}, (*Broker).listGroups)
-}
 
 func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	if !c.mayGroup(r.Group) {

@@ -15,11 +15,6 @@ import (
 	"github.com/cpnode/cpnode/access"
 )
 
-func init() {
-	answered(0, 1, needs{nothing: true}, (*Broker).saslHandshake)
-	answered(0, 2, needs{nothing: true}, (*Broker).saslAuthenticate)
-}
-
 // What a client that has yet to log in may take.
 const (
 	loginTime        = 10 * time.Second

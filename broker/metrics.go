@@ -16,7 +16,7 @@ type metrics struct {
 var latencies = prometheus.ExponentialBuckets(0.0005, 2, 17)
 
 // newMetrics registers them; a nil registerer keeps none.
-func newMetrics(r prometheus.Registerer) *metrics {
+func newMetrics(r prometheus.Registerer, apis apiTable) *metrics {
 	m := &metrics{
 		connections: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_connections", Help: "Open Kafka client connections."}),
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_kafka_request_duration_seconds", Buckets: latencies,

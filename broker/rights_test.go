@@ -255,7 +255,7 @@ func TestEveryRequestNeedsTheRightsThatKafkaAsksFor(t *testing.T) {
 
 func TestTableTakesNoRequestWithoutItsNeeds(t *testing.T) {
 	require.Panics(t, func() {
-		answered(0, 0, needs{}, func(*Broker, context.Context, *call, *kmsg.EndTxnRequest) *kmsg.EndTxnResponse { return nil })
+		tableOf(answered(0, 0, needs{}, func(*Broker, context.Context, *call, *kmsg.EndTxnRequest) *kmsg.EndTxnResponse { return nil }))
 	})
 }
 

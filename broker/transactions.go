@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -26,15 +25,6 @@ type TransactionPlane interface {
 	EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error)
 	DescribeTransactions(context.Context, *ops.DescribeTransactionsRequest, ...api.Option) (*ops.DescribeTransactionsResponse, error)
 	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
-}
-
-func init() {
-	answered(0, 3, needs{transaction: access.Write, topic: access.Write}, (*Broker).addPartitionsToTxn)
-	answered(0, 4, needs{transaction: access.Write, group: access.Read}, (*Broker).addOffsetsToTxn)
-	answered(0, 5, needs{transaction: access.Write}, (*Broker).endTxn)
-	serve(0, 6, needs{transaction: access.Write, group: access.Read, topic: access.Read}, (*Broker).txnOffsetCommit)
-	answered(0, 0, needs{transaction: access.Describe, topic: access.Describe}, (*Broker).describeTransactions)
-	answered(0, 2, needs{transaction: access.Describe}, (*Broker).listTransactions)
 }
 
 // transactionAPIs are listed by ApiVersions only if the cluster supports transactions.

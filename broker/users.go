@@ -13,11 +13,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func init() {
-	answered(0, 0, needs{cluster: access.Describe}, (*Broker).describeUsers)
-	answered(0, 0, needs{cluster: access.Alter}, (*Broker).alterUsers)
-}
-
 var scramMechanisms = words[int8]{unknownWord, ops.ScramSHA256, ops.ScramSHA512}
 
 type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo

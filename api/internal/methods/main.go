@@ -40,19 +40,21 @@ func (m *method) Operation() string {
 	return strings.ToLower(capital.ReplaceAllString(m.Name, "$1-$2"))
 }
 
-// later are the methods that came after the interfaces were released. A method more would break
-// those who implement them, so these are on Operations alone.
-var later = []string{
-	"AlterQuota", "ListQuotas", "FindTopics", "GetCost",
-	"FindBatchesToMerge", "ArchiveClaim", "ArchiveAbandon",
-	"InitProducer", "AddToTransaction", "EndTransaction", "AbortTransaction", "DescribeTransactions", "ListTransactions", "ExpireTransactions", "ExpireAborts",
-	"FindLogsToCompact", "BeginCompaction", "CompactBatches",
-	"FindFilesToReclaim", "FindBatchesInFile", "MoveBatches", "IndexFiles",
-	"ListGroupMembers", "PutGroupConfig", "ListGroupConfigs",
-}
+// released are the methods of ControlPlane and Admin. The list is final: another method would break those who
+// implement the interfaces, so newer operations are on Operations alone.
+var released = strings.Fields(`
+	AccessStatus AdvanceCrossTierLogStart AlterPartition BeginSwitch BrokerHeartbeat ClaimGroups ClusterHealth ClusterJoin
+	ClusterRemove ClusterStatus ClusterTransfer ClusterUpgrade CommitFile CommitFiles CommitOffsets
+	CommitPrefixInRemoteStorage CommitSeal CreateAcls CreateToken CreateTopics DeleteAcls DeleteFiles DeleteGroups
+	DeleteOffsets DeleteRecords DeleteToken DeleteTopics DeleteUser DescribeAcls DescribeGroups DescribePartitions
+	DescribeTopic ElectLeader EnforceRetention ExpireFences ExpireGathered ExpireOffsets ExpireProducers ExpireReplays
+	FenceBroker FindBatches GetCrossTierLogStart GetFilesToDelete GetGroupLag GetLogInfo GetOffsets GetOverview
+	GetProducerState InitDisklessLog IsSafeToDeleteFile ListFiles ListGroups ListOffsets ListTopics ListUsers MergeBatches
+	OverrideSwitch PruneDisklessLogs PurgeDeletedLogs PutGroup PutUser RegisterBroker RegisterNodeBroker RegisterPartitions
+	RepairDisklessLog ReportRemoteOffsets RunWorker SetAccess TrashTopics UndeleteTopic UnfenceBroker`)
 
 // InInterface reports whether ControlPlane or Admin has the method.
-func (m *method) InInterface() bool { return !slices.Contains(later, m.Name) }
+func (m *method) InInterface() bool { return slices.Contains(released, m.Name) }
 
 var capital = regexp.MustCompile(`([a-z])([A-Z])`)
 

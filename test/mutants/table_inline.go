@@ -21,7 +21,7 @@ var inlineMutations = []mutation.Row{
 	{"inline: a wide producer is tried for a short backlog", "broker/internal/write/sender.go",
 		"s.width <= wide ||", "s.width >= 0 ||", test("./broker/internal/write", "TestSteadyProducerStaysOnTheBucketAfterABacklog")},
 	{"inline: a trial never fails", "broker/internal/write/sender.go",
-		"late := s.owes > 0 &&", "late := s.owes < 0 &&", test("./broker/internal/write", "TestProducerThatIsNoFasterOnTheLogGoesBack")},
+		"late := s.requiredBytes > 0 &&", "late := s.requiredBytes < 0 &&", test("./broker/internal/write", "TestProducerThatIsNoFasterOnTheLogGoesBack")},
 	{"inline: objects of a round overlap", "broker/merge/gathering.go",
 		"b.FileID <= after", "b.FileID < after", test("./broker/merge", "TestObjectsOfABacklogArePutAtOnce")},
 	{"inline: a gathered key is forgotten at once", "ops/expire_gathered.go",

@@ -19,7 +19,7 @@ var recordMutations = []mutation.Row{
 	{"produce: a sequence of -1 passes the port", "broker/batch.go",
 		`b.Sequence() < 0:`, `b.Sequence() < -1:`, test("./broker", "TestWhateverThePortAccepts")},
 	{"produce: a batch is not checked alone", "broker/internal/write/writer.go",
-		`if committable(b) != nil {`, `if committable(b) != nil && false {`, test("./broker/internal/write", "TestABatchThatWouldFailACommit")},
+		`if validateForCommit(b) != nil {`, `if validateForCommit(b) != nil && false {`, test("./broker/internal/write", "TestABatchThatWouldFailACommit")},
 	{"produce: more batches than a commit takes", "broker/internal/write/limits.go",
 		`min(objectBatches, l.Batches, `, `min(objectBatches, `, test("./broker", "TestWhateverThePortAccepts")},
 	{"produce: acks=0 is never told", "broker/produce.go",

@@ -62,21 +62,21 @@ func newNotifier() *notifier {
 func (n *notifier) watch(ctx context.Context, watcher LogWatcher) {
 	for err := error(nil); err == nil; err = wake.Wait(ctx, n.wanted) {
 		for changes := range watcher.WatchLogs(ctx) {
-			if n.notify(changes); n.deserted() {
+			if n.notify(changes); n.isIdle() {
 				break
 			}
 		}
 	}
 }
 
-func (n *notifier) deserted() bool {
+func (n *notifier) isIdle() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return len(n.subscribers) == 0 && time.Since(n.lastLeft) >= watchOn
+	return len(n.subscribers) == 0 && time.Since(n.lastLeft) >= watchIdleTimeout
 }
 
-// watchOn outlasts the pauses of a consumer without a fetch session, which leaves with each response.
-const watchOn = 2 * time.Second
+// watchIdleTimeout outlasts the pauses of a consumer without a fetch session, which leaves with each response.
+const watchIdleTimeout = 2 * time.Second
 
 func (n *notifier) notify(changes api.LogChanges) {
 	n.mu.Lock()
@@ -114,7 +114,7 @@ func (n *notifier) subscribe(p *partition, log ops.LogRef) {
 	p.log, p.subscribed, p.slot = log, true, len(n.subscribers[log])
 	n.subscribers[log] = append(n.subscribers[log], p)
 	if n.tails != nil && p.slot == 0 {
-		n.tails.want(log, true)
+		n.tails.setHasConsumers(log, true)
 	}
 }
 
@@ -132,7 +132,7 @@ func (n *notifier) unsubscribe(p *partition) {
 		delete(n.subscribers, p.log)
 		n.lastLeft = time.Now()
 		if n.tails != nil {
-			n.tails.want(p.log, false)
+			n.tails.setHasConsumers(p.log, false)
 		}
 	}
 }

@@ -34,10 +34,10 @@ func TestWatchPausesWithoutSubscribers(t *testing.T) {
 		p.inbox = &inbox{wake: make(chan struct{}, 1)}
 		go n.watch(t.Context(), watcher)
 		for range 2 {
-			time.Sleep(2 * watchOn)
+			time.Sleep(2 * watchIdleTimeout)
 			require.False(t, watcher.watching.Load())
 			n.subscribe(p, ops.LogRef{})
-			time.Sleep(2 * watchOn)
+			time.Sleep(2 * watchIdleTimeout)
 			require.True(t, watcher.watching.Load())
 			require.Equal(t, []*partition{p}, n.take(p.inbox), "its log may have changed before the watch began")
 			n.unsubscribe(p)

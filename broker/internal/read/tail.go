@@ -11,16 +11,16 @@ import (
 
 // tail is the end of one log as one isolation level sees it: its offsets, and its latest rows. It needs the mu of tails.
 type tail struct {
-	followed  *followed
+	followed  *followedLog
 	committed bool
 
-	head   ops.FoundBatches // without rows
-	seen   uint64           // index of the state that head is of; 0 before the first look
-	pieces []*piece         // without a gap, up to next
-	next   int64            // where the next look begins; noOffset finds only the end
+	head         ops.FoundBatches // without rows
+	appliedIndex uint64           // index of the state that head is of; 0 before the first look
+	pieces       []*piece         // without a gap, up to next
+	next         int64            // where the next look begins; noOffset finds only the end
 
-	flight *flight // that will bring the next look; nil without
-	asked  uint64  // the index that it sees at least, once it is sent
+	lookup         *tailLookup // that will bring the next look; nil without
+	requestedIndex uint64      // the index that it sees at least, once it is sent
 }
 
 // noOffset is out of the range of every log.
@@ -54,9 +54,9 @@ func (t *tail) end() int64 {
 	return t.head.HighWatermark
 }
 
-// settled reports whether another look would add nothing for a reader that needs an index.
-func (t *tail) settled(need uint64) bool {
-	return t.seen >= need && (t.head.Error != ops.None || t.next >= t.end())
+// isCurrent reports whether another look would add nothing for a reader that needs an index.
+func (t *tail) isCurrent(minIndex uint64) bool {
+	return t.appliedIndex >= minIndex && (t.head.Error != ops.None || t.next >= t.end())
 }
 
 // forget drops the rows. The next look begins at an offset.
@@ -69,7 +69,7 @@ func (t *tail) forget(next int64) {
 
 // extend takes in a look from an offset, and returns the piece that it adds, if any.
 func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *piece {
-	t.head, t.seen = *found, seen
+	t.head, t.appliedIndex = *found, seen
 	t.head.Batches, t.head.Aborted = nil, nil
 	switch {
 	case found.Error == ops.OffsetOutOfRange:
@@ -93,11 +93,11 @@ func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *piece {
 	return c
 }
 
-// answer is what find-batches would say, from a state that has the index need. ok is false where the tail cannot tell.
+// answer is what find-batches would say, from a state that has minIndex. ok is false where the tail cannot tell.
 // whole is false if the log has more rows within the limits.
-func (t *tail) answer(ask *ops.FindBatches, maxRows int, need uint64) (found ops.FoundBatches, whole, ok bool) {
-	found, offset := t.head, ask.StartingOffset
-	if t.seen < need || found.Error != ops.None || offset < found.LogStartOffset || offset > found.HighWatermark {
+func (t *tail) answer(request *ops.FindBatches, maxRows int, minIndex uint64) (found ops.FoundBatches, whole, ok bool) {
+	found, offset := t.head, request.StartingOffset
+	if t.appliedIndex < minIndex || found.Error != ops.None || offset < found.LogStartOffset || offset > found.HighWatermark {
 		return found, false, false
 	}
 	if offset >= t.end() {
@@ -106,7 +106,7 @@ func (t *tail) answer(ask *ops.FindBatches, maxRows int, need uint64) (found ops
 	if offset < t.from() || offset >= t.next {
 		return found, false, false
 	}
-	full := t.collect(&found, offset, maxRows, int64(ask.MaxPartitionFetchBytes))
+	full := t.collect(&found, offset, maxRows, int64(request.MaxPartitionFetchBytes))
 	slices.SortFunc(found.Aborted, func(a, b store.Abort) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	found.Aborted = slices.Compact(found.Aborted)
 	return found, full || t.next >= t.end(), len(found.Batches) > 0

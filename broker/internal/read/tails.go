@@ -39,27 +39,27 @@ type tails struct {
 	maxItems     int
 
 	mu     sync.Mutex
-	logs   map[ops.LogRef]*followed
-	lanes  [2]tailLane // for read_uncommitted and read_committed
-	pieces []*piece    // the oldest first
+	logs   map[ops.LogRef]*followedLog
+	queues [2]lookupQueue // for read_uncommitted and read_committed
+	pieces []*piece       // the oldest first
 	bytes  int64
 }
 
-// followed is a log whose changes the control plane reports.
-type followed struct {
+// followedLog is a log whose changes the control plane reports.
+type followedLog struct {
 	log     ops.LogRef
 	changed uint64    // index of the latest, at least 1
 	idle    time.Time // since when it has no consumer; zero while it has
-	tails   [2]*tail  // as lanes
+	tails   [2]*tail  // by isolationIndex
 }
 
-type tailLane struct {
-	queued *flight // not sent yet; nil without
+type lookupQueue struct {
+	queued *tailLookup // not sent yet; nil without
 	wake   chan struct{}
 }
 
-// flight is one look at tails.
-type flight struct {
+// tailLookup is one look at tails.
+type tailLookup struct {
 	tails []*tail
 	done  chan struct{}
 	err   error
@@ -67,12 +67,12 @@ type flight struct {
 
 // startTails has the notifier wake consumers after the tails know of a change.
 func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
-	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followed{}}
+	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followedLog{}}
 	r.tails, r.notifier.tails = ts, ts
-	ts.subscription = follower.FollowLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.note(changes)}) })
-	for i := range ts.lanes {
-		ts.lanes[i].wake = make(chan struct{}, 1)
-		r.running.Go(func() { ts.fly(ctx, &ts.lanes[i]) })
+	ts.subscription = follower.FollowLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.markChanged(changes)}) })
+	for i := range ts.queues {
+		ts.queues[i].wake = make(chan struct{}, 1)
+		r.running.Go(func() { ts.runLookups(ctx, &ts.queues[i]) })
 	}
 	r.running.Go(func() {
 		defer ts.subscription.Close()
@@ -82,13 +82,13 @@ func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
 	})
 }
 
-// want says whether a log has consumers.
-func (ts *tails) want(log ops.LogRef, wanted bool) {
+// setHasConsumers says whether a log has consumers.
+func (ts *tails) setHasConsumers(log ops.LogRef, wanted bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	f := ts.logs[log]
 	if f == nil {
-		f = &followed{log: log, changed: 1}
+		f = &followedLog{log: log, changed: 1}
 		ts.logs[log] = f
 		ts.subscription.Add(log)
 	}
@@ -97,11 +97,11 @@ func (ts *tails) want(log ops.LogRef, wanted bool) {
 	}
 }
 
-// note returns the logs for which the changes are news: the broker's own commits are reported twice.
-func (ts *tails) note(changes api.LogChanges) (news []ops.LogRef) {
+// markChanged returns the logs for which the changes are news: the broker's own commits are reported twice.
+func (ts *tails) markChanged(changes api.LogChanges) (news []ops.LogRef) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	mark := func(f *followed) {
+	mark := func(f *followedLog) {
 		if f != nil && f.changed < changes.Index {
 			f.changed, news = changes.Index, append(news, f.log)
 		}
@@ -155,12 +155,12 @@ func (ts *tails) trim(now time.Time) {
 	}
 }
 
-// waiter is a partition of a request that waits for a flight.
+// waiter is a partition of a request that waits for a lookup.
 type waiter struct {
-	at     int // in the request
-	tail   *tail
-	need   uint64
-	flight *flight
+	at       int // in the request
+	tail     *tail
+	minIndex uint64
+	lookup   *tailLookup
 }
 
 // find is a stale find-batches for a fetch. What the tails cannot answer it asks of the control plane.
@@ -168,11 +168,11 @@ func (ts *tails) find(ctx context.Context, r *ops.FindBatchesRequest) (*ops.Find
 	response := &ops.FindBatchesResponse{Responses: make([]ops.FoundBatches, len(r.Requests))}
 	waiters, rest := ts.answerOrQueue(r, response.Responses)
 	for _, w := range waiters {
-		if err := wake.Wait(ctx, w.flight.done); err != nil {
+		if err := wake.Wait(ctx, w.lookup.done); err != nil {
 			return nil, err
 		}
-		if w.flight.err != nil {
-			return nil, w.flight.err
+		if w.lookup.err != nil {
+			return nil, w.lookup.err
 		}
 	}
 	if rest = append(rest, ts.answerWaiters(r, response.Responses, waiters)...); len(rest) == 0 {
@@ -194,23 +194,23 @@ func (ts *tails) find(ctx context.Context, r *ops.FindBatchesRequest) (*ops.Find
 	return response, nil
 }
 
-// answerOrQueue returns the partitions that it has not answered: those for which a flight may help, and the rest.
+// answerOrQueue returns the partitions that it has not answered: those for which a lookup may help, and the rest.
 func (ts *tails) answerOrQueue(r *ops.FindBatchesRequest, found []ops.FoundBatches) (waiters []waiter, rest []int) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for i := range r.Requests {
-		ask := &r.Requests[i]
-		f := ts.logs[ops.LogRef{TopicID: ask.TopicID, Partition: ask.Partition}]
+		request := &r.Requests[i]
+		f := ts.logs[ops.LogRef{TopicID: request.TopicID, Partition: request.Partition}]
 		if f == nil {
 			rest = append(rest, i)
 			continue
 		}
 		t := f.tailFor(r.ReadCommitted)
-		answer, whole, ok := t.answer(ask, int(r.MaxBatchesPerPartition), f.changed)
+		answer, whole, ok := t.answer(request, int(r.MaxBatchesPerPartition), f.changed)
 		switch {
 		case ok && whole:
 			found[i] = answer
-		case ask.StartingOffset < t.from() || t.settled(f.changed):
+		case request.StartingOffset < t.from() || t.isCurrent(f.changed):
 			rest = append(rest, i)
 		default:
 			waiters = append(waiters, waiter{i, t, f.changed, ts.queue(t)})
@@ -219,36 +219,36 @@ func (ts *tails) answerOrQueue(r *ops.FindBatchesRequest, found []ops.FoundBatch
 	return waiters, rest
 }
 
-func laneOf(committed bool) int {
+func isolationIndex(committed bool) int {
 	if committed {
 		return 1
 	}
 	return 0
 }
 
-func (f *followed) tailFor(committed bool) *tail {
-	t := &f.tails[laneOf(committed)]
+func (f *followedLog) tailFor(committed bool) *tail {
+	t := &f.tails[isolationIndex(committed)]
 	if *t == nil {
 		*t = &tail{followed: f, committed: committed, next: noOffset}
 	}
 	return *t
 }
 
-// queue needs mu. It returns a flight that sees the latest change of the tail's log.
-func (ts *tails) queue(t *tail) *flight {
-	l := &ts.lanes[laneOf(t.committed)]
-	if t.flight != nil && (t.flight == l.queued || t.asked >= t.followed.changed) {
-		return t.flight
+// queue needs mu. It returns a lookup that sees the latest change of the tail's log.
+func (ts *tails) queue(t *tail) *tailLookup {
+	q := &ts.queues[isolationIndex(t.committed)]
+	if t.lookup != nil && (t.lookup == q.queued || t.requestedIndex >= t.followed.changed) {
+		return t.lookup
 	}
-	if l.queued == nil {
-		l.queued = &flight{done: make(chan struct{})}
-		wake.One(l.wake)
+	if q.queued == nil {
+		q.queued = &tailLookup{done: make(chan struct{})}
+		wake.One(q.wake)
 	}
-	t.flight, l.queued.tails = l.queued, append(l.queued.tails, t)
-	return t.flight
+	t.lookup, q.queued.tails = q.queued, append(q.queued.tails, t)
+	return t.lookup
 }
 
-// answerWaiters takes what their flights have brought, and returns those for which that is nothing.
+// answerWaiters takes what their lookups have brought, and returns those for which that is nothing.
 func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatches, waiters []waiter) (rest []int) {
 	if len(waiters) == 0 {
 		return nil
@@ -256,29 +256,29 @@ func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatch
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, w := range waiters {
-		t, ask, ok := w.tail, &r.Requests[w.at], false
-		if found[w.at], _, ok = t.answer(ask, int(r.MaxBatchesPerPartition), w.need); ok {
+		t, request, ok := w.tail, &r.Requests[w.at], false
+		if found[w.at], _, ok = t.answer(request, int(r.MaxBatchesPerPartition), w.minIndex); ok {
 			continue
 		}
-		if rest = append(rest, w.at); ask.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
+		if rest = append(rest, w.at); request.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
 			t.forget(noOffset)
 		}
 	}
 	return rest
 }
 
-// fly carries out the flights of a lane until ctx ends.
-func (ts *tails) fly(ctx context.Context, l *tailLane) {
-	for wake.Wait(ctx, l.wake) == nil {
-		f, due, asks, need := ts.depart(l)
-		for at := 0; at < len(due) && f.err == nil; at += ts.maxItems {
-			end := min(at+ts.maxItems, len(due))
-			f.err = ts.look(ctx, due[at:end], asks[at:end], need)
+// runLookups carries out the lookups of a queue until ctx ends.
+func (ts *tails) runLookups(ctx context.Context, q *lookupQueue) {
+	for wake.Wait(ctx, q.wake) == nil {
+		f, outdated, requests, minIndex := ts.startLookup(q)
+		for at := 0; at < len(outdated) && f.err == nil; at += ts.maxItems {
+			end := min(at+ts.maxItems, len(outdated))
+			f.err = ts.extendTails(ctx, outdated[at:end], requests[at:end], minIndex)
 		}
 		ts.mu.Lock()
 		for _, t := range f.tails {
-			if t.flight == f {
-				t.flight = nil
+			if t.lookup == f {
+				t.lookup = nil
 			}
 		}
 		ts.mu.Unlock()
@@ -286,35 +286,35 @@ func (ts *tails) fly(ctx context.Context, l *tailLane) {
 	}
 }
 
-// depart takes the queued flight, and those of its tails that the one before has left to do.
-func (ts *tails) depart(l *tailLane) (f *flight, due []*tail, asks []ops.FindBatches, need uint64) {
+// startLookup takes the queued lookup, and those of its tails that the one before has left to do.
+func (ts *tails) startLookup(q *lookupQueue) (f *tailLookup, outdated []*tail, requests []ops.FindBatches, minIndex uint64) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	f, l.queued = l.queued, nil
+	f, q.queued = q.queued, nil
 	for _, t := range f.tails {
-		if t.asked = t.followed.changed; !t.settled(t.asked) {
+		if t.requestedIndex = t.followed.changed; !t.isCurrent(t.requestedIndex) {
 			log := t.followed.log
-			due, need = append(due, t), max(need, t.asked)
-			asks = append(asks, ops.FindBatches{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32})
+			outdated, minIndex = append(outdated, t), max(minIndex, t.requestedIndex)
+			requests = append(requests, ops.FindBatches{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32})
 		}
 	}
-	return f, due, asks, need
+	return f, outdated, requests, minIndex
 }
 
-// look extends tails of one lane from a state that has the index need.
-func (ts *tails) look(ctx context.Context, due []*tail, asks []ops.FindBatches, need uint64) error {
+// extendTails extends tails of one isolation level from a state that has minIndex.
+func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []ops.FindBatches, minIndex uint64) error {
 	var info api.Info
 	response, err := ts.plane.FindBatches(ctx, &ops.FindBatchesRequest{
-		Requests: asks, FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(due), fewestRows), mostRows)),
-		Inline: true, Objects: true, LastStable: true, ReadCommitted: due[0].committed,
-	}, api.Stale(), api.MinIndex(need), api.Observe(&info))
+		Requests: requests, FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(outdated), fewestRows), mostRows)),
+		Inline: true, Objects: true, LastStable: true, ReadCommitted: outdated[0].committed,
+	}, api.Stale(), api.MinIndex(minIndex), api.Observe(&info))
 	if err != nil {
 		return err
 	}
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	for i, t := range due {
-		if c := t.extend(asks[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, need)); c != nil {
+	for i, t := range outdated {
+		if c := t.extend(requests[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, minIndex)); c != nil {
 			ts.pieces, ts.bytes = append(ts.pieces, c), ts.bytes+c.bytes
 		}
 	}

@@ -33,6 +33,6 @@ func (w *Writer) endRequest(s *Sender) {
 	keepsUp := w.inFlight < maxInFlight && w.interval() == w.config.CommitInterval // the store and the control plane
 	maySend := func(b *Batch) bool { return !b.sender.isStalled() }
 	if o.bytes >= fullBytes || keepsUp && s.isStalled() && !slices.ContainsFunc(o.batches, maySend) {
-		w.send()
+		w.flush()
 	}
 }

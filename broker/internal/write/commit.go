@@ -63,7 +63,7 @@ var commitBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Secon
 // batches without an answer. None of them is committed, or ever will be under this key.
 func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
 	for retry := 0; ; retry++ {
-		if placed = c.wanted(placed); len(placed) == 0 {
+		if placed = c.stillWanted(placed); len(placed) == 0 {
 			return nil, nil
 		}
 		ctx := placed[0].session // all that are wanted have the same
@@ -84,16 +84,16 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 		c.writer.warn("kafka: cannot commit records", "object", f.key, "error", err)
 		// Where nothing was committed, the next try may leave out who waits no more.
 		if !ops.RefusedForNow(err) {
-			c.giveUp(placed)
+			c.failAll(placed)
 			return nil, nil
 		}
 		_ = commitBackoff.Wait(ctx, retry)
 	}
 }
 
-// wanted leaves out batches that must not be committed: nobody waits for them any more, or one
+// stillWanted leaves out batches that must not be committed: nobody waits for them any more, or one
 // before them was not committed.
-func (c *committer) wanted(placed []placedBatch) []placedBatch {
+func (c *committer) stillWanted(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
 		switch {
@@ -239,14 +239,14 @@ const (
 // from being committed without it.
 func (c *committer) fail(b *Batch, e *kerr.Error) {
 	if b.Records.ProducerID() >= 0 {
-		c.writer.breakAt(b)
+		c.writer.markGap(b)
 	}
 	c.writer.metrics.notCommitted.Inc()
 	b.Done(refused(e))
 }
 
-// giveUp answers batches that nobody will commit.
-func (c *committer) giveUp(placed []placedBatch) {
+// failAll answers batches that nobody will commit.
+func (c *committer) failAll(placed []placedBatch) {
 	for _, b := range placed {
 		c.fail(b.Batch, kerr.RequestTimedOut)
 	}

@@ -35,8 +35,8 @@ const (
 	refusedFor = 5 * time.Second
 )
 
-// inlineWay decides which batches travel in their commits. It has two lanes, so that no small batch waits behind bulk.
-type inlineWay struct {
+// inlinePath decides which batches travel in their commits. It has two lanes, so that no small batch waits behind bulk.
+type inlinePath struct {
 	plane    InlinePlane   // nil: there is none
 	repeated time.Duration // for how long a commit may be repeated
 	refusals lograte.Lines
@@ -46,44 +46,44 @@ type inlineWay struct {
 	rate        rate // of the small batches that have no claim to the log, whichever way they take
 }
 
-func newInlineWay(config *Config) *inlineWay {
-	way := &inlineWay{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
-	if way.plane = config.Inline; way.plane == nil {
-		return way
+func newInlinePath(config *Config) *inlinePath {
+	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
+	if path.plane = config.Inline; path.plane == nil {
+		return path
 	}
-	s := way.plane.Settings()
+	s := path.plane.Settings()
 	if s.InlineBytes == 0 || config.InlineMaxBytes == 0 {
-		return way
+		return path
 	}
 	room := entryRoom(s.Limits)
-	way.repeated = min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
-	way.small = lane{maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval)}
-	way.bulk = lane{number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval)}
-	return way
+	path.repeated = min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	path.small = lane{maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval)}
+	path.bulk = lane{number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval)}
+	return path
 }
 
 // hasLevel reports whether every node follows the rules of a feature level.
-func (way *inlineWay) hasLevel(level uint64) bool {
-	return way.plane != nil && way.plane.FeatureLevel() >= level
+func (path *inlinePath) hasLevel(level uint64) bool {
+	return path.plane != nil && path.plane.FeatureLevel() >= level
 }
 
 // isSmall reports whether a batch goes inline while there are few like it.
-func (way *inlineWay) isSmall(b *Batch) bool {
-	return b.Latency != ops.LatencyBucket && len(b.Records) <= way.small.maxBytes
+func (path *inlinePath) isSmall(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && len(b.Records) <= path.small.maxBytes
 }
 
 // mayClaim reports whether a batch can go inline however many there are.
-func (way *inlineWay) mayClaim(b *Batch) bool {
-	return b.Latency != ops.LatencyBucket && way.bulk.fitsEntry(len(b.Records), b.weight()) && way.hasLevel(ops.BulkLevel)
+func (path *inlinePath) mayClaim(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && path.bulk.fitsEntry(len(b.Records), b.weight()) && path.hasLevel(ops.BulkLevel)
 }
 
 // laneFor is the lane that a batch should take; nil if it belongs in an object.
-func (way *inlineWay) laneFor(b *Batch, p *route, now time.Time) *lane {
-	l := &way.small
+func (path *inlinePath) laneFor(b *Batch, p *route, now time.Time) *lane {
+	l := &path.small
 	switch {
-	case b.claimsLog && (!b.tiny || !way.isSmall(b) || len(way.small.buffers) > 1):
-		l = &way.bulk
-	case !b.claimsLog && (!way.isSmall(b) || way.rate.high || !way.hasLevel(ops.InlineLevel)):
+	case b.claimsLog && (!b.tiny || !path.isSmall(b) || len(path.small.buffers) > 1):
+		l = &path.bulk
+	case !b.claimsLog && (!path.isSmall(b) || path.rate.high || !path.hasLevel(ops.InlineLevel)):
 		return nil
 	case p.inline > 0: // a small batch follows its partition
 		l = p.lane

@@ -33,12 +33,12 @@ func (l *lane) fitsEntry(bytes, weight int) bool { return bytes+weight*entryBatc
 
 // addInline says whether there was room for the batch. It needs mu.
 func (w *Writer) addInline(l *lane, b *Batch) bool {
-	if n := len(l.buffers); n == 0 || !w.takes(l, l.buffers[n-1], b) {
+	if n := len(l.buffers); n == 0 || !w.fitsBuffer(l, l.buffers[n-1], b) {
 		if n == l.maxBuffers {
 			return false
 		}
 		l.last = make(chan struct{})
-		l.buffers = append(l.buffers, &object{key: w.nextKey(), inline: true, over: l.last})
+		l.buffers = append(l.buffers, &object{key: w.nextKey(), inline: true, done: l.last})
 	}
 	l.buffers[len(l.buffers)-1].add(b)
 	if !l.running {
@@ -48,7 +48,7 @@ func (w *Writer) addInline(l *lane, b *Batch) bool {
 	return true
 }
 
-func (w *Writer) takes(l *lane, o *object, b *Batch) bool {
+func (w *Writer) fitsBuffer(l *lane, o *object, b *Batch) bool {
 	return w.hasRoom(o, b, l.maxBytes) && l.fitsEntry(o.bytes+len(b.Records), o.weight+b.weight())
 }
 

@@ -46,8 +46,8 @@ func (b *Batch) weight() int {
 // transactionalIDBytes, with the fields around them, take no more room than a batch does.
 const transactionalIDBytes = 64
 
-// committable checks a batch as the control plane will, but alone. It would refuse the whole commit for it.
-func committable(b *Batch) error {
+// validateForCommit checks a batch as the control plane will, but alone. It would refuse the whole commit for it.
+func validateForCommit(b *Batch) error {
 	alone := ops.CommitFileRequest{ObjectKey: "-", Batches: []ops.CommitBatch{commitBatch(&placedBatch{Batch: b}, 0)}}
 	return alone.Validate(ops.DefaultLimits())
 }

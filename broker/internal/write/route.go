@@ -64,8 +64,8 @@ func (w *Writer) complete(o *object) {
 			w.release(b.Log, p, now)
 		}
 	}
-	w.forgetBroken()
-	close(o.over)
+	w.forgetGaps()
+	close(o.done)
 	w.idle.Broadcast()
 }
 
@@ -81,25 +81,25 @@ func (w *Writer) release(log ops.LogRef, p *route, now time.Time) {
 	}
 }
 
-// breakAt keeps what a batch's producer has sent after it from being committed.
-func (w *Writer) breakAt(b *Batch) {
+// markGap keeps what a batch's producer has sent after it from being committed.
+func (w *Writer) markGap(b *Batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.broken[producer(b)] = w.ticket
+	w.gaps[producer(b)] = w.ticket
 }
 
 // isBehindGap says whether an earlier batch of the same producer was not committed.
 func (w *Writer) isBehindGap(b *Batch) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return b.ticket <= w.broken[producer(b)]
+	return b.ticket <= w.gaps[producer(b)]
 }
 
-// forgetBroken lets go of broken producers when all that they had in flight is settled.
-func (w *Writer) forgetBroken() {
-	for producer, last := range w.broken {
+// forgetGaps lets go of broken producers when all that they had in flight is settled.
+func (w *Writer) forgetGaps() {
+	for producer, last := range w.gaps {
 		if p := w.routes[producer.log]; p == nil || last <= p.settled {
-			delete(w.broken, producer)
+			delete(w.gaps, producer)
 		}
 	}
 }

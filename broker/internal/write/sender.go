@@ -25,14 +25,14 @@ type Sender struct {
 	widest       time.Time
 	backlogSince time.Time // zero while it keeps up
 
-	heldBack bool
-	bursts   bool    // it is held back by waiting for its bursts
-	onBucket float64 // bytes a second, when it stalled there
-	// owes are the bytes that it has yet to send by due, to prove that it needs the log.
-	owes    int
-	due     time.Time
-	onTrial bool  // it has not proved that once
-	counted int64 // the last second in which the budget has counted it
+	heldBack   bool
+	bursts     bool    // it is held back by waiting for its bursts
+	bucketRate float64 // bytes a second, when it stalled there
+	// requiredBytes are the bytes that it has yet to send by due, to prove that it needs the log.
+	requiredBytes int
+	requiredBy    time.Time
+	onTrial       bool  // it has not proved that once
+	counted       int64 // the last second in which the budget has counted it
 
 	largeUntil time.Time     // until then only its bursts count
 	notBefore  time.Time     // until then it is not taken for held back
@@ -59,8 +59,8 @@ func (r *round) isBurst() bool {
 	return r.alone && r.requests < usualInFlight && r.bytes > 0 && r.bytes <= maxBurst
 }
 
-// request is what a Sender is judged by.
-type request struct {
+// requestSummary is what a Sender is judged by.
+type requestSummary struct {
 	bytes, batches int  // that could go through the log
 	large          bool // a batch shows that the producer can gather more records than go inline
 	transactional  bool
@@ -70,10 +70,10 @@ const (
 	// speedUp is how much faster the log must make a producer within trialTime.
 	speedUp   = 1.5
 	trialTime = 2 * time.Second
-	// needsWithin is the time in which a producer must go on sending more than the bucket took from it.
-	needsWithin = time.Minute
+	// recheckInterval is the time in which a producer must go on sending more than the bucket took from it.
+	recheckInterval = time.Minute
 	// After a failed trial the next one waits, twice as long each time.
-	leastPause, mostPause = 10 * time.Second, 10 * time.Minute
+	minTrialPause, maxTrialPause = 10 * time.Second, 10 * time.Minute
 	// largeFor is how long one large batch keeps its producer on the bucket.
 	largeFor = time.Minute
 	// usualInFlight is the limit of idempotent producers. One that sends steadily reaches it during every put.
@@ -87,49 +87,49 @@ const (
 	widthLasts = time.Minute
 	// silence ends a round. It is longer than a producer lingers by default, and shorter than a put.
 	silence = 50 * time.Millisecond
-	// mostDelay is the time for each of five requests in flight on the bucket. If the budget makes one wait longer, the
+	// maxDelay is the time for each of five requests in flight on the bucket. If the budget makes one wait longer, the
 	// log is no faster.
-	mostDelay = 70 * time.Millisecond
-	// mostBurstDelay is the same for a producer that waits for each burst.
-	mostBurstDelay = 250 * time.Millisecond
+	maxDelay = 70 * time.Millisecond
+	// maxBurstDelay is the same for a producer that waits for each burst.
+	maxBurstDelay = 250 * time.Millisecond
 )
 
-// judge takes a request in, and reports whether it goes through the log as that of a producer which is held back. The
+// classifySender takes a request in, and reports whether it goes through the log as that of a producer which is held back. The
 // sender's next request must wait for the delay.
-func (w *Writer) judge(s *Sender, r request, now time.Time) (heldBack bool, delay time.Duration) {
+func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (heldBack bool, delay time.Duration) {
 	ended := s.advance(r, now)
 	switch {
 	case s.heldBack && r.large && !(s.bursts && r.fitsBurst()):
 		s.heldBack = false
 	case s.heldBack:
-		s.prove(r.bytes, now)
-	case !now.Before(s.notBefore) && w.budget.delay(r.bytes, now) <= mostDelay/2:
-		w.consider(s, r, &ended, now)
+		s.checkSpeedup(r.bytes, now)
+	case !now.Before(s.notBefore) && w.budget.delay(r.bytes, now) <= maxDelay/2:
+		w.maybeStartTrial(s, r, &ended, now)
 	}
-	if s.heldBack && w.budget.delay(r.bytes, now) > s.mostDelay() {
-		s.giveUp(now)
+	if s.heldBack && w.budget.delay(r.bytes, now) > s.maxDelay() {
+		s.returnToBucket(now)
 	}
 	if !s.heldBack {
 		return false, 0
 	}
 	w.announceDemand()
-	return true, min(w.budget.spend(s, r.bytes, now), mostBurstDelay) // the debt remains, and sends it back to the bucket
+	return true, min(w.budget.spend(s, r.bytes, now), maxBurstDelay) // the debt remains, and sends it back to the bucket
 }
 
-func (r request) fitsBurst() bool { return r.bytes > 0 && r.bytes <= maxBurst }
+func (r requestSummary) fitsBurst() bool { return r.bytes > 0 && r.bytes <= maxBurst }
 
-func (s *Sender) mostDelay() time.Duration {
+func (s *Sender) maxDelay() time.Duration {
 	if s.bursts {
-		return mostBurstDelay
+		return maxBurstDelay
 	}
-	return mostDelay
+	return maxDelay
 }
 
-// consider holds a producer back if the round that has ended shows that the log may be faster for it.
-func (w *Writer) consider(s *Sender, r request, ended *round, now time.Time) {
+// maybeStartTrial holds a producer back if the round that has ended shows that the log may be faster for it.
+func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now time.Time) {
 	small := !now.Before(s.largeUntil)
 	if r.transactional && small && w.inline.rate.high { // it waits for its records before each commit
-		w.holdBack(s, 0, now)
+		w.startTrial(s, 0, now)
 		return
 	}
 	if !ended.stalled || !s.round.stalled {
@@ -138,17 +138,17 @@ func (w *Writer) consider(s *Sender, r request, ended *round, now time.Time) {
 	bursts := ended.isBurst() && s.round.alone && r.fitsBurst() && !r.transactional
 	backlog := small && ended.backlog(s.width) && (s.width <= wide || now.Sub(s.backlogSince) >= wideBacklog)
 	// One round may have had a slow put. Measured by that alone, a steady producer would need the log for ever.
-	onBucket := max(float64(ended.bytes)/now.Sub(ended.began).Seconds(), s.inObjects.peak(now))
-	if (bursts || backlog) && speedUp*onBucket <= float64(w.budget.perSecond) {
-		w.holdBack(s, onBucket, now)
+	bucketRate := max(float64(ended.bytes)/now.Sub(ended.began).Seconds(), s.inObjects.peak(now))
+	if (bursts || backlog) && speedUp*bucketRate <= float64(w.budget.perSecond) {
+		w.startTrial(s, bucketRate, now)
 		s.bursts = bursts
 	}
 }
 
-// holdBack begins a trial. What the producer has sent so far no longer keeps small writes of others from the log.
-func (w *Writer) holdBack(s *Sender, onBucket float64, now time.Time) {
-	s.heldBack, s.onTrial, s.bursts, s.onBucket, s.backlogSince = true, true, false, onBucket, time.Time{}
-	s.owes, s.due = int(speedUp*onBucket*trialTime.Seconds()), now.Add(trialTime)
+// startTrial begins a trial. What the producer has sent so far no longer keeps small writes of others from the log.
+func (w *Writer) startTrial(s *Sender, bucketRate float64, now time.Time) {
+	s.heldBack, s.onTrial, s.bursts, s.bucketRate, s.backlogSince = true, true, false, bucketRate, time.Time{}
+	s.requiredBytes, s.requiredBy = int(speedUp*bucketRate*trialTime.Seconds()), now.Add(trialTime)
 	w.inline.rate.remove(&s.small, now)
 }
 
@@ -164,7 +164,7 @@ func (w *Writer) noteAnswered(placed []placedBatch) {
 }
 
 // advance adds a request to the round. After a silence it begins the next one, and returns the one that has ended.
-func (s *Sender) advance(r request, now time.Time) (ended round) {
+func (s *Sender) advance(r requestSummary, now time.Time) (ended round) {
 	if gap := now.Sub(s.arrived); gap >= silence {
 		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.answered) < gap/4, alone: s.settled == s.sent}
 		s.noteBacklog(&ended, now)
@@ -191,22 +191,22 @@ func (s *Sender) noteBacklog(ended *round, now time.Time) {
 	}
 }
 
-func (s *Sender) prove(bytes int, now time.Time) {
-	switch late := s.owes > 0 && now.After(s.due); {
+func (s *Sender) checkSpeedup(bytes int, now time.Time) {
+	switch late := s.requiredBytes > 0 && now.After(s.requiredBy); {
 	case late && s.onTrial:
-		s.giveUp(now)
+		s.returnToBucket(now)
 	case late:
 		s.heldBack = false
-	case bytes >= s.owes:
+	case bytes >= s.requiredBytes:
 		s.onTrial, s.pause = false, 0
-		s.owes, s.due = int(s.onBucket*needsWithin.Seconds()), now.Add(needsWithin)
+		s.requiredBytes, s.requiredBy = int(s.bucketRate*recheckInterval.Seconds()), now.Add(recheckInterval)
 	default:
-		s.owes -= bytes
+		s.requiredBytes -= bytes
 	}
 }
 
-// giveUp leaves the producer to the bucket for a while.
-func (s *Sender) giveUp(now time.Time) {
-	s.pause = min(max(2*s.pause, leastPause), mostPause)
+// returnToBucket leaves the producer to the bucket for a while.
+func (s *Sender) returnToBucket(now time.Time) {
+	s.pause = min(max(2*s.pause, minTrialPause), maxTrialPause)
 	s.heldBack, s.notBefore = false, now.Add(s.pause)
 }

@@ -102,7 +102,7 @@ func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
 func (l *lanes) steadyState(t *testing.T, clients ...client) (perSecond, slow float64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer l.Close(t.Context())
-	defer time.Sleep(mostDelay) // for the clients to end
+	defer time.Sleep(maxDelay) // for the clients to end
 	defer cancel()
 	outcomes := make([]*outcome, len(clients))
 	for i, c := range clients {
@@ -212,18 +212,18 @@ func TestWideProducerWithALastingBacklogGoesThroughTheLog(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.NotEmpty(t, l.HeldBack())
 		cancel()
-		time.Sleep(mostDelay)
+		time.Sleep(maxDelay)
 		l.Close(t.Context())
 	})
 }
 
 func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
 	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{}, time.Now()
-	w.holdBack(s, 1000, now)
+	w.startTrial(s, 1000, now)
 	s.bursts = true
-	heldBack, _ := w.judge(s, request{bytes: maxBurst, large: true}, now)
+	heldBack, _ := w.classifySender(s, requestSummary{bytes: maxBurst, large: true}, now)
 	require.True(t, heldBack)
-	heldBack, _ = w.judge(s, request{bytes: maxBurst + 1, large: true}, now)
+	heldBack, _ = w.classifySender(s, requestSummary{bytes: maxBurst + 1, large: true}, now)
 	require.False(t, heldBack)
 }
 
@@ -269,21 +269,21 @@ func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.LessOrEqual(t, <-l.send(0, 10), inlineInterval)
 		cancel()
-		time.Sleep(mostDelay)
+		time.Sleep(maxDelay)
 		l.Close(t.Context())
 	})
 }
 
 func TestProofThatTheLogIsNeededExpires(t *testing.T) {
-	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{pause: mostPause}, time.Now()
-	w.holdBack(s, 1000, now)
+	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{pause: maxTrialPause}, time.Now()
+	w.startTrial(s, 1000, now)
 	for _, step := range []struct {
 		after    time.Duration
 		bytes    int
 		heldBack bool
 	}{{time.Second, 3000, true}, {50 * time.Second, 60_000, true}, {50 * time.Second, 10, true}, {20 * time.Second, 10, false}} {
 		now = now.Add(step.after)
-		heldBack, _ := w.judge(s, request{bytes: step.bytes}, now)
+		heldBack, _ := w.classifySender(s, requestSummary{bytes: step.bytes}, now)
 		require.Equal(t, step.heldBack, heldBack, step)
 	}
 	require.Zero(t, s.pause)

@@ -40,7 +40,7 @@ type Writer struct {
 	lastRows   atomic.Int64 // of the object that was closed last
 
 	committer *committer
-	inline    *inlineWay
+	inline    *inlinePath
 
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
@@ -55,9 +55,9 @@ type Writer struct {
 	routes     map[ops.LogRef]*route
 	budget     budget
 	heldBack   heldBackTable
-	// broken are producers of which a batch was not committed, with the last ticket that had
+	// gaps are producers of which a batch was not committed, with the last ticket that had
 	// been given by then: what was taken up to there would leave a gap.
-	broken map[producerOf]uint64
+	gaps map[producerOf]uint64
 }
 
 // object is one object on its way.
@@ -70,7 +70,7 @@ type object struct {
 	overdue bool                       // its time has come, and others were in flight
 	before  <-chan struct{}            // over of the one before
 	behind  [laneCount]<-chan struct{} // over of the inline buffers that must be committed first
-	over    chan struct{}              // closed when its commit has an answer, or will never be asked for
+	done    chan struct{}              // closed when its commit has an answer, or will never be asked for
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
@@ -87,7 +87,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
 	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(config.Limits),
-		inline: newInlineWay(&config), routes: map[ops.LogRef]*route{}, broken: map[producerOf]uint64{},
+		inline: newInlinePath(&config), routes: map[ops.LogRef]*route{}, gaps: map[producerOf]uint64{},
 		budget:   newBudget(config.InlineBudgetBytes),
 		heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
@@ -124,12 +124,12 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	defer w.mu.Unlock()
 	now, heldBack := time.Now(), false
 	s.small.began, s.inObjects.began = w.inline.rate.began, w.inline.rate.began
-	r, bytes := w.sumUp(batches)
+	r, bytes := w.summarizeRequest(batches)
 	if w.budget.own > 0 && (r.bytes > 0 || r.large) {
-		heldBack, delay = w.judge(s, r, now)
+		heldBack, delay = w.classifySender(s, r, now)
 	}
 	for _, b := range batches {
-		if committable(b) != nil {
+		if validateForCommit(b) != nil {
 			b.Done(refused(kerr.InvalidRecord))
 			continue
 		}
@@ -146,8 +146,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	return delay
 }
 
-// sumUp describes the batches that leave their way to the broker, and returns the size of all.
-func (w *Writer) sumUp(batches []*Batch) (r request, bytes int) {
+// summarizeRequest describes the batches that leave their way to the broker, and returns the size of all.
+func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int) {
 	for _, b := range batches {
 		if bytes += len(b.Records); b.Latency != ops.LatencyInline {
 			continue
@@ -164,10 +164,10 @@ func (w *Writer) sumUp(batches []*Batch) (r request, bytes int) {
 // addToObject needs mu, as nextKey does.
 func (w *Writer) addToObject(b *Batch, p *route) {
 	if w.open != nil && !w.hasRoom(w.open, b, objectBytes) {
-		w.send()
+		w.flush()
 	}
 	if w.open == nil {
-		w.begin()
+		w.openObject()
 	}
 	w.open.add(b)
 	p.inObjects, p.object = p.inObjects+1, w.open
@@ -181,9 +181,9 @@ func (w *Writer) nextKey() string {
 	return fmt.Sprintf("%s%010d", w.keys, w.objectNo)
 }
 
-// begin needs mu, as send does.
-func (w *Writer) begin() {
-	o := &object{key: w.nextKey(), over: make(chan struct{})}
+// openObject needs mu, as send does.
+func (w *Writer) openObject() {
+	o := &object{key: w.nextKey(), done: make(chan struct{})}
 	w.open = o
 	time.AfterFunc(w.linger(), func() {
 		w.mu.Lock()
@@ -192,7 +192,7 @@ func (w *Writer) begin() {
 			return
 		}
 		if o.overdue = w.inFlight >= maxInFlight; !o.overdue {
-			w.send()
+			w.flush()
 		}
 	})
 }
@@ -229,11 +229,11 @@ func (w *Writer) interval() time.Duration {
 // momentShare is the part of an interval that is the same moment: 5 of 250 ms.
 const momentShare = 50
 
-// send closes the open object, and has it written.
-func (w *Writer) send() {
+// flush closes the open object, and has it written.
+func (w *Writer) flush() {
 	o := w.open
 	w.sent = time.Now()
-	w.open, o.before, w.last = nil, w.last, o.over
+	w.open, o.before, w.last = nil, w.last, o.done
 	w.inFlight++
 	go func() {
 		body, placed := o.layOut()
@@ -244,7 +244,7 @@ func (w *Writer) send() {
 		w.inFlight--
 		w.complete(o)
 		if w.open != nil && w.open.overdue {
-			w.send()
+			w.flush()
 		}
 	}()
 }
@@ -252,7 +252,7 @@ func (w *Writer) send() {
 // write puts an object and commits it. Every batch is answered, whatever happens.
 func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	session := o.session()
-	ctx, cancel := context.WithDeadline(session, o.until())
+	ctx, cancel := context.WithDeadline(session, o.deadline())
 	began := time.Now()
 	err := w.uploader.put(ctx, o.key, body)
 	cancel()
@@ -270,7 +270,7 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 		if session.Err() == nil {
 			w.warn("kafka: uploading records to the object store timed out; producers will retry", "object", o.key, "bytes", len(body), "error", err)
 		}
-		w.committer.giveUp(placed)
+		w.committer.failAll(placed)
 		return
 	}
 	w.config.Uploaded(o.key, body)
@@ -286,8 +286,8 @@ func (o *object) session() context.Context {
 	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return cmp.Compare(x.ticket, y.ticket) }).session
 }
 
-// until is when the last of the producers has given up.
-func (o *object) until() time.Time {
+// deadline is when the last of the producers has given up.
+func (o *object) deadline() time.Time {
 	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return x.Deadline.Compare(y.Deadline) }).Deadline
 }
 
@@ -328,7 +328,7 @@ func (w *Writer) Close(ctx context.Context) {
 	defer w.mu.Unlock()
 	for len(w.routes) > 0 || w.inline.small.running || w.inline.bulk.running {
 		if w.open != nil {
-			w.send()
+			w.flush()
 		}
 		w.idle.Wait()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -100,8 +101,9 @@ func (r *running) scale(ctx context.Context, nodeFaults string) {
 	f := r.fleet
 	n := &nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.recorder.Now}
 	nodeFault := func() {
-		n.Kinds = must.Get(nemesis.Select(r.possible(nodeFaults)))
-		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error { return nemesis.Append(r.path(checker.FaultsFile), f) }))
+		kinds := strings.Split(r.possible(nodeFaults), ",")
+		fault, err := n.Inject(ctx, kinds[r.random.IntN(len(kinds))])
+		must.Do(errors.Join(err, nemesis.Append(r.path(checker.FaultsFile), fault)))
 	}
 	steady := func() { // long enough for clients to use the brokers that there are
 		f.awaitReady(ctx)

@@ -210,11 +210,9 @@ func nodeFault(kind string) step {
 				h.Skews = append(h.Skews, verify.Skew{Begin: begin, End: time.Now(), By: toleratedSkew})
 			})
 		}
-		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: func() int64 { return int64(time.Since(r.began)) }, Kinds: must.Get(nemesis.Select(kind))}
-		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error {
-			r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
-			return nil
-		}))
+		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: func() int64 { return int64(time.Since(r.began)) }}
+		f := must.Get(n.Inject(ctx, kind))
+		r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
 		return true
 	}
 }

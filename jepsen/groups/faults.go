@@ -62,11 +62,9 @@ func amidChurn(fault step) step {
 // nodeFault is one of a kind that package nemesis has.
 func nodeFault(kind string) step {
 	return func(r *round, ctx context.Context) {
-		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.now, Kinds: must.Get(nemesis.Select(kind))}
-		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error {
-			r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
-			return nil
-		}))
+		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.now}
+		f := must.Get(n.Inject(ctx, kind))
+		r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
 	}
 }
 

@@ -2,66 +2,68 @@ package nemesis
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 )
 
 // Kind is one kind of fault.
 type Kind struct {
-	Name string
-	do   func(n *Nemesis, ctx context.Context, f *Fault, leader *localcluster.Node)
+	Name  string
+	Needs Needs
+	do    func(n *Nemesis, ctx context.Context, f *Fault, leader *localcluster.Node)
 }
 
-// Names of kinds that need more than processes and signals.
+// Needs is what a fault needs beyond processes and signals. The runner provides it, or leaves the fault out.
+type Needs int
+
+// The bits of Needs.
 const (
-	KindCut     = "cut"     // cluster.Interpose, and so a build with the tag faults
-	KindClock   = "clock"   // the same build
-	KindBoot    = "boot"    // the same build
-	KindMix     = "mix"     // the same as KindCut
-	KindSlow    = "slow"    // the same as KindCut, and cluster.ReadLogs
-	KindDisk    = "disk"    // a SmallDisk
-	KindUpgrade = "upgrade" // the next release's binary
+	Hooks       Needs = 1 << iota // a build with cluster.FaultsTag
+	Proxies                       // cluster.Interpose
+	LogPipes                      // cluster.ReadLogs
+	OwnDisk                       // a SmallDisk
+	NextRelease                   // Nemesis.Next
 )
 
-// kinds are all, in the order of the documentation.
-var kinds = []Kind{
-	{"kill", (*Nemesis).kill},
-	{"pause", (*Nemesis).pause},
-	{KindCut, (*Nemesis).cut},
-	{KindMix, (*Nemesis).mix},
-	{KindSlow, (*Nemesis).slow},
-	{"restart", (*Nemesis).restartAll},
-	{KindUpgrade, (*Nemesis).upgrade},
-	{"members", (*Nemesis).changeMembers},
-	{"transfer", (*Nemesis).transfer},
-	{KindClock, (*Nemesis).skewClock},
-	{KindBoot, (*Nemesis).bootWrong},
-	{KindDisk, (*Nemesis).fillDisk},
-	{"corrupt", (*Nemesis).corrupt},
+// Names of kinds that other packages treat specially.
+const (
+	KindCut   = "cut"
+	KindSlow  = "slow"
+	KindClock = "clock"
+	KindBoot  = "boot"
+	KindDisk  = "disk"
+)
+
+// Kinds are the faults that can meet any workload, in the order of the documentation.
+var Kinds = []Kind{
+	{"kill", 0, (*Nemesis).kill},
+	{"pause", 0, (*Nemesis).pause},
+	{KindCut, Hooks | Proxies, (*Nemesis).cut},
+	{"mix", Hooks | Proxies, (*Nemesis).mix},
+	{KindSlow, Hooks | Proxies | LogPipes, (*Nemesis).slow},
+	{"restart", 0, (*Nemesis).restartAll},
+	{"upgrade", NextRelease, (*Nemesis).upgrade},
+	{"members", 0, (*Nemesis).changeMembers},
+	{"transfer", 0, (*Nemesis).transfer},
+	{KindClock, Hooks, (*Nemesis).skewClock},
+	{KindBoot, Hooks, (*Nemesis).bootWrong},
+	{KindDisk, OwnDisk, (*Nemesis).fillDisk},
+	{"corrupt", 0, (*Nemesis).corrupt},
 }
 
-// Select is the kinds of a list with commas; "all" is all.
-func Select(list string) (chosen []Kind, err error) {
-	if list == "all" {
-		return kinds, nil
-	}
-	for name := range strings.SplitSeq(list, ",") {
-		i := slices.Index(Names(kinds), name)
-		if i < 0 {
-			return nil, fmt.Errorf("no kind of fault is called %q; there are %s", name, strings.Join(Names(kinds), ", "))
-		}
-		chosen = append(chosen, kinds[i])
-	}
-	return chosen, nil
-}
-
-// Names are those of kinds, in their order.
-func Names(of []Kind) (names []string) {
-	for _, k := range of {
+// Names are those of Kinds.
+func Names() (names []string) {
+	for _, k := range Kinds {
 		names = append(names, k.Name)
 	}
 	return names
+}
+
+// NeedsOf returns what the kind of that name needs, and nothing for another name.
+func NeedsOf(name string) Needs {
+	if i := slices.Index(Names(), name); i >= 0 {
+		return Kinds[i].Needs
+	}
+	return 0
 }

@@ -5,8 +5,9 @@ package nemesis
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
@@ -33,9 +34,9 @@ var (
 const period, slowPeriod = 2300 * time.Millisecond, 17 * time.Second
 
 // Periods is about how long so many faults of these kinds take.
-func Periods(count int, kinds []Kind) (all time.Duration) {
+func Periods(count int, kinds []string) (all time.Duration) {
 	for i := range count {
-		if len(kinds) > 0 && kinds[i%len(kinds)].Name == KindSlow {
+		if kinds[i%len(kinds)] == KindSlow {
 			all += slowPeriod
 		} else {
 			all += period
@@ -55,7 +56,6 @@ type Nemesis struct {
 	Cluster *localcluster.Cluster
 	Random  *rand.Rand
 	Now     func() int64 // the history's clock
-	Kinds   []Kind       // that it may do
 	Disk    *SmallDisk   // nil when no node is on one
 	Next    string       // binary of a release of the next feature level, taken by the first upgrade
 
@@ -64,34 +64,17 @@ type Nemesis struct {
 	slowed   int  // faults of KindSlow
 }
 
-// Run does faults, each kind as often as the others, as long as more says so, and calls
-// done after each. It fails when the cluster does not come back from one.
-func (n *Nemesis) Run(ctx context.Context, more func(done int) bool, done func(Fault) error) error {
-	var round []Kind
-	for i := 0; more(i); i++ {
-		if len(round) == 0 {
-			round = append(round, n.Kinds...)
-			n.Random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
-		}
-		f, err := n.one(ctx, round[0])
-		if f.Kind != "" { // also one from which the cluster does not come back
-			err = errors.Join(err, done(f))
-		}
-		if err != nil {
-			return err
-		}
-		round = round[1:]
+// Inject injects one fault of a kind, from a whole cluster to a whole cluster. It fails when the cluster does not come back.
+func (n *Nemesis) Inject(ctx context.Context, kind string) (f Fault, err error) {
+	i := slices.Index(Names(), kind)
+	if i < 0 {
+		return f, fmt.Errorf("no kind of fault is called %q", kind)
 	}
-	return nil
-}
-
-// one is one fault, from a whole cluster to a whole cluster.
-func (n *Nemesis) one(ctx context.Context, k Kind) (f Fault, err error) {
 	leader, err := n.Cluster.Leader(ctx)
 	if err != nil {
 		return f, err
 	}
-	if err := f.Take(ctx, n.Cluster, n.Now, func() { k.do(n, ctx, &f, leader) }); err != nil {
+	if err := f.Take(ctx, n.Cluster, n.Now, func() { Kinds[i].do(n, ctx, &f, leader) }); err != nil {
 		return f, err
 	}
 	return f, sleep.For(ctx, quietFor.choose(n.Random))

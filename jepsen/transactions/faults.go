@@ -35,11 +35,9 @@ func fault(name string, inject func(*round, context.Context)) step {
 // nodeFault is one of a kind that package nemesis has.
 func nodeFault(kind string) step {
 	return fault(kind, func(r *round, ctx context.Context) {
-		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: now, Kinds: must.Get(nemesis.Select(kind))}
-		must.Do(n.Run(ctx, func(done int) bool { return done == 0 }, func(f nemesis.Fault) error {
-			r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
-			return nil
-		}))
+		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: now}
+		f := must.Get(n.Inject(ctx, kind))
+		r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
 	})
 }
 

@@ -1,18 +1,15 @@
-package main
+package general
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
@@ -42,27 +39,19 @@ func storeFault(r s3sim.Request) s3sim.Fault {
 
 // openBucket gives the nodes an S3 endpoint with the latencies of the real service, and occasional faults.
 func (r *running) openBucket(ctx context.Context) {
-	r.bucket = must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()}))
-	r.bucket.SetHook(storeFault)
-	r.store = must.Get(objectstore.OpenS3(ctx, r.bucket.S3Config()))
-	r.storeFlags = must.Get(cluster.BucketFlags(r.bucket, r.dir))
-	r.cluster.Flags = slices.Concat(r.cluster.Flags, pace, r.storeFlags)
+	r.OpenBucket(ctx, s3sim.S3Latency())
+	r.Bucket.SetHook(storeFault)
+	r.Defer(func() error { return must.Try(func() { r.saveObjects(ctx) }) })
 }
 
-// closeBucket leaves the objects in the run's directory, for the checker.
-func (r *running) closeBucket(ctx context.Context) error {
-	if r.bucket == nil {
-		return nil
-	}
-	r.bucket.SetHook(nil)
-	r.bucket.SetLatency(s3sim.Latency{})
-	err := must.Try(func() {
-		must.Do(r.store.List(ctx, "", "", func(o objectstore.Object) bool {
-			path := filepath.Join(r.dir, checker.ObjectsDir, filepath.FromSlash(o.Key))
-			must.Do(os.MkdirAll(filepath.Dir(path), 0o700))
-			must.Do(os.WriteFile(path, must.Get(objectstore.GetRange(ctx, r.store, o.Key, 0, o.Size)), 0o600))
-			return true
-		}))
-	})
-	return errors.Join(err, r.store.Close(), r.bucket.Close())
+// saveObjects leaves the objects in the run's directory, for the checker.
+func (r *running) saveObjects(ctx context.Context) {
+	r.Bucket.SetHook(nil)
+	r.Bucket.SetLatency(s3sim.Latency{})
+	must.Do(r.Objects.List(ctx, "", "", func(o objectstore.Object) bool {
+		path := filepath.Join(r.Path(checker.ObjectsDir), filepath.FromSlash(o.Key))
+		must.Do(os.MkdirAll(filepath.Dir(path), 0o700))
+		must.Do(os.WriteFile(path, must.Get(objectstore.GetRange(ctx, r.Objects, o.Key, 0, o.Size)), 0o600))
+		return true
+	}))
 }

@@ -1,16 +1,14 @@
-package main
+package general
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/objectstore"
@@ -29,30 +27,27 @@ const cacheBytes = 128 << 10
 func zoneOf(node int) string { return kafka.Zones[node%len(kafka.Zones)] }
 
 func (r *running) kafkaBrokers() (all []kafka.Broker) {
-	for i, n := range r.cluster.Nodes {
+	for i, n := range r.Cluster.Nodes {
 		all = append(all, kafka.Broker{Node: n.ID, Addr: n.KafkaAddr, Zone: zoneOf(i)})
 	}
 	return all
 }
 
-// openPorts lets the nodes serve Kafka's clients.
-func (r *running) openPorts() {
-	for i, n := range r.cluster.Nodes {
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
+// placeBrokers gives each broker a zone and a small cache.
+func (r *running) placeBrokers() {
+	for i, n := range r.Nodes {
 		n.Flags = append(n.Flags, "--broker.rack", zoneOf(i), "--fetch.cache.max.bytes", fmt.Sprint(cacheBytes))
 	}
-	// The leader's settings count, and nodes that join later lead too.
-	r.cluster.Flags = slices.Concat(r.cluster.Flags, briefly, kafka.BothWays)
 }
 
 // startKafka starts the clients of the Kafka port. Those of damage use plane until they are stopped.
 func (r *running) startKafka(ctx context.Context, plane *api.Client) {
 	r.prefix = broker.ObjectPrefix(must.Get(plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})).ClusterID)
-	r.clients = must.Get(kafka.New(r.recorder, r.cluster.KafkaAddrs()).Start(ctx, r.kafkaBrokers()))
-	if r.damage {
-		must.Do(r.clients.AddDamage(ctx, kafka.Storage{Plane: plane, Objects: r.store, Prefix: r.prefix}))
+	r.clients = must.Get(kafka.New(r.recorder, r.Cluster.KafkaAddrs()).Start(ctx, r.kafkaBrokers()))
+	if r.Options.Damage {
+		must.Do(r.clients.AddDamage(ctx, kafka.Storage{Plane: plane, Objects: r.Objects, Prefix: r.prefix}))
 	}
-	if r.careless {
+	if r.Options.Careless {
 		must.Do(r.clients.AddCareless(ctx))
 	}
 }
@@ -60,10 +55,10 @@ func (r *running) startKafka(ctx context.Context, plane *api.Client) {
 // sweep deletes the objects that brokers had put and not committed when they were killed, as an
 // operator does.
 func (r *running) sweep(ctx context.Context) {
-	client := must.Get(r.cluster.Client())
+	client := must.Get(r.Cluster.Client())
 	defer client.Close()
-	totals, err := purger.FindOrphans(ctx, listOnly{r.store, r.prefix}, client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
-	fmt.Fprintf(r.out, "%d of %d objects of brokers had not been committed\n", totals.Orphans, totals.Objects)
+	totals, err := purger.FindOrphans(ctx, listOnly{r.Objects, r.prefix}, client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
+	fmt.Fprintf(r.Out, "%d of %d objects of brokers had not been committed\n", totals.Orphans, totals.Objects)
 	must.Do(err)
 }
 
@@ -102,12 +97,12 @@ func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index u
 // closePorts restarts the nodes without brokers, which would keep changing the state: they merge, and
 // each reports its own shutdown, which nodes that stopped earlier would miss.
 func (r *running) closePorts(ctx context.Context) {
-	if !r.kafka {
+	if !r.Options.Kafka {
 		return
 	}
-	must.Do(r.cluster.Stop())
-	for _, n := range r.cluster.Nodes {
+	must.Do(r.Cluster.Stop())
+	for _, n := range r.Cluster.Nodes {
 		n.KafkaAddr = ""
 	}
-	must.Do(r.cluster.Start(ctx))
+	must.Do(r.Cluster.Start(ctx))
 }

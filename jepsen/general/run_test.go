@@ -1,7 +1,6 @@
-package main
+package general
 
 import (
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,8 +10,8 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/page"
+	"github.com/cpnode/cpnode/jepsen/runner"
 )
 
 // A short run holds, and leaves no process, which would keep its directory from being
@@ -21,13 +20,13 @@ func TestShortRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: runs three processes for half a minute")
 	}
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "run")
 	var out strings.Builder
-	kinds, err := nemesis.Select("kill,pause,cut,mix")
-	require.NoError(t, err)
-	report, err := run(t.Context(), options{dir: dir, kinds: kinds, count: 8, operations: 2000, nodes: 3, seed: 1, brokers: true, kafka: true, damage: true, careless: true}, &out)
-	require.NoError(t, err, out.String())
+	args := []string{"--faults", "kill,pause,cut,mix", "--count", "8", "--ops", "2000", "--seed", "1", "--objects=false", dir}
+	require.NoError(t, runner.Run(t.Context(), []runner.Workload{Workload}, args, &out), "%s", &out)
 	t.Log(out.String())
+	report, err := checker.Check(t.Context(), dir, checker.DefaultConfig())
+	require.NoError(t, err)
 	require.True(t, report.OK())
 
 	acknowledged := report.Summary.Operations["commit-file"][history.OK]
@@ -50,24 +49,5 @@ func TestShortRun(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, report.Doctored, "line ")
 		require.True(t, slices.ContainsFunc(report.Violations, func(v checker.Violation) bool { return v.Check == check }), "%s: %v", way, report.Violations)
-	}
-}
-
-func TestCommandLine(t *testing.T) {
-	for name, test := range map[string]struct {
-		args []string
-		want string
-	}{
-		"no directory":   {nil, "name one directory"},
-		"two":            {[]string{"a", "b"}, "name one directory"},
-		"a pair":         {[]string{"--nodes", "2", "a"}, "nodes 3 to 7"},
-		"less than none": {[]string{"--ops", "-1", "a"}, "ops must be at least 0"},
-		"unknown fault":  {[]string{"--faults", "kill,flood", "a"}, `no kind of fault is called "flood"; there are kill, pause, cut`},
-		"taken":          {[]string{t.TempDir()}, "file exists"},
-		"no such binary": {[]string{"--cpnode", "/nonexistent", filepath.Join(t.TempDir(), "new")}, "no such file"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			require.ErrorContains(t, start(t.Context(), test.args, io.Discard), test.want)
-		})
 	}
 }

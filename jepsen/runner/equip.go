@@ -1,0 +1,81 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/overlay"
+)
+
+// needs reports whether any fault of the run needs something.
+func (t *Testbed) needs(what nemesis.Needs) bool {
+	return slices.ContainsFunc(t.plan.faults, func(f Fault) bool { return nemesis.NeedsOf(f.Name)&what != 0 })
+}
+
+// leaveOut drops the faults that need something, and says why.
+func (t *Testbed) leaveOut(what nemesis.Needs, why string) {
+	t.plan.faults = slices.DeleteFunc(t.plan.faults, func(f Fault) bool {
+		lacking := nemesis.NeedsOf(f.Name)&what != 0
+		if lacking {
+			fmt.Fprintf(t.Out, "no faults of kind %s: %s\n", f.Name, why)
+		}
+		return lacking
+	})
+	must.Hold(len(t.plan.faults) > 0, "no kind of fault is left")
+}
+
+// provideBinaries leaves out the faults that the binaries do not allow.
+func (t *Testbed) provideBinaries(ctx context.Context) {
+	must.Do(localcluster.Provide(ctx, t.Options.Binary, t.Binary(), "-tags", cluster.FaultsTag))
+	if !must.Get(cluster.HasFaults(t.Binary())) {
+		t.leaveOut(nemesis.Hooks, "the binary was built without the tag "+cluster.FaultsTag)
+	}
+	if t.Options.Binary != "" {
+		t.leaveOut(nemesis.NextRelease, "nothing is known of the release after --cpnode")
+	}
+	if t.needs(nemesis.NextRelease) {
+		t.nemesis.Next = t.Path("next")
+		buildNextRelease(ctx, t.nemesis.Next)
+	}
+}
+
+// buildNextRelease builds this module with the next feature level.
+func buildNextRelease(ctx context.Context, target string) {
+	dir := must.Get(os.MkdirTemp("", "next-"))
+	defer os.RemoveAll(dir)
+	root := must.Get(cluster.ModuleRoot(ctx))
+	const line = "const FeatureLevel = %d\n"
+	path := must.Get(overlay.Write(dir, "", overlay.Change{
+		File: filepath.Join(root, "ops", "feature_level.go"),
+		Old:  fmt.Sprintf(line, ops.FeatureLevel), New: fmt.Sprintf(line, ops.FeatureLevel+1),
+	}))
+	must.Do(localcluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
+}
+
+// equip gives a cluster that has not run yet what the faults need.
+func (t *Testbed) equip(c *localcluster.Cluster, dir string) {
+	if t.needs(nemesis.LogPipes) {
+		cluster.ReadLogs(c)
+	}
+	if t.needs(nemesis.Proxies) || t.plan.CutsLinks {
+		must.Do(cluster.Interpose(c))
+	}
+	if !t.needs(nemesis.OwnDisk) {
+		return
+	}
+	disk, err := nemesis.NewSmallDisk(t.Path(filepath.Join(dir, "small-disk")), c.Nodes[len(c.Nodes)-1])
+	if err != nil {
+		t.leaveOut(nemesis.OwnDisk, err.Error())
+		return
+	}
+	t.disks[c] = disk
+	t.Defer(disk.Close)
+}

@@ -116,7 +116,7 @@ jepsen-reclaim:
 
 # Java, librdkafka and franz-go copy records in transactions under faults, for half an hour.
 jepsen-transactions:
-	go run ./jepsen/transactions --for 30m $(RUN)
+	go run ./jepsen --workloads transactions --for 30m $(RUN)
 
 # Keys are updated, deleted and compacted under faults, for half an hour.
 jepsen-compaction:

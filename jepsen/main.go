@@ -13,12 +13,14 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/jepsen/transactions"
 	"github.com/cpnode/cpnode/test/command"
 )
 
 // workloads are all; the first is the default. The faults that can meet each of them are nemesis.Kinds.
 var workloads = []runner.Workload{
 	general.Workload,
+	transactions.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

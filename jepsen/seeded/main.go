@@ -91,9 +91,14 @@ func recovery(fault, says string) tool {
 	return tool{"./jepsen/recovery", []string{"--faults", fault}, says}
 }
 
-// transactions finds a bug with one step of that scenario.
-func transactions(step, says string) tool {
-	return tool{"./jepsen/transactions", []string{"--franz-go", "--steps", step}, says}
+// workload finds a bug with one round of these faults.
+func workload(name, faults, says string, args ...string) tool {
+	return tool{"./jepsen", append([]string{"--workloads", name, "--faults", faults}, args...), says}
+}
+
+// transactions finds a bug with one fault of that workload.
+func transactions(fault, says string) tool {
+	return workload("transactions", fault, says, "--franz-go")
 }
 
 // compaction finds a bug with the scripts of that scenario, or under its load.

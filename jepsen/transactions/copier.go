@@ -1,4 +1,4 @@
-package main
+package transactions
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func (r *round) awaitCommits(ctx context.Context) {
 
 // openLog opens the file for a copier's errors.
 func (r *round) openLog(id string) *os.File {
-	return must.Get(os.OpenFile(r.path(id+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+	return must.Get(os.OpenFile(r.Path(id+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 }
 
 type franzGo struct {

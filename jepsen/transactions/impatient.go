@@ -1,4 +1,4 @@
-package main
+package transactions
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func (r *round) startImpatient(ctx context.Context) {
 func (i *impatient) live(ctx context.Context) {
 	i.lives++
 	p := &producer{round: i.round, id: impatientID, out: i.sink, name: fmt.Sprint(impatientID, ".", i.lives), sequences: map[int32]int32{}}
-	p.conn = connect(i.cluster.Nodes[rand.N(len(i.cluster.Nodes))].KafkaAddr)
+	p.conn = connect(i.Nodes[rand.N(len(i.Nodes))].KafkaAddr)
 	defer p.close()
 	must.Do(p.initProducerID(ctx, copierTimeout))
 	for p.begin(0); ; p.begin(p.next) {

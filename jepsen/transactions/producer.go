@@ -1,4 +1,4 @@
-package main
+package transactions
 
 import (
 	"context"
@@ -36,7 +36,7 @@ type producer struct {
 // newProducer fences its predecessors. An empty group means that it commits no offsets.
 func (r *round) newProducer(ctx context.Context, version int, id, group string, out topic, timeout time.Duration) *producer {
 	p := &producer{round: r, id: id, group: group, out: out, name: fmt.Sprint(id, ".", len(r.producers)), sequences: map[int32]int32{}}
-	p.conn = &conn{addr: r.cluster.Nodes[len(r.producers)%len(r.cluster.Nodes)].KafkaAddr, version: version}
+	p.conn = &conn{addr: r.Nodes[len(r.producers)%len(r.Nodes)].KafkaAddr, version: version}
 	r.producers = append(r.producers, p)
 	begin := now()
 	must.Do(insist(ctx, func() error { return p.initProducerID(ctx, timeout) }))

@@ -1,4 +1,4 @@
-package main
+package transactions
 
 import (
 	"context"
@@ -81,7 +81,7 @@ func (c *conn) highWatermark(ctx context.Context, t topic, partition int32) (off
 }
 
 func (r *round) anyBroker() *conn {
-	return connect(r.cluster.Nodes[rand.N(len(r.cluster.Nodes))].KafkaAddr)
+	return connect(r.Nodes[rand.N(len(r.Nodes))].KafkaAddr)
 }
 
 func (r *round) read(read verify.Read) {
@@ -109,7 +109,7 @@ func (r *round) awaitStable(ctx context.Context, t topic, patience time.Duration
 
 // readFromEachOffset fetches once from each offset of a partition on each broker.
 func (r *round) readFromEachOffset(ctx context.Context, t topic, partition int32) {
-	for _, addr := range r.cluster.KafkaAddrs() {
+	for _, addr := range r.KafkaAddrs() {
 		c := connect(addr)
 		defer c.close()
 		for from := range c.highWatermark(ctx, t, partition) {
@@ -120,7 +120,7 @@ func (r *round) readFromEachOffset(ctx context.Context, t topic, partition int32
 
 // readLogs reads a topic from each broker at both isolation levels.
 func (r *round) readLogs(ctx context.Context, t topic) {
-	for _, n := range r.cluster.Nodes {
+	for _, n := range r.Nodes {
 		c := connect(n.KafkaAddr)
 		defer c.close()
 		for partition := range t.partitions {

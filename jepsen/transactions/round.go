@@ -1,13 +1,9 @@
-package main
+package transactions
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,7 +22,7 @@ const (
 
 // round has topics, groups and a history of its own. The copiers keep their transactional ids.
 type round struct {
-	*testbed
+	*running
 	*recorder
 	name         string // the prefix of its topics, and the group of its copiers
 	source, sink topic
@@ -46,19 +42,14 @@ type topic struct {
 func logName(topic string, partition int32) string { return fmt.Sprint(topic, "/", partition) }
 
 // runRound checks the history even if a step fails, since a violation is the likely cause.
-func (t *testbed) runRound(ctx context.Context, number int) counts {
-	r := &round{testbed: t, recorder: newRecorder(), name: fmt.Sprint("r", number)}
+func (t *running) runRound(ctx context.Context, number int) counts {
+	r := &round{running: t, recorder: newRecorder(), name: fmt.Sprint("r", number)}
 	r.groups = []string{r.name}
 	r.source, r.sink = r.createTopic(ctx, "source", partitions), r.createOutput(ctx, "sink", partitions)
 	r.fillSource(ctx)
 	err := errors.Join(must.Try(func() { r.work(ctx) }), must.Try(func() { r.collect(ctx) }))
-	must.Do(os.WriteFile(r.path("history.json"), must.Get(json.Marshal(&r.history)), 0o600))
-	if found := verify.Check(&r.history); len(found) > 0 {
-		err = errors.Join(err, fmt.Errorf("violations:\n  %s", strings.Join(found.Lines(), "\n  ")))
-	}
-	must.Do(err)
+	r.Conclude(&r.history, verify.Check(&r.history).Lines(), err)
 	must.Do(vacuous(r.counts, r.copiers))
-	r.say("round %d has no violation: %s", number, r.counts)
 	for _, old := range append(r.written, r.source) {
 		r.deleteTopic(ctx, old)
 	}
@@ -81,15 +72,7 @@ func (r *round) work(ctx context.Context) {
 	}()
 	r.startCopiers(ctx)
 	r.awaitCommits(ctx)
-	order := slices.Clone(r.steps)
-	r.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	if i := slices.IndexFunc(order, func(s step) bool { return s.name == restoreStep }); i >= 0 {
-		order[i], order[len(order)-1] = order[len(order)-1], order[i]
-	}
-	for _, s := range order {
-		r.say("%s", s.name)
-		must.In(s.name, func() { s.run(r, ctx) })
-	}
+	r.InjectRound(ctx, r)
 	// A round of few steps needs more time. If that does not help, it is reported as vacuous.
 	_ = must.Try(func() { must.Await(ctx, "enough work", func() bool { return vacuous(r.snapshot(), r.copiers) == nil }) })
 }
@@ -141,7 +124,7 @@ func (r *round) fillSource(ctx context.Context) {
 		kgo.ProducerBatchMaxBytes(fetchBytes), kgo.RecordDeliveryTimeout(stallPatience)))
 	defer client.Close()
 	var records []*kgo.Record
-	for i := range partitions * recordsPerStep * (len(r.steps) + 4) {
+	for i := range partitions * recordsPerStep * (len(r.Faults()) + 4) {
 		records = append(records, &kgo.Record{Topic: r.source.name, Partition: int32(i % partitions), Value: fmt.Append(nil, i/partitions)})
 	}
 	must.Do(client.ProduceSync(ctx, records...).FirstErr())

@@ -1,26 +1,45 @@
-package main
+// Package transactions is the workload of Kafka transactions.
+//
+// A run consists of rounds. In each, clients of Java, librdkafka and franz-go copy numbered records between topics
+// through a proxy that holds requests back, while one step follows the other: a fault, or a script that sends single
+// requests in an order that is hard to hit by chance. Package verify then checks the round's history.
+package transactions
 
 import (
 	"context"
 	"fmt"
-	"io"
-	"math/rand/v2"
-	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/runtimes"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/test/must"
 )
+
+// Workload is this package's row of the runner's table.
+var Workload = runner.Workload{
+	Name: "transactions", Run: run, Flags: []string{"franz-go"},
+	Faults: []runner.Fault{
+		script("late-end", (*scene).lateEnd),
+		script("late-batch", (*scene).lateBatch),
+		script("late-offsets", (*scene).lateOffsets),
+		script("zombie", (*scene).zombie),
+		script("timeout", (*scene).timeout),
+		script("pending-offsets", (*scene).pendingOffsets),
+		script("merge", (*scene).merge),
+		script("trash", (*scene).trash),
+		fault("slow-puts", (*round).slowPuts),
+		fault("freeze", (*round).freezeCopiers),
+		fault("fence", (*round).fenceCopiers),
+		runner.Own("restore", (*round).restore).AtEnd(), // it invalidates what was read shortly before
+	},
+	Shared: []string{"kill", "pause", "cut", "mix", "restart", "transfer", "clock", "boot"},
+	Quick:  []string{"late-end", "late-batch", "late-offsets", "zombie", "timeout", "pending-offsets", "merge", "trash", "kill", "restore"},
+}
 
 // pace has records gathered, merged and archived, groups rebalanced and brokers fenced within seconds.
 var pace = []string{
@@ -33,84 +52,39 @@ var pace = []string{
 // advertisedVar is in the environment because a restore replaces a node's flags.
 const advertisedVar = "CPNODE_KAFKA_ADVERTISED_ADDR"
 
-// testbed is what all rounds share.
-type testbed struct {
-	options
-	out        io.Writer
-	began      time.Time
-	random     *rand.Rand
-	bucket     *s3sim.Server
-	storeFlags []string
-	cluster    *localcluster.Cluster
-	proxy      *proxy
-	bootstrap  []string // the proxy's addresses
-	control    *api.Client
-	runtimes   runtimes.Installed
+// running is what all rounds share.
+type running struct {
+	*runner.Testbed
+	proxy     *proxy
+	bootstrap []string // the proxy's addresses
+	runtimes  runtimes.Installed
 }
 
-// run leaves no process behind.
-func run(ctx context.Context, o options, out io.Writer) {
-	t := &testbed{options: o, out: out, random: rand.New(rand.NewPCG(o.seed, 0)), proxy: newProxy()}
+func run(ctx context.Context, testbed *runner.Testbed) {
+	t := &running{Testbed: testbed, proxy: newProxy()}
 	defer t.proxy.close()
-	must.Do(localcluster.Provide(ctx, o.binary, t.path("cpnode"), "-tags", cluster.FaultsTag))
-	if !o.franzGo {
-		t.runtimes = runtimes.Provide(ctx, "transactions", t.path("java"), out)
+	if !t.Options.FranzGo {
+		t.runtimes = runtimes.Provide(ctx, "transactions", t.Path("java"), t.Out)
 	}
-	t.openBucket()
-	defer t.bucket.Close() //nolint:errcheck // its objects are in memory
-	t.equip()
-	defer t.cluster.Close()
-	t.began = time.Now()
-	t.say("seed %d, under %s", o.seed, o.dir)
-	must.Do(t.cluster.Start(ctx))
-	t.control = must.Get(t.cluster.Client())
-	defer func() { t.control.Close() }() // a restore replaces it
-	rounds, total := 0, counts{}
-	for rounds == 0 || time.Since(t.began) < o.length {
-		rounds++
-		must.In(fmt.Sprint("round ", rounds), func() { total.Add(t.runRound(ctx, rounds)) })
-	}
-	t.compareNodes(ctx)
-	t.say("no violation in %d rounds of %d steps: %s", rounds, len(o.steps), total)
-}
-
-func (t *testbed) path(name string) string { return filepath.Join(t.dir, name) }
-
-func (t *testbed) say(format string, args ...any) {
-	fmt.Fprintf(t.out, "%6.1fs  %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
-}
-
-func (t *testbed) openBucket() {
-	t.bucket = must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()}))
-	t.storeFlags = must.Get(cluster.BucketFlags(t.bucket, t.dir))
-}
-
-// equip creates three brokers that advertise the proxy.
-func (t *testbed) equip() {
-	t.cluster = must.Get(localcluster.New(t.path("cpnode"), t.dir, "a", "b", "c"))
-	t.cluster.Flags = slices.Concat(cluster.Judged, pace, t.storeFlags)
-	must.Do(cluster.Interpose(t.cluster))
-	for _, n := range t.cluster.Nodes {
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
+	t.OpenBucket(ctx, s3sim.S3Latency())
+	t.CreateBrokers(cluster.Judged, pace)
+	for _, n := range t.Nodes {
 		n.Env[advertisedVar] = must.Get(t.proxy.listen(n.KafkaAddr))
 		t.bootstrap = append(t.bootstrap, n.Env[advertisedVar])
 	}
+	must.Do(t.Cluster.Start(ctx))
+	t.Rounds(ctx, func(number int) counts { return t.runRound(ctx, number) })
+	for _, n := range t.Nodes {
+		delete(n.Env, advertisedVar) // it needs a Kafka port
+	}
+	t.CompareNodes(ctx)
 }
 
 // administer repeats a call until it succeeds, each time with a client that has no stale metadata.
-func (t *testbed) administer(ctx context.Context, what string, call func(*kadm.Client)) {
+func (t *running) administer(ctx context.Context, what string, call func(*kadm.Client)) {
 	must.Retry(ctx, what, func() {
 		client := must.Get(kgo.NewClient(kgo.SeedBrokers(t.bootstrap...)))
 		defer client.Close()
 		call(kadm.NewClient(client))
 	})
-}
-
-// compareNodes stops the nodes, whose states must be intact and equal.
-func (t *testbed) compareNodes(ctx context.Context) {
-	for _, n := range t.cluster.Nodes {
-		delete(n.Env, advertisedVar)
-	}
-	must.Do(cluster.CompareBrokers(ctx, t.cluster))
-	t.say("the nodes have equal states, and pass cpnode check")
 }

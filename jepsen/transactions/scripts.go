@@ -1,4 +1,4 @@
-package main
+package transactions
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
@@ -31,12 +32,12 @@ type scene struct {
 
 // script runs once for each transaction version. Scripts ignore the response to a request that must have no effect:
 // the checker sees whether it had one.
-func script(name string, play func(*scene, context.Context)) step {
-	return step{name, func(r *round, ctx context.Context) {
+func script(name string, play func(*scene, context.Context)) runner.Fault {
+	return runner.Own(name, func(r *round, ctx context.Context) {
 		for _, s := range r.newScenes(ctx, name) {
 			must.In(fmt.Sprint("transaction version ", s.version), func() { play(s, ctx) })
 		}
-	}}
+	})
 }
 
 func (r *round) newScenes(ctx context.Context, name string) (scenes []*scene) {
@@ -98,18 +99,18 @@ func (s *scene) whileUploading(ctx context.Context, p *producer, partition int32
 	const size = 200 << 10 // tells the object from those of the copiers
 	var caught atomic.Bool
 	released := make(chan struct{})
-	s.bucket.SetHook(func(r s3sim.Request) s3sim.Fault {
+	s.Bucket.SetHook(func(r s3sim.Request) s3sim.Fault {
 		if r.Method != http.MethodPut || ops.IsArchiveKey(r.Key) || r.Size < size || r.Size > size*5/4 {
 			return s3sim.Fault{}
 		}
 		caught.Store(true)
 		return s3sim.Fault{Stall: released}
 	})
-	defer s.bucket.SetHook(nil)
+	defer s.Bucket.SetHook(nil)
 	must.Do(p.add(ctx, partition))
 	request, late := p.batch(partition, size), p.abandon()
 	// Another broker takes the batch, so that the producer's next writes do not queue behind it.
-	for _, addr := range s.cluster.KafkaAddrs() {
+	for _, addr := range s.KafkaAddrs() {
 		if addr != p.conn.addr {
 			late.close()
 			late.conn.addr = addr
@@ -220,7 +221,7 @@ func (s *scene) merge(ctx context.Context) {
 func (s *scene) awaitGathering(ctx context.Context, from int64) (rows int) {
 	request := &ops.FindBatchesRequest{FetchMaxBytes: 1 << 20, Requests: []ops.FindBatches{{TopicID: s.out.id, StartingOffset: from, MaxPartitionFetchBytes: 1 << 20}}}
 	must.Retry(ctx, "the batches to be gathered", func() {
-		found := must.Get(s.control.FindBatches(ctx, request)).Responses[0]
+		found := must.Get(s.Control.FindBatches(ctx, request)).Responses[0]
 		rows = len(found.Batches)
 		must.Hold(rows > 0 && found.Batches[rows-1].LastOffset+1 == found.HighWatermark, "%d rows are in objects", rows)
 	})
@@ -235,7 +236,7 @@ func (s *scene) trash(ctx context.Context) {
 	p.finish(ctx, commit)
 	q.finish(ctx, abort)
 	must.Retry(ctx, "the topic to be undeleted", func() {
-		response := must.Get(s.control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: s.out.id}))
+		response := must.Get(s.Control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: s.out.id}))
 		must.Hold(response.Error == ops.None, "%s: %s", response.Error, response.Message)
 	})
 	must.Do(s.awaitStable(ctx, s.out, endedPatience))

@@ -1,13 +1,14 @@
-package main
+package transactions
 
 import (
-	"io"
 	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/jepsen/runner"
 )
 
 func TestOneRound(t *testing.T) {
@@ -15,14 +16,10 @@ func TestOneRound(t *testing.T) {
 		t.Skip("-short: runs three processes and their clients for half a minute")
 	}
 	var out strings.Builder
-	err := start(t.Context(), []string{"--franz-go", "--steps", "late-end,zombie,kill", filepath.Join(t.TempDir(), "run")}, &out)
+	args := []string{"--franz-go", "--faults", "late-end,zombie,kill", filepath.Join(t.TempDir(), "run")}
+	err := runner.Run(t.Context(), []runner.Workload{Workload}, args, &out)
 	require.NoError(t, err, out.String())
-	require.Contains(t, out.String(), "no violation in 1 rounds of 3 steps")
-}
-
-func TestCommandLine(t *testing.T) {
-	require.ErrorContains(t, start(t.Context(), []string{"--steps", "kill,flood", "dir"}, io.Discard), `"flood" is not one of late-end`)
-	require.ErrorContains(t, start(t.Context(), []string{"--steps", "quick"}, io.Discard), "name one directory")
+	require.Contains(t, out.String(), "no violation in 3 faults")
 }
 
 func TestVacuous(t *testing.T) {

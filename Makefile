@@ -120,7 +120,7 @@ jepsen-transactions:
 
 # Keys are updated, deleted and compacted under faults, for half an hour.
 jepsen-compaction:
-	go run ./jepsen/compaction --for 30m $(RUN)
+	go run ./jepsen --workloads compaction --for 30m $(RUN)
 
 # Members of both protocols come and go under faults, for half an hour.
 jepsen-groups:

@@ -11,6 +11,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/cpnode/cpnode/jepsen/compaction"
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/transactions"
@@ -21,6 +22,7 @@ import (
 var workloads = []runner.Workload{
 	general.Workload,
 	transactions.Workload,
+	compaction.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -11,10 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/test/must"
@@ -27,7 +25,6 @@ const compactedFolder = "/compacted/"
 type bucket struct {
 	server    *s3sim.Server
 	objects   objectstore.Store
-	flags     []string
 	endpoints []*httptest.Server
 
 	mu   sync.Mutex
@@ -50,18 +47,12 @@ type trap struct {
 	released context.Context
 }
 
-func openBucket(ctx context.Context, dir string) *bucket {
-	server := must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.Latency{Put: 20 * time.Millisecond, Get: 5 * time.Millisecond}}))
-	return &bucket{server: server, objects: must.Get(objectstore.OpenS3(ctx, server.S3Config())), flags: must.Get(cluster.BucketFlags(server, dir))}
-}
-
-func (b *bucket) close() {
+func (b *bucket) close() error {
 	for _, e := range b.endpoints {
 		e.CloseClientConnections()
 		e.Close()
 	}
-	_ = b.objects.Close() // only read
-	_ = b.server.Close()  // its objects are in memory
+	return nil
 }
 
 func (b *bucket) endpointFor(n *localcluster.Node) string {

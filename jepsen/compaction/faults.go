@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -12,10 +12,22 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
+
+// step injects a fault, and reports whether it hit what it aims at.
+type step func(*round, context.Context) (hit bool)
+
+// aimed is one of this workload's own faults, whose hits are counted.
+func aimed(name string, inject step) runner.Fault {
+	return runner.Own(name, func(r *round, ctx context.Context) {
+		r.tally(name, inject(r, ctx))
+		r.meter.sample(ctx, r.Cluster)
+	})
+}
 
 // role chooses the compactor that a fault waits for.
 type role func(worker, leader *localcluster.Node) bool
@@ -27,12 +39,12 @@ func onFollower(worker, leader *localcluster.Node) bool { return worker != leade
 // catch holds the next compactor between its put and its swap. If it lacks the role, the leadership is moved.
 func (r *round) catch(ctx context.Context, has role) (held put, leader *localcluster.Node, release func()) {
 	held, release = r.bucket.catch(ctx, func(put) bool { return true }, func() {})
-	r.meter.sample(ctx, r.cluster)
+	r.meter.sample(ctx, r.Cluster)
 	must.Retry(ctx, "the leadership to move", func() {
-		leader = must.Get(r.cluster.Leader(ctx))
-		for _, i := range r.random.Perm(len(r.cluster.Nodes)) {
-			if n := r.cluster.Nodes[i]; !has(held.node, leader) && has(held.node, n) {
-				must.Get(r.control.ClusterTransfer(ctx, &api.ClusterTransferRequest{NodeID: n.ID}))
+		leader = must.Get(r.Cluster.Leader(ctx))
+		for _, i := range r.Random.Perm(len(r.Nodes)) {
+			if n := r.Nodes[i]; !has(held.node, leader) && has(held.node, n) {
+				must.Get(r.Control.ClusterTransfer(ctx, &api.ClusterTransferRequest{NodeID: n.ID}))
 				leader = n
 			}
 		}
@@ -81,7 +93,7 @@ func (r *round) killWorker(ctx context.Context) bool {
 	held, _, release := r.catch(ctx, anywhere)
 	defer release()
 	held.node.Kill()
-	must.Do(r.cluster.Start(ctx))
+	must.Do(r.Cluster.Start(ctx))
 	hit := r.swapped(ctx, held.node, held.key) == 0
 	if _, err := r.bucket.objects.Stat(ctx, held.key); hit && err == nil {
 		r.orphaned = append(r.orphaned, held.key)
@@ -95,7 +107,7 @@ func (r *round) killLeader(ctx context.Context) bool {
 	hit := r.swapped(ctx, leader, held.key) == 0
 	leader.Kill()
 	release()
-	must.Do(r.cluster.Start(ctx))
+	must.Do(r.Cluster.Start(ctx))
 	return hit
 }
 
@@ -106,7 +118,7 @@ func betweenEntries(worker role) step {
 		const attempts = 5
 		for range attempts {
 			held, leader, release := r.catch(ctx, worker)
-			follower := r.cluster.Others(leader)[0]
+			follower := r.Cluster.Others(leader)[0]
 			must.Do(cluster.Delay(leader, cluster.Delays{Apply: 400 * time.Millisecond}))
 			release()
 			var part int64
@@ -120,7 +132,7 @@ func betweenEntries(worker role) step {
 				part = r.swapped(ctx, follower, held.key)
 			}
 			must.Do(cluster.Delay(leader, cluster.Delays{}))
-			if must.Do(r.cluster.Start(ctx)); kills {
+			if must.Do(r.Cluster.Start(ctx)); kills {
 				return part < held.size
 			}
 		}
@@ -142,7 +154,7 @@ func (r *round) lateSwap(ctx context.Context) bool {
 	return refusals(ctx, held.node, func() {
 		must.Do(held.node.Pause())
 		release()
-		must.Sleep(ctx, ops.CompactionLeaseMs*time.Millisecond+time.Duration(1+r.random.IntN(4))*time.Second)
+		must.Sleep(ctx, ops.CompactionLeaseMs*time.Millisecond+time.Duration(1+r.Random.IntN(4))*time.Second)
 		must.Do(held.node.Resume())
 	})
 }
@@ -158,7 +170,7 @@ func (r *round) trash(ctx context.Context) bool {
 	})
 	for _, p := range r.logs {
 		must.Retry(ctx, "topic "+p.topic+" to be undeleted", func() {
-			response := must.Get(r.control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: p.id}))
+			response := must.Get(r.Control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: p.id}))
 			must.Hold(response.Error == ops.None, "%s: %s", response.Error, response.Message)
 		})
 	}
@@ -187,11 +199,11 @@ func (r *round) slowPuts(ctx context.Context) bool {
 func (r *round) lag(ctx context.Context) bool {
 	const behind = 5 * time.Second
 	held, _, release := r.catch(ctx, onFollower)
-	before := r.meter.sample(ctx, r.cluster)[passes]
+	before := r.meter.sample(ctx, r.Cluster)[passes]
 	must.Do(cluster.Delay(held.node, cluster.Delays{Apply: behind}))
 	release()
 	must.Sleep(ctx, 2*behind)
-	hit := r.meter.sample(ctx, r.cluster)[passes] > before
+	hit := r.meter.sample(ctx, r.Cluster)[passes] > before
 	must.Do(cluster.Delay(held.node, cluster.Delays{}))
 	return hit
 }
@@ -199,20 +211,16 @@ func (r *round) lag(ctx context.Context) bool {
 // toleratedSkew lies between the clocks of two leaders under nemesis.KindClock.
 const toleratedSkew = 6 * time.Second
 
-// nodeFault is one of a kind that package nemesis has. It begins during a pass.
-func nodeFault(kind string) step {
-	return func(r *round, ctx context.Context) bool {
-		_, _, release := r.catch(ctx, anywhere)
-		time.AfterFunc(time.Duration(r.random.IntN(50))*time.Millisecond, release)
-		begin := time.Now()
-		if kind == nemesis.KindClock {
-			defer r.record(func(h *verify.History) {
-				h.Skews = append(h.Skews, verify.Skew{Begin: begin, End: time.Now(), By: toleratedSkew})
-			})
-		}
-		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: func() int64 { return int64(time.Since(r.began)) }}
-		f := must.Get(n.Inject(ctx, kind))
-		r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
-		return true
+// Meet implements runner.Target. The fault begins during a pass.
+func (r *round) Meet(ctx context.Context, fault string) {
+	_, _, release := r.catch(ctx, anywhere)
+	time.AfterFunc(time.Duration(r.Random.IntN(50))*time.Millisecond, release)
+	begin := time.Now()
+	if fault == nemesis.KindClock {
+		defer r.record(func(h *verify.History) {
+			h.Skews = append(h.Skews, verify.Skew{Begin: begin, End: time.Now(), By: toleratedSkew})
+		})
 	}
+	r.Inject(ctx, fault)
+	r.meter.sample(ctx, r.Cluster)
 }

@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"bytes"
@@ -18,8 +18,8 @@ import (
 // checkObjects has `cpnode check --objects` find and delete the orphans, among which must be those that steps have made.
 func (r *round) checkObjects(ctx context.Context) {
 	var found objectcheck.Report
-	args := []string{"check", "--objects", "--older-than", "3s", "--limit", "0", "--delete", "--yes", "--endpoints", strings.Join(r.cluster.URLs(), ",")}
-	must.Do(cluster.RunJSON(ctx, &found, r.path("cpnode"), slices.Concat(args, r.bucket.flags)...))
+	args := []string{"check", "--objects", "--older-than", "3s", "--limit", "0", "--delete", "--yes", "--endpoints", strings.Join(r.Cluster.URLs(), ",")}
+	must.Do(cluster.RunJSON(ctx, &found, r.Binary(), slices.Concat(args, r.StoreFlags)...))
 	for _, f := range found.Findings {
 		switch {
 		case f.Kind != purger.Orphan:

@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -158,7 +158,7 @@ func (r *round) readFinal(ctx context.Context) {
 		must.Retry(ctx, "the transactions of "+p.String()+" to end", func() {
 			request := p.rowsFrom(r.describe(ctx, p).HighWatermark)
 			request.LastStable = true
-			found := must.Get(r.control.FindBatches(ctx, request)).Responses[0]
+			found := must.Get(r.Control.FindBatches(ctx, request)).Responses[0]
 			must.Hold(found.LastStableOffset == found.HighWatermark, "it is stable up to %d of %d", found.LastStableOffset, found.HighWatermark)
 		})
 	}
@@ -168,8 +168,8 @@ func (r *round) readFinal(ctx context.Context) {
 // readEverywhere reads all logs to their end, from each broker at both isolation levels and with a consumer.
 func (r *round) readEverywhere(ctx context.Context, phase verify.Phase) {
 	var index uint64
-	must.Retry(ctx, "the applied index", func() { index = must.Get(r.cluster.Nodes[0].Ask(ctx)).AppliedIndex })
-	for _, n := range r.cluster.Nodes {
+	must.Retry(ctx, "the applied index", func() { index = must.Get(r.Nodes[0].Ask(ctx)).AppliedIndex })
+	for _, n := range r.Nodes {
 		must.Retry(ctx, "node "+n.ID+" to catch up", func() { must.Get(n.Ask(ctx, api.Stale(), api.MinIndex(index))) })
 		s := r.connect(n)
 		defer s.Close()

@@ -1,22 +1,42 @@
-package main
+// Package compaction is the workload of log compaction.
+//
+// A run consists of rounds, each with new topics. A round begins with scripts on a quiet partition. Then writers update
+// and delete keys and readers begin anew, while one fault follows the other. At the end the logs must converge to one
+// record a key. Package verify checks the round's history.
+package compaction
 
 import (
 	"context"
 	"fmt"
-	"io"
-	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/report"
+	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/test/must"
 )
+
+// Workload is this package's row of the runner's table.
+var Workload = runner.Workload{
+	Name: "compaction", Run: run,
+	Faults: []runner.Fault{
+		aimed("calm", (*round).calm),
+		aimed("kill-worker", (*round).killWorker),
+		aimed("kill-leader", (*round).killLeader),
+		aimed("entries", betweenEntries(onFollower)),
+		aimed("entries-worker", betweenEntries(onLeader)),
+		aimed("late-swap", (*round).lateSwap),
+		aimed("slow-puts", (*round).slowPuts),
+		aimed("lag", (*round).lag),
+		aimed("trash", (*round).trash),
+	},
+	Shared: []string{"kill", "pause", "cut", "restart", "clock", "boot"},
+	Quick:  []string{"kill-leader", "entries"}, // these seldom have to wait for a lease to end
+}
 
 // pace has records compacted, gathered, merged and expired, and their objects deleted, within seconds. Each range of a swap
 // is an entry of its own.
@@ -31,63 +51,32 @@ var pace = []string{
 // tables are the nodes' compaction.memory.bytes. The first has ten keys.
 var tables = []string{"288", "1KiB", "1MiB"}
 
-// testbed is what all rounds share.
-type testbed struct {
-	options
-	out     io.Writer
-	began   time.Time
-	random  *rand.Rand
-	bucket  *bucket
-	cluster *localcluster.Cluster
-	control *api.Client
+// running is what all rounds share.
+type running struct {
+	*runner.Testbed
+	bucket *bucket
 }
 
-// run leaves no process behind.
-func run(ctx context.Context, o options, out io.Writer) {
-	t := &testbed{options: o, out: out, random: rand.New(rand.NewPCG(o.seed, 0)), bucket: openBucket(ctx, o.dir)}
-	defer t.bucket.close()
-	must.Do(localcluster.Provide(ctx, o.binary, t.path("cpnode"), "-tags", cluster.FaultsTag))
-	t.equip()
-	defer t.cluster.Close()
-	t.control = must.Get(t.cluster.Client())
-	defer t.control.Close()
-	t.began = time.Now()
-	t.say("seed %d, under %s", o.seed, o.dir)
-	rounds, total := 0, report.Counts{}
-	for rounds == 0 || t.hasTime() {
-		rounds++
-		must.In(fmt.Sprint("round ", rounds), func() { total.Add(t.runRound(ctx, rounds)) })
-	}
-	must.Do(cluster.CompareBrokers(ctx, t.cluster))
-	t.say("the nodes have equal states, and pass cpnode check")
-	t.say("no violation in %d rounds: %s", rounds, total)
-}
-
-func (t *testbed) hasTime() bool { return t.length > 0 && time.Since(t.began) < t.length }
-
-func (t *testbed) path(name string) string { return filepath.Join(t.dir, name) }
-
-func (t *testbed) say(format string, args ...any) {
-	fmt.Fprintf(t.out, "%6.1fs  %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
-}
-
-func (t *testbed) equip() {
-	t.cluster = must.Get(localcluster.New(t.path("cpnode"), t.dir, "a", "b", "c"))
-	must.Do(cluster.Interpose(t.cluster))
-	for i, n := range t.cluster.Nodes {
+func run(ctx context.Context, testbed *runner.Testbed) {
+	testbed.OpenBucket(ctx, s3sim.Latency{Put: 20 * time.Millisecond, Get: 5 * time.Millisecond})
+	t := &running{Testbed: testbed, bucket: &bucket{server: testbed.Bucket, objects: testbed.Objects}}
+	t.Defer(t.bucket.close)
+	t.CreateBrokers() // restart sets the flags
+	for i, n := range t.Nodes {
 		cluster.AllowDelays(n)
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
 		n.Flags = append(n.Flags, "--object.store.endpoint", t.bucket.endpointFor(n), "--compaction.memory.bytes", tables[i])
 	}
+	t.Rounds(ctx, func(number int) report.Counts { return t.runRound(ctx, number) })
+	t.CompareNodes(ctx)
 }
 
 // restart starts all nodes with compaction on or off.
-func (t *testbed) restart(ctx context.Context, compacts bool) {
-	for _, n := range t.cluster.Nodes {
+func (t *running) restart(ctx context.Context, compacts bool) {
+	for _, n := range t.Nodes {
 		n.Kill()
 	}
-	t.cluster.Flags = slices.Concat(cluster.Judged, pace, t.bucket.flags, []string{fmt.Sprint("--compaction.enable=", compacts)})
-	must.Do(t.cluster.Start(ctx))
+	t.Cluster.Flags = slices.Concat(cluster.Judged, pace, t.StoreFlags, []string{fmt.Sprint("--compaction.enable=", compacts)})
+	must.Do(t.Cluster.Start(ctx))
 }
 
 // counters are the metrics that a round reports.

@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -28,7 +28,7 @@ func (r *round) cutRow(ctx context.Context) bool {
 		must.Do(w.write(ctx, rest))
 		var rows []ops.FoundBatch
 		must.Retry(ctx, "the gatherer", func() {
-			rows = must.Get(r.control.FindBatches(ctx, p.rowsFrom(rest.Offset))).Responses[0].Batches
+			rows = must.Get(r.Control.FindBatches(ctx, p.rowsFrom(rest.Offset))).Responses[0].Batches
 			must.Hold(len(rows) > 0, "the record is inline")
 		})
 		r.awaitPass(ctx, p, release)
@@ -62,7 +62,7 @@ func (r *round) transactionScript(ctx context.Context) {
 
 // scanScript reads at the leader, which has all that was acknowledged.
 func (r *round) scanScript(ctx context.Context) {
-	s := r.connect(must.Get(r.cluster.Leader(ctx)))
+	s := r.connect(must.Get(r.Cluster.Leader(ctx)))
 	defer s.Close()
 	for range 3 { // with fetches of several sizes
 		r.addRead(s.scan(ctx, r.scriptLog(), 0, true, verify.UnderLoad))

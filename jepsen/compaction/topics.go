@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -59,7 +59,7 @@ func (r *round) createTopic(ctx context.Context, name string, partitions int32, 
 	}
 	_, _ = rand.Read(t.TopicID[:]) // it never fails
 	must.Retry(ctx, "topic "+t.TopicName, func() {
-		created := must.Get(r.control.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}})).Topics[0]
+		created := must.Get(r.Control.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}})).Topics[0]
 		must.Hold(created.Error == ops.None, "%s: %s", created.Error, created.Message)
 	})
 	for i := range partitions {
@@ -76,13 +76,13 @@ func (r *round) deleteTopics(ctx context.Context) {
 
 func (r *round) trashTopic(ctx context.Context, p partition, permanently bool) {
 	must.Retry(ctx, "the deletion of "+p.topic, func() {
-		must.Get(r.control.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{p.id}, Now: permanently}))
+		must.Get(r.Control.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{p.id}, Now: permanently}))
 	})
 }
 
 func (r *round) describe(ctx context.Context, p partition) (info ops.LogInfo) {
 	must.Retry(ctx, "the description of "+p.topic, func() {
-		info = must.Get(r.control.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: p.id})).Logs[p.index]
+		info = must.Get(r.Control.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: p.id})).Logs[p.index]
 	})
 	return info
 }

@@ -1,4 +1,4 @@
-package main
+package compaction
 
 import (
 	"context"
@@ -24,7 +24,7 @@ const (
 
 func (r *round) newClient(options ...kgo.Opt) *kgo.Client {
 	const pause = 200 * time.Millisecond
-	return must.Get(kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(r.cluster.KafkaAddrs()...), kgo.MetadataMinAge(pause),
+	return must.Get(kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(r.KafkaAddrs()...), kgo.MetadataMinAge(pause),
 		kgo.RetryBackoffFn(func(int) time.Duration { return pause })}, options...)...))
 }
 
@@ -159,7 +159,7 @@ func (r *round) startLoad(ctx context.Context) (stop func()) {
 	}
 	clients.Go(func() { r.keepWriting(ctx, running, "lz4", kgo.Lz4Compression()) })
 	clients.Go(func() { r.keepWriting(ctx, running, "zstd", kgo.ZstdCompression()) })
-	for _, n := range r.cluster.Nodes {
+	for _, n := range r.Nodes {
 		clients.Go(func() { r.keepScanning(running, n) })
 	}
 	clients.Go(func() { r.keepConsuming(running) })

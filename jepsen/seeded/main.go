@@ -101,10 +101,8 @@ func transactions(fault, says string) tool {
 	return workload("transactions", fault, says, "--franz-go")
 }
 
-// compaction finds a bug with the scripts of that scenario, or under its load.
-func compaction(says string) tool {
-	return tool{"./jepsen/compaction", []string{"--steps", "calm"}, says}
-}
+// compaction finds a bug with the scripts of that workload, or under its load.
+func compaction(says string) tool { return workload("compaction", "calm", says) }
 
 // groups finds a bug with one step of that scenario.
 func groups(step, says string) tool { return tool{"./jepsen/groups", []string{"--steps", step}, says} }

@@ -124,7 +124,7 @@ jepsen-compaction:
 
 # Members of both protocols come and go under faults, for half an hour.
 jepsen-groups:
-	go run ./jepsen/groups --for 30m $(RUN)
+	go run ./jepsen --workloads groups --for 30m $(RUN)
 
 # Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour. OLD=BINARY mixes in an earlier release.
 jepsen-scaling:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/compaction"
 	"github.com/cpnode/cpnode/jepsen/general"
+	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/transactions"
 	"github.com/cpnode/cpnode/test/command"
@@ -23,6 +24,7 @@ var workloads = []runner.Workload{
 	general.Workload,
 	transactions.Workload,
 	compaction.Workload,
+	groups.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

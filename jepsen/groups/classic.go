@@ -1,4 +1,4 @@
-package main
+package groups
 
 import (
 	"context"
@@ -22,7 +22,7 @@ type classic struct {
 func (m *classic) beat(ctx context.Context) time.Duration {
 	now, _ := m.find(func(t *topic) bool { return t.name == m.round.name+shared })
 	var err error
-	if sent := m.now(); m.rejoin || now.partitions != m.seen {
+	if sent := m.Now(); m.rejoin || now.partitions != m.seen {
 		m.rejoin, m.seen = true, now.partitions
 		err = m.rebalance(ctx)
 	} else if _, err = ask(ctx, m.member, &kmsg.HeartbeatRequest{Group: m.round.name, MemberID: m.id, Generation: m.epoch},
@@ -69,7 +69,7 @@ func (m *classic) rebalance(ctx context.Context) error {
 
 // sync takes its assignment. It gives up what that lacks, and then joins again.
 func (m *classic) sync(ctx context.Context, t *topic, dealt []kmsg.SyncGroupRequestGroupAssignment) error {
-	sent := m.now()
+	sent := m.Now()
 	synced, err := ask(ctx, m.member, &kmsg.SyncGroupRequest{Group: m.round.name, MemberID: m.id, Generation: m.epoch, ProtocolType: new("consumer"), Protocol: new("dealt"),
 		GroupAssignment: dealt}, func(r *kmsg.SyncGroupResponse) int16 { return r.ErrorCode })
 	if err != nil {

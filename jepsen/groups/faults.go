@@ -1,4 +1,4 @@
-package main
+package groups
 
 import (
 	"context"
@@ -16,9 +16,19 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
-	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/test/must"
 )
+
+type step func(*round, context.Context)
+
+// settled is one of this workload's own faults, after which the group must settle.
+func settled(name string, inject step) runner.Fault {
+	return runner.Own(name, func(r *round, ctx context.Context) {
+		inject(r, ctx)
+		r.settle(ctx)
+	})
+}
 
 var (
 	kinds  = []kind{byName, byExpression, static, eager, cooperative}
@@ -59,13 +69,10 @@ func amidChurn(fault step) step {
 	}
 }
 
-// nodeFault is one of a kind that package nemesis has.
-func nodeFault(kind string) step {
-	return func(r *round, ctx context.Context) {
-		n := nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.now}
-		f := must.Get(n.Inject(ctx, kind))
-		r.say("  %s %v %s", f.Kind, f.Nodes, f.Note)
-	}
+// Meet implements runner.Target.
+func (r *round) Meet(ctx context.Context, fault string) {
+	amidChurn(func(r *round, ctx context.Context) { r.Inject(ctx, fault) })(r, ctx)
+	r.settle(ctx)
 }
 
 func (r *round) coordinator(ctx context.Context) (at *localcluster.Node) {
@@ -75,7 +82,7 @@ func (r *round) coordinator(ctx context.Context) (at *localcluster.Node) {
 		found := kadm.NewClient(client).FindGroupCoordinators(ctx, r.name)[r.name]
 		must.Do(found.Err)
 		addr := net.JoinHostPort(found.Host, strconv.Itoa(int(found.Port)))
-		at = r.cluster.Nodes[slices.IndexFunc(r.cluster.Nodes, func(n *localcluster.Node) bool { return n.KafkaAddr == addr })]
+		at = r.Nodes[slices.IndexFunc(r.Nodes, func(n *localcluster.Node) bool { return n.KafkaAddr == addr })]
 	})
 	return at
 }
@@ -84,14 +91,14 @@ func (r *round) coordinator(ctx context.Context) (at *localcluster.Node) {
 func (r *round) killCoordinator(ctx context.Context) {
 	n := r.coordinator(ctx)
 	n.Kill()
-	must.Sleep(ctx, time.Duration(r.random.Int64N(int64(2*brokerSession))))
-	must.Do(r.cluster.Start(ctx))
+	must.Sleep(ctx, time.Duration(r.Random.Int64N(int64(2*brokerSession))))
+	must.Do(r.Cluster.Start(ctx))
 }
 
 // cutCoordinator cuts it off from the other nodes, though not from its clients.
 func (r *round) cutCoordinator(ctx context.Context) {
-	defer cluster.Links(r.cluster).Heal()
-	cluster.CutOff(r.cluster, r.coordinator(ctx), true, true)
+	defer cluster.Links(r.Cluster).Heal()
+	cluster.CutOff(r.Cluster, r.coordinator(ctx), true, true)
 	must.Sleep(ctx, brokerSession+2*session)
 }
 
@@ -159,7 +166,7 @@ func (r *round) heldWrite(ctx context.Context) {
 	must.Sleep(ctx, session/2-interval)
 	n.Kill()
 	must.Do(cluster.Delay(n, cluster.Delays{}))
-	must.Do(r.cluster.Start(ctx))
+	must.Do(r.Cluster.Start(ctx))
 }
 
 // convert makes the group classic, and injects a fault while a new member converts it again.
@@ -178,7 +185,7 @@ func convert(fault step) step {
 		r.join(ctx, byOneName) // its partitions must come from classic members; the others can make do with the second topic
 		r.join(ctx, byExpression)
 		r.join(ctx, static)
-		must.Sleep(ctx, time.Duration(r.random.Int64N(int64(interval)))>>r.random.IntN(6))
+		must.Sleep(ctx, time.Duration(r.Random.Int64N(int64(interval)))>>r.Random.IntN(6))
 		fault(r, ctx)
 	}
 }

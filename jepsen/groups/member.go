@@ -1,4 +1,4 @@
-package main
+package groups
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func (r *round) join(ctx context.Context, k kind) *member {
 	if k.classic() {
 		s = &classic{member: m, rejoin: true}
 	}
-	r.running.Go(func() { m.live(ctx, s) })
+	r.clients.Go(func() { m.live(ctx, s) })
 	return m
 }
 
@@ -163,7 +163,7 @@ func ask[R kmsg.Response](ctx context.Context, m *member, request kmsg.Request, 
 func (m *member) renew(sent int64) {
 	m.locked(func() {
 		for _, h := range m.holds {
-			if now := m.now(); now > m.lease { // it could not rely on the time in between
+			if now := m.Now(); now > m.lease { // it could not rely on the time in between
 				m.record(*h)
 				h.Begin = now
 			}
@@ -188,7 +188,7 @@ func (m *member) hold(partitions []partition) {
 			m.history.Seen.Add(verify.NotSubscribed, "%s got %s", m.name, p)
 		}
 		if m.holds[p] == nil {
-			m.holds[p], m.of[p.String()] = &verify.Holding{Member: m.name, Partition: p.String(), Epoch: m.epoch, Begin: m.now()}, p
+			m.holds[p], m.of[p.String()] = &verify.Holding{Member: m.name, Partition: p.String(), Epoch: m.epoch, Begin: m.Now()}, p
 			m.counts[grants]++
 		}
 	}
@@ -196,7 +196,7 @@ func (m *member) hold(partitions []partition) {
 
 // record needs the lock.
 func (m *member) record(h verify.Holding) {
-	if h.End = min(m.now(), m.lease); h.End > h.Begin {
+	if h.End = min(m.Now(), m.lease); h.End > h.Begin {
 		m.history.Holdings = append(m.history.Holdings, h)
 	}
 }
@@ -219,12 +219,12 @@ func (m *member) commit(ctx context.Context) {
 	}
 	request := &kmsg.OffsetCommitRequest{Group: m.round.name, MemberID: m.id, Generation: epoch, Topics: []kmsg.OffsetCommitRequestTopic{
 		{Topic: p.topic.name, TopicID: p.topic.id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, LeaderEpoch: -1}}}}}
-	begin := m.now()
+	begin := m.Now()
 	_, err := ask(ctx, m, request, func(r *kmsg.OffsetCommitResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
 	m.locked(func() {
 		if err == nil {
 			m.counts[taken]++
-			m.history.Commits = append(m.history.Commits, verify.Commit{Member: m.name, Partition: p.String(), Epoch: epoch, Begin: begin, End: m.now()})
+			m.history.Commits = append(m.history.Commits, verify.Commit{Member: m.name, Partition: p.String(), Epoch: epoch, Begin: begin, End: m.Now()})
 		} else if errors.Is(err, kerr.StaleMemberEpoch) {
 			m.counts[refused]++
 		}

@@ -1,4 +1,4 @@
-package main
+package groups
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ func (m *modern) beat(ctx context.Context) time.Duration {
 		m.hold(m.assigned)
 		m.releaseAt, m.changed = time.Time{}, true
 	}
-	asked, sent := m.epoch, m.now()
+	asked, sent := m.epoch, m.Now()
 	response, err := m.send(ctx, m.request())
 	if m.doubt = m.doubt || errors.Is(err, errTimedOut); err == nil && rand.N(20) == 0 {
 		m.count(lost, 1)
@@ -39,7 +39,7 @@ func (m *modern) beat(ctx context.Context) time.Duration {
 	}
 	switch m.full = err != nil; {
 	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.FencedMemberEpoch):
-		m.note(verify.Answer{Asked: asked, Epoch: asked, Forgotten: !m.doubt && (m.now() < m.lease || errors.Is(err, kerr.FencedMemberEpoch))})
+		m.note(verify.Answer{Asked: asked, Epoch: asked, Forgotten: !m.doubt && (m.Now() < m.lease || errors.Is(err, kerr.FencedMemberEpoch))})
 		m.count(removals, 1)
 		m.reset()
 	case err == nil:
@@ -55,7 +55,7 @@ func (m *modern) send(ctx context.Context, r *kmsg.ConsumerGroupHeartbeatRequest
 }
 
 func (m *modern) note(a verify.Answer) {
-	a.Member, a.At = m.name, m.now()
+	a.Member, a.At = m.name, m.Now()
 	m.locked(func() { m.history.Answers = append(m.history.Answers, a) })
 }
 

@@ -1,4 +1,4 @@
-package main
+package groups
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func (r *round) startReaders(ctx context.Context) (finish func()) {
 		_ = client.Flush(ctx) // what counts is the end of each log
 	})
 	for range 3 {
-		r.running.Go(func() {
+		r.clients.Go(func() {
 			for ctx.Err() == nil {
 				r.read(ctx, topic)
 			}

@@ -1,14 +1,11 @@
-package main
+package groups
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,9 +27,9 @@ const (
 
 // round has topics, groups and a history of its own.
 type round struct {
-	*testbed
+	*running
 	name    string // of the group, and the prefix of the topics
-	running sync.WaitGroup
+	clients sync.WaitGroup
 
 	mu      sync.Mutex
 	topics  []*topic // all that there ever were
@@ -51,24 +48,19 @@ func (r *round) locked(do func()) {
 func (r *round) count(what string, n int) { r.locked(func() { r.counts[what] += n }) }
 
 // runRound checks the history even if a step fails, since a violation is the likely cause.
-func (t *testbed) runRound(ctx context.Context, number int) report.Counts {
-	r := &round{testbed: t, name: fmt.Sprint("r", number), counts: report.Counts{}}
+func (t *running) runRound(ctx context.Context, number int) report.Counts {
+	r := &round{running: t, name: fmt.Sprint("r", number), counts: report.Counts{}}
 	r.history = verify.History{Read: map[string][]int64{}, Ends: map[string]int64{}, Seen: verify.Violations{}}
 	err := must.Try(func() { r.work(ctx) })
-	must.Do(os.WriteFile(r.path("history.json"), must.Get(json.Marshal(&r.history)), 0o600))
-	if found := verify.Check(&r.history); len(found) > 0 {
-		err = errors.Join(err, fmt.Errorf("violations:\n  %s", strings.Join(found.Lines(), "\n  ")))
-	}
-	must.Do(err)
+	r.Conclude(&r.history, verify.Check(&r.history).Lines(), err)
 	must.Do(r.counts.Require(report.Counts{grants: 20, taken: 5, records: 20}))
-	r.say("round %d has no violation: %s", number, r.counts)
 	return r.counts
 }
 
 // work runs the steps in random order.
 func (r *round) work(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
-	defer r.running.Wait()
+	defer r.clients.Wait()
 	defer stop()
 	r.createTopics(ctx)
 	finish := r.startReaders(ctx)
@@ -76,18 +68,7 @@ func (r *round) work(ctx context.Context) {
 		r.join(ctx, kind)
 	}
 	r.settle(ctx)
-	for n, i := range r.random.Perm(len(r.steps)) {
-		if n > 0 && r.length > 0 && !r.hasTime() {
-			break
-		}
-		name := r.steps[i]
-		must.In(name, func() {
-			steps[name](r, ctx)
-			r.settle(ctx)
-		})
-		r.say("%s: settled", name)
-		r.count(name, 1)
-	}
+	r.InjectRound(ctx, r)
 	finish()
 }
 
@@ -98,11 +79,11 @@ const settlePatience = 60 * time.Second
 // It returns the owners.
 func (r *round) settle(ctx context.Context) (owners map[string]string) {
 	var problem string
-	since := r.now()
+	since := r.Now()
 	err := localcluster.Within(ctx, settlePatience, "the group to settle", func() (bool, error) {
 		before := owners
 		if owners, problem = r.owners(); problem != "" || !maps.Equal(before, owners) {
-			since = r.now()
+			since = r.Now()
 		}
 		must.Sleep(ctx, 50*time.Millisecond)
 		return r.allHeard(since + int64(3*interval)), r.violated()

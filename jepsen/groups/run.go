@@ -1,24 +1,41 @@
-package main
+// Package groups is the workload of consumer groups of both protocols.
+//
+// A run consists of rounds, each with new topics and groups. The members of one group send single requests, so that the
+// history says exactly what each was told and when. They join, leave, stall, die and lose answers, and the group must
+// settle after each fault. A second group of franz-go clients reads records meanwhile. Package verify checks the history.
+package groups
 
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/report"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/test/must"
 )
+
+// Workload is this package's row of the runner's table.
+var Workload = runner.Workload{
+	Name: "groups", Run: run, CutsLinks: true,
+	Faults: []runner.Fault{
+		settled("churn", amidChurn(func(_ *round, ctx context.Context) { must.Sleep(ctx, 2*session) })),
+		settled("topics", amidChurn((*round).changeTopics)),
+		settled("cut-coordinator", amidChurn((*round).cutCoordinator)),
+		settled("quiet-kill", (*round).quietKill),
+		settled("late-writes", (*round).lateWrites),
+		settled("held-write", (*round).heldWrite),
+		settled("convert", convert(func(*round, context.Context) {})),
+		settled("convert-kill", convert((*round).killCoordinator)),
+		settled("convert-cut", convert((*round).cutCoordinator)),
+	},
+	Shared: []string{"kill", "pause", "cut", "restart", "boot"},
+	Quick:  []string{"convert", "quiet-kill"},
+}
 
 const (
 	// session is the members' session timeout, and their rebalance timeout.
@@ -31,67 +48,29 @@ const (
 var pace = []string{
 	"--group.consumer.session.timeout.ms", fmt.Sprint(session.Milliseconds()), "--group.consumer.heartbeat.interval.ms", fmt.Sprint(interval.Milliseconds()),
 	"--group.consumer.assignment.interval.ms", "100", "--group.initial.rebalance.delay.ms", "0", "--group.min.session.timeout.ms", "1000",
-	"--broker.session.timeout.ms", fmt.Sprint(brokerSession.Milliseconds()), "--topic.undelete.window.ms", "60000", "--object.store.type", "directory",
+	"--broker.session.timeout.ms", fmt.Sprint(brokerSession.Milliseconds()), "--topic.undelete.window.ms", "60000",
 }
 
-// testbed is what all rounds share.
-type testbed struct {
-	options
-	out     io.Writer
-	began   time.Time
-	random  *rand.Rand // for the goroutine of the steps
-	cluster *localcluster.Cluster
-	control *api.Client
-}
+// running is what all rounds share.
+type running struct{ *runner.Testbed }
 
-// run leaves no process behind.
-func run(ctx context.Context, o options, out io.Writer) {
-	t := &testbed{options: o, out: out, random: rand.New(rand.NewPCG(o.seed, 0))}
-	must.Do(localcluster.Provide(ctx, o.binary, t.path("cpnode"), "-tags", cluster.FaultsTag))
-	t.equip()
-	defer t.cluster.Close()
-	t.began = time.Now()
-	t.say("seed %d, under %s", o.seed, o.dir)
-	must.Do(t.cluster.Start(ctx))
-	t.control = must.Get(t.cluster.Client())
-	defer t.control.Close()
-	rounds, total := 0, report.Counts{}
-	for rounds == 0 || t.hasTime() {
-		rounds++
-		must.In(fmt.Sprint("round ", rounds), func() { total.Add(t.runRound(ctx, rounds)) })
-	}
-	must.Do(cluster.CompareBrokers(ctx, t.cluster))
-	t.say("the nodes have equal states, and pass cpnode check")
-	t.say("no violation in %d rounds: %s", rounds, total)
-}
-
-func (t *testbed) hasTime() bool { return t.length > 0 && time.Since(t.began) < t.length }
-
-func (t *testbed) path(name string) string { return filepath.Join(t.dir, name) }
-
-// now is the time of a history.
-func (t *testbed) now() int64 { return int64(time.Since(t.began)) }
-
-func (t *testbed) say(format string, args ...any) {
-	fmt.Fprintf(t.out, "%6.1fs  %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
-}
-
-func (t *testbed) equip() {
-	t.cluster = must.Get(localcluster.New(t.path("cpnode"), t.dir, "a", "b", "c"))
-	must.Do(os.Mkdir(t.path("objects"), 0o700))
-	t.cluster.Flags = slices.Concat(cluster.Judged, pace, []string{"--object.store.directory", t.path("objects")})
-	must.Do(cluster.Interpose(t.cluster))
-	for _, n := range t.cluster.Nodes {
+func run(ctx context.Context, testbed *runner.Testbed) {
+	t := &running{testbed}
+	t.OpenDirectory("objects")
+	t.CreateBrokers(cluster.Judged, pace)
+	for _, n := range t.Nodes {
 		cluster.AllowDelays(n)
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
 	}
+	must.Do(t.Cluster.Start(ctx))
+	t.Rounds(ctx, func(number int) report.Counts { return t.runRound(ctx, number) })
+	t.CompareNodes(ctx)
 }
 
 // connect returns a client that begins at any broker.
-func (t *testbed) connect(options ...kgo.Opt) *kgo.Client {
+func (t *running) connect(options ...kgo.Opt) *kgo.Client {
 	var seeds []string
-	for _, i := range rand.Perm(len(t.cluster.Nodes)) {
-		seeds = append(seeds, t.cluster.Nodes[i].KafkaAddr)
+	for _, i := range rand.Perm(len(t.Nodes)) {
+		seeds = append(seeds, t.Nodes[i].KafkaAddr)
 	}
 	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(200*time.Millisecond))...))
 }

@@ -104,8 +104,8 @@ func transactions(fault, says string) tool {
 // compaction finds a bug with the scripts of that workload, or under its load.
 func compaction(says string) tool { return workload("compaction", "calm", says) }
 
-// groups finds a bug with one step of that scenario.
-func groups(step, says string) tool { return tool{"./jepsen/groups", []string{"--steps", step}, says} }
+// groups finds a bug with one fault of that workload.
+func groups(fault, says string) tool { return workload("groups", fault, says) }
 
 // seeds finds a bug in so many simulations.
 func seeds(count int, says string) tool {

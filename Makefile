@@ -128,7 +128,7 @@ jepsen-groups:
 
 # Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour. OLD=BINARY mixes in an earlier release.
 jepsen-scaling:
-	go run ./jepsen/brokers --test scaling --for 15m $(if $(OLD),--old "$(OLD)") $(RUN)
+	go run ./jepsen --workloads scaling --for 15m $(if $(OLD),--old "$(OLD)") $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
 # Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs

@@ -11,6 +11,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/cpnode/cpnode/jepsen/brokers"
 	"github.com/cpnode/cpnode/jepsen/compaction"
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/groups"
@@ -25,6 +26,12 @@ var workloads = []runner.Workload{
 	transactions.Workload,
 	compaction.Workload,
 	groups.Workload,
+	brokers.Leaders,
+	brokers.Coordinator,
+	brokers.Objects,
+	brokers.Small,
+	brokers.Scaling,
+	brokers.ScalingQuick,
 }
 
 func main() { command.Main("jepsen", start) }

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -38,10 +38,7 @@ func (r *running) coordinator(ctx context.Context) {
 	watch.Go(func() { r.watchOffsets(watching, g.names) })
 	defer watch.Wait()
 	defer end()
-	for round := 0; round == 0 || r.more(); round++ {
-		r.cutCoordinatorOff(ctx, g, g.names[round%len(g.names)])
-		r.killCoordinator(ctx, g, g.names[len(g.names)-1])
-	}
+	r.InjectAll(ctx, g)
 	end()
 	watch.Wait()
 	must.Do(errors.Join(patiently(ctx, w.Stop), g.leave(ctx)))
@@ -70,14 +67,22 @@ func (r *running) coordinatorOf(ctx context.Context, group string) (at *localclu
 	return at
 }
 
-// cutCoordinatorOff cuts the coordinator of a group off from the other nodes, though not from its
+// Meet implements runner.Target.
+func (g *groups) Meet(ctx context.Context, fault string) {
+	g.run.Inject(ctx, fault)
+	g.awaitShared(ctx)
+}
+
+// cutCoordinator cuts the coordinator of each group in turn off from the other nodes, though not from its
 // clients. Meanwhile the static members are started again.
-func (r *running) cutCoordinatorOff(ctx context.Context, g *groups, group string) {
-	n := r.coordinatorOf(ctx, group)
-	length := min(longestCut, max(leastCut, r.length/2))
+func (g *groups) cutCoordinator(ctx context.Context) {
+	r := g.run
+	n := r.coordinatorOf(ctx, g.names[g.cuts%len(g.names)])
+	g.cuts++
+	length := min(longestCut, max(leastCut, r.Options.Length/2))
 	r.fault(ctx, "coordinator cut off", n, func() {
-		defer cluster.Links(r.cluster).Heal()
-		cluster.CutOff(r.cluster, n, true, true)
+		defer cluster.Links(r.Cluster).Heal()
+		cluster.CutOff(r.Cluster, n, true, true)
 		until := time.Now().Add(length)
 		must.Sleep(ctx, r.between(length/3, length*2/3)) // mostly when there is another one
 		g.restartStatic(ctx)
@@ -85,10 +90,11 @@ func (r *running) cutCoordinatorOff(ctx context.Context, g *groups, group string
 	})
 }
 
-// killCoordinator kills the coordinator of a group, whose members keep what they have.
-func (r *running) killCoordinator(ctx context.Context, g *groups, group string) {
+// killCoordinator kills the coordinator of the last group, whose members keep what they have.
+func (g *groups) killCoordinator(ctx context.Context) {
+	r := g.run
 	g.awaitShared(ctx)
-	n := r.coordinatorOf(ctx, group)
+	n := r.coordinatorOf(ctx, g.names[len(g.names)-1])
 	before := g.moved()
 	r.killFor(ctx, "coordinator killed", n, deadFor)
 	if moved := g.moved() - before; moved > 0 {

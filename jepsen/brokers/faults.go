@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 // done meanwhile.
 func (r *running) fault(ctx context.Context, kind string, n *localcluster.Node, do func()) {
 	f := nemesis.Fault{Kind: kind, Nodes: []string{n.ID}}
-	must.Do(f.Take(ctx, r.cluster, r.recorder.Now, do))
-	must.Do(nemesis.Append(r.path(checker.FaultsFile), f))
+	must.Do(f.Take(ctx, r.Cluster, r.recorder.Now, do))
+	must.Do(nemesis.Append(r.Path(checker.FaultsFile), f))
 }
 
 // killFor kills a node, and starts it again after a while.
@@ -41,12 +41,12 @@ func (r *running) slowWhile(ctx context.Context, kind string, n *localcluster.No
 
 // any is any node.
 func (r *running) any() *localcluster.Node {
-	return r.cluster.Nodes[r.random.IntN(len(r.cluster.Nodes))]
+	return r.Nodes[r.Random.IntN(len(r.Nodes))]
 }
 
 // between is a time from one to the other.
 func (r *running) between(from, to time.Duration) time.Duration {
-	return from + time.Duration(r.random.Int64N(int64(to-from)))
+	return from + time.Duration(r.Random.Int64N(int64(to-from)))
 }
 
 // patience is how long clients may take for what they have under way: less than after which they give up.

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
+	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/network"
@@ -24,6 +25,7 @@ type fleet struct {
 	links      *network.Links
 	slots      []*localcluster.Node
 	up         []*localcluster.Node
+	cycles     int // from 1 to 8 to 2 brokers
 	started    int
 	startedOld int
 	stopped    map[bool]int // by whether they were killed
@@ -32,18 +34,19 @@ type fleet struct {
 // equipFleet gives the nodes and the brokers one configuration file, made of flags and their values.
 func (r *running) equipFleet(flags []string) {
 	var file strings.Builder
-	for pair := range slices.Chunk(flags, 2) {
+	for pair := range slices.Chunk(slices.Concat(r.StoreFlags, flags), 2) {
 		fmt.Fprintf(&file, "%s: %s\n", strings.TrimPrefix(pair[0], "--"), pair[1])
 	}
-	must.Do(os.WriteFile(r.path("cpnode.yaml"), []byte(file.String()), 0o600))
-	config := []string{"--config", r.path("cpnode.yaml")}
-	r.cluster.Flags = slices.Concat(r.cluster.Flags, config)
+	must.Do(os.WriteFile(r.Path("cpnode.yaml"), []byte(file.String()), 0o600))
+	config := []string{"--config", r.Path("cpnode.yaml")}
+	r.Use(r.NewCluster("."))
+	r.Cluster.Flags = slices.Concat(cluster.Judged, config) // the store too is to come from the file
 	f := &fleet{run: r, links: network.New(), stopped: map[bool]int{}}
 	r.fleet = f
 	r.mixNodes()
 	for i := range mostBrokers {
-		b := must.Get(r.cluster.AddBroker(fmt.Sprint("broker-", i), append(slices.Clip(config), "--broker.rack", zoneOf(i), "--name", "")...))
-		for j, n := range r.cluster.Nodes { // in turns, so that each node is some broker's first
+		b := must.Get(r.Cluster.AddBroker(fmt.Sprint("broker-", i), append(slices.Clip(config), "--broker.rack", zoneOf(i), "--name", "")...))
+		for j, n := range r.Nodes { // in turns, so that each node is some broker's first
 			b.Endpoints[(i+j)%len(b.Endpoints)] = "http://" + must.Get(f.links.Between(b.ID, n.ID, n.HTTPAddr))
 		}
 		f.slots = append(f.slots, b)
@@ -58,7 +61,7 @@ func (f *fleet) start(b *localcluster.Node) {
 		return
 	}
 	name := &b.Flags[len(b.Flags)-1]
-	if *name = ""; f.run.random.IntN(2) == 0 {
+	if *name = ""; f.run.Random.IntN(2) == 0 {
 		*name = fmt.Sprint("pod-", f.started)
 	}
 	f.chooseRelease(b)
@@ -69,7 +72,7 @@ func (f *fleet) start(b *localcluster.Node) {
 
 // growTo starts brokers all at once, and does not wait for them.
 func (f *fleet) growTo(brokers int) {
-	for _, slot := range f.run.random.Perm(len(f.slots)) {
+	for _, slot := range f.run.Random.Perm(len(f.slots)) {
 		if len(f.up) < brokers {
 			f.start(f.slots[slot])
 		}
@@ -109,7 +112,7 @@ func (f *fleet) end(ctx context.Context, b *localcluster.Node) {
 	must.Sleep(ctx, f.run.between(0, time.Second))
 }
 
-func (f *fleet) any() *localcluster.Node { return f.up[f.run.random.IntN(len(f.up))] }
+func (f *fleet) any() *localcluster.Node { return f.up[f.run.Random.IntN(len(f.up))] }
 
 // note writes down what is done to a broker.
 func (f *fleet) note(kind string, b *localcluster.Node, do func()) {
@@ -117,7 +120,7 @@ func (f *fleet) note(kind string, b *localcluster.Node, do func()) {
 	do()
 	fault.End = f.run.recorder.Now()
 	fault.Ready = fault.End
-	must.Do(nemesis.Append(f.run.path(checker.FaultsFile), fault))
+	must.Do(nemesis.Append(f.run.Path(checker.FaultsFile), fault))
 }
 
 func (f *fleet) awaitReady(ctx context.Context) {
@@ -129,10 +132,10 @@ func (f *fleet) awaitReady(ctx context.Context) {
 // cutOff holds up what a broker sends to the nodes, what it is sent, or both, until it has noticed and something else
 // is done. Its clients still reach it.
 func (f *fleet) cutOff(ctx context.Context, meanwhile func()) {
-	b, way := f.any(), f.run.random.IntN(3)
+	b, way := f.any(), f.run.Random.IntN(3)
 	f.note("broker cut off", b, func() {
 		defer f.links.Heal()
-		for _, n := range f.run.cluster.Nodes {
+		for _, n := range f.run.Nodes {
 			if way != 0 {
 				f.links.Cut(b.ID, n.ID)
 			}
@@ -147,7 +150,7 @@ func (f *fleet) cutOff(ctx context.Context, meanwhile func()) {
 
 // rows counts the brokers that the state has, in service or not.
 func (f *fleet) rows(ctx context.Context) (rows int) {
-	for _, n := range f.run.cluster.Nodes {
+	for _, n := range f.run.Nodes {
 		rows = max(rows, int(must.Get(n.Metrics(ctx))["cpnode_brokers"]))
 	}
 	return rows
@@ -160,7 +163,7 @@ func (f *fleet) checkRows(ctx context.Context) {
 		rows = f.rows(ctx)
 		return rows == len(f.up), nil
 	})
-	fmt.Fprintf(f.run.out, "brokers: %d started (%d of an earlier release), %d stopped, %d killed; %d run, and the state has %d\n",
+	fmt.Fprintf(f.run.Out, "brokers: %d started (%d of an earlier release), %d stopped, %d killed; %d run, and the state has %d\n",
 		f.started, f.startedOld, f.stopped[false], f.stopped[true], len(f.up), rows)
 	if err != nil {
 		f.run.clients.Failed("brokers", fmt.Sprintf("%d run, and the state has %d: %v", len(f.up), rows, err))

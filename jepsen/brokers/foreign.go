@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"bufio"
@@ -47,7 +47,7 @@ type foreign struct {
 func (r *running) startForeign(name string, command *exec.Cmd) *foreign {
 	f := &foreign{name: name, number: r.clients.Number(), run: r, ahead: time.Now().UnixNano() - r.recorder.Now(), process: command,
 		over: make(chan struct{}), underWay: map[string]*history.Record{}, next: map[string]int64{}}
-	errors := must.Get(os.OpenFile(r.path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+	errors := must.Get(os.OpenFile(r.Path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 	defer errors.Close() //nolint:errcheck // the process has its own
 	command.Stderr = errors
 	f.input = must.Get(command.StdinPipe())

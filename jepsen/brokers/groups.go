@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -27,6 +27,7 @@ type groups struct {
 	names   []string
 	java    []*foreign // the static one first; none without Java
 	franzGo []*kafka.Member
+	cuts    int // of coordinators so far
 }
 
 func (r *running) joinGroups(ctx context.Context) *groups {
@@ -34,7 +35,7 @@ func (r *running) joinGroups(ctx context.Context) *groups {
 	g.franzGo = []*kafka.Member{g.joinFranzGo(0), g.joinFranzGo(1)}
 	if r.runtimes.HasJava() {
 		static := g.joinStatic()
-		other := r.startForeign("java-dynamic", r.runtimes.Java("Member", r.cluster.KafkaAddrs()[1], readTopic, javaGroup, "java-dynamic"))
+		other := r.startForeign("java-dynamic", r.runtimes.Java("Member", r.KafkaAddrs()[1], readTopic, javaGroup, "java-dynamic"))
 		g.java, g.names = []*foreign{static, other}, append(g.names, javaGroup)
 	}
 	g.awaitShared(ctx)
@@ -43,12 +44,12 @@ func (r *running) joinGroups(ctx context.Context) *groups {
 
 // joinFranzGo starts a member, which is the static one if it is the first.
 func (g *groups) joinFranzGo(i int) *kafka.Member {
-	return must.Get(g.run.clients.At(g.run.cluster.KafkaAddrs()[i]).Join(kafka.Membership{
+	return must.Get(g.run.clients.At(g.run.KafkaAddrs()[i]).Join(kafka.Membership{
 		Group: franzGoGroup, Name: fmt.Sprint("franz-go-", i), Topic: readTopic, Static: i == 0, Session: franzGoSession}))
 }
 
 func (g *groups) joinStatic() *foreign {
-	return g.run.startForeign(staticMember, g.run.runtimes.Java("Member", g.run.cluster.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
+	return g.run.startForeign(staticMember, g.run.runtimes.Java("Member", g.run.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
 }
 
 // awaitShared waits until each member of Java's group has its share for a while.

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -26,36 +26,53 @@ const (
 	slowPut           = 2 * time.Second
 )
 
-// leaders writes to one topic after the other while leaders move, and to each again when nobody
-// remembers its producers. They keep their ids and their epochs all the time.
+// writing is the target of the workload leaders. Its producers keep their ids and their epochs all the time.
+type writing struct {
+	*running
+	writers []writer
+	known   producers
+}
+
 func (r *running) leaders(ctx context.Context) {
-	writers := r.startWriters()
-	ids := r.brokerIDs(ctx)
-	known := producers{}
-	for round := 0; round == 0 || r.more(); round++ {
-		topic := fmt.Sprint("orders-", round)
-		r.createTopic(ctx, history.Topic{Name: topic, Partitions: writtenPartitions})
-		for range 2 {
-			for _, w := range writers {
-				w.Turn(topic)
-			}
-			r.awaitProducers(ctx, topic, len(writers))
-			r.moveLeaders(ctx, ids)
-			for _, w := range writers {
-				w.Turn("")
-			}
-			for _, w := range writers {
-				must.Do(patiently(ctx, w.Flush))
-			}
-			r.checkProducers(ctx, topic, known, len(writers))
-			r.forgetProducers(ctx, topic)
-		}
-	}
+	w := &writing{running: r, writers: r.startWriters(), known: producers{}}
+	r.brokerIDs(ctx) // waits for all brokers
+	r.InjectAll(ctx, w)
 	var err error
-	for _, w := range writers {
-		err = errors.Join(err, patiently(ctx, w.Stop))
+	for _, each := range w.writers {
+		err = errors.Join(err, patiently(ctx, each.Stop))
 	}
 	must.Do(err)
+}
+
+// twice injects a fault while a new topic is written, and again when nobody remembers that topic's producers.
+func (w *writing) twice(ctx context.Context, inject func()) {
+	topic := fmt.Sprint("orders-", len(w.topics))
+	w.createTopic(ctx, history.Topic{Name: topic, Partitions: writtenPartitions})
+	for range 2 {
+		for _, each := range w.writers {
+			each.Turn(topic)
+		}
+		w.awaitProducers(ctx, topic, len(w.writers))
+		inject()
+		for _, each := range w.writers {
+			each.Turn("")
+		}
+		for _, each := range w.writers {
+			must.Do(patiently(ctx, each.Flush))
+		}
+		w.checkProducers(ctx, topic, w.known, len(w.writers))
+		w.forgetProducers(ctx, topic)
+	}
+}
+
+// Meet implements runner.Target.
+func (w *writing) Meet(ctx context.Context, fault string) {
+	w.twice(ctx, func() { w.Inject(ctx, fault) })
+}
+
+func (w *writing) moveLeaders(ctx context.Context) {
+	ids := w.brokerIDs(ctx)
+	w.twice(ctx, func() { w.fenceAndKill(ctx, ids) })
 }
 
 // startWriters starts one of each client that is installed.
@@ -71,18 +88,18 @@ func (r *running) startWriters() (writers []writer) {
 	return writers
 }
 
-// moveLeaders fences a broker whose puts are slow, which comes back by itself with its connections
+// fenceAndKill fences a broker whose puts are slow, which comes back by itself with its connections
 // alive, and kills the raft leader.
-func (r *running) moveLeaders(ctx context.Context, ids map[string]int32) {
+func (r *running) fenceAndKill(ctx context.Context, ids map[string]int32) {
 	slow := r.any()
 	r.slowWhile(ctx, "puts take 2 s", slow, cluster.Delays{Put: slowPut}, func() {
 		for range 2 {
 			must.Sleep(ctx, r.between(time.Second, 3*time.Second))
 			r.fault(ctx, "fenced", slow, func() {
-				must.Get(r.control.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: ids[slow.ID]}))
+				must.Get(r.Control.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: ids[slow.ID]}))
 			})
 		}
-		leader := must.Get(r.cluster.Leader(ctx))
+		leader := must.Get(r.Cluster.Leader(ctx))
 		r.killFor(ctx, "leader killed", leader, r.between(0, 2*time.Second))
 		must.Sleep(ctx, time.Second)
 	})

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -39,11 +39,25 @@ var followedTopics = []string{keptTopic, trimmedTopic, agedTopic}
 // objects has a follower's state 5 s behind, while records are merged, deleted and cleaned up and a topic
 // is made again and again. Readers change brokers all the time.
 func (r *running) objects(ctx context.Context) {
-	r.whileFollowed(ctx, []kafka.Writing{{Name: "writer", Every: 2 * franzGoInterval}}, r.fallBehind)
+	r.whileFollowed(ctx, []kafka.Writing{{Name: "writer", Every: 2 * franzGoInterval}})
 }
 
-// whileFollowed does round after round of faults, while each topic has such writers, and readers.
-func (r *running) whileFollowed(ctx context.Context, writing []kafka.Writing, faults func(context.Context, *rebirths)) {
+// followed is the target of the workloads objects and small.
+type followed struct {
+	*running
+	reborn rebirths
+}
+
+// Meet implements runner.Target. Records and a topic are deleted just before the fault.
+func (f *followed) Meet(ctx context.Context, fault string) {
+	f.brokerIDs(ctx) // waits for all brokers
+	f.trim(ctx)
+	f.reborn.again(ctx)
+	f.Inject(ctx, fault)
+}
+
+// whileFollowed injects all faults while each topic has such writers, and readers.
+func (r *running) whileFollowed(ctx context.Context, kinds []kafka.Writing) {
 	var writers []*kafka.Writer
 	for _, name := range followedTopics {
 		topic := history.Topic{Name: name, Partitions: followedPartitions}
@@ -51,16 +65,13 @@ func (r *running) whileFollowed(ctx context.Context, writing []kafka.Writing, fa
 			topic.RetentionMs = agedFor.Milliseconds()
 		}
 		r.createTopic(ctx, topic)
-		for _, what := range writing {
+		for _, what := range kinds {
 			what.Name, what.Topic = what.Name+"-of-"+name, name
 			writers = append(writers, must.Get(r.clients.Write(what)))
 		}
 	}
 	readers := r.follow()
-	b := &rebirths{run: r}
-	for round := 0; round == 0 || r.more(); round++ {
-		faults(ctx, b)
-	}
+	r.InjectAll(ctx, &followed{r, rebirths{run: r}})
 	var err error
 	for _, w := range writers {
 		err = errors.Join(err, patiently(ctx, w.Stop))
@@ -80,7 +91,7 @@ type reader struct {
 
 // follow starts a reader of each client that is installed.
 func (r *running) follow() (readers []reader) {
-	zones := localcluster.IDs(r.cluster.Nodes)
+	zones := localcluster.IDs(r.Nodes)
 	f := r.clients.Follow(kafka.Following{Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays})
 	readers = append(readers, reader{"franz-go", f.Next, func(context.Context) error { f.Stop(); return nil }})
 	if r.runtimes.HasJava() {
@@ -92,22 +103,22 @@ func (r *running) follow() (readers []reader) {
 }
 
 // fallBehind has a follower's state 5 s behind for a while.
-func (r *running) fallBehind(ctx context.Context, b *rebirths) {
-	leader := must.Get(r.cluster.Leader(ctx))
-	late := r.any()
+func (f *followed) fallBehind(ctx context.Context) {
+	leader := must.Get(f.Cluster.Leader(ctx))
+	late := f.any()
 	for late == leader {
-		late = r.any()
+		late = f.any()
 	}
-	r.slowWhile(ctx, "state 5 s behind", late, cluster.Delays{Apply: behind}, func() {
+	f.slowWhile(ctx, "state 5 s behind", late, cluster.Delays{Apply: behind}, func() {
 		for i := range changesWhileBehind {
-			must.Sleep(ctx, r.between(0, 2*time.Second))
+			must.Sleep(ctx, f.between(0, 2*time.Second))
 			switch i % 4 {
 			case 1:
-				r.readAfresh(ctx, late)
+				f.readAfresh(ctx, late)
 			case 3:
-				b.again(ctx)
+				f.reborn.again(ctx)
 			default:
-				r.trim(ctx)
+				f.trim(ctx)
 			}
 		}
 	})
@@ -124,8 +135,8 @@ func (r *running) readAfresh(ctx context.Context, at *localcluster.Node) {
 func (r *running) trim(ctx context.Context) {
 	starts, ends, err := r.admin.Ends(ctx, trimmedTopic)
 	must.Do(err)
-	p := r.random.Int32N(followedPartitions)
-	must.Do(r.admin.DeleteRecords(ctx, trimmedTopic, p, starts[p]+r.random.Int64N(ends[p]-starts[p]+1)))
+	p := r.Random.Int32N(followedPartitions)
+	must.Do(r.admin.DeleteRecords(ctx, trimmedTopic, p, starts[p]+r.Random.Int64N(ends[p]-starts[p]+1)))
 }
 
 // awaitEnd waits until a reader has come to where the topics end now, but for what is deleted meanwhile.

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -50,7 +50,7 @@ func (r *running) checkProducers(ctx context.Context, topic string, known produc
 // forgetProducers has the state forget all producers, as after a day without a record.
 func (r *running) forgetProducers(ctx context.Context, topic string) {
 	must.Await(ctx, "no producer to be remembered", func() bool {
-		must.Get(r.control.ExpireProducers(ctx, &ops.ExpireProducersRequest{IdleBefore: time.Now().UnixMilli()}))
+		must.Get(r.Control.ExpireProducers(ctx, &ops.ExpireProducersRequest{IdleBefore: time.Now().UnixMilli()}))
 		return len(r.describe(ctx, topic, producers{})) == 0
 	})
 }
@@ -66,21 +66,21 @@ func (r *running) brokerIDs(ctx context.Context) map[string]int32 {
 				ids[n.ID] = b.NodeID
 			}
 		}
-		return len(ids) == len(r.cluster.Nodes)
+		return len(ids) == len(r.Nodes)
 	})
 	return ids
 }
 
 // nodeAt is the node whose broker listens there, or nil.
 func (r *running) nodeAt(host string, port int32) *localcluster.Node {
-	if i := slices.Index(r.cluster.KafkaAddrs(), net.JoinHostPort(host, fmt.Sprint(port))); i >= 0 {
-		return r.cluster.Nodes[i]
+	if i := slices.Index(r.KafkaAddrs(), net.JoinHostPort(host, fmt.Sprint(port))); i >= 0 {
+		return r.Nodes[i]
 	}
 	return nil
 }
 
 // looker asks brokers what they think; the history has nothing of it.
 func (r *running) looker() *kadm.Client {
-	client := must.Get(kgo.NewClient(kgo.SeedBrokers(r.cluster.KafkaAddrs()...)))
+	client := must.Get(kgo.NewClient(kgo.SeedBrokers(r.KafkaAddrs()...)))
 	return kadm.NewClient(client)
 }

@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -39,18 +39,18 @@ func (b *rebirths) again(ctx context.Context) {
 	must.Get(admin.CreateTopic(ctx, 1, -1, nil, rebornTopic))
 	b.times++
 	const unusable = "a topic that was made again cannot be used at broker "
-	for i, n := range b.run.cluster.Nodes {
+	for i, n := range b.run.Nodes {
 		for next, end := i*rebornRecords, (i+1)*rebornRecords; next < end; {
 			must.In(unusable+n.ID, func() { next = b.write(ctx, n.ID, next, end) })
 		}
 	}
-	for _, n := range b.run.cluster.Nodes {
+	for _, n := range b.run.Nodes {
 		must.In(unusable+n.ID, func() { b.read(ctx, n.ID) })
 	}
 }
 
 func (b *rebirths) client(zone string, options ...kgo.Opt) *kgo.Client {
-	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(b.run.cluster.KafkaAddrs()...), kgo.ClientID("diskless_az="+zone))...))
+	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(b.run.KafkaAddrs()...), kgo.ClientID("diskless_az="+zone))...))
 }
 
 func (b *rebirths) value(offset int) string { return fmt.Sprintf("%d of time %d", offset, b.times) }
@@ -78,7 +78,7 @@ func (b *rebirths) write(ctx context.Context, zone string, next, end int) int {
 func (b *rebirths) read(ctx context.Context, zone string) {
 	client := b.client(zone, kgo.ConsumeTopics(rebornTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer client.Close()
-	for next := 0; next < rebornRecords*len(b.run.cluster.Nodes); {
+	for next := 0; next < rebornRecords*len(b.run.Nodes); {
 		fetches := client.PollFetches(ctx)
 		must.Do(ctx.Err())
 		for _, r := range fetches.Records() {

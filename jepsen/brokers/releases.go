@@ -1,42 +1,45 @@
-package main
+package brokers
 
 import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
 
 // mixNodes gives all nodes but the first the earlier release, if there is one.
 func (r *running) mixNodes() {
-	if r.old == "" {
+	if r.Options.Old == "" {
 		return
 	}
-	for _, n := range r.cluster.Nodes[1:] {
-		n.Binary = r.old
+	for _, n := range r.Nodes[1:] {
+		n.Binary = r.Options.Old
 		clear(n.Env) // a release has no hooks for faults, so it dials the other nodes without a proxy
 	}
 }
 
-// possible leaves out the partitions of nodes while some have no proxies.
-func (r *running) possible(nodeFaults string) string {
-	if !slices.ContainsFunc(r.cluster.Nodes, func(n *localcluster.Node) bool { return n.Binary == r.old }) {
-		return nodeFaults
+// withoutHooks are the faults that nodes of an earlier release can meet.
+var withoutHooks = []string{"kill", "pause", "transfer", "restart"}
+
+// possible returns the fault, or another one while some nodes run the earlier release and cannot meet it.
+func (r *running) possible(fault string) string {
+	mixed := slices.ContainsFunc(r.Nodes, func(n *localcluster.Node) bool { return n.Binary == r.Options.Old })
+	if !mixed || slices.Contains(withoutHooks, fault) {
+		return fault
 	}
-	return strings.Join(slices.DeleteFunc(strings.Split(nodeFaults, ","), func(kind string) bool { return kind == "cut" }), ",")
+	r.Say("  not while nodes run the earlier release")
+	return withoutHooks[r.Random.IntN(len(withoutHooks))]
 }
 
 // chooseRelease decides what a broker runs from its next start on.
 func (f *fleet) chooseRelease(b *localcluster.Node) {
-	b.Binary = f.run.path(checker.BinaryFile)
-	if f.run.old != "" && f.run.random.IntN(2) == 0 {
-		b.Binary = f.run.old
+	b.Binary = f.run.Binary()
+	if f.run.Options.Old != "" && f.run.Random.IntN(2) == 0 {
+		b.Binary = f.run.Options.Old
 		f.startedOld++
 	}
 }
@@ -45,16 +48,16 @@ func (f *fleet) chooseRelease(b *localcluster.Node) {
 // nothing of brokers, so old ones go on.
 func (r *running) upgradeNodes(ctx context.Context) {
 	upgraded := 0
-	for _, n := range r.cluster.Nodes {
-		if n.Binary != r.old {
+	for _, n := range r.Nodes {
+		if n.Binary != r.Options.Old {
 			continue
 		}
 		r.fleet.note("node upgraded", n, func() {
 			must.Do(n.Stop())
-			n.Binary = r.path(checker.BinaryFile)
-			must.Do(r.cluster.Network.Connect(r.cluster))
+			n.Binary = r.Binary()
+			must.Do(r.Cluster.Network.Connect(r.Cluster))
 			must.Do(n.Start())
-			must.Do(r.cluster.AwaitReady(ctx))
+			must.Do(r.Cluster.AwaitReady(ctx))
 		})
 		upgraded++
 	}
@@ -62,8 +65,8 @@ func (r *running) upgradeNodes(ctx context.Context) {
 		return
 	}
 	must.Await(ctx, "the feature level to be raised", func() bool {
-		_, err := r.control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
+		_, err := r.Control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
 		return err == nil
 	})
-	fmt.Fprintf(r.out, "%d nodes upgraded, and the feature level is %d\n", upgraded, ops.FeatureLevel)
+	fmt.Fprintf(r.Out, "%d nodes upgraded, and the feature level is %d\n", upgraded, ops.FeatureLevel)
 }

@@ -1,37 +1,31 @@
-package main
+package brokers
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/jepsen/checker"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/page"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/runtimes"
-	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// running is one test: three brokers, their clients, and what is done to them.
+// test is what sets the workloads of this package apart.
+type test struct {
+	work    func(*running, context.Context) // starts its clients, injects all faults, and ends the clients
+	flags   []string                        // of the nodes
+	options []kgo.Opt                       // of franz-go, beyond its defaults
+	fleet   bool                            // the brokers are not the nodes
+	franzGo bool                            // it has no clients in other languages
+}
+
+// running is one test: three nodes, their brokers and their clients.
 type running struct {
-	options
-	out      io.Writer
-	random   *rand.Rand
-	cluster  *localcluster.Cluster
-	control  *api.Client // of the control plane
+	*runner.Testbed
 	recorder *history.Recorder
 	clients  *kafka.Clients
 	admin    *kafka.Admin
@@ -42,50 +36,40 @@ type running struct {
 	topics     []string // that are read at the end
 }
 
-// run records a run in its directory, and judges it.
-func run(ctx context.Context, o options, out io.Writer) error {
-	r := &running{options: o, out: out, random: rand.New(rand.NewPCG(o.seed, 0))}
-	fmt.Fprintf(out, "test %s, seed %d, under %s\n", o.test, o.seed, o.dir)
-	if err := localcluster.Provide(ctx, o.binary, r.path(checker.BinaryFile), "-tags", cluster.FaultsTag); err != nil {
-		return err
-	}
-	_, err := page.Judge(ctx, o.dir, o.seed, r.record(ctx), out)
-	return err
+func (t test) run(ctx context.Context, testbed *runner.Testbed) {
+	r := &running{Testbed: testbed}
+	r.Judge(ctx, func() { r.record(ctx, t) })
 }
 
-func (r *running) path(name string) string { return filepath.Join(r.dir, name) }
-
-// record runs the test, from the first start of the nodes until they have stopped. No process is left.
-func (r *running) record(ctx context.Context) (err error) {
-	defer must.Catch(&err)
-	r.equip()
-	defer r.cluster.Close()
-	must.Do(r.cluster.Start(ctx))
-	if r.fleet != nil {
+// record runs a test, from the first start of the nodes until they have stopped.
+func (r *running) record(ctx context.Context, t test) {
+	r.OpenDirectory("records")
+	if t.fleet {
+		r.equipFleet(t.flags)
 		defer r.fleet.links.Close()
+	} else {
+		r.equipNodes(t.flags)
+	}
+	must.Do(r.Cluster.Start(ctx))
+	if t.fleet {
 		r.fleet.growTo(1)
 		r.fleet.awaitReady(ctx)
 	}
-	r.control = must.Get(r.cluster.Client())
-	defer r.control.Close()
-	r.recorder = must.Get(history.Create(r.path(checker.HistoryFile)))
-	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	must.Do(os.WriteFile(r.path(checker.FaultsFile), nil, 0o600))
-	r.clients = kafka.New(r.recorder, r.kafkaAddrs(), tests[r.test].options...)
+	r.recorder = r.NewRecorder()
+	r.clients = kafka.New(r.recorder, r.kafkaAddrs(), t.options...)
 	r.admin = must.Get(r.clients.Admin())
 	defer r.admin.Close()
-	if r.test != quickTest {
-		r.runtimes = runtimes.Provide(ctx, "brokers", r.path("java"), r.out)
+	if !t.franzGo && !r.Options.FranzGo {
+		r.runtimes = runtimes.Provide(ctx, "brokers", r.Path("java"), r.Out)
 	}
 	defer func() {
 		for _, f := range r.foreigners {
 			f.kill()
 		}
 	}()
-	tests[r.test].run(r, ctx)
+	t.work(r, ctx)
 	r.readAll(ctx)
 	r.stop(ctx)
-	return nil
 }
 
 // stop ends the nodes, whose files must be clean.
@@ -95,39 +79,28 @@ func (r *running) stop(ctx context.Context) {
 			must.Do(b.Stop())
 		}
 	}
-	must.Do(r.cluster.Stop())
-	for _, n := range r.cluster.Nodes {
-		found := must.Get(r.cluster.Check(ctx, n))
+	must.Do(r.Cluster.Stop())
+	for _, n := range r.Nodes {
+		found := must.Get(r.Cluster.Check(ctx, n))
 		if !found.Clean {
 			r.clients.Failed("node "+n.ID, "cpnode check finds damage")
 		}
 	}
 }
 
-// equip makes the nodes. Unless the test has a fleet, each is a broker in a zone of its own. All have the same
-// directory for objects.
-func (r *running) equip() {
-	r.cluster = must.Get(localcluster.New(r.path(checker.BinaryFile), r.dir, "a", "b", "c"))
-	r.cluster.Flags = cluster.Judged
-	must.Do(cluster.Interpose(r.cluster))
-	objects := r.path("records")
-	must.Do(os.Mkdir(objects, 0o700))
-	flags := append([]string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", objects}, tests[r.test].flags...)
-	if tests[r.test].fleet {
-		r.equipFleet(flags)
-		return
-	}
-	for _, n := range r.cluster.Nodes {
+// equipNodes makes each node a broker in a zone of its own.
+func (r *running) equipNodes(flags []string) {
+	r.CreateBrokers(cluster.Judged, flags)
+	for _, n := range r.Nodes {
 		cluster.AllowDelays(n)
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
-		n.Flags = slices.Concat(n.Flags, []string{"--broker.rack", n.ID}, flags)
+		n.Flags = append(n.Flags, "--broker.rack", n.ID)
 	}
 }
 
 // kafkaAddrs are where brokers listen, when they run.
 func (r *running) kafkaAddrs() (addrs []string) {
 	if r.fleet == nil {
-		return r.cluster.KafkaAddrs()
+		return r.KafkaAddrs()
 	}
 	for _, b := range r.fleet.slots {
 		addrs = append(addrs, b.KafkaAddr)
@@ -137,9 +110,6 @@ func (r *running) kafkaAddrs() (addrs []string) {
 
 func (r *running) bootstrapList() string { return strings.Join(r.kafkaAddrs(), ",") }
 
-// more says whether there is time for another round of faults.
-func (r *running) more() bool { return time.Duration(r.recorder.Now()) < r.length }
-
 // createTopic makes a topic that is read by everybody at the end.
 func (r *running) createTopic(ctx context.Context, topic history.Topic) {
 	r.topics = append(r.topics, topic.Name)
@@ -148,8 +118,8 @@ func (r *running) createTopic(ctx context.Context, topic history.Topic) {
 
 // readAll reads what every broker has.
 func (r *running) readAll(ctx context.Context) {
-	must.Get(r.cluster.Settle(ctx))
-	brokers := r.cluster.Nodes
+	must.Get(r.Cluster.Settle(ctx))
+	brokers := r.Nodes
 	if r.fleet != nil {
 		brokers = r.fleet.up
 	}

@@ -1,19 +1,16 @@
-package main
+package brokers
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
-	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -31,13 +28,13 @@ var latencies = []string{"low", "inline", "bucket"}
 // changingTopic goes from one latency to the next while it is written.
 const changingTopic = "changing"
 
-// scaling has the brokers go from 1 to 8 to 2 and back, under the clients of the main harness too.
+// scaling has the brokers go from 1 to 8 to 2 and back, under the Kafka clients of the workload general too.
 func (r *running) scaling(ctx context.Context) {
 	// The brokers that start from now on drain when they are stopped.
-	r.cluster.DrainTime = 2 * time.Second
+	r.Cluster.DrainTime = 2 * time.Second
 	var lasting []kafka.Broker // they come and go like the others, and run at the end
 	for i, b := range r.fleet.slots[:len(kafka.Zones)] {
-		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i), MayBeOld: r.old != ""})
+		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i), MayBeOld: r.Options.Old != ""})
 	}
 	load := must.Get(r.clients.Start(ctx, lasting))
 	stop := r.loadLatencies(ctx)
@@ -45,7 +42,7 @@ func (r *running) scaling(ctx context.Context) {
 	for _, w := range foreign {
 		w.Turn(changingTopic)
 	}
-	r.scale(ctx, "kill,pause,cut,transfer,restart")
+	r.scale(ctx)
 	r.fleet.keepOnly(ctx, r.fleet.slots[:len(lasting)])
 	var err error
 	for _, w := range foreign {
@@ -56,11 +53,10 @@ func (r *running) scaling(ctx context.Context) {
 	r.checkScaled(ctx)
 }
 
-// scalingQuick is one round with franz-go alone.
+// scalingQuick has neither the clients of the workload general nor those in other languages.
 func (r *running) scalingQuick(ctx context.Context) {
-	r.length = 0
 	stop := r.loadLatencies(ctx)
-	r.scale(ctx, "kill")
+	r.scale(ctx)
 	must.Do(stop())
 	r.checkScaled(ctx)
 }
@@ -96,40 +92,43 @@ func (r *running) setLatency(ctx context.Context, topic, latency string) {
 	must.Do(r.admin.SetConfig(ctx, topic, kadm.AlterConfig{Op: kadm.SetConfig, Name: "diskless.latency", Value: &latency}))
 }
 
-// scale does round after round. Each fault of the nodes comes while brokers join, are cut off, or have just died.
-func (r *running) scale(ctx context.Context, nodeFaults string) {
-	f := r.fleet
-	n := &nemesis.Nemesis{Cluster: r.cluster, Random: r.random, Now: r.recorder.Now}
-	nodeFault := func() {
-		kinds := strings.Split(r.possible(nodeFaults), ",")
-		fault, err := n.Inject(ctx, kinds[r.random.IntN(len(kinds))])
-		must.Do(errors.Join(err, nemesis.Append(r.path(checker.FaultsFile), fault)))
-	}
-	steady := func() { // long enough for clients to use the brokers that there are
-		f.awaitReady(ctx)
-		r.setLatency(ctx, changingTopic, latencies[r.random.IntN(len(latencies))])
-		must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.length/10, 4*time.Second)))
-	}
+// scale injects all faults while movers write.
+func (r *running) scale(ctx context.Context) {
 	defer r.startMovers(ctx)()
-	for round := 1; round == 1 || r.more(); round++ {
-		if round > 1 && time.Duration(r.recorder.Now()) > r.length/2 {
-			r.upgradeNodes(ctx)
-		}
-		f.shrinkTo(ctx, 1)
-		steady()
-		f.growTo(mostBrokers)
-		if round%2 == 0 {
-			nodeFault()
-		}
-		steady()
-		f.cutOff(ctx, nodeFault)
-		f.shrinkTo(ctx, 2)
-		if round%2 == 0 {
-			nodeFault()
-		}
-		steady()
-		fmt.Fprintf(r.out, "%7.1fs  %d rounds, %d rows of brokers\n", time.Duration(r.recorder.Now()).Seconds(), round, f.rows(ctx))
+	r.InjectAll(ctx, r.fleet)
+}
+
+// Meet implements runner.Target. The brokers go from 1 to 8 to 2, and the fault comes while one is cut off. Every other time
+// it also comes while brokers join, and when some have just died.
+func (f *fleet) Meet(ctx context.Context, fault string) {
+	r := f.run
+	f.cycles++
+	if f.cycles > 1 && time.Duration(r.Now()) > r.Options.Length/2 {
+		r.upgradeNodes(ctx)
 	}
+	fault = r.possible(fault)
+	inject := func() { r.Inject(ctx, fault) }
+	f.shrinkTo(ctx, 1)
+	r.steady(ctx)
+	f.growTo(mostBrokers)
+	if f.cycles%2 == 0 {
+		inject()
+	}
+	r.steady(ctx)
+	f.cutOff(ctx, inject)
+	f.shrinkTo(ctx, 2)
+	if f.cycles%2 == 0 {
+		inject()
+	}
+	r.steady(ctx)
+	r.Say("  %d rows of brokers", f.rows(ctx))
+}
+
+// steady lasts long enough for clients to use the brokers that there are.
+func (r *running) steady(ctx context.Context) {
+	r.fleet.awaitReady(ctx)
+	r.setLatency(ctx, changingTopic, latencies[r.Random.IntN(len(latencies))])
+	must.Sleep(ctx, r.between(time.Second, 2*time.Second+min(r.Options.Length/10, 4*time.Second)))
 }
 
 // startMovers has new producers with two requests in flight at every broker.
@@ -144,7 +143,7 @@ func (r *running) startMovers(ctx context.Context) (stop func()) {
 // checkScaled checks that the run has met what it is for, and that brokers leave nothing behind.
 func (r *running) checkScaled(ctx context.Context) {
 	for _, kind := range []string{"gathered", "merged"} {
-		must.Await(ctx, "an object that was "+kind, func() bool { return len(must.Get(filepath.Glob(r.path("records/*/"+kind+"/*/*")))) > 0 })
+		must.Await(ctx, "an object that was "+kind, func() bool { return len(must.Get(filepath.Glob(r.Path("records/*/"+kind+"/*/*")))) > 0 })
 	}
 	r.fleet.checkRows(ctx)
 }

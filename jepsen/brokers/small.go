@@ -1,4 +1,4 @@
-package main
+package brokers
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func (r *running) small(ctx context.Context) {
 	r.numbered(ctx, "late-commits", cluster.Delays{Commit: 2 * time.Second}, kafka.LargeBytes*3/4)
 	r.whileFollowed(ctx, []kafka.Writing{
 		{Name: "writer", Every: 200 * time.Millisecond, Mixed: true}, {Name: "plain", Every: 200 * time.Millisecond, Plain: true},
-	}, r.disturbGatherings)
+	})
 }
 
 const (
@@ -60,13 +60,13 @@ func (r *running) numbered(ctx context.Context, topic string, by cluster.Delays,
 }
 
 // disturbGatherings cuts a topic, deletes one, and kills the leader, each between the put of a gathering and its entry.
-func (r *running) disturbGatherings(ctx context.Context, b *rebirths) {
-	r.duringGathering(ctx, "cut while gathering", func(*localcluster.Node) { r.trim(ctx) })
-	b.again(ctx) // so that it has inline records
-	r.duringGathering(ctx, "deleted while gathering", func(*localcluster.Node) { b.again(ctx) })
-	r.duringGathering(ctx, "killed while gathering", func(leader *localcluster.Node) {
+func (f *followed) disturbGatherings(ctx context.Context) {
+	f.duringGathering(ctx, "cut while gathering", func(*localcluster.Node) { f.trim(ctx) })
+	f.reborn.again(ctx) // so that it has inline records
+	f.duringGathering(ctx, "deleted while gathering", func(*localcluster.Node) { f.reborn.again(ctx) })
+	f.duringGathering(ctx, "killed while gathering", func(leader *localcluster.Node) {
 		leader.Kill()
-		must.Sleep(ctx, r.between(0, 3*time.Second))
+		must.Sleep(ctx, f.between(0, 3*time.Second))
 		must.Do(leader.Start())
 	})
 }
@@ -74,8 +74,8 @@ func (r *running) disturbGatherings(ctx context.Context, b *rebirths) {
 // duringGathering does something when the leader's next object is in the store, and the leader does not know yet.
 func (r *running) duringGathering(ctx context.Context, kind string, do func(leader *localcluster.Node)) {
 	r.brokerIDs(ctx)
-	leader := must.Get(r.cluster.Leader(ctx))
-	pattern := r.path("records/*/gathered/*/[0-9]*")
+	leader := must.Get(r.Cluster.Leader(ctx))
+	pattern := r.Path("records/*/gathered/*/[0-9]*")
 	r.slowWhile(ctx, kind, leader, cluster.Delays{Stored: time.Second}, func() {
 		before := must.Get(filepath.Glob(pattern))
 		must.Await(ctx, "a gathering", func() bool {

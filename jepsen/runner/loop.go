@@ -63,6 +63,7 @@ func (t *Testbed) InjectAll(ctx context.Context, target Target) {
 // Inject injects a shared fault, and returns when all nodes are ready again.
 func (t *Testbed) Inject(ctx context.Context, name string) {
 	f, err := t.nemesis.Inject(ctx, name)
+	f.Whole = f.Whole && t.plan.Callers
 	if f.Kind != "" { // also one from which the cluster does not come back
 		t.Say("  %s %v %s", f.Kind, f.Nodes, f.Note)
 		err = errors.Join(err, nemesis.Append(t.Path(checker.FaultsFile), f))

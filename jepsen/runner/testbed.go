@@ -30,6 +30,7 @@ const faultStream = 1 << 32
 // call Path, Say, Now and KafkaAddrs; the others are for the goroutine of Workload.Run.
 type Testbed struct {
 	Options Options
+	Dir     string
 	Out     io.Writer
 	Random  *rand.Rand // for the goroutine of Workload.Run
 
@@ -44,7 +45,6 @@ type Testbed struct {
 	Control *api.Client
 
 	plan    plan
-	dir     string
 	began   time.Time
 	clock   func() int64
 	nemesis nemesis.Nemesis
@@ -55,7 +55,7 @@ type Testbed struct {
 }
 
 func newTestbed(p plan, o Options, dir string, out io.Writer) *Testbed {
-	t := &Testbed{Options: o, Out: out, Random: rand.New(rand.NewPCG(o.Seed, faultStream)), plan: p, dir: dir, met: report.Counts{}}
+	t := &Testbed{Options: o, Out: out, Random: rand.New(rand.NewPCG(o.Seed, faultStream)), plan: p, Dir: dir, met: report.Counts{}}
 	t.disks = map[*localcluster.Cluster]*nemesis.SmallDisk{}
 	t.clock = func() int64 { return int64(time.Since(t.began)) }
 	t.nemesis = nemesis.Nemesis{Random: t.Random, Now: t.Now}
@@ -69,7 +69,7 @@ func (t *Testbed) run(ctx context.Context) (err error) {
 	t.provideBinaries(ctx)
 	must.Do(os.WriteFile(t.Path(checker.FaultsFile), nil, 0o600))
 	t.began = time.Now()
-	t.Say("workload %s, seed %d, under %s: %s", t.plan.Name, t.Options.Seed, t.dir, strings.Join(t.Faults(), ", "))
+	t.Say("workload %s, seed %d, under %s: %s", t.plan.Name, t.Options.Seed, t.Dir, strings.Join(t.Faults(), ", "))
 	t.plan.Run(ctx, t)
 	t.Say("workload %s has no violation in %d faults: %s", t.plan.Name, t.done, t.met)
 	if missed := slices.DeleteFunc(t.Faults(), func(name string) bool { return t.met[name] > 0 }); len(missed) > 0 {
@@ -91,7 +91,7 @@ func (t *Testbed) close() (err error) {
 }
 
 // Path is that of a file in the workload's directory.
-func (t *Testbed) Path(name string) string { return filepath.Join(t.dir, name) }
+func (t *Testbed) Path(name string) string { return filepath.Join(t.Dir, name) }
 
 // Binary is the path of the cpnode that runs.
 func (t *Testbed) Binary() string { return t.Path(checker.BinaryFile) }
@@ -110,7 +110,7 @@ func (t *Testbed) OpenBucket(ctx context.Context, latency s3sim.Latency) {
 	t.Defer(t.Bucket.Close)
 	t.Objects = must.Get(objectstore.OpenS3(ctx, t.Bucket.S3Config()))
 	t.Defer(t.Objects.Close)
-	t.StoreFlags = must.Get(cluster.BucketFlags(t.Bucket, t.dir))
+	t.StoreFlags = must.Get(cluster.BucketFlags(t.Bucket, t.Dir))
 }
 
 // OpenDirectory makes the store a new directory of that name.

@@ -52,7 +52,7 @@ func (t *Testbed) Conclude(history any, violations []string, failure error) {
 // Judge calls record, closes the testbed, and has package checker judge the directory, also if record has failed.
 func (t *Testbed) Judge(ctx context.Context, record func()) {
 	ended := must.Try(record)
-	must.Get(page.Judge(ctx, t.dir, t.Options.Seed, errors.Join(ended, t.close()), t.Out))
+	must.Get(page.Judge(ctx, t.Dir, t.Options.Seed, errors.Join(ended, t.close()), t.Out))
 }
 
 // NewRecorder begins the history that Judge checks. The run's time starts again, on the history's clock.

@@ -29,6 +29,8 @@ type Workload struct {
 	Flags []string
 	// CutsLinks gives it proxies between the nodes even if no shared fault needs them.
 	CutsLinks bool
+	// Callers says that it has the clients by which package checker judges who is served while a quorum is healthy.
+	Callers bool
 }
 
 // Target is the running clients of a workload.

@@ -77,14 +77,10 @@ func faults(count int, says string, kinds ...string) tool {
 func tour(says string) tool { return tool{"./jepsen/tour", []string{"--hold", "200ms"}, says} }
 
 // small finds a bug in the way of small writes.
-func small(says string) tool {
-	return tool{"./jepsen/brokers", []string{"--test", "small", "--for", "1s"}, says}
-}
+func small(says string) tool { return workload("small", "gatherings", says) }
 
 // scaling finds a bug in how clients move between brokers.
-func scaling(says string) tool {
-	return tool{"./jepsen/brokers", []string{"--test", "scaling-quick"}, says}
-}
+func scaling(says string) tool { return workload("scaling-quick", "kill", says) }
 
 // recovery finds a bug in the archive with one fault of that scenario.
 func recovery(fault, says string) tool {

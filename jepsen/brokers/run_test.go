@@ -1,8 +1,7 @@
-package main
+package brokers
 
 import (
 	"fmt"
-	"io"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/runner"
 )
 
 // A quick look at the first test: one topic, written again when nobody remembers its producers.
@@ -23,7 +23,7 @@ func TestLeadersMove(t *testing.T) {
 	}
 	var out strings.Builder
 	dir := filepath.Join(t.TempDir(), "run")
-	err := start(t.Context(), []string{"--test", "leaders", "--for", "1s", "--seed", "1", dir}, &out)
+	err := runner.Run(t.Context(), []runner.Workload{Leaders}, []string{"--seed", "1", dir}, &out)
 	t.Log(out.String())
 	require.NoError(t, err)
 	records, err := history.Read(filepath.Join(dir, checker.HistoryFile))
@@ -37,24 +37,13 @@ func TestLeadersMove(t *testing.T) {
 	require.Greater(t, acknowledged, 1000)
 }
 
-func TestCommandLine(t *testing.T) {
-	for want, args := range map[string][]string{
-		"test must be one of coordinator, leaders, objects": {"--test", "followers", "dir"},
-		"old needs the test scaling":                        {"--test", "leaders", "--old", "cpnode", "dir"},
-		"name one directory":                                {"--test", "leaders"},
-		"file exists":                                       {"--test", "leaders", t.TempDir()},
-	} {
-		require.ErrorContains(t, start(t.Context(), args, io.Discard), want)
-	}
-}
-
 // What a client in another language says becomes history. What it was at when it ended may have been
 // carried out, and it owns nothing any more.
 func TestForeign(t *testing.T) {
 	dir := t.TempDir()
 	recorder, err := history.Create(filepath.Join(dir, "history"))
 	require.NoError(t, err)
-	r := &running{options: options{dir: dir}, recorder: recorder, clients: kafka.New(recorder, nil)}
+	r := &running{Testbed: &runner.Testbed{Dir: dir}, recorder: recorder, clients: kafka.New(recorder, nil)}
 	now := time.Now().UnixNano()
 	f := r.startForeign("shell", exec.Command("sh", "-c", fmt.Sprintf(`read topic
 echo "begin 1 %[1]d own $topic/0 {}"

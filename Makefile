@@ -107,12 +107,12 @@ jepsen-long:
 
 # Deletes all disks after each fault and restores from the bucket: on S3, then on a directory.
 jepsen-recovery:
-	go run ./jepsen/recovery $(RUN)-s3
-	go run ./jepsen/recovery --store directory $(RUN)-directory
+	go run ./jepsen --workloads recovery $(RUN)-s3
+	go run ./jepsen --workloads recovery --store directory $(RUN)-directory
 
 # Reclaims dead bytes beside retention, compaction, transactions and restores, for a quarter of an hour.
 jepsen-reclaim:
-	go run ./jepsen/recovery --for 15m $(RUN)
+	go run ./jepsen --workloads recovery --for 15m $(RUN)
 
 # Java, librdkafka and franz-go copy records in transactions under faults, for half an hour.
 jepsen-transactions:

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/compaction"
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/groups"
+	"github.com/cpnode/cpnode/jepsen/recovery"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/transactions"
 	"github.com/cpnode/cpnode/test/command"
@@ -32,6 +33,7 @@ var workloads = []runner.Workload{
 	brokers.Small,
 	brokers.Scaling,
 	brokers.ScalingQuick,
+	recovery.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

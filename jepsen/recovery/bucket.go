@@ -1,17 +1,15 @@
-package main
+package recovery
 
 import (
 	"context"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
@@ -21,28 +19,23 @@ import (
 // bucket is the store that all clusters of a run share.
 type bucket struct {
 	objects objectstore.Store
-	flags   []string
 	s3      *s3sim.Server // nil for a directory
 	traps   []*trap
 }
 
-func openBucket(ctx context.Context, kind, dir string) *bucket {
-	if kind == objectstore.TypeDirectory {
-		dir = filepath.Join(dir, "objects")
-		must.Do(os.Mkdir(dir, 0o700))
-		return &bucket{objects: must.Get(objectstore.OpenDirectory(dir)), flags: []string{"--object.store.type", kind, "--object.store.directory", dir}}
+func openBucket(ctx context.Context, t *runner.Testbed) *bucket {
+	if t.Options.Store == objectstore.TypeDirectory {
+		t.OpenDirectory("objects")
+	} else {
+		t.OpenBucket(ctx, s3sim.Latency{Put: 20 * time.Millisecond, Get: 5 * time.Millisecond})
 	}
-	server := must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.Latency{Put: 20 * time.Millisecond, Get: 5 * time.Millisecond}}))
-	return &bucket{objects: must.Get(objectstore.OpenS3(ctx, server.S3Config())), s3: server, flags: must.Get(cluster.BucketFlags(server, dir))}
+	return &bucket{objects: t.Objects, s3: t.Bucket}
 }
 
-func (b *bucket) close() {
+// releaseTraps lets the server close, which waits for its requests.
+func (b *bucket) releaseTraps() {
 	for _, t := range b.traps {
 		t.release(refused)
-	}
-	_ = b.objects.Close() // only read
-	if b.s3 != nil {
-		_ = b.s3.Close() // its objects are in memory
 	}
 }
 

@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"context"
@@ -38,7 +38,7 @@ const (
 const randomPoints = 3
 
 func (s *scenario) verify(ctx context.Context, flags ...string) (restore.Verification, error) {
-	return cluster.VerifyArchive(ctx, s.binary, slices.Concat(s.bucket.flags, flags)...)
+	return cluster.VerifyArchive(ctx, s.Binary(), slices.Concat(s.StoreFlags, flags)...)
 }
 
 // verifyPoint demands a sound state with all its objects at an index, and returns its digest.
@@ -66,13 +66,13 @@ func (s *scenario) checkWindow(ctx context.Context, killed time.Time) {
 	}
 	s.verifyPoint(ctx, listed.Ranges[0].First)
 	s.verifyPoint(ctx, listed.Ranges[len(listed.Ranges)-1].Last)
-	chosen := s.random.Perm(len(points))[:min(randomPoints, len(points))]
+	chosen := s.Random.Perm(len(points))[:min(randomPoints, len(points))]
 	for _, i := range chosen {
 		want := points[i].state
 		got := s.verifyPoint(ctx, want.AppliedIndex)
 		must.Hold(got == want.Digest, "%s: index %d has digest %s, and had %s", wrongReplay, want.AppliedIndex, got, want.Digest)
 	}
-	s.say("  floor %d, newest entry %d: both ends have their objects, and %d points between also their digests", listed.Floor, listed.Tail, len(chosen))
+	s.Say("  floor %d, newest entry %d: both ends have their objects, and %d points between also their digests", listed.Floor, listed.Tail, len(chosen))
 }
 
 // checkOwner demands that, of all clusters that were started or restored, only the newest has not been ended.
@@ -102,7 +102,7 @@ func (s *scenario) checkLosses(ctx context.Context, next *generation, lostAt tim
 		kept[i.kind]++
 	}
 	must.Hold(len(kept) == 5, "records, updates, transactions, group offsets or users were never acknowledged: %v", kept)
-	s.say("  restored index %d with %d records, %d updates, %d committed records, %d group offsets and %d users; "+
+	s.Say("  restored index %d with %d records, %d updates, %d committed records, %d group offsets and %d users; "+
 		"%d later ones are lost, from %s before the loss on",
 		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindCommitted], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
 }

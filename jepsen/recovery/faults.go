@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func (s *scenario) strandLeader(ctx context.Context) {
 // jumpClocks offers the leadership to a node that is an hour ahead. Then all clocks are ahead by more than the
 // window, and jump back.
 func (s *scenario) jumpClocks(ctx context.Context) {
-	must.Hold(must.Get(cluster.HasFaults(s.binary)), "the binary was built without the tag %s", cluster.FaultsTag)
+	must.Hold(must.Get(cluster.HasFaults(s.Binary())), "the binary was built without the tag %s", cluster.FaultsTag)
 	g := s.current
 	g.disturbed = true
 	early := g.Others(must.Get(g.Leader(ctx)))[0]
@@ -111,7 +111,7 @@ func (s *scenario) killAtFloor(ctx context.Context) {
 	look.await(ctx, 1, "the look for the end")
 	leader := must.Get(g.Leader(ctx))
 	look.release(granted)
-	must.Sleep(ctx, time.Duration(s.random.IntN(20))*time.Millisecond)
+	must.Sleep(ctx, time.Duration(s.Random.IntN(20))*time.Millisecond)
 	leader.Kill()
 	s.healAndLoseDisks(ctx)
 }

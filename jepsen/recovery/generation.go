@@ -1,10 +1,9 @@
-package main
+package recovery
 
 import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/store"
@@ -53,13 +51,10 @@ type generation struct {
 
 // newGeneration makes three nodes with addresses of their own, so that the previous ones can live on.
 func (s *scenario) newGeneration() *generation {
-	dir := filepath.Join(s.dir, fmt.Sprint("cluster-", len(s.all)+1))
-	must.Do(os.Mkdir(dir, 0o700))
-	g := &generation{Cluster: must.Get(localcluster.New(s.binary, dir, "a", "b", "c"))}
-	g.Flags = slices.Concat(pace, s.bucket.flags)
-	for _, n := range g.Nodes {
-		n.KafkaAddr = must.Get(loopback.FreeAddr())
-	}
+	dir := fmt.Sprint("cluster-", len(s.all)+1)
+	must.Do(os.Mkdir(s.Path(dir), 0o700))
+	g := &generation{Cluster: s.NewCluster(dir, pace)}
+	must.Do(cluster.OpenKafkaPorts(g.Cluster))
 	g.client = must.Get(g.Client())
 	s.all = append(s.all, g)
 	return g
@@ -75,7 +70,7 @@ func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) 
 		From      archive.Point   `json:"from"`
 	}
 	args := []string{"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr}
-	if err := cluster.RunJSON(ctx, &result, s.binary, slices.Concat(args, s.bucket.flags, flags)...); err != nil {
+	if err := cluster.RunJSON(ctx, &result, s.Binary(), slices.Concat(args, s.StoreFlags, flags)...); err != nil {
 		return err
 	}
 	if g.id, g.from = result.ClusterID, result.From; !result.Objects.Complete() {

@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"context"
@@ -117,7 +117,7 @@ func (s *scenario) recoverStaleDisk(ctx context.Context) {
 	s.consumer.cutOff()
 
 	var recovered raftnode.RecoverReport
-	must.Do(cluster.RunJSON(ctx, &recovered, s.binary, "recover", survivor.Dir, "--yes"))
+	must.Do(cluster.RunJSON(ctx, &recovered, s.Binary(), "recover", survivor.Dir, "--yes"))
 	survivor.KafkaAddr = "" // the consumer is to follow the restored cluster
 	must.Do(survivor.Start())
 	must.Do(survivor.AwaitReady(ctx))

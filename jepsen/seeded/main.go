@@ -82,10 +82,8 @@ func small(says string) tool { return workload("small", "gatherings", says) }
 // scaling finds a bug in how clients move between brokers.
 func scaling(says string) tool { return workload("scaling-quick", "kill", says) }
 
-// recovery finds a bug in the archive with one fault of that scenario.
-func recovery(fault, says string) tool {
-	return tool{"./jepsen/recovery", []string{"--faults", fault}, says}
-}
+// recovery finds a bug in the archive with one fault of that workload.
+func recovery(fault, says string) tool { return workload("recovery", fault, says) }
 
 // workload finds a bug with one round of these faults.
 func workload(name, faults, says string, args ...string) tool {

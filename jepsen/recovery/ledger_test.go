@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"testing"
@@ -6,18 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestOptions(t *testing.T) {
-	for says, args := range map[string][]string{
-		"name one directory":            nil,
-		"store must be s3 or directory": {"--store", "tape", "dir"},
-		"rounds must be at least 1":     {"--rounds", "0", "dir"},
-		`unknown fault "flood"`:         {"--faults", "loss,flood", "dir"},
-		"fault floor needs --store s3":  {"--store", "directory", "--faults", "floor", "dir"},
-	} {
-		require.ErrorContains(t, start(t.Context(), args, nil), says)
-	}
-}
 
 func TestOnlyASuffixMayBeLost(t *testing.T) {
 	first, second, concurrent := item{name: "first"}, item{name: "second"}, item{name: "concurrent"}

@@ -1,148 +1,114 @@
-// Command broker shows three brokers that embed the control plane, and the switch of a topic
-// from classic to diskless storage under faults: see README.md.
+// Command broker is the smallest broker that embeds the control plane and switches a topic from classic to diskless
+// storage. This file is the story, broker.go the broker, and storage.go its two shared tiers.
 package main
 
 import (
 	"context"
-	"flag"
+	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	"log/slog"
 	"os"
-	"os/signal"
-	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// main starts and observes three brokers, unless its first argument makes it one of them.
-func main() {
-	store.ChildMain()
-	brokerMain()
-	command.Main("broker", run)
-}
+// orders is the only partition.
+var orders = ops.LogRef{TopicID: store.TopicID{0xb, 15: 1}}
 
-// brokerMain runs a broker and exits, if this process was started as one.
-func brokerMain() {
-	if len(os.Args) == 4 && os.Args[1] == serveVerb {
-		command.End("broker", serveUntilTold(os.Args[2], os.Args[3]))
-		os.Exit(0)
+func main() {
+	slog.SetLogLoggerLevel(slog.LevelError)
+	if err := run(context.Background(), "127.0.0.1:7494", os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "broker:", err)
+		os.Exit(1)
 	}
 }
 
-// serveUntilTold runs a broker until it is signalled, or its parent exits.
-func serveUntilTold(dir, broker string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // it ends with the parent
-		os.Exit(1)
-	}()
-	id, err := strconv.ParseInt(broker, 10, 32)
+func run(ctx context.Context, raftAddr string, out io.Writer) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "cpnode-broker-")
 	if err != nil {
 		return err
 	}
-	return serve(ctx, dir, int32(id), os.Stderr)
-}
-
-// options select the scenarios of a run.
-type options struct {
-	once           bool
-	kill           []string // points
-	wiped, rebuilt bool
-	seeds, seed    uint64
-	restartAfter   time.Duration
-	session        time.Duration
-	noRemoteBytes  bool
-	dir            string
-	timeout        time.Duration
-}
-
-func parse(args []string, output io.Writer) (o options, err error) {
-	defer must.Catch(&err)
-	flags := flag.NewFlagSet("broker", flag.ContinueOnError)
-	flags.SetOutput(output)
-	flags.BoolVar(&o.once, "once", false, "switch one topic, and overwrite every local copy of its prefix")
-	kill := flags.String("kill", "", "kill the leader at these points, one topic each: all, or some of "+strings.Join(killPoints, ","))
-	flags.BoolVar(&o.wiped, "wiped", false, "wipe one follower, then all, before the seal, and kill the leader")
-	flags.BoolVar(&o.rebuilt, "rebuilt", false, "wipe one follower before the seal, and kill leaders until it leads")
-	flags.Uint64Var(&o.seeds, "seeds", 1, "repeat with this many seeds, on a new cluster each")
-	flags.Uint64Var(&o.seed, "seed", 1, "the first of them")
-	flags.DurationVar(&o.restartAfter, "restart-after", 5*time.Second, "how long a killed broker stays down")
-	flags.DurationVar(&o.session, "session", 3*time.Second, "the silence after which a broker is fenced")
-	remote := flags.String("remote", "directory", "\"none\": remote storage keeps no bytes, and the run must fail")
-	flags.StringVar(&o.dir, "dir", "", "keep the clusters in this new directory (default: a temporary one)")
-	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "of one seed")
-	must.Do(flags.Parse(args))
-	o.noRemoteBytes = *remote == "none"
-	switch *kill {
-	case "":
-	case "all":
-		o.kill = killPoints
-	default:
-		o.kill = strings.Split(*kill, ",")
+	defer os.RemoveAll(dir)
+	b := &broker{}
+	defer func() { err = errors.Join(err, b.close()) }()
+	if err := b.open(ctx, dir, raftAddr); err != nil {
+		return err
 	}
-	for _, point := range o.kill {
-		must.Hold(slices.Contains(killPoints, point), "--kill: there is no point %q", point)
-	}
-	must.Hold(flags.NArg() == 0, "there are no arguments, only flags")
-	must.Hold(o.once || o.wiped || o.rebuilt || len(o.kill) > 0, "give --once, --kill, --wiped or --rebuilt")
-	must.Hold(*remote == "none" || *remote == "directory", "--remote: %q must be directory or none", *remote)
-	return o, nil
-}
-
-func run(ctx context.Context, args []string, output io.Writer) (err error) {
-	defer must.Catch(&err)
-	o := must.Get(parse(args, output))
-	dir := o.dir
-	if dir == "" {
-		dir = must.Get(os.MkdirTemp("", "cpnode-broker-"))
-		defer os.RemoveAll(dir)
-	}
-	for seed := o.seed; seed < o.seed+o.seeds; seed++ {
-		must.In(fmt.Sprint("seed ", seed), func() { runSeed(ctx, fmt.Sprintf("%s/seed-%d", dir, seed), seed, o, output) })
+	for _, step := range []func(context.Context, *broker, io.Writer) error{writeClassic, seal, writeDiskless, uploadPrefix} {
+		if err := step(ctx, b, out); err != nil {
+			return err
+		}
+		if err := readAll(ctx, b, out); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// runSeed runs the selected scenarios on a new cluster.
-func runSeed(ctx context.Context, dir string, seed uint64, o options, output io.Writer) {
-	ctx, cancel := context.WithTimeout(ctx, o.timeout)
-	defer cancel()
-	l := newLayout(3, o.session)
-	l.NoRemoteBytes = o.noRemoteBytes
-	c := newCluster(dir, l, output)
-	defer c.close()
-	for _, a := range l.Brokers {
-		c.start(a.ID)
+// writeClassic registers a topic whose records go to the leader's local log.
+func writeClassic(ctx context.Context, b *broker, out io.Writer) error {
+	response, err := b.plane.RegisterPartitions(ctx, &ops.RegisterPartitionsRequest{
+		TopicID: orders.TopicID, TopicName: "orders", Config: map[string]string{"remote.storage.enable": "true"},
+		Partitions: []ops.RegisterPartition{{Partition: orders.Partition, Replicas: []int32{brokerID}}},
+	})
+	if err != nil {
+		return err
 	}
-	c.say("seed %d: three brokers started", seed)
-	if o.noRemoteBytes {
-		c.say("remote storage keeps no bytes: the run must fail where it reads them")
+	if response.Error != ops.None {
+		return fmt.Errorf("register-partitions: %s", response.Error)
 	}
-	c.stories(ctx, o, rand.New(rand.NewPCG(seed, 0)))
-	c.say("all is well")
+	if err := b.await(func(s switchover.Status) bool { return s.Leader }); err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "The topic is classic.")
+	return errors.Join(b.produce(ctx, "apples"), b.produce(ctx, "pears"))
 }
 
-func (c *cluster) stories(ctx context.Context, o options, random *rand.Rand) {
-	if o.once {
-		c.once(ctx)
-		c.writtenForEver(ctx)
+// seal does what `cpnode switch begin` does. The gate then commits the end of the local log as the seal.
+func seal(ctx context.Context, b *broker, out io.Writer) error {
+	response, err := b.plane.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: orders.TopicID})
+	if err != nil {
+		return err
 	}
-	for _, point := range o.kill {
-		c.killAt(ctx, point, random, o.restartAfter)
+	if response.Error != ops.None {
+		return fmt.Errorf("begin-switch: %s", response.Error)
 	}
-	if o.wiped {
-		c.oneWiped(ctx)
-		c.allWiped(ctx)
+	fmt.Fprintln(out, "The switch seals the local log.")
+	return b.await(func(s switchover.Status) bool { return s.State == ops.StatePrefixWaitingForUpload })
+}
+
+func writeDiskless(ctx context.Context, b *broker, out io.Writer) error {
+	fmt.Fprintln(out, "New records go to the object store.")
+	return b.produce(ctx, "plums")
+}
+
+// uploadPrefix ends the switch. The gate sees the upload, commits that fact, and deletes its local copy.
+func uploadPrefix(ctx context.Context, b *broker, out io.Writer) error {
+	fmt.Fprintln(out, "The classic records move to remote storage.")
+	if err := b.upload(ctx); err != nil {
+		return err
 	}
-	if o.rebuilt {
-		c.rebuilt(ctx)
+	return b.await(func(s switchover.Status) bool {
+		return s.State == ops.StatePrefixInRemoteStorage && s.LocalLogStart > 0
+	})
+}
+
+// readAll is a consumer. The gate chooses the tier for each offset.
+func readAll(ctx context.Context, b *broker, out io.Writer) error {
+	for offset := int64(0); ; {
+		result, err := b.gate.Read(ctx, switchover.ReadRequest{Ref: orders, Offset: offset, MaxBytes: 1 << 20, Replica: switchover.Consumer})
+		if err != nil || len(result.Batches) == 0 {
+			return err
+		}
+		for _, batch := range result.Batches {
+			fmt.Fprintf(out, "  %d: %s (%s)\n", batch.BaseOffset, batch.Payload, result.Tier)
+			offset = batch.NextOffset()
+		}
 	}
 }

@@ -93,5 +93,5 @@ var gateMutations = []mutation.Row{
 		"code == ops.FencedLeaderEpoch || ", "", test("./switch", "TestFencedEpochEndsTheAttempt")},
 	{"gate: the local prefix is read after the flag, on three brokers", "ops/partition_state.go",
 		"return p.State == StatePrefixInRemoteStorage && offset < p.ClassicToDisklessStartOffset",
-		"return p.State == StateBornDiskless && offset < 0", test("./examples/broker", "TestSwitch$")},
+		"return p.State == StateBornDiskless && offset < 0", test("./jepsen/switching", "TestSwitch$")},
 }

@@ -34,7 +34,7 @@ const patience = 15 * time.Second
 // all matches every package; longest lists the slowest ones.
 const all = "./..."
 
-var longest = []string{"./raftnode", "./store", "./api", "./examples/broker", "./test/model", "./cmd/cpnode", "./jepsen/cluster"}
+var longest = []string{"./raftnode", "./store", "./api", "./jepsen/switching", "./test/model", "./cmd/cpnode", "./jepsen/cluster"}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

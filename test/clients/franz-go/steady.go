@@ -57,7 +57,9 @@ func readCopies(name string) {
 	for {
 		fetches := consumer.PollFetches(ctx)
 		report(fetches.Err())
-		fetches.EachRecord(func(r *kgo.Record) { fmt.Println("read", string(r.Value), r.Partition, r.Offset, time.Now().UnixMilli()) })
+		fetches.EachRecord(func(r *kgo.Record) {
+			fmt.Println("read", string(r.Value), r.Partition, r.Offset, time.Now().UnixMilli())
+		})
 	}
 }
 

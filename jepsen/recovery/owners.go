@@ -107,10 +107,11 @@ func (s *scenario) raceRestores(ctx context.Context) {
 // must leave the archive alone, so that a restore brings those writes back.
 func (s *scenario) recoverStaleDisk(ctx context.Context) {
 	old := s.current
-	survivor := old.Others(must.Get(old.Leader(ctx)))[0]
+	leader := must.Get(old.Leader(ctx))
+	survivor := old.Others(leader)[0]
 	survivor.Kill()
-	old.load.advance(ctx, 20)
-	missed := old.load.index()
+	// The load's samples lag behind the log, and the survivor may have entries that are not yet applied.
+	missed := must.Get(leader.Ask(ctx)).AppliedIndex + 20
 	must.Await(ctx, "the archive to pass the stale disk", func() bool { return s.bucket.archiveOf(ctx, old.id).Tail > missed })
 	lostAt := time.Now()
 	old.stop()
@@ -122,6 +123,7 @@ func (s *scenario) recoverStaleDisk(ctx context.Context) {
 	must.Do(survivor.Start())
 	must.Do(survivor.AwaitReady(ctx))
 	listed := s.bucket.archiveOf(ctx, old.id)
+	must.Hold(recovered.LastIndex < listed.Tail, "the disk is not stale: it has index %d, and the archive %d", recovered.LastIndex, listed.Tail)
 	must.Hold(!listed.Ended, "%s: it has index %d, and the archive %d", archiveEnded, recovered.LastIndex, listed.Tail)
 	must.Sleep(ctx, window+time.Second) // an owner would begin to delete now
 	old.destroy()

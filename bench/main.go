@@ -1,5 +1,5 @@
-// Command bench is `cpnode bench` for a checkout: it builds the brokers from source, and runs the
-// Kafka port suite by default.
+// Command bench is `cpnode bench` for a checkout: it builds the brokers from source, offers more workloads,
+// and runs the Kafka port suite by default.
 //
 //	go run ./bench [--kafka SCRIPT] [--only NAME,...] [--quick] [--profile DIR]
 //
@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/cpnode/cpnode/bench/kafka"
 	"github.com/cpnode/cpnode/bench/suite"
 	"github.com/cpnode/cpnode/store"
 )
@@ -31,7 +32,7 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	b := suite.Benchmark{Default: suite.Kafka}
+	b := suite.Benchmark{Default: suite.Kafka, MoreWorks: kafka.CheckoutWorks()}
 	b.AddFlags(pflag.CommandLine)
 	pflag.Parse()
 	if err := b.Resolve(pflag.Args()); err != nil {

@@ -43,7 +43,7 @@ func TestQuickBill(t *testing.T) {
 	if _, err := exec.LookPath("ss"); err != nil {
 		t.Skip("counting traffic needs ss of iproute2")
 	}
-	report, err := Run(t.Context(), Options{Quick: true, Only: "bill", Objects: t.TempDir()})
+	report, err := Run(t.Context(), Options{Quick: true, Only: "bill", More: CheckoutWorks(), Objects: t.TempDir()})
 	require.NoError(t, err)
 	require.Contains(t, report.Rows, Row{Work: "the bill of cpnode: 100 partitions", Figure: "bytes of clients that cross zones",
 		Measured: report.Rows[2].Measured, Target: "≤ 1 %"})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -99,9 +98,6 @@ func (p *peer) startBucket() error {
 }
 
 func (p *peer) prepareNodes() (err error) {
-	if err := os.WriteFile(p.secretFile(), []byte(p.bucket.S3Config().SecretKey), 0o600); err != nil {
-		return err
-	}
 	if p.cluster, err = localcluster.New(p.run.binary, p.dir, zones...); err != nil {
 		return err
 	}
@@ -113,10 +109,10 @@ func (p *peer) prepareNodes() (err error) {
 			os.RemoveAll(n.Dir) // --keep is for logs
 		}
 	})
+	if err := p.cluster.OpenKafkaPorts(); err != nil {
+		return err
+	}
 	for _, n := range p.cluster.Nodes {
-		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
-			return err
-		}
 		if err := p.equip(n, n.ID); err != nil {
 			return err
 		}
@@ -125,16 +121,15 @@ func (p *peer) prepareNodes() (err error) {
 	return nil
 }
 
-func (p *peer) secretFile() string { return filepath.Join(p.dir, "s3.secret") }
-
 // equip gives the next of the processes its zone, the bucket and a listener for profiles.
 func (p *peer) equip(n *localcluster.Node, zone string) error {
 	pprofAddr, err := loopback.FreeAddr()
-	s3 := p.bucket.S3Config()
+	if err != nil {
+		return err
+	}
+	bucketFlags, err := localcluster.BucketFlags(p.bucket, p.dir)
 	p.pprofAddrs = append(p.pprofAddrs, pprofAddr)
-	n.Flags = append(n.Flags, "--broker.rack", zone, "--pprof.addr", pprofAddr,
-		"--object.store.type", "s3", "--object.store.endpoint", s3.Endpoint, "--object.store.bucket", s3.Bucket,
-		"--object.store.access.key", s3.AccessKey, "--object.store.secret.key.file", p.secretFile())
+	n.Flags = slices.Concat(n.Flags, bucketFlags, []string{"--broker.rack", zone, "--pprof.addr", pprofAddr})
 	return err
 }
 

@@ -41,16 +41,20 @@ type Options struct {
 	Objects  string        // directory for the bucket's objects
 	Keep     bool          // keep the brokers' logs
 	Serve    string        // space-separated extra flags of cpnode serve
+	More     *Works        // offered beside the released workloads; optional, and set before AddFlags
 }
 
 // AddFlags binds all options but Quick and Baseline to flags.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Script, "kafka", "", "`script` that runs Apache Kafka and its tools")
 	flags.StringVar(&o.Binary, "cpnode", "", "`binary` of the brokers (default: this cpnode, or one built from the checkout)")
-	flags.StringVar(&o.Only, "only", "", "Kafka `workloads` to run, comma-separated\ndefault: "+workNames(false)+"\nothers: "+workNames(true))
+	flags.StringVar(&o.Only, "only", "",
+		"Kafka `workloads` to run, comma-separated\ndefault: "+o.workNames(false)+"\nothers: "+o.workNames(true))
 	flags.DurationVar(&o.Duration, "for", 0, "length of each timed phase, instead of the workload's default")
 	flags.StringVar(&o.Profiles, "profile", "", "`directory` for CPU and heap profiles of each broker in each measured phase")
-	flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
+	if o.More != nil {
+		flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
+	}
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
 	flags.StringVar(&o.Serve, "serve", "", "extra `flags` of cpnode serve, space-separated")
@@ -69,7 +73,7 @@ func (o Options) resolve() (options, error) {
 	if info, err := os.Stat(o.Charts); o.Charts != "" && (err != nil || !info.IsDir()) {
 		return options{}, fmt.Errorf("--charts: %s is not a directory", o.Charts)
 	}
-	works, err := selectWorks(o.Only)
+	works, err := o.selectWorks()
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
@@ -140,14 +144,23 @@ func (o options) runWorks(ctx context.Context, dir string) (_ *Report, err error
 	return results.report(), errors.Join(err, ctx.Err(), results.writeCharts(o.charts))
 }
 
-func selectWorks(only string) (selected []work, _ error) {
-	if only == "" {
-		return slices.DeleteFunc(slices.Clone(works), func(w work) bool { return w.extra }), nil
+// offered returns a new slice.
+func (o Options) offered() []work {
+	if o.More == nil {
+		return slices.Clone(releasedWorks)
 	}
-	for name := range strings.SplitSeq(only, ",") {
+	return slices.Concat(releasedWorks, o.More.list)
+}
+
+func (o Options) selectWorks() (selected []work, _ error) {
+	works := o.offered()
+	if o.Only == "" {
+		return slices.DeleteFunc(works, func(w work) bool { return w.extra }), nil
+	}
+	for name := range strings.SplitSeq(o.Only, ",") {
 		i := slices.IndexFunc(works, func(w work) bool { return w.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("--only: unknown work %q; choose from %s, %s", name, workNames(false), workNames(true))
+			return nil, fmt.Errorf("--only: unknown work %q; choose from %s, %s", name, o.workNames(false), o.workNames(true))
 		}
 		if slices.ContainsFunc(selected, func(w work) bool { return w.name == name }) {
 			return nil, fmt.Errorf("--only: %q is named twice", name)
@@ -157,9 +170,9 @@ func selectWorks(only string) (selected []work, _ error) {
 	return selected, nil
 }
 
-func workNames(extra bool) string {
+func (o Options) workNames(extra bool) string {
 	var names []string
-	for _, w := range works {
+	for _, w := range o.offered() {
 		if w.extra == extra {
 			names = append(names, w.name)
 		}

@@ -17,10 +17,25 @@ type work struct {
 	follows string
 }
 
-// works are in the order of the table.
-var works = []work{
+// Works are workloads beyond those that `cpnode bench` offers.
+type Works struct{ list []work }
+
+// CheckoutWorks belong to `go run ./bench` alone, and new works go here. cpnode does not call this, so they are not linked into it.
+func CheckoutWorks() *Works {
+	return &Works{[]work{
+		{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
+		{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
+		{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
+		{name: "rollout", measure: rollout, limit: 3 * time.Minute},
+		{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
+		{name: "log-cpu", measure: logCPU, limit: 4 * time.Minute},
+		{name: "reclaim", measure: reclaim, limit: 4 * time.Minute},
+	}}
+}
+
+// releasedWorks are those of `cpnode bench`, in the order of the table.
+var releasedWorks = []work{
 	{name: "tail", measure: tail, limit: 2 * time.Minute},
-	{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
 	{name: "tail-wide", measure: tailWide, limit: 3 * time.Minute},
 	{name: "tail-wide-sticky", measure: tailWideSticky, limit: 3 * time.Minute},
 	{name: "replay", measure: replayUnmerged, limit: 2 * time.Minute},
@@ -36,12 +51,6 @@ var works = []work{
 	{name: "low-latency", measure: lowLatency, limit: 6 * time.Minute, follows: "untuned"},
 	{name: "small-beside-bulk", measure: smallBesideBulk, limit: 3 * time.Minute},
 	{name: "brokers", measure: brokersWithoutDisks, limit: 10 * time.Minute},
-	{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
-	{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
-	{name: "rollout", measure: rollout, limit: 3 * time.Minute},
-	{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
-	{name: "log-cpu", measure: logCPU, limit: 4 * time.Minute},
-	{name: "reclaim", measure: reclaim, limit: 4 * time.Minute},
 	{name: "cost", measure: requestCost, limit: 6 * time.Minute},
 	{name: "headline", measure: headline, limit: 4 * time.Minute},
 

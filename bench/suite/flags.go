@@ -29,6 +29,8 @@ type Benchmark struct {
 	Default string
 	// Self is the path of this program if it is cpnode, and otherwise empty.
 	Self string
+	// MoreWorks are offered beside the Kafka workloads of `cpnode bench`. It may be nil.
+	MoreWorks *kafka.Works
 
 	suite      string
 	quick      bool
@@ -46,7 +48,8 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&b.suite, "suite", "", "what to measure: plane, kafka or all (default: the suites whose flags are given, else "+b.Default+")")
 	flags.BoolVar(&b.quick, "quick", false, "small sizes and short measurements")
 	flags.StringVar(&b.markdown, "markdown", "", "also write the report to this file, as Markdown")
-	flags.StringVar(&b.baseline, "baseline", "", "`binary` of an earlier release, which takes turns with this one in small-cpu, log-cpu and the commits beside etcd")
+	flags.StringVar(&b.baseline, "baseline", "",
+		"`binary` of an earlier release, which takes turns with this one in the works on CPU and the commits beside etcd")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of the run to this file")
 	_ = flags.MarkHidden("cpuprofile") // fails only for an unknown flag
 
@@ -61,6 +64,7 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	own.DurationVar(&o.Duration, "duration", o.Duration, "length of each control plane measurement")
 	own.StringVar(&o.Dir, "dir", "", "directory for the control plane's state (default: the temporary directory)")
 	b.planeFlags, b.kafkaFlags = own, pflag.NewFlagSet(Kafka, pflag.ContinueOnError)
+	b.kafka.More = b.MoreWorks
 	b.kafka.AddFlags(b.kafkaFlags)
 	flags.AddFlagSet(b.planeFlags)
 	flags.AddFlagSet(b.kafkaFlags)

@@ -28,6 +28,7 @@ func TestFlagsSelectSuites(t *testing.T) {
 func TestBadArguments(t *testing.T) {
 	for args, want := range map[string]string{
 		"--only tail,nothing":       `unknown work "nothing"; choose from tail,`,
+		"--only bill":               `unknown work "bill"`, // it belongs to a checkout
 		"--only tail,tail":          "named twice",
 		"--for 1ms":                 "at least 1s",
 		"tail":                      "select workloads with --work or --only",

@@ -313,3 +313,13 @@ func Within(ctx context.Context, patience time.Duration, what string, ok func() 
 		}
 	}
 }
+
+// OpenKafkaPorts gives each node a Kafka listener, from its next start on.
+func (c *Cluster) OpenKafkaPorts() (err error) {
+	for _, n := range c.Nodes {
+		if n.KafkaAddr, err = loopback.FreeAddr(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -54,7 +54,7 @@ func (s *scenario) newGeneration() *generation {
 	dir := fmt.Sprint("cluster-", len(s.all)+1)
 	must.Do(os.Mkdir(s.Path(dir), 0o700))
 	g := &generation{Cluster: s.NewCluster(dir, pace)}
-	must.Do(cluster.OpenKafkaPorts(g.Cluster))
+	must.Do(g.Cluster.OpenKafkaPorts())
 	g.client = must.Get(g.Client())
 	s.all = append(s.all, g)
 	return g

@@ -15,7 +15,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/objectstore"
@@ -110,7 +109,7 @@ func (t *Testbed) OpenBucket(ctx context.Context, latency s3sim.Latency) {
 	t.Defer(t.Bucket.Close)
 	t.Objects = must.Get(objectstore.OpenS3(ctx, t.Bucket.S3Config()))
 	t.Defer(t.Objects.Close)
-	t.StoreFlags = must.Get(cluster.BucketFlags(t.Bucket, t.Dir))
+	t.StoreFlags = must.Get(localcluster.BucketFlags(t.Bucket, t.Dir))
 }
 
 // OpenDirectory makes the store a new directory of that name.
@@ -161,7 +160,7 @@ func (t *Testbed) Reconnect() {
 // CreateBrokers creates and uses a cluster whose nodes have a Kafka port. It starts none.
 func (t *Testbed) CreateBrokers(flags ...[]string) {
 	t.Use(t.NewCluster(".", flags...))
-	must.Do(cluster.OpenKafkaPorts(t.Cluster))
+	must.Do(t.Cluster.OpenKafkaPorts())
 }
 
 // KafkaAddrs are the Kafka listeners of Nodes.

@@ -30,6 +30,8 @@ Workers run on the leader, but every node exports their counters: aggregate acro
 Alert rules and a dashboard on these metrics are in [deploy](../deploy/README.md).
 `
 
+const onlyEmbedders = "Only for brokers that embed cpnode and have [tiered or switched logs](embedding.md#tiered-and-switched-logs)."
+
 // section is a part of the page: the metrics whose names begin with one of prefixes.
 type section struct {
 	title, text string
@@ -54,10 +56,12 @@ var sections = []section{
 	{"Compactor", "On the same nodes, unless `compaction.enable` is false.", []string{"compactor"}},
 	{"Small writes", "Inline records, and the gatherer, which flushes them to the object store if there is one.", []string{"inline", "gatherer"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
-	{"Consolidation pruner", "", []string{"consolidation_pruner"}},
 	{"Expirers", "Kinds: producers, offsets, fences and replays.", []string{"expirer"}},
-	{"Cross-tier reporter", "On the leader, fed by `report-remote-offsets`; a broker may run its own.", []string{"cross_tier_reporter"}},
-	{"Switch", "The per-broker partition and deletion metrics come from the gate that it embeds, not from `cpnode serve`.", []string{"switch"}},
+	{"Consolidation pruner", onlyEmbedders, []string{"consolidation_pruner"}},
+	{"Cross-tier reporter", onlyEmbedders + " On the leader, fed by `report-remote-offsets`; a broker may run its own.",
+		[]string{"cross_tier_reporter"}},
+	{"Switch", onlyEmbedders + " The per-broker partition and deletion metrics come from the gate that such a broker embeds, " +
+		"not from `cpnode serve`.", []string{"switch"}},
 	{"hashicorp/raft", "The raft library's own metrics, for the whole process (package `raftnode/raftmetrics`). They are meant for debugging and may change between versions.", []string{"hashicorp_raft"}},
 	{"Others", "", []string{""}},
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/server"
 )
 
-// brokerKeyNames are the keys of `cpnode broker` beyond the groups Kafka, TLS for clients and Object store.
+// brokerKeyNames are the keys of `cpnode broker` beyond the groups that ofBroker names.
 var brokerKeyNames = []string{
 	"http.addr", "http.insecure", "http.allowed.hosts", "insecure", "pprof.addr", "log.level", "log.format",
 	"merge.interval.ms", "merge.min.age.ms", "merge.max.bytes.per.second", "merge.max.object.bytes", "reclaim.max.dead.age.ms",
@@ -40,7 +40,8 @@ func OnlyOfNodes(flag string) bool {
 
 func brokerReference() string {
 	return "\n## Brokers without disks\n\n" +
-		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, TLS for clients and Object store, and\n`" +
+		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, Groups of the consumer protocol, TLS for clients and\n" +
+		"Object store, and `" +
 		strings.Join(brokerKeyNames, "`, `") + "`.\n" +
 		"It ignores the other keys in a file or the environment, so it can share them with the nodes, and rejects them as flags.\n" +
 		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" + server.DefaultKafkaAddr + "`, or a free port if that is in use.\n"

@@ -35,14 +35,13 @@ var kafkaKeys = []Key{
 			"An object has a row for each of its partitions. 0 never lengthens it."},
 	{"produce.inline.max.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineMaxBytes, 0, mib/2) },
 		"Maximum size of the records stored inline in one commit, without an upload; larger batches go to the object store. 0 " +
-			"disables inline writes. Requires feature level 6."},
+			"disables inline writes."},
 	{"produce.inline.rate.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineRateBytes, 1, gib) },
 		"Rate of small batches per second, averaged over 10 s, above which this broker uploads them as objects too; inline " +
 			"writes resume below half this rate."},
 	{"produce.inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineBudgetBytes, 0, gib) },
 		"Bytes per second that this broker stores inline beyond that rate, for producers that are held back by their requests in " +
-			"flight, within its share of inline.budget.bytes. 0 disables this, and is the default if produce.inline.rate.bytes is set. " +
-			"Requires feature level 7."},
+			"flight, within its share of inline.budget.bytes. 0 disables this, and is the default if produce.inline.rate.bytes is set."},
 	{"max.message.bytes", false, func(c *Config) value { return bytes(&c.Kafka.MaxMessageBytes, 1024, gib) },
 		"Maximum size of a record batch, as sent (after compression)."},
 	{"message.max.bytes", false, func(c *Config) value { return optional(&c.MessageMaxBytes, bytes(&c.MessageMaxBytes, 1024, gib)) },

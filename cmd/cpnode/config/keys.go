@@ -56,10 +56,12 @@ var groups = []struct {
 	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"New topics", topicKeys}, {"Groups of the consumer protocol", consumerGroupKeys},
 	{"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
 	{"State and log entries", stateKeys}, {"Limits", limitKeys}, {"Leader eligibility", fitnessKeys}, {"Raft", raftKeys},
+	{"Tiered storage, for brokers that embed cpnode", tierKeys},
 }
 
 // Keys is every key, in the order of the reference. All need a restart to change.
-var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, consumerGroupKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys, stateKeys, limitKeys, fitnessKeys, raftKeys)
+var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, consumerGroupKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys,
+	stateKeys, limitKeys, fitnessKeys, raftKeys, tierKeys)
 
 var nodeKeys = []Key{
 	{"node.id", true, func(c *Config) value { return text(&c.Node.NodeID, "1 to 64 letters, digits, . _ -") },
@@ -128,8 +130,6 @@ var stateKeys = []Key{
 		"How long a fence set by is-safe-to-delete-file lasts."},
 	{"topic.purger.max.batches.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.PurgeRows, 1, 100_000) },
 		"Maximum rows per log entry of purge-deleted-logs; bounds how long it can delay a commit."},
-	{"consolidation.cleanup.max.batches.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.PruneRows, 1, 100_000) },
-		"Maximum rows per log entry of prune-diskless-logs."},
 	{"retention.enforcement.max.batches.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.RetentionRows, 1, 100_000) },
 		"Maximum rows per log entry of enforce-retention."},
 	{"delete.records.max.batches.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.DeleteRecordsRows, 1, 100_000) },
@@ -167,14 +167,10 @@ var limitKeys = []Key{
 			"Requests beyond it fail with OVERLOADED. One request of the maximum size always fits."},
 	{"entry.max.bytes", false, func(c *Config) value { return bytes(&c.Node.Settings.Limits.EntryBytes, 1024, 63*mib) },
 		"Maximum size of a log entry."},
-	{"seal.entry.max.bytes", false, func(c *Config) value { return bytes(&c.Node.Settings.Limits.SealEntryBytes, 1024, 63*mib) },
-		"Maximum size of a commit-seal log entry, which contains all producers of a partition."},
 	{"commit.max.batches", false, func(c *Config) value { return count(&c.Node.Settings.Limits.Batches, 1, 1_000_000) },
 		"Maximum batches per commit."},
 	{"request.max.items", false, func(c *Config) value { return count(&c.Node.Settings.Limits.Items, 1, 1_000_000) },
 		"Maximum items in any other request."},
-	{"init.max.producer.states", false, func(c *Config) value { return count(&c.Node.Settings.Limits.ProducerRows, 1, 1_000_000) },
-		"Maximum producer states per item of init-diskless-log."},
 	{"topic.max.partitions", false, func(c *Config) value { return count(&c.Node.Settings.Limits.Partitions, 1, 100_000) },
 		"Maximum partitions per topic."},
 	{"object.key.max.bytes", false, func(c *Config) value { return bytes(&c.Node.Settings.Limits.ObjectKey, 1, 16*1024) },

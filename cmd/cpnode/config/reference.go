@@ -39,4 +39,5 @@ const referenceHead = "# Configuration\n\n" +
 	"of an operation are copied into its\nlog entry, so nodes may differ during a rolling restart.\n\n" +
 	"Numbers are in the unit of their type unless they have a suffix: `250ms`, `5s`, `7d`, `8MiB`, `8MB`, " +
 	"`8_388_608`. A file may nest\n" +
-	"its keys at any dot; `peers` may be a list. `cpnode config example` prints a file with every key.\n"
+	"its keys at any dot; `peers` may be a list. `cpnode config example` prints a file with every key.\n\n" +
+	"In a cluster that is not fully upgraded, [some keys have no effect](feature-levels.md).\n"

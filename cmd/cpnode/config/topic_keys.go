@@ -19,7 +19,7 @@ func (r Retention) millis() int64 {
 var topicKeys = []Key{
 	{"log.retention.ms", false, func(c *Config) value { return retentionTime(&c.Retention.Ms, "ms", time.Millisecond) },
 		"Default retention.ms of each new topic, unless its cleanup.policy lacks delete. Existing topics " +
-			"never change. Unset or -1 keeps records forever. The leader's value applies. Requires feature level 7."},
+			"never change. Unset or -1 keeps records forever. The leader's value applies."},
 	{"log.retention.minutes", false, func(c *Config) value { return retentionTime(&c.Retention.Minutes, "min", time.Minute) },
 		"Applies if log.retention.ms is unset."},
 	{"log.retention.hours", false, func(c *Config) value { return retentionTime(&c.Retention.Hours, "hours", time.Hour) },

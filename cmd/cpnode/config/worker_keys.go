@@ -22,8 +22,8 @@ var workerKeys = []Key{
 	{"file.cleaner.max.files.per.cycle", false, func(c *Config) value { return count(&c.FileCleaner.MaxFilesPerCycle, 0, unbounded) },
 		"Maximum objects deleted per cycle; 0 means no limit."},
 	{"archive.enable", false, func(c *Config) value { return boolean(&c.Archive.Enable) },
-		"Archive the state in the object store, so that the cluster can be restored from there alone. Requires feature level 7 " +
-			"and a store other than memory."},
+		"Archive the state in the object store, so that the cluster can be restored from there alone. Requires a store " +
+			"other than memory."},
 	{"archive.interval.ms", false, func(c *Config) value { return millis(&c.Archive.Interval, 10, day) },
 		"Maximum time from a change to its upload to the archive: the recovery point objective. Each upload is a billed request."},
 	{"orphan.scanner.interval.ms", false, func(c *Config) value { return millis(&c.OrphanScanner.Interval, 0, year) },
@@ -33,7 +33,7 @@ var workerKeys = []Key{
 		"Maximum objects examined per cycle; 0 means no limit."},
 	{"merge.interval.ms", false, func(c *Config) value { return millis(&c.Merge.Interval, 1, year) },
 		"How often brokers look for small batches from Kafka clients to merge; sooner while there is a backlog. Use the same " +
-			"value on all nodes. Requires feature level 4."},
+			"value on all nodes."},
 	{"merge.min.age.ms", false, func(c *Config) value { return millis(&c.Merge.MinAge, 0, year) },
 		"Minimum age of batches before their first merge."},
 	{"merge.max.bytes.per.second", false, func(c *Config) value { return bytes(&c.Merge.MaxBytesPerSecond, 0, 1024*gib) },
@@ -43,10 +43,10 @@ var workerKeys = []Key{
 	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, 0, year) },
 		"Maximum time that deleted records stay in an object, however much of it is live; 0 means no limit. At least four times " +
 			"the sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same value on all nodes " +
-			"and brokers. Requires feature level 8."},
+			"and brokers."},
 	{"compaction.enable", false, func(c *Config) value { return boolean(&c.Node.Settings.Compaction) },
 		"Whether topics with cleanup.policy=compact are compacted. If it is false on the leader, no topic is marked for " +
-			"compaction and no pass begins. Requires feature level 7."},
+			"compaction and no pass begins."},
 	{"compaction.interval.ms", false, func(c *Config) value { return millis(&c.Compact.Interval, 1, day) },
 		"How often an idle broker looks for partitions whose compaction is due."},
 	{"compaction.max.wait.ms", false, func(c *Config) value { return millis(&c.Compact.MaxWait, 0, year) },
@@ -61,7 +61,7 @@ var workerKeys = []Key{
 			"go to the object store. 0 disables inline writes."},
 	{"inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Node.Settings.InlineBudgetBytes, 0, gib) },
 		"Bytes per second that all brokers together store inline for producers that are held back; the leader divides them among " +
-			"the busy brokers. 0 leaves produce.inline.budget.bytes as the only limit. Requires feature level 8."},
+			"the busy brokers. 0 leaves produce.inline.budget.bytes as the only limit."},
 	{"inline.gather.bytes", false, func(c *Config) value { return bytes(&c.Gather.Bytes, 1024, 16*mib) },
 		"Inline records are flushed to an object when they reach this size, or half of inline.max.bytes."},
 	{"inline.gather.max.age.ms", false, func(c *Config) value { return millis(&c.Gather.MaxAge, 0, day) },
@@ -70,12 +70,6 @@ var workerKeys = []Key{
 		"Average interval between retention checks of a partition; each interval is random, between 0 and twice this value."},
 	{"retention.enforcement.max.batches.per.request", false, func(c *Config) value { return count(&c.Pruner.RetentionMaxBatches, 0, unbounded) },
 		"Maximum batches removed from a partition per retention check; 0 means no limit."},
-	{"consolidation.cleanup.interval.ms", false, func(c *Config) value { return millis(&c.Pruner.ConsolidationInterval, 1, year) },
-		"How often the leader prunes batches that are already in tiered storage."},
-	{"consolidation.cleanup.max.batches.per.request", false, func(c *Config) value { return count(&c.Pruner.ConsolidationMaxBatches, 0, unbounded) },
-		"Maximum batches pruned from a partition per request; 0 means no limit."},
-	{"cross.tier.log.start.report.interval.ms", false, func(c *Config) value { return millis(&c.Pruner.ReportInterval, 1, year) },
-		"How long the leader collects the tiered storage log start offsets reported by brokers before committing those that advanced."},
 	{"producer.id.expiration.ms", false, func(c *Config) value { return millis(&c.Pruner.ProducerExpiration, 0, 10*year) },
 		"How long an idempotent producer may be idle before its state expires; 0 means never."},
 	{"transactional.id.expiration.ms", false, func(c *Config) value { return millis(&c.Pruner.TransactionalIDExpiration, 0, 10*year) },

@@ -194,18 +194,36 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 }
 
 func printLogs(p *printer, t *ops.DescribeTopicResponse) {
-	header, compacted := []string{"PARTITION", "LOG START", "HIGH WATERMARK", "DISKLESS START", "REMOTE START", "SIZE"}, t.CompactedSince != 0 && t.DeletedAt < 0
+	tiered, compacted := hasOtherTiers(t), t.CompactedSince != 0 && t.DeletedAt < 0
+	header := []string{"PARTITION", "LOG START", "HIGH WATERMARK"}
+	if tiered {
+		header = append(header, "DISKLESS START", "REMOTE START")
+	}
+	header = append(header, "SIZE")
 	if compacted {
 		header = append(header, "DIRTY", "LAST COMPACTED")
 	}
 	for _, l := range t.Logs {
-		cells := []any{l.Partition, l.LogStartOffset, l.HighWatermark, l.DisklessStartOffset, l.RemoteLogStartOffset, size(l.ByteSize)}
+		cells := []any{l.Partition, l.LogStartOffset, l.HighWatermark}
+		if tiered {
+			cells = append(cells, l.DisklessStartOffset, l.RemoteLogStartOffset)
+		}
+		cells = append(cells, size(l.ByteSize))
 		if compacted {
 			cells = append(cells, size(l.DirtyBytes), at(cmp.Or(l.CompactedAt, -1)))
 		}
 		p.row(append(cells, strings.TrimPrefix(string(l.Error), string(ops.None)))...)
 	}
 	p.tableOr(noLogs(t), append(header, "")...)
+}
+
+// hasOtherTiers reports whether records of a topic can be in local logs or tiered storage, which only brokers that embed
+// cpnode have.
+func hasOtherTiers(t *ops.DescribeTopicResponse) bool {
+	return t.Origin == store.OriginClassic.String() || t.Config["remote.storage.enable"] == "true" ||
+		slices.ContainsFunc(t.Logs, func(l ops.LogInfo) bool {
+			return l.Error == ops.None && (l.DisklessStartOffset > 0 || l.RemoteLogStartOffset >= 0)
+		})
 }
 
 // noLogs is what to say of a topic without diskless logs.

@@ -98,12 +98,22 @@ func withSizes(all *ops.ListTopicsResponse, o survey.Overview) *topicList {
 
 func (l *topicList) print(p *printer) {
 	slices.SortStableFunc(l.Topics, func(a, b listedTopic) int { return strings.Compare(a.TopicName, b.TopicName) })
+	// Only brokers that embed cpnode have classic topics. Without one, every origin is the same.
+	withOrigin := slices.ContainsFunc(l.Topics, func(t listedTopic) bool { return t.Origin == store.OriginClassic.String() })
 	for _, t := range l.Topics {
-		p.row(t.TopicName, t.TopicID.String(), t.Partitions, t.Origin, at(t.DeletedAt),
-			knownAs(t.Bytes, size(t.Bytes)), known(t.Records), knownAs(t.RecordsWritten, perSecond(t.RecordsWritten, l.WindowMs)))
+		cells := []any{t.TopicName, t.TopicID.String(), t.Partitions}
+		if withOrigin {
+			cells = append(cells, t.Origin)
+		}
+		rate := knownAs(t.RecordsWritten, perSecond(t.RecordsWritten, l.WindowMs))
+		p.row(append(cells, at(t.DeletedAt), knownAs(t.Bytes, size(t.Bytes)), known(t.Records), rate)...)
+	}
+	header := []string{"NAME", "ID", "PARTITIONS"}
+	if withOrigin {
+		header = append(header, "ORIGIN")
 	}
 	p.tableOr(fmt.Sprintf("no topics yet; `%s topic create NAME --partitions 3` creates one", program),
-		"NAME", "ID", "PARTITIONS", "ORIGIN", "DELETED", "SIZE", "RECORDS", "RECORDS/S")
+		append(header, "DELETED", "SIZE", "RECORDS", "RECORDS/S")...)
 }
 
 func perSecond(n, ms int64) string {

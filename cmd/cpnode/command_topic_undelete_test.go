@@ -100,7 +100,7 @@ func TestUndeleteAmongTopicsOfOneName(t *testing.T) {
 	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "-y", e), ", permanently")
 	require.Contains(t, refusal(t, "topic", "undelete", second, e), "purged")
 	mustRun(t, "purge", "run", e)
-	require.Regexp(t, `RECORDS/S\nfirst +`+first+` .*diskless +- .*\n$`, mustRun(t, "topic", "list", e))
+	require.Regexp(t, `RECORDS/S\nfirst +`+first+` +\d+ +- .*\n$`, mustRun(t, "topic", "list", e))
 }
 
 func TestTopicIsPurgedAfterItsWindow(t *testing.T) {

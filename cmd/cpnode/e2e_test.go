@@ -136,7 +136,7 @@ func post(t *testing.T, n *child, operation, body string) (int, string, http.Hea
 // clientVerbs deletes the topic that holds one batch and drains it.
 func clientVerbs(t *testing.T, endpoints, topicID string) {
 	require.Contains(t, mustRun(t, "topic", "create", "orders", "--partitions=3", endpoints), "partitions created: 1")
-	require.Regexp(t, `orders +`+topicID+` +3 +diskless +- `, mustRun(t, "topic", "list", endpoints))
+	require.Regexp(t, `orders +`+topicID+` +3 +- `, mustRun(t, "topic", "list", endpoints))
 	require.Regexp(t, `wal/1 +uploaded +1\.0 KiB +1 `, mustRun(t, "files", "list", endpoints))
 	require.Contains(t, mustRun(t, "topic", "describe", topicID, endpoints), "1.0 KiB")
 

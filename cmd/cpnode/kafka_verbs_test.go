@@ -330,7 +330,7 @@ func (g *guardedNode) testLists(t *testing.T) {
 	})
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		typing(t, exitOK, "x\n", "topic produce t-list -p 2"+g.writer)
-		assert.Regexp(c, `t-list +\S+ +3 +diskless +- +\d+ B +\d+ +(0\.\d*)?[1-9]`, typing(t, exitOK, "", "topic list"+g.admin))
+		assert.Regexp(c, `t-list +\S+ +3 +- +\d+ B +\d+ +(0\.\d*)?[1-9]`, typing(t, exitOK, "", "topic list"+g.admin))
 	}, time.Minute, 200*time.Millisecond)
 	require.Regexp(t, `"topic_name": "t-list",[^\]]*?"bytes": [1-9]`, typing(t, exitOK, "", "topic list -o json"+g.admin))
 }

@@ -1,13 +1,14 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
 SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
+RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -44,13 +45,23 @@ precompile:
 	go list -race -export -test $(RACY) ./raftnode ./store >/dev/null
 	go list -export -test ./... >/dev/null
 
-lint: $(LINTER)
+lint: $(LINTER) $(RULES)
 	go vet ./...
 	$(LINTER) run --allow-parallel-runners ./...
+	$(RULES)
+
+# Records the long lines and if headers that older files still have. Run it after moving or cleaning up files.
+lint-backlog: $(RULES)
+	$(RULES) -update
 
 # Shows that the linter refuses what it is to refuse.
-lint-proof: $(LINTER)
-	tools/lint-proof $(LINTER)
+lint-proof: $(LINTER) $(RULES)
+	tools/lint-proof $(LINTER) $(RULES)
+
+# tools/ is a module of its own, which make test does not reach.
+$(RULES): $(wildcard tools/linerules/*.go)
+	go test -C tools ./linerules
+	go build -C tools -o ../$@ ./linerules
 
 $(LINTER): tools/go.sum
 	go build -C tools -o ../$@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint

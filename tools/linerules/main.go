@@ -4,7 +4,10 @@
 //   - The header of an if statement assigns only what its condition tests.
 //
 // Older files still break them. backlog.txt has the number of findings in each such file, which must not grow.
-// Run it at the root of the repository; -update writes the present numbers, after a cleanup or a move of files.
+// `make lint-backlog` writes the present numbers, after a cleanup or a move of files. The backlog is why golangci-lint's
+// lll is not used: it can only exempt a whole file, so the older files would be free to gain long lines.
+//
+// The command checks the tree below the working directory, which must be the root of the repository.
 package main
 
 import (
@@ -55,7 +58,7 @@ func run(update bool) error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("files with new findings: %d", failed)
+		return fmt.Errorf("files with new findings: %d (if files were only moved, run make lint-backlog)", failed)
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ type (
 )
 
 func deleting(user string, change func(*filter)) *kmsg.DeleteACLsRequest {
-	f := filter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: kmsg.StringPtr("User:" + user)} // 1 is ANY
+	// The value 1 means ANY.
+	f := filter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: kmsg.StringPtr("User:" + user)}
 	change(&f)
 	return &kmsg.DeleteACLsRequest{Version: 3, Filters: []filter{f}}
 }
@@ -30,21 +31,33 @@ func TestACLsAreKeptAsInKafka(t *testing.T) {
 			codes := codesIn(admin.ask(r))
 			settle()
 			var left []string
-			list := &kmsg.DescribeACLsRequest{Version: 3, ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: kmsg.StringPtr("User:shop")}
+			list := &kmsg.DescribeACLsRequest{
+				Version:             3,
+				ResourceType:        1,
+				ResourcePatternType: 1,
+				Operation:           1,
+				PermissionType:      1,
+				Principal:           kmsg.StringPtr("User:shop"),
+			}
 			for _, r := range admin.ask(list).(*kmsg.DescribeACLsResponse).Resources {
 				for _, a := range r.ACLs {
-					left = append(left, fmt.Sprintf("%s %s %s %s %s", a.PermissionType, a.Operation, r.ResourceType, r.ResourcePatternType, r.ResourceName))
+					left = append(left, fmt.Sprintf("%s %s %s %s %s", a.PermissionType,
+						a.Operation, r.ResourceType, r.ResourcePatternType, r.ResourceName))
 				}
 			}
 			slices.Sort(left)
 			transcript += fmt.Sprintf("%s: %v, %d left, first %q\n", what, codes, len(left), left[:min(3, len(left))])
 		}
 		step("create, one without a name", &kmsg.CreateACLsRequest{Version: 3, Creations: []creation{
-			allowing("shop", "read", "topic", ""), allowing("shop", "read", "topic", "or"), allowing("shop", "write", "topic", "or"), allowing("shop", "read", "group", "or")}})
+			allowing("shop", "read", "topic", ""), allowing("shop", "read", "topic", "or"),
+			allowing("shop", "write", "topic", "or"), allowing("shop", "read", "group", "or"),
+		}})
 		step("delete by the empty name", deleting("shop", func(f *filter) { f.ResourceName = new(string) }))
 		step("delete by another name", deleting("shop", func(f *filter) { f.ResourceName = kmsg.StringPtr("orders") }))
 		step("delete what applies to a topic", deleting("shop", func(f *filter) {
-			f.ResourceType, f.ResourceName, f.ResourcePatternType = kmsg.ACLResourceTypeTopic, kmsg.StringPtr("orders"), kmsg.ACLResourcePatternTypeMatch
+			f.ResourceType = kmsg.ACLResourceTypeTopic
+			f.ResourceName = kmsg.StringPtr("orders")
+			f.ResourcePatternType = kmsg.ACLResourcePatternTypeMatch
 		}))
 		many := &kmsg.CreateACLsRequest{Version: 3}
 		for i := range 600 {
@@ -77,7 +90,9 @@ func TestUsersAreKeptAsInKafka(t *testing.T) {
 		step("no name", &alter{Upsertions: []upsertion{passwordOf("")}})
 		step("twice", &alter{Upsertions: []upsertion{good, good}})
 		step("set", &alter{Upsertions: []upsertion{good}})
-		step("describe twice", &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "shop"}, {Name: "shop"}}})
+		step("describe twice", &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{
+			{Name: "shop"}, {Name: "shop"},
+		}})
 		step("remove the other", &alter{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "shop", Mechanism: 2}}})
 		step("remove", &alter{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "shop", Mechanism: 1}}})
 		return transcript
@@ -87,13 +102,17 @@ func TestUsersAreKeptAsInKafka(t *testing.T) {
 func TestAdministrationIsAudited(t *testing.T) {
 	t.Parallel()
 	b := startGuarded(t, objectstore.NewMemory(nil))
-	dialLine(t, b.addr).addUser("ada", allowing("ada", "all", "cluster", ""), allowing("ada", "all", "topic", "o"), allowing("ada", "all", "group", "o"),
+	dialLine(t, b.addr).addUser("ada", allowing("ada", "all", "cluster", ""),
+		allowing("ada", "all", "topic", "o"), allowing("ada", "all", "group", "o"),
 		allowing("ada", "all", "transactionalid", "o"))
 	ada := dialAs(t, b.addr, "ada")
 	ada.addUser("shop")
 	orders := ada.addReadTopic("orders")
 	ada.ask(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 2}}})
-	keys := []kmsg.Key{kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.DeleteRecords, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.DeleteTopics}
+	keys := []kmsg.Key{
+		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
+		kmsg.DeleteRecords, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.DeleteTopics,
+	}
 	for _, key := range keys {
 		ada.ask(orders.request(key, apis[int16(key)].max))
 	}

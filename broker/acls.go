@@ -17,11 +17,15 @@ type words[N ~int8] []string
 const unknownWord = "UNKNOWN"
 
 var (
-	aclResources   = words[kmsg.ACLResourceType]{unknownWord, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, ops.ResourceTransactionalID, "DELEGATION_TOKEN", "USER"}
+	aclResources = words[kmsg.ACLResourceType]{
+		unknownWord, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, ops.ResourceTransactionalID, "DELEGATION_TOKEN", "USER",
+	}
 	aclPatterns    = words[kmsg.ACLResourcePatternType]{unknownWord, "", ops.PatternMatch, ops.PatternLiteral, ops.PatternPrefixed}
 	aclPermissions = words[kmsg.ACLPermissionType]{unknownWord, "", ops.Deny, ops.Allow}
-	aclOperations  = words[kmsg.ACLOperation]{unknownWord, "", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
-		"DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT"}
+	aclOperations  = words[kmsg.ACLOperation]{
+		unknownWord, "", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
+		"DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT",
+	}
 )
 
 func (w words[N]) word(n N) string {
@@ -75,12 +79,15 @@ func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLs
 	var last *kmsg.DescribeACLsResponseResource
 	for _, acl := range found {
 		a := numbered(acl)
-		if last == nil || last.ResourceType != a.ResourceType || last.ResourceName != a.ResourceName || last.ResourcePatternType != a.ResourcePatternType {
+		if last == nil || last.ResourceType != a.ResourceType || last.ResourceName != a.ResourceName ||
+			last.ResourcePatternType != a.ResourcePatternType {
 			response.Resources = append(response.Resources, kmsg.DescribeACLsResponseResource{
 				ResourceType: a.ResourceType, ResourceName: a.ResourceName, ResourcePatternType: a.ResourcePatternType})
 			last = &response.Resources[len(response.Resources)-1]
 		}
-		last.ACLs = append(last.ACLs, kmsg.DescribeACLsResponseResourceACL{Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.PermissionType})
+		last.ACLs = append(last.ACLs, kmsg.DescribeACLsResponseResourceACL{
+			Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.PermissionType,
+		})
 	}
 	return response
 }
@@ -88,16 +95,26 @@ func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLs
 // numbered is an ACL in Kafka's numbers.
 func numbered(a ops.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	return kmsg.DeleteACLsResponseResultMatchingACL{
-		ResourceType: aclResources.number(a.ResourceType), ResourceName: a.ResourceName, ResourcePatternType: aclPatterns.number(a.PatternType),
-		Principal: a.Principal, Host: a.Host, Operation: aclOperations.number(a.Operation), PermissionType: aclPermissions.number(a.Permission),
+		ResourceType:        aclResources.number(a.ResourceType),
+		ResourceName:        a.ResourceName,
+		ResourcePatternType: aclPatterns.number(a.PatternType),
+		Principal:           a.Principal,
+		Host:                a.Host,
+		Operation:           aclOperations.number(a.Operation),
+		PermissionType:      aclPermissions.number(a.Permission),
 	}
 }
 
 // worded is an ACL in the words of the control plane.
 func worded(a *kmsg.CreateACLsRequestCreation) ops.ACL {
 	return ops.ACL{
-		ResourceType: aclResources.exact(a.ResourceType), ResourceName: a.ResourceName, PatternType: aclPatterns.exact(a.ResourcePatternType),
-		Principal: a.Principal, Host: a.Host, Operation: aclOperations.exact(a.Operation), Permission: aclPermissions.exact(a.PermissionType),
+		ResourceType: aclResources.exact(a.ResourceType),
+		ResourceName: a.ResourceName,
+		PatternType:  aclPatterns.exact(a.ResourcePatternType),
+		Principal:    a.Principal,
+		Host:         a.Host,
+		Operation:    aclOperations.exact(a.Operation),
+		Permission:   aclPermissions.exact(a.PermissionType),
 	}
 }
 
@@ -107,7 +124,8 @@ func (b *Broker) createACLs(ctx context.Context, c *call, r *kmsg.CreateACLsRequ
 	verdicts := make([]verdict, len(r.Creations))
 	var valid []ops.ACL
 	for i := range r.Creations {
-		if verdicts[i] = refusal; accounts == nil {
+		verdicts[i] = refusal
+		if accounts == nil {
 			continue
 		}
 		one := []ops.ACL{worded(&r.Creations[i])}

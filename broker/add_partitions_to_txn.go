@@ -40,7 +40,8 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 		code, each = b.addToTransaction(ctx, c, add)
 	}
 	for i, result := range results {
-		if *result = code; len(each) > 0 && each[i] != ops.None {
+		*result = code
+		if len(each) > 0 && each[i] != ops.None {
 			*result = errcode.Of(each[i])
 			b.topics.Invalidate(add.Partitions[i].TopicID, *result)
 		}

@@ -22,7 +22,9 @@ type configChange struct {
 }
 
 // incrementalAlterConfigs changes the config of topics and groups, key by key.
-func (b *Broker) incrementalAlterConfigs(ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
+func (b *Broker) incrementalAlterConfigs(
+	ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest,
+) *kmsg.IncrementalAlterConfigsResponse {
 	changes := make([]configChange, len(r.Resources))
 	for i, asked := range r.Resources {
 		changes[i] = configChange{configResource: configResource{asked.ResourceType, asked.ResourceName}, ops: asked.Configs}
@@ -84,7 +86,8 @@ func (change *configChange) check() verdict {
 
 func (change *configChange) checkForTopic() verdict {
 	if change.kind != kmsg.ConfigResourceTypeTopic {
-		return because(kerr.InvalidRequest, "only topic and group configs can be altered; node settings are in the node's own configuration")
+		return because(kerr.InvalidRequest,
+			"only topic and group configs can be altered; node settings are in the node's own configuration")
 	}
 	for _, op := range change.ops {
 		if op.Op >= kmsg.IncrementalAlterConfigOpAppend && topicKeys[op.Name].Kind != ops.ListConfig {
@@ -155,7 +158,8 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 		value, sets := set[key]
 		switch {
 		case topicKeys[key].Fixed:
-			if delete(set, key); (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
+			delete(set, key)
+			if (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
 				return nil, nil, because(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
 			}
 		case !has || sets || !deleted[key] && !change.replaces:

@@ -56,11 +56,15 @@ const featureName = "cpnode.version"
 const transactionFeature, transactionVersion = "transaction.version", 2
 
 func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
-	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: featureName, MinVersion: 1, MaxVersion: ops.FeatureLevel}}
+	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{
+		Name: featureName, MinVersion: 1, MaxVersion: ops.FeatureLevel,
+	}}
 	level := int16(b.featureLevel())
 	if level > 0 {
 		response.FinalizedFeaturesEpoch = int64(level) // it only ever rises
-		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: featureName, MinVersionLevel: level, MaxVersionLevel: level}}
+		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{
+			Name: featureName, MinVersionLevel: level, MaxVersionLevel: level,
+		}}
 	}
 	// The level decides alone: the Java client ignores features whose epoch it has already seen.
 	if b.planeHas.transactions && level >= ops.TransactionsLevel {
@@ -72,6 +76,8 @@ func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
 }
 
 func addFeature(response *kmsg.ApiVersionsResponse, name string, version int16) {
-	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: name, MinVersion: version, MaxVersion: version})
-	response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: name, MinVersionLevel: version, MaxVersionLevel: version})
+	response.SupportedFeatures = append(response.SupportedFeatures,
+		kmsg.ApiVersionsResponseSupportedFeature{Name: name, MinVersion: version, MaxVersion: version})
+	response.FinalizedFeatures = append(response.FinalizedFeatures,
+		kmsg.ApiVersionsResponseFinalizedFeature{Name: name, MinVersionLevel: version, MaxVersionLevel: version})
 }

@@ -17,7 +17,8 @@ var updatePage = flag.Bool("update-page", false, "write docs/api-versions.md")
 func TestAPIVersionsPage(t *testing.T) {
 	const file = "../docs/api-versions.md"
 	page := "# API versions\n\nThe Kafka requests that brokers serve. `make docs` generates this page from their table. " +
-		"Some are listed only from [feature level](operating.md#upgrade) 7.\n\n| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
+		"Some are listed only from [feature level](operating.md#upgrade) 7.\n\n" +
+		"| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
 		s, level := apis[key], ""
 		if slices.Contains(slices.Concat(transactionAPIs, consumerGroupAPIs), kmsg.Key(key)) {

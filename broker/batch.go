@@ -43,7 +43,8 @@ func (a *accepted) checkBatch(sent []byte, version int16, now time.Time) (checke
 	case b.IsZstd() && version < zstdVersion:
 		problem = refuseBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
 	case len(b) > a.maxBytes:
-		problem = refuseBatch(kerr.MessageTooLarge, "the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
+		problem = refuseBatch(kerr.MessageTooLarge,
+			"the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
 	default:
 		problem = checkHeader(b)
 	}
@@ -63,7 +64,8 @@ func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
 	case !ok:
 		return nil, refuseBatch(kerr.InvalidRecord, "the record batch is missing or truncated")
 	case len(rest) > 0:
-		return nil, refuseBatch(kerr.InvalidRecord, "only one record batch per partition is allowed in a request, but %d bytes follow it", len(rest))
+		return nil, refuseBatch(kerr.InvalidRecord,
+			"only one record batch per partition is allowed in a request, but %d bytes follow it", len(rest))
 	}
 	return b, nil
 }
@@ -75,7 +77,8 @@ func checkHeader(b recordbatch.Batch) *batchError {
 	case b.BaseOffset() != 0:
 		return refuseBatch(kerr.InvalidRecord, "the base offset must be 0, not %d", b.BaseOffset())
 	case b.Count() < 1 || b.LastDelta() != b.Count()-1:
-		return refuseBatch(kerr.InvalidRecord, "the record batch has a record count of %d, but its last offset delta is %d", b.Count(), b.LastDelta())
+		return refuseBatch(kerr.InvalidRecord,
+			"the record batch has a record count of %d, but its last offset delta is %d", b.Count(), b.LastDelta())
 	case b.IsControl():
 		return refuseBatch(kerr.InvalidRecord, "clients cannot write control records")
 	case b.ProducerID() >= 0 && b.Sequence() < 0:
@@ -124,7 +127,8 @@ func (a *accepted) refuseRecords(found *recordbatch.Findings, earliest, latest i
 	}
 	problem := refuseBatch(kerr.InvalidRecord, "every record must have a key, since the topic's cleanup.policy includes compact")
 	if len(records) > len(keyless) {
-		problem = refuseBatch(kerr.InvalidTimestamp, "timestamps must be within [%d, %d]: see message.timestamp.before.max.ms and message.timestamp.after.max.ms", earliest, latest)
+		problem = refuseBatch(kerr.InvalidTimestamp,
+			"timestamps must be within [%d, %d]: see message.timestamp.before.max.ms and message.timestamp.after.max.ms", earliest, latest)
 	}
 	slices.SortFunc(records, func(x, y recordError) int { return cmp.Compare(x.RelativeOffset, y.RelativeOffset) })
 	problem.records = records

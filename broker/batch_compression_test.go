@@ -24,7 +24,8 @@ func snappyBatch(size int, change func(*kmsg.RecordBatch)) recordbatch.Batch {
 	return batchtest.Of(1, func(b *kmsg.RecordBatch) {
 		r := kmsg.Record{Value: make([]byte, size)}
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
-		if b.Attributes, b.Records = 2, snappy.Encode(nil, r.AppendTo(nil)); change != nil {
+		b.Attributes, b.Records = 2, snappy.Encode(nil, r.AppendTo(nil))
+		if change != nil {
 			change(b)
 		}
 	})
@@ -55,7 +56,8 @@ func TestBatchesAreStoredWithTheCodecOfTheirTopic(t *testing.T) {
 
 func TestClientsAreBilledForTheBytesThatTheySent(t *testing.T) {
 	p := startZones(t, func(c *Config) { c.ListenerZones, c.InlineMaxBytes, c.InlineBudgetBytes = "PLAINTEXT:z9", 0, 0 })
-	_, err := kadm.NewClient(p.client(t)).CreateTopic(t.Context(), 1, -1, map[string]*string{"compression.type": new("uncompressed")}, "plain")
+	_, err := kadm.NewClient(p.client(t)).CreateTopic(t.Context(), 1, -1,
+		map[string]*string{"compression.type": new("uncompressed")}, "plain")
 	require.NoError(t, err)
 	l, sent := dialLine(t, p.direct[0]), snappyBatch(5000, nil)
 	require.Zero(t, l.produce("plain", sent).ErrorCode)

@@ -70,13 +70,16 @@ func TestStrangeBatchesAreRefused(t *testing.T) {
 		"a marker":                {of(3, func(b *header) { b.Attributes = 1 << 5 }), kerr.InvalidRecord},
 		"a sequence of -1":        {of(1, ofProducer(7, -1)), kerr.InvalidRecord},
 		"an epoch of -1":          {of(1, func(b *header) { b.ProducerID, b.FirstSequence = 7, 0 }), nil},
-		"an epoch of -5":          {of(1, func(b *header) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, -5, 0 }), kerr.InvalidProducerEpoch},
-		"too large":               {of(1, func(b *header) { b.Records = make([]byte, DefaultConfig().MaxMessageBytes) }), kerr.MessageTooLarge},
-		"a window of 1 GiB":       {of(1, func(b *header) { b.Attributes, b.Records = 4, hugeWindow }), kerr.MessageTooLarge},
+		"an epoch of -5": {
+			of(1, func(b *header) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, -5, 0 }), kerr.InvalidProducerEpoch,
+		},
+		"too large":         {of(1, func(b *header) { b.Records = make([]byte, DefaultConfig().MaxMessageBytes) }), kerr.MessageTooLarge},
+		"a window of 1 GiB": {of(1, func(b *header) { b.Attributes, b.Records = 4, hugeWindow }), kerr.MessageTooLarge},
 	} {
 		assert.Equal(t, test.want, codeOfBatch(nil, test.sent, zstdVersion, time.Now()), name)
 	}
-	require.Equal(t, kerr.UnsupportedCompressionType, codeOfBatch(nil, of(1, func(b *header) { b.Attributes = 4 }), zstdVersion-1, time.Now()))
+	require.Equal(t, kerr.UnsupportedCompressionType,
+		codeOfBatch(nil, of(1, func(b *header) { b.Attributes = 4 }), zstdVersion-1, time.Now()))
 }
 
 // As in Kafka, the limit is on each record without its length field, and only in compressed batches.
@@ -88,7 +91,9 @@ func TestDecompressedRecordsAreBounded(t *testing.T) {
 			return codeOfBatch(topic, batchtest.Of(3, func(b *kmsg.RecordBatch) {
 				b.Attributes, b.Records = codec, nil
 				for i, length := range []int{1000, length, 1000} {
-					r := kmsg.Record{Length: int32(length), OffsetDelta: int32(i), Headers: headers, Value: make([]byte, length-7-3*len(headers))}
+					r := kmsg.Record{
+						Length: int32(length), OffsetDelta: int32(i), Headers: headers, Value: make([]byte, length-7-3*len(headers)),
+					}
 					b.Records = r.AppendTo(b.Records)
 				}
 				if codec == snappyCodec {
@@ -105,7 +110,8 @@ func TestDecompressedRecordsAreBounded(t *testing.T) {
 
 func TestEveryRecordsTimeIsBounded(t *testing.T) {
 	const now, hour = 1_700_000_000_000, 3_600_000
-	recent, stamped := map[string]string{"message.timestamp.before.max.ms": "1000"}, map[string]string{"message.timestamp.type": "LogAppendTime"}
+	recent := map[string]string{"message.timestamp.before.max.ms": "1000"}
+	stamped := map[string]string{"message.timestamp.type": "LogAppendTime"}
 	claimsAppendTime := func(b *kmsg.RecordBatch) { b.Attributes, b.MaxTimestamp = 1<<3, now }
 	for name, test := range map[string]struct {
 		topic map[string]string

@@ -102,7 +102,8 @@ func startBehind(t *testing.T, by time.Duration) (bootstrap string, plane behind
 func (p behind) again(t *testing.T, old, id store.TopicID) {
 	_, err := p.DeleteTopics(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{old}})
 	require.NoError(t, err)
-	_, err = p.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "orders", NumPartitions: 1}}})
+	_, err = p.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 }
 
@@ -170,7 +171,9 @@ func TestTopicThatWasMadeAgainIsNotTheOldOne(t *testing.T) {
 func TestOffsetsAreNotForgottenWithTheirTopic(t *testing.T) {
 	bootstrap, plane := startBehind(t, time.Hour)
 	c, ctx := client(t, bootstrap), within(t, time.Minute)
-	_, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{1, 6: 0x40, 8: 0x80}, TopicName: "orders", NumPartitions: 1}}})
+	_, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
+		TopicID: store.TopicID{1, 6: 0x40, 8: 0x80}, TopicName: "orders", NumPartitions: 1,
+	}}})
 	require.NoError(t, err)
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, 7, -1)

@@ -14,7 +14,10 @@ import (
 )
 
 func client(t *testing.T, bootstrap string, options ...kgo.Opt) *kgo.Client {
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50 * time.Millisecond)}, options...)...)
+	c, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(strings.Split(bootstrap, ",")...),
+		kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50 * time.Millisecond),
+	}, options...)...)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
@@ -41,7 +44,11 @@ func TestEveryCodecIsReadAsItWasWritten(t *testing.T) {
 	bootstrap := brokertest.Start(t)
 	var want []string
 	for name, codec := range map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		"none":   kgo.NoCompression(),
+		"gzip":   kgo.GzipCompression(),
+		"snappy": kgo.SnappyCompression(),
+		"lz4":    kgo.Lz4Compression(),
+		"zstd":   kgo.ZstdCompression(),
 	} {
 		c := client(t, bootstrap, kgo.DefaultProduceTopic("orders"), kgo.ProducerBatchCompression(codec))
 		for i := range 100 {

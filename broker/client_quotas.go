@@ -90,7 +90,8 @@ func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaR
 			return change, because(kerr.InvalidRequest, "duplicate quota key "+op.Key)
 		case rate == nil && op.Remove: // it is not set
 		case rate == nil:
-			return change, because(kerr.InvalidRequest, fmt.Sprintf("the supported quotas are %s and %s, not %s", producerByteRate, consumerByteRate, op.Key))
+			return change, because(kerr.InvalidRequest,
+				fmt.Sprintf("the supported quotas are %s and %s, not %s", producerByteRate, consumerByteRate, op.Key))
 		case op.Remove:
 			*rate = ops.RemoveQuota
 		case op.Value < 1 || op.Value > math.MaxInt64 || op.Value != math.Trunc(op.Value):
@@ -132,7 +133,9 @@ type (
 
 // describeClientQuotas lists the quotas that match a filter. kafka-configs also asks before it describes users, so a
 // cluster that cannot have quotas answers that there are none.
-func (b *Broker) describeClientQuotas(ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest) *kmsg.DescribeClientQuotasResponse {
+func (b *Broker) describeClientQuotas(
+	ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest,
+) *kmsg.DescribeClientQuotasResponse {
 	refuse := func(v verdict) *kmsg.DescribeClientQuotasResponse {
 		return &kmsg.DescribeClientQuotasResponse{ErrorCode: v.code, ErrorMessage: v.why}
 	}

@@ -53,7 +53,9 @@ func TestOffsetsByTimeNameTheRecord(t *testing.T) {
 		require.NoError(t, c.ProduceSync(within(t, 30*time.Second), records...).FirstErr())
 	}
 	admin := kadm.NewClient(c)
-	for at, want := range map[time.Duration]int64{-time.Hour: 0, 0: 0, 3500 * time.Millisecond: 4, 10 * time.Second: 10, 19 * time.Second: 19, time.Hour: 20} {
+	for at, want := range map[time.Duration]int64{
+		-time.Hour: 0, 0: 0, 3500 * time.Millisecond: 4, 10 * time.Second: 10, 19 * time.Second: 19, time.Hour: 20,
+	} {
 		listed, err := admin.ListOffsetsAfterMilli(within(t, 30*time.Second), begin.Add(at).UnixMilli(), "orders")
 		require.NoError(t, err)
 		require.NoError(t, listed.Error())
@@ -66,7 +68,8 @@ func TestParkedFetchHearsOfARecord(t *testing.T) {
 	bootstrap := brokertest.Start(t)
 	producer := client(t, bootstrap, kgo.DefaultProduceTopic("orders"))
 	require.NoError(t, producer.ProduceSync(within(t, 30*time.Second), kgo.StringRecord("first")).FirstErr())
-	consumer := client(t, bootstrap, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(25*time.Second))
+	consumer := client(t, bootstrap, kgo.ConsumeTopics("orders"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(25*time.Second))
 	require.Equal(t, 1, consumer.PollFetches(within(t, 30*time.Second)).NumRecords())
 	time.AfterFunc(200*time.Millisecond, func() { producer.Produce(context.Background(), kgo.StringRecord("second"), nil) })
 	fetches := consumer.PollFetches(within(t, 20*time.Second))
@@ -78,7 +81,8 @@ func TestConsumerBeyondTheEndIsToldSo(t *testing.T) {
 	bootstrap := brokertest.Start(t)
 	producer := client(t, bootstrap, kgo.DefaultProduceTopic("orders"))
 	require.NoError(t, producer.ProduceSync(within(t, 30*time.Second), kgo.StringRecord("first")).FirstErr())
-	consumer := client(t, bootstrap, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(5)}}), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	consumer := client(t, bootstrap, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(5)}}),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	require.ErrorIs(t, consumer.PollFetches(within(t, 20*time.Second)).Err(), kerr.OffsetOutOfRange)
 }
 
@@ -141,8 +145,12 @@ func TestTopicsAreChanged(t *testing.T) {
 func TestOtherProtocolsAreClosed(t *testing.T) {
 	bootstrap := brokertest.Start(t)
 	for name, begin := range map[string]string{
-		"HTTP": "GET / HTTP/1.1\r\n\r\n", "TLS": "\x16\x03\x01\x02\x00\x01\x00\x01", "a size beyond the limit": "\x7f\xff\xff\xff", "a negative one": "\xff\xff\xff\xff",
-		"an unknown request": "\x00\x00\x00\x0a\x7f\xff\x00\x00\x00\x00\x00\x01\x00\x00", "garbage": "\x00\x00\x00\x0a\x00\x00\x00\x09\x00\x00\x00\x01\xff\xff",
+		"HTTP":                    "GET / HTTP/1.1\r\n\r\n",
+		"TLS":                     "\x16\x03\x01\x02\x00\x01\x00\x01",
+		"a size beyond the limit": "\x7f\xff\xff\xff",
+		"a negative one":          "\xff\xff\xff\xff",
+		"an unknown request":      "\x00\x00\x00\x0a\x7f\xff\x00\x00\x00\x00\x00\x01\x00\x00",
+		"garbage":                 "\x00\x00\x00\x0a\x00\x00\x00\x09\x00\x00\x00\x01\xff\xff",
 	} {
 		t.Run(name, func(t *testing.T) {
 			conn, err := net.Dial("tcp", bootstrap)
@@ -166,7 +174,8 @@ func TestLogAppendTime(t *testing.T) {
 	bootstrap := brokertest.Start(t)
 	c := client(t, bootstrap, kgo.DefaultProduceTopic("orders"))
 	ctx := within(t, 30*time.Second)
-	_, err := kadm.NewClient(c).CreateTopic(ctx, 1, -1, map[string]*string{"message.timestamp.type": kmsg.StringPtr("LogAppendTime")}, "orders")
+	_, err := kadm.NewClient(c).CreateTopic(ctx, 1, -1,
+		map[string]*string{"message.timestamp.type": kmsg.StringPtr("LogAppendTime")}, "orders")
 	require.NoError(t, err)
 	before := time.Now().Truncate(time.Millisecond)
 	require.NoError(t, c.ProduceSync(ctx, &kgo.Record{Value: []byte("v"), Timestamp: time.UnixMilli(5)}).FirstErr())

@@ -64,7 +64,8 @@ func (c *compacting) client(options ...kgo.Opt) *kgo.Client {
 func (c *compacting) write(client *kgo.Client, at int64, keys ...string) {
 	var records []*kgo.Record
 	for i, key := range keys {
-		records = append(records, &kgo.Record{Key: []byte(key), Value: fmt.Append(nil, at+int64(i)), Timestamp: time.UnixMilli(at + int64(i))})
+		records = append(records,
+			&kgo.Record{Key: []byte(key), Value: fmt.Append(nil, at+int64(i)), Timestamp: time.UnixMilli(at + int64(i))})
 	}
 	require.NoError(c.t, client.ProduceSync(c.ctx, records...).FirstErr())
 }
@@ -137,7 +138,9 @@ func TestCompactedLogEndsInAGapBeforeAnOpenTransaction(t *testing.T) {
 	c.compact(4)
 
 	r := &kmsg.FetchRequest{Version: 11, IsolationLevel: 1, MaxBytes: 1 << 20, MaxWaitMillis: 60_000, MinBytes: 1, SessionEpoch: -1,
-		Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 2, CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20}}}}}
+		Topics: []kmsg.FetchRequestTopic{{
+			Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 2, CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20}},
+		}}}
 	p := dialLine(t, c.addr).ask(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 	require.Len(t, p.RecordBatches, recordbatch.HeaderBytes)
 	empty := recordbatch.Batch(p.RecordBatches)
@@ -205,9 +208,10 @@ func TestMinimumLagAboveTheMaximumIsRefused(t *testing.T) {
 	l := dialLine(t, startCompacting(t).addr)
 	require.NoError(t, l.alter("t", false, setting(minLag, "10"), setting(maxLag, "10")))
 	for _, validateOnly := range []bool{true, false} {
-		require.Equal(t, kerr.InvalidConfig, l.errorOf(&kmsg.CreateTopicsRequest{Version: 4, ValidateOnly: validateOnly, Topics: []kmsg.CreateTopicsRequestTopic{{
-			Topic: "new", NumPartitions: 1, ReplicationFactor: -1,
-			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: minLag, Value: new("2")}, {Name: maxLag, Value: new("1")}}}}}))
+		require.Equal(t, kerr.InvalidConfig,
+			l.errorOf(&kmsg.CreateTopicsRequest{Version: 4, ValidateOnly: validateOnly, Topics: []kmsg.CreateTopicsRequestTopic{{
+				Topic: "new", NumPartitions: 1, ReplicationFactor: -1,
+				Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: minLag, Value: new("2")}, {Name: maxLag, Value: new("1")}}}}}))
 		require.Equal(t, kerr.InvalidConfig, l.alter("t", validateOnly, setting(minLag, "11")))
 		require.Equal(t, kerr.InvalidConfig, l.alter("t", validateOnly, setting(maxLag, "9")))
 		require.Equal(t, kerr.InvalidConfig, l.replace("t", validateOnly, minLag, "21", maxLag, "20"))
@@ -241,7 +245,8 @@ func TestSettingTheSamePolicyAgainMarksNoOlderTopic(t *testing.T) {
 	require.NoError(t, l.replace("t", false, "cleanup.policy", "compact", "segment.ms", "5"))
 	require.NoError(t, l.replace("t", false, "cleanup.policy", "delete,compact"))
 	require.NoError(t, l.alter("t", false, setting("cleanup.policy", "compact")))
-	require.NoError(t, l.alter("t", false, configOp{Name: "cleanup.policy", Op: kmsg.IncrementalAlterConfigOpAppend, Value: new("compact")}))
+	require.NoError(t, l.alter("t", false,
+		configOp{Name: "cleanup.policy", Op: kmsg.IncrementalAlterConfigOpAppend, Value: new("compact")}))
 	require.Zero(t, l.produce("t", keyed([][]byte{nil})).ErrorCode)
 
 	require.NoError(t, l.replace("t", false))
@@ -251,7 +256,9 @@ func TestSettingTheSamePolicyAgainMarksNoOlderTopic(t *testing.T) {
 
 func TestDeleteRecordsRequiresThePolicyDelete(t *testing.T) {
 	l := dialLine(t, startCompacting(t).addr)
-	r := &kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{}}}}}
+	r := &kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{
+		Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{}},
+	}}}
 	require.Equal(t, kerr.PolicyViolation, l.errorOf(r))
 	require.NoError(t, l.alter("t", false, setting("cleanup.policy", "compact,delete")))
 	require.NoError(t, l.errorOf(r))

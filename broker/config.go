@@ -114,13 +114,26 @@ type Config struct {
 // DefaultConfig suits an object store that costs money with each put.
 func DefaultConfig() Config {
 	return Config{
-		BrokerID: 1, ClusterID: "cpnode",
-		CommitInterval: 250 * time.Millisecond, RowsPerSecond: 60_000, MaxMessageBytes: 1<<20 + 12, MaxTimestampAhead: time.Hour,
-		InlineMaxBytes: 64 << 10, InlineRateBytes: defaultInlineRate, InlineBudgetBytes: -1,
-		MaxRequestBytes: 100 << 20, MemoryBytes: 256 << 20, CacheBytes: 256 << 20, MaxFetchBytes: 55 << 20,
-		Partitions:        1,
-		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxGroupMembers: 10_000,
-		ConsumerGroups: group.DefaultConsumerConfig(), MaxTransactionTimeout: defaultMaxTransactionTimeout,
+		BrokerID:              1,
+		ClusterID:             "cpnode",
+		CommitInterval:        250 * time.Millisecond,
+		RowsPerSecond:         60_000,
+		MaxMessageBytes:       1<<20 + 12,
+		MaxTimestampAhead:     time.Hour,
+		InlineMaxBytes:        64 << 10,
+		InlineRateBytes:       defaultInlineRate,
+		InlineBudgetBytes:     -1,
+		MaxRequestBytes:       100 << 20,
+		MemoryBytes:           256 << 20,
+		CacheBytes:            256 << 20,
+		MaxFetchBytes:         55 << 20,
+		Partitions:            1,
+		MinSessionTimeout:     6 * time.Second,
+		MaxSessionTimeout:     30 * time.Minute,
+		InitialRebalanceDelay: 3 * time.Second,
+		MaxGroupMembers:       10_000,
+		ConsumerGroups:        group.DefaultConsumerConfig(),
+		MaxTransactionTimeout: defaultMaxTransactionTimeout,
 	}
 }
 
@@ -153,7 +166,8 @@ func (c *Config) namedEndpoints() []string {
 func (c *Config) validatePeerAddr() error {
 	_, _, err := net.SplitHostPort(c.PeerAddr)
 	if c.PeerAddr != "" && (err != nil || hostport.Wildcard(c.PeerAddr) || len(c.PeerAddr) > cluster.MaxPeerAddr) {
-		return configerr.Errorf("PeerAddr", "%q must be a host:port that other brokers can reach, of at most %d bytes", c.PeerAddr, cluster.MaxPeerAddr)
+		return configerr.Errorf("PeerAddr",
+			"%q must be a host:port that other brokers can reach, of at most %d bytes", c.PeerAddr, cluster.MaxPeerAddr)
 	}
 	return nil
 }
@@ -183,13 +197,23 @@ func (c *Config) Validate() error {
 		value, least int64
 	}{
 		{"RowsPerSecond", c.RowsPerSecond, 0},
-		{"BrokerID", int64(c.BrokerID), 0}, {"CommitInterval", int64(c.CommitInterval), 0}, {"MaxMessageBytes", int64(c.MaxMessageBytes), recordbatch.HeaderBytes},
-		{"MaxTimestampAhead", int64(c.MaxTimestampAhead), 0}, {"MaxRequestBytes", int64(c.MaxRequestBytes), 1 << 10},
-		{"MemoryBytes", c.MemoryBytes, int64(c.MaxRequestBytes)}, {"CacheBytes", c.CacheBytes, 0}, {"MaxFetchBytes", int64(c.MaxFetchBytes), 1 << 10},
-		{"Partitions", int64(c.Partitions), 1}, {"MinSessionTimeout", int64(c.MinSessionTimeout), 1},
-		{"MaxSessionTimeout", int64(c.MaxSessionTimeout), int64(c.MinSessionTimeout)}, {"InitialRebalanceDelay", int64(c.InitialRebalanceDelay), 0},
-		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1}, {"InlineMaxBytes", int64(c.InlineMaxBytes), 0}, {"InlineRateBytes", c.InlineRateBytes, 0},
-		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0}, {"DrainTime", int64(c.DrainTime), 0},
+		{"BrokerID", int64(c.BrokerID), 0},
+		{"CommitInterval", int64(c.CommitInterval), 0},
+		{"MaxMessageBytes", int64(c.MaxMessageBytes), recordbatch.HeaderBytes},
+		{"MaxTimestampAhead", int64(c.MaxTimestampAhead), 0},
+		{"MaxRequestBytes", int64(c.MaxRequestBytes), 1 << 10},
+		{"MemoryBytes", c.MemoryBytes, int64(c.MaxRequestBytes)},
+		{"CacheBytes", c.CacheBytes, 0},
+		{"MaxFetchBytes", int64(c.MaxFetchBytes), 1 << 10},
+		{"Partitions", int64(c.Partitions), 1},
+		{"MinSessionTimeout", int64(c.MinSessionTimeout), 1},
+		{"MaxSessionTimeout", int64(c.MaxSessionTimeout), int64(c.MinSessionTimeout)},
+		{"InitialRebalanceDelay", int64(c.InitialRebalanceDelay), 0},
+		{"MaxGroupMembers", int64(c.MaxGroupMembers), 1},
+		{"InlineMaxBytes", int64(c.InlineMaxBytes), 0},
+		{"InlineRateBytes", c.InlineRateBytes, 0},
+		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0},
+		{"DrainTime", int64(c.DrainTime), 0},
 	} {
 		if f.value < f.least {
 			return fmt.Errorf("%s: %d must be at least %d", f.name, f.value, f.least)

@@ -15,13 +15,17 @@ import (
 
 func (l line) alter(topic string, validateOnly bool, changes ...configOp) error {
 	r := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly,
-		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: changes}}}
+		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: changes,
+		}}}
 	return kerr.ErrorForCode(l.ask(r).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
 }
 
 // configs has "value source" by key.
 func (l line) configs(kind kmsg.ConfigResourceType, name string) map[string]string {
-	response := l.ask(&kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}})
+	response := l.ask(&kmsg.DescribeConfigsRequest{
+		Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}},
+	})
 	require.Empty(l.t, codesIn(response))
 	all := map[string]string{}
 	for _, e := range response.(*kmsg.DescribeConfigsResponse).Resources[0].Configs {
@@ -40,8 +44,10 @@ func TestConfigsAreSyncedAsMirrorMakerDoes(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxMessageBytes = 5000 })
 	l, topic := dialLine(t, b.addr), b.addTopics(t, 1, 1)[0]
-	require.NoError(t, l.alter(topic, false, setting("retention.ms", "-1"), setting("max.message.bytes", "9000"), setting("cleanup.policy", ""),
-		setting("remote.copy.lag.ms", "5"), setting("remote.storage.enable", "false"), unsetting("diskless.enable"), unsetting("of.a.later.kafka")))
+	require.NoError(t, l.alter(topic, false, setting("retention.ms", "-1"),
+		setting("max.message.bytes", "9000"), setting("cleanup.policy", ""),
+		setting("remote.copy.lag.ms", "5"), setting("remote.storage.enable", "false"),
+		unsetting("diskless.enable"), unsetting("of.a.later.kafka")))
 	described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
 	require.Equal(t, "-1 DYNAMIC_TOPIC_CONFIG", described["retention.ms"], "it was set, if to its default")
 	require.Equal(t, " DYNAMIC_TOPIC_CONFIG", described["cleanup.policy"])
@@ -68,7 +74,8 @@ func (levelSix) FeatureLevel() uint64 { return ops.KafkaLevel - 1 }
 
 func TestDeletedConfigBelowItsFeatureLevelIsTheBrokersValue(t *testing.T) {
 	b := &Broker{plane: levelSix{}, config: Config{MaxMessageBytes: 5000}}
-	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"}, &configChange{ops: []configOp{unsetting("max.message.bytes")}})
+	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"},
+		&configChange{ops: []configOp{unsetting("max.message.bytes")}})
 	require.Zero(t, v)
 	require.Empty(t, unset)
 	require.Equal(t, map[string]string{"max.message.bytes": "5000"}, set)

@@ -82,7 +82,9 @@ type answer struct {
 }
 
 func newConnection(b *Broker, conn net.Conn) *connection {
-	c := &connection{broker: b, conn: conn, answers: make(chan *answer, maxPipelined), ended: make(chan struct{}), unmuted: make(chan struct{})}
+	c := &connection{
+		broker: b, conn: conn, answers: make(chan *answer, maxPipelined), ended: make(chan struct{}), unmuted: make(chan struct{}),
+	}
 	c.unmute = sync.OnceFunc(func() { close(c.unmuted) })
 	return c
 }
@@ -214,7 +216,8 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	request := kmsg.RequestForKey(key)
 	if version < served.min || version > served.max {
 		if key != apiVersionsKey {
-			return nil, strangef("unsupported version %d of %s; supported versions are %d to %d", version, kmsg.NameForKey(key), served.min, served.max)
+			return nil, strangef("unsupported version %d of %s; supported versions are %d to %d",
+				version, kmsg.NameForKey(key), served.min, served.max)
 		}
 		request.SetVersion(0) // a newer client asks again with what this answer lists
 		return &answer{request: request, id: id, response: now(c.broker.unsupportedVersion())}, nil
@@ -233,7 +236,16 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
 	}
-	r := &call{Request: request, clientID: text(client), size: frameSizeBytes + len(frame), conn: c, lease: lease, guard: c.login.guard, user: user, needs: served.needs}
+	r := &call{
+		Request:  request,
+		clientID: text(client),
+		size:     frameSizeBytes + len(frame),
+		conn:     c,
+		lease:    lease,
+		guard:    c.login.guard,
+		user:     user,
+		needs:    served.needs,
+	}
 	r.lookup.Request = r
 	latency := c.broker.metrics.requests.WithLabelValues(served.name)
 	response := c.broker.route(ctx, r, &served)

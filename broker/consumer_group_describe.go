@@ -9,7 +9,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func (b *Broker) consumerGroupDescribe(ctx context.Context, c *call, r *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {
+func (b *Broker) consumerGroupDescribe(
+	ctx context.Context, c *call, r *kmsg.ConsumerGroupDescribeRequest,
+) *kmsg.ConsumerGroupDescribeResponse {
 	allowed, denied := c.splitGroups(distinct(r.Groups, itself))
 	response := kmsg.NewPtrConsumerGroupDescribeResponse()
 	refuse := func(id string, code int16, why *string) {
@@ -37,7 +39,8 @@ func (b *Broker) consumerGroupDescribe(ctx context.Context, c *call, r *kmsg.Con
 func (c *call) seesMember(ctx context.Context, m *kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
 	topics, bytes := slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions), len(m.ClientID)
 	for _, t := range topics {
-		if bytes += 8 * len(t.Partitions); !c.seesTopic(t.Topic) {
+		bytes += 8 * len(t.Partitions)
+		if !c.seesTopic(t.Topic) {
 			return false
 		}
 	}

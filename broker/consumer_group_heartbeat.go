@@ -15,7 +15,9 @@ import (
 // with their own advice.
 var consumerGroupAPIs = []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}
 
-func (b *Broker) consumerGroupHeartbeat(ctx context.Context, c *call, r *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+func (b *Broker) consumerGroupHeartbeat(
+	ctx context.Context, c *call, r *kmsg.ConsumerGroupHeartbeatRequest,
+) *kmsg.ConsumerGroupHeartbeatResponse {
 	switch {
 	case !c.mayGroup(r.Group):
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupRefused, ErrorMessage: c.lacks()}

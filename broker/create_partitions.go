@@ -21,7 +21,8 @@ func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePa
 		if !twice[asked.Topic] {
 			v = b.addPartitions(ctx, c, &asked, r.ValidateOnly)
 		}
-		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: v.code, ErrorMessage: v.why})
+		response.Topics = append(response.Topics,
+			kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: v.code, ErrorMessage: v.why})
 	}
 	return response
 }

@@ -38,7 +38,8 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 			c.audit(v.code, "topic %q, %d partitions", asked.Topic, max(topic.NumPartitions, asked.NumPartitions))
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
-		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why; v.code == 0 {
+		t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why
+		if v.code == 0 {
 			replicas := int16(view.ReplicationFactor(topic.ReplicationFactor))
 			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
 		}
@@ -124,7 +125,8 @@ func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
 		return because(kerr.InvalidPartitions, fmt.Sprintf("a topic can have at most %d partitions (topic.max.partitions)", most))
 	}
 	if c.created+to-from > maxCreatedPartitions {
-		return because(kerr.PolicyViolation, fmt.Sprintf("one request can create at most %d partitions; send the rest in another request", maxCreatedPartitions))
+		return because(kerr.PolicyViolation,
+			fmt.Sprintf("one request can create at most %d partitions; send the rest in another request", maxCreatedPartitions))
 	}
 	c.created += to - from
 	return verdict{}
@@ -134,8 +136,11 @@ func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
 // a hundred times as large as its request.
 const firstCreatedConfigs, maxDescribed = 5, 10_000
 
-func (b *Broker) describeCreated(ctx context.Context, c *call, t *kmsg.CreateTopicsResponseTopic, topic *ops.CreateTopic, replicas int16, configs bool) {
-	if t.TopicID = topic.TopicID; !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
+func (b *Broker) describeCreated(
+	ctx context.Context, c *call, t *kmsg.CreateTopicsResponseTopic, topic *ops.CreateTopic, replicas int16, configs bool,
+) {
+	t.TopicID = topic.TopicID
+	if !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
 		t.ConfigErrorCode = topicRefused
 		return
 	}

@@ -17,7 +17,8 @@ import (
 type newTopic = kmsg.CreateTopicsRequestTopic
 
 func (l line) create(version int16, validateOnly bool, topics ...newTopic) (errs []error) {
-	for _, t := range l.ask(&kmsg.CreateTopicsRequest{Version: version, ValidateOnly: validateOnly, Topics: topics}).(*kmsg.CreateTopicsResponse).Topics {
+	request := &kmsg.CreateTopicsRequest{Version: version, ValidateOnly: validateOnly, Topics: topics}
+	for _, t := range l.ask(request).(*kmsg.CreateTopicsResponse).Topics {
 		errs = append(errs, kerr.ErrorForCode(t.ErrorCode))
 	}
 	return errs
@@ -32,8 +33,12 @@ func TestValidateOnlyRefusesWhatCreateTopicsDoes(t *testing.T) {
 		kerr.TopicAlreadyExists:       {Topic: "taken", NumPartitions: 1, ReplicationFactor: 1},
 		kerr.InvalidPartitions:        {Topic: "t", NumPartitions: 10_001, ReplicationFactor: 1},
 		kerr.InvalidReplicationFactor: {Topic: "t", NumPartitions: 1},
-		kerr.InvalidConfig:            {Topic: "t", NumPartitions: 1, ReplicationFactor: 1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms"}}},
-		kerr.InvalidReplicaAssignment: {Topic: "t", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{}}},
+		kerr.InvalidConfig: {
+			Topic: "t", NumPartitions: 1, ReplicationFactor: 1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms"}},
+		},
+		kerr.InvalidReplicaAssignment: {
+			Topic: "t", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{}},
+		},
 	} {
 		require.Equal(t, []error{want}, l.create(1, true, topic))
 		require.Equal(t, []error{want}, l.create(7, false, topic))
@@ -90,5 +95,6 @@ func TestLongestNameIsRefusedWithAMessage(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, objectstore.NewMemory(nil))
 	dialLine(t, g.addr).addUser("ada")
-	require.Equal(t, []error{kerr.TopicAuthorizationFailed}, dialAs(t, g.addr, "ada").create(7, false, newTopic{Topic: strings.Repeat("n", math.MaxInt16)}))
+	require.Equal(t, []error{kerr.TopicAuthorizationFailed},
+		dialAs(t, g.addr, "ada").create(7, false, newTopic{Topic: strings.Repeat("n", math.MaxInt16)}))
 }

@@ -20,13 +20,17 @@ func (b *Broker) deleteTopics(ctx context.Context, c *call, r *kmsg.DeleteTopics
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
 	defer b.awaitWrites(ctx, c)
-	response, named := kmsg.NewPtrDeleteTopicsResponse(), func(t *kmsg.DeleteTopicsRequestTopic) topicKey { return topicKey{text(t.Topic), t.TopicID} }
+	response := kmsg.NewPtrDeleteTopicsResponse()
+	named := func(t *kmsg.DeleteTopicsRequestTopic) topicKey {
+		return topicKey{text(t.Topic), t.TopicID}
+	}
 	twice := repeated(r.Topics, named)
 	for _, asked := range distinct(r.Topics, named) {
 		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID, ErrorCode: kerr.InvalidRequest.Code}
 		switch {
 		case b.config.DisableTopicDeletion:
-			if t.ErrorMessage = new("delete.topic.enable is false on this broker"); r.Version >= firstDeletionDisabled {
+			t.ErrorMessage = new("delete.topic.enable is false on this broker")
+			if r.Version >= firstDeletionDisabled {
 				t.ErrorCode = kerr.TopicDeletionDisabled.Code
 			}
 		case twice[named(&asked)] || (asked.Topic == nil) == store.TopicID(asked.TopicID).IsZero():

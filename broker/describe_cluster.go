@@ -31,7 +31,9 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	brokers := b.viewOf(ctx, c).Listed
 	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(brokers)
 	for i := range brokers {
-		m := kmsg.DescribeClusterResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
+		m := kmsg.DescribeClusterResponseBroker{
+			NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone(),
+		}
 		response.Brokers = append(response.Brokers, m)
 	}
 	return response

@@ -43,7 +43,9 @@ func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeC
 	}) {
 		entries, v := b.configsOf(ctx, c, asked.ResourceType, asked.ResourceName)
 		if len(asked.ConfigNames) > 0 {
-			entries = slices.Clone(slices.DeleteFunc(entries, func(e configEntry) bool { return !slices.Contains(asked.ConfigNames, e.Name) }))
+			entries = slices.Clone(slices.DeleteFunc(entries, func(e configEntry) bool {
+				return !slices.Contains(asked.ConfigNames, e.Name)
+			}))
 		}
 		for i := 0; i < len(entries) && !r.IncludeSynonyms; i++ {
 			entries[i].ConfigSynonyms = nil
@@ -116,7 +118,8 @@ func (c *Config) brokerEntries(id int32, newTopics map[string]string) []configEn
 	entries, defaults := c.brokerValues(id, newTopics), new(DefaultConfig()).brokerValues(-1, nil)
 	for i := range entries {
 		e := &entries[i]
-		if e.ReadOnly, e.Source = true, kmsg.ConfigSourceStaticBrokerConfig; *e.Value == *defaults[i].Value {
+		e.ReadOnly, e.Source = true, kmsg.ConfigSourceStaticBrokerConfig
+		if *e.Value == *defaults[i].Value {
 			e.Source = kmsg.ConfigSourceDefaultConfig
 		}
 		e.ConfigSynonyms = []configSynonym{{Name: e.Name, Value: e.Value, Source: e.Source}}

@@ -34,7 +34,9 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 }
 
 // describedLogs are the existing partitions that a request names, or all, with the names of their topics.
-func (b *Broker) describedLogs(ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest) (logs []ops.LogRef, names map[store.TopicID]string, err error) {
+func (b *Broker) describedLogs(
+	ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest,
+) (logs []ops.LogRef, names map[store.TopicID]string, err error) {
 	names = map[store.TopicID]string{}
 	if r.Topics == nil {
 		all, err := b.listTopics(ctx, c)
@@ -60,7 +62,9 @@ func (b *Broker) describedLogs(ctx context.Context, c *call, r *kmsg.DescribeLog
 }
 
 // logSizes needs the partitions of a topic to be adjacent.
-func (b *Broker) logSizes(ctx context.Context, logs []ops.LogRef, names map[store.TopicID]string) (topics []kmsg.DescribeLogDirsResponseDirTopic, err error) {
+func (b *Broker) logSizes(
+	ctx context.Context, logs []ops.LogRef, names map[store.TopicID]string,
+) (topics []kmsg.DescribeLogDirsResponseDirTopic, err error) {
 	_, err = split.Each(logs, b.planeLimits().Items, func(_ int, batch []ops.LogRef) error {
 		sizes, err := b.plane.GetLogInfo(ctx, &ops.GetLogInfoRequest{Requests: batch})
 		if err != nil {
@@ -74,7 +78,8 @@ func (b *Broker) logSizes(ctx context.Context, logs []ops.LogRef, names map[stor
 				topics = append(topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: names[s.TopicID]})
 			}
 			last := &topics[len(topics)-1]
-			last.Partitions = append(last.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: s.Partition, Size: s.ByteSize})
+			last.Partitions = append(last.Partitions,
+				kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: s.Partition, Size: s.ByteSize})
 		}
 		return nil
 	})

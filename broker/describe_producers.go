@@ -67,7 +67,10 @@ func activeProducers(state *ops.ProducerStates) (all []kmsg.DescribeProducersRes
 			continue
 		}
 		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
-		p.ProducerID, p.ProducerEpoch, p.LastSequence, p.LastTimestamp = e.ProducerID, int32(e.ProducerEpoch), e.LastSequence, e.BatchMaxTimestamp
+		p.ProducerID = e.ProducerID
+		p.ProducerEpoch = int32(e.ProducerEpoch)
+		p.LastSequence = e.LastSequence
+		p.LastTimestamp = e.BatchMaxTimestamp
 		p.CoordinatorEpoch, p.CurrentTxnStartOffset = -1, -1
 		if first, ok := open[e.ProducerID]; ok {
 			p.CurrentTxnStartOffset = first

@@ -28,18 +28,21 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
 		return response
 	}
-	if len(r.Topics) != 1 || r.Topics[0].Topic != quorumTopic || len(r.Topics[0].Partitions) != 1 || r.Topics[0].Partitions[0].Partition != 0 {
+	if len(r.Topics) != 1 || r.Topics[0].Topic != quorumTopic ||
+		len(r.Topics[0].Partitions) != 1 || r.Topics[0].Partitions[0].Partition != 0 {
 		for _, asked := range r.Topics {
 			topic := kmsg.DescribeQuorumResponseTopic{Topic: asked.Topic}
 			for _, p := range asked.Partitions {
-				topic.Partitions = append(topic.Partitions, kmsg.DescribeQuorumResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownTopicOrPartition.Code})
+				topic.Partitions = append(topic.Partitions,
+					kmsg.DescribeQuorumResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownTopicOrPartition.Code})
 			}
 			response.Topics = append(response.Topics, topic)
 		}
 		return response
 	}
 	status, v := b.quorumStatus(ctx)
-	if response.ErrorCode, response.ErrorMessage = v.code, v.why; status != nil {
+	response.ErrorCode, response.ErrorMessage = v.code, v.why
+	if status != nil {
 		b.addQuorum(response, status, time.Now().UnixMilli())
 	}
 	return response

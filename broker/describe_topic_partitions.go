@@ -18,7 +18,9 @@ import (
 const maxDescribedPartitions = 2000
 
 // describeTopicPartitions is Metadata in pages. No topics ask for all.
-func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPartitionsResponse {
+func (b *Broker) describeTopicPartitions(
+	ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest,
+) *kmsg.DescribeTopicPartitionsResponse {
 	response := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	if !hasValidCursor(r) {
 		for _, asked := range r.Topics {
@@ -55,7 +57,8 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, c *call, r *kmsg.D
 		info, err := b.topic(ctx, c, name, store.TopicID{}, 0)
 		if err != nil || info == nil {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			if t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code; errors.Is(err, kerr.TopicAuthorizationFailed) {
+			t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code
+			if errors.Is(err, kerr.TopicAuthorizationFailed) {
 				t.ErrorCode = topicRefused
 			} else if err != nil {
 				t.ErrorCode = kerr.LeaderNotAvailable.Code
@@ -112,7 +115,12 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 		}
 		d.left--
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
-		p.Partition, p.ErrorCode, p.LeaderID, p.LeaderEpoch, p.Replicas, p.ISR = from.Partition, from.ErrorCode, from.Leader, from.LeaderEpoch, from.Replicas, from.ISR
+		p.Partition = from.Partition
+		p.ErrorCode = from.ErrorCode
+		p.LeaderID = from.Leader
+		p.LeaderEpoch = from.LeaderEpoch
+		p.Replicas = from.Replicas
+		p.ISR = from.ISR
 		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // Java takes no null
 		t.Partitions = append(t.Partitions, p)
 	}

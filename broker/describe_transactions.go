@@ -13,13 +13,16 @@ import (
 type transactionState = kmsg.DescribeTransactionsResponseTransactionState
 
 // describeTransactions shows the state of transactional IDs, with the partitions of open transactions.
-func (b *Broker) describeTransactions(ctx context.Context, c *call, r *kmsg.DescribeTransactionsRequest) *kmsg.DescribeTransactionsResponse {
+func (b *Broker) describeTransactions(
+	ctx context.Context, c *call, r *kmsg.DescribeTransactionsRequest,
+) *kmsg.DescribeTransactionsResponse {
 	response, ids := kmsg.NewPtrDescribeTransactionsResponse(), distinct(r.TransactionalIDs, itself)
 	response.TransactionStates = make([]transactionState, len(ids))
 	var batch partitionBatch[string, transactionState]
 	for i, id := range ids {
 		state := &response.TransactionStates[i]
-		if state.TransactionalID, state.ErrorCode = id, b.admitTransaction(c, id); state.ErrorCode == 0 {
+		state.TransactionalID, state.ErrorCode = id, b.admitTransaction(c, id)
+		if state.ErrorCode == 0 {
 			batch.add(id, state)
 		}
 	}

@@ -55,7 +55,9 @@ func TestDownloadsDoNotGrowWithTheBrokers(t *testing.T) {
 			lines = append(lines, serveBeside(t, node.embedded, stores[i], config))
 		}
 		for _, l := range lines {
-			until(t, "all brokers are listed", func() bool { return len(l.ask(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Brokers) == brokers })
+			until(t, "all brokers are listed", func() bool {
+				return len(l.ask(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Brokers) == brokers
+			})
 		}
 		var clients []*kgo.Client
 		for zone := range zones {

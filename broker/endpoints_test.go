@@ -29,7 +29,9 @@ type upgradedLater struct {
 	upgraded atomic.Bool
 }
 
-func (p *upgradedLater) RegisterNodeBroker(ctx context.Context, r *ops.RegisterNodeBrokerRequest, opts ...api.Option) (*ops.RegisterNodeBrokerResponse, error) {
+func (p *upgradedLater) RegisterNodeBroker(
+	ctx context.Context, r *ops.RegisterNodeBrokerRequest, opts ...api.Option,
+) (*ops.RegisterNodeBrokerResponse, error) {
 	if r.TLSEndpoint != "" && !p.upgraded.Load() {
 		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "not yet")
 	}

@@ -31,7 +31,8 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	for i, key := range keys {
 		all[i] = coordinator{Key: key, NodeID: -1, Port: -1}
 		v := b.admitCoordinatorKey(c, r.CoordinatorType, key)
-		if all[i].ErrorCode, all[i].ErrorMessage = v.code, v.why; v.code == 0 {
+		all[i].ErrorCode, all[i].ErrorMessage = v.code, v.why
+		if v.code == 0 {
 			allowed = append(allowed, &all[i])
 		}
 	}
@@ -51,7 +52,11 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 		return response
 	}
 	one := &all[0]
-	response.NodeID, response.Host, response.Port, response.ErrorCode, response.ErrorMessage = one.NodeID, one.Host, one.Port, one.ErrorCode, one.ErrorMessage
+	response.NodeID = one.NodeID
+	response.Host = one.Host
+	response.Port = one.Port
+	response.ErrorCode = one.ErrorCode
+	response.ErrorMessage = one.ErrorMessage
 	return response
 }
 

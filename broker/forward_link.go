@@ -162,7 +162,8 @@ func (c *connection) acceptLink(ctx context.Context) error {
 	}
 	c.end.Do(func() {}) // the socket is no longer this one's to close
 	forwarded := b.newConnectionAt(conn, c.login.listener, ops.Listener{Name: c.listener})
-	if forwarded.forwardedFor = client; b.guard != nil {
+	forwarded.forwardedFor = client
+	if b.guard != nil {
 		forwarded.login.user.Store(&client.User)
 	}
 	b.open(forwarded)

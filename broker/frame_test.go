@@ -88,7 +88,9 @@ func allocatedBy(do func()) int {
 
 func TestRequestOfTooManyElementsIsNotDecoded(t *testing.T) {
 	b, names := startCounted(t), make([]string, 4*mebibyte)
-	for _, r := range []kmsg.Request{&kmsg.DescribeGroupsRequest{Version: 5, Groups: names}, &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: names}} {
+	for _, r := range []kmsg.Request{
+		&kmsg.DescribeGroupsRequest{Version: 5, Groups: names}, &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: names},
+	} {
 		l, frame := dialLine(t, b.addr), kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
 		require.Less(t, allocatedBy(func() {
 			l.Write(frame)
@@ -122,8 +124,14 @@ func TestParkedJoinsHoldNoRequestMemory(t *testing.T) {
 	admin := dialLine(t, b.addr)
 	admin.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
 	for range 10 {
-		dialLine(t, b.addr).send(&kmsg.JoinGroupRequest{Version: 2, Group: "g", SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 300_000,
-			ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, mebibyte/2)}}})
+		dialLine(t, b.addr).send(&kmsg.JoinGroupRequest{
+			Version:                2,
+			Group:                  "g",
+			SessionTimeoutMillis:   45_000,
+			RebalanceTimeoutMillis: 300_000,
+			ProtocolType:           "consumer",
+			Protocols:              []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, mebibyte/2)}},
+		})
 	}
 	require.Eventually(t, func() bool {
 		return len(admin.ask(&kmsg.DescribeGroupsRequest{Groups: []string{"g"}}).(*kmsg.DescribeGroupsResponse).Groups[0].Members) == 10

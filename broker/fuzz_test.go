@@ -25,15 +25,40 @@ import (
 
 // usual gets requests past the first checks of a broker with the topics t0 and t1. Nothing waits for long with them.
 var usual = anyrequest.Usual{
-	"Topic": {"t0", "t1", "new"}, "TopicNames": {[]string{"new"}}, "TopicID": {[16]byte{1}, [16]byte{}}, "ResourceName": {"t0", "new"},
-	"Group": {"g", "h"}, "Groups": {[]string{"g", "h"}}, "CoordinatorKey": {"g", "h"}, "CoordinatorKeys": {"g", "h"},
-	"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"},
-	"Name": {"retention.ms", "cleanup.policy", "range"}, "Value": {"-1", "compact"}, "Operation": {kmsg.ACLOperationRead}, "PermissionType": {kmsg.ACLPermissionTypeAllow},
-	"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Count": {int32(3)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(2, nil)), transactionalBatch},
-	"PartitionMaxBytes": {int32(1 << 20)}, "ProtocolType": {"consumer"}, "SessionTimeoutMillis": {int32(20)}, "RebalanceTimeoutMillis": {int32(20)},
-	"TransactionalID": {"app"}, "TransactionID": {"app"}, "TransactionalIDs": {[]string{"app", "other"}}, "TransactionTimeoutMillis": {int32(60_000)},
-	"CoordinatorType": {int8(0), int8(1)}, "TransactionalIDPattern": {"a.*"},
-	"Mechanism": {int8(1)}, "Iterations": {int32(4096)}, "SaltedPassword": {make([]byte, 32)}, "Salt": {[]byte("salt")},
+	"Topic":                    {"t0", "t1", "new"},
+	"TopicNames":               {[]string{"new"}},
+	"TopicID":                  {[16]byte{1}, [16]byte{}},
+	"ResourceName":             {"t0", "new"},
+	"Group":                    {"g", "h"},
+	"Groups":                   {[]string{"g", "h"}},
+	"CoordinatorKey":           {"g", "h"},
+	"CoordinatorKeys":          {"g", "h"},
+	"ResourceType":             {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic},
+	"Principal":                {"User:x"},
+	"Host":                     {"*"},
+	"Name":                     {"retention.ms", "cleanup.policy", "range"},
+	"Value":                    {"-1", "compact"},
+	"Operation":                {kmsg.ACLOperationRead},
+	"PermissionType":           {kmsg.ACLPermissionTypeAllow},
+	"NumPartitions":            {int32(1)},
+	"ReplicationFactor":        {int16(1)},
+	"Count":                    {int32(3)},
+	"Acks":                     {int16(-1)},
+	"Records":                  {[]byte(batchtest.Of(2, nil)), transactionalBatch},
+	"PartitionMaxBytes":        {int32(1 << 20)},
+	"ProtocolType":             {"consumer"},
+	"SessionTimeoutMillis":     {int32(20)},
+	"RebalanceTimeoutMillis":   {int32(20)},
+	"TransactionalID":          {"app"},
+	"TransactionID":            {"app"},
+	"TransactionalIDs":         {[]string{"app", "other"}},
+	"TransactionTimeoutMillis": {int32(60_000)},
+	"CoordinatorType":          {int8(0), int8(1)},
+	"TransactionalIDPattern":   {"a.*"},
+	"Mechanism":                {int8(1)},
+	"Iterations":               {int32(4096)},
+	"SaltedPassword":           {make([]byte, 32)},
+	"Salt":                     {[]byte("salt")},
 }
 
 var transactionalBatch = new(transactor).batchRequest(0, transactionalBit).Topics[0].Partitions[0].Records
@@ -72,7 +97,8 @@ func FuzzHandlers(f *testing.F) {
 			f.Add(kmsg.NewRequestFormatter().AppendRequest(nil, requestsOf(key, version).Example(int(version)), 1)[frameSizeBytes:])
 		}
 	}
-	f.Add(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.DescribeGroupsRequest{Version: 5, Groups: make([]string, 20_000)}, 1)[frameSizeBytes:])
+	f.Add(kmsg.NewRequestFormatter().AppendRequest(nil,
+		&kmsg.DescribeGroupsRequest{Version: 5, Groups: make([]string, 20_000)}, 1)[frameSizeBytes:])
 	f.Add([]byte("\x00\x03\x00\x01\x00\x00\x00\x01\xff\xff\x7f\xff\xff\xff")) // Metadata that declares 2^31 topics
 	b := startFuzzed(f)
 	f.Fuzz(func(t *testing.T, frame []byte) {
@@ -88,7 +114,8 @@ func FuzzHandlers(f *testing.F) {
 		request.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
 		require.EqualValues(t, len(response)-frameSizeBytes, binary.BigEndian.Uint32(response))
 		require.Equal(t, frame[4:8], response[4:8], "the correlation id")
-		if body := response[8:]; request.Key() != apiVersionsKey {
+		body := response[8:]
+		if request.Key() != apiVersionsKey {
 			if request.IsFlexible() {
 				body = body[1:]
 			}
@@ -112,7 +139,8 @@ func TestControlPlaneAcceptsWhatThePortAccepts(t *testing.T) {
 			key := rapid.SampledFrom(keys).Draw(t, "key")
 			r := requestsOf(key, rapid.Int16Range(apis[key].min, apis[key].max).Draw(t, "version")).Draw(t, "request")
 			client := rapid.SampledFrom([]string{"client", "\xff", strings.Repeat("é", 200)}).Draw(t, "client id")
-			find := kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"g", "h"}}, 0)
+			find := kmsg.NewRequestFormatter().AppendRequest(nil,
+				&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"g", "h"}}, 0)
 			exchange(t, b.addr, append(find, kmsg.NewRequestFormatter(kmsg.FormatterClientID(client)).AppendRequest(nil, r, 1)...))
 		}
 		for call := range b.planeCalls(t) {
@@ -127,12 +155,17 @@ func TestBadNamesAndMetadataFailNobodyElse(t *testing.T) {
 	t.Parallel()
 	b := startFuzzed(t)
 	l := dialLine(t, b.addr)
-	found := l.ask(&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"\xff", "g", strings.Repeat("g", 1025)}}).(*kmsg.FindCoordinatorResponse)
+	found := l.ask(&kmsg.FindCoordinatorRequest{
+		Version:         4,
+		CoordinatorKeys: []string{"\xff", "g", strings.Repeat("g", 1025)},
+	}).(*kmsg.FindCoordinatorResponse)
 	require.Equal(t, []string{"Coordinators.ErrorCode=INVALID_GROUP_ID", "Coordinators.ErrorCode=INVALID_GROUP_ID"}, codesIn(found))
 	require.Zero(t, found.Coordinators[1].ErrorCode)
 	described := l.ask(&kmsg.DescribeGroupsRequest{Groups: []string{"\xff", "h"}})
 	require.Equal(t, []string{"Groups.ErrorCode=INVALID_GROUP_ID"}, codesIn(described))
-	join := &kmsg.JoinGroupRequest{Group: "h", SessionTimeoutMillis: 20, ProtocolType: "\xff", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}
+	join := &kmsg.JoinGroupRequest{
+		Group: "h", SessionTimeoutMillis: 20, ProtocolType: "\xff", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+	}
 	require.Equal(t, []string{"ErrorCode=INCONSISTENT_GROUP_PROTOCOL"}, codesIn(l.ask(join)))
 
 	commit := wide(kmsg.OffsetCommit, 8, []string{"t0"}, 1).(*kmsg.OffsetCommitRequest)

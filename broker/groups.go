@@ -21,7 +21,8 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	}
 	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
 	// counts against the coordinator's own bound, and nothing else may keep the frame alive.
-	r.Protocols, r.UnknownTags = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name })), kmsg.Tags{}
+	r.Protocols = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name }))
+	r.UnknownTags = kmsg.Tags{}
 	for i, p := range r.Protocols {
 		r.Protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
 	}

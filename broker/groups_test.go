@@ -56,7 +56,8 @@ func join(t *testing.T, bootstrap, topic string, options ...kgo.Opt) *consumer {
 		}
 	}
 	c.client = client(t, bootstrap, append([]kgo.Opt{
-		kgo.ConsumeTopics(topic), kgo.ConsumerGroup("readers"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.HeartbeatInterval(100 * time.Millisecond),
+		kgo.ConsumeTopics(topic), kgo.ConsumerGroup("readers"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.HeartbeatInterval(100 * time.Millisecond),
 		kgo.AutoCommitInterval(100 * time.Millisecond), kgo.WithHooks(c), kgo.Dialer(dialPatiently),
 		kgo.OnPartitionsAssigned(change(1)), kgo.OnPartitionsRevoked(change(-1)), kgo.OnPartitionsLost(change(-1)),
 	}, options...)...)

@@ -46,7 +46,9 @@ func startGuarded(t testing.TB, objects objectstore.Store) *guardedBroker {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	t.Cleanup(func() { log.Close() })
-	g := &guardedBroker{embedded: api.NewEmbedded(node, api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}), log: log.Name()}
+	g := &guardedBroker{
+		embedded: api.NewEmbedded(node, api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}), log: log.Name(),
+	}
 	config := DefaultConfig()
 	config.NodeID, config.CommitInterval, config.AutoCreateTopics, config.CacheBytes = "n", time.Millisecond, true, 0
 	config.Policy.AskBeyondLoopback = true
@@ -153,7 +155,8 @@ func allowing(user, operation, resource, name string) kmsg.CreateACLsRequestCrea
 	a := kmsg.CreateACLsRequestCreation{ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypePrefixed,
 		Principal: "User:" + user, Host: "*", PermissionType: kmsg.ACLPermissionTypeAllow}
 	a.Operation, _ = kmsg.ParseACLOperation(operation)
-	if a.ResourceType, _ = kmsg.ParseACLResourceType(resource); resource == "cluster" {
+	a.ResourceType, _ = kmsg.ParseACLResourceType(resource)
+	if resource == "cluster" {
 		a.ResourceName, a.ResourcePatternType = "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral
 	}
 	return a

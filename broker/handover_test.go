@@ -45,7 +45,9 @@ func TestDeadMembersOfAGroupThatWasHandedOverExpire(t *testing.T) {
 		joined := first.ask(&kmsg.JoinGroupRequest{Version: 2, Group: fmt.Sprint("g", i), SessionTimeoutMillis: 4000,
 			RebalanceTimeoutMillis: 600_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
 		}).(*kmsg.JoinGroupResponse)
-		require.NoError(t, first.errorOf(&kmsg.SyncGroupRequest{Group: fmt.Sprint("g", i), Generation: joined.Generation, MemberID: joined.MemberID}))
+		require.NoError(t, first.errorOf(&kmsg.SyncGroupRequest{
+			Group: fmt.Sprint("g", i), Generation: joined.Generation, MemberID: joined.MemberID,
+		}))
 	}
 	added, _ := b.addBroker(t)
 	require.NoError(t, b.handOverGroups(t.Context()))

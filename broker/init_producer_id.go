@@ -47,13 +47,18 @@ func (b *Broker) initTransactionalProducer(ctx context.Context, c *call, r *kmsg
 		return refuse(kerr.InvalidRequest.Code)
 	case r.TransactionTimeoutMillis < 1 || int64(r.TransactionTimeoutMillis) > b.config.maxTransactionTimeout().Milliseconds():
 		b.produceErrors.Say("transaction timeout", func() {
-			b.logger.Warn("kafka: a producer's transaction.timeout.ms is not between 1 and transaction.max.timeout.ms", "transactional_id", *r.TransactionalID,
+			b.logger.Warn("kafka: a producer's transaction.timeout.ms is not between 1 and transaction.max.timeout.ms",
+				"transactional_id", *r.TransactionalID,
 				"requested_ms", r.TransactionTimeoutMillis, "max_ms", b.config.maxTransactionTimeout().Milliseconds())
 		})
 		return refuse(kerr.InvalidTransactionTimeout.Code)
 	}
 	producer, err := b.plane.InitProducer(ctx, &ops.InitProducerRequest{
-		TransactionalID: *r.TransactionalID, TimeoutMs: r.TransactionTimeoutMillis, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch})
+		TransactionalID: *r.TransactionalID,
+		TimeoutMs:       r.TransactionTimeoutMillis,
+		ProducerID:      r.ProducerID,
+		ProducerEpoch:   r.ProducerEpoch,
+	})
 	switch {
 	case err != nil:
 		return refuse(b.transactionFailure(c, err))

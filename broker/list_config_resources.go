@@ -17,13 +17,16 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 		return r.Version > 0 && (len(r.ResourceTypes) == 0 || slices.Contains(r.ResourceTypes, int8(kind)))
 	}
 	add := func(kind kmsg.ConfigResourceType, name string) {
-		response.ConfigResources = append(response.ConfigResources, kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)})
+		response.ConfigResources = append(response.ConfigResources,
+			kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)})
 	}
 	switch {
 	case !c.mayCluster():
 		response.ErrorCode = clusterRefused
 		return response
-	case slices.ContainsFunc(r.ResourceTypes, func(kind int8) bool { return !slices.Contains(resourceTypes, kmsg.ConfigResourceType(kind)) }):
+	case slices.ContainsFunc(r.ResourceTypes, func(kind int8) bool {
+		return !slices.Contains(resourceTypes, kmsg.ConfigResourceType(kind))
+	}):
 		response.ErrorCode = kerr.UnsupportedVersion.Code
 		return response
 	}
@@ -55,5 +58,8 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 }
 
 // resourceTypes are those that Kafka knows.
-var resourceTypes = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger,
-	kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}
+var resourceTypes = []kmsg.ConfigResourceType{
+	kmsg.ConfigResourceTypeTopic,
+	kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger,
+	kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig,
+}

@@ -31,7 +31,9 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 		topic.Topic, topic.Partitions = asked.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
 		info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, 0)
 		if info != nil && len(asked.Partitions) > 0 { // partitions may have been added just now
-			last := slices.MaxFunc(asked.Partitions, func(x, y kmsg.ListOffsetsRequestTopicPartition) int { return cmp.Compare(x.Partition, y.Partition) })
+			last := slices.MaxFunc(asked.Partitions, func(x, y kmsg.ListOffsetsRequestTopicPartition) int {
+				return cmp.Compare(x.Partition, y.Partition)
+			})
 			if newer, _ := b.partition(ctx, c, asked.Topic, store.TopicID{}, last.Partition); newer != nil {
 				info = newer
 			}
@@ -62,7 +64,8 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	b.reader.Offsets(ctx, lookups, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
-		if answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code; l.Offset >= 0 {
+		answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code
+		if l.Offset >= 0 {
 			answers[i].LeaderEpoch = l.LeaderEpoch
 		}
 	}

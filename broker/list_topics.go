@@ -25,7 +25,8 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 		}
 		c.reserve(ctx, len(page.Topics), 0)
 		all = append(all, slices.DeleteFunc(page.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })...)
-		if request.After = page.Next; page.Next == "" {
+		request.After = page.Next
+		if page.Next == "" {
 			slices.SortFunc(all, func(x, y ops.TopicInfo) int { return cmp.Compare(x.TopicName, y.TopicName) })
 			return all, nil
 		}

@@ -63,7 +63,8 @@ func (b *Broker) eachTransaction(ctx context.Context, open bool, do func(*ops.Tr
 				return err
 			}
 		}
-		if r.After = page.Next; page.Next == "" {
+		r.After = page.Next
+		if page.Next == "" {
 			return nil
 		}
 	}
@@ -84,9 +85,12 @@ const maxPatternBytes = 4 << 10
 
 // newTransactionFilter reports whether the pattern is valid.
 func newTransactionFilter(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) (f transactionFilter, ok bool) {
-	f = transactionFilter{states: map[string]bool{}, producers: map[int64]bool{}, durationMs: r.DurationFilterMillis, nowMs: time.Now().UnixMilli()}
+	f = transactionFilter{
+		states: map[string]bool{}, producers: map[int64]bool{}, durationMs: r.DurationFilterMillis, nowMs: time.Now().UnixMilli(),
+	}
 	for _, state := range distinct(r.StateFilters, itself) {
-		if f.states[state] = true; !slices.Contains(transactionStates, state) {
+		f.states[state] = true
+		if !slices.Contains(transactionStates, state) {
 			f.unknownStates = append(f.unknownStates, state)
 		}
 	}

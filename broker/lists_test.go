@@ -18,7 +18,8 @@ func TestPagesOfAllTopicsHoldEachPartitionOnce(t *testing.T) {
 	bootstrap, plane := startBehind(t, 0)
 	c, ctx := client(t, bootstrap), within(t, time.Minute)
 	for i, name := range []string{"b", "c", "a"} {
-		_, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{byte(i + 1)}, TopicName: name, NumPartitions: 2}}})
+		_, err := plane.CreateTopics(ctx,
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{byte(i + 1)}, TopicName: name, NumPartitions: 2}}})
 		require.NoError(t, err)
 	}
 	var listed []string
@@ -49,7 +50,8 @@ func TestTopicsAreListedWithoutALeader(t *testing.T) {
 func TestSeveralWordsAreAppendedToAConfig(t *testing.T) {
 	bootstrap, plane := startBehind(t, 0)
 	admin, ctx := createTopic(t, bootstrap, "orders", 1), within(t, time.Minute)
-	changed, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.AppendConfig, Name: "cleanup.policy", Value: new("compact, delete")}}, "orders")
+	changed, err := admin.AlterTopicConfigs(ctx,
+		[]kadm.AlterConfig{{Op: kadm.AppendConfig, Name: "cleanup.policy", Value: new("compact, delete")}}, "orders")
 	require.NoError(t, err)
 	require.NoError(t, changed[0].Err)
 	topic, err := plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: "orders"})

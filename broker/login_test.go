@@ -148,7 +148,8 @@ func TestConnectionsEndWithTheirUser(t *testing.T) {
 
 	anonymous.addTopic("orders")
 	strangers, _ := b.guard.Strangers()
-	require.True(t, slices.ContainsFunc(strangers, func(s access.Stranger) bool { return s.Right == `CREATE on TOPIC "orders"` }), strangers)
+	require.True(t, slices.ContainsFunc(strangers, func(s access.Stranger) bool { return s.Right == `CREATE on TOPIC "orders"` }),
+		strangers)
 	_, err = b.embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
 	require.NoError(t, err)
 	anonymous.requireEnd("access is on")

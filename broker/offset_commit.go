@@ -15,7 +15,13 @@ import (
 // once, whatever the client sends next.
 func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrOffsetCommitResponse()
-	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation, WithoutEpoch: r.Version < commitsByEpoch}
+	commit := group.Commit{
+		Group:        r.Group,
+		Member:       r.MemberID,
+		Instance:     text(r.InstanceID),
+		Generation:   r.Generation,
+		WithoutEpoch: r.Version < commitsByEpoch,
+	}
 	allowed := c.mayGroup(r.Group)
 	var answers []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
@@ -31,8 +37,11 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 				continue
 			}
 			info, code := b.offsetPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
-			offset := ops.CommittedOffset{Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
-			if p.ErrorCode = code; info != nil {
+			offset := ops.CommittedOffset{
+				Partition: from.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata),
+			}
+			p.ErrorCode = code
+			if info != nil {
 				offset.TopicID = info.TopicID
 				commit.Offsets, answers = append(commit.Offsets, offset), append(answers, &p.ErrorCode)
 			}
@@ -45,7 +54,8 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	return func() kmsg.Response {
 		code, each := wait()
 		for i, to := range answers {
-			if *to = code; code == 0 {
+			*to = code
+			if code == 0 {
 				*to = each[i]
 			}
 			if r.Version >= namesTopicsByID && *to == kerr.UnknownTopicOrPartition.Code {

@@ -33,8 +33,10 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 			if code == kerr.CoordinatorLoadInProgress.Code { // clients retry only after an error of the whole request
 				return &kmsg.OffsetDeleteResponse{ErrorCode: code}
 			}
-			if p.ErrorCode = code; info != nil {
-				offsets = append(offsets, group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
+			p.ErrorCode = code
+			if info != nil {
+				offsets = append(offsets,
+					group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
 				answers = append(answers, &p.ErrorCode)
 			}
 		}

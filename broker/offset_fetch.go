@@ -18,7 +18,8 @@ import (
 func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	response, stable := kmsg.NewPtrOffsetFetchResponse(), r.RequireStable && b.supportsTransactions()
 	if r.Version >= 8 {
-		response.Groups = b.fetchOffsets(ctx, c, distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
+		response.Groups = b.fetchOffsets(ctx, c,
+			distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
 		return response
 	}
 	one := kmsg.NewOffsetFetchRequestGroup()
@@ -63,12 +64,15 @@ type groupOffsets struct {
 	failed error
 }
 
-func (b *Broker) fetchOffsets(ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup, stable bool) []kmsg.OffsetFetchResponseGroup {
+func (b *Broker) fetchOffsets(
+	ctx context.Context, c *call, groups []kmsg.OffsetFetchRequestGroup, stable bool,
+) []kmsg.OffsetFetchResponseGroup {
 	responses := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	var allowed []*groupOffsets
 	var requests []*kmsg.OffsetFetchRequestGroup
 	for i := range groups {
-		if responses[i].Group = groups[i].Group; !c.mayGroup(groups[i].Group) {
+		responses[i].Group = groups[i].Group
+		if !c.mayGroup(groups[i].Group) {
 			responses[i].ErrorCode = groupRefused
 			continue
 		}
@@ -141,7 +145,8 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 			g.named[log] = &partitions[len(partitions)-1]
 		}
 	}
-	g.response.Topics = append(g.response.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: asked.Topic, TopicID: asked.TopicID, Partitions: partitions})
+	g.response.Topics = append(g.response.Topics,
+		kmsg.OffsetFetchResponseGroupTopic{Topic: asked.Topic, TopicID: asked.TopicID, Partitions: partitions})
 }
 
 // readOffsets reads the offsets of many groups in few calls.

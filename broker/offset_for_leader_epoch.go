@@ -14,7 +14,9 @@ type epochEnd = kmsg.OffsetForLeaderEpochResponseTopicPartition
 
 // offsetForLeaderEpoch says where the records of a leader epoch end. A client asks when the epoch has changed, to
 // learn whether a restore has truncated the log below its position.
-func (b *Broker) offsetForLeaderEpoch(ctx context.Context, c *call, r *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
+func (b *Broker) offsetForLeaderEpoch(
+	ctx context.Context, c *call, r *kmsg.OffsetForLeaderEpochRequest,
+) *kmsg.OffsetForLeaderEpochResponse {
 	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	response.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(r.Topics))
 	var lookups []read.EpochLookup

@@ -143,8 +143,16 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if refusal != nil {
 		return nil, refusal
 	}
-	batch := &write.Batch{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: records, SentBytes: len(checked.Batch),
-		ClientID: p.call.clientID, Topic: info.TopicName, AppendTime: accepted.appendTime, Latency: ops.LatencyOf(info.Config), Deadline: p.deadline}
+	batch := &write.Batch{
+		Log:        ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition},
+		Records:    records,
+		SentBytes:  len(checked.Batch),
+		ClientID:   p.call.clientID,
+		Topic:      info.TopicName,
+		AppendTime: accepted.appendTime,
+		Latency:    ops.LatencyOf(info.Config),
+		Deadline:   p.deadline,
+	}
 	if records.OfTransaction() {
 		return p.inTransaction(batch)
 	}
@@ -218,7 +226,10 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code
 		}
-		result.ErrorCode, result.BaseOffset, result.LogStartOffset, result.LogAppendTime = r.Code, r.BaseOffset, r.LogStartOffset, r.LogAppendTime
+		result.ErrorCode = r.Code
+		result.BaseOffset = r.BaseOffset
+		result.LogStartOffset = r.LogStartOffset
+		result.LogAppendTime = r.LogAppendTime
 		p.pending.Done()
 	}
 	p.batches = append(p.batches, batch)
@@ -248,7 +259,8 @@ func (p *produceCall) respond() kmsg.Response {
 		topic := &p.response.Topics[i]
 		for j := range topic.Partitions {
 			if topic.Partitions[j].ErrorCode != 0 {
-				p.warn("kafka: records with acks=0 were not stored; closing the connection", topic.Topic, topic.TopicID, &topic.Partitions[j])
+				p.warn("kafka: records with acks=0 were not stored; closing the connection",
+					topic.Topic, topic.TopicID, &topic.Partitions[j])
 				p.call.conn.close()
 				return nil
 			}

@@ -46,7 +46,8 @@ func (l line) produce(topic string, batch []byte) kmsg.ProduceResponseTopicParti
 func (b *countedBroker) addTopicWith(t *testing.T, name string, config map[string]string) {
 	id := store.TopicID{15: 1}
 	copy(id[:], name)
-	made, err := b.embedded.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: 1, Config: config}}})
+	made, err := b.embedded.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: 1, Config: config}}})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, made.Topics[0].Error)
 }
@@ -63,8 +64,10 @@ func TestTheLargestTimestampIsTheRecords(t *testing.T) {
 	topic := l.addTopic("orders")
 	for i, claimed := range []int64{-1, 0, math.MaxInt64} {
 		at := 1000 * int64(i+1)
-		require.Zero(t, l.produce("orders", batchAt([]int64{at, at + 500, at + 1}, func(b *kmsg.RecordBatch) { b.MaxTimestamp = claimed })).ErrorCode)
-		listed, err := b.embedded.ListOffsets(t.Context(), &ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: topic.id, Timestamp: at}}})
+		require.Zero(t, l.produce("orders",
+			batchAt([]int64{at, at + 500, at + 1}, func(b *kmsg.RecordBatch) { b.MaxTimestamp = claimed })).ErrorCode)
+		listed, err := b.embedded.ListOffsets(t.Context(),
+			&ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: topic.id, Timestamp: at}}})
 		require.NoError(t, err)
 		require.Equal(t, at+500, listed.Responses[0].Timestamp)
 
@@ -90,7 +93,8 @@ func TestRefusalsAreExplainedWithinBounds(t *testing.T) {
 	require.EqualValues(t, 1, results[maxExplained-1].ErrorRecords[0].RelativeOffset)
 	require.Nil(t, results[maxExplained].ErrorMessage)
 
-	transactional := producing("orders", -1, slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
+	transactional := producing("orders", -1,
+		slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
 	transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
 	require.Equal(t, kerr.InvalidRequest.Code, produced(l.ask(transactional))[999].ErrorCode)
 	require.NoError(t, b.Close())
@@ -194,7 +198,9 @@ func (p *severedPlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest,
 	return p.Embedded.CommitFile(ctx, r, opts...)
 }
 
-func (p *severedPlane) BrokerHeartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest, opts ...api.Option) (*ops.BrokerHeartbeatResponse, error) {
+func (p *severedPlane) BrokerHeartbeat(
+	ctx context.Context, r *ops.BrokerHeartbeatRequest, opts ...api.Option,
+) (*ops.BrokerHeartbeatResponse, error) {
 	if p.waiting.Load() > 0 && p.cut.Load() {
 		return nil, ops.Errorf(ops.NoLeader, "no answer")
 	}

@@ -151,7 +151,8 @@ func (p *produceCall) nameLeader(ctx context.Context, topic *ops.TopicInfo, resu
 	if p.leaders == nil {
 		p.leaders = p.broker.leadersFor(ctx, p.call)
 		for _, l := range p.leaders {
-			p.response.Brokers = append(p.response.Brokers, kmsg.ProduceResponseBroker{NodeID: l.ID, Host: l.Host, Port: l.Port, Rack: l.Zone()})
+			p.response.Brokers = append(p.response.Brokers,
+				kmsg.ProduceResponseBroker{NodeID: l.ID, Host: l.Host, Port: l.Port, Rack: l.Zone()})
 		}
 	}
 	if leader := p.leaders.Of(topic, result.Partition); leader != nil {

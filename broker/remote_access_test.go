@@ -66,7 +66,9 @@ func TestRemoteBrokerEnforcesAccess(t *testing.T) {
 	shop := dialAs(t, b.addr, "shop")
 	require.NoError(t, shop.errorOf(fetchFrom("orders", 0, 0, 0)))
 	require.Equal(t, topicRefused, shop.produce("orders", batchtest.Of(1, nil)).ErrorCode)
-	require.Equal(t, kerr.ClusterAuthorizationFailed, shop.errorOf(&kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{allowing("shop", "all", "cluster", "")}}))
+	require.Equal(t, kerr.ClusterAuthorizationFailed, shop.errorOf(&kmsg.CreateACLsRequest{
+		Version: 3, Creations: []kmsg.CreateACLsRequestCreation{allowing("shop", "all", "cluster", "")},
+	}))
 
 	_, err := p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "shop"})
 	require.NoError(t, err)

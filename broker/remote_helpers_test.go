@@ -139,7 +139,8 @@ func metric(t testing.TB, registry *prometheus.Registry, name string, values ...
 
 func (p *planeNodes) addTopic(t testing.TB, name string, partitions int32) store.TopicID {
 	id := newTopicID()
-	_, err := p.nodes[0].CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: partitions}}})
+	_, err := p.nodes[0].CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: partitions}}})
 	require.NoError(t, err)
 	return id
 }

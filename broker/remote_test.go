@@ -54,8 +54,10 @@ func TestRemoteBrokersAreACluster(t *testing.T) {
 	ctx, admin := patiently(t), kadm.NewClient(a.client(t))
 	_, err := admin.CreateTopic(ctx, 8, -1, nil, "orders")
 	require.NoError(t, err)
-	producer := a.client(t, kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	consumer := b.client(t, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.DisableAutoCommit())
+	producer := a.client(t, kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("orders"),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	consumer := b.client(t, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.DisableAutoCommit())
 	var want []string
 	for i := range 6 {
 		require.NoError(t, producer.BeginTransaction())
@@ -70,7 +72,9 @@ func TestRemoteBrokersAreACluster(t *testing.T) {
 	require.ElementsMatch(t, want, poll(t, consumer, len(want)))
 	require.NoError(t, consumer.CommitUncommittedOffsets(ctx))
 
-	quorum := dialLine(t, b.addr).ask(&kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: quorumTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}})
+	quorum := dialLine(t, b.addr).ask(&kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{
+		Topic: quorumTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1),
+	}}})
 	require.Len(t, quorum.(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0].CurrentVoters, 3)
 	until(t, "followers feed the brokers", func() bool { return metric(t, p.leader().registry, "cpnode_watch_broker_feeds") == 0 })
 
@@ -362,12 +366,14 @@ func TestRemoteBrokerNeverCommitsToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	own, other := startNodes(t, 1), startNodes(t, 1)
 	id := own.addTopic(t, "orders", 1)
-	_, err := other.nodes[0].CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "orders", NumPartitions: 1}}})
+	_, err := other.nodes[0].CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 	b := own.startBroker(t, "b")
 	before := other.nodes[0].node.Status().LastIndex
 	b.reconnect(other)
-	_, err = b.remote.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "k", Format: 1, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
+	_, err = b.remote.CommitFile(t.Context(),
+		&ops.CommitFileRequest{ObjectKey: "k", Format: 1, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
 	require.ErrorContains(t, err, "another cluster")
 	until(t, "it says so", func() bool { return strings.Contains(fmt.Sprint(b.remote.Ready()), "another cluster") })
 	require.Equal(t, before, other.nodes[0].node.Status().LastIndex)
@@ -397,7 +403,8 @@ func TestRemoteBrokersMergeAndReportTheirLag(t *testing.T) {
 	})
 	close(mayPut)
 	until(t, "the rows are merged", func() bool {
-		found, err := p.nodes[0].FindBatches(t.Context(), &ops.FindBatchesRequest{FetchMaxBytes: 1 << 20, Requests: []ops.FindBatches{{TopicID: id, MaxPartitionFetchBytes: 1 << 20}}})
+		found, err := p.nodes[0].FindBatches(t.Context(),
+			&ops.FindBatchesRequest{FetchMaxBytes: 1 << 20, Requests: []ops.FindBatches{{TopicID: id, MaxPartitionFetchBytes: 1 << 20}}})
 		return err == nil && len(found.Responses[0].Batches) == 1
 	})
 	require.Equal(t, want, fetched(l.ask(fetchFrom("orders", 0, 0, 0))).RecordBatches)

@@ -52,7 +52,9 @@ func (b *Broker) electLeaders(ctx context.Context, c *call, r *kmsg.ElectLeaders
 }
 
 // listPartitionReassignments says that none is under way.
-func (b *Broker) listPartitionReassignments(_ context.Context, c *call, _ *kmsg.ListPartitionReassignmentsRequest) *kmsg.ListPartitionReassignmentsResponse {
+func (b *Broker) listPartitionReassignments(
+	_ context.Context, c *call, _ *kmsg.ListPartitionReassignmentsRequest,
+) *kmsg.ListPartitionReassignmentsResponse {
 	if !c.mayCluster() {
 		return &kmsg.ListPartitionReassignmentsResponse{ErrorCode: clusterRefused, ErrorMessage: c.lacks()}
 	}
@@ -60,9 +62,12 @@ func (b *Broker) listPartitionReassignments(_ context.Context, c *call, _ *kmsg.
 }
 
 // alterPartitionReassignments accepts one that keeps the replication factor, and changes nothing. So there is none to cancel.
-func (b *Broker) alterPartitionReassignments(ctx context.Context, c *call, r *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
+func (b *Broker) alterPartitionReassignments(
+	ctx context.Context, c *call, r *kmsg.AlterPartitionAssignmentsRequest,
+) *kmsg.AlterPartitionAssignmentsResponse {
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
-	if response.AllowReplicationFactorChange = r.AllowReplicationFactorChange; !c.mayCluster() {
+	response.AllowReplicationFactorChange = r.AllowReplicationFactorChange
+	if !c.mayCluster() {
 		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
 	}
 	view := b.viewOf(ctx, c)

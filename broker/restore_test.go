@@ -81,7 +81,8 @@ func (r *restorable) start() {
 }
 
 func (r *restorable) setPartitions(n int32) {
-	_, err := r.Plane().CreateTopics(r.t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ordersID, TopicName: "orders", NumPartitions: n}}})
+	_, err := r.Plane().CreateTopics(r.t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ordersID, TopicName: "orders", NumPartitions: n}}})
 	require.NoError(r.t, err)
 }
 
@@ -165,7 +166,11 @@ func epochsOfBatches(t *testing.T, p kmsg.FetchResponseTopicPartition) (epochs [
 // epochEnd returns the error code, the epoch and its end.
 func (r *restorable) epochEnd(partition, current, asked int32) [3]int64 {
 	p := r.ask(&kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
-		{Topic: "orders", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{Partition: partition, CurrentLeaderEpoch: current, LeaderEpoch: asked}}},
+		{
+			Topic: "orders", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{
+				Partition: partition, CurrentLeaderEpoch: current, LeaderEpoch: asked,
+			}},
+		},
 	}}).(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
 	return [3]int64{int64(p.ErrorCode), int64(p.LeaderEpoch), p.EndOffset}
 }
@@ -197,12 +202,16 @@ func TestRestoreBeginsALeaderEpoch(t *testing.T) {
 	require.Equal(t, epoch, metadata.Topics[0].Partitions[0].LeaderEpoch)
 	described := r.ask(&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}).(*kmsg.DescribeTopicPartitionsResponse)
 	require.Equal(t, epoch, described.Topics[0].Partitions[0].LeaderEpoch)
-	for timestamp, want := range map[int64][3]int64{-2: found(0, 0), -1: found(epoch, 6), -3: found(epoch, 5), 2: found(0, 1), 3: found(epoch, 2), 99: found(-1, -1)} {
+	for timestamp, want := range map[int64][3]int64{
+		-2: found(0, 0), -1: found(epoch, 6), -3: found(epoch, 5), 2: found(0, 1), 3: found(epoch, 2), 99: found(-1, -1),
+	} {
 		require.Equal(t, want, r.listOffset(-1, timestamp), "timestamp %d", timestamp)
 	}
 	require.Equal(t, refusedWith(kerr.FencedLeaderEpoch), r.listOffset(0, -1))
 	require.Equal(t, refusedWith(kerr.UnknownLeaderEpoch), r.listOffset(epoch+1, -1))
-	for asked, want := range map[int32][3]int64{-1: found(-1, -1), 0: found(0, 2), epoch - 1: found(0, 2), epoch: found(epoch, 6), epoch + 1: found(-1, -1)} {
+	for asked, want := range map[int32][3]int64{
+		-1: found(-1, -1), 0: found(0, 2), epoch - 1: found(0, 2), epoch: found(epoch, 6), epoch + 1: found(-1, -1),
+	} {
 		require.Equal(t, want, r.epochEnd(0, epoch, asked), "epoch %d", asked)
 	}
 	require.Equal(t, refusedWith(kerr.FencedLeaderEpoch), r.epochEnd(0, 0, 0))
@@ -256,7 +265,8 @@ func TestFetchSessionChecksEpochs(t *testing.T) {
 	var id, requests int32
 	next := func(current, lastFetched int32, named bool) *kmsg.FetchResponse {
 		f := fetching(12, 1, current, lastFetched)
-		if f.SessionID, f.SessionEpoch, f.MaxWaitMillis = id, requests, 1; !named {
+		f.SessionID, f.SessionEpoch, f.MaxWaitMillis = id, requests, 1
+		if !named {
 			f.Topics = nil
 		}
 		response := r.ask(f).(*kmsg.FetchResponse)
@@ -350,7 +360,10 @@ func TestReadOnlyClusterRefusesProduce(t *testing.T) {
 	to.ReadOnly, r.config.Kafka.InlineMaxBytes = true, 0
 	r.restore(to)
 	objects := func() (n int) {
-		require.NoError(t, r.config.Objects.List(t.Context(), r.Node().Status().ClusterID, "", func(objectstore.Object) bool { n++; return true }))
+		require.NoError(t, r.config.Objects.List(t.Context(), r.Node().Status().ClusterID, "", func(objectstore.Object) bool {
+			n++
+			return true
+		}))
 		return n
 	}
 	refused := r.produce(-1, -1, -1)
@@ -385,7 +398,8 @@ func TestRunningClientsSkipNoRecordAfterARestore(t *testing.T) {
 	}
 	consumers := []*kgo.Client{
 		client(t, r.config.KafkaAddr, dial, kgo.ConsumeTopics("orders")),
-		client(t, r.config.KafkaAddr, dial, kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("readers"), kgo.HeartbeatInterval(200*time.Millisecond)),
+		client(t, r.config.KafkaAddr, dial, kgo.ConsumeTopics("orders"),
+			kgo.ConsumerGroup("readers"), kgo.HeartbeatInterval(200*time.Millisecond)),
 	}
 	requireRead := func(want []string) {
 		for i, c := range consumers {

@@ -121,9 +121,14 @@ func (c *call) splitGroups(ids []string) (allowed, denied []string) {
 
 // operationsOn are those that Kafka knows for a type of resource.
 var operationsOn = map[string][]access.Operation{
-	ops.ResourceTopic:   {access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs},
-	ops.ResourceGroup:   {access.Read, access.Delete, access.Describe, access.DescribeConfigs, access.AlterConfigs},
-	ops.ResourceCluster: {access.Create, access.Alter, access.Describe, access.ClusterAction, access.DescribeConfigs, access.AlterConfigs, access.IdempotentWrite},
+	ops.ResourceTopic: {
+		access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs,
+	},
+	ops.ResourceGroup: {access.Read, access.Delete, access.Describe, access.DescribeConfigs, access.AlterConfigs},
+	ops.ResourceCluster: {
+		access.Create, access.Alter, access.Describe, access.ClusterAction,
+		access.DescribeConfigs, access.AlterConfigs, access.IdempotentWrite,
+	},
 }
 
 // operations has a bit for each thing that the client may do with a resource; none unless it may describe it.

@@ -53,15 +53,40 @@ type target struct {
 func (a target) request(key kmsg.Key, version int16) kmsg.Request {
 	r := key.Request()
 	fillIn(reflect.ValueOf(r).Elem(), map[string][]any{
-		"Topic": {a.topic, &a.topic}, "TopicNames": {[]string{a.topic}}, "SubscribedTopicNames": {[]string{a.topic}}, "TopicID": {a.id}, "ResourceName": {a.topic, &a.topic},
-		"Group": {a.group}, "Groups": {[]string{a.group}}, "CoordinatorKey": {a.group}, "CoordinatorKeys": {[]string{a.group}},
-		"TransactionalID": {a.transaction}, "TransactionalIDs": {[]string{a.transaction}},
-		"ResourceType": {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic}, "Principal": {"User:x"}, "Host": {"*"}, "Name": {"x"},
-		"Operation": {kmsg.ACLOperationRead}, "PermissionType": {kmsg.ACLPermissionTypeAllow}, "Partitions": {[]int32{0}},
-		"NumPartitions": {int32(1)}, "ReplicationFactor": {int16(1)}, "Acks": {int16(-1)}, "Records": {[]byte(batchtest.Of(1, nil))},
-		"ReplicaID": {int32(-1)}, "PartitionMaxBytes": {int32(1 << 20)}, "ProtocolType": {kmsg.StringPtr("consumer")}, "Protocol": {kmsg.StringPtr("range")},
-		"IncludeAuthorizedOperations": {true}, "IncludeTopicAuthorizedOperations": {true}, "IncludeClusterAuthorizedOperations": {true},
-		"Configs": nil, "ReplicaAssignment": nil, "Assignment": nil, "ForgottenTopics": nil, "Components": nil,
+		"Topic":                              {a.topic, &a.topic},
+		"TopicNames":                         {[]string{a.topic}},
+		"SubscribedTopicNames":               {[]string{a.topic}},
+		"TopicID":                            {a.id},
+		"ResourceName":                       {a.topic, &a.topic},
+		"Group":                              {a.group},
+		"Groups":                             {[]string{a.group}},
+		"CoordinatorKey":                     {a.group},
+		"CoordinatorKeys":                    {[]string{a.group}},
+		"TransactionalID":                    {a.transaction},
+		"TransactionalIDs":                   {[]string{a.transaction}},
+		"ResourceType":                       {kmsg.ConfigResourceTypeTopic, kmsg.ACLResourceTypeTopic},
+		"Principal":                          {"User:x"},
+		"Host":                               {"*"},
+		"Name":                               {"x"},
+		"Operation":                          {kmsg.ACLOperationRead},
+		"PermissionType":                     {kmsg.ACLPermissionTypeAllow},
+		"Partitions":                         {[]int32{0}},
+		"NumPartitions":                      {int32(1)},
+		"ReplicationFactor":                  {int16(1)},
+		"Acks":                               {int16(-1)},
+		"Records":                            {[]byte(batchtest.Of(1, nil))},
+		"ReplicaID":                          {int32(-1)},
+		"PartitionMaxBytes":                  {int32(1 << 20)},
+		"ProtocolType":                       {kmsg.StringPtr("consumer")},
+		"Protocol":                           {kmsg.StringPtr("range")},
+		"IncludeAuthorizedOperations":        {true},
+		"IncludeTopicAuthorizedOperations":   {true},
+		"IncludeClusterAuthorizedOperations": {true},
+		"Configs":                            nil,
+		"ReplicaAssignment":                  nil,
+		"Assignment":                         nil,
+		"ForgottenTopics":                    nil,
+		"Components":                         nil,
 	})
 	r.SetVersion(version)
 	switch r := r.(type) { // these take a name or an id
@@ -126,12 +151,15 @@ func outcome(r kmsg.Request, a kmsg.Response, own target) string {
 			}
 		})
 	}
-	for what, name := range map[string]string{"tells its name": own.topic, "tells its id": string(own.id[:]), "tells of others": "foreign"} {
+	for what, name := range map[string]string{
+		"tells its name": own.topic, "tells its id": string(own.id[:]), "tells of others": "foreign",
+	} {
 		if bytes.Contains(a.AppendTo(nil), []byte(name)) && !bytes.Contains(r.AppendTo(nil), []byte(name)) {
 			said = append(said, what)
 		}
 	}
-	if slices.Sort(said); len(said) == 0 {
+	slices.Sort(said)
+	if len(said) == 0 {
 		return "not refused"
 	}
 	return strings.Join(slices.Compact(said), ", ")
@@ -151,14 +179,20 @@ func probes() []probe {
 		{"DescribeTopicPartitions of all", func(target) kmsg.Request { return kmsg.NewPtrDescribeTopicPartitionsRequest() }},
 		{"OffsetFetch of all", func(a target) kmsg.Request { return &kmsg.OffsetFetchRequest{Version: 7, Group: a.group} }},
 		{"DescribeConfigs of a broker", func(target) kmsg.Request {
-			return &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}}
+			return &kmsg.DescribeConfigsRequest{
+				Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}},
+			}
 		}},
 		{"Metadata that creates", func(a target) kmsg.Request {
-			return &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(a.topic + "-auto")}}}
+			return &kmsg.MetadataRequest{
+				Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(a.topic + "-auto")}},
+			}
 		}},
 		{"CreateTopics of a new one", func(a target) kmsg.Request { return target{topic: a.topic + "-new"}.request(kmsg.CreateTopics, 7) }},
 		{"FindCoordinator of a transaction", func(a target) kmsg.Request {
-			return &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorType: coordinatesTransactions, CoordinatorKeys: []string{a.transaction}}
+			return &kmsg.FindCoordinatorRequest{
+				Version: 4, CoordinatorType: coordinatesTransactions, CoordinatorKeys: []string{a.transaction},
+			}
 		}},
 		{"InitProducerID of a transaction", func(a target) kmsg.Request { return initRequest(a.transaction) }},
 		{"Produce in a transaction", func(a target) kmsg.Request {
@@ -168,7 +202,9 @@ func probes() []probe {
 		}},
 	}
 	last := []int16{int16(kmsg.DeleteGroups), int16(kmsg.DeleteTopics)} // the others need group and topic
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(k int16) bool { return apis[k].needs.nothing || slices.Contains(last, k) })
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(k int16) bool {
+		return apis[k].needs.nothing || slices.Contains(last, k)
+	})
 	for _, number := range append(keys, last...) {
 		key, s := kmsg.Key(number), apis[number]
 		oldest := s.min
@@ -274,7 +310,8 @@ func BenchmarkRight(b *testing.B) {
 	for _, user := range []*access.Identity{anonymous, named} {
 		b.Run(user.Principal(), func(b *testing.B) {
 			for b.Loop() {
-				if c := (call{guard: g.guard, user: user, needs: needs{topic: access.Write}}); g.guard.Check(user) != nil || !c.mayTopic("orders5") {
+				c := call{guard: g.guard, user: user, needs: needs{topic: access.Write}}
+				if g.guard.Check(user) != nil || !c.mayTopic("orders5") {
 					b.Fatal("refused")
 				}
 			}

@@ -70,7 +70,9 @@ type heldOffsetsPlane struct {
 	held, release chan struct{}
 }
 
-func (p heldOffsetsPlane) CommitOffsets(ctx context.Context, r *ops.CommitOffsetsRequest, o ...api.Option) (*ops.CommitOffsetsResponse, error) {
+func (p heldOffsetsPlane) CommitOffsets(
+	ctx context.Context, r *ops.CommitOffsetsRequest, o ...api.Option,
+) (*ops.CommitOffsetsResponse, error) {
 	close(p.held)
 	select {
 	case <-p.release:
@@ -117,12 +119,16 @@ func (p electingPlane) InitProducer(ctx context.Context, r *ops.InitProducerRequ
 	return lose(p, response, err)
 }
 
-func (p electingPlane) AddToTransaction(ctx context.Context, r *ops.AddToTransactionRequest, _ ...api.Option) (*ops.AddToTransactionResponse, error) {
+func (p electingPlane) AddToTransaction(
+	ctx context.Context, r *ops.AddToTransactionRequest, _ ...api.Option,
+) (*ops.AddToTransactionResponse, error) {
 	response, err := p.Embedded.AddToTransaction(ctx, r)
 	return lose(p, response, err)
 }
 
-func (p electingPlane) EndTransaction(ctx context.Context, r *ops.EndTransactionRequest, _ ...api.Option) (*ops.EndTransactionResponse, error) {
+func (p electingPlane) EndTransaction(
+	ctx context.Context, r *ops.EndTransactionRequest, _ ...api.Option,
+) (*ops.EndTransactionResponse, error) {
 	response, err := p.Embedded.EndTransaction(ctx, r)
 	return lose(p, response, err)
 }

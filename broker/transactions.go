@@ -28,7 +28,9 @@ type TransactionPlane interface {
 }
 
 // transactionAPIs are listed by ApiVersions only if the cluster supports transactions.
-var transactionAPIs = []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.DescribeTransactions, kmsg.ListTransactions}
+var transactionAPIs = []kmsg.Key{
+	kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.DescribeTransactions, kmsg.ListTransactions,
+}
 
 // supportsTransactions reports whether every node understands requests about transactions.
 func (b *Broker) supportsTransactions() bool {
@@ -46,7 +48,8 @@ func (b *Broker) admitTransaction(c *call, id string) int16 {
 	switch {
 	case b.refusesTransactions():
 		b.produceErrors.Say("transactions", func() {
-			b.logger.Warn("kafka: transactions are not supported below feature level 7; run cpnode cluster upgrade", "transactional_id", fmt.Sprintf("%.200s", id))
+			b.logger.Warn("kafka: transactions are not supported below feature level 7; run cpnode cluster upgrade",
+				"transactional_id", fmt.Sprintf("%.200s", id))
 		})
 		return transactionRefused
 	case !c.mayTransaction(id):

@@ -17,7 +17,9 @@ import (
 )
 
 // transactionVersions make franz-go use either version of the transaction protocol.
-var transactionVersions = map[string]kgo.Opt{"version 1": kgo.MaxVersions(kversion.V3_7_0()), "version 2": kgo.MaxVersions(kversion.Stable())}
+var transactionVersions = map[string]kgo.Opt{
+	"version 1": kgo.MaxVersions(kversion.V3_7_0()), "version 2": kgo.MaxVersions(kversion.Stable()),
+}
 
 func readCommitted(t *testing.T, bootstrap, topic string, records int) (values []string) {
 	c := client(t, bootstrap, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -69,8 +71,10 @@ func TestFranzGoCopiesExactlyOnce(t *testing.T) {
 	for name, version := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
 			ctx, topic := within(t, 30*time.Second), "copy"+name[len(name)-1:]
-			s, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(bootstrap), version, kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50*time.Millisecond),
-				kgo.TransactionalID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics("source"), kgo.DefaultProduceTopic(topic), kgo.FetchMaxWait(50*time.Millisecond))
+			s, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(bootstrap), version,
+				kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50*time.Millisecond),
+				kgo.TransactionalID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics("source"),
+				kgo.DefaultProduceTopic(topic), kgo.FetchMaxWait(50*time.Millisecond))
 			require.NoError(t, err)
 			defer s.Close()
 			for attempt, copied := 0, 0; copied < len(want); attempt++ {
@@ -80,7 +84,8 @@ func TestFranzGoCopiesExactlyOnce(t *testing.T) {
 					require.NoError(t, s.ProduceSync(ctx, kgo.SliceRecord(r.Value)).FirstErr())
 				}
 				committed, err := s.End(ctx, attempt%2 == 1)
-				if require.NoError(t, err); committed {
+				require.NoError(t, err)
+				if committed {
 					copied += len(records)
 				}
 			}

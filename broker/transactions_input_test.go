@@ -19,7 +19,9 @@ import (
 
 // inEveryVersion calls do with each version of the requests by which a producer works on a transaction.
 func (p *transactor) inEveryVersion(do func(r kmsg.Request, name string)) {
-	for _, r := range []kmsg.Request{p.addRequest(1), p.addGroupRequest(), p.batchRequest(1, transactionalBit), p.offsetRequest(1), p.endRequest(true)} {
+	for _, r := range []kmsg.Request{
+		p.addRequest(1), p.addGroupRequest(), p.batchRequest(1, transactionalBit), p.offsetRequest(1), p.endRequest(true),
+	} {
 		if produce, ok := r.(*kmsg.ProduceRequest); ok {
 			produce.Topics[0].TopicID = [16]byte{1}
 		}
@@ -95,7 +97,11 @@ func TestInitProducerIDChecksItsInput(t *testing.T) {
 	require.Equal(t, p.epoch, p.describe().ProducerEpoch)
 	self, _ := b.brokers.Self()
 	described := p.ask(&kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(self), ConfigNames: []string{"transaction.max.timeout.ms"}}}})
+		{
+			ResourceType: kmsg.ConfigResourceTypeBroker,
+			ResourceName: fmt.Sprint(self),
+			ConfigNames:  []string{"transaction.max.timeout.ms"},
+		}}})
 	require.Equal(t, "900000", *described.(*kmsg.DescribeConfigsResponse).Resources[0].Configs[0].Value)
 }
 
@@ -119,7 +125,10 @@ func TestRequestsInTheWrongState(t *testing.T) {
 	nameless := p.batchRequest(0, transactionalBit)
 	nameless.TransactionID = nil
 	require.Equal(t, kerr.TransactionalIDAuthorizationFailed, in(11, nameless))
-	require.Equal(t, []string{"Topics.Partitions.ErrorCode=OPERATION_NOT_ATTEMPTED", "Topics.Partitions.ErrorCode=UNKNOWN_TOPIC_OR_PARTITION"}, codesIn(p.ask(p.addRequest(1, 2))))
+	require.Equal(t, []string{
+		"Topics.Partitions.ErrorCode=OPERATION_NOT_ATTEMPTED",
+		"Topics.Partitions.ErrorCode=UNKNOWN_TOPIC_OR_PARTITION",
+	}, codesIn(p.ask(p.addRequest(1, 2))))
 	require.Equal(t, []int32{0}, p.describe().Topics[0].Partitions)
 	require.Equal(t, kerr.TransactionalIDNotFound, p.errorOf(&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"unknown"}}))
 
@@ -185,7 +194,8 @@ func TestPermissionsOnAnOpenTransaction(t *testing.T) {
 			assert.Equal(t, kerr.TransactionalIDAuthorizationFailed, other.errorOf(r), "%s, %s", user, name)
 		})
 		listed := other.ask(&kmsg.ListTransactionsRequest{}).(*kmsg.ListTransactionsResponse).TransactionStates
-		require.Equal(t, user == "watcher", slices.ContainsFunc(listed, func(s kmsg.ListTransactionsResponseTransactionState) bool { return s.TransactionalID == "app" }))
+		require.Equal(t, user == "watcher",
+			slices.ContainsFunc(listed, func(s kmsg.ListTransactionsResponseTransactionState) bool { return s.TransactionalID == "app" }))
 		require.Equal(t, user == "watcher", other.describe().State == "Ongoing")
 		require.Empty(t, other.describe().Topics)
 	}

@@ -28,7 +28,8 @@ func TestEndTxnWritesMarkersAndIsRepeatable(t *testing.T) {
 			p.write(1)
 			open := p.describe()
 			require.Equal(t, "Ongoing", open.State)
-			require.Equal(t, []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: "t0", Partitions: []int32{0, 1}}}, open.Topics)
+			require.Equal(t, []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: "t0", Partitions: []int32{0, 1}}},
+				open.Topics)
 			producers := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t0", Partitions: []int32{0}}}}
 			firstOffset := func() int64 {
 				return p.ask(producers).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers[0].CurrentTxnStartOffset
@@ -187,9 +188,11 @@ func TestOffsetsArePendingUntilTheEnd(t *testing.T) {
 			_, err := p.groupOffset(true)
 			require.Equal(t, kerr.UnstableOffsetCommit, err)
 			if committed >= 0 {
-				require.Equal(t, kerr.UnstableOffsetCommit, p.errorOf(&kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: true}), "of all topics")
+				require.Equal(t, kerr.UnstableOffsetCommit,
+					p.errorOf(&kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: true}), "of all topics")
 			}
-			if p.finish(commit); commit {
+			p.finish(commit)
+			if commit {
 				committed = int64(offset)
 			}
 			p.requireGroupOffset(true, committed)
@@ -205,8 +208,14 @@ func TestTxnOffsetCommitChecksTheMemberIfNamed(t *testing.T) {
 		r.Version, r.Generation = version, 1
 		require.Equal(t, want, p.errorOf(r), "before the group exists")
 	}
-	joined := p.ask(&kmsg.JoinGroupRequest{Version: 3, Group: "g", SessionTimeoutMillis: 60_000, RebalanceTimeoutMillis: 60_000, ProtocolType: "consumer",
-		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}).(*kmsg.JoinGroupResponse)
+	joined := p.ask(&kmsg.JoinGroupRequest{
+		Version:                3,
+		Group:                  "g",
+		SessionTimeoutMillis:   60_000,
+		RebalanceTimeoutMillis: 60_000,
+		ProtocolType:           "consumer",
+		Protocols:              []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+	}).(*kmsg.JoinGroupResponse)
 	require.Zero(t, joined.ErrorCode)
 	as := func(member string, generation int32) error {
 		r := p.offsetRequest(5)
@@ -221,7 +230,8 @@ func TestTxnOffsetCommitChecksTheMemberIfNamed(t *testing.T) {
 
 	p.epoch++
 	require.Equal(t, kerr.InvalidProducerEpoch, as(joined.MemberID, joined.Generation))
-	require.NoError(t, p.errorOf(&kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}), "a refused producer does not disturb the group")
+	require.NoError(t, p.errorOf(&kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}),
+		"a refused producer does not disturb the group")
 }
 
 // Every batch of a commit carries its transactional ID.
@@ -233,7 +243,8 @@ func TestLongTransactionalIDsDoNotOverflowACommit(t *testing.T) {
 	p := dialLine(t, b.addr).initTransactor(strings.Repeat("\x01", ops.MaxTransactionalIDBytes), secondProtocol)
 	r := p.batchRequest(0, transactionalBit)
 	for i := int32(1); i < partitions; i++ {
-		r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: r.Topics[0].Partitions[0].Records})
+		r.Topics[0].Partitions = append(r.Topics[0].Partitions,
+			kmsg.ProduceRequestTopicPartition{Partition: i, Records: r.Topics[0].Partitions[0].Records})
 	}
 	require.NoError(t, p.errorOf(r))
 	require.NotContains(t, b.planeCalls(t), "commit-file REQUEST_TOO_LARGE")
@@ -299,13 +310,19 @@ func TestTransactionsNeedTheirFeatureLevelAndPlane(t *testing.T) {
 	}
 	old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
 	old.level.Store(ops.TransactionsLevel - 1)
-	lines := []line{b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0)}
+	lines := []line{
+		b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0),
+	}
 	for _, l := range lines {
 		endTxn, features := versions(l)
 		require.False(t, endTxn)
 		require.NotContains(t, features, transactionFeature)
-		for _, r := range []kmsg.Request{&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"}, initRequest("app"),
-			p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true)} {
+		for _, r := range []kmsg.Request{
+			&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"},
+			initRequest("app"),
+			p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0),
+			p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true),
+		} {
 			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
 		}
 		older := p.batchRequest(0, transactionalBit)

@@ -44,7 +44,9 @@ func startTransactor(t *testing.T, p protocol) (*countedBroker, *transactor) {
 }
 
 func initRequest(name string) *kmsg.InitProducerIDRequest {
-	return &kmsg.InitProducerIDRequest{Version: 5, TransactionalID: &name, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}
+	return &kmsg.InitProducerIDRequest{
+		Version: 5, TransactionalID: &name, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1,
+	}
 }
 
 func (l line) initTransactor(name string, p protocol) *transactor {
@@ -95,8 +97,17 @@ func (p *transactor) batchRequest(partition int32, attributes int16) *kmsg.Produ
 
 // offsetRequest is about partition 0.
 func (p *transactor) offsetRequest(offset int64) *kmsg.TxnOffsetCommitRequest {
-	return &kmsg.TxnOffsetCommitRequest{Version: p.offsets, TransactionalID: p.name, ProducerID: p.id, ProducerEpoch: p.epoch, Group: "g", Generation: -1,
-		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t0", TopicID: [16]byte{1}, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset}}}}}
+	return &kmsg.TxnOffsetCommitRequest{
+		Version:         p.offsets,
+		TransactionalID: p.name,
+		ProducerID:      p.id,
+		ProducerEpoch:   p.epoch,
+		Group:           "g",
+		Generation:      -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
+			Topic: "t0", TopicID: [16]byte{1}, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset}},
+		}},
+	}
 }
 
 func (p *transactor) endRequest(commit bool) *kmsg.EndTxnRequest {
@@ -131,7 +142,8 @@ func (p *transactor) finish(commit bool) {
 }
 
 func (p *transactor) describe() transactionState {
-	return p.ask(&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{p.name}}).(*kmsg.DescribeTransactionsResponse).TransactionStates[0]
+	request := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{p.name}}
+	return p.ask(request).(*kmsg.DescribeTransactionsResponse).TransactionStates[0]
 }
 
 // highWatermark is that of a partition of t0.
@@ -143,7 +155,9 @@ func (l line) highWatermark(partition int32) int64 {
 
 // groupOffset is that of group g in partition 0 of t0.
 func (l line) groupOffset(stable bool) (int64, error) {
-	r := &kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: stable, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}}}
+	r := &kmsg.OffsetFetchRequest{
+		Version: 7, Group: "g", RequireStable: stable, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}},
+	}
 	a := l.ask(r).(*kmsg.OffsetFetchResponse)
 	require.Zero(l.t, a.ErrorCode)
 	return a.Topics[0].Partitions[0].Offset, firstError(a)

@@ -23,8 +23,18 @@ const (
 // plain commits, so a rebalance waits for it.
 func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrTxnOffsetCommitResponse()
-	commit := group.Commit{Group: r.Group, Member: r.MemberID, Instance: text(r.InstanceID), Generation: r.Generation, Transaction: &group.Transaction{
-		ID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, AddsGroup: r.Version >= txnOffsetCommitAddsGroup}}
+	commit := group.Commit{
+		Group:      r.Group,
+		Member:     r.MemberID,
+		Instance:   text(r.InstanceID),
+		Generation: r.Generation,
+		Transaction: &group.Transaction{
+			ID:            r.TransactionalID,
+			ProducerID:    r.ProducerID,
+			ProducerEpoch: r.ProducerEpoch,
+			AddsGroup:     r.Version >= txnOffsetCommitAddsGroup,
+		},
+	}
 	refusal := b.admitOffsets(c, r.TransactionalID, r.Group)
 	var results []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
@@ -34,12 +44,20 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
 			from, p := &asked.Partitions[j], &topic.Partitions[j]
-			if p.Partition, p.ErrorCode = from.Partition, refusal; refusal != 0 {
+			p.Partition, p.ErrorCode = from.Partition, refusal
+			if refusal != 0 {
 				continue
 			}
 			log, code := b.transactionPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
-			if p.ErrorCode = code; code == 0 {
-				offset := ops.CommittedOffset{TopicID: log.TopicID, Partition: log.Partition, Offset: from.Offset, LeaderEpoch: from.LeaderEpoch, Metadata: text(from.Metadata)}
+			p.ErrorCode = code
+			if code == 0 {
+				offset := ops.CommittedOffset{
+					TopicID:     log.TopicID,
+					Partition:   log.Partition,
+					Offset:      from.Offset,
+					LeaderEpoch: from.LeaderEpoch,
+					Metadata:    text(from.Metadata),
+				}
 				commit.Offsets, results = append(commit.Offsets, offset), append(results, &p.ErrorCode)
 			}
 		}
@@ -51,7 +69,8 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 	return func() kmsg.Response {
 		code, each := wait()
 		for i, result := range results {
-			if *result = code; code == 0 {
+			*result = code
+			if code == 0 {
 				*result = each[i]
 			}
 			*result = txnOffsetCommitCode(*result, r.Version)

@@ -38,7 +38,9 @@ func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credent
 }
 
 // describeUsers says by which mechanisms users log in. No users ask for all.
-func (b *Broker) describeUsers(ctx context.Context, c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest) *kmsg.DescribeUserSCRAMCredentialsResponse {
+func (b *Broker) describeUsers(
+	ctx context.Context, c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest,
+) *kmsg.DescribeUserSCRAMCredentialsResponse {
 	all, whole := b.credentials(ctx, c)
 	response := &kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: whole.code, ErrorMessage: whole.why}
 	names, asked := maps.Keys(all), map[string]int{}
@@ -66,7 +68,9 @@ func (b *Broker) describeUsers(ctx context.Context, c *call, r *kmsg.DescribeUse
 }
 
 // alterUsers sets and removes passwords: of each user all that is asked, or nothing.
-func (b *Broker) alterUsers(ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
+func (b *Broker) alterUsers(
+	ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest,
+) *kmsg.AlterUserSCRAMCredentialsResponse {
 	accounts, refusal := b.accounts(c)
 	response, changes := kmsg.NewPtrAlterUserSCRAMCredentialsResponse(), changesOf(r)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
@@ -76,7 +80,8 @@ func (b *Broker) alterUsers(ctx context.Context, c *call, r *kmsg.AlterUserSCRAM
 			v = b.changed(accounts.PutUser(ctx, &u.request))
 			c.audit(v.code, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
 		}
-		response.Results = append(response.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.why})
+		response.Results = append(response.Results,
+			kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.why})
 	}
 	return response
 }

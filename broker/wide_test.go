@@ -105,7 +105,8 @@ func TestRequestsOfManyGroupsAreSplit(t *testing.T) {
 		{&kmsg.DeleteGroupsRequest{Version: 2, Groups: ids}, kerr.GroupIDNotFound.Code},
 	} {
 		response, calls := b.askCounting(l, c.request)
-		require.Equal(t, len(ids), countNumbers(response, "s.ErrorCode", func(code int64) bool { return code == int64(c.want) }), "%T", c.request)
+		require.Equal(t, len(ids),
+			countNumbers(response, "s.ErrorCode", func(code int64) bool { return code == int64(c.want) }), "%T", c.request)
 		require.Less(t, calls, len(ids)/4, "%T", c.request)
 	}
 }
@@ -114,7 +115,8 @@ func TestUnknownTopicIsLookedUpOnceARequest(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)
 	response, calls := b.askCounting(dialLine(t, b.addr), wide(kmsg.DeleteRecords, 2, append(b.addTopics(t, 1, 1), "unknown", "\xff"), 500))
-	require.Equal(t, 3*500-1, countNumbers(response, ".ErrorCode", func(code int64) bool { return code == int64(kerr.UnknownTopicOrPartition.Code) }))
+	require.Equal(t, 3*500-1,
+		countNumbers(response, ".ErrorCode", func(code int64) bool { return code == int64(kerr.UnknownTopicOrPartition.Code) }))
 	require.Equal(t, 3, calls, "two look-ups and one delete-records")
 }
 

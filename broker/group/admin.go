@@ -160,7 +160,9 @@ func (g *group) describe() kmsg.DescribeGroupsResponseGroup {
 		d.Protocol = g.protocol
 	}
 	for _, m := range g.sorted() {
-		each := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host}
+		each := kmsg.DescribeGroupsResponseGroupMember{
+			MemberID: m.id, InstanceID: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host,
+		}
 		if g.phase == stable {
 			each.ProtocolMetadata = m.metadata(g.protocol)
 		}

@@ -111,7 +111,8 @@ func TestDelete(t *testing.T) {
 	h.plane.claim(1, 7, "name", "offsets")
 	h.plane.claim(2, 8, "other")
 	h.Commit(Commit{Group: "offsets", Generation: -1, Offsets: []ops.CommittedOffset{{TopicID: topic}}})()
-	require.Equal(t, []error{kerr.NonEmptyGroup, kerr.GroupIDNotFound, nil, kerr.NotCoordinator, kerr.GroupIDNotFound}, h.delete("g", "name", "offsets", "other", "without a row"))
+	require.Equal(t, []error{kerr.NonEmptyGroup, kerr.GroupIDNotFound, nil, kerr.NotCoordinator, kerr.GroupIDNotFound},
+		h.delete("g", "name", "offsets", "other", "without a row"))
 	require.NoError(t, a.leave())
 	require.Equal(t, []error{nil}, h.delete("g"), "also when it has just become empty")
 	require.Equal(t, []error{kerr.GroupIDNotFound}, h.delete("g"))

@@ -26,7 +26,8 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 			case ours: // after Leave and Serve it may not be in memory
 				c.wake(g.GroupID)
 			case !alive(g.BrokerID, g.BrokerEpoch):
-				request.Groups = append(request.Groups, ops.ClaimGroup{GroupID: g.GroupID, BrokerID: t.brokerID, BrokerEpoch: t.brokerEpoch})
+				request.Groups = append(request.Groups,
+					ops.ClaimGroup{GroupID: g.GroupID, BrokerID: t.brokerID, BrokerEpoch: t.brokerEpoch})
 			}
 		}
 		if len(request.Groups) == 0 {

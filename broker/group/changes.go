@@ -24,7 +24,8 @@ type change struct {
 
 // record queues a change. then, which may be nil, is called with 0 when it is stored, or with an error code for clients.
 func (g *group) record(c *change, then func(code int16)) {
-	if c.bytes = 32 + len(c.removed); c.row != nil {
+	c.bytes = 32 + len(c.removed)
+	if c.row != nil {
 		c.bytes += c.row.size()
 	}
 	if g.consumer != nil {
@@ -76,7 +77,8 @@ func (g *group) takeChanges() *stored {
 	clear(s.changes[:n])
 	s.changes, s.bytes = s.changes[n:], s.bytes-bytes
 	r, last := taken.request, taken.changes[n-1]
-	if r.MembersOnly = last.staged; !last.staged {
+	r.MembersOnly = last.staged
+	if !last.staged {
 		r.Type, r.ProtocolType, r.Generation, r.Members = ops.ConsumerGroupType, consumerProtocol, g.consumer.epoch, last.members
 	}
 	return taken

@@ -192,7 +192,8 @@ func (m *chaosMember) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) 
 			for p := i; p < chaosPartitions; p += len(joined.Members) {
 				text += fmt.Sprint(" ", p)
 			}
-			r.GroupAssignment = append(r.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: to.MemberID, MemberAssignment: []byte(text)})
+			r.GroupAssignment = append(r.GroupAssignment,
+				kmsg.SyncGroupRequestGroupAssignment{MemberID: to.MemberID, MemberAssignment: []byte(text)})
 		}
 	}
 	a := m.coordinator().Sync(ctx, r)
@@ -264,7 +265,12 @@ func (m *chaosMember) commit(generation int32, commits *sync.WaitGroup) {
 		return
 	}
 	p, offset := m.partitions[m.random.IntN(len(m.partitions))], m.offsets.Add(1)
-	c := Commit{Group: "g", Member: m.id, Generation: generation, Offsets: []ops.CommittedOffset{{TopicID: topic, Partition: int32(p), Offset: offset}}}
+	c := Commit{
+		Group:      "g",
+		Member:     m.id,
+		Generation: generation,
+		Offsets:    []ops.CommittedOffset{{TopicID: topic, Partition: int32(p), Offset: offset}},
+	}
 	if m.instance != nil {
 		c.Instance = *m.instance
 	}

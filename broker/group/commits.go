@@ -216,9 +216,14 @@ func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
 func (g *group) newPart(w *commit) *part {
 	t := g.term
 	t.commits.sequence++
-	p := &part{of: w, group: g, bytes: 64 + len(g.id), request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence}}
+	p := &part{
+		of: w, group: g, bytes: 64 + len(g.id), request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence},
+	}
 	if in := w.Transaction; in != nil {
-		p.request.TransactionalID, p.request.ProducerID, p.request.ProducerEpoch, p.request.AddsGroup = in.ID, in.ProducerID, in.ProducerEpoch, in.AddsGroup
+		p.request.TransactionalID = in.ID
+		p.request.ProducerID = in.ProducerID
+		p.request.ProducerEpoch = in.ProducerEpoch
+		p.request.AddsGroup = in.AddsGroup
 		p.request.ChecksNumber, p.request.TransactionNumber = in.ChecksNumber, in.Number
 		p.bytes += 64 + len(in.ID)
 	}
@@ -298,7 +303,8 @@ func (t *term) nextCommits() []*part {
 	}
 	sending := map[string]bool{}
 	for p := c.peek(); p != nil; p = c.peek() {
-		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) || offsets+len(p.at) > t.limits.AnswerRows || len(c.under) >= t.limits.Items
+		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) ||
+			offsets+len(p.at) > t.limits.AnswerRows || len(c.under) >= t.limits.Items
 		if len(c.under) > 0 && full || p.after != nil && sending[p.group.id] {
 			break
 		}

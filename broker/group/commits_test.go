@@ -147,8 +147,11 @@ func TestCommitWithoutMembers(t *testing.T) {
 func TestCommitOffsets(t *testing.T) {
 	h := newCluster(t)
 	offsets := []ops.CommittedOffset{
-		{TopicID: topic, Partition: 1, Offset: 1}, {TopicID: topic, Partition: 2, Offset: -1}, {TopicID: missingTopic, Offset: 1},
-		{TopicID: topic, Partition: 3, Metadata: strings.Repeat("m", 4097)}, {TopicID: topic, Partition: 4, Offset: 1, Metadata: strings.Repeat("m", 4096)},
+		{TopicID: topic, Partition: 1, Offset: 1},
+		{TopicID: topic, Partition: 2, Offset: -1},
+		{TopicID: missingTopic, Offset: 1},
+		{TopicID: topic, Partition: 3, Metadata: strings.Repeat("m", 4097)},
+		{TopicID: topic, Partition: 4, Offset: 1, Metadata: strings.Repeat("m", 4096)},
 	}
 	code, each := h.Commit(Commit{Group: "g", Generation: -1, Offsets: offsets})()
 	require.Zero(t, code)
@@ -227,7 +230,12 @@ func TestTransactionalCommitIsSentAtOnce(t *testing.T) {
 	offsets, code := []ops.CommittedOffset{{TopicID: topic}}, make(chan int16, 1)
 	_, each := h.Commit(Commit{Group: "x", Generation: -1, Offsets: offsets})()
 	require.Equal(t, []int16{0}, each)
-	wait := h.Commit(Commit{Group: "g", Generation: -1, Offsets: offsets, Transaction: &Transaction{ID: "app", ProducerID: 3, ProducerEpoch: 2, AddsGroup: true}})
+	wait := h.Commit(Commit{
+		Group:       "g",
+		Generation:  -1,
+		Offsets:     offsets,
+		Transaction: &Transaction{ID: "app", ProducerID: 3, ProducerEpoch: 2, AddsGroup: true},
+	})
 	go func() {
 		c, _ := wait()
 		code <- c

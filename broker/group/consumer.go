@@ -57,8 +57,16 @@ type consumerMember struct {
 
 // useConsumerType gives a group without classic members the consumer type.
 func (g *group) useConsumerType(epoch int32) *consumerGroup {
-	c := &consumerGroup{group: g, epoch: epoch, members: map[string]*consumerMember{}, static: map[string]*consumerMember{},
-		owners: map[ops.LogRef]*consumerMember{}, topics: map[string]int{}, patterns: map[string]*pattern{}, targeting: targeting{epoch: epoch}}
+	c := &consumerGroup{
+		group:     g,
+		epoch:     epoch,
+		members:   map[string]*consumerMember{},
+		static:    map[string]*consumerMember{},
+		owners:    map[ops.LogRef]*consumerMember{},
+		topics:    map[string]int{},
+		patterns:  map[string]*pattern{},
+		targeting: targeting{epoch: epoch},
+	}
 	g.consumer, g.phase, g.protocolType, g.protocol = c, empty, consumerProtocol, ""
 	g.joinBy, g.syncBy, g.silenceDue = time.Time{}, time.Time{}, time.Time{}
 	g.term.follow(c)
@@ -73,7 +81,8 @@ func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	for _, p := range slices.Concat(m.Assigned, m.Revoking) {
 		c.owners[p.Log()] = m
 	}
-	if c.startSession(m); len(m.Revoking) > 0 {
+	c.startSession(m)
+	if len(m.Revoking) > 0 {
 		c.awaitRelease(m)
 	}
 	return m
@@ -108,7 +117,8 @@ func (c *consumerGroup) withdraw(m *consumerMember) {
 		c.group.charge(-p.Bytes())
 	}
 	delete(c.static, m.Instance)
-	if delete(c.members, m.ID); len(c.members) == 0 {
+	delete(c.members, m.ID)
+	if len(c.members) == 0 {
 		c.group.phase = empty
 	}
 }

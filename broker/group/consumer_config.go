@@ -24,7 +24,11 @@ type Timing struct {
 
 // Keys returns the fields by the keys of a group's config.
 func (t *Timing) Keys() map[string]*time.Duration {
-	return map[string]*time.Duration{ops.GroupSessionTimeout: &t.SessionTimeout, ops.GroupHeartbeatInterval: &t.HeartbeatInterval, ops.GroupAssignmentInterval: &t.AssignmentInterval}
+	return map[string]*time.Duration{
+		ops.GroupSessionTimeout:     &t.SessionTimeout,
+		ops.GroupHeartbeatInterval:  &t.HeartbeatInterval,
+		ops.GroupAssignmentInterval: &t.AssignmentInterval,
+	}
 }
 
 // ConsumerConfig says how groups of the consumer protocol (KIP-848) are coordinated. The zero value stands for
@@ -92,7 +96,8 @@ func (c *ConsumerConfig) Check(config map[string]string) error {
 		low, high := c.Min.Keys()[key].Milliseconds(), c.Max.Keys()[key].Milliseconds()
 		ms, err := strconv.ParseInt(config[key], 10, 32)
 		if err != nil || ms < low || ms > high {
-			return fmt.Errorf("%s: %.100q must be %d to %d (group.consumer.min.%s and group.consumer.max.%[5]s)", key, config[key], low, high, key[len("consumer."):])
+			return fmt.Errorf("%s: %.100q must be %d to %d (group.consumer.min.%s and group.consumer.max.%[5]s)",
+				key, config[key], low, high, key[len("consumer."):])
 		}
 		*to = millis(int32(ms))
 	}

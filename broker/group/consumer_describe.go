@@ -51,9 +51,18 @@ func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup
 }
 
 func (m *consumerMember) describe() kmsg.ConsumerGroupDescribeResponseGroupMember {
-	d := kmsg.ConsumerGroupDescribeResponseGroupMember{MemberID: m.ID, InstanceID: orNull(m.Instance), RackID: orNull(m.Rack), MemberEpoch: m.shownEpoch(),
-		ClientID: m.Client.ID, ClientHost: m.Client.Host, SubscribedTopics: m.Topics, SubscribedTopicRegex: new(m.Regex),
-		Assignment: describedSet(m.Assigned), TargetAssignment: describedSet(m.target)}
+	d := kmsg.ConsumerGroupDescribeResponseGroupMember{
+		MemberID:             m.ID,
+		InstanceID:           orNull(m.Instance),
+		RackID:               orNull(m.Rack),
+		MemberEpoch:          m.shownEpoch(),
+		ClientID:             m.Client.ID,
+		ClientHost:           m.Client.Host,
+		SubscribedTopics:     m.Topics,
+		SubscribedTopicRegex: new(m.Regex),
+		Assignment:           describedSet(m.Assigned),
+		TargetAssignment:     describedSet(m.target),
+	}
 	if m.Classic == nil {
 		d.MemberType = 1
 	}
@@ -69,7 +78,8 @@ func orNull(s string) *string {
 
 func describedSet(s partition.Set) (a kmsg.Assignment) {
 	for t, partitions := range s.Topics() {
-		a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: t.Name, Partitions: partitions.Numbers()})
+		a.TopicPartitions = append(a.TopicPartitions,
+			kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: t.Name, Partitions: partitions.Numbers()})
 	}
 	return a
 }

@@ -40,8 +40,15 @@ type world struct {
 }
 
 func newWorld(t *testing.T, n *node, set ...func(*Config)) *world {
-	w := &world{node: &node{t, n.Embedded}, t: t, id: fmt.Sprintf("w%d.", worlds.Add(1)), clock: clockwork.NewFakeClock(), config: DefaultConfig(),
-		topics: map[string]store.TopicID{}, names: map[store.TopicID]string{}}
+	w := &world{
+		node:   &node{t, n.Embedded},
+		t:      t,
+		id:     fmt.Sprintf("w%d.", worlds.Add(1)),
+		clock:  clockwork.NewFakeClock(),
+		config: DefaultConfig(),
+		topics: map[string]store.TopicID{},
+		names:  map[store.TopicID]string{},
+	}
 	w.config.Clock, w.config.InitialRebalanceDelay, w.config.Consumer = w.clock, 0, DefaultConsumerConfig()
 	w.config.Consumer.Default.AssignmentInterval = 0
 	for _, s := range set {
@@ -102,7 +109,8 @@ func (w *world) failOver() {
 func (w *world) addBroker() (*Coordinator, Successor) {
 	ctx := w.t.Context()
 	w.brokers++
-	b, err := w.RegisterNodeBroker(ctx, &ops.RegisterNodeBrokerRequest{NodeID: fmt.Sprint(w.id, w.brokers), IncarnationID: "1", Endpoints: []string{"127.0.0.1:1"}})
+	b, err := w.RegisterNodeBroker(ctx,
+		&ops.RegisterNodeBrokerRequest{NodeID: fmt.Sprint(w.id, w.brokers), IncarnationID: "1", Endpoints: []string{"127.0.0.1:1"}})
 	require.NoError(w.t, err)
 	_, err = w.UnfenceBroker(ctx, &ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
 	require.NoError(w.t, err)
@@ -113,7 +121,8 @@ func (w *world) addBroker() (*Coordinator, Successor) {
 	watching := c.current().ctx
 	go func() {
 		for e, err := range w.Watch(watching, 0) {
-			if w.lagging.RLock(); err == nil {
+			w.lagging.RLock()
+			if err == nil {
 				c.Apply(&e)
 			}
 			w.lagging.RUnlock()
@@ -129,7 +138,8 @@ func (w *world) topic(name string, partitions int32) {
 		copy(id[:], fmt.Sprint(w.id, len(w.names)))
 		w.topics[name], w.names[id] = id, name
 	}
-	made, err := w.CreateTopics(w.t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: w.topics[name], TopicName: w.id + name, NumPartitions: partitions}}})
+	made, err := w.CreateTopics(w.t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: w.topics[name], TopicName: w.id + name, NumPartitions: partitions}}})
 	require.NoError(w.t, err)
 	require.Equal(w.t, ops.None, made.Topics[0].Error)
 }
@@ -253,7 +263,9 @@ func (m *modern) full() *kmsg.ConsumerGroupHeartbeatRequest {
 
 // bare is a request whose fields are null.
 func (m *modern) bare(epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
-	return &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: m.w.id, MemberID: m.join.MemberID, InstanceID: m.join.InstanceID, MemberEpoch: epoch, RebalanceTimeoutMillis: -1}
+	return &kmsg.ConsumerGroupHeartbeatRequest{
+		Version: 1, Group: m.w.id, MemberID: m.join.MemberID, InstanceID: m.join.InstanceID, MemberEpoch: epoch, RebalanceTimeoutMillis: -1,
+	}
 }
 
 func (m *modern) send(r *kmsg.ConsumerGroupHeartbeatRequest) error {
@@ -285,7 +297,12 @@ func (m *modern) holds() (all []string) {
 }
 
 func (w *world) commit(member string, epoch int32, topic string, partition int32) error {
-	code, _ := w.Commit(Commit{Group: w.id, Member: member, Generation: epoch, Offsets: []ops.CommittedOffset{{TopicID: w.topics[topic], Partition: partition, LeaderEpoch: -1}}})()
+	code, _ := w.Commit(Commit{
+		Group:      w.id,
+		Member:     member,
+		Generation: epoch,
+		Offsets:    []ops.CommittedOffset{{TopicID: w.topics[topic], Partition: partition, LeaderEpoch: -1}},
+	})()
 	return kerr.ErrorForCode(code)
 }
 
@@ -333,7 +350,8 @@ func (m *legacy) step() error {
 	case m.rejoin:
 		m.join()
 	default:
-		return m.refused(m.w.Heartbeat(m.w.t.Context(), &kmsg.HeartbeatRequest{Group: m.w.id, MemberID: m.id, InstanceID: m.instance, Generation: m.generation}).ErrorCode)
+		return m.refused(m.w.Heartbeat(m.w.t.Context(),
+			&kmsg.HeartbeatRequest{Group: m.w.id, MemberID: m.id, InstanceID: m.instance, Generation: m.generation}).ErrorCode)
 	}
 	return nil
 }
@@ -347,12 +365,25 @@ func (m *legacy) refused(code int16) error {
 }
 
 func (m *legacy) join() {
-	if m.joins++; !m.cooperative {
+	m.joins++
+	if !m.cooperative {
 		m.has = nil
 	}
-	says := kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{m.w.id + "t"}, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: m.w.id + "t", Partitions: m.has}}}
-	r := &kmsg.JoinGroupRequest{Version: 9, Group: m.w.id, MemberID: m.id, InstanceID: m.instance, ProtocolType: consumerProtocol, SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 20_000,
-		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "sticky", Metadata: says.AppendTo(nil)}}}
+	says := kmsg.ConsumerMemberMetadata{
+		Version:         3,
+		Topics:          []string{m.w.id + "t"},
+		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: m.w.id + "t", Partitions: m.has}},
+	}
+	r := &kmsg.JoinGroupRequest{
+		Version:                9,
+		Group:                  m.w.id,
+		MemberID:               m.id,
+		InstanceID:             m.instance,
+		ProtocolType:           consumerProtocol,
+		SessionTimeoutMillis:   45_000,
+		RebalanceTimeoutMillis: 20_000,
+		Protocols:              []kmsg.JoinGroupRequestProtocol{{Name: "sticky", Metadata: says.AppendTo(nil)}},
+	}
 	answer, c := make(chan *kmsg.JoinGroupResponse, 1), m.w.Coordinator
 	m.joining = answer
 	go func() { answer <- c.Join(m.w.t.Context(), Client{"legacy", "/127.0.0.1"}, r) }()
@@ -366,7 +397,9 @@ func (m *legacy) joined(a *kmsg.JoinGroupResponse) error {
 		return m.refused(a.ErrorCode)
 	}
 	m.generation = a.Generation
-	r := &kmsg.SyncGroupRequest{Group: m.w.id, MemberID: m.id, InstanceID: m.instance, Generation: m.generation, GroupAssignment: m.deal(a.Members)}
+	r := &kmsg.SyncGroupRequest{
+		Group: m.w.id, MemberID: m.id, InstanceID: m.instance, Generation: m.generation, GroupAssignment: m.deal(a.Members),
+	}
 	answer, c := make(chan *kmsg.SyncGroupResponse, 1), m.w.Coordinator
 	m.syncing = answer
 	go func() { answer <- c.Sync(m.w.t.Context(), r) }()
@@ -388,7 +421,9 @@ func (m *legacy) deal(members []kmsg.JoinGroupResponseMember) (all []kmsg.SyncGr
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(shares)) {
-		given := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: m.w.id + "t", Partitions: shares[id]}}, UserData: m.userData}
+		given := kmsg.ConsumerMemberAssignment{
+			Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: m.w.id + "t", Partitions: shares[id]}}, UserData: m.userData,
+		}
 		all = append(all, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: given.AppendTo(nil)})
 	}
 	return all

@@ -27,7 +27,9 @@ type beatResult struct {
 }
 
 // ConsumerHeartbeat answers a ConsumerGroupHeartbeat, once what the answer tells is stored.
-func (c *Coordinator) ConsumerHeartbeat(ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *Coordinator) ConsumerHeartbeat(
+	ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest,
+) *kmsg.ConsumerGroupHeartbeatResponse {
 	if !c.ServesConsumerType() {
 		return refusedBeat(kerr.UnsupportedVersion.Code, "group.protocol=consumer requires feature level 7; run cpnode cluster upgrade")
 	}
@@ -61,7 +63,8 @@ func refusedBeat(code int16, format string, args ...any) *beatResponse {
 
 func (g *group) consumerHeartbeat(b *beat, answer chan<- beatResult) {
 	if g.consumer == nil {
-		if result := g.toConsumerType(b); g.consumer == nil {
+		result := g.toConsumerType(b)
+		if g.consumer == nil {
 			answer <- result
 			return
 		}
@@ -102,13 +105,15 @@ func (c *consumerGroup) find(b *beat) (*consumerMember, *beatResponse) {
 	case joins && m == nil && c.predatesRestore(static):
 		return static, nil
 	case joins:
-		return nil, refusedBeat(kerr.UnreleasedInstanceID.Code, "group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)
+		return nil, refusedBeat(kerr.UnreleasedInstanceID.Code,
+			"group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)
 	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, refusedBeat(kerr.FencedInstanceID.Code, "group.instance.id %q now belongs to member %s", static.Instance, static.ID)
 	case m == nil || m.Classic != nil || b.InstanceID != nil && static != m:
 		return nil, refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch > 0 && !m.accepts(b):
-		return nil, refusedBeat(kerr.FencedMemberEpoch.Code, "the member's epoch is %d, not %d; it must give up its partitions and join again", m.shownEpoch(), b.MemberEpoch)
+		return nil, refusedBeat(kerr.FencedMemberEpoch.Code,
+			"the member's epoch is %d, not %d; it must give up its partitions and join again", m.shownEpoch(), b.MemberEpoch)
 	}
 	return m, nil
 }
@@ -180,13 +185,15 @@ func (g *group) admit(wanted *profile, present *memberRow, members int, compiled
 	}
 	switch most := g.term.config.Consumer.MaxMembers; {
 	case size > limit:
-		return refusedBeat(kerr.InvalidRequest.Code, "the member's names and subscription take %d bytes, more than %d; subscribe by a regular expression", size, limit)
+		return refusedBeat(kerr.InvalidRequest.Code,
+			"the member's names and subscription take %d bytes, more than %d; subscribe by a regular expression", size, limit)
 	case present.ID == "" && members >= most:
 		return refusedBeat(kerr.GroupMaxSizeReached.Code, "the group has %d members (group.consumer.max.size)", most)
 	case more > 0 && g.bytes+more > maxGroupBytes:
 		return refusedBeat(kerr.GroupMaxSizeReached.Code, "the subscriptions of the group's members would exceed %d bytes", maxGroupBytes)
 	case more > smallMemberBytes && g.term.bytes+more > maxTermBytes:
-		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit", "client", wanted.Client.ID, "limit", maxTermBytes)
+		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit",
+			"client", wanted.Client.ID, "limit", maxTermBytes)
 		return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
 	}
 	return nil
@@ -204,7 +211,8 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 	was := m.profile
 	c.redefine(m, wanted, compiled)
 	m.Silent = 0 // the caller stores that in one change with a successor's id
-	if m.Away = false; len(m.Revoking) == 0 {
+	m.Away = false
+	if len(m.Revoking) == 0 {
 		m.revokeBy = time.Time{} // a classic predecessor may have been told to join
 	}
 	if !wanted.sameSubscription(&was) {
@@ -225,7 +233,8 @@ func (c *consumerGroup) response(m *consumerMember) *beatResponse {
 	if !m.informed {
 		m.informed, response.Assignment = true, &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		for t, partitions := range m.Assigned.Topics() {
-			response.Assignment.Topics = append(response.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t.ID, Partitions: partitions.Numbers()})
+			response.Assignment.Topics = append(response.Assignment.Topics,
+				kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t.ID, Partitions: partitions.Numbers()})
 		}
 	}
 	return response

@@ -29,7 +29,8 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 				return nil, t.ctx.Err()
 			}
 			if err != nil {
-				g.log().Error("kafka: cannot decode a stored member of a consumer group; removing it", "member", stored.MemberID, "error", err)
+				g.log().Error("kafka: cannot decode a stored member of a consumer group; removing it",
+					"member", stored.MemberID, "error", err)
 			}
 			row.ID, request.After = stored.MemberID, stored.MemberID
 			members = append(members, loadedMember{row, patterns[row.Regex], err != nil})
@@ -44,7 +45,8 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 // succeeded: this broker may have had the group before, and a write of that time could still arrive.
 func (g *group) beginConsumer(epoch int32, members []loadedMember) {
 	c, fence := g.useConsumerType(epoch), &change{}
-	if g.kept = true; len(members) == 0 {
+	g.kept = true
+	if len(members) == 0 {
 		return
 	}
 	for _, m := range members {

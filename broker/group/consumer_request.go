@@ -28,7 +28,8 @@ func newBeat(ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGro
 		return nil, refusedBeat(kerr.InvalidRequest.Code, "%s", problem)
 	}
 	if name := r.ServerAssignor; name != nil && *name != assignor.UniformName && *name != assignor.RangeName {
-		return nil, refusedBeat(kerr.UnsupportedAssignor.Code, "group.remote.assignor %.100q is unknown; use %s or %s", *name, assignor.UniformName, assignor.RangeName)
+		return nil, refusedBeat(kerr.UnsupportedAssignor.Code,
+			"group.remote.assignor %.100q is unknown; use %s or %s", *name, assignor.UniformName, assignor.RangeName)
 	}
 	b := &beat{ConsumerGroupHeartbeatRequest: *r, client: client, viewer: who}
 	var err error
@@ -112,7 +113,8 @@ func (b *beat) profile(p profile) profile {
 	if b.SubscribedTopicNames != nil {
 		p.Topics = b.SubscribedTopicNames
 	}
-	if p.Client, p.Viewer = b.client, (Viewer{}); p.Regex != "" {
+	p.Client, p.Viewer = b.client, Viewer{}
+	if p.Regex != "" {
 		p.Viewer = b.viewer
 	}
 	return p

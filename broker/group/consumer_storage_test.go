@@ -16,8 +16,14 @@ import (
 
 func TestConsumerStorage(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
-		"failover": testFailoverMovesNothing, "answer after the write": testAnswerFollowsWrite, "late write": testLateWrite, "many members": testManyMembers,
-		"conversion": testConversion, "not convertible": testNotConvertible, "crash in a conversion": testCrashInConversion, "empty": testEmptyGroupChangesType,
+		"failover":               testFailoverMovesNothing,
+		"answer after the write": testAnswerFollowsWrite,
+		"late write":             testLateWrite,
+		"many members":           testManyMembers,
+		"conversion":             testConversion,
+		"not convertible":        testNotConvertible,
+		"crash in a conversion":  testCrashInConversion,
+		"empty":                  testEmptyGroupChangesType,
 	})
 }
 
@@ -90,7 +96,8 @@ func testManyMembers(t *testing.T, w *world) {
 	rows := map[string]memberRow{}
 	w.intercept(func(r *ops.PutGroupRequest, send func() error) error {
 		for _, m := range r.MemberStates {
-			if delete(rows, m.MemberID); len(m.State) > 0 {
+			delete(rows, m.MemberID)
+			if len(m.State) > 0 {
 				rows[m.MemberID], _ = decodeRow(m.MemberID, m.State)
 			}
 		}
@@ -142,7 +149,9 @@ func testConversion(t *testing.T, w *world) {
 	w.settle([]int{2, 2, 2, 0}, eager, cooperative, a, other)
 	require.Equal(t, joins, eager.joins, "it had nothing to give up or to take")
 	require.NoError(t, other.send(other.bare(leaveEpoch)))
-	connect := &kmsg.JoinGroupRequest{Group: w.id, ProtocolType: "connect", SessionTimeoutMillis: 45_000, Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "sticky"}}}
+	connect := &kmsg.JoinGroupRequest{
+		Group: w.id, ProtocolType: "connect", SessionTimeoutMillis: 45_000, Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "sticky"}},
+	}
 	require.Equal(t, kerr.InconsistentGroupProtocol.Code, w.Join(t.Context(), Client{}, connect).ErrorCode)
 
 	had, successor := cooperative.holds(), w.modern("successor", "t").static("i")

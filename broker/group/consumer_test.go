@@ -33,12 +33,25 @@ func inWorlds(t *testing.T, tests map[string]func(*testing.T, *world)) {
 
 func TestConsumerProtocol(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
-		"release before grant": testReleaseBeforeGrant, "lost answers": testLostAnswers, "timeouts": testMemberTimeouts, "static": testStaticTakeOver,
-		"static with other topics": testStaticWithOtherTopics, "partitions of all groups": testPartitionsOfAllGroupsAreBounded,
-		"topics": testTopicsChange, "expressions": testExpressions, "range": testRange, "commits": testCommitEpochs, "bad input": testBadHeartbeats,
-		"lost grant": testLostGrant, "bad joins": testBadJoins, "config": testGroupConfig, "admin": testConsumerAdmin,
-		"silence": testMemberSilence, "slow expression": testSlowExpression, "subscription": testReadSubscription,
-		"static after a restore": testStaticAfterRestore,
+		"release before grant":     testReleaseBeforeGrant,
+		"lost answers":             testLostAnswers,
+		"timeouts":                 testMemberTimeouts,
+		"static":                   testStaticTakeOver,
+		"static with other topics": testStaticWithOtherTopics,
+		"partitions of all groups": testPartitionsOfAllGroupsAreBounded,
+		"topics":                   testTopicsChange,
+		"expressions":              testExpressions,
+		"range":                    testRange,
+		"commits":                  testCommitEpochs,
+		"bad input":                testBadHeartbeats,
+		"lost grant":               testLostGrant,
+		"bad joins":                testBadJoins,
+		"config":                   testGroupConfig,
+		"admin":                    testConsumerAdmin,
+		"silence":                  testMemberSilence,
+		"slow expression":          testSlowExpression,
+		"subscription":             testReadSubscription,
+		"static after a restore":   testStaticAfterRestore,
 	})
 }
 
@@ -58,11 +71,13 @@ func testReleaseBeforeGrant(t *testing.T, w *world) {
 	for _, unreleased := range []*kmsg.ConsumerGroupHeartbeatRequest{a.bare(a.epoch), stillAll} {
 		require.NoError(t, a.send(unreleased))
 		require.NoError(t, b.step())
-		require.Equal(t, []any{before, 0, int32(200), "Reconciling"}, []any{a.epoch, len(b.holds()), b.answer.HeartbeatIntervalMillis, w.describe().State})
+		require.Equal(t, []any{before, 0, int32(200), "Reconciling"},
+			[]any{a.epoch, len(b.holds()), b.answer.HeartbeatIntervalMillis, w.describe().State})
 	}
 	require.NoError(t, a.step())
 	require.NoError(t, b.send(b.bare(b.epoch)))
-	require.Equal(t, []any{before + 1, before + 1, []string{"t/2", "t/3"}, int32(5000)}, []any{a.epoch, b.epoch, b.holds(), b.answer.HeartbeatIntervalMillis})
+	require.Equal(t, []any{before + 1, before + 1, []string{"t/2", "t/3"}, int32(5000)},
+		[]any{a.epoch, b.epoch, b.holds(), b.answer.HeartbeatIntervalMillis})
 
 	require.NoError(t, b.send(b.bare(leaveEpoch)))
 	w.settle([]int{4}, a)
@@ -108,9 +123,12 @@ func testLostGrant(t *testing.T, w *world) {
 
 func testBadJoins(t *testing.T, w *world) {
 	join := func(id string, owned int) *kmsg.JoinGroupResponse {
-		says := kmsg.ConsumerMemberMetadata{Version: 3, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Partitions: make([]int32, owned)}}}
-		return w.Join(t.Context(), Client{}, &kmsg.JoinGroupRequest{Version: 9, Group: w.id, MemberID: id, ProtocolType: consumerProtocol, SessionTimeoutMillis: 45_000,
-			Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: says.AppendTo(nil)}}})
+		says := kmsg.ConsumerMemberMetadata{
+			Version: 3, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Partitions: make([]int32, owned)}},
+		}
+		return w.Join(t.Context(), Client{},
+			&kmsg.JoinGroupRequest{Version: 9, Group: w.id, MemberID: id, ProtocolType: consumerProtocol, SessionTimeoutMillis: 45_000,
+				Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: says.AppendTo(nil)}}})
 	}
 	a := w.modern("a", "t")
 	w.settle([]int{4}, a)
@@ -382,9 +400,11 @@ func testCommitEpochs(t *testing.T, w *world) {
 	code, _ := w.Commit(Commit{Group: w.id, Member: "a", Generation: second, WithoutEpoch: true})()
 	require.Equal(t, kerr.UnsupportedVersion.Code, code)
 	fetch := func(member *string, epoch int32) error {
-		return kerr.ErrorForCode(w.CheckFetches(t.Context(), []*kmsg.OffsetFetchRequestGroup{{Group: w.id, MemberID: member, MemberEpoch: epoch}})[0])
+		return kerr.ErrorForCode(w.CheckFetches(t.Context(),
+			[]*kmsg.OffsetFetchRequestGroup{{Group: w.id, MemberID: member, MemberEpoch: epoch}})[0])
 	}
-	require.Equal(t, []error{nil, nil, kerr.StaleMemberEpoch, kerr.UnknownMemberID}, []error{fetch(nil, -1), fetch(new("a"), second), fetch(new("a"), first), fetch(new("x"), second)})
+	require.Equal(t, []error{nil, nil, kerr.StaleMemberEpoch, kerr.UnknownMemberID},
+		[]error{fetch(nil, -1), fetch(new("a"), second), fetch(new("a"), first), fetch(new("x"), second)})
 
 	require.NoError(t, a.send(a.bare(leaveEpoch)))
 	a.epoch = joinEpoch
@@ -436,7 +456,9 @@ func testBadHeartbeats(t *testing.T, w *world) {
 
 func testGroupConfig(t *testing.T, w *world) {
 	set := func(heartbeat string) {
-		_, err := w.PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{GroupID: w.id, Config: map[string]string{ops.GroupHeartbeatInterval: heartbeat, ops.GroupAssignmentInterval: "3000"}})
+		_, err := w.PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{
+			GroupID: w.id, Config: map[string]string{ops.GroupHeartbeatInterval: heartbeat, ops.GroupAssignmentInterval: "3000"},
+		})
 		require.NoError(t, err)
 	}
 	set("7000")
@@ -454,7 +476,8 @@ func testGroupConfig(t *testing.T, w *world) {
 		require.NoError(t, w.current().readConfigs())
 		return a.step() == nil && a.answer.HeartbeatIntervalMillis == 15_000
 	})
-	require.ErrorContains(t, w.config.Consumer.Check(map[string]string{ops.GroupSessionTimeout: "44999"}), "must be 45000 to 60000 (group.consumer.min.session.timeout.ms")
+	require.ErrorContains(t, w.config.Consumer.Check(map[string]string{ops.GroupSessionTimeout: "44999"}),
+		"must be 45000 to 60000 (group.consumer.min.session.timeout.ms")
 }
 
 func testConsumerAdmin(t *testing.T, w *world) {
@@ -467,7 +490,8 @@ func testConsumerAdmin(t *testing.T, w *world) {
 		return found
 	}
 	require.Equal(t, "consumer consumer Stable", listed(&kmsg.ListGroupsRequest{TypesFilter: []string{"Consumer"}}))
-	require.Empty(t, listed(&kmsg.ListGroupsRequest{TypesFilter: []string{"classic"}})+listed(&kmsg.ListGroupsRequest{StatesFilter: []string{"Reconciling"}}))
+	require.Empty(t, listed(&kmsg.ListGroupsRequest{TypesFilter: []string{"classic"}})+
+		listed(&kmsg.ListGroupsRequest{StatesFilter: []string{"Reconciling"}}))
 	require.Equal(t, "Dead", w.Describe(t.Context(), &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{w.id}}).Groups[0].State)
 	remove := func() error {
 		return kerr.ErrorForCode(w.Delete(t.Context(), &kmsg.DeleteGroupsRequest{Groups: []string{w.id}}).Groups[0].ErrorCode)

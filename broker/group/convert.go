@@ -24,7 +24,8 @@ func (g *group) toConsumerType(b *beat) beatResult {
 	}
 	v := conversion{group: g, known: b.known, unknown: map[string]bool{}, taken: map[ops.LogRef]bool{}}
 	if err := v.readMembers(); err != nil {
-		return beatResult{response: refusedBeat(kerr.GroupIDNotFound.Code, "the classic group cannot be converted while it has members: %v", err)}
+		return beatResult{response: refusedBeat(kerr.GroupIDNotFound.Code,
+			"the classic group cannot be converted while it has members: %v", err)}
 	}
 	if len(v.unknown) > 0 {
 		return beatResult{needs: slices.Collect(maps.Keys(v.unknown))}
@@ -58,7 +59,8 @@ func (g *group) checkConversion(b *beat) *beatResponse {
 	case b.MemberEpoch != joinEpoch:
 		return refusedBeat(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")
 	case g.phase != empty && g.protocolType != consumerProtocol:
-		return refusedBeat(kerr.GroupIDNotFound.Code, "the group has members of protocol type %q, which cannot be converted", g.protocolType)
+		return refusedBeat(kerr.GroupIDNotFound.Code,
+			"the group has members of protocol type %q, which cannot be converted", g.protocolType)
 	case g.storing.running || slices.ContainsFunc(g.sorted(), func(m *member) bool { return m.outlined }):
 		return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
 	}
@@ -97,7 +99,8 @@ func (v *conversion) readMembers() error {
 			fresh, _ := v.take(t.Topic, t.Partitions, row.Epoch)
 			row.Revoking = append(row.Revoking, fresh...)
 		}
-		if row.Revoking = partition.Of(row.Revoking); row.size() > v.term.maxStateBytes() || row.profile.size() > v.term.maxProfileBytes() {
+		row.Revoking = partition.Of(row.Revoking)
+		if row.size() > v.term.maxStateBytes() || row.profile.size() > v.term.maxProfileBytes() {
 			return fmt.Errorf("member %s: its subscription and partitions exceed a log entry", row.ID)
 		}
 	}

@@ -61,7 +61,9 @@ type Config struct {
 
 // DefaultConfig has Kafka's defaults, and a bound for MaxMembers, which Kafka does not have.
 func DefaultConfig() Config {
-	return Config{MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxMembers: 10_000}
+	return Config{
+		MinSessionTimeout: 6 * time.Second, MaxSessionTimeout: 30 * time.Minute, InitialRebalanceDelay: 3 * time.Second, MaxMembers: 10_000,
+	}
 }
 
 // Validate names the first field that is wrong.

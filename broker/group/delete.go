@@ -55,7 +55,10 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 
 // groupErrors are what clients are told of a group.
 var groupErrors = map[ops.Code]int16{
-	ops.None: 0, ops.NotCoordinator: kerr.NotCoordinator.Code, ops.GroupIDNotFound: kerr.GroupIDNotFound.Code, ops.NonEmptyGroup: kerr.NonEmptyGroup.Code,
+	ops.None:            0,
+	ops.NotCoordinator:  kerr.NotCoordinator.Code,
+	ops.GroupIDNotFound: kerr.GroupIDNotFound.Code,
+	ops.NonEmptyGroup:   kerr.NonEmptyGroup.Code,
 }
 
 // notDone is what clients are told when an administrator's write got no answer.

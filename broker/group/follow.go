@@ -68,7 +68,8 @@ func (t *term) topicsChanged(names []string, unknown, permissions bool) {
 		case len(c.unmatched)+len(names) > maxUnmatched:
 			c.retarget()
 		default:
-			if c.unmatched = append(c.unmatched, names...); !c.matching {
+			c.unmatched = append(c.unmatched, names...)
+			if !c.matching {
 				c.matching = true
 				t.running.Go(c.matchChanged)
 			}

@@ -107,8 +107,17 @@ type protocol struct {
 }
 
 func newGroup(t *term, id string) *group {
-	return &group{term: t, id: id, phase: empty, members: map[string]*member{}, static: map[string]string{}, pending: map[string]time.Time{},
-		supported: map[string]int{}, alarm: alarm{index: -1}, storing: storing{doubt: -1}}
+	return &group{
+		term:      t,
+		id:        id,
+		phase:     empty,
+		members:   map[string]*member{},
+		static:    map[string]string{},
+		pending:   map[string]time.Time{},
+		supported: map[string]int{},
+		alarm:     alarm{index: -1},
+		storing:   storing{doubt: -1},
+	}
 }
 
 // exists is false for a mere name, unless it has offsets that this coordinator has not seen committed.
@@ -217,7 +226,8 @@ func (g *group) supports(protocolType string, protocols []protocol) bool {
 	if g.phase == empty {
 		return protocolType != "" && len(protocols) > 0
 	}
-	return protocolType == g.protocolType && slices.ContainsFunc(protocols, func(p protocol) bool { return g.supported[p.Name] == len(g.members) })
+	return protocolType == g.protocolType &&
+		slices.ContainsFunc(protocols, func(p protocol) bool { return g.supported[p.Name] == len(g.members) })
 }
 
 // vote chooses among the protocols that all members support. The one that most members prefer
@@ -256,7 +266,9 @@ func (m *member) metadata(name string) []byte {
 
 // matches says whether a member that joins again says what it said before.
 func (m *member) matches(protocols []protocol) bool {
-	return slices.EqualFunc(m.protocols, protocols, func(a, b protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
+	return slices.EqualFunc(m.protocols, protocols, func(a, b protocol) bool {
+		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
+	})
 }
 
 func (g *group) rebalanceTimeout() (longest time.Duration) {

@@ -194,7 +194,9 @@ func TestPromisedID(t *testing.T) {
 func TestProtocols(t *testing.T) {
 	h := newCluster(t)
 	a, b, c := h.consumer(), h.consumer(), h.consumer()
-	a.protocols, b.protocols, c.protocols = []string{"old", "range", "sticky"}, []string{"sticky", "range"}, []string{"new", "sticky", "range"}
+	a.protocols = []string{"old", "range", "sticky"}
+	b.protocols = []string{"sticky", "range"}
+	c.protocols = []string{"new", "sticky", "range"}
 	h.gatherMore(a, b, c)
 	require.Equal(t, "sticky", look(h, func(g *group) string { return g.protocol }))
 

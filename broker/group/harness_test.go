@@ -164,7 +164,8 @@ func (c *consumer) syncRequest() *kmsg.SyncGroupRequest {
 	r.ProtocolType, r.Protocol = kmsg.StringPtr("consumer"), nil
 	if c.leads {
 		for _, m := range c.members {
-			r.GroupAssignment = append(r.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: m.MemberID, MemberAssignment: []byte("for " + m.MemberID)})
+			r.GroupAssignment = append(r.GroupAssignment,
+				kmsg.SyncGroupRequestGroupAssignment{MemberID: m.MemberID, MemberAssignment: []byte("for " + m.MemberID)})
 		}
 	}
 	return r
@@ -201,7 +202,12 @@ func (c *consumer) leave() error {
 
 // commit sends a commit of partition 0.
 func (c *consumer) commit(offset int64) (wait func() error) {
-	r := Commit{Group: "g", Member: c.id, Generation: c.generation, Offsets: []ops.CommittedOffset{{TopicID: topic, Offset: offset, LeaderEpoch: -1}}}
+	r := Commit{
+		Group:      "g",
+		Member:     c.id,
+		Generation: c.generation,
+		Offsets:    []ops.CommittedOffset{{TopicID: topic, Offset: offset, LeaderEpoch: -1}},
+	}
 	if c.instance != nil {
 		r.Instance = *c.instance
 	}

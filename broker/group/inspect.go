@@ -97,7 +97,8 @@ func (s *Summary) addClassic(state []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.State, s.Assignor = string(stable), g.Protocol; g.Rebalancing {
+	s.State, s.Assignor = string(stable), g.Protocol
+	if g.Rebalancing {
 		s.State = string(preparing)
 	}
 	for _, m := range g.Members {

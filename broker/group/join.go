@@ -121,7 +121,8 @@ func (g *group) joinClassic(j *joining) {
 	case !g.exists():
 		j.refuse(kerr.UnknownMemberID.Code)
 	case size > smallMemberBytes && g.term.bytes+size > maxTermBytes && g.members[j.MemberID] == nil:
-		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit", "client", j.client.ID, "limit", maxTermBytes)
+		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit",
+			"client", j.client.ID, "limit", maxTermBytes)
 		j.refuse(kerr.CoordinatorLoadInProgress.Code)
 	case !g.fits(j):
 		j.answer <- refusedJoin("", kerr.GroupMaxSizeReached.Code)
@@ -171,11 +172,13 @@ func (g *group) fits(j *joining) bool {
 	}
 	if g.bytes+size > maxGroupBytes || g.outlineBytes+outline > g.term.maxStateBytes() {
 		g.log().Warn("kafka: rejected a member: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,
-			"members", len(g.members), "bytes", g.bytes+size, "limit", maxGroupBytes, "name_bytes", g.outlineBytes+outline, "name_limit", g.term.maxStateBytes())
+			"members", len(g.members), "bytes", g.bytes+size, "limit", maxGroupBytes,
+			"name_bytes", g.outlineBytes+outline, "name_limit", g.term.maxStateBytes())
 		return false
 	}
 	if !g.hasPlace(m) {
-		g.log().Warn("kafka: rejected a member: its consumer group is full", "member", j.MemberID, "client", j.client.ID, "limit", g.term.config.MaxMembers)
+		g.log().Warn("kafka: rejected a member: its consumer group is full",
+			"member", j.MemberID, "client", j.client.ID, "limit", g.term.config.MaxMembers)
 		return false
 	}
 	return true
@@ -330,7 +333,8 @@ func (g *group) joinAnswer(m *member) *kmsg.JoinGroupResponse {
 		return a
 	}
 	for _, each := range g.sorted() {
-		a.Members = append(a.Members, kmsg.JoinGroupResponseMember{MemberID: each.id, InstanceID: each.instance, ProtocolMetadata: each.metadata(g.protocol)})
+		a.Members = append(a.Members,
+			kmsg.JoinGroupResponseMember{MemberID: each.id, InstanceID: each.instance, ProtocolMetadata: each.metadata(g.protocol)})
 	}
 	return a
 }

@@ -145,12 +145,16 @@ var scenes = []struct {
 		a.describe(6)
 		r := kmsg.NewPtrLeaveGroupRequest()
 		r.Version, r.Group = 5, a.group
-		r.Members = []kmsg.LeaveGroupRequestMember{{MemberID: one, InstanceID: kmsg.StringPtr("i1")}, {InstanceID: kmsg.StringPtr("i2")}, {InstanceID: kmsg.StringPtr("i1")}}
+		r.Members = []kmsg.LeaveGroupRequestMember{
+			{MemberID: one, InstanceID: kmsg.StringPtr("i1")}, {InstanceID: kmsg.StringPtr("i2")}, {InstanceID: kmsg.StringPtr("i1")},
+		}
 		a.say(r)
 		a.describe(6)
 	}},
 	{"list", func(a *transcript) {
-		for _, filter := range [][2][]string{{nil, nil}, {{"Empty"}, nil}, {{"stable", "preparingrebalance"}, {"Classic"}}, {nil, {"consumer"}}, {{"none"}, nil}} {
+		for _, filter := range [][2][]string{
+			{nil, nil}, {{"Empty"}, nil}, {{"stable", "preparingrebalance"}, {"Classic"}}, {nil, {"consumer"}}, {{"none"}, nil},
+		} {
 			r := kmsg.NewPtrListGroupsRequest()
 			r.Version, r.StatesFilter, r.TypesFilter = 5, filter[0], filter[1]
 			a.say(r)

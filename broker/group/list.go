@@ -15,13 +15,17 @@ import (
 // List answers a ListGroups: the groups that this broker coordinates, and those whose
 // coordinator is not alive. Clients ask all brokers and count each group once. A group that
 // nobody uses gets no new coordinator, so without this none would list it.
-func (c *Coordinator) List(ctx context.Context, r *kmsg.ListGroupsRequest, alive func(brokerID int32, brokerEpoch int64) bool) *kmsg.ListGroupsResponse {
+func (c *Coordinator) List(
+	ctx context.Context, r *kmsg.ListGroupsRequest, alive func(brokerID int32, brokerEpoch int64) bool,
+) *kmsg.ListGroupsResponse {
 	a, t := kmsg.NewPtrListGroupsResponse(), c.current()
 	if t == nil {
 		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		return a
 	}
-	states := slices.DeleteFunc([]phase{empty, preparing, completing, assigning, reconciling, stable}, func(p phase) bool { return !allows(r.StatesFilter, string(p)) })
+	states := slices.DeleteFunc([]phase{empty, preparing, completing, assigning, reconciling, stable}, func(p phase) bool {
+		return !allows(r.StatesFilter, string(p))
+	})
 	types := slices.DeleteFunc([]string{classicType, ops.ConsumerGroupType}, func(name string) bool { return !allows(r.TypesFilter, name) })
 	err := c.eachPage(ctx, func(page []ops.GroupInfo) (err error) {
 		ours := slices.DeleteFunc(page, func(g ops.GroupInfo) bool { return g.BrokerID != t.brokerID && alive(g.BrokerID, g.BrokerEpoch) })
@@ -44,7 +48,9 @@ func allows(filter []string, value string) bool {
 }
 
 // list appends the groups of a page that exist and are in one of the states and types.
-func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase, types []string) ([]kmsg.ListGroupsResponseGroup, error) {
+func (t *term) list(
+	ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase, types []string,
+) ([]kmsg.ListGroupsResponseGroup, error) {
 	phases, unsure := make([]phase, len(page)), []string(nil)
 	t.mu.Lock()
 	for i := range page {
@@ -74,7 +80,9 @@ func (t *term) list(ctx context.Context, to []kmsg.ListGroupsResponseGroup, page
 		if exists, asked := have[row.GroupID]; asked && !exists || !slices.Contains(states, phases[i]) || !slices.Contains(types, kind) {
 			continue
 		}
-		to = append(to, kmsg.ListGroupsResponseGroup{Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: kind})
+		to = append(to, kmsg.ListGroupsResponseGroup{
+			Group: row.GroupID, ProtocolType: row.ProtocolType, GroupState: string(phases[i]), GroupType: kind,
+		})
 	}
 	return to, nil
 }

@@ -50,7 +50,8 @@ func (t *term) loadAll() {
 				reading.Go(func() error { t.loadMembers(batch[i], row); return nil })
 			}
 		})
-		if _ = reading.Wait(); err != nil {
+		_ = reading.Wait()
+		if err != nil {
 			t.notLoaded(batch[done:], err)
 		}
 		if len(unstored) > 0 {
@@ -110,7 +111,8 @@ func (t *term) notLoaded(groups []*group, err error) {
 
 // begin continues a group where its last coordinator stopped, if this broker is the next one.
 func (g *group) begin(d *ops.DescribedGroup, members []loadedMember) {
-	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch || d.Type != "" && g.term.catalog == nil {
+	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch ||
+		d.Type != "" && g.term.catalog == nil {
 		g.drop(kerr.NotCoordinator.Code)
 		return
 	}

@@ -58,14 +58,16 @@ func sameNames(a, b []string) bool {
 
 func (p *profile) equal(other *profile) bool {
 	a, b := p.Classic, other.Classic
-	return p.ID == other.ID && p.Instance == other.Instance && p.Rack == other.Rack && p.Client == other.Client && p.Rebalance == other.Rebalance &&
+	return p.ID == other.ID && p.Instance == other.Instance && p.Rack == other.Rack &&
+		p.Client == other.Client && p.Rebalance == other.Rebalance &&
 		p.Viewer == other.Viewer && p.sameSubscription(other) &&
 		(a == b || a != nil && b != nil && a.Session == b.Session && a.Version == b.Version && slices.Equal(a.Protocols, b.Protocols))
 }
 
 // size bounds the bytes of a row without partitions, with its key.
 func (p *profile) size() int {
-	size := 128 + len(p.ID) + len(p.Instance) + len(p.Rack) + len(p.Client.ID) + len(p.Client.Host) + len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + namesSize(p.Topics)
+	size := 128 + len(p.ID) + len(p.Instance) + len(p.Rack) + len(p.Client.ID) + len(p.Client.Host) +
+		len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + namesSize(p.Topics)
 	if p.Classic != nil {
 		size += namesSize(p.Classic.Protocols)
 	}
@@ -104,16 +106,36 @@ type storedRow struct {
 
 // DecodeMsgpack takes an array with more or fewer fields.
 func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
-	return decodeFields(d, []any{&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned, &s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
+	return decodeFields(d, []any{
+		&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned,
+		&s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
 		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost,
-		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch})
+		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch,
+	})
 }
 
 func (r *memberRow) encode() []byte {
-	s := &storedRow{Version: stateVersion, Epoch: r.Epoch, PreviousEpoch: r.PreviousEpoch, Assigned: r.Assigned.Encode(r.Epoch), Revoking: r.Revoking.Encode(r.Epoch), Away: r.Away,
-		Instance: r.Instance, Rack: r.Rack, ClientID: r.Client.ID, ClientHost: r.Client.Host, RebalanceMs: int32(r.Rebalance.Milliseconds()),
-		Topics: r.Topics, Regex: r.Regex, Assignor: r.Assignor, ViewerKind: r.Viewer.Kind, ViewerName: r.Viewer.Name,
-		ViewerHost: r.Viewer.Host, SilentMs: int32(r.Silent.Milliseconds()), LeaderEpoch: r.LeaderEpoch}
+	s := &storedRow{
+		Version:       stateVersion,
+		Epoch:         r.Epoch,
+		PreviousEpoch: r.PreviousEpoch,
+		Assigned:      r.Assigned.Encode(r.Epoch),
+		Revoking:      r.Revoking.Encode(r.Epoch),
+		Away:          r.Away,
+		Instance:      r.Instance,
+		Rack:          r.Rack,
+		ClientID:      r.Client.ID,
+		ClientHost:    r.Client.Host,
+		RebalanceMs:   int32(r.Rebalance.Milliseconds()),
+		Topics:        r.Topics,
+		Regex:         r.Regex,
+		Assignor:      r.Assignor,
+		ViewerKind:    r.Viewer.Kind,
+		ViewerName:    r.Viewer.Name,
+		ViewerHost:    r.Viewer.Host,
+		SilentMs:      int32(r.Silent.Milliseconds()),
+		LeaderEpoch:   r.LeaderEpoch,
+	}
 	if c := r.Classic; c != nil {
 		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
 	}
@@ -125,8 +147,22 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 	if err := decodeStored(data, &s); err != nil {
 		return memberRow{}, err
 	}
-	r := memberRow{Epoch: s.Epoch, PreviousEpoch: s.PreviousEpoch, Away: s.Away, profile: profile{ID: id, Instance: s.Instance, Rack: s.Rack, Client: Client{s.ClientID, s.ClientHost},
-		Rebalance: millis(s.RebalanceMs), Topics: s.Topics, Regex: s.Regex, Assignor: s.Assignor, Viewer: Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost}}}
+	r := memberRow{
+		Epoch:         s.Epoch,
+		PreviousEpoch: s.PreviousEpoch,
+		Away:          s.Away,
+		profile: profile{
+			ID:        id,
+			Instance:  s.Instance,
+			Rack:      s.Rack,
+			Client:    Client{s.ClientID, s.ClientHost},
+			Rebalance: millis(s.RebalanceMs),
+			Topics:    s.Topics,
+			Regex:     s.Regex,
+			Assignor:  s.Assignor,
+			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost},
+		},
+	}
 	r.Silent, r.LeaderEpoch = millis(s.SilentMs), s.LeaderEpoch
 	if len(s.Protocols) > 0 {
 		r.Classic = &classicProfile{millis(s.SessionMs), s.Protocols, s.SubscriptionVersion}

@@ -27,12 +27,20 @@ func (c *Coordinator) readSubscription(protocols []protocol) (s subscription, ok
 	for _, p := range protocols {
 		s.protocols = append(s.protocols, p.Name)
 	}
-	return s, len(protocols) > 0 && len(protocols[0].Metadata) <= c.maxStateBytes() && s.ReadFrom(protocols[0].Metadata) == nil && s.Version >= 0
+	return s, len(protocols) > 0 && len(protocols[0].Metadata) <= c.maxStateBytes() &&
+		s.ReadFrom(protocols[0].Metadata) == nil && s.Version >= 0
 }
 
 func (s *subscription) profile(id string, instance *string, client Client, session, rebalance time.Duration) profile {
-	return profile{ID: id, Instance: text(instance), Rack: text(s.Rack), Client: client, Rebalance: rebalance, Topics: sortedNames(s.Topics),
-		Classic: &classicProfile{session, s.protocols, min(s.Version, lastVersion)}}
+	return profile{
+		ID:        id,
+		Instance:  text(instance),
+		Rack:      text(s.Rack),
+		Client:    client,
+		Rebalance: rebalance,
+		Topics:    sortedNames(s.Topics),
+		Classic:   &classicProfile{session, s.protocols, min(s.Version, lastVersion)},
+	}
 }
 
 // report goes by names, as the member does.
@@ -55,7 +63,8 @@ func (c *consumerGroup) join(j *joining) {
 	_, isPending := g.pending[j.MemberID]
 	s, ok := g.term.readSubscription(j.protocols)
 	switch {
-	case !ok || j.ProtocolType != consumerProtocol || !slices.ContainsFunc(s.protocols, func(name string) bool { return g.supported[name] == c.classic }):
+	case !ok || j.ProtocolType != consumerProtocol ||
+		!slices.ContainsFunc(s.protocols, func(name string) bool { return g.supported[name] == c.classic }):
 		j.refuse(kerr.InconsistentGroupProtocol.Code)
 	case g.storing.bytes > maxQueuedBytes:
 		j.refuse(kerr.CoordinatorLoadInProgress.Code)
@@ -93,7 +102,8 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subs
 			c.dropUnsubscribed(m, &present.profile)
 		}
 	}
-	if c.alive(m); len(m.Revoking) == 0 {
+	c.alive(m)
+	if len(m.Revoking) == 0 {
 		m.revokeBy = time.Time{} // it has come
 	}
 	if c.reconcile(m, s.report()) || changed {
@@ -127,7 +137,8 @@ func (c *consumerGroup) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGro
 	case code != 0:
 	case r.Generation != m.Epoch:
 		code = kerr.IllegalGeneration.Code
-	case r.ProtocolType != nil && *r.ProtocolType != consumerProtocol, r.Protocol != nil && !slices.Contains(m.Classic.Protocols, *r.Protocol):
+	case r.ProtocolType != nil && *r.ProtocolType != consumerProtocol,
+		r.Protocol != nil && !slices.Contains(m.Classic.Protocols, *r.Protocol):
 		code = kerr.InconsistentGroupProtocol.Code
 	}
 	if code != 0 {
@@ -160,7 +171,8 @@ func (c *consumerGroup) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 	if r.Generation != m.Epoch {
 		return kerr.IllegalGeneration.Code
 	}
-	if c.alive(m); !c.mustRejoin(m) {
+	c.alive(m)
+	if !c.mustRejoin(m) {
 		m.revokeBy = time.Time{}
 		return 0
 	}

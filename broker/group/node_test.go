@@ -36,7 +36,8 @@ func newNode(t *testing.T) *node {
 // coordinator is that of a new broker, which asks for the group.
 func (n *node) coordinator(name string) *Coordinator {
 	n.t.Helper()
-	registered, err := n.RegisterNodeBroker(n.t.Context(), &ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: "1", Endpoints: []string{"127.0.0.1:1"}})
+	registered, err := n.RegisterNodeBroker(n.t.Context(),
+		&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: "1", Endpoints: []string{"127.0.0.1:1"}})
 	require.NoError(n.t, err)
 	require.Equal(n.t, ops.None, registered.Error)
 	_, err = n.UnfenceBroker(n.t.Context(), &ops.UnfenceBrokerRequest{BrokerID: registered.BrokerID})
@@ -53,7 +54,8 @@ func (n *node) coordinator(name string) *Coordinator {
 func (n *node) claim(c *Coordinator) (brokerID int32) {
 	n.t.Helper()
 	t := c.current()
-	claimed, err := n.ClaimGroups(n.t.Context(), &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: "g", BrokerID: t.brokerID, BrokerEpoch: t.brokerEpoch}}})
+	claimed, err := n.ClaimGroups(n.t.Context(),
+		&ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: "g", BrokerID: t.brokerID, BrokerEpoch: t.brokerEpoch}}})
 	require.NoError(n.t, err)
 	require.Equal(n.t, ops.None, claimed.Groups[0].Error)
 	return claimed.Groups[0].BrokerID
@@ -63,7 +65,8 @@ func (n *node) claim(c *Coordinator) (brokerID int32) {
 // offsets.
 func TestRealNode(t *testing.T) {
 	n := newNode(t)
-	made, err := n.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: 2}}})
+	made, err := n.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: 2}}})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, made.Topics[0].Error)
 	first, second := n.coordinator("a"), n.coordinator("b")
@@ -76,7 +79,12 @@ func TestRealNode(t *testing.T) {
 	for offset := range int64(10) {
 		require.NoError(t, a.commit(offset)())
 	}
-	_, each := first.Commit(Commit{Group: "g", Member: b.id, Generation: b.generation, Offsets: []ops.CommittedOffset{{TopicID: topic, Partition: 1, Offset: 3}, {TopicID: missingTopic}}})()
+	_, each := first.Commit(Commit{
+		Group:      "g",
+		Member:     b.id,
+		Generation: b.generation,
+		Offsets:    []ops.CommittedOffset{{TopicID: topic, Partition: 1, Offset: 3}, {TopicID: missingTopic}},
+	})()
 	require.Equal(t, []int16{0, kerr.UnknownTopicOrPartition.Code}, each)
 
 	moved := &cluster{Coordinator: second, t: t}

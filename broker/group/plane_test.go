@@ -165,7 +165,11 @@ func (p *plane) PutGroup(ctx context.Context, r *ops.PutGroupRequest, _ ...api.O
 			return &ops.PutGroupResponse{Error: ops.InvalidRequest}
 		}
 		p.puts = append(p.puts, r)
-		row.generationEpoch, row.Generation, row.ProtocolType, row.Members, row.state = row.GroupEpoch, r.Generation, r.ProtocolType, r.Members, r.State
+		row.generationEpoch = row.GroupEpoch
+		row.Generation = r.Generation
+		row.ProtocolType = r.ProtocolType
+		row.Members = r.Members
+		row.state = r.State
 		return &ops.PutGroupResponse{Error: ops.None}
 	})
 }
@@ -229,7 +233,8 @@ func (p *plane) GetOffsets(ctx context.Context, r *ops.GetOffsetsRequest, _ ...a
 			offsets := ops.GroupOffsets{GroupID: g.GroupID}
 			if row := p.rows[g.GroupID]; row != nil {
 				for log, o := range row.offsets {
-					offsets.Offsets = append(offsets.Offsets, ops.GroupOffset{TopicID: log.TopicID, Partition: log.Partition, Offset: o.Offset})
+					offsets.Offsets = append(offsets.Offsets,
+						ops.GroupOffset{TopicID: log.TopicID, Partition: log.Partition, Offset: o.Offset})
 				}
 			}
 			answer.Groups = append(answer.Groups, offsets)

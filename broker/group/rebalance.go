@@ -142,7 +142,8 @@ func (g *group) reserve() {
 func (g *group) beginGeneration() {
 	g.given++
 	g.phase, g.initial, g.generation, g.protocol, g.assigned = completing, false, g.given, g.vote(), false
-	g.log().Info("kafka: a consumer group has a new generation", "generation", g.generation, "members", len(g.members), "protocol", g.protocol, "leader", g.leader)
+	g.log().Info("kafka: a consumer group has a new generation",
+		"generation", g.generation, "members", len(g.members), "protocol", g.protocol, "leader", g.leader)
 	for _, m := range g.members {
 		m.isNew, m.synced, m.epoch = false, false, 0
 		g.alive(m)

@@ -92,7 +92,8 @@ func (c *consumerGroup) grant(m *consumerMember, lacking partition.Set) bool {
 			granted = append(granted, p)
 		}
 	}
-	if m.reached = len(granted) == len(lacking); len(granted) == 0 {
+	m.reached = len(granted) == len(lacking)
+	if len(granted) == 0 {
 		return false
 	}
 	m.Assigned = partition.Union(m.Assigned, granted)

@@ -43,7 +43,8 @@ func (g *group) storeSilence(now time.Time) {
 	if (silent || g.silenceStored) && (g.phase == stable || g.phase == preparing) {
 		g.store(nil)
 	}
-	if g.silenceStored, g.silenceDue = silent, (time.Time{}); silent {
+	g.silenceStored, g.silenceDue = silent, time.Time{}
+	if silent {
 		g.silenceDue = now.Add(silenceInterval)
 	}
 }
@@ -68,7 +69,8 @@ func (c *consumerGroup) storeSilence(now time.Time) {
 		if m.silentSince.IsZero() {
 			continue
 		}
-		if c.silenceDue = now.Add(memberSilenceInterval); !busy {
+		c.silenceDue = now.Add(memberSilenceInterval)
+		if !busy {
 			m.Silent = now.Sub(m.silentSince)
 			c.save(m, "")
 		}

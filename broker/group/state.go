@@ -120,9 +120,18 @@ func (g *group) restore(s *storedGroup) {
 	g.storedLeaderEpoch = s.LeaderEpoch
 	for i, each := range s.Members {
 		g.term.members++
-		m := &member{id: each.ID, number: g.term.members, instance: each.Instance, client: Client{each.ClientID, each.ClientHost},
-			session: millis(int32(each.SessionMs)), rebalance: millis(int32(each.RebalanceMs)), protocols: each.Protocols, assignment: each.Assignment, synced: true,
-			outlined: s.Outline}
+		m := &member{
+			id:         each.ID,
+			number:     g.term.members,
+			instance:   each.Instance,
+			client:     Client{each.ClientID, each.ClientHost},
+			session:    millis(int32(each.SessionMs)),
+			rebalance:  millis(int32(each.RebalanceMs)),
+			protocols:  each.Protocols,
+			assignment: each.Assignment,
+			synced:     true,
+			outlined:   s.Outline,
+		}
 		if i < len(s.Epochs) {
 			m.epoch = s.Epochs[i]
 		}

@@ -14,11 +14,19 @@ const golden = "970105cd03edc3a572616e6765a3632d319298a3632d31a169a163aa2f313237
 	"9292a572616e6765c402000192a6737469636b79c400c4010298a3632d32c0a0a000009192a572616e6765c40103c0"
 
 func goldenState() *storedGroup {
-	return &storedGroup{Version: 1, Generation: 5, Reserved: 1005, Rebalancing: true, Protocol: "range", Leader: "c-1", Members: []storedMember{
-		{ID: "c-1", Instance: kmsg.StringPtr("i"), ClientID: "c", ClientHost: "/127.0.0.1", SessionMs: 45000, RebalanceMs: 300000,
-			Protocols: []protocol{{"range", []byte{0, 1}}, {"sticky", []byte{}}}, Assignment: []byte{2}},
-		{ID: "c-2", Protocols: []protocol{{"range", []byte{3}}}},
-	}}
+	return &storedGroup{
+		Version:     1,
+		Generation:  5,
+		Reserved:    1005,
+		Rebalancing: true,
+		Protocol:    "range",
+		Leader:      "c-1",
+		Members: []storedMember{
+			{ID: "c-1", Instance: kmsg.StringPtr("i"), ClientID: "c", ClientHost: "/127.0.0.1", SessionMs: 45000, RebalanceMs: 300000,
+				Protocols: []protocol{{"range", []byte{0, 1}}, {"sticky", []byte{}}}, Assignment: []byte{2}},
+			{ID: "c-2", Protocols: []protocol{{"range", []byte{3}}}},
+		},
+	}
 }
 
 func TestStoredBytes(t *testing.T) {
@@ -47,7 +55,10 @@ func TestStrangeState(t *testing.T) {
 	later := goldenState()
 	later.Version = 2
 	for name, state := range map[string][]byte{
-		"a later version": later.encode(), "no state": {0xc1}, "cut short": goldenState().encode()[:20], "fields that are not there": {0xdd, 0xff, 0xff, 0xff, 0xff, 1},
+		"a later version":            later.encode(),
+		"no state":                   {0xc1},
+		"cut short":                  goldenState().encode()[:20],
+		"fields that are not there":  {0xdd, 0xff, 0xff, 0xff, 0xff, 1},
 		"members that are not there": {0x97, 1, 1, 1, 0xc2, 0xa0, 0xa0, 0xdd, 0x7f, 0xff, 0xff, 0xff},
 	} {
 		var before, after runtime.MemStats

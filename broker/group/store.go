@@ -119,8 +119,12 @@ func (t *term) nextStored(g *group) (s *stored) {
 	}
 	switch {
 	case len(w.then) > 0:
-		s = &stored{state: g.state(), then: w.then, request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
-			ProtocolType: g.protocolType, Members: int32(len(g.members))}}
+		s = &stored{
+			state: g.state(),
+			then:  w.then,
+			request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
+				ProtocolType: g.protocolType, Members: int32(len(g.members))},
+		}
 		w.then = nil
 	case len(w.changes) > 0:
 		s = g.takeChanges()
@@ -148,7 +152,8 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 	case err != nil:
 		g.log().Warn("kafka: cannot store the state of a consumer group", "error", err)
 		kind := kindOf(err)
-		if code = told(err); s.request.Sequence != 0 {
+		code = told(err)
+		if s.request.Sequence != 0 {
 			g.drop(code) // its members go on from what is stored
 			s.changes, g.storing.changes = append(s.changes, g.storing.changes...), nil
 			break
@@ -165,7 +170,8 @@ func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, e
 		g.drop(code)
 	default:
 		g.storing.outline = s.state != nil && !s.whole
-		if g.kept, g.storing.sequence = true, s.request.Sequence; s.state != nil {
+		g.kept, g.storing.sequence = true, s.request.Sequence
+		if s.state != nil {
 			g.reserved = max(g.reserved, s.state.Reserved)
 		}
 	}

@@ -75,7 +75,8 @@ func (s *Subscription) addConsumers(ctx context.Context, plane SubscriptionPlane
 			return false, err
 		}
 		for _, stored := range page.Members {
-			if request.After = stored.MemberID; !s.addConsumer(ctx, stored) {
+			request.After = stored.MemberID
+			if !s.addConsumer(ctx, stored) {
 				return false, ctx.Err()
 			}
 		}

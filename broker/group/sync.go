@@ -67,7 +67,8 @@ func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 		size += len(a.MemberAssignment)
 	}
 	if size > maxGroupBytes {
-		g.log().Error("kafka: the assignment of a consumer group is too large", "members", len(g.members), "bytes", size, "limit", maxGroupBytes)
+		g.log().Error("kafka: the assignment of a consumer group is too large",
+			"members", len(g.members), "bytes", size, "limit", maxGroupBytes)
 		g.assignmentFailed(kerr.UnknownServerError.Code)
 		return
 	}

@@ -57,7 +57,8 @@ func (c *consumerGroup) computeTarget() {
 	err := job.run(t.ctx, t.Coordinator)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c.targeting.running = false; c.group.gone || c.group.consumer != c {
+	c.targeting.running = false
+	if c.group.gone || c.group.consumer != c {
 		return
 	}
 	switch {
@@ -68,7 +69,8 @@ func (c *consumerGroup) computeTarget() {
 	case c.hasRoom(job.partitions):
 		c.install(job)
 	default:
-		c.group.log().Warn("kafka: a consumer group waits for its assignment: the groups on this broker hold too many partitions; add brokers or narrow subscriptions",
+		c.group.log().Warn("kafka: a consumer group waits for its assignment: the groups on this broker hold too many partitions; "+
+			"add brokers or narrow subscriptions",
 			"partitions", job.partitions, "limit", maxTermPartitions)
 		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(roomInterval)
 	}
@@ -119,7 +121,8 @@ func (c *consumerGroup) install(j *job) {
 	}
 	if j.epoch != j.before.epoch {
 		c.group.term.metrics.rebalances.Inc()
-		c.group.log().Info("kafka: a consumer group has a new target assignment", "epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
+		c.group.log().Info("kafka: a consumer group has a new target assignment",
+			"epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
 	}
 	c.targeting.epoch, c.targeting.topics, c.targeting.partitions = j.epoch, j.topics, j.partitions
 }

@@ -21,7 +21,8 @@ func (j *job) run(ctx context.Context, c *Coordinator) error {
 	// Static members first, as the range assignor needs them. Any fixed order serves the other.
 	slices.SortFunc(j.members, func(a, b jobMember) int {
 		x, y := &a.row, &b.row
-		return cmp.Or(cmp.Compare(min(len(y.Instance), 1), min(len(x.Instance), 1)), cmp.Compare(x.Instance, y.Instance), cmp.Compare(x.ID, y.ID))
+		return cmp.Or(cmp.Compare(min(len(y.Instance), 1), min(len(x.Instance), 1)),
+			cmp.Compare(x.Instance, y.Instance), cmp.Compare(x.ID, y.ID))
 	})
 	r := &resolver{Coordinator: c, matches: map[*pattern][]catalog.Entry{}}
 	if err := r.confirm(ctx, j.members); err != nil {
@@ -104,7 +105,9 @@ func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
 		g.Owners = append(g.Owners, slices.Repeat([]int32{assignor.Nobody}, int(t.Partitions)))
 	}
 	// Who holds a partition comes before who was to get it.
-	for _, of := range []func(*jobMember) partition.Set{func(m *jobMember) partition.Set { return m.target }, func(m *jobMember) partition.Set { return m.row.Assigned }} {
+	target := func(m *jobMember) partition.Set { return m.target }
+	assigned := func(m *jobMember) partition.Set { return m.row.Assigned }
+	for _, of := range []func(*jobMember) partition.Set{target, assigned} {
 		for i := range j.members {
 			noteOwner(g, topics, int32(i), of(&j.members[i]))
 		}

@@ -42,7 +42,8 @@ func (a *transcript) find() {
 	find, describe := kmsg.NewPtrFindCoordinatorRequest(), kmsg.NewPtrDescribeGroupsRequest()
 	find.Version, find.CoordinatorKey, describe.Groups = 3, a.group, []string{a.group}
 	require.Eventually(a.t, func() bool {
-		return a.ask(find).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 && a.ask(describe).(*kmsg.DescribeGroupsResponse).Groups[0].ErrorCode == 0
+		return a.ask(find).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 &&
+			a.ask(describe).(*kmsg.DescribeGroupsResponse).Groups[0].ErrorCode == 0
 	}, time.Minute, time.Millisecond)
 }
 
@@ -142,9 +143,15 @@ func (a *transcript) member(r kmsg.Response) string { return r.(*kmsg.JoinGroupR
 
 func (a *transcript) syncRequest(id string, generation int32, assigned ...string) *kmsg.SyncGroupRequest {
 	r := kmsg.NewPtrSyncGroupRequest()
-	r.Version, r.Group, r.MemberID, r.Generation, r.ProtocolType, r.Protocol = 5, a.group, id, generation, kmsg.StringPtr("consumer"), kmsg.StringPtr("range")
+	r.Version = 5
+	r.Group = a.group
+	r.MemberID = id
+	r.Generation = generation
+	r.ProtocolType = kmsg.StringPtr("consumer")
+	r.Protocol = kmsg.StringPtr("range")
 	for i, m := range assigned {
-		r.GroupAssignment = append(r.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: m, MemberAssignment: fmt.Append(nil, "part ", i)})
+		r.GroupAssignment = append(r.GroupAssignment,
+			kmsg.SyncGroupRequestGroupAssignment{MemberID: m, MemberAssignment: fmt.Append(nil, "part ", i)})
 	}
 	return r
 }
@@ -169,7 +176,9 @@ func (a *transcript) leave(version int16, ids ...string) {
 	a.say(r)
 }
 
-func (a *transcript) commitRequest(id string, generation int32, offset int64, change func(*kmsg.OffsetCommitRequest)) *kmsg.OffsetCommitRequest {
+func (a *transcript) commitRequest(
+	id string, generation int32, offset int64, change func(*kmsg.OffsetCommitRequest),
+) *kmsg.OffsetCommitRequest {
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
 	p.Offset = offset
 	topic := kmsg.NewOffsetCommitRequestTopic()
@@ -295,7 +304,9 @@ func (h *cluster) commitAnswer(r *kmsg.OffsetCommitRequest) kmsg.Response {
 		code = each[0]
 	}
 	answer := kmsg.NewPtrOffsetCommitResponse()
-	answer.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: asked.Topic, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: code}}}}
+	answer.Topics = []kmsg.OffsetCommitResponseTopic{{
+		Topic: asked.Topic, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: code}},
+	}}
 	return answer
 }
 
@@ -310,7 +321,8 @@ func (h *cluster) offsetDeleteAnswer(ctx context.Context, r *kmsg.OffsetDeleteRe
 		return answer
 	}
 	for i, asked := range r.Topics {
-		answer.Topics = append(answer.Topics, kmsg.OffsetDeleteResponseTopic{Topic: asked.Topic, Partitions: []kmsg.OffsetDeleteResponseTopicPartition{{ErrorCode: each[i]}}})
+		answer.Topics = append(answer.Topics,
+			kmsg.OffsetDeleteResponseTopic{Topic: asked.Topic, Partitions: []kmsg.OffsetDeleteResponseTopicPartition{{ErrorCode: each[i]}}})
 	}
 	return answer
 }

@@ -49,5 +49,6 @@ var groupMutations = []mutation.Row{
 	{"consumer protocol: no write after a load", "broker/group/consumer_load.go",
 		"g.record(fence, nil)", "fence.stored = true", test("./broker/group", "TestConsumerStorage/late_write")},
 	{"consumer protocol: the type changes with the first rows", "broker/group/changes.go",
-		"r.MembersOnly = last.staged; !last.staged", "r.MembersOnly = false; last != nil", test("./broker/group", "TestConsumerStorage/crash")},
+		"r.MembersOnly = last.staged\n\tif !last.staged", "r.MembersOnly = false\n\tif last != nil",
+		test("./broker/group", "TestConsumerStorage/crash")},
 }

@@ -15,7 +15,10 @@ import (
 type Usual map[string][]any
 
 var (
-	oddStrings = []string{"", "x", "\xff\xfe", "a\x00b", "no/name", strings.Repeat("n", 250), strings.Repeat("é", 600), strings.Repeat("\xff", 2000), strings.Repeat("m", 4097)}
+	oddStrings = []string{
+		"", "x", "\xff\xfe", "a\x00b", "no/name", strings.Repeat("n", 250),
+		strings.Repeat("é", 600), strings.Repeat("\xff", 2000), strings.Repeat("m", 4097),
+	}
 	oddNumbers = []int64{0, 1, 2, -1, -2, 7, math.MaxInt8, math.MaxInt16, math.MaxInt32, math.MinInt32, math.MaxInt64, math.MinInt64}
 )
 

@@ -68,7 +68,8 @@ func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.T
 		options = append(options, api.Stale(), api.MinIndex(l.index))
 	}
 	t, err := c.describe(ctx, name, id, options...)
-	if l.err = err; err != nil {
+	l.err = err
+	if err != nil {
 		return nil, err
 	}
 	if l.known == nil {

@@ -125,7 +125,9 @@ func (r *Registry) endpoints() []string {
 
 // register leaves out the TLS address where the cluster cannot keep it yet, and then returns the request as pending. A
 // broker without another address is not registered then: earlier releases would send their clients to nowhere.
-func (r *Registry) register(ctx context.Context, request *ops.RegisterNodeBrokerRequest) (response *ops.RegisterNodeBrokerResponse, pending *ops.RegisterNodeBrokerRequest, err error) {
+func (r *Registry) register(
+	ctx context.Context, request *ops.RegisterNodeBrokerRequest,
+) (response *ops.RegisterNodeBrokerResponse, pending *ops.RegisterNodeBrokerRequest, err error) {
 	response, err = r.plane.RegisterNodeBroker(ctx, request)
 	if request.TLSEndpoint == "" || len(request.Endpoints) == 0 || !tooNew(err) {
 		return response, nil, err
@@ -133,7 +135,8 @@ func (r *Registry) register(ctx context.Context, request *ops.RegisterNodeBroker
 	plain := *request
 	plain.TLSEndpoint = ""
 	if response, err = r.plane.RegisterNodeBroker(ctx, &plain); err == nil {
-		r.logger.Warn("kafka: other brokers are not advertised to TLS clients until the feature level is raised: run cpnode cluster upgrade")
+		r.logger.Warn("kafka: other brokers are not advertised to TLS clients until the feature level is raised: " +
+			"run cpnode cluster upgrade")
 	}
 	return response, request, err
 }

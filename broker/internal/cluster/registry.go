@@ -69,7 +69,16 @@ type Registry struct {
 // NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised
 // plaintext address; changed is called when it comes into service or drops out.
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
-	r := &Registry{plane: plane, config: config, logger: config.Logger, addr: addr, changed: changed, others: map[int32]Broker{}, nodes: map[string]int32{}, known: make(chan struct{})}
+	r := &Registry{
+		plane:   plane,
+		config:  config,
+		logger:  config.Logger,
+		addr:    addr,
+		changed: changed,
+		others:  map[int32]Broker{},
+		nodes:   map[string]int32{},
+		known:   make(chan struct{}),
+	}
 	r.incarnation = incarnationOf(config.PeerKey, config.PeerAddr)
 	r.membership.Store(&Membership{})
 	r.over = time.AfterFunc(forever, r.notify)
@@ -103,7 +112,8 @@ func (r *Registry) notify() {
 		return
 	}
 	r.epoch = self.Epoch
-	if r.in = in; in {
+	r.in = in
+	if in {
 		r.logger.Info("kafka: this broker is unfenced", "broker", self.ID)
 	} else {
 		r.logger.Info("kafka: this broker is fenced: it accepts no records and coordinates no groups", "broker", self.ID)
@@ -133,10 +143,13 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 		if !b.Transient {
 			r.nodes[b.NodeID] = b.BrokerID
 		}
-		if delete(to, b.BrokerID); b.NodeID != "" && !b.Fenced {
+		delete(to, b.BrokerID)
+		if b.NodeID != "" && !b.Fenced {
 			to[b.BrokerID] = newBroker(b.BrokerID, b.BrokerEpoch, b.IncarnationID, b.Rack, b.Endpoints, b.TLSEndpoint)
-			if b.NodeID == r.config.NodeID && r.config.Transient && b.IncarnationID != r.incarnation && r.self.Epoch > 0 && b.BrokerEpoch > r.self.Epoch {
-				r.logger.Warn("kafka: another broker has registered under this one's name, and both will merge the same records; give each its own name",
+			if b.NodeID == r.config.NodeID && r.config.Transient &&
+				b.IncarnationID != r.incarnation && r.self.Epoch > 0 && b.BrokerEpoch > r.self.Epoch {
+				r.logger.Warn("kafka: another broker has registered under this one's name, and both will merge the same records; "+
+					"give each its own name",
 					"name", b.NodeID, "other", b.BrokerID)
 			}
 		}

@@ -35,7 +35,13 @@ type Hedger struct {
 
 // New returns a Hedger for requests that take about so long on S3 without any bytes. It counts the second requests.
 func New(roundTrip time.Duration, hedged prometheus.Counter) *Hedger {
-	return &Hedger{roundTripBytes: roundTrip.Seconds() * bytesPerSecond, hedged: hedged, mean: roundTrip, deviation: roundTrip / 2, credit: Every * Burst}
+	return &Hedger{
+		roundTripBytes: roundTrip.Seconds() * bytesPerSecond,
+		hedged:         hedged,
+		mean:           roundTrip,
+		deviation:      roundTrip / 2,
+		credit:         Every * Burst,
+	}
 }
 
 // Do calls try, and calls it again if that is slow for so many bytes. The first success wins and cancels the other call.

@@ -32,7 +32,8 @@ func TestEachMessageHasItsRate(t *testing.T) {
 func TestValuesAreBounded(t *testing.T) {
 	var log strings.Builder
 	long := strings.Repeat("x", 1<<20)
-	Wrap(slog.New(slog.NewTextHandler(&log, nil))).With("group", long).Info("line", "id", long, "ids", []string{long}, "error", errors.New(long), "n", 7)
+	Wrap(slog.New(slog.NewTextHandler(&log, nil))).With("group", long).Info("line",
+		"id", long, "ids", []string{long}, "error", errors.New(long), "n", 7)
 	require.Less(t, log.Len(), 5*maxValueBytes)
 	require.Contains(t, log.String(), "n=7")
 }

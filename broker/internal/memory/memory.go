@@ -195,7 +195,8 @@ func (l *Lease) Release() {
 		return
 	}
 	l.allowance.used.Add(-l.allowed)
-	if l.allowed = 0; l.pooled == 0 {
+	l.allowed = 0
+	if l.pooled == 0 {
 		return
 	}
 	p := l.pool

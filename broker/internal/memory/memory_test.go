@@ -18,7 +18,8 @@ func fillUp(ctx context.Context, p *Pool, isProduce bool, bytes int64) (granted 
 	for {
 		l, done := p.Lease(new(Allowance), isProduce), make(chan error, 1)
 		go func() { done <- l.Grow(ctx, bytes) }()
-		if synctest.Wait(); len(done) == 0 {
+		synctest.Wait()
+		if len(done) == 0 {
 			return granted
 		}
 		granted = append(granted, l)

@@ -185,7 +185,8 @@ func (c *cache) release(e *extent) {
 		c.drop(e)
 		return
 	}
-	if e.lane.idle += e.size(); e.lane.useLRU {
+	e.lane.idle += e.size()
+	if e.lane.useLRU {
 		e.lane.lists[done].MoveToBack(e.element)
 	}
 }
@@ -309,7 +310,8 @@ func (c *cache) move(e *extent, to state) {
 	if e.element != nil {
 		e.lane.lists[e.state].Remove(e.element)
 	}
-	if e.state, e.element = to, nil; to != loading && to != dropped {
+	e.state, e.element = to, nil
+	if to != loading && to != dropped {
 		e.element = e.lane.lists[to].PushBack(e)
 	}
 }
@@ -341,7 +343,8 @@ func (c *cache) unindex(e *extent) {
 	e.indexed = false
 	all := c.objects[e.key]
 	at := slices.Index(all, e)
-	if c.objects[e.key] = slices.Concat(all[:at], all[at+1:]); len(all) == 1 {
+	c.objects[e.key] = slices.Concat(all[:at], all[at+1:])
+	if len(all) == 1 {
 		delete(c.objects, e.key)
 	}
 }

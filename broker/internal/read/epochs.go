@@ -62,7 +62,8 @@ func (r *Reader) EpochEnds(ctx context.Context, lookups []EpochLookup) {
 	known := r.config.LeaderEpoch()
 	for i, c := range cursors {
 		l, current := &lookups[i], c.currentEpoch(known)
-		if l.Epoch, l.End, l.Code = -1, -1, c.code; !c.found() {
+		l.Epoch, l.End, l.Code = -1, -1, c.code
+		if !c.found() {
 			continue
 		}
 		if l.Code = Fence(l.Current, current); l.Code == 0 {
@@ -73,7 +74,8 @@ func (r *Reader) EpochEnds(ctx context.Context, lookups []EpochLookup) {
 
 // checkEpochs takes the rows from a partition whose client has missed a restore.
 func (p *partition) checkEpochs(known int32) {
-	if p.diverging = nil; !p.found() {
+	p.diverging = nil
+	if !p.found() {
 		return
 	}
 	current := p.currentEpoch(known)

@@ -108,7 +108,14 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 	if problem != nil {
 		return c.reader.encode(r, problem.Code, 0, nil, currentLeaders{})
 	}
-	f := fetch{Consumer: c, ctx: ctx, client: client, request: r, began: time.Now(), maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes))}
+	f := fetch{
+		Consumer: c,
+		ctx:      ctx,
+		client:   client,
+		request:  r,
+		began:    time.Now(),
+		maxBytes: int64(min(max(r.MaxBytes, 0), c.reader.config.MaxFetchBytes)),
+	}
 	f.await()
 	sent, behind := f.collect()
 	if !c.reader.config.InService() && !client.Stays() {
@@ -138,7 +145,8 @@ func (f *fetch) count() {
 
 // await returns when the control plane has enough records, or the time is over. It reads no object.
 func (f *fetch) await() {
-	if version, level := f.client.AccessVersion(), isolationOf(f.request.IsolationLevel); version != f.accessVersion || level != f.isolation {
+	version, level := f.client.AccessVersion(), isolationOf(f.request.IsolationLevel)
+	if version != f.accessVersion || level != f.isolation {
 		f.accessVersion, f.isolation = version, level
 		f.session.each(f.session.activate)
 	}
@@ -301,7 +309,8 @@ func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
 		if !pending {
 			return
 		}
-		if now := time.Now(); (sendable || inline > 0) && !lingering {
+		now := time.Now()
+		if (sendable || inline > 0) && !lingering {
 			lingering = ready+inline >= int64(f.request.MinBytes)
 			wait := over.Sub(now)
 			if lingering {
@@ -311,7 +320,8 @@ func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
 				until = soon
 			}
 		}
-		if f.timer.Reset(time.Until(until)); !f.sleep(f.ahead.ready) {
+		f.timer.Reset(time.Until(until))
+		if !f.sleep(f.ahead.ready) {
 			return
 		}
 	}
@@ -374,7 +384,8 @@ func (f *fetch) fill() (sent int64, behind bool) {
 // mayRead asks again: a permission may have been revoked while the fetch waited. For false, t.code says why.
 func (f *fetch) mayRead(t *topic) bool {
 	if t.look != f.looks {
-		if t.look = f.looks; t.info != nil && !f.client.MayRead(t.info.TopicName) {
+		t.look = f.looks
+		if t.info != nil && !f.client.MayRead(t.info.TopicName) {
 			t.info, t.code = nil, kerr.TopicAuthorizationFailed.Code
 		}
 	}
@@ -437,7 +448,8 @@ func (r *Reader) failed(row row, err error) int16 {
 		r.cache.distrust(row.span.extent)
 	}
 	r.unreadable.Say(row.ObjectKey, func() {
-		log("kafka: records cannot be read from the object store", "topic", row.TopicName, "partition", row.Partition, "offset", row.BaseOffset,
+		log("kafka: records cannot be read from the object store",
+			"topic", row.TopicName, "partition", row.Partition, "offset", row.BaseOffset,
 			"object", row.ObjectKey, "error", err)
 	})
 	return kerr.KafkaStorageError.Code
@@ -447,7 +459,8 @@ func (r *Reader) failed(row row, err error) int16 {
 // it has can still be read.
 func (f *fetch) redirect() {
 	f.session.each(func(p *partition) {
-		if f.session.activate(p); p.code == 0 && p.size == 0 {
+		f.session.activate(p)
+		if p.code == 0 && p.size == 0 {
 			p.code = kerr.NotLeaderForPartition.Code
 		}
 	})

@@ -64,7 +64,9 @@ func (f *fetch) collect() (sent int64, behind bool) {
 			slices.ContainsFunc(f.session.active, func(p *partition) bool { return p.code != 0 || p.diverging != nil }) {
 			return sent, behind
 		}
-		inGap := pick(f.session.active, func(p *partition) bool { return p.gap != nil && p.gap.from <= p.offset && p.offset < p.gap.last.next() })
+		inGap := pick(f.session.active, func(p *partition) bool {
+			return p.gap != nil && p.gap.from <= p.offset && p.offset < p.gap.last.next()
+		})
 		if len(inGap) == 0 {
 			return sent, behind
 		}

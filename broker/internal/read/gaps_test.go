@@ -22,7 +22,8 @@ func (h *harness) writeGaps(partition int32, claimed int64, parts ...int64) {
 	log := h.ref("t", partition)
 	from, body := h.ends[log], []byte(nil)
 	for _, offsets := range parts {
-		if body = recordbatch.AppendGap(body, offsets); offsets == record {
+		body = recordbatch.AppendGap(body, offsets)
+		if offsets == record {
 			body = append(body, numbered(partition, h.ends[log], 0)...)
 		}
 		h.ends[log] += max(offsets, 1)
@@ -44,7 +45,8 @@ func newGaps(t *testing.T, partitions int32) *harness {
 // batchesOf has the offset of each record, and the range of each empty batch.
 func batchesOf(p kmsg.FetchResponseTopicPartition) (all []string) {
 	for b, rest, ok := recordbatch.Cut(p.RecordBatches); ok; b, rest, ok = recordbatch.Cut(rest) {
-		if all = append(all, fmt.Sprint(b.BaseOffset())); b.Count() == 0 {
+		all = append(all, fmt.Sprint(b.BaseOffset()))
+		if b.Count() == 0 {
 			all[len(all)-1] += fmt.Sprint("..", b.BaseOffset()+int64(b.LastDelta()))
 		}
 	}
@@ -62,7 +64,9 @@ func TestFetchLeavesEmptyBatchesOut(t *testing.T) {
 	t.Parallel()
 	h := newGaps(t, 1)
 	h.writeGaps(0, 1100, 5, 5, record, 9, record, 9)
-	for offset, want := range map[int64][]string{0: {"10", "20", "21..29"}, 7: {"10", "20", "21..29"}, 11: {"20", "21..29"}, 25: {"21..29"}} {
+	for offset, want := range map[int64][]string{
+		0: {"10", "20", "21..29"}, 7: {"10", "20", "21..29"}, 11: {"20", "21..29"}, 25: {"21..29"},
+	} {
 		require.Equal(t, want, batchesOf(h.patient(0).from(offset)), "from %d", offset)
 	}
 	h.writeGaps(0, 1400, 10, record)

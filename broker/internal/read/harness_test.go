@@ -81,11 +81,12 @@ func newHarness(t *testing.T, cacheBytes int64) *harness {
 	t.Cleanup(func() { require.NoError(t, h.bucket.Close()) })
 	h.objects, err = objectstore.OpenS3(t.Context(), h.bucket.S3Config())
 	require.NoError(t, err)
-	h.Reader = New(h.plane, h.objects, Config{CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
-		Watcher:      h.plane,
-		LeaderEpoch:  func() int32 { return 0 },
-		Transactions: func() bool { return !h.belowLevel.Load() },
-		Inline:       func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})
+	h.Reader = New(h.plane, h.objects,
+		Config{CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
+			Watcher:      h.plane,
+			LeaderEpoch:  func() int32 { return 0 },
+			Transactions: func() bool { return !h.belowLevel.Load() },
+			Inline:       func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})
 	t.Cleanup(h.close)
 	return h
 }
@@ -116,7 +117,8 @@ func (h *harness) gets() float64 {
 
 func (h *harness) create(name string, partitions int32) {
 	id := store.TopicID{byte(len(h.topics) + 1), 6: 0x40, 8: 0x80}
-	_, err := h.plane.CreateTopics(h.t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: partitions}}})
+	_, err := h.plane.CreateTopics(h.t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: partitions}}})
 	require.NoError(h.t, err)
 	h.topics[name] = &ops.TopicInfo{TopicID: id, TopicName: name, Partitions: int64(partitions)}
 }
@@ -154,7 +156,8 @@ func (h *harness) commit(logs []ops.LogRef, batches []recordbatch.Batch) string 
 	var body []byte
 	for i, b := range batches {
 		request.Batches = append(request.Batches,
-			ops.PlainBatch(logs[i].TopicID, logs[i].Partition, int64(b.Count())).At(int64(len(body)), int64(len(b))).Stamped(b.MaxTimestamp()))
+			ops.PlainBatch(logs[i].TopicID, logs[i].Partition, int64(b.Count())).
+				At(int64(len(body)), int64(len(b))).Stamped(b.MaxTimestamp()))
 		body, h.ends[logs[i]] = append(body, b...), h.ends[logs[i]]+int64(b.Count())
 	}
 	request.ObjectKey, request.FileSize = h.put(body), int64(len(body))
@@ -263,7 +266,11 @@ func (h *harness) client(topic string, partitions []int32) *client {
 	gone := make(chan struct{})
 	c := &client{Consumer: h.NewConsumer(gone), h: h, as: h, leave: sync.OnceFunc(func() { close(gone) }), request: kmsg.NewFetchRequest(),
 		offsets: map[place]int64{}, moved: map[place]bool{}, perPart: 1 << 20}
-	c.request.Version, c.request.MaxWaitMillis, c.request.MinBytes, c.request.MaxBytes, c.request.SessionEpoch = 12, 500, 1, 50<<20, newSession
+	c.request.Version = 12
+	c.request.MaxWaitMillis = 500
+	c.request.MinBytes = 1
+	c.request.MaxBytes = 50 << 20
+	c.request.SessionEpoch = newSession
 	h.t.Cleanup(func() {
 		c.leave()
 		c.Close()
@@ -288,7 +295,9 @@ func (c *client) send() *kmsg.FetchResponse {
 	for at, offset := range c.offsets {
 		if r.SessionEpoch <= 0 || c.moved[at] {
 			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: at.topic,
-				Partitions: []kmsg.FetchRequestTopicPartition{{Partition: at.partition, FetchOffset: offset, PartitionMaxBytes: c.perPart}}})
+				Partitions: []kmsg.FetchRequestTopicPartition{{
+					Partition: at.partition, FetchOffset: offset, PartitionMaxBytes: c.perPart,
+				}}})
 		}
 	}
 	clear(c.moved)
@@ -298,7 +307,8 @@ func (c *client) send() *kmsg.FetchResponse {
 	if err := response.ReadFrom(encoded.AppendTo(nil)); err != nil {
 		c.h.t.Error(err)
 	}
-	if c.request.SessionID, c.request.ForgottenTopics = response.SessionID, nil; response.SessionID != 0 {
+	c.request.SessionID, c.request.ForgottenTopics = response.SessionID, nil
+	if response.SessionID != 0 {
 		c.request.SessionEpoch++
 	} else {
 		c.request.SessionEpoch = min(c.request.SessionEpoch, newSession)

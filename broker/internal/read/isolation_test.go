@@ -26,7 +26,8 @@ type producer struct {
 }
 
 func (h *harness) producer(name string) *producer {
-	given, err := h.plane.InitProducer(h.t.Context(), &ops.InitProducerRequest{TransactionalID: name, TimeoutMs: math.MaxInt32, ProducerID: -1, ProducerEpoch: -1})
+	given, err := h.plane.InitProducer(h.t.Context(),
+		&ops.InitProducerRequest{TransactionalID: name, TimeoutMs: math.MaxInt32, ProducerID: -1, ProducerEpoch: -1})
 	require.NoError(h.t, err)
 	require.Equal(h.t, ops.None, given.Error)
 	return &producer{h: h, name: name, id: given.ProducerID, epoch: given.ProducerEpoch}
@@ -40,7 +41,8 @@ func (h *harness) transact(producers ...*producer) {
 	for _, p := range producers {
 		at, entry := 1000+10*h.ends[log], ops.PlainBatch(log.TopicID, 0, 1)
 		b := batchtest.Of(1, func(b *kmsg.RecordBatch) {
-			if b.FirstTimestamp, b.MaxTimestamp = at, at; p != nil {
+			b.FirstTimestamp, b.MaxTimestamp = at, at
+			if p != nil {
 				b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 1<<4, p.id, p.epoch, p.sequence
 				entry.TransactionalID, entry.AddsPartition = p.name, true
 				entry.ProducerID, entry.ProducerEpoch, entry.BaseSequence, entry.LastSequence = p.id, p.epoch, p.sequence, p.sequence
@@ -227,8 +229,9 @@ func (c *client) readCommitted(next int64) (offsets []int64) {
 		for b, rest, ok := recordbatch.Cut(p.RecordBatches); ok; b, rest, ok = recordbatch.Cut(rest) {
 			require.Equal(c.h.t, next, b.BaseOffset())
 			require.True(c.h.t, b.Intact())
-			for ; len(p.AbortedTransactions) > 0 && p.AbortedTransactions[0].FirstOffset <= next; p.AbortedTransactions = p.AbortedTransactions[1:] {
+			for len(p.AbortedTransactions) > 0 && p.AbortedTransactions[0].FirstOffset <= next {
 				aborting[p.AbortedTransactions[0].ProducerID] = true
+				p.AbortedTransactions = p.AbortedTransactions[1:]
 			}
 			const markerType = recordbatch.HeaderBytes + 8 // the last byte of a control record's key: 0 aborts
 			if b.IsControl() && b[markerType] == 0 {
@@ -255,8 +258,10 @@ func TestConsumerGetsExactlyTheCommittedRecords(t *testing.T) {
 			open[row[i]] = append(open[row[i]], h.ends[log]+int64(i))
 		}
 		h.transact(row...)
-		if p, commit := row[0], random.IntN(2) == 0; p != nil {
-			if p.end(commit); commit {
+		p, commit := row[0], random.IntN(2) == 0
+		if p != nil {
+			p.end(commit)
+			if commit {
 				committed = append(committed, open[p]...)
 			}
 			delete(open, p)

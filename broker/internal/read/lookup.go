@@ -76,27 +76,32 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel 
 
 // listOffsets answers what the control plane can, and returns the rest.
 func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isolation) (searches []*search) {
-	request := &ops.ListOffsetsRequest{Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted && r.config.Transactions()}
+	request := &ops.ListOffsetsRequest{
+		Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted && r.config.Transactions(),
+	}
 	for i, l := range lookups {
 		request.Requests[i] = ops.ListOffset{TopicID: l.Log.TopicID, Partition: l.Log.Partition, Timestamp: l.Time}
 	}
 	response, err := r.plane.ListOffsets(ctx, request)
 	var probes []*probe
 	for i, l := range lookups {
-		if l.Offset, l.Timestamp = -1, -1; err != nil {
+		l.Offset, l.Timestamp = -1, -1
+		if err != nil {
 			l.Code = kerr.NotLeaderForPartition.Code
 			continue
 		}
 		listed := &response.Responses[i]
 		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
-		if s.claimed = listed.Timestamp; request.ReadCommitted {
+		s.claimed = listed.Timestamp
+		if request.ReadCommitted {
 			s.limit = listed.LastStableOffset
 		}
 		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
 			l.Offset, l.Timestamp, l.LeaderEpoch = listed.Offset, listed.Timestamp, listed.LeaderEpoch
 			continue
 		}
-		if searches = append(searches, s); l.Time > 0 {
+		searches = append(searches, s)
+		if l.Time > 0 {
 			probes = append(probes, newProbe(s))
 		}
 	}
@@ -105,7 +110,8 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 }
 
 func (s *search) end(code int16) {
-	if s.over, s.Code = true, code; code != 0 {
+	s.over, s.Code = true, code
+	if code != 0 {
 		s.Offset, s.Timestamp = -1, -1
 	}
 }
@@ -137,7 +143,8 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 		}
 	}
 	for _, s := range searches {
-		if r.step(s); s.pending {
+		r.step(s)
+		if s.pending {
 			r.nextCandidate(ctx, s)
 		}
 	}

@@ -36,11 +36,14 @@ func TestLookupFindsTheRecord(t *testing.T) {
 	h.writeTimes(500, 100, 110)
 	h.writeTimes(120)
 	h.writeTimes(400, 600, 600, 130)
-	for time, want := range map[int64][2]int64{0: {0, 500}, 300: {0, 500}, 501: {5, 600}, 601: {-1, -1}, MaxTimestamp: {5, 600}, -1: {8, -1}, -2: {0, -1}} {
+	for time, want := range map[int64][2]int64{
+		0: {0, 500}, 300: {0, 500}, 501: {5, 600}, 601: {-1, -1}, MaxTimestamp: {5, 600}, -1: {8, -1}, -2: {0, -1},
+	} {
 		require.Equal(t, want, h.lookUp(time), "time %d", time)
 	}
 
-	_, err := h.plane.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 1}}})
+	_, err := h.plane.DeleteRecords(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 1}}})
 	require.NoError(t, err)
 	require.Equal(t, [2]int64{4, 400}, h.lookUp(300), "the first row's only match is deleted")
 	require.Equal(t, [2]int64{2, 110}, h.lookUp(101))
@@ -74,7 +77,8 @@ func TestLookupFindsRecordsStoredWithAWrongLargestTimestamp(t *testing.T) {
 
 		times = append(times, times[8]+60_000) // after the upgrade
 		h.writeTimes(times[9])
-		_, err := h.plane.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 5}}})
+		_, err := h.plane.DeleteRecords(t.Context(),
+			&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 5}}})
 		require.NoError(t, err)
 		findsAll(5)
 	}
@@ -100,7 +104,8 @@ func TestLookupFindsRecordsStoredAmongThoseOfOtherClients(t *testing.T) {
 			var logs []ops.LogRef
 			var batches []recordbatch.Batch
 			for p := range int32(3) {
-				logs, batches = append(logs, h.ref("t", p), h.ref("t", p)), append(batches, claiming(at-1000, at-1000), claiming(at, claimed))
+				logs = append(logs, h.ref("t", p), h.ref("t", p))
+				batches = append(batches, claiming(at-1000, at-1000), claiming(at, claimed))
 			}
 			h.commit(logs, batches)
 			times = append(times, at)

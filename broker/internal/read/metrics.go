@@ -32,8 +32,11 @@ func newMetrics(registerer prometheus.Registerer, r *Reader) *metrics {
 		hedged:   counter("object_gets_hedged_total", "Slow GET requests that were hedged with a second request."),
 		getFails: counter("object_gets_failed_total", "GET requests that failed or timed out."),
 		// From a read of a local file to the longest time-out.
-		getTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_get_duration_seconds", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 17),
-			Help: "Time to read an object range, including retries."}),
+		getTime: with.NewHistogram(prometheus.HistogramOpts{
+			Name:    "cpnode_kafka_object_get_duration_seconds",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 17),
+			Help:    "Time to read an object range, including retries.",
+		}),
 		cached:   with.NewGauge(gauge("cache_bytes", "Objects in the cache, including reads in flight.")),
 		sessions: with.NewGauge(gauge("fetch_sessions", "Incremental fetch sessions.")),
 	}

@@ -33,7 +33,8 @@ func (d *doubts) worthReading(r row) bool {
 }
 
 func (d *doubts) readInVain(r row) {
-	if cost := max(r.ByteSize, leastDoubtBytes); r.BatchMaxTimestamp <= 0 {
+	cost := max(r.ByteSize, leastDoubtBytes)
+	if r.BatchMaxTimestamp <= 0 {
 		d.undated += cost
 	} else {
 		d.dated += cost
@@ -71,7 +72,8 @@ func (r *Reader) skim(ctx context.Context, searches []*search) {
 func (r *Reader) leap(ctx context.Context, searches []*search) {
 	var probes []*probe
 	for _, s := range searches {
-		if s.passed, s.rows = 0, nil; s.offset < s.listed {
+		s.passed, s.rows = 0, nil
+		if s.offset < s.listed {
 			s.offset = s.listed
 		} else if s.offset < s.highWatermark {
 			probes = append(probes, &probe{cursor: cursor{log: s.log, offset: s.offset}, search: s,

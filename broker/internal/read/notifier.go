@@ -62,7 +62,8 @@ func newNotifier() *notifier {
 func (n *notifier) watch(ctx context.Context, watcher LogWatcher) {
 	for err := error(nil); err == nil; err = wake.Wait(ctx, n.wanted) {
 		for changes := range watcher.WatchLogs(ctx) {
-			if n.notify(changes); n.isIdle() {
+			n.notify(changes)
+			if n.isIdle() {
 				break
 			}
 		}
@@ -128,7 +129,8 @@ func (n *notifier) unsubscribe(p *partition) {
 	last := len(all) - 1
 	all[p.slot], all[last].slot = all[last], p.slot
 	all[last], p.subscribed = nil, false
-	if n.subscribers[p.log] = all[:last]; last == 0 {
+	n.subscribers[p.log] = all[:last]
+	if last == 0 {
 		delete(n.subscribers, p.log)
 		n.lastLeft = time.Now()
 		if n.tails != nil {

@@ -54,7 +54,8 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		for i := range cursor.rows {
 			r := &cursor.rows[i]
 			// Clocks may step back; a row is never read before its predecessor for that.
-			if rank = max(rank, r.LogAppendTimestamp); len(r.Bytes) > 0 || r.impossible() {
+			rank = max(rank, r.LogAppendTimestamp)
+			if len(r.Bytes) > 0 || r.impossible() {
 				continue
 			}
 			others := byKey[r.ObjectKey]

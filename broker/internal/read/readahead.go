@@ -104,7 +104,8 @@ func (p *planner) pin(s *span, b *budget) {
 		return
 	}
 	if s.extent = p.reader.cache.pin(s, false, p.ready); s.extent == nil {
-		if lane.full = true; s.head && !lane.queued {
+		lane.full = true
+		if s.head && !lane.queued {
 			lane.queued, s.extent = true, p.reader.cache.pin(s, true, p.ready)
 		}
 	}
@@ -112,7 +113,8 @@ func (p *planner) pin(s *span, b *budget) {
 		return
 	}
 	p.pinned = append(p.pinned, s)
-	if b.spans--; s.live {
+	b.spans--
+	if s.live {
 		b.bytes -= s.wanted
 	} else { // the other replays probably want the rest of a wide span
 		b.bytes -= max(s.wanted, (s.to-s.from)/max(p.reader.replays.Load(), 1))
@@ -145,7 +147,8 @@ func (a *readAhead) settle(sent int64, behind bool) {
 	}
 	a.reader.cache.unpin(used...)
 	a.pinned, a.held = nil, a.reader.cache.retain(unused)
-	if a.ahead = min(growth*max(a.ahead, sent), a.fairShare(a.reader.cache.limit)); !behind {
+	a.ahead = min(growth*max(a.ahead, sent), a.fairShare(a.reader.cache.limit))
+	if !behind {
 		a.ahead = 0
 	}
 	if len(a.held) == 0 && !a.replaying {
@@ -168,7 +171,8 @@ func (a *readAhead) expire() {
 func (a *readAhead) release() {
 	a.reader.cache.unpin(a.takePins()...)
 	a.setReplaying(false)
-	if a.ahead = 0; a.expiry != nil {
+	a.ahead = 0
+	if a.expiry != nil {
 		a.expiry.Stop()
 	}
 }

@@ -90,7 +90,9 @@ type encoder struct {
 }
 
 // encode makes the response for partitions, and notes what they were told.
-func (r *Reader) encode(request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition, leaders currentLeaders) *Response {
+func (r *Reader) encode(
+	request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition, leaders currentLeaders,
+) *Response {
 	response := &Response{reader: r}
 	response.Version = request.Version
 	var room [128]byte
@@ -143,7 +145,8 @@ func (e *encoder) topic(partitions []*partition) {
 }
 
 func (e *encoder) partition(p *partition) {
-	if p.sentHighWatermark, p.sentLastStable, p.sentLogStart = p.highWatermark, p.lastStable, p.logStart; p.code != 0 {
+	p.sentHighWatermark, p.sentLastStable, p.sentLogStart = p.highWatermark, p.lastStable, p.logStart
+	if p.code != 0 {
 		p.sentHighWatermark = -1 // so that the client is told when the error is over
 	}
 	e.buf = kbin.AppendInt16(kbin.AppendInt32(e.buf, p.index), p.code)
@@ -175,7 +178,8 @@ func (e *encoder) batch(b placedBatch, leaderEpoch int32) {
 	at := len(e.buf)
 	e.buf = append(e.buf, b.Batch[:copied]...)
 	placed := recordbatch.Batch(e.buf[at:])
-	if placed.Place(b.offset, leaderEpoch); b.appendTime >= 0 {
+	placed.Place(b.offset, leaderEpoch)
+	if b.appendTime >= 0 {
 		placed.Stamp(b.appendTime)
 	}
 	e.flush()

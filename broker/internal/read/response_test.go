@@ -16,19 +16,29 @@ func TestResponseIsEncodedAsKmsgWould(t *testing.T) {
 	small, large := numbered(0, 0, 0), numbered(0, 0, 3*chunkBytes)
 	topics := []*topic{{topicKey: topicKey{"orders", store.TopicID{1}}}, {topicKey: topicKey{"invoices", store.TopicID{2}}}}
 	partitions := []*partition{
-		{topic: topics[0], index: 3, batches: []placedBatch{{large, 7, -1}, {small, 8, 1234}, {large, 9, 1235}}, size: 2*len(large) + len(small)},
+		{
+			topic:   topics[0],
+			index:   3,
+			batches: []placedBatch{{large, 7, -1}, {small, 8, 1234}, {large, 9, 1235}},
+			size:    2*len(large) + len(small),
+		},
 		{topic: topics[0], index: 1, cursor: cursor{code: 1, highWatermark: 9, logStart: 2, transactions: transactions{lastStable: 5}}},
 		{topic: topics[1], index: 0, batches: []placedBatch{{small, 100, -1}}, size: len(small)},
 	}
 	want := kmsg.NewFetchResponse()
-	want.SessionID, want.Topics = 77, []kmsg.FetchResponseTopic{{Topic: "orders", TopicID: store.TopicID{1}}, {Topic: "invoices", TopicID: store.TopicID{2}}}
+	want.SessionID = 77
+	want.Topics = []kmsg.FetchResponseTopic{
+		{Topic: "orders", TopicID: store.TopicID{1}},
+		{Topic: "invoices", TopicID: store.TopicID{2}},
+	}
 	for _, p := range partitions {
 		one := kmsg.NewFetchResponseTopicPartition()
 		one.Partition, one.ErrorCode, one.RecordBatches = p.index, p.code, []byte{}
 		one.HighWatermark, one.LastStableOffset, one.LogStartOffset = p.highWatermark, p.lastStable, p.logStart
 		for _, b := range p.batches {
 			placed := recordbatch.Batch(slices.Clone(b.Batch))
-			if placed.Place(b.offset, 0); b.appendTime >= 0 {
+			placed.Place(b.offset, 0)
+			if b.appendTime >= 0 {
 				placed.Stamp(b.appendTime)
 			}
 			one.RecordBatches = append(one.RecordBatches, placed...)

@@ -161,7 +161,8 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
 				s.activate(p)
 			}
-			if p.fetchOffset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch || p.lastFetchedEpoch != asked.LastFetchedEpoch {
+			if p.fetchOffset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch ||
+				p.lastFetchedEpoch != asked.LastFetchedEpoch {
 				p.retry = time.Time{}
 				s.activate(p)
 			}
@@ -200,7 +201,8 @@ func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) {
 func (s *session) remove(p *partition) {
 	s.reader.notifier.unsubscribe(p)
 	p.removed, s.bytes = true, s.bytes-entryBytes
-	if delete(p.topic.partitions, p.index); len(p.topic.partitions) == 0 {
+	delete(p.topic.partitions, p.index)
+	if len(p.topic.partitions) == 0 {
 		delete(s.topics, p.topic.topicKey)
 		s.bytes -= entryBytes + int64(len(p.topic.name))
 	}
@@ -270,7 +272,8 @@ func (s *session) setID(id int32) {
 	if s.id != 0 {
 		s.reader.metrics.sessions.Dec()
 	}
-	if s.id = id; id != 0 {
+	s.id = id
+	if id != 0 {
 		s.reader.metrics.sessions.Inc()
 	}
 }

@@ -92,7 +92,8 @@ func (ts *tails) setHasConsumers(log ops.LogRef, wanted bool) {
 		ts.logs[log] = f
 		ts.subscription.Add(log)
 	}
-	if f.idle = (time.Time{}); !wanted {
+	f.idle = time.Time{}
+	if !wanted {
 		f.idle = time.Now()
 	}
 }
@@ -260,7 +261,8 @@ func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatch
 		if found[w.at], _, ok = t.answer(request, int(r.MaxBatchesPerPartition), w.minIndex); ok {
 			continue
 		}
-		if rest = append(rest, w.at); request.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
+		rest = append(rest, w.at)
+		if request.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
 			t.forget(noOffset)
 		}
 	}
@@ -295,7 +297,9 @@ func (ts *tails) startLookup(q *lookupQueue) (f *tailLookup, outdated []*tail, r
 		if t.requestedIndex = t.followed.changed; !t.isCurrent(t.requestedIndex) {
 			log := t.followed.log
 			outdated, minIndex = append(outdated, t), max(minIndex, t.requestedIndex)
-			requests = append(requests, ops.FindBatches{TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32})
+			requests = append(requests, ops.FindBatches{
+				TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32,
+			})
 		}
 	}
 	return f, outdated, requests, minIndex
@@ -305,8 +309,13 @@ func (ts *tails) startLookup(q *lookupQueue) (f *tailLookup, outdated []*tail, r
 func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []ops.FindBatches, minIndex uint64) error {
 	var info api.Info
 	response, err := ts.plane.FindBatches(ctx, &ops.FindBatchesRequest{
-		Requests: requests, FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(outdated), fewestRows), mostRows)),
-		Inline: true, Objects: true, LastStable: true, ReadCommitted: outdated[0].committed,
+		Requests:               requests,
+		FetchMaxBytes:          math.MaxInt32,
+		MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(outdated), fewestRows), mostRows)),
+		Inline:                 true,
+		Objects:                true,
+		LastStable:             true,
+		ReadCommitted:          outdated[0].committed,
 	}, api.Stale(), api.MinIndex(minIndex), api.Observe(&info))
 	if err != nil {
 		return err

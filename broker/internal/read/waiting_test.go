@@ -65,7 +65,8 @@ func TestFetchIsWokenByDeletions(t *testing.T) {
 	c := h.client("t", []int32{0})
 	c.request.MinBytes = 1 << 19
 	wait := c.park()
-	_, err := h.plane.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 2}}})
+	_, err := h.plane.DeleteRecords(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 2}}})
 	require.NoError(t, err)
 	_, codes := wait()
 	require.Equal(t, kerr.OffsetOutOfRange.Code, codes[place{"t", 0}])
@@ -118,7 +119,9 @@ func TestIncrementalFetches(t *testing.T) {
 
 	c.seek("t", 2, 0)
 	c.seek("t", 0, 0)
-	c.request.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: "t", Partitions: []int32{1, 7}}, {Topic: "other", Partitions: []int32{0}}}
+	c.request.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{
+		{Topic: "t", Partitions: []int32{1, 7}}, {Topic: "other", Partitions: []int32{0}},
+	}
 	h.write("t", []int32{1}, 1, 0)
 	records, _ = c.poll()
 	require.Equal(t, map[place]int{{"t", 0}: 1, {"t", 2}: 0}, records, "after a seek, a new partition and a forgotten one")

@@ -127,7 +127,8 @@ type snappyBlocks struct {
 }
 
 func snappyBlocksOf(in []byte) snappyBlocks {
-	if len(in) >= xerialHeaderBytes && string(in[:len(xerialMagic)]) == xerialMagic && int32(binary.BigEndian.Uint32(in[len(xerialMagic):])) >= 1 {
+	if len(in) >= xerialHeaderBytes && string(in[:len(xerialMagic)]) == xerialMagic &&
+		int32(binary.BigEndian.Uint32(in[len(xerialMagic):])) >= 1 {
 		return snappyBlocks{in[xerialHeaderBytes:], true}
 	}
 	return snappyBlocks{in, false}
@@ -192,7 +193,8 @@ func checkLz4Frame(in []byte) error {
 	}
 	for at := lz4HeaderBytes + optional(lz4ContentSize, 8); at+4 <= int64(len(in)); {
 		size := int64(binary.LittleEndian.Uint32(in[at:]) &^ lz4Stored)
-		if at += 4; size == 0 {
+		at += 4
+		if size == 0 {
 			if at+optional(lz4ContentChecksum, 4) == int64(len(in)) {
 				return nil
 			}

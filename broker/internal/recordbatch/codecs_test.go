@@ -103,23 +103,29 @@ func TestFramings(t *testing.T) {
 		sent  []byte
 		want  error
 	}{
-		"gzip in two members":      {codecGzip, slices.Concat(compressions[1].compress(plain[:half]), compressions[1].compress(plain[half:])), nil},
+		"gzip in two members": {
+			codecGzip, slices.Concat(compressions[1].compress(plain[:half]), compressions[1].compress(plain[half:])), nil,
+		},
 		"gzip without its trailer": {codecGzip, gzipped[:len(gzipped)-8], ErrUnreadable},
 		"gzip, wrong checksum":     {codecGzip, slices.Concat(gzipped[:len(gzipped)-8], make([]byte, 8)), ErrUnreadable},
 		"xerial, a byte a block":   {codecSnappy, xerialOf(plain, 1), nil},
-		"xerial of version 0":      {codecSnappy, slices.Concat([]byte(xerialMagic), make([]byte, 8), xerialOf(plain, 100)[xerialHeaderBytes:]), ErrUnreadable},
-		"S2, which is not snappy":  {codecSnappy, s2.Encode(nil, plain), ErrUnreadable},
-		"snappy claims 100 MiB":    {codecSnappy, binary.AppendUvarint(nil, 100<<20), ErrUnreadable},
-		"lz4 with all options":     {codecLz4, lz4Of(plain, lz4.BlockChecksumOption(true), lz4.ChecksumOption(true), lz4.SizeOption(uint64(len(plain)))), nil},
-		"lz4 in two frames":        {codecLz4, slices.Concat(lz4Of(plain[:half]), lz4Of(plain[half:])), errLz4Frame},
-		"lz4 of linked blocks":     {codecLz4, linked, errLz4Frame},
-		"lz4's legacy format":      {codecLz4, lz4Of(plain, lz4.LegacyOption(true)), errLz4Frame},
-		"zstd in one segment":      {codecZstd, single.EncodeAll(plain, nil), nil},
-		"zstd in two frames":       {codecZstd, slices.Concat(zstdOf(plain[:half], 17), zstdOf(plain[half:], 23)), nil},
-		"zstd of level 22":         {codecZstd, zstdOf(plain, 27), nil},
-		"zstd with a huge window":  {codecZstd, zstdOf(plain, 28), ErrTooLarge},
-		"zstd whose window grows":  {codecZstd, slices.Concat(zstdOf(plain[:half], 17), zstdOf(plain[half:], 27)), ErrUnreadable},
-		"an unknown codec":         {5, plain, ErrUnreadable},
+		"xerial of version 0": {
+			codecSnappy, slices.Concat([]byte(xerialMagic), make([]byte, 8), xerialOf(plain, 100)[xerialHeaderBytes:]), ErrUnreadable,
+		},
+		"S2, which is not snappy": {codecSnappy, s2.Encode(nil, plain), ErrUnreadable},
+		"snappy claims 100 MiB":   {codecSnappy, binary.AppendUvarint(nil, 100<<20), ErrUnreadable},
+		"lz4 with all options": {
+			codecLz4, lz4Of(plain, lz4.BlockChecksumOption(true), lz4.ChecksumOption(true), lz4.SizeOption(uint64(len(plain)))), nil,
+		},
+		"lz4 in two frames":       {codecLz4, slices.Concat(lz4Of(plain[:half]), lz4Of(plain[half:])), errLz4Frame},
+		"lz4 of linked blocks":    {codecLz4, linked, errLz4Frame},
+		"lz4's legacy format":     {codecLz4, lz4Of(plain, lz4.LegacyOption(true)), errLz4Frame},
+		"zstd in one segment":     {codecZstd, single.EncodeAll(plain, nil), nil},
+		"zstd in two frames":      {codecZstd, slices.Concat(zstdOf(plain[:half], 17), zstdOf(plain[half:], 23)), nil},
+		"zstd of level 22":        {codecZstd, zstdOf(plain, 27), nil},
+		"zstd with a huge window": {codecZstd, zstdOf(plain, 28), ErrTooLarge},
+		"zstd whose window grows": {codecZstd, slices.Concat(zstdOf(plain[:half], 17), zstdOf(plain[half:], 27)), ErrUnreadable},
+		"an unknown codec":        {5, plain, ErrUnreadable},
 	} {
 		assert.ErrorIs(t, validate(batchWith(test.codec, 1, test.sent)), test.want, name)
 	}
@@ -143,7 +149,8 @@ func zeros(mebibytes int) Batch {
 	size := int64(mebibytes) << 20
 	head := binary.AppendVarint([]byte{0, 0, 0, 1}, size)
 	head = append(binary.AppendVarint(nil, int64(len(head))+size+1), head...)
-	return batchWith(codecZstd, 1, slices.Concat(zstdOf(head, 21), bytes.Repeat(zstdOf(make([]byte, 1<<20), 21), mebibytes), zstdOf([]byte{0}, 21)))
+	return batchWith(codecZstd, 1,
+		slices.Concat(zstdOf(head, 21), bytes.Repeat(zstdOf(make([]byte, 1<<20), 21), mebibytes), zstdOf([]byte{0}, 21)))
 }
 
 func allocatedBy(fn func()) uint64 {
@@ -192,7 +199,8 @@ func events(count, valueBytes int) []kmsg.Record {
 	for i := range records {
 		var value []byte
 		for len(value) < valueBytes {
-			value = fmt.Appendf(value, `{"user":%d,"action":"view","page":"/items/%x","ms":%d}`, random.IntN(1e6), random.Uint32(), random.IntN(500))
+			value = fmt.Appendf(value, `{"user":%d,"action":"view","page":"/items/%x","ms":%d}`,
+				random.IntN(1e6), random.Uint32(), random.IntN(500))
 		}
 		records[i] = kmsg.Record{TimestampDelta64: int64(i / 10), Key: fmt.Append(nil, i), Value: value[:valueBytes]}
 	}

@@ -104,7 +104,8 @@ func (c Compression) newEncoder() (encoder, error) {
 		return w, w.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false),
 			lz4.CompressionLevelOption(lz4.CompressionLevel(c.level)))
 	}
-	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevel(c.level)), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20),
+	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevel(c.level)),
+		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20),
 		zstd.WithEncoderCRC(false))
 }
 
@@ -126,7 +127,8 @@ func (w *xerialWriter) Reset(out io.Writer) {
 func (w *xerialWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), xerialBlockBytes-len(w.block))
-		if w.block, rest = append(w.block, rest[:n]...), rest[n:]; len(w.block) == xerialBlockBytes {
+		w.block, rest = append(w.block, rest[:n]...), rest[n:]
+		if len(w.block) == xerialBlockBytes {
 			if err := w.flush(); err != nil {
 				return 0, err
 			}

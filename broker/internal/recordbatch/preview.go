@@ -68,7 +68,8 @@ func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) 
 				r.malformed("record offset deltas are out of order")
 			}
 			offset := baseOffset + start.offsetDelta
-			if before = start.offsetDelta; r.err != nil || offset >= to {
+			before = start.offsetDelta
+			if r.err != nil || offset >= to {
 				break
 			}
 			if offset < from {
@@ -76,7 +77,8 @@ func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) 
 				continue
 			}
 			p.readFields(r, start.end)
-			if p.record.Offset, p.record.Timestamp = offset, b.int64At(atFirstTimestamp)+start.timestampDelta; b.HasAppendTime() {
+			p.record.Offset, p.record.Timestamp = offset, b.int64At(atFirstTimestamp)+start.timestampDelta
+			if b.HasAppendTime() {
 				p.record.Timestamp = b.MaxTimestamp()
 			}
 			if r.err != nil || p.found && !fn(&p.record) {
@@ -100,7 +102,8 @@ func (p *Previewer) readFields(r *reader, end int64) {
 			full = len(p.kept)
 		}
 		key := p.readField(r, end, full-len(p.kept))
-		if value := p.readField(r, end, full-len(p.kept)); shown {
+		value := p.readField(r, end, full-len(p.kept))
+		if shown {
 			record.Headers = append(record.Headers, [2]Head{key, value})
 		}
 	}

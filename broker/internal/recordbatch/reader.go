@@ -118,7 +118,8 @@ func (r *reader) longNumber(bits uint) int64 {
 		}
 		b := uint64(r.chunk[r.at])
 		r.at++
-		if u |= b & 0x7f << shift; b < 0x80 {
+		u |= b & 0x7f << shift
+		if b < 0x80 {
 			if b > math.MaxUint64>>(64-bits)>>shift {
 				break
 			}

@@ -81,7 +81,8 @@ func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 			return s, false, false
 		}
 		u := uint64(in[at])
-		if at++; u >= 0x80 {
+		at++
+		if u >= 0x80 {
 			u &= 0x7f
 			for shift := uint(7); in[at-1] >= 0x80; shift, at = shift+7, at+1 {
 				if shift == 4*7 {
@@ -170,7 +171,8 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Findings, erro
 				record = r.startRecord()
 			}
 			if record.length > maxDecompressed {
-				r.malformed(fmt.Sprintf("record %d decompresses to %d bytes, and max.decompressed.message.bytes is %d", i, record.length, maxDecompressed))
+				r.malformed(fmt.Sprintf("record %d decompresses to %d bytes, and max.decompressed.message.bytes is %d",
+					i, record.length, maxDecompressed))
 			} else if !ok {
 				keyless = r.checkFields(record.end)
 			}

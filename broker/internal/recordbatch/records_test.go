@@ -25,8 +25,16 @@ func recordsOf(records ...kmsg.Record) (out []byte) {
 }
 
 func batchWith(attributes int16, count int, records []byte) Batch {
-	return encoded(kmsg.RecordBatch{FirstOffset: 100, Magic: 2, Attributes: attributes, LastOffsetDelta: int32(count) - 1, NumRecords: int32(count),
-		FirstTimestamp: firstTimestamp, MaxTimestamp: 77, Records: records})
+	return encoded(kmsg.RecordBatch{
+		FirstOffset:     100,
+		Magic:           2,
+		Attributes:      attributes,
+		LastOffsetDelta: int32(count) - 1,
+		NumRecords:      int32(count),
+		FirstTimestamp:  firstTimestamp,
+		MaxTimestamp:    77,
+		Records:         records,
+	})
 }
 
 func varints(numbers ...int64) (out []byte) {
@@ -130,7 +138,8 @@ func TestEachRecordReadsNoFurtherThanAsked(t *testing.T) {
 
 // FuzzRecords checks that what Validate accepts is read alike by EachRecord, in chunks, and by a client's library.
 func FuzzRecords(f *testing.F) {
-	plain := recordsOf(kmsg.Record{Key: []byte("k"), TimestampDelta64: 1 << 33}, kmsg.Record{Value: make([]byte, 200), Headers: []kmsg.Header{{Key: "h"}}})
+	plain := recordsOf(kmsg.Record{Key: []byte("k"), TimestampDelta64: 1 << 33},
+		kmsg.Record{Value: make([]byte, 200), Headers: []kmsg.Header{{Key: "h"}}})
 	for _, c := range compressions {
 		f.Add(uint8(c.codec), uint8(2), c.compress(plain))
 	}

@@ -50,13 +50,19 @@ func (u *Unpacker) Unpack(b Batch, baseOffset int64) ([]Record, error) {
 		keyLength := r.skipField(start.end, -1)
 		keyTo := r.at - at
 		valueLength := r.skipField(start.end, -1)
-		if r.checkHeaders(start.end); start.offsetDelta <= before || start.offsetDelta > int64(b.LastDelta()) {
+		r.checkHeaders(start.end)
+		if start.offsetDelta <= before || start.offsetDelta > int64(b.LastDelta()) {
 			r.malformed("record offset deltas are out of order")
 		}
 		if r.err != nil {
 			return nil, r.err
 		}
-		record := Record{Offset: baseOffset + start.offsetDelta, Timestamp: first + start.timestampDelta, Tombstone: valueLength < 0, fields: content[at:r.at]}
+		record := Record{
+			Offset:    baseOffset + start.offsetDelta,
+			Timestamp: first + start.timestampDelta,
+			Tombstone: valueLength < 0,
+			fields:    content[at:r.at],
+		}
 		if keyLength >= 0 {
 			record.keyFrom, record.keyTo = int32(keyTo)-int32(keyLength), int32(keyTo)
 		}

@@ -56,7 +56,8 @@ func (w *walker) walk(l *layout) {
 	case text:
 		n := w.length(true)
 		// Kafka refuses it too: clients of older versions could not be sent such a string.
-		if w.size.StringBytes += n; n > math.MaxInt16 {
+		w.size.StringBytes += n
+		if n > math.MaxInt16 {
 			w.err = ErrLongString
 		}
 		w.Span(n)

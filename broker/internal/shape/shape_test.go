@@ -41,7 +41,9 @@ func TestLayoutsAreThoseOfKmsg(t *testing.T) {
 
 func TestMeasure(t *testing.T) {
 	measure := func(r kmsg.Request) (Size, error) { return Measure(r, r.AppendTo(nil)) }
-	size, err := measure(&kmsg.OffsetFetchRequest{Version: 7, Group: "group", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0, 1, 2}}}})
+	size, err := measure(&kmsg.OffsetFetchRequest{
+		Version: 7, Group: "group", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0, 1, 2}}},
+	})
 	require.NoError(t, err)
 	require.Equal(t, Size{Elements: 4, StringBytes: 6}, size)
 	_, err = measure(&kmsg.DescribeGroupsRequest{Version: 5, Groups: make([]string, MaxElements+1)})

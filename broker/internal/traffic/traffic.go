@@ -184,7 +184,9 @@ func (m *Meter) Report() *console.Flows {
 		}
 	}
 	// A byte in the log crosses zones about three times, and one in an object costs about a tenth of a crossing.
-	report.Topics = highest(topics, reportedTopics, func(f console.TopicFlow) int64 { return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10 })
+	report.Topics = highest(topics, reportedTopics, func(f console.TopicFlow) int64 {
+		return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10
+	})
 	report.Clients = highest(clients, reportedClients, func(f console.ClientFlow) int64 { return f.Produced + f.Fetched })
 	return report
 }

@@ -28,7 +28,8 @@ func TestReportCoversTwoPeriods(t *testing.T) {
 
 	total := console.Flow{Bucket: 200, Log: 10, CrossZone: 600, UnknownZone: 5}
 	require.Equal(t, &console.Flows{Ms: period.Milliseconds(), Total: total, Topics: []console.TopicFlow{{TopicID: topic, Flow: total}},
-		Clients: []console.ClientFlow{{ClientID: "far", Zone: "b", Produced: 200, Fetched: 400}, {ClientID: "lost", Fetched: 5}}}, m.Report())
+		Clients: []console.ClientFlow{{ClientID: "far", Zone: "b", Produced: 200, Fetched: 400}, {ClientID: "lost", Fetched: 5}}},
+		m.Report())
 	require.Equal(t, 2*3, testutil.CollectAndCount(m.series), "far, lost and the rest")
 }
 

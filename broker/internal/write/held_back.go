@@ -52,9 +52,11 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	row.counter.Add(float64(bytes))
 	row.rate.add(bytes, now)
 	before := row.bytes
-	if row.bytes, row.last = before+int64(bytes), now; before < loggedBytes && row.bytes >= loggedBytes {
+	row.bytes, row.last = before+int64(bytes), now
+	if before < loggedBytes && row.bytes >= loggedBytes {
 		t.logger.Info("kafka: a producer is held back by its requests in flight, so its records go through the log and cross zones",
-			"client_id", k.client, "topic", k.topic, "bytes", row.bytes, "within", now.Sub(row.rate.began).Round(time.Millisecond), "to_use_the_bucket", ops.BucketAdvice)
+			"client_id", k.client, "topic", k.topic, "bytes", row.bytes,
+			"within", now.Sub(row.rate.began).Round(time.Millisecond), "to_use_the_bucket", ops.BucketAdvice)
 	}
 }
 
@@ -80,8 +82,10 @@ func (w *Writer) HeldBack() (producers []ops.HeldBackProducer) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	for k, row := range w.heldBack.named {
-		if row.rate.add(0, now); row.rate.sum > 0 {
-			producers = append(producers, ops.HeldBackProducer{ClientID: k.client, Topic: k.topic, BytesPerSecond: row.rate.sum / rateSeconds})
+		row.rate.add(0, now)
+		if row.rate.sum > 0 {
+			producers = append(producers,
+				ops.HeldBackProducer{ClientID: k.client, Topic: k.topic, BytesPerSecond: row.rate.sum / rateSeconds})
 		}
 	}
 	return ops.BusiestHeldBack(producers)

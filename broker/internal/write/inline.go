@@ -57,8 +57,12 @@ func newInlinePath(config *Config) *inlinePath {
 	}
 	room := entryRoom(s.Limits)
 	path.repeated = min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
-	path.small = lane{maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval)}
-	path.bulk = lane{number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval)}
+	path.small = lane{
+		maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval),
+	}
+	path.bulk = lane{
+		number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
+	}
 	return path
 }
 

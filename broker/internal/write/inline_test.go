@@ -34,7 +34,9 @@ func (p *keepingPlane) Settings() ops.Settings {
 	return ops.Settings{InlineBytes: ops.DefaultInlineBytes, ForgottenKeyRetentionMs: 60_000}
 }
 
-func (p *keepingPlane) IsSafeToDeleteFile(_ context.Context, r *ops.IsSafeToDeleteFileRequest, _ ...api.Option) (*ops.IsSafeToDeleteFileResponse, error) {
+func (p *keepingPlane) IsSafeToDeleteFile(
+	_ context.Context, r *ops.IsSafeToDeleteFileRequest, _ ...api.Option,
+) (*ops.IsSafeToDeleteFileResponse, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	safe := !p.files[r.ObjectKey]
@@ -100,8 +102,13 @@ func (l *lanes) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
 	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
-	l.Add(&Sender{}, []*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: began.Add(time.Hour), Latency: latencyOf[partition],
-		Done: func(Result) { took <- time.Since(began) }}})
+	l.Add(&Sender{}, []*Batch{{
+		Log:      ops.LogRef{Partition: partition},
+		Records:  records,
+		Deadline: began.Add(time.Hour),
+		Latency:  latencyOf[partition],
+		Done:     func(Result) { took <- time.Since(began) },
+	}})
 	return took
 }
 

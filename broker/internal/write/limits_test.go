@@ -38,7 +38,9 @@ func TestTheLongestCommitIsWithinWhatIsAssumed(t *testing.T) {
 		ByteOffset: long, ByteSize: long, BaseOffset: 0, LastOffset: long, TimestampType: 1, BatchMaxTimestamp: long,
 		ProducerID: long, ProducerEpoch: math.MaxInt16, BaseSequence: math.MaxInt32, LastSequence: math.MaxInt32, BeginsProducer: true,
 		TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0}
-	for _, test := range []struct{ batches, idBytes int }{{1, 0}, {objectBatches, 0}, {2000, 1}, {2000, transactionalIDBytes - 1}, {200, ops.MaxTransactionalIDBytes}} {
+	for _, test := range []struct{ batches, idBytes int }{
+		{1, 0}, {objectBatches, 0}, {2000, 1}, {2000, transactionalIDBytes - 1}, {200, ops.MaxTransactionalIDBytes},
+	} {
 		batch.TransactionalID = strings.Repeat("\x01", test.idBytes)
 		if test.idBytes > 0 {
 			batch.AddsPartition, batch.ChecksNumber, batch.TransactionNumber = true, true, math.MaxInt64

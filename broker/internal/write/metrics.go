@@ -24,24 +24,30 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		return with.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_" + name, Help: help})
 	}
 	m := &metrics{
-		produced:     counter("produced_bytes_total", "Produced records that were committed."),
-		notCommitted: counter("batches_not_committed_total", "Record batches that were accepted but not committed; the producer received an error."),
-		hedged:       counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
+		produced: counter("produced_bytes_total", "Produced records that were committed."),
+		notCommitted: counter("batches_not_committed_total",
+			"Record batches that were accepted but not committed; the producer received an error."),
+		hedged: counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
 		putTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_put_duration_seconds", Buckets: latencies,
 			Help: "Time to upload an object of records to the object store, including retries."}),
-		written: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_size_bytes", Buckets: prometheus.ExponentialBuckets(1<<10, 4, 8),
-			Help: "Size of uploaded objects. Most object stores charge per request, whatever the size."}),
+		written: with.NewHistogram(prometheus.HistogramOpts{
+			Name:    "cpnode_kafka_object_size_bytes",
+			Buckets: prometheus.ExponentialBuckets(1<<10, 4, 8),
+			Help:    "Size of uploaded objects. Most object stores charge per request, whatever the size.",
+		}),
 		heldBack: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_held_back_bytes_total",
 			Help: "Records sent through the log, and so to every node, because their producer is held back by its requests in flight. " +
-				ops.BucketAdvice + " move it to the object store. Beyond 100 series the labels are empty."}, []string{"client_id", "topic"}),
+				ops.BucketAdvice + " move it to the object store. Beyond 100 series the labels are empty."},
+			[]string{"client_id", "topic"}),
 		interval: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_commit_interval_seconds",
 			Help: "Commit interval of the latest object; above produce.commit.interval.ms while produce.rows.per.second is exceeded."}),
 		budget: with.NewGauge(prometheus.GaugeOpts{Name: "cpnode_kafka_inline_budget_bytes",
 			Help: "Bytes per second that held-back producers may send through this broker: produce.inline.budget.bytes, " +
 				"or its share of inline.budget.bytes if that is less."}),
-		inline:        counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
-		inlineSent:    counter("inline_compressed_bytes_total", "Inline records as sent to every node: compressed, where that pays."),
-		inlineRefused: counter("inline_refused_total", "Commits whose inline bytes were rejected and uploaded to the object store instead."),
+		inline:     counter("inline_bytes_total", "Records stored inline in their commit, without an upload."),
+		inlineSent: counter("inline_compressed_bytes_total", "Inline records as sent to every node: compressed, where that pays."),
+		inlineRefused: counter("inline_refused_total",
+			"Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
 	m.heldBack.WithLabelValues("", "")
 	return m

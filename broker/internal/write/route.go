@@ -55,7 +55,8 @@ func (w *Writer) complete(o *object) {
 	now := time.Now()
 	for _, b := range o.batches {
 		p := w.routes[b.Log]
-		if p.settled = b.ticket; o.inline {
+		p.settled = b.ticket
+		if o.inline {
 			p.inline--
 		} else {
 			p.inObjects--

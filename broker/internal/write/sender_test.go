@@ -78,12 +78,14 @@ func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
 	batches, began := make([]*Batch, min(due, c.partitions)), time.Now()
 	pending.Store(int64(len(batches)))
 	records := min(due/len(batches), c.batchRecords)
-	content := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.NumRecords = 7, int32(records) }), make([]byte, records<<10)...)
+	content := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.NumRecords = 7, int32(records) }),
+		make([]byte, records<<10)...)
 	for i := range batches {
 		batches[i] = &Batch{Log: ops.LogRef{Partition: int32(number*1000 + i)}, ClientID: fmt.Sprint("client-", number), Topic: "orders",
 			Records: content, Latency: c.latency, Deadline: began.Add(time.Hour),
 			Done: func(Result) {
-				if o.records.Add(int64(records)); time.Since(began) >= 100*time.Millisecond {
+				o.records.Add(int64(records))
+				if time.Since(began) >= 100*time.Millisecond {
 					o.slow.Add(int64(records))
 				}
 				if pending.Add(-1) == 0 {

@@ -86,12 +86,21 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	m := newMetrics(config.Registerer)
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
-	w := &Writer{plane: plane, uploader: newUploader(objects, config.Logger, m), config: config, logger: config.Logger, metrics: m, maxBatches: maxBatches(config.Limits),
-		inline: newInlinePath(&config), routes: map[ops.LogRef]*route{}, gaps: map[producerOf]uint64{},
-		budget:   newBudget(config.InlineBudgetBytes),
-		heldBack: heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
+	w := &Writer{
+		plane:      plane,
+		uploader:   newUploader(objects, config.Logger, m),
+		config:     config,
+		logger:     config.Logger,
+		metrics:    m,
+		maxBatches: maxBatches(config.Limits),
+		inline:     newInlinePath(&config),
+		routes:     map[ops.LogRef]*route{},
+		gaps:       map[producerOf]uint64{},
+		budget:     newBudget(config.InlineBudgetBytes),
+		heldBack:   heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
 		// Keys rise with time, and no other process has them.
-		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:]))}
+		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:])),
+	}
 	m.budget.Set(float64(config.InlineBudgetBytes))
 	w.idle = sync.NewCond(&w.mu)
 	w.committer = newCommitter(w)
@@ -149,7 +158,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 // summarizeRequest describes the batches that leave their way to the broker, and returns the size of all.
 func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int) {
 	for _, b := range batches {
-		if bytes += len(b.Records); b.Latency != ops.LatencyInline {
+		bytes += len(b.Records)
+		if b.Latency != ops.LatencyInline {
 			continue
 		}
 		r.large = r.large || cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1
@@ -268,7 +278,8 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	}
 	if err != nil {
 		if session.Err() == nil {
-			w.warn("kafka: uploading records to the object store timed out; producers will retry", "object", o.key, "bytes", len(body), "error", err)
+			w.warn("kafka: uploading records to the object store timed out; producers will retry",
+				"object", o.key, "bytes", len(body), "error", err)
 		}
 		w.committer.failAll(placed)
 		return

@@ -93,8 +93,14 @@ type written struct {
 }
 
 func newWritten() *written {
-	c := Config{CommitInterval: 250 * time.Millisecond, InlineMaxBytes: 64 << 10, InlineRateBytes: 384 << 10, Logger: slog.New(slog.DiscardHandler),
-		Self: func() (int32, bool) { return 1_000_001, true }, Uploaded: func(string, []byte) {}}
+	c := Config{
+		CommitInterval:  250 * time.Millisecond,
+		InlineMaxBytes:  64 << 10,
+		InlineRateBytes: 384 << 10,
+		Logger:          slog.New(slog.DiscardHandler),
+		Self:            func() (int32, bool) { return 1_000_001, true },
+		Uploaded:        func(string, []byte) {},
+	}
 	w := &written{plane: &scriptedPlane{}, store: &slowStore{Memory: objectstore.NewMemory(nil)}, codes: map[int32][]int16{}}
 	w.Writer = New(w.plane, w.store, c)
 	return w

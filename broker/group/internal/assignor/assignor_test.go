@@ -47,7 +47,8 @@ func assigned(t *rapid.T, g *Group, assign func(*Group)) (before []int32) {
 	assign(g)
 	for topic, owners := range g.Owners {
 		for _, m := range owners {
-			require.True(t, slices.Contains(g.subscribers(topic), m) || m == Nobody && len(g.subscribers(topic)) == 0, "topic %d has %d", topic, m)
+			require.True(t, slices.Contains(g.subscribers(topic), m) || m == Nobody && len(g.subscribers(topic)) == 0,
+				"topic %d has %d", topic, m)
 		}
 	}
 	after := slices.Concat(g.Owners...)

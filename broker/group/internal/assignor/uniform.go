@@ -59,7 +59,9 @@ func (u *uniform) keep(p *pool) []share {
 	for i, m := range p.members {
 		shares[i] = share{m, none}
 	}
-	topics := slices.SortedStableFunc(slices.Values(p.topics), func(a, b int) int { return cmp.Compare(len(u.Owners[b]), len(u.Owners[a])) })
+	topics := slices.SortedStableFunc(slices.Values(p.topics), func(a, b int) int {
+		return cmp.Compare(len(u.Owners[b]), len(u.Owners[a]))
+	})
 	for n := range u.Owners[topics[0]] {
 		for _, topic := range topics {
 			if n >= len(u.Owners[topic]) {

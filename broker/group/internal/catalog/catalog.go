@@ -106,7 +106,8 @@ func entryOf(t *ops.TopicInfo) Entry {
 func (t *table) put(id store.TopicID, e Entry) {
 	delete(t.byName, t.names[id])
 	delete(t.names, id)
-	if t.all = nil; e.Topic == nil {
+	t.all = nil
+	if e.Topic == nil {
 		return
 	}
 	if other, ok := t.byName[e.Name]; ok {
@@ -196,7 +197,8 @@ func (c *Catalog) load(ctx context.Context) (*table, error) {
 			return nil, err
 		}
 		c.add(t, page)
-		if request.After = page.Next; page.Next == "" {
+		request.After = page.Next
+		if page.Next == "" {
 			return t, nil
 		}
 	}

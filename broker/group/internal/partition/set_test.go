@@ -12,7 +12,9 @@ import (
 func randomSet(t *rapid.T) Set {
 	return Of(rapid.SliceOf(rapid.Custom(func(t *rapid.T) Partition {
 		id := rapid.ByteRange('a', 'c').Draw(t, "topic")
-		return Partition{&Topic{store.TopicID{id}, string(id)}, rapid.Int32Range(0, 300).Draw(t, "number"), rapid.Int32Range(1, 200).Draw(t, "since")}
+		return Partition{
+			&Topic{store.TopicID{id}, string(id)}, rapid.Int32Range(0, 300).Draw(t, "number"), rapid.Int32Range(1, 200).Draw(t, "since"),
+		}
 	})).Draw(t, "partitions"))
 }
 

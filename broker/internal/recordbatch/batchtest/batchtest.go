@@ -12,7 +12,9 @@ import (
 // Of is a batch of so many small records, as a client makes it, changed before its
 // checksum is made.
 func Of(records int, change func(*kmsg.RecordBatch)) recordbatch.Batch {
-	b := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: int32(records) - 1, NumRecords: int32(records), ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1}
+	b := kmsg.RecordBatch{
+		Magic: 2, LastOffsetDelta: int32(records) - 1, NumRecords: int32(records), ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+	}
 	for i := range records {
 		r := kmsg.Record{OffsetDelta: int32(i), Value: []byte("v")}
 		r.Length = int32(len(r.AppendTo(nil)) - 1) // the length itself takes a byte

@@ -11,54 +11,54 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// seen is one group in an administrator's request.
-type seen struct {
+// adminResult is the result for one group of an admin request.
+type adminResult struct {
 	code  int16
 	epoch int64
-	// sure says that the group exists. A row without members may be a mere name, left by a refused
-	// request or an earlier release; then the group exists if it has offsets.
-	sure      bool
+	// exists is true if the group certainly exists. A row without members may be left over from a rejected request or an
+	// earlier release; that group exists only if it has offsets.
+	exists    bool
 	described kmsg.DescribeGroupsResponseGroup
 	consumer  func(*kmsg.ConsumerGroupDescribeResponseGroup)
 }
 
-// see is visit for administrators, who are told which groups do not exist.
-func (c *Coordinator) see(ctx context.Context, ids []string, look func(g *group, tell func(seen))) []seen {
-	all := c.visit(ctx, ids, look)
-	c.deleted(ctx, ids, all)
-	c.missing(ctx, ids, all)
+// visitExisting is visit for admin requests, which report the groups that do not exist.
+func (c *Coordinator) visitExisting(ctx context.Context, ids []string, inspect func(g *group, respond func(adminResult))) []adminResult {
+	all := c.visit(ctx, ids, inspect)
+	c.markDeleted(ctx, ids, all)
+	c.markMissing(ctx, ids, all)
 	return all
 }
 
-// visit calls look with each group, under the lock, and collects its answers. look may answer
-// later. Only one batch of groups waits to be loaded, so that other clients' groups get their turn.
-func (c *Coordinator) visit(ctx context.Context, ids []string, look func(g *group, tell func(seen))) []seen {
-	all := make([]seen, 0, len(ids))
-	for batch := range slices.Chunk(ids, loadedAtOnce) {
-		answers := make([]chan seen, len(batch))
+// visit calls inspect with each group, under the lock, and collects the results. inspect may respond later. Only one batch of
+// groups waits to be loaded, so that other clients' groups are not starved.
+func (c *Coordinator) visit(ctx context.Context, ids []string, inspect func(g *group, respond func(adminResult))) []adminResult {
+	all := make([]adminResult, 0, len(ids))
+	for batch := range slices.Chunk(ids, loadBatchSize) {
+		replies := make([]chan adminResult, len(batch))
 		for i, id := range batch {
-			answers[i] = make(chan seen, 1)
-			c.enter(id, usesGroup, func(g *group, code int16) {
+			replies[i] = make(chan adminResult, 1)
+			c.withGroup(id, usesGroup, func(g *group, code int16) {
 				if code != 0 {
-					answers[i] <- seen{code: code}
+					replies[i] <- adminResult{code: code}
 					return
 				}
-				look(g, func(s seen) {
-					s.epoch, s.sure = g.epoch, g.exists()
-					answers[i] <- s
+				inspect(g, func(s adminResult) {
+					s.epoch, s.exists = g.epoch, g.exists()
+					replies[i] <- s
 				})
 			})
 		}
-		for _, answer := range answers {
-			all = append(all, await(ctx, answer, func(code int16) seen { return seen{code: code} }))
+		for _, reply := range replies {
+			all = append(all, await(ctx, reply, func(code int16) adminResult { return adminResult{code: code} }))
 		}
 	}
 	return all
 }
 
-// deleted answers GROUP_ID_NOT_FOUND for groups without a row. Nobody coordinates those, and a
-// client that has just deleted a group asks its old coordinator again.
-func (c *Coordinator) deleted(ctx context.Context, ids []string, all []seen) {
+// markDeleted sets GROUP_ID_NOT_FOUND for groups without a row. They have no coordinator, and a client that has just deleted a
+// group asks its old coordinator again.
+func (c *Coordinator) markDeleted(ctx context.Context, ids []string, all []adminResult) {
 	var at []int
 	var unknown []string
 	for i := range all {
@@ -74,18 +74,18 @@ func (c *Coordinator) deleted(ctx context.Context, ids []string, all []seen) {
 	})
 }
 
-// missing answers GROUP_ID_NOT_FOUND for groups that are mere names.
-func (c *Coordinator) missing(ctx context.Context, ids []string, all []seen) {
+// markMissing sets GROUP_ID_NOT_FOUND for groups that have a row, but neither members nor offsets.
+func (c *Coordinator) markMissing(ctx context.Context, ids []string, all []adminResult) {
 	var unsure []string
 	for i := range all {
-		if all[i].code == 0 && !all[i].sure {
+		if all[i].code == 0 && !all[i].exists {
 			unsure = append(unsure, ids[i])
 		}
 	}
 	have, err := c.withOffsets(ctx, unsure)
 	for i := range all {
 		switch {
-		case all[i].code != 0 || all[i].sure:
+		case all[i].code != 0 || all[i].exists:
 		case err != nil:
 			all[i].code = kerr.CoordinatorNotAvailable.Code
 		case !have[ids[i]]:
@@ -94,7 +94,7 @@ func (c *Coordinator) missing(ctx context.Context, ids []string, all []seen) {
 	}
 }
 
-// withOffsets are those of some groups that have committed anything.
+// withOffsets reports which of the groups have committed offsets.
 func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string]bool, error) {
 	have := map[string]bool{}
 	const size = 100 // their offsets are read too
@@ -103,15 +103,15 @@ func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string
 		for _, id := range batch {
 			request.Groups = append(request.Groups, ops.GroupPartitions{GroupID: id})
 		}
-		answer, err := c.plane.GetOffsets(ctx, request)
-		if len(batch) == 1 && ops.HasCode(err, ops.RequestTooLarge) { // more offsets than an answer holds
+		reply, err := c.plane.GetOffsets(ctx, request)
+		if len(batch) == 1 && ops.HasCode(err, ops.RequestTooLarge) { // more offsets than a response holds
 			have[batch[0]] = true
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		for _, g := range answer.Groups {
+		for _, g := range reply.Groups {
 			have[g.GroupID] = len(g.Offsets) > 0
 		}
 		return nil
@@ -122,14 +122,14 @@ func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string
 	return have, err
 }
 
-// Describe answers a DescribeGroups.
+// Describe responds to a DescribeGroups.
 func (c *Coordinator) Describe(ctx context.Context, r *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	a := kmsg.NewPtrDescribeGroupsResponse()
-	for i, s := range c.see(ctx, r.Groups, func(g *group, tell func(seen)) {
+	for i, s := range c.visitExisting(ctx, r.Groups, func(g *group, respond func(adminResult)) {
 		if g.consumer != nil { // so that clients try ConsumerGroupDescribe
-			tell(seen{code: kerr.GroupIDNotFound.Code})
+			respond(adminResult{code: kerr.GroupIDNotFound.Code})
 		} else {
-			tell(seen{described: g.describe()})
+			respond(adminResult{described: g.describe()})
 		}
 	}) {
 		d := s.described
@@ -151,8 +151,8 @@ func (c *Coordinator) Describe(ctx context.Context, r *kmsg.DescribeGroupsReques
 	return a
 }
 
-// describe is the group as administrators see it. It tells what members said only while the
-// protocol is settled, and their assignments only once they are stored.
+// describe returns the group for DescribeGroups. It includes the members' metadata only while the group is stable, and their
+// assignments only once they are stored.
 func (g *group) describe() kmsg.DescribeGroupsResponseGroup {
 	d := kmsg.NewDescribeGroupsResponseGroup()
 	d.State, d.ProtocolType = string(g.phase), g.protocolType

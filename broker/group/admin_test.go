@@ -90,7 +90,7 @@ func TestList(t *testing.T) {
 	require.Equal(t, []string{"offsets Empty"}, h.list([]string{"dead", " empty"}, []string{"Classic"}))
 	require.Empty(t, h.list(nil, []string{"consumer"}))
 
-	for n := range 2*listedAtOnce + 1 {
+	for n := range 2*listPageSize + 1 {
 		h.plane.claim(1, 7, fmt.Sprintf("n%04d", n))
 	}
 	h.plane.mu.Lock()
@@ -98,7 +98,7 @@ func TestList(t *testing.T) {
 		row.ProtocolType = "consumer"
 	}
 	h.plane.mu.Unlock()
-	require.Len(t, h.list(nil, nil), 2*listedAtOnce+1+4)
+	require.Len(t, h.list(nil, nil), 2*listPageSize+1+4)
 	h.Leave()
 	require.Equal(t, kerr.CoordinatorNotAvailable.Code, h.List(t.Context(), kmsg.NewPtrListGroupsRequest(), nil).ErrorCode)
 }

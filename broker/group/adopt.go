@@ -8,10 +8,10 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Adopt looks after groups that have members and no living coordinator. Where a broker ended
-// together with the consumers of a group, nobody would ask for it again: it would have members
-// for ever, and its offsets would never expire. A broker calls this now and then, say once a
-// minute; several may at a time. Errors are those of the control plane.
+// Adopt claims the groups that have members and no live coordinator. If a broker stopped together with the consumers of a
+// group, no request would load that group again: it would keep its members for ever, and its offsets would never expire. A
+// broker calls Adopt periodically, for example once a minute, and several brokers may do so at once. Errors are those of the
+// control plane.
 func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brokerEpoch int64) bool) error {
 	t := c.current()
 	if t == nil {
@@ -24,7 +24,7 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 			switch {
 			case g.Members == 0:
 			case ours: // after Leave and Serve it may not be in memory
-				c.wake(g.GroupID)
+				c.ensureLoaded(g.GroupID)
 			case !alive(g.BrokerID, g.BrokerEpoch):
 				request.Groups = append(request.Groups,
 					ops.ClaimGroup{GroupID: g.GroupID, BrokerID: t.brokerID, BrokerEpoch: t.brokerEpoch})
@@ -39,26 +39,26 @@ func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brok
 		}
 		for _, g := range claimed.Groups {
 			if g.BrokerID == t.brokerID {
-				c.wake(g.GroupID)
+				c.ensureLoaded(g.GroupID)
 			}
 		}
 		return nil
-	}, api.Stale()) // every broker does this, and the claim decides
+	}, api.Stale()) // a stale list is safe, because the claim decides between brokers
 	if err != nil {
 		return fmt.Errorf("adopt consumer groups without a coordinator: %w", err)
 	}
 	return nil
 }
 
-// wake has a group be in memory, where the sessions of its members end.
-func (c *Coordinator) wake(id string) { c.enter(id, usesGroup, func(*group, int16) {}) }
+// ensureLoaded loads a group, so that the sessions of its members can time out.
+func (c *Coordinator) ensureLoaded(id string) { c.withGroup(id, usesGroup, func(*group, int16) {}) }
 
-// listedAtOnce is how many groups are asked for together.
-const listedAtOnce = 1000
+// listPageSize is how many groups one request lists.
+const listPageSize = 1000
 
-// eachPage calls do with all groups that there are, many at a time. do may change the page.
+// eachPage calls do with each page of all groups. do may change the page.
 func (c *Coordinator) eachPage(ctx context.Context, do func([]ops.GroupInfo) error, options ...api.Option) error {
-	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: int64(min(listedAtOnce, c.limits.Items))}
+	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: int64(min(listPageSize, c.limits.Items))}
 	for {
 		page, err := c.plane.ListGroups(ctx, request, options...)
 		if err != nil {

@@ -29,7 +29,7 @@ func TestNextCoordinator(t *testing.T) {
 	require.Equal(t, stable, next.phase())
 
 	next.gather(a2, b2)
-	require.Greater(t, a2.generation, a.generation+ahead, "a generation that nobody was given")
+	require.Greater(t, a2.generation, a.generation+reservedGenerations, "a generation that nobody was given")
 }
 
 // A rebalance that was under way begins anew, under a generation that nobody was given.
@@ -80,7 +80,7 @@ func TestCoordinatorChangesAfterMembersLeft(t *testing.T) {
 	h.waitJoined(1)
 	require.NoError(t, b.leave())
 	require.NoError(t, c.leave())
-	h.eventually("that is stored", func() bool { return look(h, func(g *group) bool { return !g.storing.running }) })
+	h.eventually("that is stored", func() bool { return look(h, func(g *group) bool { return !g.writes.running }) })
 
 	n := h.next()
 	n.gather(n.as(d), n.as(a)) // no time passes
@@ -168,13 +168,13 @@ func TestIdleGroup(t *testing.T) {
 	h.plane.fail(func(any) (error, bool) { return ops.Errorf(ops.StorageFull, "test"), false })
 	require.NoError(t, a.leave())
 	known := func() bool { return h.groups() == 1 }
-	h.passTime(func() bool { return look(h, func(g *group) bool { return g.storing.failed }) })
+	h.passTime(func() bool { return look(h, func(g *group) bool { return g.writes.failed }) })
 	h.plane.fail(nil)
-	h.advance(idle)
+	h.advance(idleTimeout)
 	require.True(t, known(), "what is stored says that it has a member")
 	h.eventually("that is stored", func() bool { return h.plane.members() == 0 })
-	h.eventually("and settled", func() bool { return look(h, func(g *group) bool { return !g.storing.running }) })
-	h.advance(idle)
+	h.eventually("and settled", func() bool { return look(h, func(g *group) bool { return !g.writes.running }) })
+	h.advance(idleTimeout)
 	require.False(t, known())
 	b := h.consumer()
 	h.gather(b)

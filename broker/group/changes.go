@@ -6,12 +6,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A group of the consumer type is stored as a sequence of changes, in the order in which they happened. A write takes
-// the first ones, so what is stored is always a state that the group once had: a release is never later than its grant.
+// A group of the consumer type is stored as a sequence of changes, in the order in which they happened. A write takes a prefix
+// of them, so the stored state is always one that the group once had: a partition's release is never stored after its grant to
+// the next owner.
 
 // change is one step. Without a member it only writes the group's own row.
 type change struct {
-	removed string     // a member whose row goes
+	removed string     // the id of a member whose row is deleted
 	row     *memberRow // written after that
 	// staged leaves the group's own row as it is: the stored group is classic, and its member rows do not count.
 	staged  bool
@@ -34,11 +35,11 @@ func (g *group) record(c *change, then func(code int16)) {
 	if then != nil {
 		c.then = append(c.then, then)
 	}
-	g.storing.changes, g.storing.bytes = append(g.storing.changes, c), g.storing.bytes+c.bytes
+	g.writes.changes, g.writes.bytes = append(g.writes.changes, c), g.writes.bytes+c.bytes
 	g.startStoring()
 }
 
-// save records a member as it is now. storedAs is the id that it had, if any.
+// save queues a write of the member's current row. storedAs is the id that it had, if any.
 func (c *consumerGroup) save(m *consumerMember, storedAs string) {
 	m.unstored = &change{row: new(m.memberRow)}
 	if storedAs != m.ID {
@@ -47,7 +48,7 @@ func (c *consumerGroup) save(m *consumerMember, storedAs string) {
 	c.group.record(m.unstored, nil)
 }
 
-// whenStored calls then once the member is stored as it is now.
+// whenStored calls then once the member's current row is stored.
 func (m *consumerMember) whenStored(then func(code int16)) {
 	if m.unstored == nil || m.unstored.stored {
 		m.unstored = nil
@@ -57,7 +58,7 @@ func (m *consumerMember) whenStored(then func(code int16)) {
 	m.unstored.then = append(m.unstored.then, then)
 }
 
-func (c *change) settle(code int16) {
+func (c *change) complete(code int16) {
 	waiting := c.then
 	c.then, c.row, c.stored = nil, nil, code == 0
 	for _, then := range waiting {
@@ -66,14 +67,14 @@ func (c *change) settle(code int16) {
 }
 
 // takeChanges returns as many of the first changes as one entry holds.
-func (g *group) takeChanges() *stored {
-	s, bytes, n := &g.storing, 0, 0
+func (g *group) takeChanges() *groupWrite {
+	s, bytes, n := &g.writes, 0, 0
 	most := max(1, min(ops.MaxMemberStates, g.term.limits.Items)/2) // a change may have two rows
 	for n < min(len(s.changes), most) && (n == 0 || bytes+s.changes[n].bytes <= g.term.maxStateBytes()) {
 		bytes += s.changes[n].bytes
 		n++
 	}
-	taken := &stored{changes: slices.Clone(s.changes[:n]), request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch}}
+	taken := &groupWrite{changes: slices.Clone(s.changes[:n]), request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch}}
 	clear(s.changes[:n])
 	s.changes, s.bytes = s.changes[n:], s.bytes-bytes
 	r, last := taken.request, taken.changes[n-1]

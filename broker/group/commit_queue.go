@@ -1,6 +1,6 @@
 package group
 
-// commitQueue has the commits that wait. Those of a group keep their order, and the groups take turns, one part each: a
+// commitQueue holds the waiting commits. It serves the groups round-robin, one part each and in order within a group, so a
 // group that commits in a loop delays only itself.
 type commitQueue struct {
 	backlogs map[string]*backlog // by the group's id, because a group may be loaded again while its commits wait
@@ -10,7 +10,7 @@ type commitQueue struct {
 
 // backlog is never empty.
 type backlog struct {
-	parts []*part
+	parts []*commitPart
 	bytes int
 }
 
@@ -24,7 +24,7 @@ func (q *commitQueue) admits(group string) bool {
 	return q.bytes <= maxQueuedBytes+reservedBytes
 }
 
-func (q *commitQueue) push(p *part) {
+func (q *commitQueue) push(p *commitPart) {
 	if q.backlogs == nil {
 		q.backlogs = map[string]*backlog{}
 	}
@@ -37,7 +37,7 @@ func (q *commitQueue) push(p *part) {
 }
 
 // peek returns the part whose turn it is; nil if none waits.
-func (q *commitQueue) peek() *part {
+func (q *commitQueue) peek() *commitPart {
 	if len(q.turns) == 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (q *commitQueue) peek() *part {
 }
 
 // pop removes that part, and gives the turn to the next group.
-func (q *commitQueue) pop() *part {
+func (q *commitQueue) pop() *commitPart {
 	b := q.turns[0]
 	p := b.parts[0]
 	q.turns[0], b.parts[0] = nil, nil
@@ -59,7 +59,7 @@ func (q *commitQueue) pop() *part {
 	return p
 }
 
-func (q *commitQueue) drain() (parts []*part) {
+func (q *commitQueue) drain() (parts []*commitPart) {
 	for q.peek() != nil {
 		parts = append(parts, q.pop())
 	}

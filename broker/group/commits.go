@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Commit is an OffsetCommit whose topics were looked up. Generation is -1, and Member and
-// Instance are empty, where no member commits: simple consumers, and tools that reset offsets.
+// Commit is an OffsetCommit whose topics were resolved. Generation is -1, and Member and Instance are empty, for a commit by a
+// non-member: a simple consumer, or a tool that resets offsets.
 type Commit struct {
 	Group, Member, Instance string
 	Generation              int32
@@ -39,7 +39,7 @@ type Transaction struct {
 // function waits for the outcome: one error for the whole commit, or one for each offset.
 func (c *Coordinator) Commit(r Commit) (wait func() (code int16, each []int16)) {
 	w := &commit{Commit: r, each: make([]int16, len(r.Offsets)), done: make(chan struct{})}
-	c.enter(r.Group, intent(r.Generation < 0), func(g *group, code int16) {
+	c.withGroup(r.Group, intent(r.Generation < 0), func(g *group, code int16) {
 		if code == 0 {
 			code = g.checkCommit(&r)
 		}
@@ -55,10 +55,10 @@ func (c *Coordinator) Commit(r Commit) (wait func() (code int16, each []int16)) 
 	}
 }
 
-// checkCommit says whether a commit comes from who may commit now.
+// checkCommit returns 0 if the sender may commit now, and otherwise the error code.
 func (g *group) checkCommit(r *Commit) int16 {
 	if r.Generation < 0 && g.phase == empty {
-		g.begun = true
+		g.created = true
 		return 0
 	}
 	if r.Transaction != nil && r.Generation < 0 && r.Member == "" && r.Instance == "" {
@@ -80,7 +80,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 		case !r.WithoutEpoch: // members of the consumer protocol expect neither of the others
 			return kerr.UnknownMemberID.Code
 		}
-		return kerr.IllegalGeneration.Code // Kafka's answer where there is no group
+		return kerr.IllegalGeneration.Code // as Kafka responds for an unknown group
 	}
 	if r.Generation != g.generationOf(g.members[r.Member]) {
 		return kerr.IllegalGeneration.Code
@@ -89,12 +89,12 @@ func (g *group) checkCommit(r *Commit) int16 {
 		return kerr.RebalanceInProgress.Code
 	}
 	if r.Transaction == nil { // a producer's request does not show that the consumer is alive
-		g.alive(g.members[r.Member])
+		g.renewSession(g.members[r.Member])
 	}
 	return 0
 }
 
-// commit is a queued commit. Somebody waits for its outcome.
+// commit is a queued commit, whose caller waits for the outcome.
 type commit struct {
 	Commit
 	code int16
@@ -103,7 +103,7 @@ type commit struct {
 	done chan struct{}
 }
 
-func (w *commit) answered() bool {
+func (w *commit) isDone() bool {
 	select {
 	case <-w.done:
 		return true
@@ -112,43 +112,42 @@ func (w *commit) answered() bool {
 	}
 }
 
-// finish answers it, once.
+// finish sets the outcome. Only the first call counts.
 func (w *commit) finish(code int16) {
-	if !w.answered() {
+	if !w.isDone() {
 		w.code = code
 		close(w.done)
 	}
 }
 
-// part is the part of a commit that goes into one request.
-type part struct {
-	of      *commit
+// commitPart is the part of a commit that goes into one request.
+type commitPart struct {
+	commit  *commit
 	group   *group
-	at      []int // which of its offsets
+	indexes []int // of its offsets in the commit
 	bytes   int
 	request ops.OffsetCommit
 
-	after func() // instead of a commit: called when its group's commits before it are carried out
+	after func() // makes the part a barrier: called when the group's earlier commits have completed
 }
 
-// commits are those of all groups.
+// commits is the commit pipeline that all groups share.
 type commits struct {
 	commitQueue
-	under    []*part // way
+	inFlight []*commitPart // the parts of the request in flight
 	running  bool
-	sequence int64 // of the last one that was taken
+	sequence int64 // of the last part that was queued
 
-	sent  time.Time     // when the last request was
-	hurry chan struct{} // holds something when what waits is to be sent at once
+	sent    time.Time     // when the last request was sent
+	sendNow chan struct{} // signalled to end the linger
 }
 
-// Many consumers that commit now and then would cost a log entry each. So requests follow each
-// other after gatherFor, unless somebody commits again within oftenWithin, who may well wait for
-// each answer before going on. A transaction always does.
-const gatherFor, oftenWithin = 100 * time.Millisecond, time.Second
+// Each commit would cost a log entry of its own, so requests are at least commitLinger apart. The linger is skipped for a
+// client that commits again within frequentCommitInterval, since it probably commits synchronously. A transaction always does.
+const commitLinger, frequentCommitInterval = 100 * time.Millisecond, time.Second
 
 const (
-	maxMetadata    = 4096      // bytes with an offset, as for Kafka
+	maxMetadata    = 4096      // bytes of metadata per offset, as in Kafka
 	maxPartBytes   = 64 << 10  // of one part
 	maxSentBytes   = 512 << 10 // of one request: half a log entry
 	maxQueuedBytes = 64 << 20
@@ -158,21 +157,21 @@ const (
 func (g *group) commit(w *commit) {
 	t := g.term
 	if !t.commits.admits(g.id) {
-		w.finish(kerr.CoordinatorLoadInProgress.Code) // another try may help, here
+		w.finish(kerr.CoordinatorLoadInProgress.Code) // the client retries at this coordinator
 		return
 	}
-	var p *part
-	var parts []*part
+	var p *commitPart
+	var parts []*commitPart
 	negative := t.featureLevel() >= ops.KafkaLevel
 	for i, o := range w.Offsets {
 		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
 			continue
 		}
-		if p == nil || p.bytes > maxPartBytes || len(p.at) >= min(t.limits.Items, t.limits.AnswerRows) {
+		if p == nil || p.bytes > maxPartBytes || len(p.indexes) >= min(t.limits.Items, t.limits.AnswerRows) {
 			p = g.newPart(w)
 			parts = append(parts, p)
 		}
-		p.at, p.request.Offsets = append(p.at, i), append(p.request.Offsets, o)
+		p.indexes, p.request.Offsets = append(p.indexes, i), append(p.request.Offsets, o)
 		p.bytes += 64 + len(o.Metadata)
 	}
 	for _, p := range parts {
@@ -183,13 +182,13 @@ func (g *group) commit(w *commit) {
 		return
 	}
 	last, now := g.lastCommit(w.Member), t.now()
-	if now.Sub(*last) < oftenWithin || w.Transaction != nil {
-		t.commits.hasten()
+	if now.Sub(*last) < frequentCommitInterval || w.Transaction != nil {
+		t.commits.skipLinger()
 	}
 	*last = now
 }
 
-// lastCommit is where the time of a member's last commit is kept, or that of anybody else's.
+// lastCommit points to the time of a member's last commit. Non-members share one.
 func (g *group) lastCommit(member string) *time.Time {
 	if m := g.members[member]; m != nil {
 		return &m.committed
@@ -200,8 +199,8 @@ func (g *group) lastCommit(member string) *time.Time {
 	return &g.committed
 }
 
-// checkOffset makes an offset one that the control plane accepts, or refuses it: it will share a request with
-// the commits of other groups.
+// checkOffset normalizes an offset for the control plane, or rejects it. It will share a request with the commits of other
+// groups, and must not fail them.
 func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
 	o.Metadata, o.LeaderEpoch = validText(o.Metadata), max(o.LeaderEpoch, -1)
 	switch {
@@ -213,11 +212,14 @@ func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
 	return 0
 }
 
-func (g *group) newPart(w *commit) *part {
+func (g *group) newPart(w *commit) *commitPart {
 	t := g.term
 	t.commits.sequence++
-	p := &part{
-		of: w, group: g, bytes: 64 + len(g.id), request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence},
+	p := &commitPart{
+		commit:  w,
+		group:   g,
+		bytes:   64 + len(g.id),
+		request: ops.OffsetCommit{GroupID: g.id, GroupEpoch: g.epoch, Sequence: t.commits.sequence},
 	}
 	if in := w.Transaction; in != nil {
 		p.request.TransactionalID = in.ID
@@ -231,7 +233,7 @@ func (g *group) newPart(w *commit) *part {
 	return p
 }
 
-func (t *term) enqueue(p *part) {
+func (t *term) enqueue(p *commitPart) {
 	t.commits.push(p)
 	if !t.commits.running {
 		t.commits.running = true
@@ -242,30 +244,30 @@ func (t *term) enqueue(p *part) {
 // afterCommits calls do, under the lock, when the group's commits so far have an outcome.
 func (g *group) afterCommits(do func()) {
 	if t := g.term; t.commits.running {
-		t.enqueue(&part{group: g, after: do})
-		t.commits.hasten()
+		t.enqueue(&commitPart{group: g, after: do})
+		t.commits.skipLinger()
 	} else {
 		do()
 	}
 }
 
-// refuse answers all commits with an error. One that is under way may still be carried out.
-func (c *commits) refuse(code int16) {
-	for _, p := range append(c.under, c.drain()...) {
-		if p.of != nil {
-			p.of.finish(code)
+// failAll fails all commits. One that is in flight may still be applied.
+func (c *commits) failAll(code int16) {
+	for _, p := range append(c.inFlight, c.drain()...) {
+		if p.commit != nil {
+			p.commit.finish(code)
 		}
 	}
-	c.under = nil
+	c.inFlight = nil
 }
 
-// hasten has what waits sent at once.
-func (c *commits) hasten() { wake.One(c.hurry) }
+// skipLinger has the queued commits sent at once.
+func (c *commits) skipLinger() { wake.One(c.sendNow) }
 
-// gather waits until the next request may be sent.
-func (t *term) gather() {
+// lingerForCommits waits until the next request may be sent.
+func (t *term) lingerForCommits() {
 	t.mu.Lock()
-	left := t.commits.sent.Add(t.gatherFor).Sub(t.now())
+	left := t.commits.sent.Add(t.commitLinger).Sub(t.now())
 	t.mu.Unlock()
 	if left <= 0 {
 		return
@@ -274,113 +276,112 @@ func (t *term) gather() {
 	defer timer.Stop()
 	select {
 	case <-timer.Chan():
-	case <-t.commits.hurry:
+	case <-t.commits.sendNow:
 	case <-t.ctx.Done():
 	}
 }
 
-// commitAll carries out commits until there are none, one request after the other.
+// commitAll sends the queued commits, one request at a time, until there are none.
 func (t *term) commitAll() {
 	for {
-		t.gather()
+		t.lingerForCommits()
 		batch := t.nextCommits()
 		if len(batch) == 0 {
 			return
 		}
-		answer, code := t.send(batch)
-		t.settleCommits(batch, answer, code)
+		reply, code := t.send(batch)
+		t.completeCommits(batch, reply, code)
 	}
 }
 
-func (t *term) nextCommits() []*part {
+func (t *term) nextCommits() []*commitPart {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c, size, offsets := &t.commits, 0, 0
-	c.under, c.sent = nil, t.now()
+	c.inFlight, c.sent = nil, t.now()
 	select {
-	case <-c.hurry: // whoever asked for it is served now
+	case <-c.sendNow: // this request serves the pending signal
 	default:
 	}
 	sending := map[string]bool{}
 	for p := c.peek(); p != nil; p = c.peek() {
 		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) ||
-			offsets+len(p.at) > t.limits.AnswerRows || len(c.under) >= t.limits.Items
-		if len(c.under) > 0 && full || p.after != nil && sending[p.group.id] {
+			offsets+len(p.indexes) > t.limits.AnswerRows || len(c.inFlight) >= t.limits.Items
+		if len(c.inFlight) > 0 && full || p.after != nil && sending[p.group.id] {
 			break
 		}
 		c.pop()
 		switch {
 		case p.after != nil:
 			p.after()
-		case p.group.gone:
-			p.of.finish(kerr.NotCoordinator.Code)
+		case p.group.dropped:
+			p.commit.finish(kerr.NotCoordinator.Code)
 		default:
-			c.under, sending[p.group.id] = append(c.under, p), true
-			size, offsets = size+p.bytes, offsets+len(p.at)
+			c.inFlight, sending[p.group.id] = append(c.inFlight, p), true
+			size, offsets = size+p.bytes, offsets+len(p.indexes)
 		}
 	}
 	if c.peek() != nil {
-		c.hasten() // it did not fit, and has waited
+		c.skipLinger() // the rest did not fit, and has lingered already
 	}
-	c.running = len(c.under) > 0
-	return c.under
+	c.running = len(c.inFlight) > 0
+	return c.inFlight
 }
 
-// send commits a batch. It sends again only if the answer says that nothing was done: a late copy
-// could undo later commits.
-func (t *term) send(batch []*part) (*ops.CommitOffsetsResponse, int16) {
+// send commits a batch. It retries only if the error says that nothing was applied: a late duplicate could overwrite later commits.
+func (t *term) send(batch []*commitPart) (*ops.CommitOffsetsResponse, int16) {
 	request := &ops.CommitOffsetsRequest{Commits: make([]ops.OffsetCommit, len(batch))}
 	for i, p := range batch {
 		request.Commits[i] = p.request
 	}
 	for began, retry := t.now(), 0; ; {
-		answer, err := t.plane.CommitOffsets(t.ctx, request)
+		reply, err := t.plane.CommitOffsets(t.ctx, request)
 		if err == nil {
-			return answer, 0
+			return reply, 0
 		}
 		t.config.Logger.Warn("kafka: offset commit failed", "commits", len(batch), "error", err)
-		if kindOf(err) != later || t.now().Sub(began) > patience || !t.wait(&retry) {
-			return nil, told(err)
+		if classifyError(err) != retriableError || t.now().Sub(began) > retryTimeout || !t.backOff(&retry) {
+			return nil, clientErrorCode(err)
 		}
 	}
 }
 
-func (t *term) settleCommits(batch []*part, answer *ops.CommitOffsetsResponse, code int16) {
+func (t *term) completeCommits(batch []*commitPart, reply *ops.CommitOffsetsResponse, code int16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range batch {
 		t.metrics.commits.Inc()
 		if code != 0 {
 			t.metrics.notCommitted.Inc()
-			p.of.finish(code)
+			p.commit.finish(code)
 			continue
 		}
-		p.settle(&answer.Commits[i])
+		p.complete(&reply.Commits[i])
 	}
 }
 
-func (p *part) settle(a *ops.CommittedOffsets) {
-	if a.Error != ops.None && a.Error != ops.NotCoordinator { // its transaction refused it
-		p.of.finish(errcode.Of(a.Error))
+func (p *commitPart) complete(a *ops.CommittedOffsets) {
+	if a.Error != ops.None && a.Error != ops.NotCoordinator { // its transaction rejected it
+		p.commit.finish(errcode.Of(a.Error))
 		return
 	}
 	if a.Error != ops.None {
-		p.of.finish(kerr.NotCoordinator.Code)
-		if !p.group.gone {
+		p.commit.finish(kerr.NotCoordinator.Code)
+		if !p.group.dropped {
 			p.group.drop(kerr.NotCoordinator.Code)
 		}
 		return
 	}
-	p.group.kept = true
-	if p.of.answered() {
-		return // its reader has the errors
+	p.group.persisted = true
+	if p.commit.isDone() {
+		return // the caller may be reading the error codes already
 	}
 	for i, e := range a.Errors {
 		if e != ops.None {
-			p.of.each[p.at[i]] = kerr.UnknownTopicOrPartition.Code
+			p.commit.each[p.indexes[i]] = kerr.UnknownTopicOrPartition.Code
 		}
 	}
-	if p.of.left--; p.of.left == 0 {
-		p.of.finish(0)
+	if p.commit.left--; p.commit.left == 0 {
+		p.commit.finish(0)
 	}
 }

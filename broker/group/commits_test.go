@@ -194,7 +194,7 @@ func TestCommitKeepsSession(t *testing.T) {
 // kept waiting, and takes them along.
 func TestCommitsGather(t *testing.T) {
 	h := newCluster(t)
-	h.gatherFor = gatherFor
+	h.commitLinger = commitLinger
 	a := h.consumer()
 	h.gather(a)
 	h.plane.claim(1, 7, "x", "y")
@@ -209,12 +209,12 @@ func TestCommitsGather(t *testing.T) {
 	require.NoError(t, a.commit(1)())
 	x, y := commit("x"), commit("y")
 	require.Never(t, func() bool { return len(x)+len(y) > 0 }, 20*time.Millisecond, time.Millisecond)
-	h.advance(gatherFor)
+	h.advance(commitLinger)
 	require.Zero(t, receive(t, x))
 	require.Zero(t, receive(t, y))
 	require.Len(t, h.plane.sent, 2)
 
-	h.advance(oftenWithin)
+	h.advance(frequentCommitInterval)
 	require.NoError(t, a.commit(2)())
 	next := commit("x") // the last check of Never may still read x
 	require.NoError(t, a.commit(3)())
@@ -225,7 +225,7 @@ func TestCommitsGather(t *testing.T) {
 // The clock stands still, so a commit that waited for others would never be sent.
 func TestTransactionalCommitIsSentAtOnce(t *testing.T) {
 	h := newCluster(t)
-	h.gatherFor = gatherFor
+	h.commitLinger = commitLinger
 	h.plane.claim(1, 7, "x")
 	offsets, code := []ops.CommittedOffset{{TopicID: topic}}, make(chan int16, 1)
 	_, each := h.Commit(Commit{Group: "x", Generation: -1, Offsets: offsets})()

@@ -13,7 +13,7 @@ import (
 // The states that only groups of the consumer type have.
 const (
 	assigning   phase = "Assigning"   // the target of the group's epoch is not computed yet
-	reconciling phase = "Reconciling" // members are on their way to it
+	reconciling phase = "Reconciling" // members are converging on it
 )
 
 // consumerGroup is what a group has while it is of the consumer type (KIP-848). Its classic members, generation and
@@ -40,11 +40,11 @@ type consumerGroup struct {
 // consumerMember is one member of such a group, of either protocol.
 type consumerMember struct {
 	memberRow
-	number      uint64 // rises with each that joins
-	deadline    time.Time
-	silentSince time.Time // zero once this coordinator has heard from it
-	revokeBy    time.Time // zero unless it was told to give up partitions
-	// committed is when it last did.
+	number         uint64 // in order of joining
+	deadline       time.Time
+	silentSince    time.Time // zero once this coordinator has heard from it
+	revokeDeadline time.Time // zero unless it was told to give up partitions
+	// committed is the time of its last commit.
 	committed time.Time
 
 	target   partition.Set
@@ -68,16 +68,16 @@ func (g *group) useConsumerType(epoch int32) *consumerGroup {
 		targeting: targeting{epoch: epoch},
 	}
 	g.consumer, g.phase, g.protocolType, g.protocol = c, empty, consumerProtocol, ""
-	g.joinBy, g.syncBy, g.silenceDue = time.Time{}, time.Time{}, time.Time{}
+	g.joinDeadline, g.syncDeadline, g.silenceDue = time.Time{}, time.Time{}, time.Time{}
 	g.term.follow(c)
 	return c
 }
 
-// add takes a member in with what it holds. compiled is its expression, unless the group has that already.
+// add adds a member with the partitions that it holds. compiled is its expression, unless the group has that already.
 func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	c.group.term.members++
 	m := &consumerMember{memberRow: row, number: c.group.term.members}
-	c.enrol(m, compiled)
+	c.indexMember(m, compiled)
 	for _, p := range slices.Concat(m.Assigned, m.Revoking) {
 		c.owners[p.Log()] = m
 	}
@@ -88,16 +88,16 @@ func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	return m
 }
 
-// redefine replaces who a member is and what it asks for. What it holds stays.
-func (c *consumerGroup) redefine(m *consumerMember, to profile, compiled *pattern) {
+// setProfile replaces a member's identity and subscription. It keeps its partitions.
+func (c *consumerGroup) setProfile(m *consumerMember, to profile, compiled *pattern) {
 	compiled = cmp.Or(c.patterns[to.Regex], compiled)
-	c.withdraw(m)
+	c.unindexMember(m)
 	m.profile = to
-	c.enrol(m, compiled)
+	c.indexMember(m, compiled)
 }
 
-// enrol adds a member's profile to the indexes and sums.
-func (c *consumerGroup) enrol(m *consumerMember, compiled *pattern) {
+// indexMember adds a member's profile to the group's indexes and totals.
+func (c *consumerGroup) indexMember(m *consumerMember, compiled *pattern) {
 	c.members[m.ID], c.group.phase = m, stable
 	if m.Instance != "" {
 		c.static[m.Instance] = m
@@ -109,8 +109,8 @@ func (c *consumerGroup) enrol(m *consumerMember, compiled *pattern) {
 	c.count(m, 1)
 }
 
-// withdraw is the opposite of enrol.
-func (c *consumerGroup) withdraw(m *consumerMember) {
+// unindexMember is the opposite of enrol.
+func (c *consumerGroup) unindexMember(m *consumerMember) {
 	c.count(m, -1)
 	if p := c.patterns[m.Regex]; p != nil && p.members == 0 {
 		delete(c.patterns, m.Regex)
@@ -143,12 +143,12 @@ func tally(counts map[string]int, names []string, by int) {
 	}
 }
 
-// remove takes a member out, and frees its partitions. then is called when that is stored.
+// remove removes a member, and frees its partitions. then is called when that is stored.
 func (c *consumerGroup) remove(m *consumerMember, then func(code int16)) {
-	c.withdraw(m)
+	c.unindexMember(m)
 	c.free(m.Assigned)
 	c.free(m.Revoking)
-	c.raise()
+	c.bumpEpoch()
 	c.group.record(&change{removed: m.ID}, then)
 }
 
@@ -158,16 +158,16 @@ func (c *consumerGroup) free(partitions partition.Set) {
 	}
 }
 
-// raise begins a new epoch.
-func (c *consumerGroup) raise() {
+// bumpEpoch starts a new group epoch, and schedules its target assignment.
+func (c *consumerGroup) bumpEpoch() {
 	c.epoch++
 	c.retarget()
 }
 
-// alive gives a member a whole session time-out from now on.
-func (c *consumerGroup) alive(m *consumerMember) {
+// renewSession restarts a member's session timeout.
+func (c *consumerGroup) renewSession(m *consumerMember) {
 	m.silentSince, m.LeaderEpoch = time.Time{}, c.group.term.clusterEpoch()
-	if m.Silent > 0 { // or the next coordinator would cut its session short
+	if m.Silent > 0 { // otherwise the next coordinator would shorten its session
 		m.Silent = 0
 		c.save(m, "")
 	}
@@ -180,15 +180,15 @@ func (c *consumerGroup) startSession(m *consumerMember) {
 		session = m.Classic.Session
 	}
 	m.deadline = c.group.term.now().Add(session - m.Silent)
-	c.group.by(m.deadline)
+	c.group.scheduleCheck(m.deadline)
 }
 
-// next is when something is due, if that is before latest.
-func (c *consumerGroup) next(latest time.Time) time.Time {
+// nextDeadline returns the earliest deadline in the group, or latest if that is earlier.
+func (c *consumerGroup) nextDeadline(latest time.Time) time.Time {
 	for _, m := range c.members {
 		latest = earliest(latest, m.deadline)
-		if !m.revokeBy.IsZero() {
-			latest = earliest(latest, m.revokeBy)
+		if !m.revokeDeadline.IsZero() {
+			latest = earliest(latest, m.revokeDeadline)
 		}
 	}
 	if !c.silenceDue.IsZero() {
@@ -200,14 +200,14 @@ func (c *consumerGroup) next(latest time.Time) time.Time {
 	return latest
 }
 
-// expire deals with what is due.
+// expire handles the deadlines that have passed.
 func (c *consumerGroup) expire(now time.Time) {
 	for _, m := range c.members {
 		switch {
 		case due(m.deadline, now):
 			c.group.log().Info("kafka: removed a consumer group member whose session timed out", "member", m.ID)
 			c.group.term.metrics.silent.Inc()
-		case due(m.revokeBy, now):
+		case due(m.revokeDeadline, now):
 			c.group.log().Info("kafka: removed a consumer group member that did not release its partitions within the rebalance timeout",
 				"member", m.ID, "rebalance_timeout", m.Rebalance)
 		default:
@@ -239,7 +239,7 @@ func (c *consumerGroup) state() phase {
 	return stable
 }
 
-// sorted are the members, the one that has been there longest first.
+// sorted returns the members, oldest first.
 func (c *consumerGroup) sorted() []*consumerMember {
 	return slices.SortedFunc(maps.Values(c.members), func(a, b *consumerMember) int { return cmp.Compare(a.number, b.number) })
 }

@@ -14,11 +14,11 @@ import (
 
 // Timing is what a group of the consumer protocol may set for itself.
 type Timing struct {
-	// SessionTimeout is after what silence a member is removed.
+	// SessionTimeout is how long a member may go without a heartbeat before it is removed.
 	SessionTimeout time.Duration
-	// HeartbeatInterval is when a member that waits for nothing comes again.
+	// HeartbeatInterval is the interval of a member that has its whole assignment.
 	HeartbeatInterval time.Duration
-	// AssignmentInterval is the least time between two targets.
+	// AssignmentInterval is the minimum time between two target assignments.
 	AssignmentInterval time.Duration
 }
 
@@ -68,7 +68,7 @@ func (c *ConsumerConfig) Validate() error {
 	)
 }
 
-// Timing is what holds for a group with a config. That may have been set under other bounds.
+// Timing returns the timing of a group with the given config, which may have been set under other bounds.
 func (c *ConsumerConfig) Timing(config map[string]string) Timing {
 	if len(config) == 0 {
 		return c.Default

@@ -10,14 +10,14 @@ import (
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
 )
 
-// DescribeConsumers answers a ConsumerGroupDescribe. A classic group is not found, so that clients try DescribeGroups.
+// DescribeConsumers responds to a ConsumerGroupDescribe. A classic group is not found, so that clients try DescribeGroups.
 func (c *Coordinator) DescribeConsumers(ctx context.Context, ids []string) []kmsg.ConsumerGroupDescribeResponseGroup {
 	groups := make([]kmsg.ConsumerGroupDescribeResponseGroup, len(ids))
-	for i, s := range c.see(ctx, ids, func(g *group, tell func(seen)) {
+	for i, s := range c.visitExisting(ctx, ids, func(g *group, respond func(adminResult)) {
 		if g.consumer == nil {
-			tell(seen{code: kerr.GroupIDNotFound.Code})
+			respond(adminResult{code: kerr.GroupIDNotFound.Code})
 		} else {
-			tell(seen{consumer: g.consumer.describe()})
+			respond(adminResult{consumer: g.consumer.describe()})
 		}
 	}) {
 		d := kmsg.NewConsumerGroupDescribeResponseGroup()
@@ -91,7 +91,8 @@ func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFet
 		ids[i], byID[r.Group] = r.Group, r
 	}
 	codes := make([]int16, len(groups))
-	for i, s := range c.visit(ctx, ids, func(g *group, tell func(seen)) { tell(seen{code: g.checkFetch(byID[g.id])}) }) {
+	check := func(g *group, respond func(adminResult)) { respond(adminResult{code: g.checkFetch(byID[g.id])}) }
+	for i, s := range c.visit(ctx, ids, check) {
 		codes[i] = s.code
 	}
 	return codes

@@ -115,7 +115,7 @@ func (w *world) addBroker() (*Coordinator, Successor) {
 	_, err = w.UnfenceBroker(ctx, &ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
 	require.NoError(w.t, err)
 	c := New(worldPlane{w.Embedded, w}, w.config)
-	c.gatherFor = 0
+	c.commitLinger = 0
 	c.Serve(b.BrokerID, b.BrokerEpoch)
 	w.t.Cleanup(c.Leave)
 	watching := c.current().ctx
@@ -151,7 +151,7 @@ func (w *world) trash(name string) {
 
 func (w *world) advance(d time.Duration) {
 	w.clock.Advance(d)
-	w.current().look()
+	w.current().expireDue()
 }
 
 func (w *world) eventually(what string, ok func() bool) {
@@ -169,7 +169,7 @@ func (w *world) idle() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		g := t.groups[w.id]
-		return g == nil || g.loaded && !g.storing.running && (g.consumer == nil || !g.consumer.targeting.running)
+		return g == nil || g.loaded && !g.writes.running && (g.consumer == nil || !g.consumer.targeting.running)
 	})
 }
 
@@ -229,7 +229,7 @@ type modern struct {
 	viewer  Viewer
 	epoch   int32
 	has     map[[16]byte][]int32
-	answer  *beatResponse
+	answer  *consumerResponse
 	unheard bool // the next answer is lost
 }
 

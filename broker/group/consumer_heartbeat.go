@@ -12,35 +12,35 @@ import (
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
 )
 
-// The member epochs that are commands.
-const joinEpoch, leaveEpoch, awayEpoch = 0, -1, -2
+// The member epochs with a special meaning in a request.
+const joinEpoch, leaveEpoch, staticLeaveEpoch = 0, -1, -2
 
-// soon is when a member comes again that waits for a target or for partitions.
-const soon = 200 * time.Millisecond
+// fastHeartbeatInterval is for a member that waits for a target assignment or for partitions.
+const fastHeartbeatInterval = 200 * time.Millisecond
 
-type beatResponse = kmsg.ConsumerGroupHeartbeatResponse
+type consumerResponse = kmsg.ConsumerGroupHeartbeatResponse
 
-// beatResult is a response, or else the topics that must be looked up before the group can change its type.
-type beatResult struct {
-	response *beatResponse
+// heartbeatResult is a response, or else the topics that must be looked up before the group can change its type.
+type heartbeatResult struct {
+	response *consumerResponse
 	needs    []string
 }
 
-// ConsumerHeartbeat answers a ConsumerGroupHeartbeat, once what the answer tells is stored.
+// ConsumerHeartbeat responds to a ConsumerGroupHeartbeat, once the state that the response reports is stored.
 func (c *Coordinator) ConsumerHeartbeat(
 	ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest,
 ) *kmsg.ConsumerGroupHeartbeatResponse {
 	if !c.ServesConsumerType() {
-		return refusedBeat(kerr.UnsupportedVersion.Code, "group.protocol=consumer requires feature level 7; run cpnode cluster upgrade")
+		return heartbeatError(kerr.UnsupportedVersion.Code, "group.protocol=consumer requires feature level 7; run cpnode cluster upgrade")
 	}
-	b, refusal := newBeat(ctx, client, who, r)
-	if refusal != nil {
-		return refusal
+	b, rejection := newHeartbeatRequest(ctx, client, who, r)
+	if rejection != nil {
+		return rejection
 	}
-	refused := func(code int16) beatResult { return beatResult{response: refusedBeat(code, "")} }
+	errorResponse := func(code int16) heartbeatResult { return heartbeatResult{response: heartbeatError(code, "")} }
 	for range 3 {
-		result := ask(ctx, c, r.Group, intent(r.MemberEpoch == joinEpoch), refused, func(g *group, answer chan beatResult) {
-			g.consumerHeartbeat(b, answer)
+		result := callGroup(ctx, c, r.Group, intent(r.MemberEpoch == joinEpoch), errorResponse, func(g *group, reply chan heartbeatResult) {
+			g.consumerHeartbeat(b, reply)
 		})
 		if result.response != nil {
 			return result.response
@@ -50,76 +50,77 @@ func (c *Coordinator) ConsumerHeartbeat(
 			break
 		}
 	}
-	return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
+	return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 }
 
-func refusedBeat(code int16, format string, args ...any) *beatResponse {
-	response := &beatResponse{ErrorCode: code}
+func heartbeatError(code int16, format string, args ...any) *consumerResponse {
+	response := &consumerResponse{ErrorCode: code}
 	if format != "" {
 		response.ErrorMessage = new(validText(fmt.Sprintf(format, args...)))
 	}
 	return response
 }
 
-func (g *group) consumerHeartbeat(b *beat, answer chan<- beatResult) {
+func (g *group) consumerHeartbeat(b *heartbeatRequest, reply chan<- heartbeatResult) {
 	if g.consumer == nil {
 		result := g.toConsumerType(b)
 		if g.consumer == nil {
-			answer <- result
+			reply <- result
 			return
 		}
 	}
 	c := g.consumer
-	m, refusal := c.find(b)
-	if refusal == nil && g.storing.bytes > maxQueuedBytes {
-		refusal = refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
+	m, rejection := c.find(b)
+	if rejection == nil && g.writes.bytes > maxQueuedBytes {
+		rejection = heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
 	switch {
-	case refusal != nil:
-		answer <- beatResult{response: refusal}
+	case rejection != nil:
+		reply <- heartbeatResult{response: rejection}
 	case b.MemberEpoch < 0:
-		c.leave(m, b.MemberEpoch, sender(&beatResponse{MemberID: new(m.ID), MemberEpoch: b.MemberEpoch}, answer))
+		c.leave(m, b.MemberEpoch, respondWhenStored(&consumerResponse{MemberID: new(m.ID), MemberEpoch: b.MemberEpoch}, reply))
 	default:
-		c.beat(m, b, answer)
+		c.handleHeartbeat(m, b, reply)
 	}
 }
 
-// sender returns what sends a response when the change that it tells of is stored.
-func sender(response *beatResponse, answer chan<- beatResult) func(code int16) {
+// respondWhenStored returns a callback that sends the response, or the error if its change was not stored.
+func respondWhenStored(response *consumerResponse, reply chan<- heartbeatResult) func(code int16) {
 	return func(code int16) {
 		if code != 0 {
-			response = refusedBeat(code, "")
+			response = heartbeatError(code, "")
 		}
-		answer <- beatResult{response: response}
+		reply <- heartbeatResult{response: response}
 	}
 }
 
 // find returns the member that a request comes from, or whose place it takes; nil for a new one.
-func (c *consumerGroup) find(b *beat) (*consumerMember, *beatResponse) {
+func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerResponse) {
 	m, static := c.members[b.MemberID], c.static[text(b.InstanceID)]
 	switch joins := b.MemberEpoch == joinEpoch; {
 	case joins && (static == nil || static == m):
 		return m, nil
-	case joins && m == nil && (static.Away || static.Classic != nil): // a classic one does not leave when it stops
+	case joins && m == nil && (static.Away || static.Classic != nil): // a classic static member sends no LeaveGroup when it stops
 		return static, nil
 	case joins && m == nil && c.predatesRestore(static):
 		return static, nil
 	case joins:
-		return nil, refusedBeat(kerr.UnreleasedInstanceID.Code,
+		return nil, heartbeatError(kerr.UnreleasedInstanceID.Code,
 			"group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)
 	case static != nil && static != m && !c.predatesRestore(static):
-		return nil, refusedBeat(kerr.FencedInstanceID.Code, "group.instance.id %q now belongs to member %s", static.Instance, static.ID)
+		return nil, heartbeatError(kerr.FencedInstanceID.Code, "group.instance.id %q now belongs to member %s", static.Instance, static.ID)
 	case m == nil || m.Classic != nil || b.InstanceID != nil && static != m:
-		return nil, refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
+		return nil, heartbeatError(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch > 0 && !m.accepts(b):
-		return nil, refusedBeat(kerr.FencedMemberEpoch.Code,
+		return nil, heartbeatError(kerr.FencedMemberEpoch.Code,
 			"the member's epoch is %d, not %d; it must give up its partitions and join again", m.shownEpoch(), b.MemberEpoch)
 	}
 	return m, nil
 }
 
-// accepts takes the previous epoch of a member that lists only partitions that it still has: its answer was lost.
-func (m *consumerMember) accepts(b *beat) bool {
+// accepts checks a member's epoch. The previous epoch is valid if the member lists only partitions that it still has, which
+// means that the last response was lost.
+func (m *consumerMember) accepts(b *heartbeatRequest) bool {
 	if m.Away || b.MemberEpoch != m.PreviousEpoch || b.Topics == nil {
 		return !m.Away && b.MemberEpoch == m.Epoch
 	}
@@ -129,25 +130,25 @@ func (m *consumerMember) accepts(b *beat) bool {
 
 func (r *memberRow) shownEpoch() int32 {
 	if r.Away {
-		return awayEpoch
+		return staticLeaveEpoch
 	}
 	return r.Epoch
 }
 
 func (c *consumerGroup) leave(m *consumerMember, epoch int32, then func(code int16)) {
-	c.group.log().Info("kafka: a member left its consumer group", "member", m.ID, "keeps_partitions", epoch == awayEpoch)
+	c.group.log().Info("kafka: a member left its consumer group", "member", m.ID, "keeps_partitions", epoch == staticLeaveEpoch)
 	if epoch == leaveEpoch {
 		c.remove(m, then)
 		return
 	}
 	m.Away = true
 	c.release(m)
-	c.alive(m)
+	c.renewSession(m)
 	c.save(m, "")
 	m.whenStored(then)
 }
 
-func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResult) {
+func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, reply chan<- heartbeatResult) {
 	var present memberRow
 	if m != nil {
 		present = m.memberRow
@@ -155,8 +156,8 @@ func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResul
 	wanted := b.profile(present.profile)
 	changed := m == nil || m.Away || !wanted.equal(&m.profile)
 	if changed {
-		if refusal := c.group.admit(&wanted, &present, len(c.members), b.pattern); refusal != nil {
-			answer <- beatResult{response: refusal}
+		if rejection := c.group.admit(&wanted, &present, len(c.members), b.pattern); rejection != nil {
+			reply <- heartbeatResult{response: rejection}
 			return
 		}
 		m = c.update(m, wanted, b.pattern)
@@ -164,8 +165,8 @@ func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResul
 			c.dropUnsubscribed(m, &present.profile)
 		}
 	}
-	c.alive(m)
-	if c.reconcile(m, b.report()) || changed {
+	c.renewSession(m)
+	if c.reconcile(m, b.ownership()) || changed {
 		if m.Epoch != present.Epoch && b.MemberEpoch != joinEpoch {
 			m.PreviousEpoch = b.MemberEpoch
 		}
@@ -173,11 +174,11 @@ func (c *consumerGroup) beat(m *consumerMember, b *beat, answer chan<- beatResul
 		m.informed = m.informed && m.Assigned.Equal(present.Assigned)
 	}
 	m.informed = m.informed && b.MemberEpoch == present.Epoch && !b.full()
-	m.whenStored(sender(c.response(m), answer))
+	m.whenStored(respondWhenStored(c.response(m), reply))
 }
 
-// admit returns nil if there is room for what a member asks for. present is zero for a new member.
-func (g *group) admit(wanted *profile, present *memberRow, members int, compiled *pattern) *beatResponse {
+// admit returns nil if a member's new profile is within the limits. present is zero for a new member.
+func (g *group) admit(wanted *profile, present *memberRow, members int, compiled *pattern) *consumerResponse {
 	size, limit := wanted.size(), g.term.maxProfileBytes()
 	more := size - present.profile.size()
 	if compiled != nil && (g.consumer == nil || g.consumer.patterns[wanted.Regex] == nil) {
@@ -185,51 +186,52 @@ func (g *group) admit(wanted *profile, present *memberRow, members int, compiled
 	}
 	switch most := g.term.config.Consumer.MaxMembers; {
 	case size > limit:
-		return refusedBeat(kerr.InvalidRequest.Code,
+		return heartbeatError(kerr.InvalidRequest.Code,
 			"the member's names and subscription take %d bytes, more than %d; subscribe by a regular expression", size, limit)
 	case present.ID == "" && members >= most:
-		return refusedBeat(kerr.GroupMaxSizeReached.Code, "the group has %d members (group.consumer.max.size)", most)
+		return heartbeatError(kerr.GroupMaxSizeReached.Code, "the group has %d members (group.consumer.max.size)", most)
 	case more > 0 && g.bytes+more > maxGroupBytes:
-		return refusedBeat(kerr.GroupMaxSizeReached.Code, "the subscriptions of the group's members would exceed %d bytes", maxGroupBytes)
+		return heartbeatError(kerr.GroupMaxSizeReached.Code,
+			"the subscriptions of the group's members would exceed %d bytes", maxGroupBytes)
 	case more > smallMemberBytes && g.term.bytes+more > maxTermBytes:
 		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit",
 			"client", wanted.Client.ID, "limit", maxTermBytes)
-		return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
+		return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
 	return nil
 }
 
-// update gives a member, nil for a new one, its profile. A new one gets the group's new epoch at once, so that none
-// is given twice under one id.
+// update sets the profile of a member, nil for a new one. A new member gets the group's new epoch at once, so that no epoch is
+// issued twice under one member id.
 func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *pattern) *consumerMember {
 	if m == nil {
 		m = c.add(memberRow{profile: wanted, Epoch: c.epoch + 1}, compiled)
-		c.raise()
+		c.bumpEpoch()
 		c.group.log().Info("kafka: a member joined a consumer group", "member", m.ID, "client", m.Client.ID, "epoch", c.epoch)
 		return m
 	}
 	was := m.profile
-	c.redefine(m, wanted, compiled)
+	c.setProfile(m, wanted, compiled)
 	m.Silent = 0 // the caller stores that in one change with a successor's id
 	m.Away = false
 	if len(m.Revoking) == 0 {
-		m.revokeBy = time.Time{} // a classic predecessor may have been told to join
+		m.revokeDeadline = time.Time{} // a classic predecessor may have been told to join
 	}
 	if !wanted.sameSubscription(&was) {
 		m.target, m.targeted, m.reached = nil, false, false
-		c.raise()
+		c.bumpEpoch()
 	} else if wanted.Viewer != was.Viewer {
 		c.retarget()
 	}
 	return m
 }
 
-func (c *consumerGroup) response(m *consumerMember) *beatResponse {
+func (c *consumerGroup) response(m *consumerMember) *consumerResponse {
 	interval := c.group.timing.HeartbeatInterval
 	if !m.reached && len(m.Revoking) == 0 || c.targeting.epoch < c.epoch {
-		interval = min(interval, soon)
+		interval = min(interval, fastHeartbeatInterval)
 	}
-	response := &beatResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: int32(interval.Milliseconds())}
+	response := &consumerResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: int32(interval.Milliseconds())}
 	if !m.informed {
 		m.informed, response.Assignment = true, &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		for t, partitions := range m.Assigned.Topics() {

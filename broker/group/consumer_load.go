@@ -41,11 +41,11 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 	}
 }
 
-// beginConsumer goes on with the same members, epochs and partitions. Nobody is answered before a write has
-// succeeded: this broker may have had the group before, and a write of that time could still arrive.
-func (g *group) beginConsumer(epoch int32, members []loadedMember) {
+// resumeConsumer resumes with the same members, epochs and partitions. No member gets a response before a write has succeeded:
+// this broker may have had the group before, and a write from that time could still arrive.
+func (g *group) resumeConsumer(epoch int32, members []loadedMember) {
 	c, fence := g.useConsumerType(epoch), &change{}
-	g.kept = true
+	g.persisted = true
 	if len(members) == 0 {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
 )
 
-// beat is a valid ConsumerGroupHeartbeat, with all that can be worked out before the lock is taken.
-type beat struct {
+// heartbeatRequest is a valid ConsumerGroupHeartbeat, with everything that can be computed before the lock is taken.
+type heartbeatRequest struct {
 	kmsg.ConsumerGroupHeartbeatRequest
 	client  Client
 	viewer  Viewer
@@ -23,21 +23,23 @@ type beat struct {
 	known   map[string]catalog.Entry // topics that were looked up for a change of the group's type
 }
 
-func newBeat(ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest) (*beat, *beatResponse) {
-	if problem := checkBeat(r); problem != "" {
-		return nil, refusedBeat(kerr.InvalidRequest.Code, "%s", problem)
+func newHeartbeatRequest(
+	ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest,
+) (*heartbeatRequest, *consumerResponse) {
+	if problem := checkHeartbeat(r); problem != "" {
+		return nil, heartbeatError(kerr.InvalidRequest.Code, "%s", problem)
 	}
 	if name := r.ServerAssignor; name != nil && *name != assignor.UniformName && *name != assignor.RangeName {
-		return nil, refusedBeat(kerr.UnsupportedAssignor.Code,
+		return nil, heartbeatError(kerr.UnsupportedAssignor.Code,
 			"group.remote.assignor %.100q is unknown; use %s or %s", *name, assignor.UniformName, assignor.RangeName)
 	}
-	b := &beat{ConsumerGroupHeartbeatRequest: *r, client: client, viewer: who}
+	b := &heartbeatRequest{ConsumerGroupHeartbeatRequest: *r, client: client, viewer: who}
 	var err error
 	if b.pattern, err = compilePattern(ctx, text(r.SubscribedTopicRegex)); err != nil {
 		if ctx.Err() != nil {
-			return nil, refusedBeat(kerr.CoordinatorNotAvailable.Code, "")
+			return nil, heartbeatError(kerr.CoordinatorNotAvailable.Code, "")
 		}
-		return nil, refusedBeat(kerr.InvalidRegularExpression.Code, "the subscription is not a valid RE2 expression: %.300s", err)
+		return nil, heartbeatError(kerr.InvalidRegularExpression.Code, "the subscription is not a valid RE2 expression: %.300s", err)
 	}
 	if b.MemberID == "" {
 		b.MemberID = rand.Text()
@@ -59,8 +61,8 @@ func newBeat(ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGro
 	return b, nil
 }
 
-// checkBeat returns what is wrong with a request, whatever its group.
-func checkBeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
+// checkHeartbeat returns what is wrong with a request, whatever its group.
+func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	joins := r.MemberEpoch == joinEpoch
 	switch {
@@ -74,9 +76,9 @@ func checkBeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 		return "InstanceId must not be empty; send null for a dynamic member"
 	case blank(r.RackID):
 		return "RackId must not be empty; send null for no rack"
-	case r.MemberEpoch < awayEpoch:
+	case r.MemberEpoch < staticLeaveEpoch:
 		return "MemberEpoch must be -2 or higher"
-	case r.MemberEpoch == awayEpoch && r.InstanceID == nil:
+	case r.MemberEpoch == staticLeaveEpoch && r.InstanceID == nil:
 		return "InstanceId is required to leave with epoch -2"
 	case joins && r.RebalanceTimeoutMillis < 0:
 		return "RebalanceTimeoutMs is required to join"
@@ -88,13 +90,13 @@ func checkBeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 	return ""
 }
 
-// full reports whether the request has all fields, as after a lost answer.
-func (b *beat) full() bool {
+// full reports whether the request has all fields, as it does after a lost response.
+func (b *heartbeatRequest) full() bool {
 	return b.RebalanceTimeoutMillis >= 0 && b.Topics != nil && (b.SubscribedTopicNames != nil || b.SubscribedTopicRegex != nil)
 }
 
-// profile is what the request makes of a member's. A null field leaves it as it is, but a join says everything anew.
-func (b *beat) profile(p profile) profile {
+// profile applies the request to a member's profile. A null field keeps its value, but a join starts from an empty profile.
+func (b *heartbeatRequest) profile(p profile) profile {
 	if b.MemberEpoch == joinEpoch {
 		p = profile{ID: b.MemberID}
 	}
@@ -120,11 +122,11 @@ func (b *beat) profile(p profile) profile {
 	return p
 }
 
-func (b *beat) report() report {
+func (b *heartbeatRequest) ownership() ownershipReport {
 	if b.Topics == nil {
-		return report{}
+		return ownershipReport{}
 	}
-	return report{complete: b.full(), uses: func(p partition.Partition) bool {
+	return ownershipReport{complete: b.full(), uses: func(p partition.Partition) bool {
 		_, listed := b.listed.Find(p.Log())
 		return listed
 	}}

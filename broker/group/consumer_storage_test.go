@@ -76,7 +76,7 @@ func testLateWrite(t *testing.T, w *world) {
 	var late *ops.PutGroupRequest
 	w.intercept(func(r *ops.PutGroupRequest, _ func() error) error {
 		late = r
-		w.clock.Advance(patience)
+		w.clock.Advance(retryTimeout)
 		return errUnknown
 	})
 	require.Equal(t, kerr.CoordinatorNotAvailable, b.send(b.bare(leaveEpoch)))
@@ -136,7 +136,7 @@ func testConversion(t *testing.T, w *world) {
 	w.settle([]int{3, 3}, eager, cooperative)
 	generation := eager.generation
 	require.NoError(t, a.step())
-	require.Greater(t, a.epoch, generation+ahead-3, "above the reserved generations")
+	require.Greater(t, a.epoch, generation+reservedGenerations-3, "above the reserved generations")
 	w.idle()
 	require.NoError(t, a.step())
 	require.Empty(t, a.holds(), "classic members keep their partitions")
@@ -190,7 +190,7 @@ func testCrashInConversion(t *testing.T, w *world) {
 		if r.MembersOnly {
 			return send()
 		}
-		w.clock.Advance(patience)
+		w.clock.Advance(retryTimeout)
 		return errUnknown
 	})
 	require.Equal(t, kerr.CoordinatorNotAvailable, a.step())

@@ -60,7 +60,7 @@ func testReleaseBeforeGrant(t *testing.T, w *world) {
 	w.settle([]int{4}, a)
 	before, writes := a.epoch, w.writes.Load()
 	require.NoError(t, a.send(a.bare(a.epoch)))
-	require.Equal(t, &beatResponse{MemberID: new("a"), MemberEpoch: before, HeartbeatIntervalMillis: 5000}, a.answer)
+	require.Equal(t, &consumerResponse{MemberID: new("a"), MemberEpoch: before, HeartbeatIntervalMillis: 5000}, a.answer)
 	require.Equal(t, writes, w.writes.Load(), "a heartbeat that changes nothing writes nothing")
 
 	require.NoError(t, b.step())
@@ -241,7 +241,7 @@ func testStaticTakeOver(t *testing.T, w *world) {
 	w.settle([]int{2, 2}, a, b)
 	had, epoch := a.holds(), a.epoch
 	require.Equal(t, kerr.UnreleasedInstanceID, next.step())
-	require.NoError(t, a.send(a.bare(awayEpoch)))
+	require.NoError(t, a.send(a.bare(staticLeaveEpoch)))
 	require.Equal(t, kerr.StaleMemberEpoch, w.commit("a", epoch, "t", 0))
 	w.failOver()
 	w.settle([]int{2}, b)
@@ -250,7 +250,7 @@ func testStaticTakeOver(t *testing.T, w *world) {
 	require.Equal(t, kerr.FencedInstanceID, a.send(a.bare(epoch)))
 	_, rows := w.stored()
 	require.Equal(t, 2, rows)
-	require.NoError(t, next.send(next.bare(awayEpoch)))
+	require.NoError(t, next.send(next.bare(staticLeaveEpoch)))
 	w.advance(30 * time.Second)
 	require.NoError(t, b.step())
 	w.advance(15 * time.Second)
@@ -265,12 +265,12 @@ func testStaticWithOtherTopics(t *testing.T, w *world) {
 	expression := regexp.QuoteMeta(w.id) + "match.*"
 	a.join.SubscribedTopicRegex, next.join.SubscribedTopicRegex = &expression, &expression
 	w.settle([]int{7, 1}, a, other)
-	require.NoError(t, a.send(a.bare(awayEpoch)))
+	require.NoError(t, a.send(a.bare(staticLeaveEpoch)))
 	require.NoError(t, next.step())
 	require.ElementsMatch(t, []string{"t/0", "t/1", "t/2", "t/3", "matched/0"}, next.holds())
 	w.settle([]int{5, 3}, next, other.subscribe("apart", "dropped"))
 
-	require.NoError(t, next.send(next.bare(awayEpoch)))
+	require.NoError(t, next.send(next.bare(staticLeaveEpoch)))
 	classic := w.legacy(false, 4)
 	classic.instance = new("i")
 	classic.join()
@@ -307,7 +307,7 @@ func testTopicsChange(t *testing.T, w *world) {
 }
 
 func testPartitionsOfAllGroupsAreBounded(t *testing.T, w *world) {
-	const wide = fewPartitions + 1
+	const wide = smallGrowthPartitions + 1
 	w.topic("wide", wide)
 	term := w.current()
 	term.mu.Lock()
@@ -326,7 +326,7 @@ func testPartitionsOfAllGroupsAreBounded(t *testing.T, w *world) {
 	term.mu.Lock()
 	neighbor.targeting.partitions -= 4 + wide
 	term.mu.Unlock()
-	w.advance(roomInterval)
+	w.advance(noRoomRetryInterval)
 	w.settle([]int{4 + wide}, a)
 
 	// The next coordinator takes over a group with what it holds, however full it is.

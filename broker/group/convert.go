@@ -14,30 +14,30 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A group changes its type only while none of its writes is under way. One write then changes the stored type: member
+// A group changes its type only while none of its writes is in progress. One write then changes the stored type: member
 // rows are staged before it, or removed after it. So a crash leaves the group wholly of one type.
 
 // toConsumerType converts a classic group for a member that joins it. If it cannot, it says why, and changes nothing.
-func (g *group) toConsumerType(b *beat) beatResult {
-	if refusal := g.checkConversion(b); refusal != nil {
-		return beatResult{response: refusal}
+func (g *group) toConsumerType(b *heartbeatRequest) heartbeatResult {
+	if rejection := g.checkConversion(b); rejection != nil {
+		return heartbeatResult{response: rejection}
 	}
 	v := conversion{group: g, known: b.known, unknown: map[string]bool{}, taken: map[ops.LogRef]bool{}}
 	if err := v.readMembers(); err != nil {
-		return beatResult{response: refusedBeat(kerr.GroupIDNotFound.Code,
+		return heartbeatResult{response: heartbeatError(kerr.GroupIDNotFound.Code,
 			"the classic group cannot be converted while it has members: %v", err)}
 	}
 	if len(v.unknown) > 0 {
-		return beatResult{needs: slices.Collect(maps.Keys(v.unknown))}
+		return heartbeatResult{needs: slices.Collect(maps.Keys(v.unknown))}
 	}
 	for _, m := range g.sorted() {
-		g.answerJoin(m, refusedJoin(m.id, kerr.RebalanceInProgress.Code))
-		g.answerSync(m, refusedSync(kerr.RebalanceInProgress.Code))
+		g.respondToJoin(m, joinError(m.id, kerr.RebalanceInProgress.Code))
+		g.respondToSync(m, syncError(kerr.RebalanceInProgress.Code))
 		g.remove(m)
 	}
-	c := g.useConsumerType(max(g.given, g.reserved) + 1)
+	c := g.useConsumerType(max(g.lastIssued, g.reserved) + 1)
 	if len(v.rows) == 0 {
-		return beatResult{}
+		return heartbeatResult{}
 	}
 	flip := &change{}
 	for _, row := range v.rows {
@@ -47,22 +47,22 @@ func (g *group) toConsumerType(b *beat) beatResult {
 	g.record(flip, nil)
 	c.retarget()
 	g.log().Info("kafka: a classic group was converted to the consumer protocol", "members", len(v.rows), "epoch", c.epoch)
-	return beatResult{}
+	return heartbeatResult{}
 }
 
-func (g *group) checkConversion(b *beat) *beatResponse {
+func (g *group) checkConversion(b *heartbeatRequest) *consumerResponse {
 	switch {
-	case b.MemberEpoch > joinEpoch, b.MemberEpoch < joinEpoch && g.storing.sequence != 0:
-		// It was the last member of its protocol, or its group is younger than a restored state. This has it join again,
+	case b.MemberEpoch > joinEpoch, b.MemberEpoch < joinEpoch && g.writes.sequence != 0:
+		// The member was the last of its protocol, or its group is newer than a restored state. This code makes it rejoin,
 		// whereas Kafka's GROUP_ID_NOT_FOUND is fatal.
-		return refusedBeat(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
+		return heartbeatError(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch != joinEpoch:
-		return refusedBeat(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")
+		return heartbeatError(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")
 	case g.phase != empty && g.protocolType != consumerProtocol:
-		return refusedBeat(kerr.GroupIDNotFound.Code,
+		return heartbeatError(kerr.GroupIDNotFound.Code,
 			"the group has members of protocol type %q, which cannot be converted", g.protocolType)
-	case g.storing.running || slices.ContainsFunc(g.sorted(), func(m *member) bool { return m.outlined }):
-		return refusedBeat(kerr.CoordinatorLoadInProgress.Code, "")
+	case g.writes.running || slices.ContainsFunc(g.sorted(), func(m *member) bool { return m.outlined }):
+		return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
 	members := len(g.members)
 	if _, replaces := g.static[text(b.InstanceID)]; replaces {
@@ -183,10 +183,10 @@ func (g *group) toClassicType() {
 	c := g.consumer
 	members := c.sorted()
 	for _, m := range members {
-		c.withdraw(m)
+		c.unindexMember(m)
 	}
 	delete(g.term.consumers, g)
-	g.consumer, g.generation, g.given, g.reserved = nil, c.epoch, c.epoch, c.epoch
+	g.consumer, g.generation, g.lastIssued, g.reserved = nil, c.epoch, c.epoch, c.epoch
 	if len(members) == 0 {
 		return // the first generation stores it
 	}

@@ -37,7 +37,7 @@ type ConsumerPlane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
 }
 
-// Config says how groups are coordinated. Start from DefaultConfig.
+// Config configures a Coordinator. Start from DefaultConfig.
 type Config struct {
 	// MinSessionTimeout and MaxSessionTimeout bound what members may ask for.
 	MinSessionTimeout, MaxSessionTimeout time.Duration
@@ -52,9 +52,9 @@ type Config struct {
 	// Placement may be nil: only groups whose row names this broker are then served.
 	Placement Placement
 
-	// Clock is what time-outs are measured by; nil is the real one.
+	// Clock measures timeouts; nil is the real clock.
 	Clock clockwork.Clock
-	// Logger and Registerer may be nil: no lines, no metrics.
+	// Logger and Registerer may be nil.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -77,41 +77,41 @@ func (c *Config) Validate() error {
 	)
 }
 
-// Coordinator is this broker's part in all groups.
+// Coordinator coordinates the groups of one broker.
 type Coordinator struct {
 	plane          Plane
 	*optionalParts // a pointer, so that the type stays comparable
 	config         Config
 	metrics        *metrics
 	catalog        *catalog.Catalog // nil without a consumerPlane
-	// gatherFor is how long commits of offsets wait for each other.
-	gatherFor time.Duration
+	// commitLinger is how long offset commits are batched.
+	commitLinger time.Duration
 
 	changing sync.Mutex // held by Serve and Leave
 	mu       sync.Mutex
 	term     *term // nil: this broker coordinates nothing
-	// sequence and writes are those of the last commit and the last write of the terms before: a group may
-	// come back under the epoch that it had.
+	// sequence and writes are the sequence numbers of the last commit and the last write of earlier terms. They carry over,
+	// because a later term may serve a group under the same epoch.
 	sequence, writes int64
 }
 
-// term is everything between one Serve and its Leave, which drops it.
+// term is the state between one Serve and its Leave, which discards it.
 type term struct {
 	*Coordinator
-	brokerID    int32
-	brokerEpoch int64
-	ctx         context.Context // of all calls of the control plane
-	stop        context.CancelFunc
-	running     sync.WaitGroup
-	sooner      chan struct{} // holds something when the first alarm has become an earlier one
+	brokerID        int32
+	brokerEpoch     int64
+	ctx             context.Context // of all calls to the control plane
+	stop            context.CancelFunc
+	running         sync.WaitGroup
+	deadlineChanged chan struct{} // signalled when the earliest timer has moved forward
 
 	mu       sync.Mutex
-	over     bool
+	ended    bool
 	groups   map[string]*group
-	alarms   alarms
-	members  uint64   // that ever joined, to tell the older of two
+	timers   timerHeap
+	members  uint64   // counts the members that ever joined, to order them by age
 	bytes    int      // of the members of all groups
-	unloaded []*group // and nobody asks for them yet
+	unloaded []*group // queued for loading
 	loading  bool
 	commits  commits
 	written  int64 // the sequence of the last write of a group
@@ -120,7 +120,7 @@ type term struct {
 	following sync.Once
 }
 
-// New makes a coordinator, which coordinates nothing until Serve.
+// New returns a coordinator, which coordinates nothing until Serve.
 func New(plane Plane, config Config) *Coordinator {
 	if config.Clock == nil {
 		config.Clock = clockwork.NewRealClock()
@@ -129,7 +129,7 @@ func New(plane Plane, config Config) *Coordinator {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	config.Consumer = cmp.Or(config.Consumer, DefaultConsumerConfig())
-	c := &Coordinator{plane: plane, config: config, optionalParts: optionalPartsOf(plane), gatherFor: gatherFor}
+	c := &Coordinator{plane: plane, config: config, optionalParts: optionalPartsOf(plane), commitLinger: commitLinger}
 	c.metrics = newMetrics(c, config.Registerer)
 	if c.consumerPlane != nil {
 		c.catalog = catalog.New(c.consumerPlane)
@@ -152,18 +152,25 @@ func (c *Coordinator) Serve(brokerID int32, brokerEpoch int64) {
 		return
 	}
 	c.leave()
-	t := &term{Coordinator: c, brokerID: brokerID, brokerEpoch: brokerEpoch, sooner: make(chan struct{}, 1), groups: map[string]*group{},
-		consumers: map[*group]*consumerGroup{}, written: c.writes}
+	t := &term{
+		Coordinator:     c,
+		brokerID:        brokerID,
+		brokerEpoch:     brokerEpoch,
+		deadlineChanged: make(chan struct{}, 1),
+		groups:          map[string]*group{},
+		consumers:       map[*group]*consumerGroup{},
+		written:         c.writes,
+	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
-	t.commits.sequence, t.commits.hurry = c.sequence, make(chan struct{}, 1)
-	t.running.Go(t.watch)
+	t.commits.sequence, t.commits.sendNow = c.sequence, make(chan struct{}, 1)
+	t.running.Go(t.runTimers)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.term = t
 }
 
-// Leave forgets all groups, and answers waiting requests with NOT_COORDINATOR. Call it when the
-// broker is fenced, cut off, or about to close. Serve may follow. Leaving twice does nothing.
+// Leave forgets all groups, and fails waiting requests with NOT_COORDINATOR. Call it when the broker is fenced, has lost the
+// control plane, or is about to close. Serve may follow. Leave is idempotent.
 func (c *Coordinator) Leave() {
 	c.changing.Lock()
 	defer c.changing.Unlock()
@@ -179,7 +186,7 @@ func (c *Coordinator) leave() {
 		return
 	}
 	t.end()
-	t.stop() // only now: calls that are cut short answer nobody any more
+	t.stop() // after end, so that cancelled calls find no request to fail with another error
 	t.running.Wait()
 	c.sequence, c.writes = t.commits.sequence, t.written
 }
@@ -187,11 +194,11 @@ func (c *Coordinator) leave() {
 func (t *term) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.over = true
+	t.ended = true
 	for _, g := range t.groups {
 		g.drop(kerr.NotCoordinator.Code)
 	}
-	t.commits.refuse(kerr.NotCoordinator.Code)
+	t.commits.failAll(kerr.NotCoordinator.Code)
 }
 
 func (c *Coordinator) current() *term {
@@ -200,14 +207,14 @@ func (c *Coordinator) current() *term {
 	return c.term
 }
 
-// intent says whether a request creates its group.
+// intent is whether a request creates its group.
 type intent bool
 
 const usesGroup, createsGroup intent = false, true
 
-// enter calls do with a group, under the lock, once it is loaded. If this broker can do nothing
-// for the group, do gets an error code instead.
-func (c *Coordinator) enter(id string, to intent, do func(g *group, code int16)) {
+// withGroup calls do with a group, under the lock, once it is loaded. If this broker cannot serve the group, do gets an error
+// code instead.
+func (c *Coordinator) withGroup(id string, to intent, do func(g *group, code int16)) {
 	t := c.current()
 	switch {
 	case !ValidID(id):
@@ -215,14 +222,14 @@ func (c *Coordinator) enter(id string, to intent, do func(g *group, code int16))
 	case t == nil:
 		do(nil, kerr.NotCoordinator.Code)
 	default:
-		t.enter(id, to, do)
+		t.withGroup(id, to, do)
 	}
 }
 
-func (t *term) enter(id string, to intent, do func(g *group, code int16)) {
+func (t *term) withGroup(id string, to intent, do func(g *group, code int16)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.over {
+	if t.ended {
 		do(nil, kerr.NotCoordinator.Code)
 		return
 	}
@@ -238,11 +245,11 @@ func (t *term) enter(id string, to intent, do func(g *group, code int16)) {
 	case len(g.parked) >= maxParked:
 		do(nil, kerr.CoordinatorNotAvailable.Code)
 	default:
-		g.parked, g.wanted = append(g.parked, do), g.wanted || to == createsGroup
+		g.parked, g.createIfMissing = append(g.parked, do), g.createIfMissing || to == createsGroup
 	}
 }
 
-// maxParked requests wait for a group to be loaded.
+// maxParked bounds the requests that wait for a group to be loaded.
 const maxParked = 20_000
 
 func (t *term) now() time.Time { return t.config.Clock.Now() }
@@ -250,37 +257,39 @@ func (t *term) now() time.Time { return t.config.Clock.Now() }
 // Coordinates returns 0 if this broker coordinates the group, or else the error code that makes a
 // client look for the one that does.
 func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
-	return ask(ctx, c, id, usesGroup, func(code int16) int16 { return code }, func(_ *group, answer chan int16) { answer <- 0 })
+	return callGroup(ctx, c, id, usesGroup, func(code int16) int16 { return code }, func(_ *group, reply chan int16) { reply <- 0 })
 }
 
 // CoordinatesEach is Coordinates for many groups, which are loaded together.
 func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16 {
 	codes := make([]int16, len(ids))
-	for i, s := range c.visit(ctx, ids, func(_ *group, tell func(seen)) { tell(seen{}) }) {
+	for i, s := range c.visit(ctx, ids, func(_ *group, respond func(adminResult)) { respond(adminResult{}) }) {
 		codes[i] = s.code
 	}
 	return codes
 }
 
-// ask enters a group, and waits for the one answer that do gives, at once or later.
-func ask[R any](ctx context.Context, c *Coordinator, id string, to intent, refused func(code int16) R, do func(g *group, answer chan R)) R {
-	answer := make(chan R, 1)
-	c.enter(id, to, func(g *group, code int16) {
+// callGroup runs do with a group, and waits for the one response that do sends, at once or later.
+func callGroup[R any](
+	ctx context.Context, c *Coordinator, id string, to intent, errorResponse func(code int16) R, do func(g *group, reply chan R),
+) R {
+	reply := make(chan R, 1)
+	c.withGroup(id, to, func(g *group, code int16) {
 		if code != 0 {
-			answer <- refused(code)
+			reply <- errorResponse(code)
 			return
 		}
-		do(g, answer)
+		do(g, reply)
 	})
-	return await(ctx, answer, refused)
+	return await(ctx, reply, errorResponse)
 }
 
-// await waits for an answer that is given under the lock, or for nobody to need it any more.
-func await[R any](ctx context.Context, answer <-chan R, refused func(code int16) R) R {
+// await waits for a response that is sent under the lock, or for the end of ctx.
+func await[R any](ctx context.Context, reply <-chan R, errorResponse func(code int16) R) R {
 	select {
-	case a := <-answer:
+	case a := <-reply:
 		return a
 	case <-ctx.Done():
-		return refused(kerr.CoordinatorNotAvailable.Code)
+		return errorResponse(kerr.CoordinatorNotAvailable.Code)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // Placement says which broker coordinates a group that has no row. Brokers may disagree for a moment: the first claim wins.
 type Placement interface {
-	// Placed returns a test of whether that is this broker.
+	// Placed returns a function that reports whether this broker is that coordinator.
 	Placed(ctx context.Context) func(group string) bool
 }
 
@@ -26,10 +26,10 @@ func (t *term) serveUnstored(groups []*group) (wanted []*group) {
 	defer t.mu.Unlock()
 	for _, g := range groups {
 		switch {
-		case g.gone:
+		case g.dropped:
 		case !placed(g.id):
 			g.drop(kerr.NotCoordinator.Code)
-		case g.wanted:
+		case g.createIfMissing:
 			wanted = append(wanted, g)
 		default:
 			g.serveParked()
@@ -39,7 +39,7 @@ func (t *term) serveUnstored(groups []*group) (wanted []*group) {
 	return wanted
 }
 
-// create claims groups and has them loaded again, which tells whose they are.
+// create claims groups and loads them again, which shows which broker won the claim.
 func (t *term) create(groups []*group) {
 	done, err := split.Each(groups, t.limits.Items, func(_ int, batch []*group) error {
 		request := &ops.ClaimGroupsRequest{}
@@ -62,7 +62,7 @@ func (t *term) claimed(groups []*group, claims []ops.ClaimedGroup) {
 	defer t.mu.Unlock()
 	for i, g := range groups {
 		switch {
-		case g.gone:
+		case g.dropped:
 		case claims[i].Error != ops.None: // this broker is fenced
 			g.drop(kerr.NotCoordinator.Code)
 		default:

@@ -13,35 +13,35 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Delete answers a DeleteGroups: groups without members are forgotten with their offsets.
+// Delete responds to a DeleteGroups: groups without members are deleted with their offsets.
 func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
-	all := c.see(ctx, r.Groups, func(g *group, tell func(seen)) {
+	all := c.visitExisting(ctx, r.Groups, func(g *group, respond func(adminResult)) {
 		switch {
 		case g.phase != empty:
-			tell(seen{code: kerr.NonEmptyGroup.Code})
-		case g.storing.running || g.storing.failed: // the control plane must know that it is empty
-			g.store(func(code int16) { tell(seen{code: code}) })
+			respond(adminResult{code: kerr.NonEmptyGroup.Code})
+		case g.writes.running || g.writes.failed: // the control plane must know that it is empty
+			g.store(func(code int16) { respond(adminResult{code: code}) })
 		default:
-			tell(seen{})
+			respond(adminResult{})
 		}
 	})
 	var groups []ops.DeleteGroup
-	var results []*seen
+	var results []*adminResult
 	for i := range all {
 		if all[i].code == 0 {
 			groups, results = append(groups, ops.DeleteGroup{GroupID: r.Groups[i], GroupEpoch: all[i].epoch}), append(results, &all[i])
 		}
 	}
 	done, err := split.Each(groups, c.limits.Items, func(first int, batch []ops.DeleteGroup) error {
-		answer, err := c.plane.DeleteGroups(ctx, &ops.DeleteGroupsRequest{Groups: batch})
+		reply, err := c.plane.DeleteGroups(ctx, &ops.DeleteGroupsRequest{Groups: batch})
 		for i := 0; err == nil && i < len(batch); i++ {
-			results[first+i].code = groupErrors[answer.Errors[i]]
+			results[first+i].code = groupErrors[reply.Errors[i]]
 			c.forget(batch[i].GroupID, *results[first+i])
 		}
 		return err
 	})
 	if err != nil {
-		code := c.notDone("delete consumer groups", err)
+		code := c.adminWriteFailed("delete consumer groups", err)
 		for _, s := range results[done:] {
 			s.code = code
 		}
@@ -53,7 +53,7 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 	return a
 }
 
-// groupErrors are what clients are told of a group.
+// groupErrors maps the control plane's errors for a group to Kafka's.
 var groupErrors = map[ops.Code]int16{
 	ops.None:            0,
 	ops.NotCoordinator:  kerr.NotCoordinator.Code,
@@ -61,15 +61,15 @@ var groupErrors = map[ops.Code]int16{
 	ops.NonEmptyGroup:   kerr.NonEmptyGroup.Code,
 }
 
-// notDone is what clients are told when an administrator's write got no answer.
-func (c *Coordinator) notDone(what string, err error) int16 {
+// adminWriteFailed logs a failed write of an admin request, and returns the error code for the client.
+func (c *Coordinator) adminWriteFailed(what string, err error) int16 {
 	c.config.Logger.Warn("kafka: an admin request failed, or its outcome is unknown", "request", what, "error", err)
-	return told(err)
+	return clientErrorCode(err)
 }
 
 // forget drops a group that is deleted, or that another broker coordinates. Members that have
 // joined it meanwhile look for its coordinator again.
-func (c *Coordinator) forget(id string, s seen) {
+func (c *Coordinator) forget(id string, s adminResult) {
 	t := c.current()
 	if t == nil || s.code == kerr.NonEmptyGroup.Code {
 		return
@@ -95,9 +95,9 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 		return kerr.InvalidGroupID.Code, each
 	}
 	var patterns []*pattern
-	s := c.see(ctx, []string{id}, func(g *group, tell func(seen)) {
+	s := c.visitExisting(ctx, []string{id}, func(g *group, respond func(adminResult)) {
 		if g.phase != empty && g.protocolType != consumerProtocol {
-			tell(seen{code: kerr.NonEmptyGroup.Code})
+			respond(adminResult{code: kerr.NonEmptyGroup.Code})
 			return
 		}
 		named := g.named()
@@ -109,24 +109,24 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 		if g.consumer != nil {
 			patterns = slices.Collect(maps.Values(g.consumer.patterns))
 		}
-		tell(seen{})
+		respond(adminResult{})
 	})[0]
 	if s.code != 0 {
-		return s.code, make([]int16, len(offsets)) // when ctx has ended, the other may be written to
+		return s.code, make([]int16, len(offsets)) // not each: after ctx has ended, the callback may still write to it
 	}
 	logs, err := unmatched(ctx, offsets, each, patterns)
 	if err != nil {
 		return kerr.CoordinatorNotAvailable.Code, each
 	}
 	_, err = split.Each(logs, c.limits.Items, func(_ int, batch []ops.LogRef) error {
-		answer, err := c.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.epoch, Partitions: batch})
+		reply, err := c.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.epoch, Partitions: batch})
 		if err == nil {
-			s.code = cmp.Or(s.code, groupErrors[answer.Error])
+			s.code = cmp.Or(s.code, groupErrors[reply.Error])
 		}
 		return err
 	})
 	if err != nil {
-		return c.notDone("delete offsets of a consumer group", err), each
+		return c.adminWriteFailed("delete offsets of a consumer group", err), each
 	}
 	if s.code != 0 {
 		c.forget(id, s)
@@ -134,8 +134,8 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 	return s.code, each
 }
 
-// unmatched refuses the offsets of topics that an expression matches, and returns the partitions that are not refused.
-// An expression can be slow, so this runs outside the lock that all groups share.
+// unmatched rejects the offsets of topics that an expression matches, and returns the other partitions. An expression can be
+// slow, so this runs outside the lock that all groups share.
 func unmatched(ctx context.Context, offsets []Offset, codes []int16, patterns []*pattern) (logs []ops.LogRef, err error) {
 	matched := map[string]bool{}
 	for i, o := range offsets {
@@ -159,15 +159,16 @@ func unmatched(ctx context.Context, offsets []Offset, codes []int16, patterns []
 // consumerProtocol is the type of groups whose members say which topics they read.
 const consumerProtocol = "consumer"
 
-// named says whether a member subscribes to a topic by its name. If one of them cannot be understood, it may read any.
+// named returns a function that reports whether a member subscribes to a topic by name. A member whose metadata cannot be
+// decoded may read any topic.
 func (g *group) named() func(topic string) bool {
 	topics := map[string]bool{}
 	for _, m := range g.members {
-		var says kmsg.ConsumerMemberMetadata
-		if err := says.ReadFrom(m.metadata(g.protocol)); err != nil {
+		var metadata kmsg.ConsumerMemberMetadata
+		if err := metadata.ReadFrom(m.metadata(g.protocol)); err != nil {
 			return func(string) bool { return true }
 		}
-		for _, topic := range says.Topics {
+		for _, topic := range metadata.Topics {
 			topics[topic] = true
 		}
 	}

@@ -1,6 +1,6 @@
-// Package group coordinates Kafka's consumer groups: it says who is a member and who has which partitions, and keeps
-// how far they have read. It speaks the classic protocol and the consumer protocol (KIP-848), in kmsg's types, and
-// knows no connections.
+// Package group is the coordinator of Kafka's consumer groups: it tracks membership, assigns partitions and stores
+// committed offsets. It implements the classic protocol and the consumer protocol (KIP-848) on kmsg's types, and is
+// independent of connections.
 //
 // For groups of both types:
 //
@@ -10,12 +10,12 @@
 //	commits.go      offsets; commit_queue.go: in which order; subscription.go: which are in use
 //	admin.go        DescribeGroups; list.go, delete.go and inspect.go serve administrators too
 //	adopt.go        groups that have members and no coordinator; handover.go: those that move to a broker that joins
-//	alarms.go       time-outs; silence.go: across coordinators; restore.go: static members after a restore
+//	timers.go       timeouts; silence.go: across coordinators; restore.go: static members after a restore
 //
 // For classic groups:
 //
-//	join.go         JoinGroup; rebalance.go: from the first who joins again to a new generation
-//	sync.go         SyncGroup: the leader's assignment is stored before anybody is given it
+//	join.go         JoinGroup; rebalance.go: from the first rejoin to a new generation
+//	sync.go         SyncGroup: the leader's assignment is stored before any member gets it
 //	members.go      Heartbeat and LeaveGroup
 //	state.go        the stored bytes
 //
@@ -28,5 +28,5 @@
 //	mixed.go, convert.go   classic members in such a group, and the change of a group's type
 //
 // Methods of Coordinator may be called from any goroutine. All others need the lock of their
-// term, which is never held while the control plane is asked.
+// term, which is never held during a call to the control plane.
 package group

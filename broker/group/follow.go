@@ -10,12 +10,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Groups of the consumer type depend on topics, permissions and their configs, which change without a request of theirs.
+// Groups of the consumer type depend on topics, permissions and group configs, which change without any request to the group.
 
 const (
-	// followInterval is how often permissions are looked at.
+	// followInterval is how often the permissions are polled.
 	followInterval = 250 * time.Millisecond
-	// configInterval is how soon a changed config of a group counts.
+	// configInterval is how often the group configs are polled.
 	configInterval = 2 * time.Second
 )
 
@@ -26,7 +26,7 @@ func (c *Coordinator) Apply(e *ops.WatchEvent) {
 	}
 }
 
-// follow has a group followed for as long as it has the consumer type.
+// follow registers a group for these changes, for as long as it has the consumer type.
 func (t *term) follow(c *consumerGroup) {
 	t.consumers[c.group] = c
 	t.following.Do(func() {
@@ -77,7 +77,7 @@ func (t *term) topicsChanged(names []string, unknown, permissions bool) {
 	}
 }
 
-// maxUnmatched names wait for a group's expressions.
+// maxUnmatched bounds the names that wait to be matched against a group's expressions.
 const maxUnmatched = 1000
 
 // matchChanged has the target computed again if an expression matches a changed topic. Each group does this in its own
@@ -122,7 +122,7 @@ func (t *term) readConfigs() error {
 		}
 	}
 	t.mu.Unlock()
-	_, err := split.Each(ids, min(listedAtOnce, t.limits.Items), func(_ int, batch []string) error {
+	_, err := split.Each(ids, min(listPageSize, t.limits.Items), func(_ int, batch []string) error {
 		found, err := t.consumerPlane.ListGroupConfigs(t.ctx, &ops.ListGroupConfigsRequest{GroupIDs: batch}, api.Stale())
 		if err == nil {
 			t.setConfigs(batch, found.Groups)

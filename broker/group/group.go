@@ -17,82 +17,82 @@ type phase string
 
 const (
 	empty      phase = "Empty"
-	preparing  phase = "PreparingRebalance"  // members join
-	completing phase = "CompletingRebalance" // they have joined; the leader shares out
+	preparing  phase = "PreparingRebalance"  // members are joining
+	completing phase = "CompletingRebalance" // they have joined, and the leader computes the assignment
 	stable     phase = "Stable"
 )
 
-// Client says who sent a request.
+// Client identifies the sender of a request.
 type Client struct {
-	ID   string // as it calls itself
+	ID   string // its client.id
 	Host string
 }
 
 // group is one consumer group.
 type group struct {
-	term      *term
-	id        string
-	epoch     int64 // of this coordinator in the group: its writes carry it
-	loaded    bool
-	gone      bool // dropped: nothing changes it any more
-	kept      bool // it has a stored state, or offsets
-	begun     bool // a client has asked to join it or to commit to it, which creates a group in Kafka
-	wanted    bool // a parked request creates it, if it has no row
-	parked    []func(*group, int16)
-	used      time.Time
-	committed time.Time // when somebody who is no member last did
+	term            *term
+	id              string
+	epoch           int64 // this coordinator's epoch for the group, which fences its writes
+	loaded          bool
+	dropped         bool // it is no longer served, and must not change
+	persisted       bool // it has a stored state, or offsets
+	created         bool // a client has tried to join or commit, which creates a group in Kafka
+	createIfMissing bool // a parked request creates it if it has no row
+	parked          []func(*group, int16)
+	used            time.Time
+	committed       time.Time // time of the last commit by a non-member
 
 	consumer *consumerGroup // nil while the group is classic
-	timing   Timing         // of the consumer type, by its config
+	timing   Timing         // for the consumer type, from the group's config
 
 	phase      phase
 	generation int32
-	given      int32 // the last generation that anybody may have been given
-	reserved   int32 // up to which the stored state lets this coordinator give them
+	lastIssued int32 // the highest generation that any member may have been sent
+	reserved   int32 // the highest generation that the stored state lets this coordinator issue
 
 	protocolType string
 	protocol     string
 	leader       string
 	members      map[string]*member
-	static       map[string]string    // the members with an instance id
-	pending      map[string]time.Time // ids that were given to those who must join with one, until when
+	static       map[string]string    // member id by instance id
+	pending      map[string]time.Time // expiry of each id that was issued with MEMBER_ID_REQUIRED
 	supported    map[string]int       // members by protocol
 	joined       int                  // members whose JoinGroup is parked
 	bytes        int                  // of the members with their metadata
 	outlineBytes int                  // of the members without it
 
-	initial      bool // the rebalance under way is the first of an empty group
-	newcomer     bool // somebody joined since its delay was last extended
+	initial      bool // the rebalance in progress is the first of an empty group
+	newcomer     bool // a member joined since the initial delay was last extended
 	initialUntil time.Time
-	joinBy       time.Time // when those who have not joined are dropped; zero: not waited for
-	syncBy       time.Time // when those who have not synced are dropped
-	assigned     bool      // the leader has shared out
-	reserving    bool      // more generations are asked for
+	joinDeadline time.Time // when members that have not joined are removed; zero if none is awaited
+	syncDeadline time.Time // when members that have not synced are removed
+	assigned     bool      // the leader has sent the assignment
+	reserving    bool      // a write that reserves more generations is in flight
 
 	silenceDue    time.Time // when storeSilence is called next; zero: all members were heard
 	silenceStored bool      // the stored state has a silent member
 
 	storedLeaderEpoch int32 // of the state that was loaded
 
-	storing storing
-	alarm   alarm
+	writes writeState
+	timer  groupTimer
 }
 
 // member is one consumer of a group.
 type member struct {
 	id        string
-	number    uint64 // rises with each that joins
+	number    uint64 // in order of joining
 	instance  *string
 	client    Client
 	session   time.Duration
 	rebalance time.Duration
-	protocols []protocol // the one that it likes best first
+	protocols []protocol // in order of preference
 
 	assignment  []byte
 	epoch       int32     // its generation until the next begins, if the group had the consumer type before; else 0
 	deadline    time.Time // of its session
-	committed   time.Time // when it last did
-	isNew       bool      // it does not know its id before its first JoinGroup is answered
+	committed   time.Time // time of its last commit
+	isNew       bool      // it learns its id only from its first JoinGroup response
 	synced      bool
 	outlined    bool                         // it was restored without its metadata, and has not joined since
 	silentSince time.Time                    // zero once this coordinator has heard from it
@@ -115,18 +115,21 @@ func newGroup(t *term, id string) *group {
 		static:    map[string]string{},
 		pending:   map[string]time.Time{},
 		supported: map[string]int{},
-		alarm:     alarm{index: -1},
-		storing:   storing{doubt: -1},
+		timer:     groupTimer{index: -1},
+		writes:    writeState{uncertainGeneration: -1},
 	}
 }
 
-// exists is false for a mere name, unless it has offsets that this coordinator has not seen committed.
-func (g *group) exists() bool { return g.kept || g.begun || g.phase != empty || g.consumer != nil }
+// exists is false for a group that was only named in requests. Such a group may still have offsets that this coordinator has
+// not seen committed.
+func (g *group) exists() bool {
+	return g.persisted || g.created || g.phase != empty || g.consumer != nil
+}
 
 // generationOf is the generation that a member knows.
 func (g *group) generationOf(m *member) int32 { return cmp.Or(m.epoch, g.generation) }
 
-// charge counts memory of the group's members.
+// charge accounts for memory of the group's members.
 func (g *group) charge(bytes int) {
 	g.bytes += bytes
 	g.term.bytes += bytes
@@ -134,26 +137,25 @@ func (g *group) charge(bytes int) {
 
 func (g *group) log() *slog.Logger { return g.term.config.Logger.With("group", g.id) }
 
-// drop forgets the group, and answers all that is parked.
+// drop forgets the group, and fails all parked requests with code.
 func (g *group) drop(code int16) {
-	if !g.gone {
+	if !g.dropped {
 		g.term.bytes -= g.bytes
 	}
-	g.gone = true
+	g.dropped = true
 	delete(g.term.groups, g.id)
 	delete(g.term.consumers, g)
-	g.term.alarms.remove(g)
+	g.term.timers.remove(g)
 	for _, do := range g.parked {
 		do(nil, code)
 	}
 	for _, m := range g.members {
-		g.answerJoin(m, refusedJoin(m.id, code))
-		g.answerSync(m, refusedSync(code))
+		g.respondToJoin(m, joinError(m.id, code))
+		g.respondToSync(m, syncError(code))
 	}
 }
 
-// check says whether a request comes from a member. With an instance id, it must be the member
-// that has that id now.
+// check returns 0 if a request comes from a member. With an instance id, it must be the member that has that id now.
 func (g *group) check(id string, instance *string) int16 {
 	if instance != nil {
 		if known, ok := g.static[*instance]; ok && known != id && !g.predatesRestore(g.members[known]) {
@@ -168,7 +170,7 @@ func (g *group) check(id string, instance *string) int16 {
 	return 0
 }
 
-// put takes a member in.
+// put adds a member.
 func (g *group) put(m *member) {
 	g.members[m.id] = m
 	if m.instance != nil {
@@ -177,7 +179,7 @@ func (g *group) put(m *member) {
 	g.count(m, 1)
 }
 
-// count adds a member to the sums, or takes it away before it changes.
+// count adds a member to the group's totals (by = 1), or subtracts it before it changes (by = -1).
 func (g *group) count(m *member, by int) {
 	size, outline := m.size()
 	g.charge(by * size)
@@ -189,10 +191,10 @@ func (g *group) count(m *member, by int) {
 	}
 }
 
-// remove takes a member out, and answers what it has parked.
+// remove removes a member, and fails its parked requests.
 func (g *group) remove(m *member) {
-	g.answerJoin(m, refusedJoin("", kerr.UnknownMemberID.Code))
-	g.answerSync(m, refusedSync(kerr.UnknownMemberID.Code))
+	g.respondToJoin(m, joinError("", kerr.UnknownMemberID.Code))
+	g.respondToSync(m, syncError(kerr.UnknownMemberID.Code))
 	g.count(m, -1)
 	delete(g.members, m.id)
 	if m.instance != nil {
@@ -216,12 +218,12 @@ func (m *member) size() (whole, outline int) {
 	return whole + outline, outline
 }
 
-// sorted are the members, the one that has been there longest first.
+// sorted returns the members, oldest first.
 func (g *group) sorted() []*member {
 	return slices.SortedFunc(maps.Values(g.members), func(a, b *member) int { return cmp.Compare(a.number, b.number) })
 }
 
-// supports says whether a member with these protocols can be in the group.
+// supports reports whether a member with these protocols can be in the group.
 func (g *group) supports(protocolType string, protocols []protocol) bool {
 	if g.phase == empty {
 		return protocolType != "" && len(protocols) > 0
@@ -230,13 +232,13 @@ func (g *group) supports(protocolType string, protocols []protocol) bool {
 		slices.ContainsFunc(protocols, func(p protocol) bool { return g.supported[p.Name] == len(g.members) })
 }
 
-// vote chooses among the protocols that all members support. The one that most members prefer
-// wins. In a draw, the oldest member decides.
-func (g *group) vote() string {
+// selectProtocol chooses among the protocols that all members support. The one that most members prefer wins. The oldest
+// member breaks ties.
+func (g *group) selectProtocol() string {
 	votes, best := map[string]int{}, ""
 	members := g.sorted()
 	for _, m := range members {
-		votes[m.likes(g)]++
+		votes[m.preferredProtocol(g)]++
 	}
 	for _, p := range members[0].protocols {
 		if votes[p.Name] > votes[best] {
@@ -246,7 +248,7 @@ func (g *group) vote() string {
 	return best
 }
 
-func (m *member) likes(g *group) string {
+func (m *member) preferredProtocol(g *group) string {
 	for _, p := range m.protocols {
 		if g.supported[p.Name] == len(g.members) {
 			return p.Name
@@ -264,7 +266,7 @@ func (m *member) metadata(name string) []byte {
 	return nil
 }
 
-// matches says whether a member that joins again says what it said before.
+// matches reports whether a rejoining member has the same protocols and metadata as before.
 func (m *member) matches(protocols []protocol) bool {
 	return slices.EqualFunc(m.protocols, protocols, func(a, b protocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
@@ -278,8 +280,8 @@ func (g *group) rebalanceTimeout() (longest time.Duration) {
 	return longest
 }
 
-// alive gives a member a whole session time-out from now on.
-func (g *group) alive(m *member) {
+// renewSession restarts a member's session timeout.
+func (g *group) renewSession(m *member) {
 	m.deadline, m.silentSince = g.term.now().Add(m.session), time.Time{}
-	g.by(m.deadline)
+	g.scheduleCheck(m.deadline)
 }

@@ -20,10 +20,10 @@ type Successor struct {
 }
 
 // Groups move a few at a time, because the members of each look for their coordinator at once.
-const handedOverAtOnce, handOverPause = 8, 250 * time.Millisecond
+const handOverBatchSize, handOverPause = 8, 250 * time.Millisecond
 
-// HandOver gives each group of this broker to its successor, if it has one. A group that could not go on without a
-// rebalance stays until a later call. Below ops.GroupHandoverLevel all do. Errors are those of the control plane.
+// HandOver gives each group of this broker to its successor, if it has one. A group that could not move without a rebalance
+// stays until a later call. Below ops.GroupHandoverLevel no group moves. Errors are those of the control plane.
 func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group string) (Successor, bool)) error {
 	t := c.current()
 	if t == nil || c.featureLevel() < ops.GroupHandoverLevel {
@@ -33,7 +33,7 @@ func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group strin
 		rows := slices.DeleteFunc(page, func(g ops.GroupInfo) bool { return g.BrokerID != t.brokerID || g.BrokerEpoch != t.brokerEpoch })
 		for len(rows) > 0 {
 			var claims []ops.ClaimGroup
-			for ; len(rows) > 0 && len(claims) < min(handedOverAtOnce, c.limits.Items); rows = rows[1:] {
+			for ; len(rows) > 0 && len(claims) < min(handOverBatchSize, c.limits.Items); rows = rows[1:] {
 				if to, ok := successorOf(rows[0].GroupID); ok {
 					claims = append(claims, ops.ClaimGroup{GroupID: rows[0].GroupID, BrokerID: to.BrokerID, BrokerEpoch: to.BrokerEpoch,
 						IfExists: true, Replaces: rows[0].GroupEpoch})
@@ -54,8 +54,8 @@ func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group strin
 	return nil
 }
 
-// handOver stops serving the groups before it sends their claims: heartbeats are answered from memory, so two
-// coordinators would not notice each other. Requests wait meanwhile, and the row then tells whose the group is.
+// handOver stops serving the groups before it sends their claims: heartbeats are served from memory, so two coordinators would
+// not notice each other. Requests are parked meanwhile, and the row then decides who has the group.
 func (t *term) handOver(claims []ops.ClaimGroup) error {
 	claims, suspended := t.suspend(claims)
 	if len(claims) == 0 {
@@ -66,7 +66,7 @@ func (t *term) handOver(claims []ops.ClaimGroup) error {
 	switch {
 	case err == nil:
 		claims = t.notMoved(claims, response.Groups)
-	case kindOf(err) != unknown:
+	case classifyError(err) != unknownOutcome:
 		return err
 	}
 	t.fenceClaims(claims)
@@ -79,7 +79,7 @@ func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspende
 	defer t.mu.Unlock()
 	for _, claim := range claims {
 		g := t.groups[claim.GroupID]
-		if t.over || g != nil && (g.epoch != claim.Replaces || !g.canMove()) {
+		if t.ended || g != nil && (g.epoch != claim.Replaces || !g.canMove()) {
 			continue
 		}
 		if g != nil {
@@ -96,7 +96,7 @@ func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspende
 // before the claim, or rejected.
 func (g *group) canMove() bool {
 	switch {
-	case !g.loaded || g.storing.running || g.storing.failed || g.storing.outline || len(g.pending) > 0:
+	case !g.loaded || g.writes.running || g.writes.failed || g.writes.outline || len(g.pending) > 0:
 		return false
 	case g.consumer != nil:
 		return g.consumer.state() == stable || g.consumer.state() == empty
@@ -108,7 +108,7 @@ func (t *term) resume(suspended []*group) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, g := range suspended {
-		if !g.gone {
+		if !g.dropped {
 			t.load(g)
 		}
 	}
@@ -126,15 +126,15 @@ func (t *term) notMoved(claims []ops.ClaimGroup, results []ops.ClaimedGroup) (le
 	return left
 }
 
-// fenceClaims claims the groups for this broker instead. That ends their epochs, so a copy of the first claim that is
-// still on its way cannot take a group that is served here again.
+// fenceClaims claims the groups for this broker instead. That ends their epochs, so a delayed copy of the first claim cannot
+// take a group that is served here again.
 func (t *term) fenceClaims(claims []ops.ClaimGroup) {
 	request := &ops.ClaimGroupsRequest{Groups: slices.Clone(claims)}
 	for i := range request.Groups {
 		request.Groups[i].BrokerID, request.Groups[i].BrokerEpoch = t.brokerID, t.brokerEpoch
 	}
 	for began, retry := t.now(), 0; len(claims) > 0; {
-		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > patience || !t.wait(&retry) {
+		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > retryTimeout || !t.backOff(&retry) {
 			return
 		}
 	}

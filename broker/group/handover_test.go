@@ -11,7 +11,7 @@ import (
 
 // handOver offers all groups to broker 2, and returns who has "g" afterwards.
 func (h *cluster) handOver() (broker int32, err error) {
-	h.eventually("all is stored", func() bool { return look(h, func(g *group) bool { return !g.storing.running }) })
+	h.eventually("all is stored", func() bool { return look(h, func(g *group) bool { return !g.writes.running }) })
 	err = h.HandOver(h.t.Context(), func(string) (Successor, bool) { return Successor{2, 7}, true })
 	h.plane.mu.Lock()
 	defer h.plane.mu.Unlock()

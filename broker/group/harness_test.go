@@ -49,7 +49,7 @@ func (h *cluster) broker(id int32, set ...func(*Config)) *Coordinator {
 	}
 	require.NoError(h.t, config.Validate())
 	c := New(h.plane, config)
-	c.gatherFor = 0 // time stands still
+	c.commitLinger = 0 // time stands still
 	c.Serve(id, 7)
 	h.t.Cleanup(c.Leave)
 	h.plane.claim(id, 7, "g")
@@ -59,7 +59,7 @@ func (h *cluster) broker(id int32, set ...func(*Config)) *Coordinator {
 // advance moves the clock, and has what is due done.
 func (h *cluster) advance(d time.Duration) {
 	h.clock.Advance(d)
-	h.current().look()
+	h.current().expireDue()
 }
 
 func (h *cluster) eventually(what string, ok func() bool) {

@@ -12,9 +12,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// List answers a ListGroups: the groups that this broker coordinates, and those whose
-// coordinator is not alive. Clients ask all brokers and count each group once. A group that
-// nobody uses gets no new coordinator, so without this none would list it.
+// List responds to a ListGroups with the groups that this broker coordinates, and those whose coordinator is not alive.
+// Clients ask all brokers and remove duplicates. An unused group gets no new coordinator, so otherwise no broker would list
+// it.
 func (c *Coordinator) List(
 	ctx context.Context, r *kmsg.ListGroupsRequest, alive func(brokerID int32, brokerEpoch int64) bool,
 ) *kmsg.ListGroupsResponse {
@@ -42,7 +42,7 @@ func (c *Coordinator) List(
 // classicType is Kafka's name for the type of groups whose members assign the partitions.
 const classicType = "classic"
 
-// allows says whether a filter lets a value pass. An empty one lets all pass.
+// allows reports whether a filter lets a value pass. An empty one lets all pass.
 func allows(filter []string, value string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), value) })
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// loadedAtOnce is how many groups one request loads, for a broker that takes over many.
-const loadedAtOnce = 500
+// loadBatchSize is how many groups one request loads, for a broker that takes over many.
+const loadBatchSize = 500
 
-// membersReadAtOnce is of how many groups the members are read at a time.
-const membersReadAtOnce = 16
+// memberReadConcurrency bounds the groups whose members are read at the same time.
+const memberReadConcurrency = 16
 
 // load reads a group from the control plane, in the background.
 func (t *term) load(g *group) {
@@ -39,7 +39,7 @@ func (t *term) loadAll() {
 		}
 		var reading errgroup.Group
 		var unstored []*group
-		reading.SetLimit(membersReadAtOnce)
+		reading.SetLimit(memberReadConcurrency)
 		done, err := t.describeRows(t.ctx, ids, func(i int, row *ops.DescribedGroup) {
 			switch {
 			case row.Error == ops.GroupIDNotFound && t.config.Placement != nil:
@@ -62,10 +62,10 @@ func (t *term) loadAll() {
 
 // describeRows calls do with the row of each group, and returns how many it has read.
 func (c *Coordinator) describeRows(ctx context.Context, ids []string, do func(i int, row *ops.DescribedGroup)) (int, error) {
-	return split.Each(ids, min(loadedAtOnce, c.limits.Items), func(first int, batch []string) error {
-		answer, err := c.plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: batch})
+	return split.Each(ids, min(loadBatchSize, c.limits.Items), func(first int, batch []string) error {
+		reply, err := c.plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: batch})
 		for i := 0; err == nil && i < len(batch); i++ {
-			do(first+i, &answer.Groups[i])
+			do(first+i, &reply.Groups[i])
 		}
 		return err
 	})
@@ -74,7 +74,7 @@ func (c *Coordinator) describeRows(ctx context.Context, ids []string, do func(i 
 func (t *term) nextUnloaded() []*group {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n := min(len(t.unloaded), loadedAtOnce)
+	n := min(len(t.unloaded), loadBatchSize)
 	batch := t.unloaded[:n:n]
 	t.unloaded = t.unloaded[n:]
 	t.loading = n > 0
@@ -93,8 +93,8 @@ func (t *term) loadMembers(g *group, row *ops.DescribedGroup) {
 func (t *term) loaded(g *group, row *ops.DescribedGroup, members []loadedMember) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !g.gone {
-		g.begin(row, members)
+	if !g.dropped {
+		g.resume(row, members)
 	}
 }
 
@@ -103,30 +103,30 @@ func (t *term) notLoaded(groups []*group, err error) {
 	defer t.mu.Unlock()
 	t.config.Logger.Warn("kafka: cannot load consumer groups", "groups", len(groups), "error", err)
 	for _, g := range groups {
-		if !g.gone {
+		if !g.dropped {
 			g.drop(kerr.CoordinatorNotAvailable.Code)
 		}
 	}
 }
 
-// begin continues a group where its last coordinator stopped, if this broker is the next one.
-func (g *group) begin(d *ops.DescribedGroup, members []loadedMember) {
+// resume continues a group from its stored state, if its row names this broker as the coordinator.
+func (g *group) resume(d *ops.DescribedGroup, members []loadedMember) {
 	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch ||
 		d.Type != "" && g.term.catalog == nil {
 		g.drop(kerr.NotCoordinator.Code)
 		return
 	}
 	g.loaded, g.epoch, g.used = true, d.GroupEpoch, g.term.now()
-	g.storing.sequence, g.timing = d.Sequence, g.term.config.Consumer.Timing(d.Config)
+	g.writes.sequence, g.timing = d.Sequence, g.term.config.Consumer.Timing(d.Config)
 	if d.Type == ops.ConsumerGroupType {
-		g.beginConsumer(d.Generation, members)
+		g.resumeConsumer(d.Generation, members)
 	} else {
-		g.beginClassic(d)
-		for _, m := range members { // a change of the type was cut short
+		g.resumeClassic(d)
+		for _, m := range members { // left by an interrupted conversion
 			g.record(&change{removed: m.ID, staged: true}, nil)
 		}
 	}
-	g.by(g.next())
+	g.scheduleCheck(g.nextDeadline())
 	g.serveParked()
 }
 
@@ -138,20 +138,20 @@ func (g *group) serveParked() {
 	}
 }
 
-func (g *group) beginClassic(d *ops.DescribedGroup) {
-	g.protocolType, g.generation, g.given = d.ProtocolType, max(d.Generation, 0), max(d.Generation, 0)
-	if g.kept = len(d.State) > 0; g.kept {
+func (g *group) resumeClassic(d *ops.DescribedGroup) {
+	g.protocolType, g.generation, g.lastIssued = d.ProtocolType, max(d.Generation, 0), max(d.Generation, 0)
+	if g.persisted = len(d.State) > 0; g.persisted {
 		s, err := decodeState(d.State)
 		if err != nil {
-			// Its members join anew. Which generations they were given is not known: the next is far above.
+			// Its members rejoin. Which generations they were given is unknown, so the next one is far higher.
 			g.log().Error("kafka: cannot decode the stored state of a consumer group; starting it empty", "error", err)
-			g.given += 2 * ahead
-			g.storing.failed = true // it says that there are members; if none comes, that is corrected
+			g.lastIssued += 2 * reservedGenerations
+			g.writes.failed = true // the row still counts members; unloadIdle corrects that if none rejoins
 		} else {
 			g.restore(s)
 		}
 	}
-	g.reserved = g.given
+	g.reserved = g.lastIssued
 	if g.phase == preparing {
 		g.waitForJoins(g.term.now().Add(g.rebalanceTimeout()))
 	}

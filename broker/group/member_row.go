@@ -16,7 +16,7 @@ import (
 type memberRow struct {
 	profile
 	Epoch int32
-	// PreviousEpoch is what it sent when it got Epoch: it sends that again if the answer was lost.
+	// PreviousEpoch is the epoch that it sent when it got Epoch. It sends that again if the response was lost.
 	PreviousEpoch int32
 	Assigned      partition.Set
 	Revoking      partition.Set // it must give these up, and still holds them
@@ -27,7 +27,7 @@ type memberRow struct {
 	LeaderEpoch int32
 }
 
-// profile is who a member is, and what it asks for.
+// profile is a member's identity and subscription.
 type profile struct {
 	ID, Instance, Rack string
 	Client             Client
@@ -42,7 +42,7 @@ type profile struct {
 // classicProfile is what only a member of the classic protocol has.
 type classicProfile struct {
 	Session   time.Duration
-	Protocols []string // the one that it likes best first
+	Protocols []string // in order of preference
 	Version   int16    // of its subscription, in which it gets its assignment
 }
 

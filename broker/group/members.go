@@ -10,14 +10,14 @@ import (
 // Heartbeat keeps a member in its group, and tells it of a rebalance.
 func (c *Coordinator) Heartbeat(ctx context.Context, r *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse {
 	if r.Group == "" {
-		return heartbeatAnswer(kerr.InvalidGroupID.Code)
+		return heartbeatResponse(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, usesGroup, heartbeatAnswer, func(g *group, answer chan *kmsg.HeartbeatResponse) {
-		answer <- heartbeatAnswer(g.heartbeat(r))
+	return callGroup(ctx, c, r.Group, usesGroup, heartbeatResponse, func(g *group, reply chan *kmsg.HeartbeatResponse) {
+		reply <- heartbeatResponse(g.heartbeat(r))
 	})
 }
 
-func heartbeatAnswer(code int16) *kmsg.HeartbeatResponse {
+func heartbeatResponse(code int16) *kmsg.HeartbeatResponse {
 	return &kmsg.HeartbeatResponse{ErrorCode: code}
 }
 
@@ -31,7 +31,7 @@ func (g *group) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 	if r.Generation != g.generationOf(g.members[r.MemberID]) {
 		return kerr.IllegalGeneration.Code
 	}
-	g.alive(g.members[r.MemberID])
+	g.renewSession(g.members[r.MemberID])
 	if g.phase == preparing {
 		return kerr.RebalanceInProgress.Code
 	}
@@ -40,13 +40,13 @@ func (g *group) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 
 // LeaveGroup takes members out of their group.
 func (c *Coordinator) LeaveGroup(ctx context.Context, r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
-	refused := func(code int16) *kmsg.LeaveGroupResponse {
+	errorResponse := func(code int16) *kmsg.LeaveGroupResponse {
 		return &kmsg.LeaveGroupResponse{ErrorCode: code}
 	}
 	if r.Group == "" {
-		return refused(kerr.InvalidGroupID.Code)
+		return errorResponse(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, usesGroup, refused, func(g *group, answer chan *kmsg.LeaveGroupResponse) { answer <- g.leave(r) })
+	return callGroup(ctx, c, r.Group, usesGroup, errorResponse, func(g *group, reply chan *kmsg.LeaveGroupResponse) { reply <- g.leave(r) })
 }
 
 func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
@@ -56,27 +56,27 @@ func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	}
 	before := len(g.members)
 	for _, l := range leaving {
-		each := kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: g.leaves(l)}
+		each := kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: g.removeLeaving(l)}
 		a.Members = append(a.Members, each)
 		if r.Version < 3 {
 			a.ErrorCode = each.ErrorCode
 		}
 	}
 	if len(g.members) < before {
-		g.lost("members left")
+		g.rebalanceAfterRemoval("members left")
 	}
-	g.tryEndJoin() // it may have waited for an id that was given out
+	g.tryEndJoin() // the rebalance may have waited for a pending member id
 	return a
 }
 
-// leaves takes one member out. Administrators name its instance id alone.
-func (g *group) leaves(l kmsg.LeaveGroupRequestMember) int16 {
+// removeLeaving removes one member of a LeaveGroup. Administrators name only its instance id.
+func (g *group) removeLeaving(l kmsg.LeaveGroupRequestMember) int16 {
 	if _, ok := g.pending[l.MemberID]; ok {
 		delete(g.pending, l.MemberID)
 		return 0
 	}
 	if g.consumer != nil {
-		return g.consumer.leaves(l)
+		return g.consumer.removeLeaving(l)
 	}
 	id := l.MemberID
 	if id == "" && l.InstanceID != nil {

@@ -10,10 +10,11 @@ import (
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
 )
 
-// Members of the classic protocol in a group of the consumer type. JoinGroup is their heartbeat with all fields, and
-// waits for nobody; SyncGroup fetches its assignment; Heartbeat says when to join again. Their generation is their epoch.
+// This file serves members of the classic protocol in a group of the consumer type. JoinGroup acts as their full heartbeat,
+// and waits for no other member. SyncGroup fetches the assignment, and Heartbeat tells them when to rejoin. Their generation
+// is their member epoch.
 
-// subscription is what a member of protocol type "consumer" says when it joins.
+// subscription is the JoinGroup metadata of a member of protocol type "consumer".
 type subscription struct {
 	kmsg.ConsumerMemberMetadata
 	protocols []string
@@ -43,8 +44,8 @@ func (s *subscription) profile(id string, instance *string, client Client, sessi
 	}
 }
 
-// report goes by names, as the member does.
-func (s *subscription) report() report {
+// ownership identifies topics by name, as classic members do.
+func (s *subscription) ownership() ownershipReport {
 	type named struct {
 		topic  string
 		number int32
@@ -55,21 +56,21 @@ func (s *subscription) report() report {
 			owned[named{t.Topic, number}] = true
 		}
 	}
-	return report{complete: true, uses: func(p partition.Partition) bool { return owned[named{p.Topic.Name, p.Number}] }}
+	return ownershipReport{complete: true, uses: func(p partition.Partition) bool { return owned[named{p.Topic.Name, p.Number}] }}
 }
 
-func (c *consumerGroup) join(j *joining) {
+func (c *consumerGroup) join(j *joinRequest) {
 	g := c.group
 	_, isPending := g.pending[j.MemberID]
 	s, ok := g.term.readSubscription(j.protocols)
 	switch {
 	case !ok || j.ProtocolType != consumerProtocol ||
 		!slices.ContainsFunc(s.protocols, func(name string) bool { return g.supported[name] == c.classic }):
-		j.refuse(kerr.InconsistentGroupProtocol.Code)
-	case g.storing.bytes > maxQueuedBytes:
-		j.refuse(kerr.CoordinatorLoadInProgress.Code)
+		j.reject(kerr.InconsistentGroupProtocol.Code)
+	case g.writes.bytes > maxQueuedBytes:
+		j.reject(kerr.CoordinatorLoadInProgress.Code)
 	case j.MemberID == "" && j.InstanceID == nil && j.Version >= 4:
-		g.promise(j)
+		g.issueMemberID(j)
 	case j.MemberID == "":
 		c.joinAs(c.static[text(j.InstanceID)], newID(j), j, &s)
 	case isPending && j.InstanceID == nil && c.members[j.MemberID] == nil: // else a ConsumerGroupHeartbeat took the id
@@ -77,7 +78,7 @@ func (c *consumerGroup) join(j *joining) {
 		c.joinAs(nil, j.MemberID, j, &s)
 	default:
 		if m, code := c.classicMember(j.MemberID, j.InstanceID); code != 0 {
-			j.refuse(code)
+			j.reject(code)
 		} else {
 			c.joinAs(m, m.ID, j, &s)
 		}
@@ -85,7 +86,7 @@ func (c *consumerGroup) join(j *joining) {
 }
 
 // joinAs takes the JoinGroup of a member, or of the successor of a static one; m is nil for a new member.
-func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subscription) {
+func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joinRequest, s *subscription) {
 	var present memberRow
 	if m != nil {
 		present = m.memberRow
@@ -93,8 +94,8 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subs
 	wanted := s.profile(id, j.InstanceID, j.client, millis(j.SessionTimeoutMillis), j.rebalanceTimeout())
 	changed := m == nil || !wanted.equal(&m.profile)
 	if changed {
-		if refusal := c.group.admit(&wanted, &present, len(c.members), nil); refusal != nil {
-			j.refuse(refusal.ErrorCode)
+		if rejection := c.group.admit(&wanted, &present, len(c.members), nil); rejection != nil {
+			j.reject(rejection.ErrorCode)
 			return
 		}
 		m = c.update(m, wanted, nil)
@@ -102,24 +103,24 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joining, s *subs
 			c.dropUnsubscribed(m, &present.profile)
 		}
 	}
-	c.alive(m)
+	c.renewSession(m)
 	if len(m.Revoking) == 0 {
-		m.revokeBy = time.Time{} // it has come
+		m.revokeDeadline = time.Time{} // it has rejoined in time
 	}
-	if c.reconcile(m, s.report()) || changed {
+	if c.reconcile(m, s.ownership()) || changed {
 		c.save(m, present.ID)
 	}
 	a := kmsg.NewPtrJoinGroupResponse()
 	a.Generation, a.ProtocolType, a.Protocol, a.MemberID = m.Epoch, new(consumerProtocol), new(s.protocols[0]), m.ID
 	m.whenStored(func(code int16) {
 		if code != 0 {
-			a = refusedJoin(j.MemberID, code)
+			a = joinError(j.MemberID, code)
 		}
-		j.answer <- a
+		j.reply <- a
 	})
 }
 
-// classicMember is check for a group of the consumer type.
+// classicMember is the counterpart of group.check for a group of the consumer type.
 func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMember, int16) {
 	m, static := c.members[id], c.static[text(instance)]
 	switch {
@@ -131,7 +132,7 @@ func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMem
 	return m, 0
 }
 
-func (c *consumerGroup) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGroupResponse) {
+func (c *consumerGroup) sync(r *kmsg.SyncGroupRequest, reply chan *kmsg.SyncGroupResponse) {
 	m, code := c.classicMember(r.MemberID, r.InstanceID)
 	switch {
 	case code != 0:
@@ -142,16 +143,16 @@ func (c *consumerGroup) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGro
 		code = kerr.InconsistentGroupProtocol.Code
 	}
 	if code != 0 {
-		answer <- refusedSync(code)
+		reply <- syncError(code)
 		return
 	}
-	c.alive(m)
+	c.renewSession(m)
 	a := &kmsg.SyncGroupResponse{ProtocolType: r.ProtocolType, Protocol: r.Protocol, MemberAssignment: m.classicAssignment()}
 	m.whenStored(func(code int16) {
 		if code != 0 {
-			a = refusedSync(code)
+			a = syncError(code)
 		}
-		answer <- a
+		reply <- a
 	})
 }
 
@@ -171,17 +172,17 @@ func (c *consumerGroup) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 	if r.Generation != m.Epoch {
 		return kerr.IllegalGeneration.Code
 	}
-	c.alive(m)
+	c.renewSession(m)
 	if !c.mustRejoin(m) {
-		m.revokeBy = time.Time{}
+		m.revokeDeadline = time.Time{}
 		return 0
 	}
 	c.awaitRelease(m)
 	return kerr.RebalanceInProgress.Code
 }
 
-// leaves takes out a member of either protocol, as administrators may.
-func (c *consumerGroup) leaves(l kmsg.LeaveGroupRequestMember) int16 {
+// removeLeaving removes a member of either protocol, as administrators may.
+func (c *consumerGroup) removeLeaving(l kmsg.LeaveGroupRequestMember) int16 {
 	m := c.members[l.MemberID]
 	if l.InstanceID != nil {
 		if m = c.static[*l.InstanceID]; m != nil && l.MemberID != "" && l.MemberID != m.ID {

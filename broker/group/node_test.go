@@ -102,7 +102,7 @@ func TestRealNode(t *testing.T) {
 
 	generation := a.generation
 	moved.gather(a, b)
-	require.Greater(t, a.generation, generation+ahead)
+	require.Greater(t, a.generation, generation+reservedGenerations)
 	require.Equal(t, "Stable", moved.describe(6, "g")[0].State)
 	listed := second.List(t.Context(), kmsg.NewPtrListGroupsRequest(), func(int32, int64) bool { return true })
 	require.Len(t, listed.Groups, 1)

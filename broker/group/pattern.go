@@ -16,7 +16,7 @@ type Viewer struct {
 
 // Permissions say which topics a user may describe.
 type Permissions interface {
-	// Version changes whenever an answer of MayDescribe may.
+	// Version changes whenever a result of MayDescribe may.
 	Version() uint64
 	MayDescribe(who Viewer) func(topic string) bool
 }

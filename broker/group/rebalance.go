@@ -7,15 +7,15 @@ import (
 )
 
 // rebalance asks all members to join again. It ends when all have, or after the longest rebalance
-// time-out among them, without the others.
+// timeout among them, without the others.
 func (g *group) rebalance(reason string) {
 	g.log().Info("kafka: consumer group is rebalancing", "generation", g.generation, "members", len(g.members), "reason", reason)
 	for _, m := range g.members {
-		g.release(m, refusedSync(kerr.RebalanceInProgress.Code))
+		g.completeSync(m, syncError(kerr.RebalanceInProgress.Code))
 	}
 	now := g.term.now()
 	g.initial = g.phase == empty
-	g.phase, g.syncBy = preparing, time.Time{}
+	g.phase, g.syncDeadline = preparing, time.Time{}
 	if g.initial {
 		delay := g.term.config.InitialRebalanceDelay
 		g.newcomer, g.initialUntil = false, now.Add(max(g.rebalanceTimeout(), delay))
@@ -31,11 +31,11 @@ func (g *group) rebalance(reason string) {
 }
 
 func (g *group) waitForJoins(until time.Time) {
-	g.joinBy = until
-	g.by(until)
+	g.joinDeadline = until
+	g.scheduleCheck(until)
 }
 
-// rebalanceOr begins a rebalance, or ends the one under way if it waited for this alone.
+// rebalanceOr begins a rebalance, or ends the join phase of the current one if all members have now joined.
 func (g *group) rebalanceOr(reason string) {
 	if g.phase == preparing {
 		g.tryEndJoin()
@@ -44,27 +44,27 @@ func (g *group) rebalanceOr(reason string) {
 	}
 }
 
-// lost continues the group after members were removed. If others have yet to join, it stores who is
-// gone: the next coordinator would wait for them.
-func (g *group) lost(reason string) {
+// rebalanceAfterRemoval continues the group after members were removed. If others have yet to join, it stores the removal: the
+// next coordinator would otherwise wait for the removed members.
+func (g *group) rebalanceAfterRemoval(reason string) {
 	if g.phase == empty {
 		return
 	}
 	g.rebalanceOr(reason)
-	if g.phase == preparing && g.kept {
+	if g.phase == preparing && g.persisted {
 		g.store(nil)
 	}
 }
 
-// tryEndJoin ends the joining if all known members have joined. The first rebalance of an empty
-// group lasts its full time, because nobody knows how many members will come.
+// tryEndJoin ends the join phase if all known members have joined. The first rebalance of an empty group lasts its full delay,
+// because the number of members is unknown.
 func (g *group) tryEndJoin() {
 	if g.phase == preparing && !g.initial && g.joined == len(g.members) && len(g.pending) == 0 {
 		g.endJoin()
 	}
 }
 
-// joinTimedOut ends the joining. A group that was empty gets more time while members still come.
+// joinTimedOut ends the join phase. A group that was empty gets more time while new members keep arriving.
 func (g *group) joinTimedOut(now time.Time) {
 	if g.initial && g.newcomer && now.Before(g.initialUntil) {
 		g.newcomer = false
@@ -76,7 +76,7 @@ func (g *group) joinTimedOut(now time.Time) {
 
 // endJoin drops the members that have not joined, except static ones, and begins a new generation.
 func (g *group) endJoin() {
-	g.joinBy = time.Time{}
+	g.joinDeadline = time.Time{}
 	for _, m := range g.members {
 		if m.join == nil && (m.instance == nil || m.outlined) { // the leader could not assign to one without metadata
 			g.log().Info("kafka: removed a consumer group member that did not rejoin within the rebalance timeout", "member", m.id)
@@ -86,17 +86,17 @@ func (g *group) endJoin() {
 	switch {
 	case len(g.members) == 0:
 		g.becomeEmpty()
-	case !g.elect(): // static members alone, of which none has joined: their sessions end, or they come
+	case !g.electLeader(): // only static members are left, and none has joined: wait until they do or time out
 		g.waitForJoins(g.term.now().Add(max(g.rebalanceTimeout(), time.Second)))
-	case g.given >= g.reserved:
+	case g.lastIssued >= g.reserved:
 		g.reserve()
 	default:
 		g.beginGeneration()
 	}
 }
 
-// elect keeps the leader if it has joined. Otherwise the oldest member that has joined leads.
-func (g *group) elect() bool {
+// electLeader keeps the leader if it has joined. Otherwise the oldest member that has joined leads.
+func (g *group) electLeader() bool {
 	if m := g.members[g.leader]; m != nil && m.join != nil {
 		return true
 	}
@@ -110,17 +110,17 @@ func (g *group) elect() bool {
 }
 
 func (g *group) becomeEmpty() {
-	g.given++
-	g.phase, g.initial, g.generation, g.protocol, g.leader = empty, false, g.given, "", ""
+	g.lastIssued++
+	g.phase, g.initial, g.generation, g.protocol, g.leader = empty, false, g.lastIssued, "", ""
 	g.log().Info("kafka: a consumer group is empty", "generation", g.generation)
 	g.store(nil)
 }
 
-// ahead is how many generations a stored state lets its coordinator give: the next one begins
-// above them, so that none is given twice.
-const ahead = 1000
+// reservedGenerations is how many generations a stored state lets its coordinator issue. The next coordinator begins above
+// them, so that none is issued twice.
+const reservedGenerations = 1000
 
-// reserve stores that more generations may be given. The joining ends after that.
+// reserve stores a new range of reserved generations, and then ends the join phase.
 func (g *group) reserve() {
 	if g.reserving {
 		return
@@ -129,7 +129,7 @@ func (g *group) reserve() {
 	g.store(func(code int16) {
 		g.reserving = false
 		switch {
-		case g.gone || g.phase != preparing:
+		case g.dropped || g.phase != preparing:
 		case code != 0:
 			g.waitForJoins(g.term.now().Add(time.Second))
 		default:
@@ -138,24 +138,24 @@ func (g *group) reserve() {
 	})
 }
 
-// beginGeneration answers all members that have joined. The leader then assigns the partitions.
+// beginGeneration responds to all members that have joined. The leader then assigns the partitions.
 func (g *group) beginGeneration() {
-	g.given++
-	g.phase, g.initial, g.generation, g.protocol, g.assigned = completing, false, g.given, g.vote(), false
+	g.lastIssued++
+	g.phase, g.initial, g.generation, g.protocol, g.assigned = completing, false, g.lastIssued, g.selectProtocol(), false
 	g.log().Info("kafka: a consumer group has a new generation",
 		"generation", g.generation, "members", len(g.members), "protocol", g.protocol, "leader", g.leader)
 	for _, m := range g.members {
 		m.isNew, m.synced, m.epoch = false, false, 0
-		g.alive(m)
-		g.answerJoin(m, g.joinAnswer(m))
+		g.renewSession(m)
+		g.respondToJoin(m, g.joinResponse(m))
 	}
-	g.syncBy = g.term.now().Add(g.rebalanceTimeout())
-	g.by(g.syncBy)
+	g.syncDeadline = g.term.now().Add(g.rebalanceTimeout())
+	g.scheduleCheck(g.syncDeadline)
 }
 
 // syncTimedOut drops members that joined a generation and never asked for their partitions.
 func (g *group) syncTimedOut() {
-	g.syncBy = time.Time{}
+	g.syncDeadline = time.Time{}
 	missing := 0
 	for _, m := range g.members {
 		if !m.synced {
@@ -165,6 +165,6 @@ func (g *group) syncTimedOut() {
 		}
 	}
 	if missing > 0 {
-		g.lost("members did not send SyncGroup")
+		g.rebalanceAfterRemoval("members did not send SyncGroup")
 	}
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// report is what a request says of the partitions that its member uses.
-type report struct {
+// ownershipReport is what a request says about the partitions that its member owns.
+type ownershipReport struct {
 	// uses is nil if the request does not say.
 	uses func(partition.Partition) bool
-	// complete says that the member joins, or has lost an answer. No assignment is on its way to it, so what it does
-	// not use can go at once. It must: the member would see no change, and never report a release.
+	// complete means that the member joins, or has lost a response. No assignment is in flight to it, so partitions that it
+	// does not own can be released at once. They must be: the member would see no change, and never report a release.
 	complete bool
 }
 
-func (r report) released(partitions partition.Set) bool {
+func (r ownershipReport) released(partitions partition.Set) bool {
 	return r.uses != nil && !slices.ContainsFunc(partitions, r.uses)
 }
 
-// reconcile takes a member as far towards its target as it can go, and reports whether its row has changed.
-// It gives up partitions under its old epoch; only then it gets the target's, and the partitions that nobody holds.
-func (c *consumerGroup) reconcile(m *consumerMember, r report) (changed bool) {
+// reconcile moves a member as far towards its target as it can, and reports whether its row has changed. The member revokes
+// partitions under its old epoch. Only then does it get the target's epoch, and the partitions that are free.
+func (c *consumerGroup) reconcile(m *consumerMember, r ownershipReport) (changed bool) {
 	if len(m.Revoking) > 0 {
 		if !r.released(m.Revoking) {
 			return false
@@ -52,20 +52,20 @@ func (c *consumerGroup) reconcile(m *consumerMember, r report) (changed bool) {
 }
 
 func (c *consumerGroup) awaitRelease(m *consumerMember) {
-	if m.revokeBy.IsZero() {
-		m.revokeBy = c.group.term.now().Add(m.Rebalance)
-		c.group.by(m.revokeBy)
+	if m.revokeDeadline.IsZero() {
+		m.revokeDeadline = c.group.term.now().Add(m.Rebalance)
+		c.group.scheduleCheck(m.revokeDeadline)
 	}
 }
 
 func (c *consumerGroup) release(m *consumerMember) {
 	c.free(m.Revoking)
-	m.Revoking, m.revokeBy = nil, time.Time{}
+	m.Revoking, m.revokeDeadline = nil, time.Time{}
 }
 
-// dropUnsubscribed is for a member that starts anew, perhaps with another subscription than it had before. It uses
-// nothing yet, and would read its former topics until the next target. No expression is matched under the lock, so
-// what another one selected is dropped.
+// dropUnsubscribed is for a member that restarts, perhaps with another subscription. It owns nothing yet, and would read its
+// former topics until the next target. Expressions are not matched under the lock, so topics that a different expression
+// selected are dropped.
 func (c *consumerGroup) dropUnsubscribed(m *consumerMember, before *profile) {
 	if m.sameSubscription(before) {
 		return
@@ -110,7 +110,7 @@ func (c *consumerGroup) mustRejoin(m *consumerMember) bool {
 	return len(surplus) > 0 || slices.ContainsFunc(lacking, func(p partition.Partition) bool { return c.owners[p.Log()] == nil })
 }
 
-// checkCommit says whether a commit comes from a member, under an epoch that lets it commit these partitions.
+// checkCommit returns 0 if a commit comes from a member, under an epoch that lets it commit these partitions.
 func (c *consumerGroup) checkCommit(r *Commit) int16 {
 	m := c.members[r.Member]
 	switch {
@@ -128,8 +128,8 @@ func (c *consumerGroup) checkCommit(r *Commit) int16 {
 	return kerr.StaleMemberEpoch.Code
 }
 
-// mayCommit takes an older epoch for a partition that the member has held since then, because commits cross
-// heartbeats. It takes the present one for any partition but one that another member got later.
+// mayCommit accepts an older epoch for a partition that the member has held since then, because commits race with heartbeats.
+// It accepts the current epoch for any partition except one that another member got later.
 func (c *consumerGroup) mayCommit(m *consumerMember, epoch int32, log ops.LogRef) bool {
 	owner := c.owners[log]
 	if epoch == m.Epoch && (owner == m || owner == nil) {

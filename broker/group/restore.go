@@ -1,8 +1,8 @@
 package group
 
-// A static member that restarted after the point of a restore finds its instance id with its own predecessor.
-// FENCED_INSTANCE_ID and UNRELEASED_INSTANCE_ID would end it. So members are stored with the cluster's leader epoch, which
-// a restore raises, and one from an earlier epoch fences nobody until a coordinator has heard from it.
+// A static member that restarted after the point of a restore finds its instance id held by its own predecessor.
+// FENCED_INSTANCE_ID and UNRELEASED_INSTANCE_ID would be fatal to it. So members are stored with the cluster's leader epoch,
+// which a restore raises, and a member from an earlier epoch fences nobody until a coordinator has heard from it.
 
 // predatesRestore reports whether a member of a classic group may have been replaced in a history that is lost.
 func (g *group) predatesRestore(m *member) bool {

@@ -2,9 +2,9 @@ package group
 
 import "time"
 
-// A new coordinator cannot know when a member was last heard, so it gives each a whole session. If coordinators
-// changed more often than that, a member that is gone would never be dropped. So the time for which a coordinator
-// has waited for a member in vain is stored, and the next one waits only for the rest of the session.
+// A new coordinator cannot know when a member was last heard from, so it gives each a whole session. If coordinators changed
+// more often than that, a dead member would never be removed. So each coordinator stores how long a member has been silent,
+// and the next one waits only for the rest of the session.
 
 const (
 	// firstSilence is longer than clients take for their first heartbeat, so a healthy group is not stored for this.
@@ -13,8 +13,8 @@ const (
 	silenceInterval = 2 * time.Second
 )
 
-// await starts the session of a member from a stored state.
-func (g *group) await(m *member, silent time.Duration) {
+// resumeSession starts the session of a member from a stored state.
+func (g *group) resumeSession(m *member, silent time.Duration) {
 	now := g.term.now()
 	m.silentSince, m.deadline = now.Add(-silent), now.Add(m.session-silent)
 	g.silenceStored = g.silenceStored || silent > 0
@@ -22,7 +22,7 @@ func (g *group) await(m *member, silent time.Duration) {
 	if g.silenceStored {
 		g.silenceDue = now.Add(silenceInterval)
 	}
-	g.by(earliest(m.deadline, g.silenceDue))
+	g.scheduleCheck(earliest(m.deadline, g.silenceDue))
 }
 
 // silence is zero once this coordinator has heard from the member.
@@ -55,7 +55,7 @@ const memberSilenceInterval = 5 * time.Second
 // awaitMembers starts to count the silence of the members that were loaded.
 func (c *consumerGroup) awaitMembers() {
 	now := c.group.term.now()
-	c.silenceDue = now.Add(c.group.timing.HeartbeatInterval + silenceInterval) // a healthy member has come by then
+	c.silenceDue = now.Add(c.group.timing.HeartbeatInterval + silenceInterval) // a healthy member has sent a heartbeat by then
 	for _, m := range c.members {
 		m.silentSince = now.Add(-m.Silent)
 	}
@@ -64,7 +64,7 @@ func (c *consumerGroup) awaitMembers() {
 // storeSilence stores the members that are not heard from, unless earlier changes still wait.
 func (c *consumerGroup) storeSilence(now time.Time) {
 	c.silenceDue = time.Time{}
-	busy := len(c.group.storing.changes) > 0
+	busy := len(c.group.writes.changes) > 0
 	for _, m := range c.members {
 		if m.silentSince.IsZero() {
 			continue

@@ -46,5 +46,5 @@ func TestSilenceEndsWithAHeartbeat(t *testing.T) {
 
 func (h *cluster) awaitStored() {
 	h.t.Helper()
-	h.eventually("the state is stored", func() bool { return look(h, func(g *group) bool { return !g.storing.running }) })
+	h.eventually("the state is stored", func() bool { return look(h, func(g *group) bool { return !g.writes.running }) })
 }

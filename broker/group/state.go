@@ -9,19 +9,19 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// stateVersion is the first field of a stored state. Fields are only ever added, at the end of
-// an array; it rises when a coordinator that does not know them would go wrong.
+// stateVersion is the first field of a stored state. Fields are only ever appended to an array. The version rises only if a
+// coordinator that ignores them would misbehave.
 const stateVersion = 1
 
-// storedGroup is all that the next coordinator needs to go on.
+// storedGroup is the state from which the next coordinator resumes a classic group.
 type storedGroup struct {
 	Version     int
 	Generation  int32
 	Reserved    int32 // generations above Generation and up to here may have been given
-	Rebalancing bool  // members were joining: they join anew
+	Rebalancing bool  // members were joining, and must join again
 	Protocol    string
 	Leader      string
-	Members     []storedMember // the one that has been there longest first
+	Members     []storedMember // oldest first
 
 	// Outline says that the members' metadata and assignments did not fit, and were left out.
 	Outline bool
@@ -57,7 +57,7 @@ func (m *storedMember) fields() []any {
 
 func (p *protocol) fields() []any { return []any{&p.Name, &p.Metadata} }
 
-// DecodeMsgpack is called by msgpack, which by itself takes no array of another length.
+// DecodeMsgpack accepts arrays with more or fewer fields, which msgpack's own decoder rejects.
 
 func (s *storedGroup) DecodeMsgpack(d *msgpack.Decoder) error  { return decodeFields(d, s.fields()) }
 func (m *storedMember) DecodeMsgpack(d *msgpack.Decoder) error { return decodeFields(d, m.fields()) }
@@ -91,13 +91,20 @@ func decodeFields(dec *msgpack.Decoder, fields []any) error {
 	return err
 }
 
-// state is how the group stands.
+// state returns a snapshot of the group for storing.
 func (g *group) state() *storedGroup {
-	s := &storedGroup{Version: stateVersion, Generation: g.generation, Reserved: g.given + ahead, Protocol: g.protocol, Leader: g.leader,
-		Rebalancing: g.phase == preparing || g.phase == completing && !g.assigned, LeaderEpoch: g.leaderEpoch()}
+	s := &storedGroup{
+		Version:     stateVersion,
+		Generation:  g.generation,
+		Reserved:    g.lastIssued + reservedGenerations,
+		Protocol:    g.protocol,
+		Leader:      g.leader,
+		Rebalancing: g.phase == preparing || g.phase == completing && !g.assigned,
+		LeaderEpoch: g.leaderEpoch(),
+	}
 	for _, m := range g.sorted() {
 		if m.isNew && g.phase == preparing && !g.reserving {
-			continue // others have yet to join: if this coordinator goes, it joins the next one as a new member
+			continue // if this coordinator fails mid-rebalance, it joins the next one as a new member
 		}
 		s.Members = append(s.Members, storedMember{ID: m.id, Instance: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host,
 			SessionMs: m.session.Milliseconds(), RebalanceMs: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: m.assignment})
@@ -113,10 +120,10 @@ func (g *group) state() *storedGroup {
 	return s
 }
 
-// restore goes on from a stored state. Members have their whole session time-outs, less the time for which
-// earlier coordinators waited for them in vain.
+// restore resumes from a stored state. Each member gets its session timeout, less the time for which earlier coordinators have
+// not heard from it.
 func (g *group) restore(s *storedGroup) {
-	g.generation, g.given, g.protocol, g.leader = s.Generation, max(s.Generation, s.Reserved), s.Protocol, s.Leader
+	g.generation, g.lastIssued, g.protocol, g.leader = s.Generation, max(s.Generation, s.Reserved), s.Protocol, s.Leader
 	g.storedLeaderEpoch = s.LeaderEpoch
 	for i, each := range s.Members {
 		g.term.members++
@@ -140,7 +147,7 @@ func (g *group) restore(s *storedGroup) {
 		if i < len(s.SilentMs) {
 			silent = time.Duration(s.SilentMs[i]) * time.Millisecond
 		}
-		g.await(m, silent)
+		g.resumeSession(m, silent)
 	}
 	switch {
 	case len(g.members) == 0:
@@ -160,7 +167,7 @@ func encodeStored(s any) []byte {
 	enc.UseCompactInts(true)
 	enc.UseArrayEncodedStructs(true)
 	if err := enc.Encode(s); err != nil {
-		panic(err) // fixed types into memory
+		panic(err) // encoding fixed types into memory cannot fail
 	}
 	return out.Bytes()
 }

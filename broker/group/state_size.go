@@ -27,8 +27,8 @@ func (c *Coordinator) maxStateBytes() int {
 // maxProfileBytes of a member's row are for its names and subscription, the rest for its partitions.
 func (c *Coordinator) maxProfileBytes() int { return c.maxStateBytes() * 2 / 5 }
 
-// pack encodes a state so that it fits a log entry: as it is, else compressed, else as an outline.
-// Members of one group say nearly the same, so their metadata compresses to little more than one copy.
+// pack encodes a state so that it fits a log entry: plain, else compressed, else as an outline. The members of a group have
+// nearly identical metadata, which compresses to little more than one copy.
 func (c *Coordinator) pack(s *storedGroup) (state []byte, whole bool) {
 	if state = s.encode(); len(state) <= c.maxStateBytes() {
 		return state, true

@@ -75,7 +75,7 @@ func TestStrangeState(t *testing.T) {
 		next := h.next()
 		a.h, a.id = next, ""
 		next.gather(a)
-		require.Greater(t, a.generation, last+ahead, name)
+		require.Greater(t, a.generation, last+reservedGenerations, name)
 	}
 }
 
@@ -88,7 +88,7 @@ func TestStrangeStateOfNobody(t *testing.T) {
 	next := h.next()
 	require.NoError(t, next.Adopt(t.Context(), living))
 	next.eventually("the group is loaded", func() bool { return look(next, func(g *group) bool { return g.loaded }) })
-	next.advance(idle)
+	next.advance(idleTimeout)
 	next.eventually("that it is empty is stored", func() bool { return h.plane.members() == 0 })
 }
 

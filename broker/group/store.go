@@ -11,25 +11,25 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// storing tracks a group's state on its way to the control plane.
-type storing struct {
+// writeState tracks the writes of a group's state to the control plane.
+type writeState struct {
 	running bool
-	then    []func(code int16) // called when the state as it is now, or a later one, is stored
-	failed  bool               // what is stored is older than the group
-	outline bool               // what is stored lacks the members' metadata and assignments
-	// doubt is the generation of a state that was sent, and whose outcome is unknown. It may still
-	// arrive. Where that would do harm, the group must be in a later generation by then.
-	doubt int32
+	then    []func(code int16) // called when the current state, or a later one, is stored
+	failed  bool               // the stored state is older than the group
+	outline bool               // the stored state lacks the members' metadata and assignments
+	// uncertainGeneration is the generation of a write whose outcome is unknown, and which may still be applied. Where that
+	// would do harm, the group first moves to a later generation.
+	uncertainGeneration int32
 
 	changes []*change // of members, which wait for a write
 	bytes   int       // of those
-	// sequence is that of the last write, once the group has had the consumer type. The next write names it, so that
-	// a late one changes nothing.
+	// sequence is that of the last write, once the group has had the consumer type. The next write is conditional on it, so
+	// that a late write changes nothing.
 	sequence int64
 }
 
-// patience is how long the control plane may refuse before clients are told.
-const patience = 10 * time.Second
+// retryTimeout is how long calls to the control plane are retried before clients get an error.
+const retryTimeout = 10 * time.Second
 
 // store sends the group's state to the control plane, in the background. It then calls then, which
 // may be nil, with 0 or an error code for clients. The group may have been dropped by that time.
@@ -41,61 +41,61 @@ func (g *group) store(then func(code int16)) {
 	if then == nil {
 		then = func(int16) {}
 	}
-	g.storing.then = append(g.storing.then, then)
+	g.writes.then = append(g.writes.then, then)
 	g.startStoring()
 }
 
 func (g *group) startStoring() {
-	if !g.storing.running {
-		g.storing.running = true
+	if !g.writes.running {
+		g.writes.running = true
 		g.term.running.Go(func() { g.term.storeAll(g) })
 	}
 }
 
-// stored is one write on its way: the state of a classic group, or else changes of members.
-type stored struct {
+// groupWrite is one write in flight: the state of a classic group, or else changes of members.
+type groupWrite struct {
 	request *ops.PutGroupRequest
-	state   *storedGroup // it shares only bytes that never change with the group
+	state   *storedGroup // shares only immutable bytes with the group
 	whole   bool         // state fits the request
 	then    []func(code int16)
 	changes []*change
 	ready   chan struct{} // closed when the commits before the changes have an outcome
 }
 
-func (s *stored) settle(code int16) {
+func (s *groupWrite) complete(code int16) {
 	for _, then := range s.then {
 		then(code)
 	}
 	for _, c := range s.changes {
-		c.settle(code)
+		c.complete(code)
 	}
 }
 
-// storeAll stores the group until nobody asks for it any more, one write at a time.
+// storeAll performs the group's pending writes, one at a time.
 func (t *term) storeAll(g *group) {
 	began, retry := t.now(), 0
-	patient := func() bool { return t.now().Sub(began) < patience }
-	for s := t.nextStored(g); s != nil; s = t.nextStored(g) {
+	mayRetry := func() bool { return t.now().Sub(began) < retryTimeout }
+	for s := t.nextWrite(g); s != nil; s = t.nextWrite(g) {
 		t.prepare(g, s)
-		answer, err := t.plane.PutGroup(t.ctx, s.request)
-		// A write with a sequence is carried out once, so it is sent until its outcome is known.
-		for err != nil && s.request.Sequence != 0 && kindOf(err) != never && patient() && t.wait(&retry) {
-			answer, err = t.plane.PutGroup(t.ctx, s.request)
+		reply, err := t.plane.PutGroup(t.ctx, s.request)
+		// A write with a sequence is idempotent, so it is retried until its outcome is known.
+		for err != nil && s.request.Sequence != 0 && classifyError(err) != permanentError && mayRetry() && t.backOff(&retry) {
+			reply, err = t.plane.PutGroup(t.ctx, s.request)
 		}
-		if t.settleStored(g, s, answer, err, patient()) {
+		if t.finishWrite(g, s, reply, err, mayRetry()) {
 			began, retry = t.now(), 0
 		} else {
-			t.wait(&retry)
+			t.backOff(&retry)
 		}
 	}
 }
 
-// prepare encodes a write. That is not done under the lock: it may be megabytes.
-func (t *term) prepare(g *group, s *stored) {
+// prepare encodes a write. It runs outside the lock, since the state may be megabytes.
+func (t *term) prepare(g *group, s *groupWrite) {
 	if s.state == nil {
 		s.request.MemberStates = memberStates(s.changes)
 		select {
-		case <-s.ready: // so the new owner of a partition finds how far it was read
+		case <-s.ready: // so that a partition's new owner finds the last committed offset
 		case <-t.ctx.Done():
 		}
 		return
@@ -106,20 +106,20 @@ func (t *term) prepare(g *group, s *stored) {
 	}
 }
 
-func (t *term) nextStored(g *group) (s *stored) {
+func (t *term) nextWrite(g *group) (s *groupWrite) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	w := &g.storing
-	if g.gone {
-		left := stored{then: w.then, changes: w.changes}
+	w := &g.writes
+	if g.dropped {
+		left := groupWrite{then: w.then, changes: w.changes}
 		w.then, w.changes = nil, nil
-		left.settle(kerr.NotCoordinator.Code)
+		left.complete(kerr.NotCoordinator.Code)
 	} else if g.consumer != nil && len(w.changes) == 0 && g.consumer.mayBeClassic() {
 		g.toClassicType()
 	}
 	switch {
 	case len(w.then) > 0:
-		s = &stored{
+		s = &groupWrite{
 			state: g.state(),
 			then:  w.then,
 			request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch, Generation: g.generation,
@@ -141,67 +141,67 @@ func (t *term) nextStored(g *group) (s *stored) {
 	return s
 }
 
-// settleStored handles the answer to a write. It returns false if the group's present state is worth another try.
-func (t *term) settleStored(g *group, s *stored, answer *ops.PutGroupResponse, err error, patient bool) bool {
+// finishWrite handles the response to a write. It returns false if the group's current state should be written again.
+func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse, err error, mayRetry bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	code := int16(0)
 	switch {
-	case g.gone:
+	case g.dropped:
 		code = kerr.NotCoordinator.Code
 	case err != nil:
 		g.log().Warn("kafka: cannot store the state of a consumer group", "error", err)
-		kind := kindOf(err)
-		code = told(err)
+		kind := classifyError(err)
+		code = clientErrorCode(err)
 		if s.request.Sequence != 0 {
-			g.drop(code) // its members go on from what is stored
-			s.changes, g.storing.changes = append(s.changes, g.storing.changes...), nil
+			g.drop(code) // the next request loads it again from the stored state
+			s.changes, g.writes.changes = append(s.changes, g.writes.changes...), nil
 			break
 		}
-		if kind == unknown {
-			g.storing.doubt = s.request.Generation
+		if kind == unknownOutcome {
+			g.writes.uncertainGeneration = s.request.Generation
 		}
-		if kind != never && patient {
-			g.storing.then = append(s.then, g.storing.then...)
+		if kind != permanentError && mayRetry {
+			g.writes.then = append(s.then, g.writes.then...)
 			return false
 		}
-	case answer.Error != ops.None: // it is another's, or a state that was sent before Leave came late: load it again
+	case reply.Error != ops.None: // another broker has the group, or a write from before Leave arrived late: reload it
 		code = kerr.NotCoordinator.Code
 		g.drop(code)
 	default:
-		g.storing.outline = s.state != nil && !s.whole
-		g.kept, g.storing.sequence = true, s.request.Sequence
+		g.writes.outline = s.state != nil && !s.whole
+		g.persisted, g.writes.sequence = true, s.request.Sequence
 		if s.state != nil {
 			g.reserved = max(g.reserved, s.state.Reserved)
 		}
 	}
-	g.storing.failed = code != 0
-	s.settle(code)
+	g.writes.failed = code != 0
+	s.complete(code)
 	return true
 }
 
-// kind is what an error of the control plane says of a write.
-type kind int
+// errorKind is what an error of the control plane implies for a write.
+type errorKind int
 
 const (
-	later   kind = iota // nothing was written; another try may help
-	never               // nothing was written, nor ever will
-	unknown             // it may have been written, or may be still
+	retriableError errorKind = iota // nothing was written, and a retry may succeed
+	permanentError                  // nothing was written, and a retry would fail too
+	unknownOutcome                  // it may have been written, or may still be
 )
 
-func kindOf(err error) kind {
+func classifyError(err error) errorKind {
 	switch e, ok := errors.AsType[*ops.Error](err); {
 	case !ok || e.Code == ops.OutcomeUnknown:
-		return unknown
+		return unknownOutcome
 	case ops.RefusedForNow(e):
-		return later
+		return retriableError
 	}
-	return never
+	return permanentError
 }
 
-// told is the error code that clients get for an error of the control plane. All of them retry after
-// COORDINATOR_NOT_AVAILABLE, and UNKNOWN_SERVER_ERROR ends a consumer: that is only for what no broker could store.
-func told(err error) int16 {
+// clientErrorCode maps an error of the control plane to the code for clients. All clients retry after
+// COORDINATOR_NOT_AVAILABLE. UNKNOWN_SERVER_ERROR is fatal to a consumer, so it is only for what no broker could store.
+func clientErrorCode(err error) int16 {
 	if ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge) {
 		return kerr.UnknownServerError.Code
 	}
@@ -210,8 +210,8 @@ func told(err error) int16 {
 
 var planeBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// wait backs off, counts the retry, and reports whether the term goes on.
-func (t *term) wait(retry *int) bool {
+// backOff sleeps before a retry and counts it. It returns false if the term has ended.
+func (t *term) backOff(retry *int) bool {
 	err := sleep.By(t.ctx, t.config.Clock, planeBackoff.Delay(*retry))
 	*retry++
 	return err == nil

@@ -59,11 +59,11 @@ func (s *Subscription) addClassic(state []byte) (known bool) {
 		return false
 	}
 	for _, stored := range g.Members {
-		var says kmsg.ConsumerMemberMetadata
-		if m := (member{protocols: stored.Protocols}); says.ReadFrom(m.metadata(g.Protocol)) != nil {
+		var metadata kmsg.ConsumerMemberMetadata
+		if m := (member{protocols: stored.Protocols}); metadata.ReadFrom(m.metadata(g.Protocol)) != nil {
 			return false
 		}
-		s.add(says.Topics)
+		s.add(metadata.Topics)
 	}
 	return true
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Sync answers a SyncGroup when the leader's assignment is stored, or when ctx ends.
+// Sync responds to a SyncGroup when the leader's assignment is stored, or when ctx ends.
 func (c *Coordinator) Sync(ctx context.Context, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	if r.Group == "" {
-		return refusedSync(kerr.InvalidGroupID.Code)
+		return syncError(kerr.InvalidGroupID.Code)
 	}
-	return ask(ctx, c, r.Group, usesGroup, refusedSync, func(g *group, answer chan *kmsg.SyncGroupResponse) { g.sync(r, answer) })
+	return callGroup(ctx, c, r.Group, usesGroup, syncError, func(g *group, reply chan *kmsg.SyncGroupResponse) { g.sync(r, reply) })
 }
 
-func refusedSync(code int16) *kmsg.SyncGroupResponse {
+func syncError(code int16) *kmsg.SyncGroupResponse {
 	return &kmsg.SyncGroupResponse{ErrorCode: code}
 }
 
@@ -36,31 +36,31 @@ func (g *group) checkSync(r *kmsg.SyncGroupRequest) int16 {
 	return 0
 }
 
-func (g *group) sync(r *kmsg.SyncGroupRequest, answer chan *kmsg.SyncGroupResponse) {
+func (g *group) sync(r *kmsg.SyncGroupRequest, reply chan *kmsg.SyncGroupResponse) {
 	if g.consumer != nil {
-		g.consumer.sync(r, answer)
+		g.consumer.sync(r, reply)
 		return
 	}
 	if code := g.checkSync(r); code != 0 {
-		answer <- refusedSync(code)
+		reply <- syncError(code)
 		return
 	}
 	m := g.members[r.MemberID]
 	m.synced = true
 	if g.phase == stable {
-		g.alive(m)
-		answer <- g.syncAnswer(m)
+		g.renewSession(m)
+		reply <- g.syncResponse(m)
 		return
 	}
-	g.answerSync(m, refusedSync(kerr.RebalanceInProgress.Code)) // sent before, nobody waits for it
-	m.sync = answer
+	g.respondToSync(m, syncError(kerr.RebalanceInProgress.Code)) // an earlier request, which its client has abandoned
+	m.sync = reply
 	if m.id == g.leader && !g.assigned {
 		g.assign(r.GroupAssignment)
 	}
 }
 
-// assign stores the leader's assignment, and then gives it to the members. Earlier commits are
-// carried out first, so that the new owner of a partition finds how far it was read.
+// assign stores the leader's assignment, and then sends it to the members. Earlier commits complete first, so that the new
+// owner of a partition finds the last committed offset.
 func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 	size := 0
 	for _, a := range assignments {
@@ -82,7 +82,7 @@ func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 	}
 	g.assigned = true
 	generation := g.generation
-	outdated := func() bool { return g.gone || g.phase != completing || g.generation != generation } // a new rebalance has begun
+	outdated := func() bool { return g.dropped || g.phase != completing || g.generation != generation } // a new rebalance has begun
 	g.afterCommits(func() {
 		if outdated() {
 			return
@@ -101,7 +101,7 @@ func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 
 func (g *group) assignmentFailed(code int16) {
 	for _, m := range g.members {
-		g.release(m, refusedSync(code))
+		g.completeSync(m, syncError(code))
 	}
 	g.rebalance("the assignment was not stored")
 }
@@ -110,26 +110,25 @@ func (g *group) stabilize() {
 	g.phase = stable
 	g.term.metrics.rebalances.Inc()
 	for _, m := range g.members {
-		g.release(m, g.syncAnswer(m))
+		g.completeSync(m, g.syncResponse(m))
 	}
 }
 
-// release answers a member's waiting SyncGroup. Its session starts again, because it could not
-// send heartbeats while it waited.
-func (g *group) release(m *member, a *kmsg.SyncGroupResponse) {
+// completeSync responds to a member's parked SyncGroup. Its session is renewed, because it could not send heartbeats while it waited.
+func (g *group) completeSync(m *member, a *kmsg.SyncGroupResponse) {
 	if m.sync != nil {
-		g.alive(m)
-		g.answerSync(m, a)
+		g.renewSession(m)
+		g.respondToSync(m, a)
 	}
 }
 
-func (g *group) answerSync(m *member, a *kmsg.SyncGroupResponse) {
+func (g *group) respondToSync(m *member, a *kmsg.SyncGroupResponse) {
 	if m.sync != nil {
 		m.sync <- a
 		m.sync = nil
 	}
 }
 
-func (g *group) syncAnswer(m *member) *kmsg.SyncGroupResponse {
+func (g *group) syncResponse(m *member) *kmsg.SyncGroupResponse {
 	return &kmsg.SyncGroupResponse{ProtocolType: new(g.protocolType), Protocol: new(g.protocol), MemberAssignment: m.assignment}
 }

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// maxTermPartitions is for the targets of all groups, at about 100 bytes each. Beyond it a target may grow only by
-	// fewPartitions, so that groups of an ordinary size go on.
-	maxTermPartitions, fewPartitions = 3_000_000, 1000
-	// roomInterval is how often a target without room is computed again.
-	roomInterval = 10 * time.Second
+	// maxTermPartitions bounds the targets of all groups, at about 100 bytes per partition. Beyond it a target may grow only
+	// by smallGrowthPartitions, so that groups of an ordinary size keep working.
+	maxTermPartitions, smallGrowthPartitions = 3_000_000, 1000
+	// noRoomRetryInterval is how often a target that exceeded this bound is computed again.
+	noRoomRetryInterval = 10 * time.Second
 )
 
-// targeting tracks the target of a consumer-type group: who should have which partitions.
+// targeting tracks the target assignment of a consumer-type group.
 type targeting struct {
 	epoch int32 // of the last target
 	// topics identifies what that target was computed from; zero after the group was loaded, which keeps no target.
@@ -42,7 +42,7 @@ func (c *consumerGroup) beginTarget() {
 		t.wanted, t.epoch, t.partitions = false, c.epoch, 0
 		return
 	case now.Before(t.notBefore):
-		c.group.by(t.notBefore)
+		c.group.scheduleCheck(t.notBefore)
 		return
 	}
 	t.wanted, t.running, t.notBefore = false, true, now.Add(c.group.timing.AssignmentInterval)
@@ -58,7 +58,7 @@ func (c *consumerGroup) computeTarget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.targeting.running = false
-	if c.group.gone || c.group.consumer != c {
+	if c.group.dropped || c.group.consumer != c {
 		return
 	}
 	switch {
@@ -72,7 +72,7 @@ func (c *consumerGroup) computeTarget() {
 		c.group.log().Warn("kafka: a consumer group waits for its assignment: the groups on this broker hold too many partitions; "+
 			"add brokers or narrow subscriptions",
 			"partitions", job.partitions, "limit", maxTermPartitions)
-		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(roomInterval)
+		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(noRoomRetryInterval)
 	}
 	c.beginTarget()
 }
@@ -80,10 +80,10 @@ func (c *consumerGroup) computeTarget() {
 // partitions is how many the group keeps in memory. A group that was loaded has owners, but no target yet.
 func (c *consumerGroup) partitions() int { return max(c.targeting.partitions, len(c.owners)) }
 
-// hasRoom reports whether the coordinator can keep a target of so many partitions for the group.
+// hasRoom reports whether the coordinator can keep a target with this many partitions for the group.
 func (c *consumerGroup) hasRoom(partitions int) bool {
 	total := partitions - c.partitions()
-	if total <= fewPartitions {
+	if total <= smallGrowthPartitions {
 		return true
 	}
 	for _, each := range c.group.term.consumers {
@@ -92,19 +92,19 @@ func (c *consumerGroup) hasRoom(partitions int) bool {
 	return total <= maxTermPartitions
 }
 
-func (c *consumerGroup) newJob() *job {
-	j := &job{epoch: c.epoch, before: c.targeting, members: make([]jobMember, 0, len(c.members))}
+func (c *consumerGroup) newJob() *targetJob {
+	j := &targetJob{epoch: c.epoch, before: c.targeting, members: make([]jobMember, 0, len(c.members))}
 	for _, m := range c.members {
-		j.members = append(j.members, jobMember{of: m, row: m.memberRow, pattern: c.patterns[m.Regex], target: m.target})
+		j.members = append(j.members, jobMember{member: m, row: m.memberRow, pattern: c.patterns[m.Regex], target: m.target})
 	}
 	return j
 }
 
-// install makes a job's result the target. If no member has changed, it was the topics: that begins an epoch too.
-func (c *consumerGroup) install(j *job) {
+// install makes a job's result the target. If the members are unchanged, the topics have changed, which starts an epoch too.
+func (c *consumerGroup) install(j *targetJob) {
 	if j.epoch == j.before.epoch && (j.before.topics != 0 || j.moves()) {
 		if c.epoch != j.epoch {
-			return // the next job is wanted already
+			return // the next job is scheduled already
 		}
 		c.epoch++
 		j.epoch = c.epoch
@@ -112,12 +112,13 @@ func (c *consumerGroup) install(j *job) {
 	}
 	for i := range j.members {
 		each := &j.members[i]
-		if m := each.of; c.members[m.ID] == m && m.sameSubscription(&each.row.profile) {
+		if m := each.member; c.members[m.ID] == m && m.sameSubscription(&each.row.profile) {
 			m.target, m.targeted, m.reached = each.target, true, false
 		}
 	}
-	if j.cut > 0 {
-		c.group.log().Warn("kafka: partitions stay unassigned because their members cannot hold more; add members", "partitions", j.cut)
+	if j.unassigned > 0 {
+		c.group.log().Warn("kafka: partitions stay unassigned because their members cannot hold more; add members",
+			"partitions", j.unassigned)
 	}
 	if j.epoch != j.before.epoch {
 		c.group.term.metrics.rebalances.Inc()
@@ -127,8 +128,8 @@ func (c *consumerGroup) install(j *job) {
 	c.targeting.epoch, c.targeting.topics, c.targeting.partitions = j.epoch, j.topics, j.partitions
 }
 
-// job computes one target from a copy of the group.
-type job struct {
+// targetJob computes one target from a copy of the group.
+type targetJob struct {
 	epoch   int32
 	before  targeting
 	members []jobMember
@@ -136,21 +137,21 @@ type job struct {
 	assignor   string
 	topics     uint64
 	partitions int // of all members' targets
-	cut        int // partitions that did not fit into their members' rows
+	unassigned int // partitions that did not fit into their members' rows
 }
 
 type jobMember struct {
-	of      *consumerMember // for the lock's holder alone
+	member  *consumerMember // use only under the lock
 	row     memberRow
 	pattern *pattern
 	target  partition.Set // the previous one, then the new one
 }
 
 // unchanged reports whether the last target still holds.
-func (j *job) unchanged() bool { return j.epoch == j.before.epoch && j.topics == j.before.topics }
+func (j *targetJob) unchanged() bool { return j.epoch == j.before.epoch && j.topics == j.before.topics }
 
-// moves reports whether a member should have anything but what it has.
-func (j *job) moves() bool {
+// moves reports whether any member's target differs from its assignment.
+func (j *targetJob) moves() bool {
 	for i := range j.members {
 		if m := &j.members[i]; !m.target.Equal(m.row.Assigned) {
 			return true

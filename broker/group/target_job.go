@@ -16,8 +16,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// run finds the topics of each subscription, and has the assignor share them out.
-func (j *job) run(ctx context.Context, c *Coordinator) error {
+// run resolves the topics of each subscription, and runs the assignor.
+func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 	// Static members first, as the range assignor needs them. Any fixed order serves the other.
 	slices.SortFunc(j.members, func(a, b jobMember) int {
 		x, y := &a.row, &b.row
@@ -66,7 +66,7 @@ func keyOf(p *profile) subscriptionKey {
 }
 
 // index numbers the topics in the order of their ids, fills in the group's subscriptions, and sets j.topics.
-func (j *job) index(g *assignor.Group, subscriptions [][]catalog.Entry) []catalog.Entry {
+func (j *targetJob) index(g *assignor.Group, subscriptions [][]catalog.Entry) []catalog.Entry {
 	byID := map[store.TopicID]catalog.Entry{}
 	for _, entries := range subscriptions {
 		for _, e := range entries {
@@ -100,11 +100,11 @@ func indexOf(topics []catalog.Entry, id store.TopicID) (int, bool) {
 }
 
 // assign replaces the members' targets. Each may take room bytes in its member's row.
-func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
+func (j *targetJob) assign(g *assignor.Group, topics []catalog.Entry, room int) {
 	for _, t := range topics {
 		g.Owners = append(g.Owners, slices.Repeat([]int32{assignor.Nobody}, int(t.Partitions)))
 	}
-	// Who holds a partition comes before who was to get it.
+	// The current owner of a partition takes precedence over its previous target.
 	target := func(m *jobMember) partition.Set { return m.target }
 	assigned := func(m *jobMember) partition.Set { return m.row.Assigned }
 	for _, of := range []func(*jobMember) partition.Set{target, assigned} {
@@ -112,7 +112,7 @@ func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
 			noteOwner(g, topics, int32(i), of(&j.members[i]))
 		}
 	}
-	if j.assignor = j.vote(); j.assignor == assignor.RangeName {
+	if j.assignor = j.selectAssignor(); j.assignor == assignor.RangeName {
 		assignor.Range(g)
 	} else {
 		assignor.Uniform(g)
@@ -128,7 +128,7 @@ func (j *job) assign(g *assignor.Group, topics []catalog.Entry, room int) {
 	for i, target := range targets {
 		j.members[i].target = target.Within(room)
 		j.partitions += len(j.members[i].target)
-		j.cut += len(target) - len(j.members[i].target)
+		j.unassigned += len(target) - len(j.members[i].target)
 	}
 }
 
@@ -141,8 +141,8 @@ func noteOwner(g *assignor.Group, topics []catalog.Entry, member int32, partitio
 	}
 }
 
-// vote is the assignor that most members name.
-func (j *job) vote() string {
+// selectAssignor is the assignor that most members name.
+func (j *targetJob) selectAssignor() string {
 	votes := map[string]int{}
 	for i := range j.members {
 		votes[j.members[i].row.Assignor]++

@@ -64,7 +64,7 @@ func TestPromisedIDIsWaitedFor(t *testing.T) {
 	require.Len(t, a.members, 3)
 }
 
-// An alarm that is earlier than the one that is waited for is heard, without anybody else.
+// A timer that is earlier than the awaited one fires without any further request.
 func TestAlarms(t *testing.T) {
 	h := newCluster(t, func(c *Config) { c.InitialRebalanceDelay = time.Second })
 	require.NoError(t, h.clock.BlockUntilContext(t.Context(), 1))

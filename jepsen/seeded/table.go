@@ -132,7 +132,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"careless: offset metadata fails the commits of other groups", "broker/group/commits.go",
 		"validText(o.Metadata), max(", "o.Metadata, max(", calm(10, checker.CheckIsolated, "--careless")},
 	{"damage: fetch checks no checksum", "broker/internal/read/row.go",
-		"		case !sound(b.Batch):\n			return errDamaged\n", "", calm(8, checker.CheckKept, "--damage")},
+		"\t\tcase !isValidBatch(b.Batch):\n\t\t\treturn errDamaged\n", "", calm(8, checker.CheckKept, "--damage")},
 	{"damage: merging checks no row", "broker/merge/transfer.go",
 		"one.damage = recordbatch.CheckRow(one.content, one.Offsets)", "one.damage = nil", calm(15, checker.CheckKept, "--damage")},
 	{"damage: a truncated object stops merging", "broker/merge/transfer.go",

@@ -21,7 +21,7 @@ var readMutations = []mutation.Row{
 	{"reads: a row that is not in memory is skipped", "broker/internal/read/fetch.go",
 		"if next <= r.LastOffset {", "if next <= r.LastOffset && len(content) > 0 {", test(readPath, "TestFetchSendsWhatItHasWhileAReadStalls")},
 	{"reads: a damaged batch is served", "broker/internal/read/row.go",
-		"case !sound(b.Batch):", "case recordbatch.OtherFormat(b.Batch):", test(readPath, "TestDamageCostsOnlyTheDamagedRecords")},
+		"case !isValidBatch(b.Batch):", "case recordbatch.OtherFormat(b.Batch):", test(readPath, "TestDamageCostsOnlyTheDamagedRecords")},
 	{"reads: every slow GET is hedged", "broker/internal/hedge/hedge.go",
 		"h.credit -= Every", "h.credit--", test(readPath, "TestHedgingIsBounded")},
 	{"reads: every commit wakes every fetch", "broker/internal/read/notifier.go",

@@ -8,7 +8,7 @@ var transactionReadMutations = []mutation.Row{
 		"return b.offset < p.end()", "return true", test(readPath, "TestReadCommittedEndsInsideARow")},
 	{"txn reads: aborted list from the row's first offset", "broker/internal/read/find.go",
 		"c.transactions = transactionsOf(found, withTransactions)",
-		"c.transactions = transactionsOf(found, withTransactions)\n\tc.aborted = pick(c.aborted, func(a store.Abort) bool { return a.FirstOffset >= found.Batches[0].BaseOffset })",
+		"c.transactions = transactionsOf(found, withTransactions)\n\tc.aborted = filter(c.aborted, func(a store.Abort) bool { return a.FirstOffset >= found.Batches[0].BaseOffset })",
 		test(readPath, "TestAbortedListIsThatOfTheResponse")},
 	{"txn reads: aborted list of the rows, not of the response", "broker/internal/read/isolation.go",
 		"a.FirstOffset >= end ||", "end < 0 ||", test(readPath, "TestAbortedListIsThatOfTheResponse")},

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Broker is a broker that clients are told of.
+// Broker is a broker as it is advertised to clients.
 type Broker struct {
 	ID    int32
 	Epoch int64 // of its registration; -1 if it is not registered
@@ -18,11 +18,11 @@ type Broker struct {
 	// CreatesGroups says that it stores a group when a client first joins it or commits to it. Brokers of release 0.3.0
 	// and earlier serve only the groups that FindCoordinator has stored for them.
 	CreatesGroups bool
-	// PeerAddr is where other brokers reach it, and PeerKey how they know it. PeerAddr is empty if it takes no links.
+	// PeerAddr is where other brokers reach it, and PeerKey authenticates it to them. PeerAddr is empty if it accepts no links.
 	PeerAddr, PeerKey string
 	// Listeners has the advertised address of each listener by its name. It is never changed.
 	Listeners map[string]Endpoint
-	// Endpoint is set by whoever has picked one of them for a client.
+	// Endpoint is the listener that a View has chosen for its client.
 	Endpoint
 }
 
@@ -60,7 +60,7 @@ type Endpoint struct {
 
 // EndpointOf splits host:port; zero for an empty address.
 func EndpointOf(addr string) Endpoint {
-	host, port, _ := net.SplitHostPort(addr) // it was checked, or is a listener's, or empty
+	host, port, _ := net.SplitHostPort(addr) // addr is valid or empty
 	n, _ := strconv.ParseInt(port, 10, 32)
 	return Endpoint{host, int32(n)}
 }

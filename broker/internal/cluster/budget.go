@@ -11,14 +11,14 @@ type Budget interface {
 	Demand() int64
 	// Demanding receives when the demand is no longer 0.
 	Demanding() <-chan struct{}
-	// SetShare takes the leader's response; 0 is no bound.
+	// SetShare receives the share that the leader has granted; 0 means no limit.
 	SetShare(int64)
 }
 
-// demandInterval lies between the heartbeats of a broker with a demand. Shares settle within two or three.
+// demandInterval is the heartbeat interval of a broker with a demand. Shares converge within two or three heartbeats.
 const demandInterval = 500 * time.Millisecond
 
-// ShareBudget has the heartbeats ask for a share. It must be called before Start.
+// ShareBudget makes the heartbeats request a share of the budget. It must be called before Start.
 func (r *Registry) ShareBudget(b Budget) { r.budget = b }
 
 func (r *Registry) demand() int64 {

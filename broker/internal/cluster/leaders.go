@@ -9,12 +9,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Leaders spread the clients over the brokers, and do nothing else: every broker takes and
-// serves every partition.
+// Leaders assigns partitions and groups to brokers. That only spreads the clients: every broker accepts writes and reads for
+// every partition.
 type Leaders []Broker
 
-// interleaved orders the brokers of all zones by the middle of the range that each has in its own. With equal zones, a
-// broker's range among all then lies inside that one, so clients without a zone add no partition to any broker.
+// interleaved orders the brokers of all zones by the midpoint of the partition range that each leads in its own zone. With
+// zones of equal size, a broker's range in this order lies inside its zonal range. So clients without a zone add no partition
+// to any broker.
 func interleaved(all []Broker) Leaders {
 	size, rank := map[string]int{}, make(map[int32]int, len(all))
 	for i := range all {
@@ -37,7 +38,7 @@ func (l Leaders) Of(topic *ops.TopicInfo, partition int32) *Broker {
 }
 
 // Coordinator is the broker for a transactional ID, or for a group that has none; nil without brokers.
-func (l Leaders) Coordinator(group string) *Broker { return l.ByID(l.highest(hashOf(group))) }
+func (l Leaders) Coordinator(group string) *Broker { return l.ByID(l.rendezvous(hashOf(group))) }
 
 func hashOf(group string) uint64 {
 	hash := fnv.New64a()
@@ -55,12 +56,12 @@ func (l Leaders) ByID(id int32) *Broker {
 	return nil
 }
 
-// highest has each broker draw a number. The highest wins, so one that comes or goes moves only its own share.
-func (l Leaders) highest(of uint64) int32 {
+// rendezvous picks a broker by rendezvous hashing, so a broker that joins or leaves moves only its own share.
+func (l Leaders) rendezvous(of uint64) int32 {
 	leader, best := int32(-1), uint64(0)
 	for i := range l {
-		if drawn := placement.Mix(of ^ placement.Mix(uint64(l[i].ID))); leader < 0 || drawn > best {
-			leader, best = l[i].ID, drawn
+		if score := placement.Mix(of ^ placement.Mix(uint64(l[i].ID))); leader < 0 || score > best {
+			leader, best = l[i].ID, score
 		}
 	}
 	return leader

@@ -14,11 +14,11 @@ const leaderLookups = 8
 
 // Lookup resolves the topics of one request, each at most once. Its zero value is ready, for one goroutine at a time.
 type Lookup struct {
-	// Request, unless nil, has its topics looked up together if the cache lacks one of them.
+	// Request is optional. If the cache lacks one of its topics, all of them are looked up in one call.
 	Request TopicNamer
 
 	known map[topicRef]*ops.TopicInfo // nil: there is no such topic
-	index uint64                      // of the state that the leader last answered from
+	index uint64                      // applied index of the leader's latest response
 	err   error                       // after a failure the rest of the request fails without waiting again
 }
 
@@ -37,7 +37,7 @@ func (l *Lookup) Find(ctx context.Context, c *Topics, name string, id store.Topi
 		l.preload(ctx, c)
 		return l.Find(ctx, c, name, id, partition)
 	}
-	if _, known := l.known[refOf(name, id)]; c.lazy && !known && l.err == nil && possible(name, id) {
+	if _, known := l.known[refOf(name, id)]; c.lazy && !known && l.err == nil && isValidTopicRef(name, id) {
 		var t *ops.TopicInfo
 		if t, l.err = c.load(ctx, name, id, partition); t != nil {
 			return t, nil
@@ -53,10 +53,10 @@ func refOf(name string, id store.TopicID) topicRef {
 	return topicRef{id: id}
 }
 
-// Current is [Topics.Current]: it sees all that was committed before the request came.
+// Current is [Topics.Current]: it sees everything that was committed before the request arrived.
 func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.TopicID) (*ops.TopicInfo, error) {
 	ref := refOf(name, id)
-	if t, ok := l.known[ref]; ok || !possible(name, id) {
+	if t, ok := l.known[ref]; ok || !isValidTopicRef(name, id) {
 		return t, nil
 	}
 	if l.err != nil {
@@ -79,8 +79,8 @@ func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.T
 	return t, nil
 }
 
-// possible reports whether a topic can have that name or, without one, that id.
-func possible(name string, id store.TopicID) bool {
+// isValidTopicRef reports whether a topic can have that name or, without one, that id.
+func isValidTopicRef(name string, id store.TopicID) bool {
 	if name == "" {
 		return !id.IsZero()
 	}

@@ -12,7 +12,7 @@ type Membership struct {
 	Since   time.Time
 
 	ids []int32
-	// peerKeys has those of the brokers in service, with a zero time, and of the brokers that have left, with the time of that.
+	// peerKeys maps the key of a broker to the time at which it left; that is zero while it is in service.
 	peerKeys map[string]time.Time
 }
 
@@ -25,13 +25,13 @@ func (m Membership) Share(budget int64) int64 {
 // Membership is cheap enough for every request.
 func (r *Registry) Membership() Membership { return *r.membership.Load() }
 
-// peerKeyOutlasts is how long a broker that has left can still forward the requests of its clients, while it drains.
-const peerKeyOutlasts = time.Minute
+// peerKeyGracePeriod is how long a broker that has left can still forward its clients' requests, while it drains.
+const peerKeyGracePeriod = time.Minute
 
-// HasPeerKey reports whether a broker has that key that is in service, or has just left.
+// HasPeerKey reports whether the key belongs to a broker that is in service, or has just left.
 func (r *Registry) HasPeerKey(key string) bool {
 	left, known := r.Membership().peerKeys[key]
-	return known && (left.IsZero() || time.Since(left) < peerKeyOutlasts)
+	return known && (left.IsZero() || time.Since(left) < peerKeyGracePeriod)
 }
 
 // noteMembership needs mu.
@@ -45,7 +45,7 @@ func (r *Registry) noteMembership() {
 		if left.IsZero() {
 			left = time.Now()
 		}
-		if time.Since(left) < peerKeyOutlasts {
+		if time.Since(left) < peerKeyGracePeriod {
 			keys[key] = left
 		}
 	}

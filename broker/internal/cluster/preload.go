@@ -21,8 +21,8 @@ type TopicNamer interface {
 	EachTopic(func(name string, id store.TopicID))
 }
 
-// preload reads all topics of the request that a lazy cache lacks, since each look-up would be a round trip. What it does
-// not find for an error is looked up alone.
+// preload reads all topics of the request that a lazy cache lacks in one call, to save a round trip for each. After an error
+// the remaining topics are looked up one by one.
 func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	request := l.Request
 	l.Request = nil // once is enough
@@ -32,7 +32,7 @@ func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	var missing []topicRef
 	listed := map[topicRef]bool{}
 	request.EachTopic(func(name string, id store.TopicID) {
-		if ref := refOf(name, id); !listed[ref] && possible(name, id) && c.cached(name, id, 0) == nil {
+		if ref := refOf(name, id); !listed[ref] && isValidTopicRef(name, id) && c.cached(name, id, 0) == nil {
 			listed[ref], missing = true, append(missing, ref)
 		}
 	})
@@ -46,7 +46,7 @@ func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	}
 }
 
-// loadAll asks a state that may lag first, which needs no leader. Only the leader can say that a topic does not exist.
+// loadAll tries a stale read first, which needs no leader. Only the leader can confirm that a topic does not exist.
 func (l *Lookup) loadAll(ctx context.Context, c *Topics, refs []topicRef) error {
 	if _, err := c.findAll(ctx, refs, api.Stale()); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (l *Lookup) loadAll(ctx context.Context, c *Topics, refs []topicRef) error 
 	return nil
 }
 
-// findAll returns the topics that exist, and caches them unless a change of them may have passed.
+// findAll returns the topics that exist. It caches them unless the watch is ahead of the read, which may then be outdated.
 func (c *Topics) findAll(ctx context.Context, refs []topicRef, options ...api.Option) (map[topicRef]*ops.TopicInfo, error) {
 	request := &ops.FindTopicsRequest{}
 	for _, ref := range refs {

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// How long a broker waits that could not be registered.
+// The pauses between attempts to register.
 const (
 	retryInterval    = time.Second
 	noLeaderInterval = 50 * time.Millisecond
@@ -28,7 +28,7 @@ func (r *Registry) Start(ctx context.Context) {
 
 func (r *Registry) run(ctx context.Context) {
 	if r.config.NodeID == "" {
-		r.standAlone()
+		r.serveUnregistered()
 		return
 	}
 	request := &ops.RegisterNodeBrokerRequest{NodeID: r.config.NodeID, IncarnationID: r.incarnation, Rack: r.config.Rack,
@@ -38,14 +38,14 @@ func (r *Registry) run(ctx context.Context) {
 		response, pending, err := r.register(ctx, request)
 		switch {
 		case err == nil && response.Error == ops.None:
-			logged, request.Restarted = "", false // or two brokers of one name and address would evict each other for ever
+			logged, request.Restarted = "", false // otherwise two brokers with the same name and address would evict each other for ever
 			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
 			r.heartbeat(ctx, self, pending)
 			sleep.For(ctx, retryInterval)
 			continue
 		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) && !r.config.Transient:
-			r.standAlone()
-		case errors.Is(err, &ops.Error{Code: ops.NoLeader}): // the node itself says why
+			r.serveUnregistered()
+		case errors.Is(err, &ops.Error{Code: ops.NoLeader}): // the node logs the reason itself
 			sleep.For(ctx, noLeaderInterval)
 			continue
 		case err == nil:
@@ -59,16 +59,17 @@ func (r *Registry) run(ctx context.Context) {
 	}
 }
 
-// standAlone is for a broker without a node, or whose cluster does not know of such brokers yet.
-func (r *Registry) standAlone() {
+// serveUnregistered puts the broker in service without a session. It is for a broker without a node ID, or whose cluster is
+// below the feature level for registrations.
+func (r *Registry) serveUnregistered() {
 	self := newBroker(r.config.BrokerID, -1, r.incarnation, r.config.Rack, r.endpoints(), r.config.TLSAdvertisedAddr)
-	r.extend(self, time.Now().Add(forever))
+	r.extendSession(self, time.Now().Add(forever))
 }
 
-// heartbeat keeps the session of a registered broker alive, until it must register again. Sessions are
-// counted from the sending of what was answered. pending is what register returned.
+// heartbeat renews the session of a registered broker, and returns when the broker must register again. A session counts from
+// when its heartbeat was sent, so it never ends later here than at the leader. pending is what register returned.
 func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.RegisterNodeBrokerRequest) {
-	session := leastSession
+	session := initialSession
 	for {
 		sent := time.Now()
 		asking, cancel := context.WithTimeout(ctx, session)
@@ -80,28 +81,28 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 			r.logger.Debug("kafka: a broker heartbeat got no response", "error", err)
 		case response.Error != ops.None:
 			r.logger.Warn("kafka: re-registering this broker", "reason", response.Error)
-			r.extend(self, sent)
+			r.extendSession(self, sent)
 			return
 		default:
 			session = max(time.Duration(response.SessionMs)*time.Millisecond, time.Millisecond)
-			r.extend(self, sent.Add(session))
+			r.extendSession(self, sent.Add(session))
 			r.setShare(response.InlineShare)
-			if pending != nil && r.addTLSEndpoint(ctx, pending, session/beatsPerSession) {
+			if pending != nil && r.addTLSEndpoint(ctx, pending, session/heartbeatsPerSession) {
 				pending = nil
 			}
 		}
-		if r.awaitHeartbeat(ctx, sent, session/beatsPerSession, beat.InlineDemand) != nil {
+		if r.awaitHeartbeat(ctx, sent, session/heartbeatsPerSession, beat.InlineDemand) != nil {
 			return
 		}
 	}
 }
 
 const (
-	leastSession    = time.Second // until the first answer says how long one is
-	beatsPerSession = 4
+	initialSession       = time.Second // until the first response gives the session timeout
+	heartbeatsPerSession = 4
 )
 
-// heldBack is empty without such producers, so that earlier releases take the heartbeat.
+// heldBack encodes the held-back producers. It is empty if there are none, so that earlier releases accept the heartbeat.
 func (r *Registry) heldBack() string {
 	var producers []ops.HeldBackProducer
 	if r.config.HeldBack != nil {
@@ -110,11 +111,11 @@ func (r *Registry) heldBack() string {
 	if len(producers) == 0 {
 		return ""
 	}
-	text, _ := json.Marshal(producers) // strings and numbers
+	text, _ := json.Marshal(producers) // strings and numbers always encode
 	return string(text)
 }
 
-// endpoints are those of this broker, but for the listener SSL.
+// endpoints returns this broker's advertised addresses, except that of the SSL listener.
 func (r *Registry) endpoints() []string {
 	all := []string{}
 	if addr := r.addr(); addr != "" {
@@ -123,13 +124,14 @@ func (r *Registry) endpoints() []string {
 	return append(all, r.config.NamedEndpoints...)
 }
 
-// register leaves out the TLS address where the cluster cannot keep it yet, and then returns the request as pending. A
-// broker without another address is not registered then: earlier releases would send their clients to nowhere.
+// register registers the broker. If the cluster cannot store a TLS address yet, it leaves that out and returns the full
+// request as pending. A broker with only a TLS address then stays unregistered, since earlier releases would advertise it
+// without an address.
 func (r *Registry) register(
 	ctx context.Context, request *ops.RegisterNodeBrokerRequest,
 ) (response *ops.RegisterNodeBrokerResponse, pending *ops.RegisterNodeBrokerRequest, err error) {
 	response, err = r.plane.RegisterNodeBroker(ctx, request)
-	if request.TLSEndpoint == "" || len(request.Endpoints) == 0 || !tooNew(err) {
+	if request.TLSEndpoint == "" || len(request.Endpoints) == 0 || !isUnsupported(err) {
 		return response, nil, err
 	}
 	plain := *request
@@ -141,12 +143,12 @@ func (r *Registry) register(
 	return response, request, err
 }
 
-// tooNew is true also of what a leader of an earlier release says to a field that it does not know.
-func tooNew(err error) bool {
+// isUnsupported also matches the error with which a leader of an earlier release rejects an unknown field.
+func isUnsupported(err error) bool {
 	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest)
 }
 
-// addTLSEndpoint tries to add the TLS address to this broker's registration, and says whether that was done.
+// addTLSEndpoint tries to add the TLS address to this broker's registration, and reports whether it succeeded.
 func (r *Registry) addTLSEndpoint(ctx context.Context, request *ops.RegisterNodeBrokerRequest, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

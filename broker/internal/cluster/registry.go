@@ -35,35 +35,35 @@ type Config struct {
 	HeldBack func() []ops.HeldBackProducer
 }
 
-// Registry has the live brokers. This one is in service as long as the control plane answers its
-// heartbeats: after that it may have been fenced.
+// Registry tracks the live brokers. This broker is in service as long as its heartbeats succeed. Once its session has run out,
+// it must assume that it is fenced.
 type Registry struct {
 	plane   RegistryPlane
 	config  Config
 	logger  *slog.Logger
-	addr    func() string              // where clients find this broker
-	changed func(self Broker, in bool) // called when it comes into service, and when it is out
+	addr    func() string                     // where clients find this broker
+	changed func(self Broker, inService bool) // called when this broker enters or leaves service
 
 	budget      Budget // may be nil
 	incarnation string
 	membership  atomic.Pointer[Membership]
 
-	mu      sync.Mutex
-	others  map[int32]Broker // in service, as this node's state has them; this one may be among them
-	anew    map[int32]Broker // becomes others when a reset of the watch has ended; nil outside one
-	nodes   map[string]int32 // the broker id of each node that ever had one
-	self    Broker
-	started bool          // changed was called for the first session, so this broker serves what clients are sent to it for
-	until   time.Time     // when this broker's session ends
-	known   chan struct{} // closed when self and others are known
-	over    *time.Timer   // at until
+	mu           sync.Mutex
+	others       map[int32]Broker // the brokers in service according to this node's state; may include this one
+	rebuilding   map[int32]Broker // replaces others when a reset of the watch ends; nil outside a reset
+	nodes        map[string]int32 // the broker id of each node that ever had one
+	self         Broker
+	started      bool          // changed was called for the first session, so this broker is ready for clients
+	sessionEnd   time.Time     // when this broker's session ends
+	known        chan struct{} // closed when self and others are known
+	sessionTimer *time.Timer   // fires at sessionEnd
 
-	stop    context.CancelFunc // of keeping it so
+	stop    context.CancelFunc // ends the registration loop
 	running sync.WaitGroup
 
-	notifying sync.Mutex // held while changed is called
-	in        bool       // what it was called with last
-	epoch     int64      // likewise: a broker that stood alone is registered without having been out
+	notifying         sync.Mutex // held while changed is called
+	notifiedInService bool       // the argument of the last call of changed
+	notifiedEpoch     int64      // the epoch at that call: a broker that served unregistered gets one without leaving service
 }
 
 // NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised
@@ -81,50 +81,50 @@ func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed
 	}
 	r.incarnation = incarnationOf(config.PeerKey, config.PeerAddr)
 	r.membership.Store(&Membership{})
-	r.over = time.AfterFunc(forever, r.notify)
+	r.sessionTimer = time.AfterFunc(forever, r.notify)
 	return r
 }
 
-// forever is the session of a broker that is alone.
+// forever is the session length of an unregistered broker.
 const forever = 100 * 365 * 24 * time.Hour
 
-// extend has this broker in service until then.
-func (r *Registry) extend(self Broker, until time.Time) {
+// extendSession keeps this broker in service until the given time.
+func (r *Registry) extendSession(self Broker, until time.Time) {
 	r.mu.Lock()
-	r.self, r.until = self, until
-	r.over.Reset(time.Until(until))
+	r.self, r.sessionEnd = self, until
+	r.sessionTimer.Reset(time.Until(until))
 	r.mu.Unlock()
 	r.notify()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.started = true
-	r.settle(false)
+	r.markKnown(false)
 }
 
-// notify calls changed if this broker has come into service or dropped out.
+// notify calls changed if this broker has entered or left service, or has a new epoch.
 func (r *Registry) notify() {
 	r.notifying.Lock()
 	defer r.notifying.Unlock()
 	r.mu.Lock()
-	self, in := r.self, r.serving()
+	self, inService := r.self, r.serving()
 	r.mu.Unlock()
-	if in == r.in && (!in || self.Epoch == r.epoch) {
+	if inService == r.notifiedInService && (!inService || self.Epoch == r.notifiedEpoch) {
 		return
 	}
-	r.epoch = self.Epoch
-	r.in = in
-	if in {
+	r.notifiedEpoch = self.Epoch
+	r.notifiedInService = inService
+	if inService {
 		r.logger.Info("kafka: this broker is unfenced", "broker", self.ID)
 	} else {
 		r.logger.Info("kafka: this broker is fenced: it accepts no records and coordinates no groups", "broker", self.ID)
 	}
-	r.changed(self, in)
+	r.changed(self, inService)
 }
 
-// serving needs mu. The wall clock counts too: a machine may have slept.
+// serving needs mu. It checks the wall clock too, because the monotonic clock stops while a machine is suspended.
 func (r *Registry) serving() bool {
 	now := time.Now()
-	return now.Before(r.until) && now.Round(0).Before(r.until.Round(0))
+	return now.Before(r.sessionEnd) && now.Round(0).Before(r.sessionEnd.Round(0))
 }
 
 // Apply updates the live brokers from an event of the watch.
@@ -132,11 +132,11 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e.Kind == ops.WatchReset {
-		r.anew = map[int32]Broker{}
+		r.rebuilding = map[int32]Broker{}
 	}
 	to := r.others
-	if r.anew != nil {
-		to = r.anew
+	if r.rebuilding != nil {
+		to = r.rebuilding
 	}
 	for i := range e.Brokers {
 		b := &e.Brokers[i]
@@ -155,27 +155,27 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 		}
 	}
 	if e.Kind == ops.WatchResetEnd {
-		r.others, r.anew = to, nil
+		r.others, r.rebuilding = to, nil
 	}
 	if len(e.Brokers) > 0 || e.Kind == ops.WatchResetEnd {
 		r.noteMembership()
 	}
-	r.settle(false)
+	r.markKnown(false)
 }
 
-// settle needs mu. It releases the callers of List once the brokers are known, or after a time-out.
-// They are known when this node's state has the registration of this one, which came after theirs.
-func (r *Registry) settle(longEnough bool) {
+// markKnown unblocks List once the brokers are known, or after a timeout. They are known when this node's state has this
+// broker's registration, which is later in the log than theirs. It needs mu.
+func (r *Registry) markKnown(timedOut bool) {
 	select {
 	case <-r.known:
 	default:
-		if longEnough || r.started && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
+		if timedOut || r.started && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
 			close(r.known)
 		}
 	}
 }
 
-// InService reports whether this broker may take records and coordinate groups.
+// InService reports whether this broker may accept records and coordinate groups.
 func (r *Registry) InService() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -227,7 +227,7 @@ func (r *Registry) SharesAddress(listener string) bool {
 	return false
 }
 
-// List returns the brokers in service, ordered by id. It waits, once and within bounds, until they are known.
+// List returns the brokers in service, ordered by id. After the start it waits until they are known, at most awaitTimeout.
 func (r *Registry) List(ctx context.Context) []Broker {
 	late := false
 	select {
@@ -238,7 +238,7 @@ func (r *Registry) List(ctx context.Context) []Broker {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.settle(late)
+	r.markKnown(late)
 	var all []Broker
 	for id, other := range r.others {
 		if id != r.self.ID {
@@ -252,7 +252,7 @@ func (r *Registry) List(ctx context.Context) []Broker {
 	return all
 }
 
-// Placed returns a test of whether FindCoordinator names this broker for a group that is not stored, on any listener.
+// Placed returns a function that reports whether FindCoordinator names this broker, on any listener, for a group that is not stored.
 func (r *Registry) Placed(ctx context.Context) func(group string) bool {
 	all := r.List(ctx)
 	self, _ := r.Self()
@@ -264,13 +264,13 @@ func (r *Registry) Placed(ctx context.Context) func(group string) bool {
 		}
 	}
 	return func(group string) bool {
-		return slices.ContainsFunc(byListener, func(l Leaders) bool { return l.highest(hashOf(group)) == self })
+		return slices.ContainsFunc(byListener, func(l Leaders) bool { return l.rendezvous(hashOf(group)) == self })
 	}
 }
 
-// Successors returns a function that names the broker to which this one should hand a group over; nil if the group stays.
-// The successor has all of this one's listeners, so the group's clients can reach it. It has drawn a higher number for
-// the group than this one, so no group moves in a circle, even while brokers disagree about each other.
+// Successors returns a function that names the broker to which this one should hand a group over; nil if the group stays. The
+// successor has all of this one's listeners, so the group's clients can reach it. Its rendezvous score for the group is higher
+// than this one's, so no group moves in a cycle, even while brokers disagree about the membership.
 func (r *Registry) Successors(ctx context.Context) func(group string) *Broker {
 	all := r.List(ctx)
 	id, _ := r.Self()
@@ -280,15 +280,14 @@ func (r *Registry) Successors(ctx context.Context) func(group string) *Broker {
 	}
 	candidates := Leaders(slices.DeleteFunc(slices.Clone(all), func(b Broker) bool { return !b.hasListenersOf(self) }))
 	return func(group string) *Broker {
-		if to := candidates.Coordinator(group); to.ID != id && to.CreatesGroups { // an earlier release is about to be replaced
+		if to := candidates.Coordinator(group); to.ID != id && to.CreatesGroups { // a broker of an earlier release will soon be replaced
 			return to
 		}
 		return nil
 	}
 }
 
-// Leave takes this broker out of service, so that clients are sent to others while it still
-// answers.
+// Leave takes this broker out of service, so that clients are redirected while it can still respond.
 func (r *Registry) Leave(ctx context.Context) {
 	r.mu.Lock()
 	if r.stop == nil {
@@ -299,8 +298,8 @@ func (r *Registry) Leave(ctx context.Context) {
 	r.running.Wait()
 	r.mu.Lock()
 	self, registered := r.self, r.self.Epoch >= 0 && r.serving()
-	r.until = time.Time{}
-	r.over.Stop()
+	r.sessionEnd = time.Time{}
+	r.sessionTimer.Stop()
 	r.mu.Unlock()
 	r.notify()
 	if !registered {

@@ -21,7 +21,7 @@ func TestSuccessors(t *testing.T) {
 		for _, other := range all {
 			r.others[other.ID] = other
 		}
-		r.extend(self, time.Now().Add(forever))
+		r.extendSession(self, time.Now().Add(forever))
 		successors[self.ID] = r.Successors(t.Context())
 	}
 	moved := map[int32]int{}

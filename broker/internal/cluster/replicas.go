@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// usualReplicas is what tools expect of a topic that asked for no replication factor.
-const usualReplicas = 3
+// defaultReplicas is what tools expect of a topic that asked for no replication factor.
+const defaultReplicas = 3
 
 // Zones has the brokers of each zone, in the order of their ranges. Any broker serves any partition, so replicas exist
 // only for tools and clients that look at them.
@@ -26,7 +26,7 @@ func ZonesOf(all []Broker) (zones Zones) {
 	return zones
 }
 
-// named returns the brokers of a zone; nil if it has none, or has no name.
+// named returns the brokers of a zone; nil if it has none, or if name is empty.
 func (z Zones) named(name string) Leaders {
 	for _, zone := range z {
 		if name != "" && zone[0].Rack == name {
@@ -36,9 +36,10 @@ func (z Zones) named(name string) Leaders {
 	return nil
 }
 
-// replicationFactor is the one that a topic asked for, as far as there are brokers. 0 asks for one in each zone.
+// replicationFactor is the topic's requested factor, capped by the number of brokers. 0 means one replica per zone, and at
+// least defaultReplicas.
 func replicationFactor(asked int16, zones, brokers int) int {
-	return min(cmp.Or(int(asked), max(usualReplicas, zones)), brokers)
+	return min(cmp.Or(int(asked), max(defaultReplicas, zones)), brokers)
 }
 
 // Replicas begins with a partition's leader. Next come the brokers that have its range in the other zones, and then

@@ -19,11 +19,11 @@ type TopicPlane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
 }
 
-// Topics caches the topics by name and id, as this node's state has them. That may lag: a miss is looked up
-// linearizably, and the control plane refuses operations on a topic that is deleted but still cached.
+// Topics caches the topics of this node's state by name and id. That state may lag, which is safe: a miss is looked up
+// linearizably, and the control plane rejects operations on a topic that is deleted but still cached.
 type Topics struct {
 	plane TopicPlane
-	// lazy is for a control plane whose watch does not begin with the topics: the cache has those that were asked for.
+	// lazy is set if the watch does not begin with all topics. The cache then holds only those that were requested.
 	lazy   bool
 	finder TopicFinder // may be nil
 	loads  singleflight.Group
@@ -32,7 +32,7 @@ type Topics struct {
 	byName map[string]*ops.TopicInfo
 	byID   map[store.TopicID]*ops.TopicInfo
 	index  int64    // of the last event applied
-	moved  wake.All // when that changes
+	moved  wake.All // woken when index changes
 }
 
 // NewTopics returns an empty cache, which Apply fills. A lazy one holds only the topics that were asked for, and loads
@@ -48,7 +48,7 @@ func NewTopics(plane TopicPlane, lazy bool, finder TopicFinder) *Topics {
 func (c *Topics) Apply(e *ops.WatchEvent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd && c.lazy { // one that was loaded in between may lack changes
+	if e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd && c.lazy { // a topic loaded during the reset may have missed changes
 		clear(c.byName)
 		clear(c.byID)
 	}
@@ -107,8 +107,8 @@ func (c *Topics) Find(ctx context.Context, name string, id store.TopicID, partit
 	return new(Lookup).Find(ctx, c, name, id, partition)
 }
 
-// load reads a topic for a lazy cache from a state that may lag, once for all who ask at a time. It is nil if that state
-// has none with the partition.
+// load reads a topic into a lazy cache with a stale read, which concurrent callers share. It returns nil if that state lacks
+// the topic or the partition.
 func (c *Topics) load(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
 	loaded, err, _ := c.loads.Do(name+"/"+string(id[:]), func() (any, error) {
 		if t := c.cached(name, id, 0); t != nil {
@@ -118,7 +118,7 @@ func (c *Topics) load(ctx context.Context, name string, id store.TopicID, partit
 		t, err := c.describe(ctx, name, id, api.Stale(), api.Observe(&read))
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if t != nil && int64(read.AppliedIndex) >= c.index { // else a change of it may have passed
+		if t != nil && int64(read.AppliedIndex) >= c.index { // otherwise the watch may have skipped a newer change
 			c.put(*t)
 		}
 		return t, err
@@ -144,7 +144,7 @@ func (c *Topics) cached(name string, id store.TopicID, partition int32) *ops.Top
 
 // Current is a linearizable Find, for requests that change a topic: its name may belong to a new topic by now.
 func (c *Topics) Current(ctx context.Context, name string, id store.TopicID) (*ops.TopicInfo, error) {
-	if !possible(name, id) {
+	if !isValidTopicRef(name, id) {
 		return nil, nil
 	}
 	return c.describe(ctx, name, id)
@@ -159,7 +159,7 @@ func (c *Topics) describe(ctx context.Context, name string, id store.TopicID, op
 	if err != nil || found.Error != ops.None || found.DeletedAt >= 0 {
 		return nil, err
 	}
-	return new(found.TopicInfo), nil // the watch will bring it, in the order of the log
+	return new(found.TopicInfo), nil // not cached here: the watch delivers it in log order
 }
 
 // Invalidate drops a topic if code says that it no longer exists: its name may belong to a new topic that

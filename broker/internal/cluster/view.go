@@ -24,7 +24,7 @@ type View struct {
 	zones Zones // of Listed
 }
 
-// NewView takes brokers that are ordered by id. A zone in the client ID counts before the one that is given.
+// NewView takes brokers that are ordered by id. A zone in the client ID takes precedence over the zone argument.
 func NewView(brokers []Broker, listener, clientID, zone string) *View {
 	v := &View{Zone: zone}
 	places := map[Endpoint]int{}
@@ -69,25 +69,25 @@ func (v *View) ByID(id int32) *Broker { return cmp.Or(v.All.ByID(id), v.Listed.B
 // zonePrefix is how a client names its zone in its client.id.
 const zonePrefix = "diskless_az="
 
-// zoneIn returns the zone that a client ID names. Clients write more behind it, so it is the longest rack that fits, and
-// all the rest if none does.
+// zoneIn returns the zone that a client ID names. Clients append suffixes to their ID, so the longest rack that is a prefix
+// wins. If no rack matches, it returns the whole rest of the ID.
 func zoneIn(clientID string, brokers []Broker) (zone string) {
-	_, said, _ := strings.Cut(clientID, zonePrefix)
+	_, suffix, _ := strings.Cut(clientID, zonePrefix)
 	for i := range brokers {
-		if rack := brokers[i].Rack; len(rack) > len(zone) && strings.HasPrefix(said, rack) {
+		if rack := brokers[i].Rack; len(rack) > len(zone) && strings.HasPrefix(suffix, rack) {
 			zone = rack
 		}
 	}
 	if zone == "" {
-		return said
+		return suffix
 	}
 	return zone
 }
 
-// NamesZone reports whether a client ID has a zone, which counts before all other ways to tell it.
+// NamesZone reports whether a client ID names a zone, which takes precedence over all other ways to determine it.
 func NamesZone(clientID string) bool { return zoneIn(clientID, nil) != "" }
 
-// Listing returns the listed broker that stands for one of All; nil for nil.
+// Listing returns the entry of Listed that represents a broker of All; nil for nil.
 func (v *View) Listing(b *Broker) *Broker {
 	if b == nil {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// itemErrors are what clients are told of one partition or topic.
+// itemErrors maps the errors of one partition or topic to Kafka's.
 var itemErrors = map[ops.Code]*kerr.Error{
 	ops.UnknownTopicOrPartition: kerr.UnknownTopicOrPartition,
 	ops.OffsetOutOfRange:        kerr.OffsetOutOfRange,

@@ -1,8 +1,8 @@
-// Package expression compiles and matches the regular expressions of clients. As in Kafka, they have RE2's syntax and
-// match whole names.
+// Package expression compiles and matches the regular expressions of clients. As in Kafka, they have RE2's syntax and match
+// whole names.
 //
-// A short expression can compile to a hundred megabytes, and a valid one can take a tenth of a second for each name. So
-// their size is bounded, and the expensive ones take turns: together they use one core to compile, and one to match.
+// A short expression can compile to a hundred megabytes, and a valid one can take a tenth of a second for each name. So their
+// size is bounded, and the expensive ones are serialized: together they use one core to compile, and one to match.
 package expression
 
 import (
@@ -19,22 +19,22 @@ const (
 	maxInstructions, instructionBytes = 50_000, 48
 	maxWideRanges                     = 32
 
-	// An expression of smallSize bytes or instructions is compiled at once, and matched at once.
+	// An expression of up to smallSize bytes and instructions is compiled and matched without the semaphores.
 	smallSize = 250
-	// A larger one is matched at once for as long as that takes less than slowMatch.
+	// A larger one skips the matching semaphore as long as its last match took less than slowMatch.
 	slowMatch = time.Millisecond
 )
 
 // wideRanges can have a hundred thousand characters, whose case the parser folds one by one.
 var wideRanges = regexp.MustCompile(`-(?:[^[:ascii:]]|\\x\{)|\\[pP]`)
 
-// turn is held by one goroutine at a time, in the order of arrival.
-type turn chan struct{}
+// semaphore is a FIFO lock whose wait ends with a context.
+type semaphore chan struct{}
 
 // These are shared by the whole process, as its cores are.
-var compiling, matching = make(turn, 1), make(turn, 1)
+var compiling, matching = make(semaphore, 1), make(semaphore, 1)
 
-func (t turn) take(ctx context.Context) error {
+func (t semaphore) acquire(ctx context.Context) error {
 	select {
 	case t <- struct{}{}:
 		return nil
@@ -43,7 +43,7 @@ func (t turn) take(ctx context.Context) error {
 	}
 }
 
-func (t turn) release() { <-t }
+func (t semaphore) release() { <-t }
 
 // Expression may be used from any goroutine.
 type Expression struct {
@@ -61,7 +61,7 @@ func Compile(ctx context.Context, text string) (*Expression, error) {
 		return nil, fmt.Errorf("it has more than %d ranges or classes beyond ASCII", maxWideRanges)
 	}
 	if !isSmall(text) {
-		if err := compiling.take(ctx); err != nil {
+		if err := compiling.acquire(ctx); err != nil {
 			return nil, err
 		}
 		defer compiling.release()
@@ -110,7 +110,7 @@ func (e *Expression) Matches(ctx context.Context, name string) (bool, error) {
 		return false, err
 	}
 	if e.slow.Load() {
-		if err := matching.take(ctx); err != nil {
+		if err := matching.acquire(ctx); err != nil {
 			return false, err
 		}
 		defer matching.release()

@@ -35,8 +35,8 @@ func TestOnlyExpensiveExpressionsWaitForTheirTurn(t *testing.T) {
 	const expensive = "(?:.?){1000}"
 	slow, err := Compile(t.Context(), expensive)
 	require.NoError(t, err)
-	for _, taken := range []turn{compiling, matching} {
-		require.NoError(t, taken.take(t.Context()))
+	for _, taken := range []semaphore{compiling, matching} {
+		require.NoError(t, taken.acquire(t.Context()))
 		defer taken.release()
 	}
 	small, err := Compile(t.Context(), "orders-.*")

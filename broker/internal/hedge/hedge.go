@@ -1,5 +1,5 @@
-// Package hedge sends a slow request to an object store a second time beside the first. Stores take many times their
-// usual latency for a few requests, and the second one is seldom slow too.
+// Package hedge implements hedged requests to an object store: a slow request is sent a second time, and the first success
+// wins. A few requests take many times the usual latency, and the second attempt is seldom slow too.
 package hedge
 
 import (
@@ -11,29 +11,29 @@ import (
 )
 
 const (
-	// Every so many requests one may be hedged, and one a second in any case: a store that is slow for all must not get
-	// twice the load.
+	// Every is the number of requests that earns one hedge, so that a store that is slow for all does not get twice the load.
+	// One hedge per second is always allowed.
 	Every = 10
 	// Burst is how many may be hedged in a row.
 	Burst = 8
-	// bytesPerSecond is about what one request to a cloud's store carries.
+	// bytesPerSecond is the typical throughput of one request to a cloud object store.
 	bytesPerSecond = 90e6
-	leastDelay     = 50 * time.Millisecond
+	minDelay       = 50 * time.Millisecond
 )
 
 // Hedger learns the latency of one kind of request. It is safe for concurrent use.
 type Hedger struct {
-	roundTripBytes float64 // take as long to transfer as a request takes to begin
+	roundTripBytes float64 // bytes that take as long to transfer as one round trip
 	hedged         prometheus.Counter
 
 	mu sync.Mutex
-	// Moving averages as for TCP's time-out (RFC 6298), scaled to a request without bytes.
+	// Moving averages as for TCP's timeout (RFC 6298), scaled to a request without bytes.
 	mean, deviation time.Duration
 	credit          int // a hedge costs Every, and each request earns one
 	last            time.Time
 }
 
-// New returns a Hedger for requests that take about so long on S3 without any bytes. It counts the second requests.
+// New returns a Hedger. roundTrip is the initial estimate for the latency of an empty request. hedged counts the hedges.
 func New(roundTrip time.Duration, hedged prometheus.Counter) *Hedger {
 	return &Hedger{
 		roundTripBytes: roundTrip.Seconds() * bytesPerSecond,
@@ -44,8 +44,8 @@ func New(roundTrip time.Duration, hedged prometheus.Counter) *Hedger {
 	}
 }
 
-// Do calls try, and calls it again if that is slow for so many bytes. The first success wins and cancels the other call.
-// The error is that of the last call to fail.
+// Do calls try, and calls it again if it is slow for its size. The first success wins and cancels the other call. The error is
+// that of the last call to fail.
 func Do[T any](ctx context.Context, h *Hedger, size int64, try func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -82,11 +82,11 @@ func Do[T any](ctx context.Context, h *Hedger, size int64, try func(context.Cont
 	}
 }
 
-// Delay is after how long a request of so many bytes is slow.
+// Delay returns the time after which a request of the given size is hedged.
 func (h *Hedger) Delay(size int64) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return max(time.Duration(float64(h.mean+max(4*h.deviation, h.mean/2))*h.scale(size)), leastDelay)
+	return max(time.Duration(float64(h.mean+max(4*h.deviation, h.mean/2))*h.scale(size)), minDelay)
 }
 
 func (h *Hedger) scale(size int64) float64 { return 1 + float64(size)/h.roundTripBytes }

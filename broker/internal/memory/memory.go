@@ -50,7 +50,7 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// NewPool returns a pool of so many bytes.
+// NewPool returns a pool of limit bytes.
 func NewPool(limit int64) *Pool { return &Pool{limit: limit} }
 
 // Held is how many bytes are leased from the pool.
@@ -103,18 +103,18 @@ func (p *Pool) wake() {
 	}
 }
 
-// Allowance belongs to one connection. Its zero value is unused.
+// Allowance counts what one connection holds outside the pool. Its zero value is ready.
 type Allowance struct{ used atomic.Int64 }
 
 // Lease is the memory of one request, for one goroutine at a time. A nil Lease is unlimited.
 type Lease struct {
-	pool      *Pool
-	allowance *Allowance
-	produce   bool
-	passes    bool           // it may use the reserve
-	allowed   int64          // of the allowance
-	pooled    int64          // of the pool
-	held      [classes]int64 // the same by class, under the pool's lock
+	pool          *Pool
+	allowance     *Allowance
+	produce       bool
+	mayUseReserve bool           // it may use the reserve
+	allowed       int64          // bytes from the allowance
+	pooled        int64          // bytes from the pool
+	held          [classes]int64 // the same by class, under the pool's lock
 }
 
 // Lease returns an empty lease for a request of a connection.
@@ -122,8 +122,8 @@ func (p *Pool) Lease(allowance *Allowance, isProduce bool) *Lease {
 	return &Lease{pool: p, allowance: allowance, produce: isProduce}
 }
 
-// SmallWrite lets a Produce request pass those that wait for memory.
-func (l *Lease) SmallWrite() { l.passes = l.produce }
+// SmallWrite lets a Produce request use the reserve, and so overtake those that wait for memory.
+func (l *Lease) SmallWrite() { l.mayUseReserve = l.produce }
 
 // Pooled reports whether the lease holds memory that others may wait for.
 func (l *Lease) Pooled() bool { return l != nil && l.pooled > 0 }
@@ -138,8 +138,8 @@ func (l *Lease) class(more int64) class {
 	return small
 }
 
-// Grow waits until the lease has so many bytes more. Its error is that of ctx. Only the goroutine that reads a
-// connection may call it: the one that writes would wait for memory that only its own progress frees.
+// Grow adds bytes to the lease, and waits until they are available. Its error is that of ctx. Only the goroutine that reads a
+// connection may call it: the one that writes would deadlock on memory that only its own progress frees.
 func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 	if l == nil {
 		return nil
@@ -156,7 +156,7 @@ func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 		p.mu.Unlock()
 		return nil
 	}
-	if l.passes && p.held[reserve]+bytes <= p.limit/16 {
+	if l.mayUseReserve && p.held[reserve]+bytes <= p.limit/16 {
 		p.held[reserve] += bytes
 		l.held[reserve] += bytes
 		p.mu.Unlock()
@@ -177,7 +177,7 @@ func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 	return ctx.Err()
 }
 
-// GrowIfIdle takes bytes that may never be needed, but only from the first half of the pool.
+// GrowIfIdle adds bytes speculatively, without waiting. It succeeds only while the pool stays at most half full.
 func (l *Lease) GrowIfIdle(bytes int64) bool {
 	p, c := l.pool, l.class(bytes)
 	p.mu.Lock()

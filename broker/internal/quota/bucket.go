@@ -27,7 +27,7 @@ func (b *bucket) charge(cost time.Duration, now time.Time) time.Duration {
 	return max(debt, 0)
 }
 
-// isFull reports whether the bucket is as good as a new one.
+// isFull reports whether the bucket has refilled, and so can be forgotten.
 func (b *bucket) isFull(now time.Time) bool {
 	return now.Sub(b.paidUntil) >= burst || now.Sub(b.halfBegan) >= window
 }

@@ -111,16 +111,16 @@ func (l *Limiter) Find(c Client) (Quota, bool) {
 		{DefaultUser: true, ClientID: c.ID}, {DefaultUser: true, DefaultClientID: true}, {DefaultUser: true},
 		{ClientID: c.ID}, {DefaultClientID: true},
 	} {
-		if r := (*rules)[entity]; r != nil && !precedesItsTurn(entity, c, *rules) {
+		if r := (*rules)[entity]; r != nil && !isShadowed(entity, c, *rules) {
 			return l.quota(r, entity, c), true
 		}
 	}
 	return Quota{}, false
 }
 
-// precedesItsTurn is for a client without an id: its entity "user and client id" looks like that of the user alone,
-// which comes after the user's default client id.
-func precedesItsTurn(entity ops.QuotaEntity, c Client, rules map[ops.QuotaEntity]*rule) bool {
+// isShadowed preserves the order of precedence for a client without an id. Its entity "user and client id" equals that of the
+// user alone, which ranks below the user's default client id.
+func isShadowed(entity ops.QuotaEntity, c Client, rules map[ops.QuotaEntity]*rule) bool {
 	if c.ID != "" || entity.DefaultClientID {
 		return false
 	}
@@ -128,7 +128,7 @@ func precedesItsTurn(entity ops.QuotaEntity, c Client, rules map[ops.QuotaEntity
 	return rules[entity] != nil
 }
 
-// quota gives each user and each client id that a default stands for a bucket of its own.
+// quota returns the quota of a client. Under a default quota, each user or client id gets a bucket of its own.
 func (l *Limiter) quota(r *rule, entity ops.QuotaEntity, c Client) Quota {
 	var own Client
 	if entity.DefaultUser {
@@ -142,9 +142,9 @@ func (l *Limiter) quota(r *rule, entity ops.QuotaEntity, c Client) Quota {
 
 // Quota is a client's share of a rule.
 type Quota struct {
-	limiter *Limiter
-	key     bucketKey
-	ownsOne bool // the client has a bucket of its own, if there is room
+	limiter   *Limiter
+	key       bucketKey
+	perClient bool // the client has a bucket of its own, if there is room
 }
 
 // Rate is in bytes per second.
@@ -160,7 +160,7 @@ func (q Quota) Charge(bytes int, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	own, tracked := l.buckets[q.key]
-	if !q.ownsOne || !tracked && len(l.buckets) >= maxBuckets {
+	if !q.perClient || !tracked && len(l.buckets) >= maxBuckets {
 		return r.shared.charge(cost, now)
 	}
 	pause := own.charge(cost, now)

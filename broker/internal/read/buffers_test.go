@@ -9,7 +9,7 @@ import (
 
 func TestEachPoolHasBuffersOfOneSize(t *testing.T) {
 	capacities := map[*sync.Pool]int64{}
-	for base := int64(leastPooled); base < 1<<40; base += base / 16 {
+	for base := int64(minPooledBytes); base < 1<<40; base += base / 16 {
 		for _, size := range []int64{base, base + 1} {
 			capacity, pool := sizeClass(size)
 			require.GreaterOrEqual(t, capacity, size)

@@ -14,34 +14,34 @@ import (
 )
 
 const (
-	// leastCapacity is for reads in flight, however small the cache is set.
-	leastCapacity = 16 << 20
+	// minCapacity leaves room for reads in flight, however small the cache is configured.
+	minCapacity = 16 << 20
 	// extentOverhead is about what an extent takes besides its content.
 	extentOverhead = 256
-	// The reads in flight of each lane. Together they leave most of a process's default 1,024 files to the node.
+	// The limits on concurrent reads of each pool. Together they leave most of a process's default 1,024 file descriptors to the node.
 	tailLoads, replayLoads = 64, 128
-	// failureTTL is how long a failed read answers for the next ones, while somebody still pins it.
+	// failureTTL is how long later reads get the error of a failed one, while it is still pinned.
 	failureTTL = 250 * time.Millisecond
 	// A damaged object is read row by row for suspectTTL.
 	suspectTTL  = time.Minute
 	maxSuspects = 10_000
 )
 
-// extent is a range of an object that is in memory, or on its way there.
+// extent is a byte range of an object that is cached or being read.
 type extent struct {
 	key      string
 	from, to int64
-	lane     *lane
+	pool     *cachePool
 	written  bool // by this broker, whose hedged PUT may still read the content
 
-	// The rest needs the cache's mu, but content and err do not change once the state is done.
+	// The other fields need the cache's mu. content and err do not change once the state is done.
 	state    state
 	content  []byte
 	err      error
 	failedAt time.Time
 	pins     int
 	waiters  []chan<- struct{}
-	element  *list.Element // in the list of its lane that its state says
+	element  *list.Element // in its pool's list for its state
 	indexed  bool
 }
 
@@ -60,39 +60,39 @@ func (e *extent) size() int64 {
 	return capacity + extentOverhead
 }
 
-// lane is a share of the memory and the connections. Consumers at the tail have one and replays the other, so that no
-// replay can evict or delay the tail. Either may fill the other's unused memory with extents that nobody pins.
-type lane struct {
+// cachePool is a share of the cache's memory and connections. Consumers at the tail have one pool and replays the other, so
+// that no replay can evict or delay the tail. Either pool may borrow the other's free memory for unpinned extents.
+type cachePool struct {
 	share    int64
 	maxLoads int
 
-	bytes  int64 // of all its extents from queued on
+	bytes  int64 // of its extents that are queued, loading or done
 	idle   int64 // of those that are done and not pinned
 	loads  int
 	lists  [done + 1]list.List // by state, oldest first; that of loading stays empty
-	useLRU bool                // else done extents are evicted in the order of their arrival
+	useLRU bool                // otherwise done extents are evicted first in, first out
 }
 
-func (l *lane) held() int64 { return l.bytes - l.idle }
+func (pool *cachePool) inUse() int64 { return pool.bytes - pool.idle }
 
-// cache has the extents of a broker. It counts an extent from before its read begins, and evicts none that is pinned.
+// cache holds the extents of a broker. It charges an extent before its read begins, and never evicts a pinned one.
 type cache struct {
 	ctx      context.Context
-	limit    int64 // of all extents, if some can be evicted
-	capacity int64 // of those that cannot
+	limit    int64 // eviction keeps all extents within this
+	capacity int64 // admission keeps the extents that are in use within this
 	load     func(ctx context.Context, key string, from, size int64) ([]byte, error)
 	metrics  *metrics
 	loads    sync.WaitGroup
 
 	mu           sync.Mutex
-	tail, replay lane
+	tail, replay cachePool
 	// objects has the extents of each key by offset. None contains another. The slices are replaced, never changed.
 	objects  map[string][]*extent
 	suspects map[string]time.Time
 }
 
 func newCache(ctx context.Context, limit int64, load func(context.Context, string, int64, int64) ([]byte, error), m *metrics) *cache {
-	c := &cache{ctx: ctx, limit: limit, capacity: max(limit, leastCapacity), load: load, metrics: m,
+	c := &cache{ctx: ctx, limit: limit, capacity: max(limit, minCapacity), load: load, metrics: m,
 		objects: map[string][]*extent{}, suspects: map[string]time.Time{}}
 	c.tail.share, c.tail.maxLoads = c.capacity-replayShare(c.capacity), tailLoads
 	c.replay.share, c.replay.maxLoads, c.replay.useLRU = replayShare(c.capacity), replayLoads, true
@@ -101,7 +101,7 @@ func newCache(ctx context.Context, limit int64, load func(context.Context, strin
 
 func replayShare(bytes int64) int64 { return bytes / 8 * 5 }
 
-// extentsOf returns what there is of an object, and whether it was found damaged of late.
+// extentsOf returns the cached extents of an object, and whether it was recently found damaged.
 func (c *cache) extentsOf(key string) (extents []*extent, suspect bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,8 +118,8 @@ func covering(extents []*extent, from, to int64) *extent {
 	return extents[i]
 }
 
-// pin returns an extent that contains a span, and starts its read if there is none. Without memory for that it returns
-// nil, or with mustWait an extent that waits for its turn. notify is signalled when the extent is done.
+// pin returns an extent that contains a span, and starts its read if there is none. If memory is short it returns nil, or with
+// mustWait an extent that is queued for memory. notify is signalled when the extent is done.
 func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -136,7 +136,7 @@ func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 		c.metrics.hits.Inc()
 	}
 	if e.pins++; e.pins == 1 && e.state == done {
-		e.lane.idle -= e.size()
+		e.pool.idle -= e.size()
 	}
 	if e.state != done && !slices.Contains(e.waiters, notify) {
 		e.waiters = append(e.waiters, notify)
@@ -146,11 +146,11 @@ func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 }
 
 func (c *cache) create(s *span, mustWait bool) *extent {
-	e := &extent{key: s.key, from: s.from, to: s.to, lane: &c.replay}
+	e := &extent{key: s.key, from: s.from, to: s.to, pool: &c.replay}
 	if s.live {
-		e.lane = &c.tail
+		e.pool = &c.tail
 	}
-	if !mustWait && (e.lane.lists[waiting].Len() > 0 || !c.fits(e)) {
+	if !mustWait && (e.pool.lists[waiting].Len() > 0 || !c.fits(e)) {
 		return nil
 	}
 	c.move(e, waiting)
@@ -158,13 +158,13 @@ func (c *cache) create(s *span, mustWait bool) *extent {
 	return e
 }
 
-// fits always admits one extent to a lane, so that a row larger than the cache can be read.
+// fits always admits one extent to a pool, so that a row larger than the cache can be read.
 func (c *cache) fits(e *extent) bool {
-	held := e.lane.held()
-	return held == 0 || held+e.size() <= e.lane.share && c.tail.held()+c.replay.held()+e.size() <= c.capacity
+	held := e.pool.inUse()
+	return held == 0 || held+e.size() <= e.pool.share && c.tail.inUse()+c.replay.inUse()+e.size() <= c.capacity
 }
 
-// unpin drops an extent whose read has not begun when nobody wants it any more.
+// unpin releases pins. An extent whose read has not begun is dropped with its last pin.
 func (c *cache) unpin(extents ...*extent) {
 	if len(extents) == 0 {
 		return
@@ -185,19 +185,19 @@ func (c *cache) release(e *extent) {
 		c.drop(e)
 		return
 	}
-	e.lane.idle += e.size()
-	if e.lane.useLRU {
-		e.lane.lists[done].MoveToBack(e.element)
+	e.pool.idle += e.size()
+	if e.pool.useLRU {
+		e.pool.lists[done].MoveToBack(e.element)
 	}
 }
 
-// retain unpins those of a consumer's extents that it may not keep until its next fetch, and returns the others. Consumers
-// that have stopped fetching must not hold the memory that others wait for, so the last ones go when that is short.
+// retain returns the extents that a consumer may keep pinned until its next fetch, and unpins the others. A consumer that has
+// stopped fetching must not hold memory that others wait for, so under pressure its last extents are released first.
 func (c *cache) retain(extents []*extent) (kept []*extent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range slices.Backward(extents) {
-		if e.lane == &c.tail && e.state >= loading || e.state == done && e.err == nil && c.short(e.lane, extents) {
+		if e.pool == &c.tail && e.state >= loading || e.state == done && e.err == nil && c.isUnderPressure(e.pool, extents) {
 			c.release(e)
 		} else {
 			kept = append(kept, e)
@@ -207,22 +207,22 @@ func (c *cache) retain(extents []*extent) (kept []*extent) {
 	return kept
 }
 
-// short reports whether a lane needs the memory that a consumer would keep: it is nearly full, or the last eighth is too
-// little for the read of another consumer, behind which all others wait.
-func (c *cache) short(l *lane, own []*extent) bool {
-	next := l.first(waiting)
-	return l.held() > replayShare(c.limit)/8*7 || next != nil && !c.fits(next) && !slices.Contains(own, next)
+// isUnderPressure reports whether a pool needs the memory that a consumer would keep. That is so if the pool is nearly full,
+// or if another consumer's read heads the queue and does not fit.
+func (c *cache) isUnderPressure(pool *cachePool, own []*extent) bool {
+	next := pool.first(waiting)
+	return pool.inUse() > replayShare(c.limit)/8*7 || next != nil && !c.fits(next) && !slices.Contains(own, next)
 }
 
-// advance gives memory and connections to the extents that wait for them, in their order.
+// advance grants memory and connections to the waiting extents, first in, first out.
 func (c *cache) advance() {
-	for _, l := range []*lane{&c.tail, &c.replay} {
-		for e := l.first(waiting); e != nil && c.fits(e); e = l.first(waiting) {
-			l.bytes += e.size()
+	for _, pool := range []*cachePool{&c.tail, &c.replay} {
+		for e := pool.first(waiting); e != nil && c.fits(e); e = pool.first(waiting) {
+			pool.bytes += e.size()
 			c.move(e, queued)
 		}
-		for e := l.first(queued); e != nil && l.loads < l.maxLoads; e = l.first(queued) {
-			l.loads++
+		for e := pool.first(queued); e != nil && pool.loads < pool.maxLoads; e = pool.first(queued) {
+			pool.loads++
 			c.move(e, loading)
 			c.metrics.misses.Inc()
 			c.loads.Go(func() { c.read(e) })
@@ -231,8 +231,8 @@ func (c *cache) advance() {
 	c.evict()
 }
 
-func (l *lane) first(s state) *extent {
-	if front := l.lists[s].Front(); front != nil {
+func (pool *cachePool) first(s state) *extent {
+	if front := pool.lists[s].Front(); front != nil {
 		return front.Value.(*extent)
 	}
 	return nil
@@ -242,20 +242,20 @@ func (c *cache) read(e *extent) {
 	content, err := c.load(c.ctx, e.key, e.from, e.to-e.from)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.lane.loads--
+	e.pool.loads--
 	if errors.Is(err, objectstore.ErrShort) { // the rows before its end can still be read, one by one
 		c.unindex(e)
-		c.suspect(e.key)
+		c.markSuspect(e.key)
 	}
 	e.err, e.failedAt = err, time.Now()
 	c.finish(e, content)
 }
 
-// keep adds a whole object to the tail.
+// keep adds a whole object to the tail pool.
 func (c *cache) keep(key string, content []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := &extent{key: key, to: int64(len(content)), lane: &c.tail, written: true}
+	e := &extent{key: key, to: int64(len(content)), pool: &c.tail, written: true}
 	c.tail.bytes += e.size()
 	c.index(e)
 	c.finish(e, content)
@@ -273,14 +273,14 @@ func (c *cache) finish(e *extent, content []byte) {
 	c.advance()
 }
 
-// evict takes from the tail only what it has beyond its share, or when replays have nothing left to give.
+// evict takes from the tail pool only if that exceeds its share, or if the replay pool has nothing to evict.
 func (c *cache) evict() {
 	for c.tail.bytes+c.replay.bytes > c.limit && c.tail.idle+c.replay.idle > 0 {
-		l := &c.replay
-		if l.idle == 0 || c.tail.idle > 0 && c.tail.bytes > c.tail.share {
-			l = &c.tail
+		pool := &c.replay
+		if pool.idle == 0 || c.tail.idle > 0 && c.tail.bytes > c.tail.share {
+			pool = &c.tail
 		}
-		oldest := l.lists[done].Front()
+		oldest := pool.lists[done].Front()
 		for oldest.Value.(*extent).pins > 0 {
 			oldest = oldest.Next()
 		}
@@ -290,13 +290,13 @@ func (c *cache) evict() {
 }
 
 func (c *cache) dropIdle(e *extent) {
-	e.lane.idle -= e.size()
+	e.pool.idle -= e.size()
 	c.drop(e)
 }
 
 func (c *cache) drop(e *extent) {
 	if e.state != waiting {
-		e.lane.bytes -= e.size()
+		e.pool.bytes -= e.size()
 	}
 	c.move(e, dropped)
 	c.unindex(e)
@@ -308,15 +308,15 @@ func (c *cache) drop(e *extent) {
 
 func (c *cache) move(e *extent, to state) {
 	if e.element != nil {
-		e.lane.lists[e.state].Remove(e.element)
+		e.pool.lists[e.state].Remove(e.element)
 	}
 	e.state, e.element = to, nil
 	if to != loading && to != dropped {
-		e.element = e.lane.lists[to].PushBack(e)
+		e.element = e.pool.lists[to].PushBack(e)
 	}
 }
 
-// index makes e the extent of its range, in place of those that it contains.
+// index adds e to the index, and removes the extents that it contains.
 func (c *cache) index(e *extent) {
 	for _, other := range c.objects[e.key] {
 		if other.from >= e.from && other.to <= e.to {
@@ -328,7 +328,7 @@ func (c *cache) index(e *extent) {
 	c.objects[e.key], e.indexed = slices.Concat(all[:at], []*extent{e}, all[at:]), true
 }
 
-// forget keeps later reads from finding e. Whoever pins it still has it.
+// forget hides e from later reads. Existing pins stay valid.
 func (c *cache) forget(e *extent) {
 	if e.state == done && e.pins == 0 {
 		c.dropIdle(e)
@@ -349,15 +349,15 @@ func (c *cache) unindex(e *extent) {
 	}
 }
 
-// distrust forgets an extent with wrong bytes: the damage may have happened on the way, so the next fetch reads them again.
-func (c *cache) distrust(e *extent) {
+// evictCorrupt forgets an extent with corrupt bytes. The damage may have happened in transit, so the next fetch reads them again.
+func (c *cache) evictCorrupt(e *extent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forget(e)
-	c.suspect(e.key)
+	c.markSuspect(e.key)
 }
 
-func (c *cache) suspect(key string) {
+func (c *cache) markSuspect(key string) {
 	if len(c.suspects) >= maxSuspects {
 		clear(c.suspects)
 	}

@@ -19,7 +19,7 @@ func NewDirect(objects objectstore.Store) *Direct {
 
 // Load returns the bytes of a row that lies in an object. The caller bounds its size.
 func (d *Direct) Load(ctx context.Context, found *ops.FoundBatch) ([]byte, error) {
-	if (row{FoundBatch: found}).impossible() {
+	if (row{FoundBatch: found}).hasInvalidRange() {
 		return nil, objectstore.ErrShort
 	}
 	return d.loader.load(ctx, found.ObjectKey, found.ByteOffset, found.ByteSize)

@@ -11,13 +11,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Fence compares the leader epoch that a client takes for the current one with the real one, and returns the error
-// code. A negative epoch is not checked.
-func Fence(believed, current int32) int16 {
+// Fence compares the client's current leader epoch with the real one, and returns the error code. A negative epoch is not checked.
+func Fence(clientEpoch, current int32) int16 {
 	switch {
-	case believed < 0 || believed == current:
+	case clientEpoch < 0 || clientEpoch == current:
 		return 0
-	case believed < current:
+	case clientEpoch < current:
 		return kerr.FencedLeaderEpoch.Code
 	}
 	return kerr.UnknownLeaderEpoch.Code
@@ -26,7 +25,7 @@ func Fence(believed, current int32) int16 {
 // found reports whether the latest query found the log.
 func (c *cursor) found() bool { return c.code == 0 || c.code == kerr.OffsetOutOfRange.Code }
 
-// currentEpoch also goes by the log: the leader may have answered for a node that has not received the state yet.
+// currentEpoch also considers the log's epochs, which may come from the leader and be newer than this node's state.
 func (c *cursor) currentEpoch(known int32) int32 { return max(known, c.epochs.Latest().Epoch) }
 
 // epochEnd is -1, -1 for an epoch that is negative or has not begun.
@@ -43,7 +42,7 @@ func (c *cursor) epochEnd(epoch, current int32) (int32, int64) {
 // EpochLookup asks where a leader epoch ends in a log.
 type EpochLookup struct {
 	Log ops.LogRef
-	// Current is the epoch that the client takes for the current one, and Asked the one whose end it wants.
+	// Current is the client's current leader epoch, and Asked the epoch whose end it wants.
 	Current, Asked int32
 
 	// The result: the newest epoch that is not above Asked, and its end offset; -1 if there is none.
@@ -52,13 +51,13 @@ type EpochLookup struct {
 	Code  int16
 }
 
-// EpochEnds answers look-ups linearizably: a client whose position is above the end takes that for truncation.
+// EpochEnds resolves the lookups linearizably, because a client treats an end below its position as truncation.
 func (r *Reader) EpochEnds(ctx context.Context, lookups []EpochLookup) {
 	cursors := make([]*cursor, len(lookups))
 	for i := range lookups {
 		cursors[i] = &cursor{log: lookups[i].Log, offset: -1} // out of range, which returns the log's offsets and no rows
 	}
-	r.query(ctx, cursors, depth{rows: 1})
+	r.query(ctx, cursors, rowLimits{rows: 1})
 	known := r.config.LeaderEpoch()
 	for i, c := range cursors {
 		l, current := &lookups[i], c.currentEpoch(known)
@@ -72,14 +71,14 @@ func (r *Reader) EpochEnds(ctx context.Context, lookups []EpochLookup) {
 	}
 }
 
-// checkEpochs takes the rows from a partition whose client has missed a restore.
+// checkEpochs validates the client's leader epochs, and withholds the rows if the client has missed a restore.
 func (p *partition) checkEpochs(known int32) {
 	p.diverging = nil
 	if !p.found() {
 		return
 	}
 	current := p.currentEpoch(known)
-	if code := Fence(p.believedEpoch, current); code != 0 {
+	if code := Fence(p.clientEpoch, current); code != 0 {
 		p.fail(code)
 		return
 	}

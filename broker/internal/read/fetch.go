@@ -17,25 +17,25 @@ import (
 const (
 	// maxPark bounds how long a fetch waits for records to be committed.
 	maxPark = 30 * time.Second
-	// A fetch that has records waits for its other reads until its max.wait is over, at most maxReadWait. If it has
-	// min.bytes it waits only for linger. leastLinger is for reads that end at about the same time.
-	maxReadWait, linger, leastLinger = 500 * time.Millisecond, 50 * time.Millisecond, 5 * time.Millisecond
-	// storeWait is how long a fetch without any record waits for the store. It is below the time-outs of clients.
+	// A fetch that has some records waits for its other reads until max.wait is over, at most maxReadWait. If it has min.bytes
+	// it waits only for linger. minLinger catches reads that finish at about the same time.
+	maxReadWait, linger, minLinger = 500 * time.Millisecond, 50 * time.Millisecond, 5 * time.Millisecond
+	// storeWait is how long a fetch without any record waits for the store. It is below the timeouts of clients.
 	storeWait = 5 * time.Second
-	// yieldAfter is how often a parked fetch asks whether others wait for the memory of its request.
+	// yieldAfter is how often a parked fetch checks whether other requests wait for its memory.
 	yieldAfter = time.Second
-	// starveAfter is how long a partition waits for older records of others before it takes its turn.
+	// starveAfter is how long a partition yields to the older records of other partitions before it gets priority.
 	starveAfter = time.Second
-	// retryAfter is how long a partition repeats a storage error without reading. Clients may retry at once, which would cost
-	// GETs without end, and the budget of their other partitions.
+	// retryAfter is how long a partition repeats a storage error without reading. Clients may retry at once, which would cause
+	// endless GETs and use up the budget of their other partitions.
 	retryAfter = 500 * time.Millisecond
 )
 
-// Client is who sent a fetch.
+// Client is the sender of a fetch, as the broker sees it.
 type Client interface {
 	// Resolve returns the topic of a partition, or the error code for the client.
 	Resolve(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16)
-	// Gone is told of a topic that the control plane no longer has.
+	// Gone is called for a topic that the control plane no longer has.
 	Gone(id store.TopicID)
 	// MayRead reports whether the client still has the permission.
 	MayRead(topic string) bool
@@ -47,22 +47,22 @@ type Client interface {
 	Leaders(ctx context.Context) cluster.Leaders
 	// Stays reports whether the client is served although the broker is out of service.
 	Stays() bool
-	// Relocation is nil except once after a change of the brokers. It then tells which partitions have another leader.
+	// Relocation returns nil, except once after a change of the brokers. Its result reports which partitions have a new leader.
 	Relocation(ctx context.Context) (moves func(topic *ops.TopicInfo, partition int32) bool)
-	// PreferredReplicas is nil unless the client is in another rack. It then tells which broker there should serve a partition.
+	// PreferredReplicas returns nil unless the client is in another rack. Its result names the broker there for a partition.
 	PreferredReplicas(ctx context.Context) (replicaOf func(topic *ops.TopicInfo, partition int32) *cluster.Broker)
-	// Counter returns a function that is told the size of the records of each partition in a response; nil if that does not matter.
+	// Counter returns a function that receives the record bytes of each partition in a response; nil if they are not counted.
 	Counter(ctx context.Context) (count func(topic store.TopicID, bytes int))
 }
 
-// Consumer is the fetches of one connection, which come one after the other. It has the connection's fetch session.
+// Consumer serves the fetches of one connection, one at a time, and owns the connection's fetch session.
 type Consumer struct {
 	reader        *Reader
 	gone          <-chan struct{}
 	session       session
 	ahead         readAhead
 	timer         *time.Timer
-	looks         uint64
+	lookups       uint64
 	accessVersion uint64
 	isolation     isolation // of the latest request
 }
@@ -76,7 +76,7 @@ func (r *Reader) NewConsumer(gone <-chan struct{}) *Consumer {
 	return c
 }
 
-// Close ends the session, and the reads that have not begun.
+// Close ends the session, and cancels the reads that have not begun.
 func (c *Consumer) Close() {
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
@@ -92,12 +92,12 @@ type fetch struct {
 	request  *kmsg.FetchRequest
 	began    time.Time
 	maxBytes int64
-	epoch    int32 // the leader epoch at the latest look
+	epoch    int32 // the leader epoch at the latest lookup
 
 	available int64 // bytes of the active partitions
-	satisfied bool  // waiting would not help: a partition has an error, or more than the response takes of it
+	satisfied bool  // waiting would not help: a partition has an error, or more than fits the response
 	failing   bool  // a partition repeats a storage error
-	rows      int64 // that it counts in reader.rows
+	rows      int64 // its contribution to reader.rows
 }
 
 // Fetch responds when there are min.bytes of records, or max.wait is over. The caller releases the response.
@@ -122,13 +122,13 @@ func (c *Consumer) Fetch(ctx context.Context, client Client, r *kmsg.FetchReques
 		f.redirect()
 	}
 	if full == nil {
-		full = pick(c.session.active, (*partition).hasNews)
+		full = filter(c.session.active, (*partition).hasChanged)
 	}
 	response := c.reader.encode(r, 0, c.session.id, full, f.leadersFor(full))
 	if sent > 0 {
 		f.count()
 	}
-	c.ahead.settle(sent, behind)
+	c.ahead.finishFetch(sent, behind)
 	c.session.rotate()
 	c.reader.rows.Add(-f.rows)
 	return response
@@ -143,7 +143,7 @@ func (f *fetch) count() {
 	}
 }
 
-// await returns when the control plane has enough records, or the time is over. It reads no object.
+// await returns when the control plane has enough records, or max.wait is over. It reads no object.
 func (f *fetch) await() {
 	version, level := f.client.AccessVersion(), isolationOf(f.request.IsolationLevel)
 	if version != f.accessVersion || level != f.isolation {
@@ -151,7 +151,7 @@ func (f *fetch) await() {
 		f.session.each(f.session.activate)
 	}
 	f.session.changed()
-	f.look(f.session.active)
+	f.lookUpRows(f.session.active)
 	f.redirectMoved()
 	f.redirectToRack()
 	if f.enough() || f.request.MaxWaitMillis <= 0 || len(f.session.topics) == 0 {
@@ -166,16 +166,16 @@ func (f *fetch) await() {
 	for until := time.Now().Add(min(f.maxWait(), park)); ; {
 		f.timer.Reset(aligned(min(time.Until(until), yieldAfter)))
 		for !f.enough() && f.sleep(f.session.inbox.wake) {
-			f.look(f.session.changed())
+			f.lookUpRows(f.session.changed())
 		}
-		if f.enough() || f.hasLeft() || !time.Now().Before(until) || f.client.InTheWay() {
+		if f.enough() || f.clientGone() || !time.Now().Before(until) || f.client.InTheWay() {
 			return
 		}
 	}
 }
 
-// aligned lets a long wait end at the next tick. Most of what an idle consumer costs is waking a thread for it, and those
-// that time out together share that.
+// aligned rounds a long wait up to the next tick. An idle consumer mostly costs the wake-up of a thread, and consumers that
+// time out together share one.
 func aligned(wait time.Duration) time.Duration {
 	const tick, shortest = 10 * time.Millisecond, 250 * time.Millisecond
 	if wait < shortest {
@@ -189,10 +189,10 @@ func (f *fetch) maxWait() time.Duration {
 }
 
 func (f *fetch) enough() bool {
-	return f.satisfied || f.available >= int64(f.request.MinBytes) || f.available > f.maxBytes || f.rows >= maxRowsPerLook
+	return f.satisfied || f.available >= int64(f.request.MinBytes) || f.available > f.maxBytes || f.rows >= maxRowsPerLookup
 }
 
-// sleep waits for a signal, and reports whether it came before the timer's, and while the client is there.
+// sleep waits for a signal. It returns false if the timer fires or the client disconnects first.
 func (f *fetch) sleep(signal <-chan struct{}) bool {
 	select {
 	case <-signal:
@@ -203,9 +203,9 @@ func (f *fetch) sleep(signal <-chan struct{}) bool {
 	return false
 }
 
-// look finds the rows of partitions.
-func (f *fetch) look(partitions []*partition) {
-	f.looks++
+// lookUpRows finds the rows of partitions in the control plane.
+func (f *fetch) lookUpRows(partitions []*partition) {
+	f.lookups++
 	cursors := make([]*cursor, 0, len(partitions))
 	held := f.rows
 	f.epoch = f.reader.config.LeaderEpoch()
@@ -220,7 +220,7 @@ func (f *fetch) look(partitions []*partition) {
 		}
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
-	left := false // a partition has records for which the look had no room
+	left := false // a partition has records, but the row limit was reached
 	for _, p := range partitions {
 		p.checkEpochs(f.epoch)
 		if p.code == kerr.UnknownTopicOrPartition.Code && p.topic.info != nil && int64(p.index) < p.topic.info.Partitions && p.index >= 0 {
@@ -233,7 +233,7 @@ func (f *fetch) look(partitions []*partition) {
 		available := p.available()
 		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
-		// A client that stays where it is after an empty batch gets it again only when its wait is over.
+		// A client that does not advance past an empty batch gets it again only after max.wait, so it does not spin.
 		f.satisfied = f.satisfied || p.endsInGap(p.offset) && !p.gap.sent
 		left = left || len(p.rows) == 0 && p.offset < p.end()
 	}
@@ -241,11 +241,11 @@ func (f *fetch) look(partitions []*partition) {
 	f.satisfied = f.satisfied || left && f.rows > 0
 }
 
-// resolve asks the client at most twice a look for a topic, however many of its partitions do not exist.
+// resolve resolves a topic at most twice per lookup, however many of its requested partitions do not exist.
 func (f *fetch) resolve(p *partition) (*ops.TopicInfo, int16) {
 	t := p.topic
-	if t.look != f.looks {
-		t.look, t.refreshed = f.looks, false
+	if t.resolvedAt != f.lookups {
+		t.resolvedAt, t.refreshed = f.lookups, false
 		t.info, t.code = f.client.Resolve(f.ctx, t.name, t.id, 0)
 	}
 	if t.info != nil && int64(p.index) >= t.info.Partitions && !t.refreshed { // it may have been added just now
@@ -273,7 +273,7 @@ func (f *fetch) read() {
 			starved = append(starved, &p.cursor)
 		}
 	}
-	for try := 0; len(cursors) > 0 && !f.hasLeft(); try++ {
+	for try := 0; len(cursors) > 0 && !f.clientGone(); try++ {
 		f.ahead.plan(cursors, starved, min(wanted, f.maxBytes))
 		f.awaitReads(min(wanted, f.maxBytes), cursors)
 		if try > 0 || !f.reader.relocate(f.ctx, cursors) {
@@ -282,7 +282,7 @@ func (f *fetch) read() {
 	}
 }
 
-func (f *fetch) hasLeft() bool {
+func (f *fetch) clientGone() bool {
 	select {
 	case <-f.gone:
 		return true
@@ -316,7 +316,7 @@ func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
 			if lingering {
 				wait = min(wait, linger)
 			}
-			if soon := now.Add(max(wait, leastLinger)); soon.Before(until) {
+			if soon := now.Add(max(wait, minLinger)); soon.Before(until) {
 				until = soon
 			}
 		}
@@ -327,8 +327,8 @@ func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
 	}
 }
 
-// progress sums up a plan: the bytes that are read, whether any partition can be answered, and whether a span is still being
-// read that the response needs. Spans beyond responseBytes are read ahead.
+// progress sums up a plan: the bytes that were read, whether any partition has records to send, and whether the response still
+// waits for a span. Spans beyond responseBytes are read-ahead.
 func progress(spans []*span, responseBytes int64) (ready int64, sendable, pending bool) {
 	var planned int64
 	for _, s := range spans {
@@ -341,11 +341,10 @@ func progress(spans []*span, responseBytes int64) (ready int64, sendable, pendin
 	return ready, sendable, pending || !sendable && ready < planned
 }
 
-// relocate finds the rows again whose first read has failed in a way that a second plan can cure, and reports whether there
-// were any. An object that is gone was merged, which this node may not have applied yet; a truncated one may still have
-// this row.
+// relocate looks up again the rows whose first read failed in a way that a second plan can fix, and reports whether there were
+// any. A missing object was merged, which this node may not have applied yet. A truncated one may still contain the row.
 func (r *Reader) relocate(ctx context.Context, cursors []*cursor) bool {
-	lost := pick(cursors, func(c *cursor) bool {
+	lost := filter(cursors, func(c *cursor) bool {
 		if len(c.rows) == 0 {
 			return false
 		}
@@ -356,17 +355,17 @@ func (r *Reader) relocate(ctx context.Context, cursors []*cursor) bool {
 		if r.tails != nil {
 			r.tails.forget(lost)
 		}
-		r.query(ctx, lost, r.depthOf(len(lost), 0))
+		r.query(ctx, lost, r.rowLimitsFor(len(lost), 0))
 	}
 	return len(lost) > 0
 }
 
-// fill chooses the record batches of the response, partition by partition in the order of their turns. The first batch always
-// goes out. behind says that records are left.
+// fill chooses the record batches of the response, in the order of the active partitions. As in Kafka, the first batch is sent
+// whatever its size. behind reports that records are left.
 func (f *fetch) fill() (sent int64, behind bool) {
-	// Each response takes half of what is free, so that many consumers shrink each other's responses and stop none.
+	// Each response takes at most half of the free memory, so many consumers get smaller responses, but none is blocked.
 	limit := min(f.maxBytes, (f.reader.config.ResponseBytes-f.reader.responseBytes.Load())/2)
-	f.looks++
+	f.lookups++
 	for _, p := range f.session.active {
 		if len(p.rows) == 0 && !p.endsInGap(p.offset) || p.preferred != nil {
 			continue
@@ -381,10 +380,10 @@ func (f *fetch) fill() (sent int64, behind bool) {
 	return sent, behind
 }
 
-// mayRead asks again: a permission may have been revoked while the fetch waited. For false, t.code says why.
+// mayRead checks the permission again, since it may have been revoked while the fetch waited. For false, t.code says why.
 func (f *fetch) mayRead(t *topic) bool {
-	if t.look != f.looks {
-		t.look = f.looks
+	if t.resolvedAt != f.lookups {
+		t.resolvedAt = f.lookups
 		if t.info != nil && !f.client.MayRead(t.info.TopicName) {
 			t.info, t.code = nil, kerr.TopicAuthorizationFailed.Code
 		}
@@ -417,9 +416,9 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 				return true
 			})
 		}
-		// With records before the fault the client comes again, and learns of it then.
+		// Records before the failure are sent first. The client gets the error with its next fetch.
 		if err != nil && p.size == 0 {
-			p.code, p.retry = f.reader.failed(r, err), time.Now().Add(retryAfter)
+			p.code, p.retry = f.reader.reportReadError(r, err), time.Now().Add(retryAfter)
 		}
 		if next <= r.LastOffset {
 			break
@@ -437,15 +436,15 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 
 func (p *partition) add(b placedBatch) { p.batches, p.size = append(p.batches, b), p.size+len(b.Batch) }
 
-// failed logs a row that cannot be read, and returns the error code for the client, which retries.
-func (r *Reader) failed(row row, err error) int16 {
+// reportReadError logs a row that cannot be read, and returns a retriable error code for the client.
+func (r *Reader) reportReadError(row row, err error) int16 {
 	log := r.config.Logger.Warn
 	if errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) {
 		log = r.config.Logger.Error
 		r.metrics.damaged.Inc()
 	}
 	if errors.Is(err, errDamaged) && row.span != nil {
-		r.cache.distrust(row.span.extent)
+		r.cache.evictCorrupt(row.span.extent)
 	}
 	r.unreadable.Say(row.ObjectKey, func() {
 		log("kafka: records cannot be read from the object store",
@@ -455,8 +454,8 @@ func (r *Reader) failed(row row, err error) int16 {
 	return kerr.KafkaStorageError.Code
 }
 
-// redirect sends a client to another broker for the partitions without records: this one may not learn of new ones. What
-// it has can still be read.
+// redirect sends a client to another broker for the partitions without records, because this one may not learn of new commits.
+// Records that it knows are still served.
 func (f *fetch) redirect() {
 	f.session.each(func(p *partition) {
 		f.session.activate(p)
@@ -497,8 +496,8 @@ func (f *fetch) redirectToRack() {
 	}
 }
 
-// hasNews reports whether an incremental response must name the partition.
-func (p *partition) hasNews() bool {
+// hasChanged reports whether an incremental response must name the partition.
+func (p *partition) hasChanged() bool {
 	return p.size > 0 || p.code != 0 || p.diverging != nil || p.preferred != nil || p.highWatermark != p.sentHighWatermark ||
 		p.lastStable != p.sentLastStable || p.logStart != p.sentLogStart
 }

@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// rowsPerLook are shared among the partitions of a look, within the next two bounds: all partitions advance through
-	// the same few objects, rather than one through all of them.
-	rowsPerLook          = 16_384
-	fewestRows, mostRows = 4, 512
-	// maxRowsPerLook bounds a look at very many partitions. The later ones get their offsets only, and wait for their turn.
-	maxRowsPerLook = 4 * rowsPerLook
-	// maxRows bounds the rows that all fetches hold while they wait, at about 64 MiB, but for leastRowsPerLook each.
-	maxRows, leastRowsPerLook = 4 * maxRowsPerLook, 128
-	// fewestAsked partitions go into one query, however few rows the look may still take.
-	fewestAsked = 32
+	// rowsPerLookup is divided among the partitions of a lookup, within the next two bounds. All partitions then advance
+	// through the same few objects, instead of one partition through all objects.
+	rowsPerLookup                            = 16_384
+	minRowsPerPartition, maxRowsPerPartition = 4, 512
+	// maxRowsPerLookup bounds a lookup of very many partitions. The later ones get only their offsets, and rows in a later fetch.
+	maxRowsPerLookup = 4 * rowsPerLookup
+	// maxRows bounds the rows that all waiting fetches hold, at about 64 MiB. Each lookup may take minRowsPerLookup regardless.
+	maxRows, minRowsPerLookup = 4 * maxRowsPerLookup, 128
+	// minPartitionsPerQuery partitions go into one query, however few rows the lookup may still take.
+	minPartitionsPerQuery = 32
 )
 
 // cursor is a position in a log, and what was found there.
 type cursor struct {
 	log       ops.LogRef
 	offset    int64
-	maxBytes  int // that a response takes of it
+	maxBytes  int // the most that a response takes from it
 	isolation isolation
 
 	code                    int16
@@ -49,12 +49,12 @@ func (c *cursor) fail(code int16) {
 	c.code, c.highWatermark, c.logStart, c.rows, c.transactions = code, -1, -1, nil, transactions{lastStable: -1}
 }
 
-// hasMore reports whether the cursor may read on behind the rows.
+// hasMore reports whether there are readable records after the rows.
 func (c *cursor) hasMore() bool {
 	return len(c.rows) > 0 && c.rows[len(c.rows)-1].LastOffset+1 < c.end()
 }
 
-// available estimates the bytes from the offset to the end in the rows. Only the content says where in its row an offset lies.
+// available estimates the readable bytes in the rows. It interpolates, since only the content tells where in a row an offset lies.
 func (c *cursor) available() (bytes int64) {
 	for _, r := range c.rows {
 		bytes += r.bytesBetween(c.offset, c.end())
@@ -71,53 +71,53 @@ func (r row) bytesBetween(offset, end int64) int64 {
 	return 1 + int64(float64(size-1)*float64(records)/float64(r.LastOffset-r.BaseOffset+1))
 }
 
-// depth bounds the rows of each partition.
-type depth struct {
+// rowLimits bounds the rows that a lookup returns for each partition.
+type rowLimits struct {
 	rows  int
 	bytes int64 // beyond what a response takes
 	total int   // rows of all partitions
 }
 
-// depthOf takes a quarter of the rows that are free, so that many consumers shrink each other's looks and stop none.
-func (r *Reader) depthOf(partitions int, aheadBytes int64) depth {
-	total := int(max((maxRows-r.rows.Load())/4, leastRowsPerLook))
-	rows := min(max(rowsPerLook/partitions, fewestRows), mostRows, max(total/partitions, 1))
-	return depth{rows, aheadBytes / int64(partitions), total}
+// rowLimitsFor allows a quarter of the free rows, so many consumers get smaller lookups, but none is blocked.
+func (r *Reader) rowLimitsFor(partitions int, aheadBytes int64) rowLimits {
+	total := int(max((maxRows-r.rows.Load())/4, minRowsPerLookup))
+	rows := min(max(rowsPerLookup/partitions, minRowsPerPartition), maxRowsPerPartition, max(total/partitions, 1))
+	return rowLimits{rows, aheadBytes / int64(partitions), total}
 }
 
-// find looks up the rows of cursors, and aheadBytes more than a response takes of them together.
+// find looks up the rows of cursors: enough for a response, and aheadBytes more for all of them together.
 func (r *Reader) find(ctx context.Context, cursors []*cursor, aheadBytes int64) {
 	if len(cursors) == 0 {
 		return
 	}
-	d := r.depthOf(len(cursors), aheadBytes)
+	d := r.rowLimitsFor(len(cursors), aheadBytes)
 	most := int64(min(d.total, d.rows*len(cursors)))
 	r.rows.Add(most) // until the caller counts those that were found
 	defer r.rows.Add(-most)
 	r.findStale(ctx, cursors, d)
-	// A few partitions that are behind would crawl at their share of the whole.
-	if behind := pick(cursors, (*cursor).hasMore); len(behind) > 0 && len(behind) <= len(cursors)/4 {
-		r.findStale(ctx, behind, r.depthOf(len(behind), aheadBytes))
+	// If only a few partitions are behind, an equal share would slow them down. They get a second lookup of their own.
+	if behind := filter(cursors, (*cursor).hasMore); len(behind) > 0 && len(behind) <= len(cursors)/4 {
+		r.findStale(ctx, behind, r.rowLimitsFor(len(behind), aheadBytes))
 	}
 }
 
 // findStale asks this node's state. That may lag, so a client is told that a topic or an offset does not exist only after a
 // linearizable read.
-func (r *Reader) findStale(ctx context.Context, cursors []*cursor, d depth) {
+func (r *Reader) findStale(ctx context.Context, cursors []*cursor, d rowLimits) {
 	r.query(ctx, cursors, d, api.Stale())
-	r.query(ctx, pick(cursors, func(c *cursor) bool { return c.code != 0 && c.code != kerr.NotLeaderForPartition.Code }), d)
+	r.query(ctx, filter(cursors, func(c *cursor) bool { return c.code != 0 && c.code != kerr.NotLeaderForPartition.Code }), d)
 }
 
 // query is linearizable without options. The cursors all have the same isolation.
-func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options ...api.Option) {
+func (r *Reader) query(ctx context.Context, cursors []*cursor, d rowLimits, options ...api.Option) {
 	found := 0
 	for len(cursors) > 0 {
 		some := cursors[:min(len(cursors), r.config.Limits.Items)]
 		if found < d.total && len(options) > 0 { // a stale query costs no round trip
-			some = some[:min(len(some), max((d.total-found)/d.rows, fewestAsked))]
+			some = some[:min(len(some), max((d.total-found)/d.rows, minPartitionsPerQuery))]
 		}
 		cursors = cursors[len(some):]
-		// A linearizable read goes to the leader, which may be of a release that refuses the field.
+		// A linearizable read goes to the leader, which may be of a release that rejects the field Objects.
 		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
 			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
 		if level := some[0].isolation; level != noIsolation && r.config.Transactions() {
@@ -142,7 +142,7 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d depth, options 
 	}
 }
 
-// findBatches has the tails answer the stale look-ups of fetches, which alone ask for the last stable offset.
+// findBatches serves the stale lookups of fetches from the tails. Only fetches ask for the last stable offset.
 func (r *Reader) findBatches(ctx context.Context, request *ops.FindBatchesRequest, options []api.Option) (*ops.FindBatchesResponse, error) {
 	if r.tails != nil && len(options) > 0 && request.LastStable && request.FetchMaxBytes > 0 {
 		return r.tails.find(ctx, request)
@@ -159,7 +159,7 @@ func (c *cursor) set(found *ops.FoundBatches, withTransactions bool) {
 	}
 }
 
-func pick[T any](all []T, keep func(T) bool) (some []T) {
+func filter[T any](all []T, keep func(T) bool) (some []T) {
 	for _, one := range all {
 		if keep(one) {
 			some = append(some, one)

@@ -12,8 +12,8 @@ import (
 // librdkafka doubles its fetch size until it reports an error, and kafkajs does not move. One is sent where nothing
 // readable follows, since Kafka Streams and Connect wait until their position has reached the end.
 
-// maxGapLooks bounds the looks of a fetch that finds only empty batches. The next fetch goes on where it ended.
-const maxGapLooks = 16
+// maxGapLookups bounds the lookups of a fetch that finds only empty batches. The next fetch continues where it ended.
+const maxGapLookups = 16
 
 // gap is the latest run of empty batches that a partition has met. No fetch reads it again.
 type gap struct {
@@ -31,7 +31,7 @@ func (r row) mayBeEmpty() bool {
 	return r.BatchMaxTimestamp == 0 && r.ByteSize%recordbatch.HeaderBytes == 0
 }
 
-// noteGap takes an empty batch that was read from an offset on.
+// noteGap records an empty batch that was read at the offset from.
 func (p *partition) noteGap(b placedBatch, from int64, epoch int32) {
 	if p.gap == nil || p.gap.last.next() != from {
 		p.gap = &gap{log: p.log, epoch: epoch, from: min(b.offset, from)}
@@ -40,7 +40,7 @@ func (p *partition) noteGap(b placedBatch, from int64, epoch int32) {
 	p.gap.last, p.gap.sent = b, false
 }
 
-// skipGap puts the cursor at the fetch offset, or behind the gap in which that lies.
+// skipGap puts the cursor at the fetch offset, or after the gap that contains it.
 func (p *partition) skipGap(epoch int32) {
 	if p.gap != nil && (p.gap.log != p.log || p.gap.epoch != epoch || p.fetchOffset >= p.gap.last.next()) {
 		p.gap = nil
@@ -50,26 +50,26 @@ func (p *partition) skipGap(epoch int32) {
 	}
 }
 
-// endsInGap reports whether a response that has come to an offset needs an empty batch to take the client to the end.
+// endsInGap reports whether a response that has reached next needs an empty batch to move the client to the end of the log.
 func (p *partition) endsInGap(next int64) bool {
 	return p.gap != nil && p.code == 0 && p.diverging == nil && next == p.gap.last.next() && next >= p.end()
 }
 
-// collect reads and chooses the record batches of the response, and looks further while it has met only empty ones.
+// collect reads and chooses the record batches of the response. It looks up more rows while it finds only empty batches.
 func (f *fetch) collect() (sent int64, behind bool) {
-	for looks, began := 1, time.Now(); ; looks++ {
+	for lookups, began := 1, time.Now(); ; lookups++ {
 		f.read()
 		sent, behind = f.fill()
-		if sent > 0 || looks == maxGapLooks || time.Since(began) > storeWait ||
+		if sent > 0 || lookups == maxGapLookups || time.Since(began) > storeWait ||
 			slices.ContainsFunc(f.session.active, func(p *partition) bool { return p.code != 0 || p.diverging != nil }) {
 			return sent, behind
 		}
-		inGap := pick(f.session.active, func(p *partition) bool {
+		inGap := filter(f.session.active, func(p *partition) bool {
 			return p.gap != nil && p.gap.from <= p.offset && p.offset < p.gap.last.next()
 		})
 		if len(inGap) == 0 {
 			return sent, behind
 		}
-		f.look(inGap)
+		f.lookUpRows(inGap)
 	}
 }

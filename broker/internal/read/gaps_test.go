@@ -76,7 +76,7 @@ func TestFetchLeavesEmptyBatchesOut(t *testing.T) {
 func TestFetchReadsOnBeyondItsBudgetUntilItHasARecord(t *testing.T) {
 	t.Parallel()
 	h := newGaps(t, 1)
-	const rows = maxGapLooks + 4
+	const rows = maxGapLookups + 4
 	for range rows {
 		h.writeGaps(0, 0, math.MaxInt32/2, 1)
 	}
@@ -84,9 +84,9 @@ func TestFetchReadsOnBeyondItsBudgetUntilItHasARecord(t *testing.T) {
 	h.writeGaps(0, 1, record, record)
 	for _, epoch := range []int32{newSession, noSession} {
 		c, gets := h.patient(0), h.gets()
-		c.perPart, c.request.MaxBytes, c.request.SessionEpoch = 1, 1, epoch // a look finds one row
+		c.perPart, c.request.MaxBytes, c.request.SessionEpoch = 1, 1, epoch // a lookup finds one row
 		require.Empty(t, batchesOf(c.from(0)), "a fetch is bounded")
-		require.EqualValues(t, maxGapLooks, h.gets()-gets)
+		require.EqualValues(t, maxGapLookups, h.gets()-gets)
 		require.Equal(t, []string{fmt.Sprint(first)}, batchesOf(c.from(0)), "and the next one goes on")
 		require.EqualValues(t, rows+1, h.gets()-gets)
 	}

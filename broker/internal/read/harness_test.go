@@ -81,12 +81,15 @@ func newHarness(t *testing.T, cacheBytes int64) *harness {
 	t.Cleanup(func() { require.NoError(t, h.bucket.Close()) })
 	h.objects, err = objectstore.OpenS3(t.Context(), h.bucket.S3Config())
 	require.NoError(t, err)
-	h.Reader = New(h.plane, h.objects,
-		Config{CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
-			Watcher:      h.plane,
-			LeaderEpoch:  func() int32 { return 0 },
-			Transactions: func() bool { return !h.belowLevel.Load() },
-			Inline:       func() bool { return true }, InService: func() bool { return !h.out.Load() }, Logger: slog.New(slog.NewTextHandler(&h.log, nil))})
+	h.Reader = New(h.plane, h.objects, Config{
+		CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
+		Watcher:      h.plane,
+		LeaderEpoch:  func() int32 { return 0 },
+		Transactions: func() bool { return !h.belowLevel.Load() },
+		Inline:       func() bool { return true },
+		InService:    func() bool { return !h.out.Load() },
+		Logger:       slog.New(slog.NewTextHandler(&h.log, nil)),
+	})
 	t.Cleanup(h.close)
 	return h
 }
@@ -94,7 +97,7 @@ func newHarness(t *testing.T, cacheBytes int64) *harness {
 // close checks that the consumers, which are closed by now, have given everything back.
 func (h *harness) close() {
 	h.Close()
-	require.Zero(h.t, h.cache.tail.held()+h.cache.replay.held(), "pinned bytes")
+	require.Zero(h.t, h.cache.tail.inUse()+h.cache.replay.inUse(), "pinned bytes")
 	require.LessOrEqual(h.t, h.cached(), h.cache.limit)
 	require.Zero(h.t, h.sessionBytes.Load()+h.responseBytes.Load()+h.replays.Load()+h.rows.Load())
 	require.Empty(h.t, h.notifier.subscribers)

@@ -19,7 +19,7 @@ const (
 	readCommitted                    // and the aborted transactions; it ends at the last stable offset
 )
 
-// isolationOf takes the isolation level of a request.
+// isolationOf converts the isolation level of a request.
 func isolationOf(level int8) isolation {
 	if level == 1 {
 		return readCommitted
@@ -27,7 +27,7 @@ func isolationOf(level int8) isolation {
 	return readUncommitted
 }
 
-// transactions is what a query found of them, in the same view of the state as its rows.
+// transactions is the transactional state of a log, from the same view of the state as the cursor's rows.
 type transactions struct {
 	known      bool // false below their feature level
 	lastStable int64
@@ -52,7 +52,7 @@ func (c *cursor) end() int64 {
 // admits reports whether the isolation level lets a batch into the response.
 func (p *partition) admits(b placedBatch) bool {
 	if p.isolation == readCommitted && !p.known && b.OfTransaction() {
-		// The leader has found the rows for a node that has not applied the feature level yet. The batch may be aborted.
+		// The leader returned these rows to a node that has not applied the feature level yet. The batch may be aborted.
 		if p.size == 0 {
 			p.code = kerr.NotLeaderForPartition.Code
 		}

@@ -203,9 +203,9 @@ func TestIsolationLevelChangesWithinASession(t *testing.T) {
 func TestNewLastStableOffsetAloneIsNews(t *testing.T) {
 	p := partition{sentHighWatermark: 5, sentLastStable: 2}
 	p.highWatermark, p.lastStable = 5, 2
-	require.False(t, p.hasNews())
+	require.False(t, p.hasChanged())
 	p.lastStable = 3
-	require.True(t, p.hasNews())
+	require.True(t, p.hasChanged())
 }
 
 func TestNodeBehindTheFeatureLevelServesNoTransaction(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// getLatency is what S3 takes for a small range.
+	// getLatency is the typical latency of a small GET on S3.
 	getLatency = 30 * time.Millisecond
-	// The time-out doubles with each try. All tries take about a minute.
+	// The timeout doubles with each try. All tries take about a minute.
 	tries        = 5
 	firstTimeout = 2 * time.Second
 )

@@ -17,7 +17,7 @@ import (
 const MaxTimestamp = -3
 
 const (
-	// lookupTimeout is below the time-outs of clients. Partitions that are not answered by then get a retriable error.
+	// lookupTimeout is below the timeouts of clients. Partitions without a result by then get a retriable error.
 	lookupTimeout = 25 * time.Second
 	// lookupsAtOnce bounds the rows that one request holds.
 	lookupsAtOnce = 2048
@@ -34,21 +34,21 @@ type Lookup struct {
 	Code              int16
 }
 
-// search is a look-up that needs records: the control plane knows only the largest timestamp of each row.
+// search is a lookup by time that must read records: the control plane knows only the largest timestamp of each row.
 type search struct {
 	cursor
 	*Lookup
-	over bool
+	finished bool
 	// listed is where the control plane has the first match, or the end of the log.
 	listed int64
 	// limit is the offset from which on no record is found.
 	limit int64
-	doubts
+	verifyBudget
 	candidates
 }
 
-// Offsets answers look-ups, all partitions at once. It reads linearizably: a client whose position is above the end that it
-// is told takes that for truncation. isolationLevel is Kafka's. Markers and aborted records are found like any other, as in Kafka.
+// Offsets resolves the lookups of all partitions together. It reads linearizably, because a client treats an end below its
+// position as truncation. isolationLevel is Kafka's. Markers and aborted records are found like any other, as in Kafka.
 func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel int8) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -61,7 +61,7 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel 
 	for some := range slices.Chunk(searches, lookupsAtOnce) {
 		for len(some) > 0 && ctx.Err() == nil {
 			r.advance(ctx, some, &ahead)
-			some = pick(some, func(s *search) bool { return !s.over })
+			some = filter(some, func(s *search) bool { return !s.finished })
 		}
 		for _, s := range some {
 			s.end(kerr.RequestTimedOut.Code)
@@ -74,7 +74,7 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel 
 	}
 }
 
-// listOffsets answers what the control plane can, and returns the rest.
+// listOffsets resolves what the control plane can, and returns searches for the rest.
 func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isolation) (searches []*search) {
 	request := &ops.ListOffsetsRequest{
 		Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted && r.config.Transactions(),
@@ -106,11 +106,11 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 		}
 	}
 	r.bisect(ctx, probes)
-	return pick(searches, func(s *search) bool { return s.offset >= 0 })
+	return filter(searches, func(s *search) bool { return s.offset >= 0 })
 }
 
 func (s *search) end(code int16) {
-	s.over, s.Code = true, code
+	s.finished, s.Code = true, code
 	if code != 0 {
 		s.Offset, s.Timestamp = -1, -1
 	}
@@ -124,11 +124,11 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 			unknown = append(unknown, &s.cursor)
 		}
 	}
-	one := depth{rows: 1, total: lookupsAtOnce}
+	one := rowLimits{rows: 1, total: lookupsAtOnce}
 	r.findStale(ctx, unknown, one)
 	// The offsets came from the leader, and this node's state may not have them yet.
-	r.query(ctx, pick(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), one)
-	r.skim(ctx, pick(searches, func(s *search) bool { return len(s.rows) > 0 && !s.mayMatch(s.rows[0]) }))
+	r.query(ctx, filter(unknown, func(c *cursor) bool { return c.code == 0 && len(c.rows) == 0 }), one)
+	r.skipRows(ctx, filter(searches, func(s *search) bool { return len(s.rows) > 0 && !s.mayMatch(s.rows[0]) }))
 	for _, s := range searches {
 		if len(s.rows) > 0 && s.needsRecords(s.rows[0]) {
 			all = append(all, &s.cursor)
@@ -136,7 +136,7 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 	}
 	for try := 0; try == 0 || try == 1 && r.relocate(ctx, all); try++ {
 		ahead.plan(all, nil, math.MaxInt32)
-		for r.cache.poll(ahead.pinned); underWay(ahead.pinned); r.cache.poll(ahead.pinned) {
+		for r.cache.poll(ahead.pinned); mustAwaitSpan(ahead.pinned); r.cache.poll(ahead.pinned) {
 			if wake.Wait(ctx, ahead.ready) != nil {
 				return
 			}
@@ -148,17 +148,17 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 			r.nextCandidate(ctx, s)
 		}
 	}
-	r.leap(ctx, pick(searches, func(s *search) bool { return !s.over && s.passed >= maxPassedRows }))
+	r.skipAhead(ctx, filter(searches, func(s *search) bool { return !s.finished && s.passed >= maxPassedRows }))
 }
 
-// underWay reports whether to wait for a span. One that waits for memory may need that of the others, so these are looked
-// through and unpinned first.
-func underWay(spans []*span) bool {
+// mustAwaitSpan reports whether to wait for a span. A span that is queued for memory may need that of the finished spans, so
+// these are scanned and unpinned first.
+func mustAwaitSpan(spans []*span) bool {
 	some := slices.ContainsFunc(spans, func(s *span) bool { return s.done && s.head })
 	return slices.ContainsFunc(spans, func(s *span) bool { return !s.done && s.head && !(s.queued && some) })
 }
 
-// step looks through a search's first row, if that was read.
+// step scans a search's first row, if that was read.
 func (r *Reader) step(s *search) {
 	switch {
 	case s.code == kerr.OffsetOutOfRange.Code && s.offset < s.logStart: // the row was deleted meanwhile
@@ -190,19 +190,19 @@ func (r *Reader) step(s *search) {
 		s.passed++
 	}
 	if err != nil {
-		s.end(r.failed(row, err))
+		s.end(r.reportReadError(row, err))
 		return
 	}
-	// The row's only match may lie below the log start, or compaction has removed it. The search goes on behind it then.
-	s.over, s.offset, s.rows = s.Offset >= 0, row.LastOffset+1, nil
+	// The row's only match may lie below the log start, or compaction may have removed it. The search then continues after it.
+	s.finished, s.offset, s.rows = s.Offset >= 0, row.LastOffset+1, nil
 	if s.Time == MaxTimestamp {
-		s.settleLargest(row)
+		s.checkCandidate(row)
 	}
 }
 
-// needsRecords is false for a row whose timestamps settle the matter.
+// needsRecords is false if the row's metadata is enough to decide.
 func (s *search) needsRecords(row row) bool {
-	return row.TimestampType != 1 && row.BaseOffset < s.limit && (s.claims(row) || s.doubts.worthReading(row))
+	return row.TimestampType != 1 && row.BaseOffset < s.limit && (s.claims(row) || s.verifyBudget.shouldVerify(row))
 }
 
 // claims reports whether a row has a match according to its own timestamp.
@@ -232,7 +232,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 		return err == nil && (s.Offset < 0 || s.Time == MaxTimestamp)
 	})
 	if !misstamped {
-		s.doubts.readInVain(row)
+		s.verifyBudget.charge(row)
 	}
 	if err != nil {
 		return err
@@ -240,7 +240,7 @@ func (s *search) scan(row row, content []byte) (err error) {
 	return damage
 }
 
-// offer takes a record if it answers the look-up better, and reports whether a later one may.
+// offer keeps a record if it is a better result, and reports whether a later one could be better still.
 func (s *search) offer(offset, timestamp int64) (more bool) {
 	if s.Time == MaxTimestamp && s.beats(offset, timestamp) || s.Time >= 0 && timestamp >= s.Time {
 		s.Offset, s.Timestamp, s.LeaderEpoch = offset, timestamp, s.epochs.At(offset)

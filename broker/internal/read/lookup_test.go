@@ -177,7 +177,7 @@ func TestLookupCostDoesNotFollowRecordsWithoutAUsefulTime(t *testing.T) {
 		cheaply := func(want [2]int64) {
 			gets, rows := h.gets(), h.plane.found.Load()
 			require.Equal(t, want, h.lookUp(5), "records of time %d", at)
-			require.LessOrEqual(t, h.gets()-gets, float64(doubtBytes/leastDoubtBytes+1), "records of time %d", at)
+			require.LessOrEqual(t, h.gets()-gets, float64(maxVerifyBytes/minVerifyCost+1), "records of time %d", at)
 			require.Less(t, h.plane.found.Load()-rows, int64(2*maxPassedRows), "records of time %d", at)
 		}
 		cheaply([2]int64{-1, -1})

@@ -31,7 +31,7 @@ func newMetrics(registerer prometheus.Registerer, r *Reader) *metrics {
 		getBytes: counter("object_get_bytes_total", "Bytes returned by GET requests for consumers."),
 		hedged:   counter("object_gets_hedged_total", "Slow GET requests that were hedged with a second request."),
 		getFails: counter("object_gets_failed_total", "GET requests that failed or timed out."),
-		// From a read of a local file to the longest time-out.
+		// From a read of a local file to the longest timeout.
 		getTime: with.NewHistogram(prometheus.HistogramOpts{
 			Name:    "cpnode_kafka_object_get_duration_seconds",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 17),

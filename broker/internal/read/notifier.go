@@ -16,7 +16,7 @@ type LogWatcher interface {
 	WatchLogs(context.Context) iter.Seq[api.LogChanges]
 }
 
-// coarseWatcher takes any change of the state for a change of every partition.
+// coarseWatcher treats every change of the state as a change of every partition.
 type coarseWatcher struct{ plane Plane }
 
 func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
@@ -30,13 +30,13 @@ func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
 	}
 }
 
-// notifier tells sessions which of their partitions have changed. A change costs by its subscribers alone.
+// notifier tells sessions which of their partitions have changed. The cost of a change depends only on its subscribers.
 type notifier struct {
 	mu          sync.Mutex
 	subscribers map[ops.LogRef][]*partition
 	tails       *tails        // is told which logs have subscribers; nil in a node
-	lastLeft    time.Time     // when the last subscriber did
-	wanted      chan struct{} // the first subscriber has come
+	lastLeft    time.Time     // when the last subscriber left
+	wanted      chan struct{} // signalled by the first subscriber
 }
 
 // subscription is the part of a partition that needs the notifier's mu.
@@ -57,8 +57,8 @@ func newNotifier() *notifier {
 	return &notifier{subscribers: map[ops.LogRef][]*partition{}, wanted: make(chan struct{}, 1)}
 }
 
-// watch passes changes on until ctx ends. It pauses without subscribers, because a node that nobody watches is told of
-// commits at less cost. Each watch begins with a reset, so none is missed.
+// watch forwards changes until ctx ends. It pauses without subscribers, because commits are cheaper on a node that nobody
+// watches. Each watch begins with a reset, so no change is missed.
 func (n *notifier) watch(ctx context.Context, watcher LogWatcher) {
 	for err := error(nil); err == nil; err = wake.Wait(ctx, n.wanted) {
 		for changes := range watcher.WatchLogs(ctx) {
@@ -101,7 +101,7 @@ func deliver(subscribers []*partition) {
 	}
 }
 
-// subscribe points p at a log. It must come before the look at that log, or a commit between the two is missed.
+// subscribe subscribes p to a log. It must precede the lookup of that log, or a commit between the two is missed.
 func (n *notifier) subscribe(p *partition, log ops.LogRef) {
 	if p.subscribed && p.log == log {
 		return

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// The timestamp of a row may be larger than that of any record in it: compaction or a new log start has cut the record
-// off, or the row has none. The largest timestamp of the log may then be in any row, which the control plane cannot find.
+// The timestamp of a row may be larger than that of any record in it: compaction or a new log start has removed the record, or
+// the row is empty. The largest timestamp of the log may then be in any row, and the control plane cannot find it.
 
-// maxCandidates rows are read for one look-up. It then answers with the best record among them.
+// maxCandidates bounds the rows that one lookup reads. It then returns the best record among them.
 const maxCandidates = 16
 
 // candidates is the state of a search for the largest timestamp.
@@ -19,11 +19,11 @@ type candidates struct {
 	pending bool    // the last of them did not have what it claimed
 }
 
-// settleLargest ends the search after a row if that had the timestamp that it claimed.
-func (s *search) settleLargest(r row) {
+// checkCandidate ends the search after a row if that had the timestamp that it claimed.
+func (s *search) checkCandidate(r row) {
 	s.tried = append(s.tried, r.LastOffset)
-	s.over = s.Offset >= 0 && s.Timestamp >= s.claimed || len(s.tried) == maxCandidates
-	s.pending = !s.over
+	s.finished = s.Offset >= 0 && s.Timestamp >= s.claimed || len(s.tried) == maxCandidates
+	s.pending = !s.finished
 }
 
 // beats reports whether a record has a larger timestamp than the best so far, or the same one earlier.
@@ -31,15 +31,15 @@ func (s *search) beats(offset, timestamp int64) bool {
 	return s.Offset < 0 || timestamp > s.Timestamp || timestamp == s.Timestamp && offset < s.Offset
 }
 
-// nextCandidate moves a search to the unread row that claims the most, or ends it if none can beat its record. It walks
-// through the rows of this node's state, and reads no object.
+// nextCandidate moves a search to the unread row with the largest timestamp, or ends it if no row can beat its record. It
+// scans the rows of this node's state, and reads no object.
 func (r *Reader) nextCandidate(ctx context.Context, s *search) {
 	c, found := &cursor{log: s.log, offset: s.logStart}, false
 	for more := true; more; {
 		if ctx.Err() != nil {
 			return
 		}
-		r.findStale(ctx, []*cursor{c}, depth{rows: mostRows, bytes: math.MaxInt32, total: mostRows})
+		r.findStale(ctx, []*cursor{c}, rowLimits{rows: maxRowsPerPartition, bytes: math.MaxInt32, total: maxRowsPerPartition})
 		if c.offset < c.logStart {
 			c.offset = c.logStart
 			continue
@@ -57,5 +57,5 @@ func (r *Reader) nextCandidate(ctx context.Context, s *search) {
 		}
 		more = c.hasMore()
 	}
-	s.pending, s.over = false, !found
+	s.pending, s.finished = false, !found
 }

@@ -10,8 +10,8 @@ import (
 const (
 	// liveAge is how long after its commit an object belongs to the tail.
 	liveAge = 5 * time.Second
-	// A produced object of up to smallObject bytes is always read whole, since a part would take as long. One of more than
-	// largeObject bytes, which no broker of this package writes, never is.
+	// A produced object of up to smallObject bytes is always read whole, since a part would take as long. One above
+	// largeObject bytes never is; this broker writes none that large.
 	smallObject, largeObject = 1 << 20, 16 << 20
 	// Rows of a merged object are read together, up to blockBytes, if the gap between them is small.
 	blockBytes = 4 << 20
@@ -36,7 +36,7 @@ type span struct {
 	unsent int     // rows that the response does not take whole
 }
 
-// placedRow is a row with its place in its partition.
+// placedRow is a row with its read priority, and the bytes that are wanted of it.
 type placedRow struct {
 	*row
 	rank   int64
@@ -44,8 +44,8 @@ type placedRow struct {
 	head   bool
 }
 
-// spansOf gives each row of the cursors a span, and returns the spans oldest first. A produced object has a little of
-// every partition, so in this order a consumer is finished with one object before it needs many more.
+// spansOf gives each row of the cursors a span, and returns the spans oldest first. A produced object has some records of
+// every partition, so in this order a consumer finishes one object before it needs many more.
 func (c *cache) spansOf(cursors []*cursor) []*span {
 	var keys []string
 	byKey := map[string][]placedRow{}
@@ -53,9 +53,9 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		rank := int64(0)
 		for i := range cursor.rows {
 			r := &cursor.rows[i]
-			// Clocks may step back; a row is never read before its predecessor for that.
+			// Ranks never decrease, so a clock that stepped back cannot have a row read before its predecessor.
 			rank = max(rank, r.LogAppendTimestamp)
-			if len(r.Bytes) > 0 || r.impossible() {
+			if len(r.Bytes) > 0 || r.hasInvalidRange() {
 				continue
 			}
 			others := byKey[r.ObjectKey]
@@ -81,7 +81,7 @@ func (s *span) order() int64 {
 	return 2*s.rank + 1
 }
 
-// appendSpans covers the rows of one object: with the extents that the cache has, and with as few new ones as are worth it.
+// appendSpans covers the rows of one object with cached extents where possible, and otherwise with few new spans.
 func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span {
 	slices.SortFunc(rows, func(a, b placedRow) int { return cmp.Compare(a.ByteOffset, b.ByteOffset) })
 	extents, suspect := c.extentsOf(key)
@@ -123,13 +123,13 @@ func (s *span) add(r placedRow) {
 	r.span, s.wanted, s.head, s.unsent = s, s.wanted+r.wanted, s.head || r.head, s.unsent+1
 }
 
-// reaches reports whether a row further on is cheaper to read along than by a GET of its own.
+// reaches reports whether extending the span to a later row is cheaper than a separate GET.
 func (s *span) reaches(from, to int64) bool {
 	return from-s.to <= max(smallGap, (to-from)/8) && to-s.from <= blockBytes
 }
 
-// widen makes a span large enough for the consumers of other partitions, where there are likely to be some: at the tail,
-// and in an object of which another part was read already. A lone replay of one small partition reads just its rows.
+// widen extends a span for the consumers of other partitions, where some are likely: at the tail, and in an object of which
+// another part was read already. A single replay of one small partition reads only its rows.
 func (s *span) widen(objectSize int64, produced, shared bool) {
 	switch size := s.to - s.from; {
 	case produced && (s.live || shared || objectSize <= smallObject || size >= objectSize/2):
@@ -139,15 +139,15 @@ func (s *span) widen(objectSize int64, produced, shared bool) {
 	}
 }
 
-// impossible reports whether a row names a range that cannot be read. The control plane takes any range from any program.
-func (r row) impossible() bool {
+// hasInvalidRange reports whether a row's byte range cannot be read. The control plane accepts any range from any writer.
+func (r row) hasInvalidRange() bool {
 	return len(r.Bytes) == 0 && (r.ByteOffset < 0 || r.ByteSize > maxRowBytes || r.ByteOffset > math.MaxInt64-r.ByteSize)
 }
 
 // content returns the bytes of a row, which must not be changed. Both results are nil if it has not been read yet.
 func (r row) content() ([]byte, error) {
 	switch {
-	case r.impossible():
+	case r.hasInvalidRange():
 		return nil, errDamaged
 	case r.span == nil:
 		return []byte(r.Bytes), nil

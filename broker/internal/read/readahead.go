@@ -7,20 +7,20 @@ import (
 )
 
 const (
-	// spansPerPlan are shared among the consumers that are behind, so that none queues many GETs before another's first.
-	spansPerPlan, fewestSpans = 512, 4
-	// holdFor is how long what was read ahead is kept for a consumer that has stopped fetching.
-	holdFor = 5 * time.Second
+	// spansPerPlan is divided among the replays, so that none queues many GETs ahead of another's first.
+	spansPerPlan, minSpans = 512, 4
+	// readAheadTTL is how long read-ahead stays pinned for a consumer that has stopped fetching.
+	readAheadTTL = 5 * time.Second
 	// A consumer's read-ahead grows by this factor with each fetch that leaves it behind.
 	growth = 4
 )
 
-// readAhead is what one consumer has pinned in the cache, and how much it may.
+// readAhead tracks what one consumer has pinned in the cache, and how much it may pin.
 type readAhead struct {
 	reader *Reader
 	ready  chan struct{} // signalled when an extent is done
 
-	mu        sync.Mutex // held during a request, against expiry
+	mu        sync.Mutex // held during a request, to keep expire out
 	ahead     int64      // bytes to read beyond a response
 	pinned    []*span    // by the present request
 	held      []*extent  // from earlier plans
@@ -34,24 +34,24 @@ type budget struct {
 	spans int
 }
 
-// fairShare divides bytes of the cache among the replays. It leaves a third of their lane for the extent by which each
-// crosses its share, and for consumers that arrive.
+// fairShare divides bytes of the cache among the replays. It leaves a third of their pool for the extent by which each exceeds
+// its share, and for new consumers.
 func (a *readAhead) fairShare(bytes int64) int64 {
 	return replayShare(bytes) / 3 * 2 / max(a.reader.replays.Load(), 1)
 }
 
-// plan pins spans for the cursors: responseBytes of their rows, and what may be read ahead. The starved cursors get a
-// part of that whatever their age.
+// plan pins spans for the cursors: responseBytes of their rows, and the read-ahead. The starved cursors get a quarter of the
+// budget first, however new their rows are.
 func (a *readAhead) plan(cursors, starved []*cursor, responseBytes int64) {
 	cache := a.reader.cache
 	spans, earlier := cache.spansOf(cursors), a.takePins()
 	a.setReplaying(slices.ContainsFunc(spans, func(s *span) bool { return !s.live }))
 	window := max(min(responseBytes, a.fairShare(cache.capacity)), min(responseBytes+a.ahead, a.fairShare(cache.limit)), 1)
-	replay := budget{window, max(spansPerPlan/int(max(a.reader.replays.Load(), 1)), fewestSpans)}
+	replay := budget{window, max(spansPerPlan/int(max(a.reader.replays.Load(), 1)), minSpans)}
 	tail := budget{max(responseBytes, 1), spansPerPlan}
 	p := planner{readAhead: a}
 
-	// First what is partly sent: otherwise a row that takes four responses could be read four times.
+	// Partly sent rows come first. Otherwise a row that takes four responses could be read four times.
 	held := make(map[*extent]bool, len(earlier))
 	for _, e := range earlier {
 		held[e] = true
@@ -84,29 +84,29 @@ type planner struct {
 	replay, tail shortage
 }
 
-// shortage is what a plan has met in one lane.
+// shortage records whether a plan ran out of memory in one pool.
 type shortage struct {
 	full   bool // a span found no memory
 	queued bool // a span waits for it
 }
 
-// pin pins a span if the budget is not spent. When memory is short, one head queues for it, so every consumer advances in the
-// order of arrival. From then on only heads are pinned: a consumer that waits must not hold what it cannot send.
+// pin pins a span unless the budget is spent. When memory is short, one head span queues for it, so consumers advance in
+// arrival order. After that only head spans are pinned: a waiting consumer must not hold memory that it cannot send.
 func (p *planner) pin(s *span, b *budget) {
 	if s == nil || s.extent != nil || b.bytes <= 0 || b.spans <= 0 && s.cached == nil {
 		return
 	}
-	lane := &p.replay
+	shortfall := &p.replay
 	if s.live {
-		lane = &p.tail
+		shortfall = &p.tail
 	}
-	if lane.full && !s.head || lane.queued && s.cached == nil {
+	if shortfall.full && !s.head || shortfall.queued && s.cached == nil {
 		return
 	}
 	if s.extent = p.reader.cache.pin(s, false, p.ready); s.extent == nil {
-		lane.full = true
-		if s.head && !lane.queued {
-			lane.queued, s.extent = true, p.reader.cache.pin(s, true, p.ready)
+		shortfall.full = true
+		if s.head && !shortfall.queued {
+			shortfall.queued, s.extent = true, p.reader.cache.pin(s, true, p.ready)
 		}
 	}
 	if s.extent == nil {
@@ -131,8 +131,8 @@ func (a *readAhead) takePins() []*extent {
 	return all
 }
 
-// settle ends a fetch that has sent so many bytes. The consumer keeps the extents with rows that are still to be sent.
-func (a *readAhead) settle(sent int64, behind bool) {
+// finishFetch unpins the extents that a fetch has sent completely, keeps the others, and adapts the read-ahead.
+func (a *readAhead) finishFetch(sent int64, behind bool) {
 	if len(a.pinned) == 0 {
 		a.release()
 		return
@@ -155,13 +155,13 @@ func (a *readAhead) settle(sent int64, behind bool) {
 		return
 	}
 	if a.expiry == nil {
-		a.expiry = time.AfterFunc(holdFor, a.expire)
+		a.expiry = time.AfterFunc(readAheadTTL, a.expire)
 	}
-	a.expiry.Reset(holdFor)
+	a.expiry.Reset(readAheadTTL)
 }
 
 func (a *readAhead) expire() {
-	if a.mu.TryLock() { // else a fetch is under way, which settles
+	if a.mu.TryLock() { // otherwise a fetch is in progress, and finishFetch resets the timer
 		defer a.mu.Unlock()
 		a.release()
 	}

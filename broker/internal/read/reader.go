@@ -1,10 +1,10 @@
 // Package read is a broker's read path. A [Reader] belongs to the broker and a [Consumer] to a connection.
 //
-//	session.go   the partitions of a connection's fetches (KIP-227), and which of them need a look
+//	session.go   the partitions of a connection's fetches (KIP-227), and which of them need a lookup
 //	notifier.go  wakes the sessions of the partitions that changed
 //	fetch.go     one Fetch: wait for records, read them, respond
 //	find.go      asks the control plane for the rows of partitions
-//	tails.go     shares those look-ups among consumers where the control plane is remote; tail.go is the end of one log
+//	tails.go     shares those lookups among consumers where the control plane is remote; tail.go is the end of one log
 //	plan.go      turns rows into ranges of objects; readahead.go decides how much to read
 //	cache.go     those ranges in memory, within its bounds; load.go gets them from the store
 //	row.go       checks a row's record batches, and gives them their offsets
@@ -42,11 +42,11 @@ type Plane interface {
 
 // Config configures a Reader.
 type Config struct {
-	// CacheBytes bounds the objects in memory, those that are being read included.
+	// CacheBytes bounds the objects in memory, including those that are being read.
 	CacheBytes int64
-	// ResponseBytes bounds the records in responses that are not sent yet, but for one record batch in each.
+	// ResponseBytes bounds the records in unsent responses. The first record batch of each response is exempt.
 	ResponseBytes int64
-	// MaxFetchBytes bounds the records in one response, but for its first record batch.
+	// MaxFetchBytes bounds the records in one response. Its first record batch is exempt.
 	MaxFetchBytes int32
 	// Limits are those of the control plane: wider requests are split.
 	Limits ops.Limits
@@ -76,11 +76,11 @@ type Reader struct {
 	tails    *tails // nil without Config.Follower
 	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
 	watched    bool
-	unreadable lograte.Lines // by object key: a consumer that is stuck at one asks again and again
+	unreadable lograte.Lines // by object key, since a stuck consumer retries without end
 
 	sessionBytes  atomic.Int64
 	responseBytes atomic.Int64
-	rows          atomic.Int64 // that fetches hold
+	rows          atomic.Int64 // held by fetches in progress
 	replays       atomic.Int64 // consumers that are behind
 
 	stop    context.CancelFunc
@@ -112,7 +112,7 @@ func (r *Reader) Keep(key string, content []byte) { r.cache.keep(key, content) }
 // ResponseBytes is the size of the records in responses that were not released yet.
 func (r *Reader) ResponseBytes() int64 { return r.responseBytes.Load() }
 
-// Close ends the reads in flight, and waits for them. No request may be under way.
+// Close cancels the reads in flight, and waits for them. No request may be in progress.
 func (r *Reader) Close() {
 	r.stop()
 	r.running.Wait()

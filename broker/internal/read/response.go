@@ -27,7 +27,7 @@ type chunk [chunkBytes]byte
 
 var chunks = sync.Pool{New: func() any { return new(chunk) }}
 
-// Buffers returns the response behind a header, and its size without that. They are valid until Release.
+// Buffers returns the header followed by the response, and the size without the header. They are valid until Release.
 func (r *Response) Buffers(header []byte) (buffers net.Buffers, size int) {
 	buffers = append(make(net.Buffers, 0, len(r.chunks)+1), header)
 	for i, c := range r.chunks {
@@ -89,7 +89,7 @@ type encoder struct {
 	leaders   currentLeaders
 }
 
-// encode makes the response for partitions, and notes what they were told.
+// encode builds the response, and records in each partition the offsets that were sent.
 func (r *Reader) encode(
 	request *kmsg.FetchRequest, code int16, sessionID int32, partitions []*partition, leaders currentLeaders,
 ) *Response {

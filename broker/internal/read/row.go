@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
 
-// errDamaged is about bytes that are not what was committed.
+// errDamaged means that stored bytes differ from what was committed.
 var errDamaged = errors.New("corrupt record batch: wrong checksum, length or offsets")
 
 // placedBatch is a stored record batch with what the control plane knows of it.
@@ -18,8 +18,8 @@ type placedBatch struct {
 
 func (b placedBatch) next() int64 { return b.offset + int64(b.LastDelta()) + 1 }
 
-// eachBatch calls fn with the record batches of a row, from the one that has an offset on, until fn returns false. It gives
-// only batches whose checksum and offsets are right, and returns errDamaged in place of any other.
+// eachBatch calls fn with the record batches of a row, starting at the one that contains from, until fn returns false. It
+// returns errDamaged at the first batch whose checksum or offsets are wrong.
 func (r row) eachBatch(content []byte, from int64, fn func(placedBatch) bool) error {
 	b := placedBatch{offset: r.BaseOffset, appendTime: -1}
 	if r.TimestampType == 1 {
@@ -34,7 +34,7 @@ func (r row) eachBatch(content []byte, from int64, fn func(placedBatch) bool) er
 		b.Batch, content, _ = recordbatch.Cut(content)
 		switch {
 		case b.next() <= from:
-		case !sound(b.Batch):
+		case !isValidBatch(b.Batch):
 			return errDamaged
 		case !fn(b):
 			return nil
@@ -46,10 +46,10 @@ func (r row) eachBatch(content []byte, from int64, fn func(placedBatch) bool) er
 	return nil
 }
 
-func sound(b recordbatch.Batch) bool { return !recordbatch.OtherFormat(b) && b.Intact() }
+func isValidBatch(b recordbatch.Batch) bool { return !recordbatch.OtherFormat(b) && b.Intact() }
 
-// countRecords goes by the headers alone. If they add up to the row's offsets, a batch can be placed without the checksums
-// of those before it.
+// countRecords reads only the batch headers. If they add up to the row's offsets, a batch's offset is known without verifying
+// the checksums of the batches before it.
 func countRecords(content []byte) (records int64, whole bool) {
 	for len(content) > 0 {
 		b, rest, ok := recordbatch.Cut(content)
@@ -61,19 +61,19 @@ func countRecords(content []byte) (records int64, whole bool) {
 	return records, true
 }
 
-// salvage returns the sound part of a damaged row that has an offset, and the first offset of that part; nil if there is none.
-// Batches before the damage are counted from the row's first offset, and those behind it back from its last.
+// salvage returns the intact part of a damaged row that contains from, and the first offset of that part; nil if there is
+// none. Batches before the damage are numbered from the row's first offset, and those after it backwards from its last.
 func (r row) salvage(content []byte, from int64) (part []byte, offset int64) {
-	front, records := soundRun(content)
+	front, records := validPrefix(content)
 	frontEnd := r.BaseOffset + records
 	switch {
-	case front == len(content) || frontEnd > r.LastOffset: // sound batches, but not those of this row
+	case front == len(content) || frontEnd > r.LastOffset: // valid batches, but not those of this row
 		return nil, 0
 	case from < frontEnd && front > 0:
 		return content[:front], r.BaseOffset
 	}
 	for at := front + 1; at < len(content); {
-		size, records := soundRun(content[at:])
+		size, records := validPrefix(content[at:])
 		if offset = r.LastOffset + 1 - records; at+size == len(content) && offset > frontEnd && offset <= from {
 			return content[at:], offset
 		}
@@ -82,11 +82,11 @@ func (r row) salvage(content []byte, from int64) (part []byte, offset int64) {
 	return nil, 0
 }
 
-// soundRun measures the sound batches at the beginning of content.
-func soundRun(content []byte) (size int, records int64) {
+// validPrefix returns the size and the record count of the valid batches at the beginning of content.
+func validPrefix(content []byte) (size int, records int64) {
 	for {
 		b, _, ok := recordbatch.Cut(content[size:])
-		if !ok || b.LastDelta() < 0 || !sound(b) {
+		if !ok || b.LastDelta() < 0 || !isValidBatch(b) {
 			return size, records
 		}
 		size, records = size+len(b), records+int64(b.LastDelta())+1

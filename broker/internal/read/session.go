@@ -38,8 +38,8 @@ type session struct {
 	id, epoch int32 // epoch is that of the next request
 	topicIDs  bool
 	topics    map[topicKey]*topic
-	// active are the partitions that need a look, in the order of their turns. The others are at their end,
-	// and the client knows it.
+	// active are the partitions that need a lookup, in the order in which they are served. The others are at their end, and
+	// the client knows it.
 	active []*partition
 	inbox  inbox
 
@@ -57,11 +57,11 @@ type topic struct {
 	topicKey
 	partitions map[int32]*partition
 
-	// What the name stood for in the latest look.
-	look      uint64
-	info      *ops.TopicInfo
-	code      int16
-	refreshed bool
+	// What the name resolved to in the lookup numbered resolvedAt.
+	resolvedAt uint64
+	info       *ops.TopicInfo
+	code       int16
+	refreshed  bool
 }
 
 type partition struct {
@@ -71,12 +71,12 @@ type partition struct {
 	index   int32
 	request uint64 // the latest full fetch that named it
 
-	// fetchOffset is the client's. The cursor's is further on if it lies in gap.
+	// fetchOffset is the client's offset. The cursor's is higher if that lies in gap.
 	fetchOffset int64
 	gap         *gap
 
 	active, removed bool
-	// waiting is since when it has had records and got none of them; zero otherwise.
+	// waiting is since when it has had records without being served; zero otherwise.
 	waiting time.Time
 	// retry is when a row that could not be read at this offset is tried again.
 	retry time.Time
@@ -84,8 +84,8 @@ type partition struct {
 	sentHighWatermark, sentLastStable, sentLogStart int64
 
 	// The leader epochs that the client named: the current one, and that of the record before its offset. -1 is none.
-	believedEpoch, lastFetchedEpoch int32
-	// diverging is where the client's records end that the log has too; nil if it has them all.
+	clientEpoch, lastFetchedEpoch int32
+	// diverging is the end of the prefix that the client's records share with the log; nil if they have not diverged.
 	diverging *kmsg.FetchResponseTopicPartitionDivergingEpoch
 
 	// The part of the present response.
@@ -134,7 +134,7 @@ func (s *session) replace(r *kmsg.FetchRequest) (full []*partition) {
 		if p.request != s.requests {
 			p.request, full = s.requests, append(full, p)
 		}
-		if r.MaxWaitMillis <= 0 || r.MinBytes <= 0 { // it does not wait for a wake-up that is on its way
+		if r.MaxWaitMillis <= 0 || r.MinBytes <= 0 { // such a fetch does not wait, so it would miss a pending wake-up
 			s.activate(p)
 		}
 	})
@@ -161,13 +161,13 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
 				s.activate(p)
 			}
-			if p.fetchOffset != asked.FetchOffset || p.believedEpoch != asked.CurrentLeaderEpoch ||
+			if p.fetchOffset != asked.FetchOffset || p.clientEpoch != asked.CurrentLeaderEpoch ||
 				p.lastFetchedEpoch != asked.LastFetchedEpoch {
 				p.retry = time.Time{}
 				s.activate(p)
 			}
 			p.fetchOffset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
-			p.believedEpoch, p.lastFetchedEpoch = asked.CurrentLeaderEpoch, asked.LastFetchedEpoch
+			p.clientEpoch, p.lastFetchedEpoch = asked.CurrentLeaderEpoch, asked.LastFetchedEpoch
 			named(p)
 		}
 	}
@@ -231,8 +231,8 @@ func (s *session) changed() []*partition {
 	return woken
 }
 
-// rotate ends a fetch. Partitions at their end leave the active ones, and those that got records or an error take the last
-// turns. These stay active even if they got all there is: a client that does not move their offset gets the records again.
+// rotate ends a fetch. Partitions at their end become inactive, and those that got records or an error move to the back. These
+// stay active even if they got everything: a client that does not advance its offset must get the records again.
 func (s *session) rotate() {
 	var served []*partition
 	now, kept := time.Now(), s.active[:0]
@@ -257,7 +257,7 @@ func (s *session) rotate() {
 	}
 }
 
-// charge counts the session's present size against the broker's bound, and reports whether it fits.
+// charge counts the session's current size against maxSessionBytes, and reports whether it fits.
 func (s *session) charge() bool {
 	more := s.bytes - s.charged
 	if more != 0 && s.reader.sessionBytes.Add(more) > maxSessionBytes && more > 0 {

@@ -36,7 +36,7 @@ func TestImpossibleRowFailsAlone(t *testing.T) {
 			c := h.client("t", []int32{1})
 			_, codes := c.poll()
 			require.Equal(t, kerr.KafkaStorageError.Code, codes[place{"t", 1}])
-			c.assign("t", []int32{0}) // behind it, where a huge row leaves nothing of a look's budget
+			c.assign("t", []int32{0}) // behind it, where a huge row leaves nothing of a lookup's budget
 			for began := time.Now(); c.offsets[place{"t", 0}] == 0 && time.Since(began) < 10*starveAfter; {
 				_, codes = c.poll()
 				require.Zero(t, codes[place{"t", 0}])
@@ -166,5 +166,5 @@ func TestRowsOfWaitingConsumersAreBounded(t *testing.T) {
 	all.Wait()
 	h.client("t", every(0, 1, partitions)).catchUp()
 	h.rows.Add(free - maxRows)
-	require.LessOrEqual(t, held, int64(free+consumers*2*leastRowsPerLook))
+	require.LessOrEqual(t, held, int64(free+consumers*2*minRowsPerLookup))
 }

@@ -15,19 +15,19 @@ type tail struct {
 	committed bool
 
 	head         ops.FoundBatches // without rows
-	appliedIndex uint64           // index of the state that head is of; 0 before the first look
-	pieces       []*piece         // without a gap, up to next
-	next         int64            // where the next look begins; noOffset finds only the end
+	appliedIndex uint64           // of the state that head was read from; 0 before the first lookup
+	segments     []*tailSegment   // without a gap, up to next
+	next         int64            // where the next lookup begins; noOffset finds only the end
 
-	lookup         *tailLookup // that will bring the next look; nil without
-	requestedIndex uint64      // the index that it sees at least, once it is sent
+	lookup         *tailLookup // the queued or running lookup; may be nil
+	requestedIndex uint64      // the minimum index of that lookup, once it is sent
 }
 
 // noOffset is out of the range of every log.
 const noOffset = -1
 
-// piece is the rows that one look has added to a tail.
-type piece struct {
+// tailSegment is the rows that one lookup has added to a tail.
+type tailSegment struct {
 	tail    *tail // nil once it is dropped
 	from    int64
 	rows    []ops.FoundBatch
@@ -41,8 +41,8 @@ const rowOverhead = 320
 
 // from is the first offset that the tail has.
 func (t *tail) from() int64 {
-	if len(t.pieces) > 0 {
-		return t.pieces[0].from
+	if len(t.segments) > 0 {
+		return t.segments[0].from
 	}
 	return t.next
 }
@@ -54,21 +54,21 @@ func (t *tail) end() int64 {
 	return t.head.HighWatermark
 }
 
-// isCurrent reports whether another look would add nothing for a reader that needs an index.
+// isCurrent reports whether another lookup would add nothing for a reader that needs minIndex.
 func (t *tail) isCurrent(minIndex uint64) bool {
 	return t.appliedIndex >= minIndex && (t.head.Error != ops.None || t.next >= t.end())
 }
 
-// forget drops the rows. The next look begins at an offset.
+// forget drops the rows. The next lookup begins at next.
 func (t *tail) forget(next int64) {
-	for _, c := range t.pieces {
+	for _, c := range t.segments {
 		c.tail = nil
 	}
-	t.pieces, t.next = nil, next
+	t.segments, t.next = nil, next
 }
 
-// extend takes in a look from an offset, and returns the piece that it adds, if any.
-func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *piece {
+// extend applies the result of a lookup that began at from, and returns the segment that it adds, if any.
+func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *tailSegment {
 	t.head, t.appliedIndex = *found, seen
 	t.head.Batches, t.head.Aborted = nil, nil
 	switch {
@@ -85,16 +85,16 @@ func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *piece {
 	if from != t.next || found.Batches[0].BaseOffset < from {
 		t.forget(from)
 	}
-	c := &piece{tail: t, from: from, rows: found.Batches, aborted: found.Aborted, found: time.Now()}
+	c := &tailSegment{tail: t, from: from, rows: found.Batches, aborted: found.Aborted, found: time.Now()}
 	for i := range c.rows {
 		c.bytes += rowOverhead + int64(len(c.rows[i].Bytes))
 	}
-	t.pieces, t.next = append(t.pieces, c), min(c.rows[len(c.rows)-1].LastOffset+1, t.end())
+	t.segments, t.next = append(t.segments, c), min(c.rows[len(c.rows)-1].LastOffset+1, t.end())
 	return c
 }
 
-// answer is what find-batches would say, from a state that has minIndex. ok is false where the tail cannot tell.
-// whole is false if the log has more rows within the limits.
+// answer returns what find-batches would, from a state that has minIndex. ok is false if the tail lacks the data. whole is
+// false if the log has more rows within the limits.
 func (t *tail) answer(request *ops.FindBatches, maxRows int, minIndex uint64) (found ops.FoundBatches, whole, ok bool) {
 	found, offset := t.head, request.StartingOffset
 	if t.appliedIndex < minIndex || found.Error != ops.None || offset < found.LogStartOffset || offset > found.HighWatermark {
@@ -114,13 +114,13 @@ func (t *tail) answer(request *ops.FindBatches, maxRows int, minIndex uint64) (f
 
 // collect adds the rows from an offset on, and reports whether a limit has ended them.
 func (t *tail) collect(found *ops.FoundBatches, offset int64, maxRows int, bytes int64) (full bool) {
-	first, _ := slices.BinarySearchFunc(t.pieces, offset+1, func(c *piece, offset int64) int { return cmp.Compare(c.from, offset) })
-	for _, c := range t.pieces[first-1:] {
+	first, _ := slices.BinarySearchFunc(t.segments, offset+1, func(c *tailSegment, offset int64) int { return cmp.Compare(c.from, offset) })
+	for _, c := range t.segments[first-1:] {
 		found.Aborted = append(found.Aborted, c.aborted...)
 		for i := range c.rows {
 			switch r := &c.rows[i]; {
 			case r.LastOffset < offset:
-			case r.LastOffset >= t.next && t.next < t.end(): // which transactions were aborted in its rest is not known
+			case r.LastOffset >= t.next && t.next < t.end(): // the aborted transactions of its remainder are unknown
 				return false
 			default:
 				found.Batches, bytes = append(found.Batches, *r), bytes-r.ByteSize

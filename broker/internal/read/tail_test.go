@@ -27,7 +27,7 @@ func TestTailServesNoRowWhoseAbortsItLacks(t *testing.T) {
 	_, _, ok = tail.answer(ask, 10, 2)
 	require.False(t, ok, "the log has changed")
 
-	tail.extend(5, lookWith(11, nil), 2) // other partitions have used up the look
+	tail.extend(5, lookWith(11, nil), 2) // other partitions have used up the lookup
 	_, _, ok = tail.answer(ask, 10, 2)
 	require.False(t, ok, "the transaction at offset 5 has ended, but how is not known")
 
@@ -47,11 +47,11 @@ func TestTailsAreBounded(t *testing.T) {
 		found := lookWith(100, nil, [2]int64{offset, offset})
 		found.Batches[0].Bytes = content
 		c := tail.extend(offset, found, 1)
-		ts.pieces, ts.bytes = append(ts.pieces, c), ts.bytes+c.bytes
+		ts.segments, ts.bytes = append(ts.segments, c), ts.bytes+c.bytes
 		ts.trim(time.Now())
 	}
 	require.EqualValues(t, 50-31, tail.from())
-	ts.trim(time.Now().Add(keepRows))
+	ts.trim(time.Now().Add(tailRowTTL))
 	require.EqualValues(t, 50, tail.from())
 	require.Zero(t, ts.bytes)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// LogFollower is a Plane in another process, which tells only of the partitions that it is asked to.
+// LogFollower is a remote Plane, which reports changes only for the partitions that are subscribed.
 type LogFollower interface {
 	FollowLogs(notify func(api.LogChanges)) *api.LogSubscription
 }
@@ -21,34 +21,34 @@ type LogFollower interface {
 const (
 	// maxTailBytes bounds the rows of all tails, with their inline records.
 	maxTailBytes = 32 << 20
-	// keepRows is how long a row is served after it was found. A merge may have replaced it meanwhile, whose sources
-	// stay much longer.
-	keepRows = 10 * time.Second
-	// keepFollowing is how long a log is followed after its last consumer: one without a fetch session comes and goes with
-	// each request.
-	keepFollowing = 30 * time.Second
-	sweepEvery    = 2 * time.Second
+	// tailRowTTL is how long a row is served after it was found. A merge may replace it meanwhile, but the merge's source
+	// objects are kept for much longer.
+	tailRowTTL = 10 * time.Second
+	// followIdleTimeout is how long a log is followed after its last consumer has left. A consumer without a fetch session
+	// subscribes again with each request.
+	followIdleTimeout = 30 * time.Second
+	sweepEvery        = 2 * time.Second
 )
 
-// tails answers the stale look-ups of consumers that are at or near the end of their logs, where each would be a round
-// trip. One call at a time, for each isolation level, brings up to date all tails that have changed and are wanted. So
-// calls grow with commits and not with consumers, and inline records cross the network once.
+// tails serves the stale lookups of consumers at or near the end of their logs, each of which would otherwise be a round trip.
+// One call at a time per isolation level updates all tails that have changed and have waiters. So calls grow with commits and
+// not with consumers, and inline records cross the network once.
 type tails struct {
 	plane        Plane
 	subscription *api.LogSubscription
 	maxItems     int
 
-	mu     sync.Mutex
-	logs   map[ops.LogRef]*followedLog
-	queues [2]lookupQueue // for read_uncommitted and read_committed
-	pieces []*piece       // the oldest first
-	bytes  int64
+	mu       sync.Mutex
+	logs     map[ops.LogRef]*followedLog
+	queues   [2]lookupQueue // for read_uncommitted and read_committed
+	segments []*tailSegment // the oldest first
+	bytes    int64
 }
 
 // followedLog is a log whose changes the control plane reports.
 type followedLog struct {
 	log     ops.LogRef
-	changed uint64    // index of the latest, at least 1
+	changed uint64    // log index of the latest change, at least 1
 	idle    time.Time // since when it has no consumer; zero while it has
 	tails   [2]*tail  // by isolationIndex
 }
@@ -58,14 +58,14 @@ type lookupQueue struct {
 	wake   chan struct{}
 }
 
-// tailLookup is one look at tails.
+// tailLookup is one find-batches for many tails.
 type tailLookup struct {
 	tails []*tail
 	done  chan struct{}
 	err   error
 }
 
-// startTails has the notifier wake consumers after the tails know of a change.
+// startTails starts following logs. The tails learn of a change before the notifier wakes consumers for it.
 func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
 	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followedLog{}}
 	r.tails, r.notifier.tails = ts, ts
@@ -82,7 +82,7 @@ func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
 	})
 }
 
-// setHasConsumers says whether a log has consumers.
+// setHasConsumers records whether a log has consumers.
 func (ts *tails) setHasConsumers(log ops.LogRef, wanted bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -98,13 +98,13 @@ func (ts *tails) setHasConsumers(log ops.LogRef, wanted bool) {
 	}
 }
 
-// markChanged returns the logs for which the changes are news: the broker's own commits are reported twice.
-func (ts *tails) markChanged(changes api.LogChanges) (news []ops.LogRef) {
+// markChanged returns the logs whose change was not known yet: the broker's own commits are reported twice.
+func (ts *tails) markChanged(changes api.LogChanges) (changedLogs []ops.LogRef) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	mark := func(f *followedLog) {
 		if f != nil && f.changed < changes.Index {
-			f.changed, news = changes.Index, append(news, f.log)
+			f.changed, changedLogs = changes.Index, append(changedLogs, f.log)
 		}
 	}
 	if changes.Reset {
@@ -115,7 +115,7 @@ func (ts *tails) markChanged(changes api.LogChanges) (news []ops.LogRef) {
 	for _, log := range changes.Logs {
 		mark(ts.logs[log])
 	}
-	return news
+	return changedLogs
 }
 
 // forget drops the rows of logs, which may name objects that are gone.
@@ -138,20 +138,20 @@ func (ts *tails) sweep(now time.Time) {
 	defer ts.mu.Unlock()
 	ts.trim(now)
 	for log, f := range ts.logs {
-		if !f.idle.IsZero() && now.Sub(f.idle) >= keepFollowing {
+		if !f.idle.IsZero() && now.Sub(f.idle) >= followIdleTimeout {
 			delete(ts.logs, log)
 			ts.subscription.Remove(log)
 		}
 	}
 }
 
-// trim needs mu. The oldest piece of all is the first of its tail.
+// trim drops the oldest segments, each of which is the first of its tail. It needs mu.
 func (ts *tails) trim(now time.Time) {
-	for len(ts.pieces) > 0 && (ts.bytes > maxTailBytes || now.Sub(ts.pieces[0].found) >= keepRows) {
-		c := ts.pieces[0]
-		ts.pieces[0], ts.pieces, ts.bytes = nil, ts.pieces[1:], ts.bytes-c.bytes
+	for len(ts.segments) > 0 && (ts.bytes > maxTailBytes || now.Sub(ts.segments[0].found) >= tailRowTTL) {
+		c := ts.segments[0]
+		ts.segments[0], ts.segments, ts.bytes = nil, ts.segments[1:], ts.bytes-c.bytes
 		if t := c.tail; t != nil {
-			t.pieces[0], t.pieces = nil, t.pieces[1:]
+			t.segments[0], t.segments = nil, t.segments[1:]
 		}
 	}
 }
@@ -164,7 +164,7 @@ type waiter struct {
 	lookup   *tailLookup
 }
 
-// find is a stale find-batches for a fetch. What the tails cannot answer it asks of the control plane.
+// find is a stale find-batches for a fetch. Partitions that the tails cannot serve go to the control plane.
 func (ts *tails) find(ctx context.Context, r *ops.FindBatchesRequest) (*ops.FindBatchesResponse, error) {
 	response := &ops.FindBatchesResponse{Responses: make([]ops.FoundBatches, len(r.Requests))}
 	waiters, rest := ts.answerOrQueue(r, response.Responses)
@@ -249,7 +249,7 @@ func (ts *tails) queue(t *tail) *tailLookup {
 	return t.lookup
 }
 
-// answerWaiters takes what their lookups have brought, and returns those for which that is nothing.
+// answerWaiters serves waiters from their finished lookups, and returns those that it still cannot serve.
 func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatches, waiters []waiter) (rest []int) {
 	if len(waiters) == 0 {
 		return nil
@@ -262,7 +262,7 @@ func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatch
 			continue
 		}
 		rest = append(rest, w.at)
-		if request.StartingOffset > t.next && t.next < t.end() { // the tail belongs to who is furthest
+		if request.StartingOffset > t.next && t.next < t.end() { // the tail follows the consumer that is furthest ahead
 			t.forget(noOffset)
 		}
 	}
@@ -288,7 +288,7 @@ func (ts *tails) runLookups(ctx context.Context, q *lookupQueue) {
 	}
 }
 
-// startLookup takes the queued lookup, and those of its tails that the one before has left to do.
+// startLookup dequeues the lookup, and returns those of its tails that are still outdated.
 func (ts *tails) startLookup(q *lookupQueue) (f *tailLookup, outdated []*tail, requests []ops.FindBatches, minIndex uint64) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -311,7 +311,7 @@ func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []o
 	response, err := ts.plane.FindBatches(ctx, &ops.FindBatchesRequest{
 		Requests:               requests,
 		FetchMaxBytes:          math.MaxInt32,
-		MaxBatchesPerPartition: int64(min(max(rowsPerLook/len(outdated), fewestRows), mostRows)),
+		MaxBatchesPerPartition: int64(min(max(rowsPerLookup/len(outdated), minRowsPerPartition), maxRowsPerPartition)),
 		Inline:                 true,
 		Objects:                true,
 		LastStable:             true,
@@ -324,7 +324,7 @@ func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []o
 	defer ts.mu.Unlock()
 	for i, t := range outdated {
 		if c := t.extend(requests[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, minIndex)); c != nil {
-			ts.pieces, ts.bytes = append(ts.pieces, c), ts.bytes+c.bytes
+			ts.segments, ts.bytes = append(ts.segments, c), ts.bytes+c.bytes
 		}
 	}
 	ts.trim(time.Now())

@@ -41,7 +41,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Batch is one batch as a producer sent it, and as it is stored. It has at least a header.
 type Batch []byte
 
-// Cut is the first batch of b and what follows it; ok is false where none is whole.
+// Cut returns the first batch of b and the rest; ok is false if b does not begin with a complete batch.
 func Cut(b []byte) (first Batch, rest []byte, ok bool) {
 	if len(b) < HeaderBytes {
 		return nil, b, false
@@ -53,15 +53,15 @@ func Cut(b []byte) (first Batch, rest []byte, ok bool) {
 	return Batch(b[:size:size]), b[size:], true
 }
 
-// OtherFormat says whether b begins with a magic other than 2. All formats have it at one place.
+// OtherFormat reports whether b begins with a magic other than 2. All formats have the magic at the same offset.
 func OtherFormat(b []byte) bool { return len(b) > atMagic && b[atMagic] != 2 }
 
-// leastLength is that of an empty message of magic 0.
-const leastLength = 14
+// minLength is that of an empty message of magic 0.
+const minLength = 14
 
-// OfNoFormat says whether b begins with a length or a magic that none of Kafka's formats has.
+// OfNoFormat reports whether b begins with a length or a magic that none of Kafka's formats has.
 func OfNoFormat(b []byte) bool {
-	return len(b) >= lengthEnd && Batch(b).int32At(atLength) < leastLength || len(b) > atMagic && b[atMagic] > 2
+	return len(b) >= lengthEnd && Batch(b).int32At(atLength) < minLength || len(b) > atMagic && b[atMagic] > 2
 }
 
 func (b Batch) int16At(at int) int16 { return int16(binary.BigEndian.Uint16(b[at:])) }
@@ -70,7 +70,7 @@ func (b Batch) int64At(at int) int64 { return int64(binary.BigEndian.Uint64(b[at
 func (b Batch) attributes() int16    { return b.int16At(atAttributes) }
 func (b Batch) checksum() uint32     { return crc32.Checksum(b[atAttributes:], castagnoli) }
 
-// BaseOffset is the producer's until the batch is placed.
+// BaseOffset is the producer's value until Place sets it.
 func (b Batch) BaseOffset() int64 { return b.int64At(0) }
 
 // LastDelta is the offset of the last record less that of the first.
@@ -91,22 +91,22 @@ func (b Batch) Sequence() int32 { return b.int32At(atSequence) }
 // Count is how many records the header announces.
 func (b Batch) Count() int32 { return b.int32At(atRecords) }
 
-// Intact says whether the checksum is right.
+// Intact reports whether the checksum is right.
 func (b Batch) Intact() bool { return b.checksum() == uint32(b.int32At(atChecksum)) }
 
-// IsCompressed says whether the records have any codec.
+// IsCompressed reports whether the records have any codec.
 func (b Batch) IsCompressed() bool { return b.attributes()&codecBits != codecNone }
 
-// IsZstd says whether the records are compressed with zstd, which older clients cannot read.
+// IsZstd reports whether the records are compressed with zstd, which older clients cannot read.
 func (b Batch) IsZstd() bool { return b.attributes()&codecBits == codecZstd }
 
-// IsControl says whether the batch holds a marker, which only brokers write.
+// IsControl reports whether the batch holds a marker, which only brokers write.
 func (b Batch) IsControl() bool { return b.attributes()&controlBit != 0 }
 
-// OfTransaction says whether the batch holds records or a marker of a transaction.
+// OfTransaction reports whether the batch holds records or a marker of a transaction.
 func (b Batch) OfTransaction() bool { return b.attributes()&(transactionalBit|controlBit) != 0 }
 
-// HasAppendTime says whether the timestamp type is LogAppendTime: every record then has the time MaxTimestamp.
+// HasAppendTime reports whether the timestamp type is LogAppendTime: every record then has the time MaxTimestamp.
 func (b Batch) HasAppendTime() bool { return b.attributes()&logAppendTimeBit != 0 }
 
 // SetCreateTime makes the header say that the records have their own times, and which is the largest.
@@ -133,8 +133,8 @@ func (b Batch) Stamp(appended int64) {
 	binary.BigEndian.PutUint32(b[atChecksum:], b.checksum())
 }
 
-// StampStored is Stamp for a batch that is stored with the time. Its first record then has that time
-// also for the nodes of earlier releases, whose look-up by time only adds up differences.
+// StampStored is Stamp for a batch that is stored with its append time. It also sets the first timestamp, because the lookup
+// by time of earlier releases only adds the records' deltas to that.
 func (b Batch) StampStored(appended int64) {
 	binary.BigEndian.PutUint64(b[atFirstTimestamp:], uint64(appended))
 	b.Stamp(appended)

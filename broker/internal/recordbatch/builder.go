@@ -43,7 +43,7 @@ func (w *Builder) Takes(from Batch, r *Record, maxBytes int) bool {
 		from.attributes()&(codecBits|logAppendTimeBit) == w.attributes && (!from.HasAppendTime() || r.Timestamp == w.firstTime)
 }
 
-// Add appends the first record after Begin, which is less than MaxOffsets on, or one that the builder Takes.
+// Add appends a record. The first after Begin must be less than MaxOffsets beyond the base offset; for later ones, Takes must be true.
 func (w *Builder) Add(r *Record) {
 	if w.count == 0 {
 		w.firstTime, w.maxTimestamp = r.Timestamp, NoTimestamp
@@ -84,7 +84,7 @@ func (w *Builder) compress() ([]byte, error) {
 	return w.compressed.Bytes(), err
 }
 
-// AppendGap appends batches without records that cover so many offsets.
+// AppendGap appends batches without records that cover the given number of offsets.
 func AppendGap(out []byte, offsets int64) []byte {
 	for ; offsets > 0; offsets -= MaxOffsets {
 		out = appendHeader(out, min(offsets, MaxOffsets), NoTimestamp, NoTimestamp)

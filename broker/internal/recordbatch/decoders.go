@@ -21,9 +21,9 @@ var (
 	ordinarySlots    = make(chan struct{}, max(8, 2*runtime.GOMAXPROCS(0)))
 	ordinaryDecoders = sync.Pool{New: func() any { return new(decoder) }}
 
-	// One decoder serves all larger windows in turn. The collector takes it while it is idle.
-	largeTurn    sync.Mutex
-	largeDecoder weak.Pointer[decoder]
+	// One decoder serves all larger windows, one at a time. The garbage collector may free it while it is idle.
+	largeDecoderMu sync.Mutex
+	largeDecoder   weak.Pointer[decoder]
 )
 
 // withDecoder waits for a decoder, and calls read with it opened on the compressed records.
@@ -36,8 +36,8 @@ func withDecoder(codec int16, in []byte, read func(*decoder) error) error {
 	case window > MaxWindowBytes:
 		return fmt.Errorf("%w: the codec needs a window of %d bytes, and the limit is %d", ErrTooLarge, window, MaxWindowBytes)
 	case window > ordinaryWindow:
-		largeTurn.Lock()
-		defer largeTurn.Unlock()
+		largeDecoderMu.Lock()
+		defer largeDecoderMu.Unlock()
 		if d = largeDecoder.Value(); d == nil {
 			d = new(decoder)
 			largeDecoder = weak.Make(d)

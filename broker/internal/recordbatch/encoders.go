@@ -16,7 +16,7 @@ import (
 // Compression is a codec with one of its levels. The zero value is no compression.
 type Compression struct {
 	codec int16
-	level int // of the library, so that there are few
+	level int // as the library counts it, which keeps the number of encoder pools small
 }
 
 // Kafka's default levels. That of LZ4 stands for its fast compressor.

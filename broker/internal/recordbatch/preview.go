@@ -39,7 +39,7 @@ type Previewer struct {
 	record Preview
 }
 
-// NewPreviewer keeps so many bytes of a key, of a value, and of all headers together. The text may be empty; the case of
+// NewPreviewer keeps the first keep bytes of a key, of a value, and of all headers together. The text may be empty; the case of
 // its ASCII letters is ignored.
 func NewPreviewer(keep int, text string) *Previewer {
 	return &Previewer{keep: keep, text: appendLower(nil, []byte(text))}

@@ -50,7 +50,7 @@ func (r *reader) malformed(reason string) {
 	}
 }
 
-// more says whether a byte is left, and moves to the next chunk if this one has none.
+// more reports whether a byte is left, and moves to the next chunk if this one has none.
 func (r *reader) more() bool {
 	for r.at == len(r.chunk) && r.decoder != nil {
 		chunk, err := r.decoder.next()

@@ -8,10 +8,10 @@ import (
 // ErrExceedsLimit means that a batch would be too large with another codec.
 var ErrExceedsLimit = errors.New("the record batch exceeds its limit")
 
-// Has says whether the records have the codec already. A batch does not tell its level.
+// Has reports whether the records have the codec already. A batch does not tell its level.
 func (b Batch) Has(c Compression) bool { return b.attributes()&codecBits == c.codec }
 
-// MaxBatchBytes is the most that a batch takes with this compression, if its records have so many bytes without any.
+// MaxBatchBytes is the most that a batch takes with this compression, if its records take recordsBytes uncompressed.
 func (c Compression) MaxBatchBytes(recordsBytes int64) int64 {
 	if c.codec == codecNone {
 		return HeaderBytes + recordsBytes

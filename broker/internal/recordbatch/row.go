@@ -9,7 +9,7 @@ import (
 var ErrDamaged = errors.New("stored records are corrupt")
 
 // CheckRow verifies the stored bytes of one row of the state: they are whole record batches with
-// valid checksums, and cover exactly so many offsets. The error wraps ErrDamaged.
+// valid checksums, and cover exactly the given number of offsets. The error wraps ErrDamaged.
 //
 // It reads no record and judges no other header field, since earlier releases stored whatever a
 // client wrote there.

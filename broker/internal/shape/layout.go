@@ -19,7 +19,7 @@ const (
 	record
 )
 
-// layout is how a value lies in a request of one version.
+// layout describes the wire encoding of a value in one version of a request.
 type layout struct {
 	kind    kind
 	bytes   int       // of a fixed one
@@ -31,8 +31,8 @@ type requestVersion struct{ key, version int16 }
 
 var layouts sync.Map // of requestVersion
 
-// layoutOf learns the layout from kmsg, so that the two cannot disagree. Its structs have their fields in the order of
-// the wire; which of them a version has shows when one is changed and the request is encoded again.
+// layoutOf derives the layout from kmsg, so that the two cannot disagree. kmsg's structs have their fields in wire order. A
+// version has a field if changing that field changes the encoded request.
 func layoutOf(r kmsg.Request) *layout {
 	id := requestVersion{r.Key(), r.GetVersion()}
 	if known, ok := layouts.Load(id); ok {
@@ -47,7 +47,7 @@ func layoutOf(r kmsg.Request) *layout {
 
 type prober struct{ sample kmsg.Request }
 
-// effect changes a field of the sample, and says whether its encoding changes, and by how many bytes.
+// effect changes a field of the sample, and reports whether its encoding changes, and by how many bytes.
 func (p prober) effect(change func()) (changed bool, grown int) {
 	before := p.sample.AppendTo(nil)
 	change()
@@ -71,8 +71,8 @@ func (p prober) record(v reflect.Value) *layout {
 	return l
 }
 
-// field is nil for one that the version does not have, or has as a tagged field: that is not encoded while it has its
-// default, so the request grows by more than the value.
+// field returns nil if the version lacks the field, or has it as a tagged field. A tagged field is omitted while it has its
+// default, so it is recognized by the request growing by more than the value.
 func (p prober) field(v reflect.Value) *layout {
 	was := reflect.New(v.Type()).Elem()
 	was.Set(v)

@@ -1,7 +1,7 @@
 // Package shape measures a Kafka request before it is decoded.
 //
 // kmsg allocates by the lengths that a request declares, and an element of one byte can become a struct of a hundred.
-// [Measure] walks the bytes without allocating, so that the broker can refuse a request, or wait for its memory, first.
+// [Measure] walks the bytes without allocating, so that the broker can reject a request, or wait for its memory, first.
 package shape
 
 import (
@@ -17,7 +17,7 @@ import (
 // for 100,000 partitions in as many topics, named twice.
 const MaxElements = 500_000
 
-// Size is what decoding a request allocates by. Byte arrays are not copied.
+// Size is what determines the allocations for decoding a request. Byte arrays do not count, since they are not copied.
 type Size struct {
 	Elements    int // of all arrays, and tagged fields
 	StringBytes int
@@ -55,7 +55,7 @@ func (w *walker) walk(l *layout) {
 		w.Span(l.bytes)
 	case text:
 		n := w.length(true)
-		// Kafka refuses it too: clients of older versions could not be sent such a string.
+		// Kafka rejects longer strings too: responses of older versions cannot encode them.
 		w.size.StringBytes += n
 		if n > math.MaxInt16 {
 			w.err = ErrLongString

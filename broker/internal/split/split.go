@@ -4,7 +4,7 @@ package split
 import "github.com/cpnode/cpnode/ops"
 
 // Each calls do with consecutive batches of at most size items, and the index of each batch's first item.
-// When the control plane refuses a batch as too large, which may depend on what is stored, the batches are halved.
+// When the control plane rejects a batch as too large, which may depend on what is stored, the batches are halved.
 // Each stops at any other error, and returns how many items were done.
 func Each[T any](items []T, size int, do func(first int, batch []T) error) (done int, err error) {
 	for done < len(items) {

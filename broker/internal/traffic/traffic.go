@@ -21,7 +21,7 @@ import (
 const (
 	// period is half of the longest time that a report covers.
 	period = 5 * time.Minute
-	// maxTopics and maxClients are told apart in each period.
+	// maxTopics and maxClients are tracked individually in each period.
 	maxTopics, maxClients = 10_000, 100
 	// reportedTopics and reportedClients keep a report within a heartbeat, also if JSON escapes every byte of a name.
 	reportedTopics, reportedClients = 16, 5
@@ -143,7 +143,7 @@ func (m *Meter) newRow(c Client) *clientRow {
 		produced: m.series.WithLabelValues(id, zone, "Produce"), fetched: m.series.WithLabelValues(id, zone, "Fetch")}
 }
 
-// label makes a name fit for a metric and for a terminal.
+// label truncates and sanitizes a name for metrics and terminals.
 func label(name string, most int) string {
 	name = safetext.Printable(name)
 	return strings.ToValidUTF8(name[:min(len(name), most)], "")

@@ -1,8 +1,8 @@
-// Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them
-// as one object (writer.go, upload.go) and commits it (commit.go). Some batches travel in their commits
-// instead (inline.go, lane.go): small ones, those of topics that ask for it, and those of producers that the bucket
-// would hold back (sender.go, held_back.go). route.go keeps a partition in order over all ways. limits.go keeps one
-// producer from having a shared commit refused.
+// Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them as one object
+// (writer.go, upload.go) and commits it (commit.go). Some batches are written inline, in the commit itself (inline.go,
+// inline_queue.go): small ones, those of topics that ask for it, and those of producers that the object store's latency would
+// hold back (sender.go, held_back.go). route.go keeps each partition in order across these paths. limits.go keeps one producer
+// from getting a shared commit rejected.
 package write
 
 import (
@@ -33,7 +33,7 @@ type Config struct {
 	Limits ops.Limits
 	// Inline is nil if the control plane takes no records in commits.
 	Inline InlinePlane
-	// RowsPerSecond returns this broker's share of the rows that the control plane is to take; 0 or nil is no bound.
+	// RowsPerSecond returns this broker's share of the control plane's row budget; 0 or nil means no limit.
 	RowsPerSecond func() int64
 	// KeyPrefix begins the key of every object.
 	KeyPrefix string
@@ -49,7 +49,7 @@ type Config struct {
 type Batch struct {
 	Log     ops.LogRef
 	Records recordbatch.Batch
-	// SentBytes is the size in which its producer sent it, if Records may have another codec.
+	// SentBytes is the size as the producer sent it. It is set if Records may have been recompressed.
 	SentBytes int
 	// ClientID and Topic name a producer that is held back.
 	ClientID, Topic string
@@ -69,11 +69,11 @@ type Batch struct {
 	// Done is called once, with the result.
 	Done func(Result)
 
-	sender    *Sender
-	claimsLog bool   // its topic or its producer takes it through the log, whatever the traffic
-	tiny      bool   // its request has at most tinyRequest bytes
-	ticket    uint64 // numbers the batches in the order in which they were added
-	// session ends when the writer is suspended or closed. Nothing is sent for the batch after that.
+	sender      *Sender
+	forceInline bool   // its topic or its held-back producer makes it inline, whatever the traffic
+	tiny        bool   // its request has at most tinyRequest bytes
+	serial      uint64 // numbers the batches in the order in which they were added
+	// session ends when the writer is suspended or closed. The batch is neither uploaded nor committed after that.
 	session context.Context
 }
 
@@ -85,4 +85,4 @@ type Result struct {
 	LoggedBytes                int   // its share of an inline commit, after compression; 0 in an object
 }
 
-func refused(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1, 0} }
+func errorResult(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1, 0} }

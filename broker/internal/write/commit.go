@@ -16,40 +16,40 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// committer asks the control plane for the offsets of objects and buffers. A partition is in one commit at a time. It
-// keeps the batches of idempotent producers in their order, though one of them may fail.
+// committer commits objects and inline buffers to the control plane, which assigns their offsets. A partition is in one commit
+// at a time. The batches of an idempotent producer stay in order even if one of them fails.
 type committer struct {
 	writer *Writer
 	ctx    context.Context
 	stop   context.CancelFunc
 
 	mu sync.Mutex
-	// early are batches that did not follow what the state holds, refused once.
-	early map[sequenceOf]time.Time
+	// outOfOrder records when a batch was first rejected for an out-of-order sequence.
+	outOfOrder map[sequenceKey]time.Time
 }
 
-type producerOf struct {
+type producerKey struct {
 	log   ops.LogRef
 	id    int64
 	epoch int16
 }
 
-type sequenceOf struct {
-	producerOf
+type sequenceKey struct {
+	producerKey
 	sequence int32
 }
 
-func producer(b *Batch) producerOf {
-	return producerOf{b.Log, b.Records.ProducerID(), b.Records.ProducerEpoch()}
+func producer(b *Batch) producerKey {
+	return producerKey{b.Log, b.Records.ProducerID(), b.Records.ProducerEpoch()}
 }
 
 func newCommitter(w *Writer) *committer {
-	c := &committer{writer: w, early: map[sequenceOf]time.Time{}}
+	c := &committer{writer: w, outOfOrder: map[sequenceKey]time.Time{}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
 
-// file is what a commit is about: an object that is put, or bytes that go with it.
+// file is the subject of a commit: an uploaded object, or inline bytes.
 type file struct {
 	key         string
 	size        int64 // before compression
@@ -59,18 +59,18 @@ type file struct {
 
 var commitBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// commit commits a file and answers its batches, unless its bytes are refused: then it returns why, and the
-// batches without an answer. None of them is committed, or ever will be under this key.
-func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, refusal error) {
+// commit commits a file and completes its batches. If the inline bytes are rejected, it returns the reason and the batches
+// that have no result. None of those is committed, or ever will be under this key.
+func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, rejection error) {
 	for retry := 0; ; retry++ {
-		if placed = c.stillWanted(placed); len(placed) == 0 {
+		if placed = c.dropAbandoned(placed); len(placed) == 0 {
 			return nil, nil
 		}
-		ctx := placed[0].session // all that are wanted have the same
+		ctx := placed[0].session // all remaining batches share one session
 		response, err := c.send(ctx, c.request(f, placed))
 		if err == nil {
 			if f.bytes == nil {
-				c.writer.noteAnswered(placed)
+				c.writer.recordCommitted(placed)
 			} else {
 				c.writer.metrics.inline.Add(float64(f.size))
 				c.writer.metrics.inlineSent.Add(float64(len(f.bytes)))
@@ -78,11 +78,11 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 			c.respond(f, placed, response)
 			return nil, nil
 		}
-		if f.bytes != nil && refusesBytes(err) {
+		if f.bytes != nil && isInlineRejection(err) {
 			return placed, err
 		}
 		c.writer.warn("kafka: cannot commit records", "object", f.key, "error", err)
-		// Where nothing was committed, the next try may leave out who waits no more.
+		// Nothing was committed, so a retry is safe and may leave out batches that have timed out meanwhile.
 		if !ops.RefusedForNow(err) {
 			c.failAll(placed)
 			return nil, nil
@@ -91,9 +91,9 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 	}
 }
 
-// stillWanted leaves out batches that must not be committed: nobody waits for them any more, or one
-// before them was not committed.
-func (c *committer) stillWanted(placed []placedBatch) []placedBatch {
+// dropAbandoned fails the batches that must not be committed, and returns the rest. A batch is abandoned if its session or
+// deadline is over, or if an earlier batch of its producer was not committed.
+func (c *committer) dropAbandoned(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
 		switch {
@@ -101,7 +101,7 @@ func (c *committer) stillWanted(placed []placedBatch) []placedBatch {
 			c.fail(b.Batch, kerr.NotLeaderForPartition)
 		case c.writer.isBehindGap(b.Batch):
 			c.writer.metrics.notCommitted.Inc()
-			b.Done(refused(kerr.NotEnoughReplicas))
+			b.Done(errorResult(kerr.NotEnoughReplicas))
 		case now.After(b.Deadline):
 			c.fail(b.Batch, kerr.RequestTimedOut)
 		default:
@@ -120,19 +120,18 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 	defer c.mu.Unlock()
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b, appendTime)
-		_, again := c.early[sequenceOf{producer(b.Batch), b.Records.Sequence()}]
+		_, again := c.outOfOrder[sequenceKey{producer(b.Batch), b.Records.Sequence()}]
 		request.Batches[i].BeginsProducer = registered && again && !b.AddsPartition
 	}
 	return request
 }
 
-// send repeats a commit until its outcome is known: a commit whose outcome is not known is repeated as it
-// was, and answered as the first time. An error says that nothing was committed, or that the
-// outcome is still not known.
+// send retries a commit until its outcome is known. That is safe because the control plane responds to an identical commit
+// with the first result. An error means that nothing was committed, or that the outcome is still unknown.
 func (c *committer) send(ctx context.Context, request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
-	unknown, inline, repeated := false, request.Bytes != nil, maxRepeated
+	unknown, inline, retryWindow := false, request.Bytes != nil, maxRetryWindow
 	if inline {
-		repeated = c.writer.inline.repeated
+		retryWindow = c.writer.inline.retryWindow
 	}
 	for began := time.Now(); ; {
 		response, err := c.writer.plane.CommitFile(ctx, request)
@@ -143,14 +142,14 @@ func (c *committer) send(ctx context.Context, request *ops.CommitFileRequest) (*
 			unknown = true
 		case !unknown:
 			return nil, err
-		case inline && refusesBytes(err): // which says nothing of the first try: that may still be on its way
-			if c.fence(ctx, request.ObjectKey) && elapsed(began) <= repeated {
+		case inline && isInlineRejection(err): // the first attempt may still be in flight and succeed
+			if c.fence(ctx, request.ObjectKey) && elapsed(began) <= retryWindow {
 				return nil, err
 			}
 		}
-		// A deleted object's key is forgotten after a while, and a repeated commit would then count
-		// twice: long before that, and when the session ends, the producers are left to ask again.
-		if sleep.For(ctx, backoff.Jitter(100*time.Millisecond)) != nil || elapsed(began) > repeated {
+		// The key of a deleted object is forgotten after a while, and a retry would then be applied twice. So retries stop
+		// long before that, or when the session ends, and the producers retry instead.
+		if sleep.For(ctx, backoff.Jitter(100*time.Millisecond)) != nil || elapsed(began) > retryWindow {
 			return nil, ops.Errorf(ops.OutcomeUnknown, "%v", err)
 		}
 	}
@@ -161,11 +160,11 @@ func elapsed(since time.Time) time.Duration {
 	return max(time.Since(since), time.Since(since.Round(0)))
 }
 
-// maxRepeated is half of forgotten.key.retention.ms.
-const maxRepeated = 5 * time.Minute
+// maxRetryWindow is half of forgotten.key.retention.ms.
+const maxRetryWindow = 5 * time.Minute
 
-// appendTime is the timestamp with which LogAppendTime batches are committed, and so what a duplicate of one is told.
-// Without one the state remembers its own clock; at lower levels this broker's comes closest.
+// appendTime is the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. With
+// NoTimestamp the state uses the time of the log entry. Below that feature level this broker's clock is the best estimate.
 func (c *committer) appendTime() int64 {
 	if c.writer.inline.hasLevel(ops.AppendTimeLevel) {
 		return recordbatch.NoTimestamp
@@ -187,7 +186,7 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 	return batch
 }
 
-// shareOf is how many of the bytes that go with a commit are for a batch, rounded up.
+// shareOf returns a batch's share of the inline bytes of a commit, rounded up.
 func (f file) shareOf(b *Batch) int {
 	return int((int64(len(b.Records))*int64(len(f.bytes)) + f.size - 1) / f.size)
 }
@@ -199,14 +198,14 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 		a := &response.Batches[i]
 		switch {
 		case a.Error == ops.None:
-			delete(c.early, sequenceOf{producer(b.Batch), b.Records.Sequence()})
+			delete(c.outOfOrder, sequenceKey{producer(b.Batch), b.Records.Sequence()})
 			c.writer.metrics.produced.Add(float64(len(b.Records)))
 			appended := int64(-1)
 			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
 			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
-		case a.Error == ops.OutOfOrderSequence && c.isEarly(b.Batch):
+		case a.Error == ops.OutOfOrderSequence && c.isFirstOutOfOrder(b.Batch):
 			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:
 			c.fail(b.Batch, kerr.TypedErrorForCode(errcode.Of(a.Error)))
@@ -214,38 +213,37 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 	}
 }
 
-// isEarly says whether a batch that does not follow what the state holds is refused for the
-// first time. A client that has changed brokers may have those before it still in flight at
-// the other one: it repeats this one when they are settled, and then it is what it seems. A gap
-// stays one, and a producer that the state does not know begins there.
-func (c *committer) isEarly(b *Batch) bool {
-	at, now := sequenceOf{producer(b), b.Records.Sequence()}, time.Now()
-	if refusedAt, again := c.early[at]; again && now.Sub(refusedAt) < earlyFor {
+// isFirstOutOfOrder reports whether a batch is rejected for its sequence for the first time, in which case the error is made
+// retriable. A client that has changed brokers may still have the preceding batches in flight at the old one, and retries this
+// one when they have completed. On that retry a real gap is reported, and a producer that the state does not know starts at
+// this sequence.
+func (c *committer) isFirstOutOfOrder(b *Batch) bool {
+	at, now := sequenceKey{producer(b), b.Records.Sequence()}, time.Now()
+	if refusedAt, again := c.outOfOrder[at]; again && now.Sub(refusedAt) < outOfOrderTTL {
 		return false
 	}
-	if len(c.early) >= maxEarly {
-		clear(c.early)
+	if len(c.outOfOrder) >= maxOutOfOrder {
+		clear(c.outOfOrder)
 	}
-	c.early[at] = now
+	c.outOfOrder[at] = now
 	return true
 }
 
 const (
-	earlyFor = 2 * time.Minute
-	maxEarly = 100_000
+	outOfOrderTTL = 2 * time.Minute
+	maxOutOfOrder = 100_000
 )
 
-// fail answers a batch that was not committed, and keeps those that its producer sent after it
-// from being committed without it.
+// fail completes a batch with an error. It also blocks the producer's later batches, which would leave a sequence gap.
 func (c *committer) fail(b *Batch, e *kerr.Error) {
 	if b.Records.ProducerID() >= 0 {
 		c.writer.markGap(b)
 	}
 	c.writer.metrics.notCommitted.Inc()
-	b.Done(refused(e))
+	b.Done(errorResult(e))
 }
 
-// failAll answers batches that nobody will commit.
+// failAll completes batches with a retriable error.
 func (c *committer) failAll(placed []placedBatch) {
 	for _, b := range placed {
 		c.fail(b.Batch, kerr.RequestTimedOut)

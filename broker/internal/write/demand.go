@@ -7,40 +7,41 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// demand is what a broker asks for of the cluster's budget. It needs the writer's mu.
+// demand is how much of the cluster's inline budget this broker asks for. It needs the writer's mu.
 type demand struct {
 	perSecond int64     // as last reported
-	reported  time.Time // when
-	bytes     int64     // spent since
-	exhausted bool      // a sender has had to wait since
-	spent     time.Time // last
+	reported  time.Time // time of the last report
+	bytes     int64     // spent since the last report
+	exhausted bool      // a sender was throttled since the last report
+	lastSpent time.Time // when the budget was last used
 
-	began chan struct{}
+	started chan struct{}
 }
 
-// demandLasts outlasts the rates of HeldBack, which the leader takes for those of an earlier release if they come without a demand.
-const demandLasts = (rateSeconds + 1) * time.Second
+// demandTTL is longer than the window of the rates in HeldBack. The leader takes a heartbeat with such rates and no demand for
+// that of an earlier release.
+const demandTTL = (rateSeconds + 1) * time.Second
 
 func (d *demand) add(bytes int, exhausted bool, now time.Time) {
-	d.bytes, d.exhausted, d.spent = d.bytes+int64(bytes), d.exhausted || exhausted, now
+	d.bytes, d.exhausted, d.lastSpent = d.bytes+int64(bytes), d.exhausted || exhausted, now
 }
 
-// announceDemand has a broker that was idle ask for its share at once. Until the response it goes by its own budget.
+// announceDemand makes a broker that was idle ask for its share at once. Until the response it uses its configured budget.
 func (w *Writer) announceDemand() {
 	if d := &w.budget.demand; d.perSecond == 0 && w.inline.hasLevel(ops.InlineBudgetLevel) {
 		d.perSecond = 1
 		select {
-		case d.began <- struct{}{}:
+		case d.started <- struct{}{}:
 		default:
 		}
 	}
 }
 
 // Demanding receives when Demand is no longer 0.
-func (w *Writer) Demanding() <-chan struct{} { return w.budget.demand.began }
+func (w *Writer) Demanding() <-chan struct{} { return w.budget.demand.started }
 
-// Demand returns the bytes a second that held-back producers want, judging by the time since the last call. It is 0 while
-// there are none, and below the feature level at which every leader takes it.
+// Demand returns the bytes per second that held-back producers want, measured since the last call. It is 0 while there are
+// none, and below the feature level at which every leader accepts a demand.
 func (w *Writer) Demand() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -50,12 +51,12 @@ func (w *Writer) Demand() int64 {
 		wanted = 2 * w.budget.perSecond
 	}
 	d.reported, d.bytes, d.exhausted = now, 0, false
-	if now.Sub(d.spent) > demandLasts || !w.inline.hasLevel(ops.InlineBudgetLevel) {
+	if now.Sub(d.lastSpent) > demandTTL || !w.inline.hasLevel(ops.InlineBudgetLevel) {
 		d.perSecond = 0
 		return 0
 	}
 	// It falls gradually, or brokers whose producers pause in turn would each be granted the whole budget.
-	d.perSecond = max(min(wanted, w.budget.own), d.perSecond/2, 1)
+	d.perSecond = max(min(wanted, w.budget.configured), d.perSecond/2, 1)
 	return d.perSecond
 }
 
@@ -63,6 +64,6 @@ func (w *Writer) Demand() int64 {
 func (w *Writer) SetShare(perSecond int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.budget.setRate(min(cmp.Or(max(perSecond, 0), w.budget.own), w.budget.own), time.Now())
+	w.budget.setRate(min(cmp.Or(max(perSecond, 0), w.budget.configured), w.budget.configured), time.Now())
 	w.metrics.budget.Set(float64(w.budget.perSecond))
 }

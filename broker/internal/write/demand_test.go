@@ -26,7 +26,7 @@ const clusterBudget = 4 << 20
 type sharing struct {
 	t       *testing.T
 	ctx     context.Context
-	brokers []*lanes
+	brokers []*inlineWriter
 	leader  atomic.Pointer[sessions.Sessions]
 	ids     atomic.Int32
 	beats   atomic.Int64
@@ -75,7 +75,7 @@ func share(t *testing.T, levels []uint64, test func(*sharing)) {
 		s := &sharing{t: t, ctx: ctx}
 		s.elect()
 		for i, level := range levels {
-			l := newBulkLanes(defaultBudget)
+			l := newBulkWriter(defaultBudget)
 			l.plane.level = level
 			config := cluster.Config{NodeID: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler), HeldBack: l.HeldBack}
 			registry := cluster.NewRegistry(s, config, func() string { return "broker:9092" }, func(cluster.Broker, bool) {})
@@ -155,7 +155,7 @@ func TestIdleBrokersAskForNoShare(t *testing.T) {
 		stop := s.load(0, 8000)
 		time.Sleep(3 * time.Second)
 		stop()
-		time.Sleep(demandLasts + time.Second)
+		time.Sleep(demandTTL + time.Second)
 		require.NotZero(t, s.demands.Swap(0))
 		s.beats.Store(0)
 		time.Sleep(time.Minute)

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// maxNamed pairs of client and topic are told apart. The others share one series, with empty labels.
-	maxNamed = 100
-	// namedFor is how long a silent pair keeps its place while others want one.
-	namedFor = 10 * time.Minute
-	// loggedBytes have gone through the log when a pair gets its line, so that a short trial gets none.
+	// maxSeries pairs of client and topic get a series of their own. The others share one, with empty labels.
+	maxSeries = 100
+	// seriesTTL is how long an idle pair keeps its series when the table is full.
+	seriesTTL = 10 * time.Minute
+	// loggedBytes is how much a pair writes inline before it is logged, so that a short trial is not.
 	loggedBytes = 4 << 20
 )
 
-// heldBackTable tells the operator who is held back. It needs the writer's mu.
+// heldBackTable reports held-back producers in metrics, heartbeats and the log. It needs the writer's mu.
 type heldBackTable struct {
 	logger *slog.Logger
 	series *prometheus.CounterVec
@@ -60,23 +60,23 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	}
 }
 
-// label makes a name fit for a heartbeat, which one client must not have refused, and for a terminal.
+// label truncates and sanitizes a name, so that one client can neither get a heartbeat rejected nor garble a terminal.
 func label(name string) string {
 	name = safetext.Printable(name[:min(len(name), ops.MaxHeldBackName)])
 	return strings.ToValidUTF8(name[:min(len(name), ops.MaxHeldBackName)], "")
 }
 
 func (t *heldBackTable) hasRoom(now time.Time) bool {
-	if len(t.named) == maxNamed && now.Sub(t.swept) >= time.Second {
+	if len(t.named) == maxSeries && now.Sub(t.swept) >= time.Second {
 		t.swept = now
 		maps.DeleteFunc(t.named, func(k clientTopic, row *heldBackRow) bool {
-			return now.Sub(row.last) >= namedFor && t.series.DeleteLabelValues(k.client, k.topic)
+			return now.Sub(row.last) >= seriesTTL && t.series.DeleteLabelValues(k.client, k.topic)
 		})
 	}
-	return len(t.named) < maxNamed
+	return len(t.named) < maxSeries
 }
 
-// HeldBack returns the producers that have sent most through the log in the last seconds for being held back.
+// HeldBack returns the held-back producers that wrote the most bytes inline in the last rateSeconds.
 func (w *Writer) HeldBack() (producers []ops.HeldBackProducer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// InlinePlane is a Plane that also takes records in commits.
+// InlinePlane is a Plane that also accepts records inline in commits.
 type InlinePlane interface {
 	FeatureLevel() uint64
 	Settings() ops.Settings
@@ -17,37 +17,37 @@ type InlinePlane interface {
 }
 
 const (
-	// inlineInterval lies between two commits of small batches: the smallest one writes 14 KB on every node.
+	// inlineInterval is the minimum time between commits of small batches: even the smallest commit writes 14 KB on every node.
 	inlineInterval = 5 * time.Millisecond
-	// smallBuffers wait for their turn. More is a burst, which an object takes faster.
+	// smallBuffers bounds the small queue. A longer backlog is a burst, for which an object is faster.
 	smallBuffers = 8
 
 	// bulkInterval is about the time in which a producer refills its requests in flight.
 	bulkInterval = 2 * time.Millisecond
-	// bulkBytes fill a buffer. All other commits of the cluster wait while one is replicated.
+	// bulkBytes is the size of a bulk buffer. All other commits of the cluster wait while one is replicated.
 	bulkBytes = 512 << 10
-	// bulkBuffers take the log about as long as an object takes. With more it does not keep up.
+	// bulkBuffers bounds the bulk queue. The log needs about as long for that many as one upload takes.
 	bulkBuffers = 64
-	// tinyRequest is the most that a producer of the bulk lane may send through the other one.
+	// tinyRequest is the largest request that a producer of the bulk queue may send through the small one.
 	tinyRequest = 4 << 10
 
-	// refusedFor is how long a lane takes nothing after a refusal.
-	refusedFor = 5 * time.Second
+	// rejectionPause is how long a queue accepts no batches after the control plane has rejected inline bytes.
+	rejectionPause = 5 * time.Second
 )
 
-// inlinePath decides which batches travel in their commits. It has two lanes, so that no small batch waits behind bulk.
+// inlinePath decides which batches are written inline. It has two queues, so that no small batch waits behind bulk data.
 type inlinePath struct {
-	plane    InlinePlane   // nil: there is none
-	repeated time.Duration // for how long a commit may be repeated
-	refusals lograte.Lines
+	plane        InlinePlane   // nil if inline writes are unsupported
+	retryWindow  time.Duration // how long a commit may be retried
+	rejectionLog lograte.Lines
 
 	// These need the writer's mu.
-	small, bulk lane
-	rate        rate // of the small batches that have no claim to the log, whichever way they take
+	small, bulk inlineQueue
+	rate        rate // of the small batches without forceInline, whether they go inline or not
 }
 
 func newInlinePath(config *Config) *inlinePath {
-	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, refusals: lograte.Lines{For: time.Minute}}
+	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
 	if path.plane = config.Inline; path.plane == nil {
 		return path
 	}
@@ -56,12 +56,12 @@ func newInlinePath(config *Config) *inlinePath {
 		return path
 	}
 	room := entryRoom(s.Limits)
-	path.repeated = min(maxRepeated, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
-	path.small = lane{
-		maxBytes: config.InlineMaxBytes, room: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval),
+	path.retryWindow = min(maxRetryWindow, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	path.small = inlineQueue{
+		maxBytes: config.InlineMaxBytes, entryRoom: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval),
 	}
-	path.bulk = lane{
-		number: 1, maxBytes: bulkBytes, room: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
+	path.bulk = inlineQueue{
+		number: 1, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
 	}
 	return path
 }
@@ -71,39 +71,39 @@ func (path *inlinePath) hasLevel(level uint64) bool {
 	return path.plane != nil && path.plane.FeatureLevel() >= level
 }
 
-// isSmall reports whether a batch goes inline while there are few like it.
+// isSmall reports whether a batch goes inline as long as the rate of small batches is low.
 func (path *inlinePath) isSmall(b *Batch) bool {
 	return b.Latency != ops.LatencyBucket && len(b.Records) <= path.small.maxBytes
 }
 
-// mayClaim reports whether a batch can go inline however many there are.
-func (path *inlinePath) mayClaim(b *Batch) bool {
+// canForceInline reports whether a batch can go inline regardless of that rate.
+func (path *inlinePath) canForceInline(b *Batch) bool {
 	return b.Latency != ops.LatencyBucket && path.bulk.fitsEntry(len(b.Records), b.weight()) && path.hasLevel(ops.BulkLevel)
 }
 
-// laneFor is the lane that a batch should take; nil if it belongs in an object.
-func (path *inlinePath) laneFor(b *Batch, p *route, now time.Time) *lane {
-	l := &path.small
+// queueFor returns the queue for a batch, or nil if the batch belongs in an object.
+func (path *inlinePath) queueFor(b *Batch, p *route, now time.Time) *inlineQueue {
+	q := &path.small
 	switch {
-	case b.claimsLog && (!b.tiny || !path.isSmall(b) || len(path.small.buffers) > 1):
-		l = &path.bulk
-	case !b.claimsLog && (!path.isSmall(b) || path.rate.high || !path.hasLevel(ops.InlineLevel)):
+	case b.forceInline && (!b.tiny || !path.isSmall(b) || len(path.small.buffers) > 1):
+		q = &path.bulk
+	case !b.forceInline && (!path.isSmall(b) || path.rate.high || !path.hasLevel(ops.InlineLevel)):
 		return nil
-	case p.inline > 0: // a small batch follows its partition
-		l = p.lane
+	case p.inline > 0: // a small batch joins the queue that its partition already uses
+		q = p.queue
 	}
-	if now.Sub(l.refused) < refusedFor {
+	if now.Sub(q.rejectedAt) < rejectionPause {
 		return nil
 	}
-	return l
+	return q
 }
 
-// refusesBytes says whether the same records may be taken in an object.
-func refusesBytes(err error) bool {
+// isInlineRejection reports whether a commit failed for its inline bytes, so that it may succeed with an object.
+func isInlineRejection(err error) bool {
 	return ops.HasCode(err, ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced)
 }
 
-// fence says whether no commit of the key was applied, and none ever will be.
+// fence fences a key, and reports whether no commit of it was applied. If so, none ever will be.
 func (c *committer) fence(ctx context.Context, key string) bool {
 	response, err := c.writer.inline.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
 	return err == nil && response.Safe

@@ -73,32 +73,32 @@ func (p *keepingPlane) apply(r *ops.CommitFileRequest) (*ops.CommitFileResponse,
 	return accept(r)
 }
 
-// lanes is a writer with both ways, and puts of 300 ms.
-type lanes struct {
+// inlineWriter is a writer that writes both inline and to objects, whose PUTs take 300 ms.
+type inlineWriter struct {
 	*Writer
 	plane *keepingPlane
 	store *slowStore
 	sent  map[int32][]int64
 }
 
-func newLanes() *lanes {
-	l := newBulkLanes(0)
+func newInlineWriter() *inlineWriter {
+	l := newBulkWriter(0)
 	l.plane.level = ops.InlineLevel
 	return l
 }
 
-func newBulkLanes(budget int64) *lanes {
+func newBulkWriter(budget int64) *inlineWriter {
 	w := newWritten()
 	w.config.InlineBudgetBytes = budget
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
 	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
 	w.config.Limits, w.config.Inline = p.Settings().Limits, p
-	return &lanes{New(p, w.store, w.config), p, w.store, map[int32][]int64{}}
+	return &inlineWriter{New(p, w.store, w.config), p, w.store, map[int32][]int64{}}
 }
 
 // send gives the writer the next batch of a partition, of no idempotent producer: the state would not
 // notice a wrong order. It tells how long the answer took.
-func (l *lanes) send(partition int32, size int) <-chan time.Duration {
+func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
 	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
@@ -117,7 +117,7 @@ const bucketPartition, lowPartition, largeBatch = 3, 4, 100 << 10
 var latencyOf = map[int32]ops.Latency{bucketPartition: ops.LatencyBucket, lowPartition: ops.LatencyLow}
 
 // steadily sends a batch every 10 ms, and says whether the last one was answered without a put.
-func (l *lanes) steadily(size int, length time.Duration) bool {
+func (l *inlineWriter) steadily(size int, length time.Duration) bool {
 	for range length / (10 * time.Millisecond) {
 		l.send(0, size)
 		time.Sleep(10 * time.Millisecond)
@@ -125,7 +125,7 @@ func (l *lanes) steadily(size int, length time.Duration) bool {
 	return <-l.send(0, size) <= inlineInterval
 }
 
-func (l *lanes) verify(t *testing.T) {
+func (l *inlineWriter) verify(t *testing.T) {
 	l.Close(t.Context())
 	time.Sleep(time.Minute) // for commits that come late
 	synctest.Wait()
@@ -135,7 +135,7 @@ func (l *lanes) verify(t *testing.T) {
 
 func TestSmallBatchesPassThoseOfOtherPartitionsOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLanes()
+		l := newInlineWriter()
 		l.send(0, largeBatch)
 		behind, bucket := l.send(0, 10), l.send(bucketPartition, 10)
 		require.Zero(t, <-l.send(1, 10))
@@ -148,7 +148,7 @@ func TestSmallBatchesPassThoseOfOtherPartitionsOnly(t *testing.T) {
 
 func TestSmallBatchesDoNotWaitBehindBulk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(0)
+		l := newBulkWriter(0)
 		l.plane.meddle = func(r *ops.CommitFileRequest) error {
 			time.Sleep(time.Duration(len(r.Bytes)>>17) * time.Millisecond)
 			return nil
@@ -166,7 +166,7 @@ func TestSmallBatchesDoNotWaitBehindBulk(t *testing.T) {
 
 func TestRefusalOfBulkLeavesSmallWritesAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(0)
+		l := newBulkWriter(0)
 		l.plane.meddle = func(r *ops.CommitFileRequest) error {
 			if len(r.Bytes) > largeBatch {
 				return ops.Errorf(ops.InlineRefused, "full")
@@ -189,7 +189,7 @@ func TestBulkThatTheLogCannotTakeGoesToTheBucket(t *testing.T) {
 		"refused":                {32, bulkBytes - 1<<10, 2, ops.Errorf(ops.InlineRefused, "full")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newBulkLanes(0)
+			l := newBulkWriter(0)
 			l.plane.meddle = func(*ops.CommitFileRequest) error {
 				time.Sleep(time.Millisecond)
 				return test.refusal
@@ -205,7 +205,7 @@ func TestBulkThatTheLogCannotTakeGoesToTheBucket(t *testing.T) {
 
 func TestHighTrafficGoesByTheBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLanes()
+		l := newInlineWriter()
 		require.True(t, l.steadily(3000, 12*time.Second))
 		require.False(t, l.steadily(5000, 12*time.Second))
 		require.False(t, l.steadily(3000, 12*time.Second))
@@ -216,7 +216,7 @@ func TestHighTrafficGoesByTheBucket(t *testing.T) {
 
 func TestNothingGoesInlineBelowItsLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLanes()
+		l := newInlineWriter()
 		l.plane.level--
 		l.send(0, 10)
 		l.verify(t)
@@ -226,7 +226,7 @@ func TestNothingGoesInlineBelowItsLevel(t *testing.T) {
 
 func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLanes()
+		l := newInlineWriter()
 		l.plane.meddle = func(*ops.CommitFileRequest) error { return ops.Errorf(ops.OutcomeUnknown, "no answer") }
 		require.Less(t, <-l.send(0, 10), 31*time.Second)
 		l.Close(t.Context())
@@ -237,7 +237,7 @@ func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
 func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
-			l, load, faults := newBulkLanes(0), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
+			l, load, faults := newBulkWriter(0), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
 			var late sync.Map // by key
 			var drawing sync.Mutex
 			l.plane.meddle = func(r *ops.CommitFileRequest) error {
@@ -280,7 +280,7 @@ func TestCommitsAreCompressedWhereThatPays(t *testing.T) {
 		"a lower level":              {ops.InlineCompressionLevel - 1, 0, 4096, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l, sent := newLanes(), (*ops.CommitFileRequest)(nil)
+			l, sent := newInlineWriter(), (*ops.CommitFileRequest)(nil)
 			l.plane.level, l.plane.meddle = test.level, func(r *ops.CommitFileRequest) error {
 				sent = r
 				return nil

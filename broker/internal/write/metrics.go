@@ -15,7 +15,7 @@ type metrics struct {
 	interval, budget                  prometheus.Gauge
 }
 
-// latencies reach from a put into a directory to a producer's time-out.
+// latencies are buckets that range from a PUT into a local directory to a producer's timeout.
 var latencies = prometheus.ExponentialBuckets(0.0005, 2, 17)
 
 func newMetrics(r prometheus.Registerer) *metrics {

@@ -4,11 +4,11 @@ import "time"
 
 const rateSeconds = 10
 
-// rate says whether traffic is high: from when it passes a limit until it is below half of that.
+// rate is a sliding window of bytes. It has hysteresis: high is set above the limit, and cleared below half of it.
 type rate struct {
 	limit  int64 // bytes a second
 	began  time.Time
-	second int64 // since then, of the latest bytes
+	second int64 // of the latest add, counted from began
 	bytes  [rateSeconds]int64
 	sum    int64
 	high   bool
@@ -37,7 +37,7 @@ func (r *rate) peak(now time.Time) float64 {
 	return float64(most) / 2
 }
 
-// remove takes out, and empties, a rate that has counted some of the same bytes since the same beginning.
+// remove subtracts part from r, and resets part. part must have counted a subset of r's bytes, from the same start.
 func (r *rate) remove(part *rate, now time.Time) {
 	part.began = r.began
 	part.add(0, now)

@@ -6,20 +6,19 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// route is how the batches of one partition travel that have no result yet. They are committed in the order in
-// which they came, whichever way each takes:
+// route tracks the pending batches of one partition. They are committed in arrival order, whichever path each takes:
 //   - an object is committed after the inline buffers with earlier batches of its partitions;
-//   - no batch enters a lane while an earlier one of its partition is in an object, or in the other lane.
+//   - no batch enters an inline queue while an earlier one of its partition is in an object, or in the other queue.
 //
-// So an inline buffer never waits for an object. All of it needs the writer's mu.
+// So an inline buffer never waits for an object. All fields need the writer's mu.
 type route struct {
-	inline, inObjects int     // batches
-	lane              *lane   // of the inline ones
-	object            *object // that took one last
-	// held are batches for a lane behind an object that takes no more, or behind the other lane. They must wait for that
-	// commit anyway. If they followed it, a partition that is written steadily would never change its way.
-	held    []*Batch
-	settled uint64 // the latest ticket that has a result
+	inline, inObjects int          // pending batches on each path
+	queue             *inlineQueue // of the inline batches
+	object            *object      // the last one that got a batch
+	// held are inline candidates that wait for a closed object, or for the other queue. They must wait for that commit anyway.
+	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
+	held          []*Batch
+	lastCompleted uint64 // serial of the latest batch that has a result
 }
 
 // dispatch sends a batch inline or into an object.
@@ -29,12 +28,12 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 		p = &route{}
 		w.routes[b.Log] = p
 	}
-	switch l := w.inline.laneFor(b, p, now); {
-	case l == nil:
-	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.lane == l):
-		if w.addInline(l, b) {
-			p.inline, p.lane = p.inline+1, l
-			if b.claimsLog && b.Latency != ops.LatencyLow {
+	switch q := w.inline.queueFor(b, p, now); {
+	case q == nil:
+	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
+		if w.addInline(q, b) {
+			p.inline, p.queue = p.inline+1, q
+			if b.forceInline && b.Latency != ops.LatencyLow {
 				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 			}
 			return
@@ -55,23 +54,23 @@ func (w *Writer) complete(o *object) {
 	now := time.Now()
 	for _, b := range o.batches {
 		p := w.routes[b.Log]
-		p.settled = b.ticket
+		p.lastCompleted = b.serial
 		if o.inline {
 			p.inline--
 		} else {
 			p.inObjects--
 		}
 		if p.inline+p.inObjects == 0 {
-			w.release(b.Log, p, now)
+			w.dispatchHeld(b.Log, p, now)
 		}
 	}
 	w.forgetGaps()
 	close(o.done)
-	w.idle.Broadcast()
+	w.completed.Broadcast()
 }
 
-// release lets go what was held behind the other batches of a partition.
-func (w *Writer) release(log ops.LogRef, p *route, now time.Time) {
+// dispatchHeld dispatches the held batches of a partition, once its earlier batches have their results.
+func (w *Writer) dispatchHeld(log ops.LogRef, p *route, now time.Time) {
 	held := p.held
 	p.held, p.object = nil, nil
 	for _, b := range held {
@@ -82,24 +81,24 @@ func (w *Writer) release(log ops.LogRef, p *route, now time.Time) {
 	}
 }
 
-// markGap keeps what a batch's producer has sent after it from being committed.
+// markGap blocks the pending batches of a producer after one of them has failed.
 func (w *Writer) markGap(b *Batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.gaps[producer(b)] = w.ticket
+	w.gaps[producer(b)] = w.lastSerial
 }
 
-// isBehindGap says whether an earlier batch of the same producer was not committed.
+// isBehindGap reports whether an earlier batch of the same producer was not committed.
 func (w *Writer) isBehindGap(b *Batch) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return b.ticket <= w.gaps[producer(b)]
+	return b.serial <= w.gaps[producer(b)]
 }
 
-// forgetGaps lets go of broken producers when all that they had in flight is settled.
+// forgetGaps unblocks the producers whose pending batches all have their results.
 func (w *Writer) forgetGaps() {
 	for producer, last := range w.gaps {
-		if p := w.routes[producer.log]; p == nil || last <= p.settled {
+		if p := w.routes[producer.log]; p == nil || last <= p.lastCompleted {
 			delete(w.gaps, producer)
 		}
 	}

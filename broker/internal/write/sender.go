@@ -2,56 +2,56 @@ package write
 
 import "time"
 
-// Sender is the producer of one connection. It is held back if the requests that it may have in flight limit it to less
-// than it has to send: a producer of small batches gets a few of them through for each put. Such a producer goes
-// through the log, within the broker's budget.
+// Sender is the producer of one connection. It is held back if its limit of requests in flight, times the latency of the
+// object store, caps its throughput: a producer of small batches gets only a few of them through per upload. Such a producer
+// writes inline, within the broker's budget.
 //
-// On the bucket it shows by stalls: it sends nothing until an object is committed, and then at once, and its last
-// request before the next stall is no smaller than the first. A producer that sends a burst and waits for it
-// stalls too, whatever the size of its batches. Either stays on the log if it proves faster there.
+// It is detected by its stalls: it sends nothing until an object is committed, then sends at once, and its last request before
+// the next stall is no smaller than the first. A producer that sends a burst and waits for the responses stalls too, whatever
+// the size of its batches. Either kind gets a trial, and stays inline if that makes it faster.
 //
 // The zero Sender is ready. It needs the writer's mu.
 type Sender struct {
-	arrived  time.Time // its last request
-	answered time.Time // when an object last gave one of its batches a result
-	// sent and settled are the tickets of its last batch, and of the last one with such a result.
-	sent, settled uint64
-	window        requestWindow
-	round         round
-	small         rate // its part of the broker's
-	inObjects     rate
+	lastRequest  time.Time // when its last request arrived
+	lastResponse time.Time // when an object with one of its batches was last committed
+	// lastSent is the serial of its last batch, and lastCommitted that of its last batch in a committed object.
+	lastSent, lastCommitted uint64
+	window                  requestWindow
+	round                   round
+	small                   rate // its contribution to the broker's rate of small batches
+	inObjects               rate
 
 	width        int // the most batches in one of its requests, since widest
 	widest       time.Time
 	backlogSince time.Time // zero while it keeps up
 
 	heldBack   bool
-	bursts     bool    // it is held back by waiting for its bursts
-	bucketRate float64 // bytes a second, when it stalled there
-	// requiredBytes are the bytes that it has yet to send by due, to prove that it needs the log.
+	bursts     bool    // it is held back because it waits for each burst
+	bucketRate float64 // its bytes per second through the object store, before the trial
+	// requiredBytes is how much it must still send by requiredBy to stay inline.
 	requiredBytes int
 	requiredBy    time.Time
-	onTrial       bool  // it has not proved that once
+	onTrial       bool  // it has not met that requirement yet
 	counted       int64 // the last second in which the budget has counted it
 
-	largeUntil time.Time     // until then only its bursts count
-	notBefore  time.Time     // until then it is not taken for held back
-	pause      time.Duration // after the last failed trial
+	largeBatchUntil time.Time     // until then it gets a trial only for bursts
+	notBefore       time.Time     // until then it gets no trial
+	pause           time.Duration // after the last failed trial
 }
 
-// round is the requests between two silences.
+// round is a run of requests without a pause of roundGap.
 type round struct {
 	began                          time.Time
-	stalled                        bool // before it
+	stalled                        bool // it began right after a commit, following a pause
 	alone                          bool // no earlier request was in flight
 	requests, bytes, largest, last int
 	lastBatches                    int
 }
 
-// keptUp reports whether the producer had sent all it had: its last request was small, or for few of its partitions.
+// keptUp reports whether the producer had no backlog left: its last request was small, or for few of its partitions.
 func (r *round) keptUp(width int) bool { return 2*r.last < r.largest || 2*r.lastBatches < width }
 
-// backlog reports whether the producer had more to send. One request beside others in flight does not tell.
+// backlog reports whether the producer had more to send. A single request beside others in flight is inconclusive.
 func (r *round) backlog(width int) bool { return (r.requests > 1 || r.alone) && !r.keptUp(width) }
 
 // isBurst reports whether the producer sent a little, and waited although it could have had more in flight.
@@ -59,43 +59,43 @@ func (r *round) isBurst() bool {
 	return r.alone && r.requests < usualInFlight && r.bytes > 0 && r.bytes <= maxBurst
 }
 
-// requestSummary is what a Sender is judged by.
+// requestSummary is what classifySender needs to know of a Produce request.
 type requestSummary struct {
-	bytes, batches int  // that could go through the log
-	large          bool // a batch shows that the producer can gather more records than go inline
+	bytes, batches int  // of the batches that could go inline
+	large          bool // a batch shows that the producer can accumulate more than the inline limit
 	transactional  bool
 }
 
 const (
-	// speedUp is how much faster the log must make a producer within trialTime.
+	// speedUp is the factor by which inline writes must raise a producer's throughput within trialTime.
 	speedUp   = 1.5
 	trialTime = 2 * time.Second
-	// recheckInterval is the time in which a producer must go on sending more than the bucket took from it.
+	// recheckInterval is the period over which a producer must keep exceeding its bucketRate to stay inline.
 	recheckInterval = time.Minute
-	// After a failed trial the next one waits, twice as long each time.
+	// The pause after a failed trial doubles each time.
 	minTrialPause, maxTrialPause = 10 * time.Second, 10 * time.Minute
-	// largeFor is how long one large batch keeps its producer on the bucket.
-	largeFor = time.Minute
-	// usualInFlight is the limit of idempotent producers. One that sends steadily reaches it during every put.
+	// largeBatchTTL is how long one large batch keeps its producer on the object store.
+	largeBatchTTL = time.Minute
+	// usualInFlight is the in-flight limit of idempotent producers. A steady producer reaches it during every upload.
 	usualInFlight = 5
-	// maxBurst is the largest burst that goes through the log. The bucket takes 2 MB/s in such bursts.
+	// maxBurst is the largest burst that is written inline. Through the object store such bursts reach 2 MB/s.
 	maxBurst = 512 << 10
-	// With requests for more than wide partitions the bucket takes several MB/s, and soon clears the backlog of a start or of a
-	// slow put. Such a producer is tried only once its backlog has lasted for wideBacklog.
-	wide, wideBacklog = 16, 10 * time.Second
-	// widthLasts is how long a producer is known by its widest request.
-	widthLasts = time.Minute
-	// silence ends a round. It is longer than a producer lingers by default, and shorter than a put.
-	silence = 50 * time.Millisecond
-	// maxDelay is the time for each of five requests in flight on the bucket. If the budget makes one wait longer, the
-	// log is no faster.
+	// A producer with more than widePartitions per request gets several MB/s from the object store, and soon clears the
+	// backlog of its start or of a slow upload. It gets a trial only once its backlog has lasted for wideBacklog.
+	widePartitions, wideBacklog = 16, 10 * time.Second
+	// widthTTL is how long a producer's widest request is remembered.
+	widthTTL = time.Minute
+	// roundGap is the pause that ends a round. It is longer than a producer's default linger, and shorter than an upload.
+	roundGap = 50 * time.Millisecond
+	// maxDelay is the time per request that the object store gives with five requests in flight. If the budget delays a
+	// request for longer, inline writes are no faster.
 	maxDelay = 70 * time.Millisecond
 	// maxBurstDelay is the same for a producer that waits for each burst.
 	maxBurstDelay = 250 * time.Millisecond
 )
 
-// classifySender takes a request in, and reports whether it goes through the log as that of a producer which is held back. The
-// sender's next request must wait for the delay.
+// classifySender records a request, and reports whether it is written inline because its producer is held back. The sender's
+// next request must wait for the delay.
 func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (heldBack bool, delay time.Duration) {
 	ended := s.advance(r, now)
 	switch {
@@ -113,7 +113,7 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 		return false, 0
 	}
 	w.announceDemand()
-	return true, min(w.budget.spend(s, r.bytes, now), maxBurstDelay) // the debt remains, and sends it back to the bucket
+	return true, min(w.budget.spend(s, r.bytes, now), maxBurstDelay) // any excess stays as debt, which ends its inline writes
 }
 
 func (r requestSummary) fitsBurst() bool { return r.bytes > 0 && r.bytes <= maxBurst }
@@ -125,10 +125,10 @@ func (s *Sender) maxDelay() time.Duration {
 	return maxDelay
 }
 
-// maybeStartTrial holds a producer back if the round that has ended shows that the log may be faster for it.
+// maybeStartTrial starts a trial if the round that has ended suggests that inline writes would be faster.
 func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now time.Time) {
-	small := !now.Before(s.largeUntil)
-	if r.transactional && small && w.inline.rate.high { // it waits for its records before each commit
+	small := !now.Before(s.largeBatchUntil)
+	if r.transactional && small && w.inline.rate.high { // it waits for its records before each EndTxn
 		w.startTrial(s, 0, now)
 		return
 	}
@@ -136,8 +136,8 @@ func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now 
 		return
 	}
 	bursts := ended.isBurst() && s.round.alone && r.fitsBurst() && !r.transactional
-	backlog := small && ended.backlog(s.width) && (s.width <= wide || now.Sub(s.backlogSince) >= wideBacklog)
-	// One round may have had a slow put. Measured by that alone, a steady producer would need the log for ever.
+	backlog := small && ended.backlog(s.width) && (s.width <= widePartitions || now.Sub(s.backlogSince) >= wideBacklog)
+	// One round may have had a slow upload. With that rate alone, a steady producer would pass every recheck for ever.
 	bucketRate := max(float64(ended.bytes)/now.Sub(ended.began).Seconds(), s.inObjects.peak(now))
 	if (bursts || backlog) && speedUp*bucketRate <= float64(w.budget.perSecond) {
 		w.startTrial(s, bucketRate, now)
@@ -145,37 +145,38 @@ func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now 
 	}
 }
 
-// startTrial begins a trial. What the producer has sent so far no longer keeps small writes of others from the log.
+// startTrial marks a producer as held back. Its earlier bytes are removed from the rate of small batches, where they would
+// keep the small writes of other producers from going inline.
 func (w *Writer) startTrial(s *Sender, bucketRate float64, now time.Time) {
 	s.heldBack, s.onTrial, s.bursts, s.bucketRate, s.backlogSince = true, true, false, bucketRate, time.Time{}
 	s.requiredBytes, s.requiredBy = int(speedUp*bucketRate*trialTime.Seconds()), now.Add(trialTime)
 	w.inline.rate.remove(&s.small, now)
 }
 
-// noteAnswered must come before the results of an object's batches, upon which their producers send again.
-func (w *Writer) noteAnswered(placed []placedBatch) {
+// recordCommitted must be called before the batches of an object get their results, upon which their producers send again.
+func (w *Writer) recordCommitted(placed []placedBatch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	for _, b := range placed {
-		b.sender.answered, b.sender.settled = now, max(b.sender.settled, b.ticket)
+		b.sender.lastResponse, b.sender.lastCommitted = now, max(b.sender.lastCommitted, b.serial)
 		b.sender.inObjects.add(len(b.Records), now)
 	}
 }
 
-// advance adds a request to the round. After a silence it begins the next one, and returns the one that has ended.
+// advance adds a request to the current round. After a pause it starts a new round, and returns the one that has ended.
 func (s *Sender) advance(r requestSummary, now time.Time) (ended round) {
-	if gap := now.Sub(s.arrived); gap >= silence {
-		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.answered) < gap/4, alone: s.settled == s.sent}
+	if gap := now.Sub(s.lastRequest); gap >= roundGap {
+		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.lastResponse) < gap/4, alone: s.lastCommitted == s.lastSent}
 		s.noteBacklog(&ended, now)
 	}
-	if r.batches >= s.width || now.Sub(s.widest) >= widthLasts {
+	if r.batches >= s.width || now.Sub(s.widest) >= widthTTL {
 		s.width, s.widest = r.batches, now
 	}
 	if r.large {
-		s.largeUntil = now.Add(largeFor)
+		s.largeBatchUntil = now.Add(largeBatchTTL)
 	}
-	s.arrived = now
+	s.lastRequest = now
 	s.round.requests++
 	s.round.bytes, s.round.largest, s.round.last = s.round.bytes+r.bytes, max(s.round.largest, r.bytes), r.bytes
 	s.round.lastBatches = r.batches
@@ -205,7 +206,7 @@ func (s *Sender) checkSpeedup(bytes int, now time.Time) {
 	}
 }
 
-// returnToBucket leaves the producer to the bucket for a while.
+// returnToBucket sends the producer back to the object store, and backs off before its next trial.
 func (s *Sender) returnToBucket(now time.Time) {
 	s.pause = min(max(2*s.pause, minTrialPause), maxTrialPause)
 	s.heldBack, s.notBefore = false, now.Add(s.pause)

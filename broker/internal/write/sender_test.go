@@ -46,7 +46,7 @@ func (c client) with(change func(*client)) client {
 type outcome struct{ records, slow atomic.Int64 }
 
 // produce runs a client on its own partitions until ctx ends.
-func (l *lanes) produce(ctx context.Context, c client, number int) *outcome {
+func (l *inlineWriter) produce(ctx context.Context, c client, number int) *outcome {
 	var o outcome
 	go func() {
 		var inFlight atomic.Int64
@@ -101,7 +101,7 @@ func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
 
 // steadyState runs clients, and returns the records a second of all, and the share of them that waited for a put, once
 // the broker has had time to judge them.
-func (l *lanes) steadyState(t *testing.T, clients ...client) (perSecond, slow float64) {
+func (l *inlineWriter) steadyState(t *testing.T, clients ...client) (perSecond, slow float64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer l.Close(t.Context())
 	defer time.Sleep(maxDelay) // for the clients to end
@@ -136,7 +136,7 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		"one request at a time": {java.with(func(c *client) { c.inFlight = 1 }), true, 1000},
 		"Java, tuned":           {java.with(func(c *client) { c.batchRecords, c.linger = 1000, 100*time.Millisecond }), false, 1000},
 		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
-		"Java, 16 partitions":   {java.with(func(c *client) { c.partitions, c.perSecond = wide, 700 }), false, 700},
+		"Java, 16 partitions":   {java.with(func(c *client) { c.partitions, c.perSecond = widePartitions, 700 }), false, 700},
 		"franz-go":              {franzGo, false, 1000},
 		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
 		"flushes":               {flushes, true, 10_000},
@@ -148,7 +148,7 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				l := newBulkLanes(defaultBudget)
+				l := newBulkWriter(defaultBudget)
 				perSecond, slow := l.steadyState(t, test.client)
 				require.Equal(t, test.log && test.client.latency != ops.LatencyLow, len(l.heldBack.named) > 0, "whether it was ever tried")
 				if test.perSecond > 0 {
@@ -165,7 +165,7 @@ const defaultBudget = 16 << 20
 func TestRateIsTheBoundWithoutABudgetOrTheLevel(t *testing.T) {
 	for _, budget := range []int64{0, defaultBudget} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newBulkLanes(budget)
+			l := newBulkWriter(budget)
 			if budget > 0 {
 				l.plane.level = ops.BulkLevel - 1
 			}
@@ -188,7 +188,7 @@ func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				l := newBulkLanes(defaultBudget)
+				l := newBulkWriter(defaultBudget)
 				l.inline.rate.limit = 1
 				l.store.takes = func(put int) time.Duration {
 					if put == 10 || put == 11 { // the second is the hedge
@@ -206,7 +206,7 @@ func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {
 
 func TestWideProducerWithALastingBacklogGoesThroughTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(defaultBudget)
+		l := newBulkWriter(defaultBudget)
 		ctx, cancel := context.WithCancel(t.Context())
 		l.produce(ctx, java.with(func(c *client) { c.partitions, c.perSecond = 20, 10_000 }), 0)
 		time.Sleep(wideBacklog)
@@ -220,7 +220,7 @@ func TestWideProducerWithALastingBacklogGoesThroughTheLog(t *testing.T) {
 }
 
 func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
-	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{}, time.Now()
+	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{}, time.Now()
 	w.startTrial(s, 1000, now)
 	s.bursts = true
 	heldBack, _ := w.classifySender(s, requestSummary{bytes: maxBurst, large: true}, now)
@@ -231,7 +231,7 @@ func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
 
 func TestSmallTransactionsNeverWaitForAPut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, clients := newBulkLanes(defaultBudget), make([]client, 16)
+		l, clients := newBulkWriter(defaultBudget), make([]client, 16)
 		for i := range clients {
 			clients[i] = client{perSecond: 50, inFlight: 1, batchRecords: 1, partitions: 1, transactional: true}
 		}
@@ -243,7 +243,7 @@ func TestSmallTransactionsNeverWaitForAPut(t *testing.T) {
 
 func TestProducerThatIsNoFasterOnTheLogGoesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(defaultBudget)
+		l := newBulkWriter(defaultBudget)
 		l.inline.rate.limit = 1
 		_, slow := l.steadyState(t, franzGo.with(func(c *client) { c.inFlight, c.perSecond = 1, 100 }))
 		require.InDelta(t, 1, slow, 0)
@@ -253,7 +253,7 @@ func TestProducerThatIsNoFasterOnTheLogGoesBack(t *testing.T) {
 
 func TestNarrowProducerGetsItsShareOfTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(4 << 20)
+		l := newBulkWriter(4 << 20)
 		ctx, cancel := context.WithCancel(t.Context())
 		l.produce(ctx, java.with(func(c *client) { c.partitions, c.perSecond = 4, 10_000 }), 1)
 		defer time.Sleep(time.Second)
@@ -265,7 +265,7 @@ func TestNarrowProducerGetsItsShareOfTheBudget(t *testing.T) {
 
 func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(defaultBudget)
+		l := newBulkWriter(defaultBudget)
 		ctx, cancel := context.WithCancel(t.Context())
 		l.produce(ctx, java.with(func(c *client) { c.perSecond = 4000 }), 1)
 		time.Sleep(3 * time.Second)
@@ -277,7 +277,7 @@ func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
 }
 
 func TestProofThatTheLogIsNeededExpires(t *testing.T) {
-	w, s, now := newBulkLanes(defaultBudget).Writer, &Sender{pause: maxTrialPause}, time.Now()
+	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{pause: maxTrialPause}, time.Now()
 	w.startTrial(s, 1000, now)
 	for _, step := range []struct {
 		after    time.Duration
@@ -293,19 +293,19 @@ func TestProofThatTheLogIsNeededExpires(t *testing.T) {
 
 func TestHeldBackProducersAreNamedWithinBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBulkLanes(defaultBudget)
+		l := newBulkWriter(defaultBudget)
 		l.steadyState(t, java, franzGo.with(func(c *client) { c.perSecond = 1 }))
 		named := l.HeldBack()
 		require.Len(t, named, 1)
 		require.Equal(t, [2]string{"client-0", "orders"}, [2]string{named[0].ClientID, named[0].Topic})
 		require.InEpsilon(t, 1<<20, named[0].BytesPerSecond, 0.3)
 
-		for i := range 3 * maxNamed {
+		for i := range 3 * maxSeries {
 			l.heldBack.add(fmt.Sprint(i, strings.Repeat("\xff", 1000)), "orders", 100, time.Now())
 		}
 		require.Len(t, l.HeldBack(), ops.MaxHeldBack)
-		require.Equal(t, maxNamed+1, testutil.CollectAndCount(l.metrics.heldBack))
-		time.Sleep(namedFor)
+		require.Equal(t, maxSeries+1, testutil.CollectAndCount(l.metrics.heldBack))
+		time.Sleep(seriesTTL)
 		require.Empty(t, l.HeldBack())
 		l.heldBack.add("late", "orders", 100, time.Now())
 		require.Equal(t, 2, testutil.CollectAndCount(l.metrics.heldBack))

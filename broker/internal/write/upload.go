@@ -11,15 +11,15 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// uploader writes objects. Now and then a store takes seconds for one, and all records behind it
-// wait: such a put is sent a second time beside the first, under the same key.
+// uploader uploads objects. A store occasionally takes seconds for one, and all later records wait. So a slow PUT is hedged
+// with a second one under the same key.
 type uploader struct {
 	objects objectstore.Store
 	logger  *slog.Logger
 	hedger  *hedge.Hedger
 }
 
-// putLatency is what S3 takes for a small object.
+// putLatency is the typical latency of a small PUT on S3.
 const putLatency = 100 * time.Millisecond
 
 func newUploader(objects objectstore.Store, logger *slog.Logger, m *metrics) *uploader {
@@ -28,7 +28,7 @@ func newUploader(objects objectstore.Store, logger *slog.Logger, m *metrics) *up
 
 var putBackoff = backoff.Policy{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// put tries until ctx ends: a store that is slow, busy or unavailable for a while costs time only.
+// put retries until ctx ends, so a store that is slow, throttling or briefly unavailable only adds latency.
 func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 	for retry := 0; ; retry++ {
 		_, err := hedge.Do(ctx, p.hedger, int64(len(body)), func(ctx context.Context) (struct{}, error) {

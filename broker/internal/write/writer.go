@@ -20,21 +20,20 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// maxInFlight objects are put and committed at a time before the next one, however old, takes
-// more records instead.
+// maxInFlight bounds the objects that are being uploaded or committed. At the limit the open object stays open past its
+// interval, and accepts more records.
 const maxInFlight = 8
 
-// Writer gathers the batches of all connections and partitions in one object at a time. While
-// it is put, the next one fills; they are committed one after the other, in the order in which
-// they were filled, so that the batches of a producer stay in theirs. Inline batches pass them
-// where that changes the order of no partition: see route.
+// Writer buffers the batches of all connections and partitions in one open object. While one object is uploaded, the next
+// fills. Objects are committed one at a time in the order in which they were filled, which preserves each producer's order.
+// Inline batches overtake them only where that reorders no partition: see route.
 type Writer struct {
 	plane      Plane
 	uploader   *uploader
 	config     Config
 	logger     *slog.Logger
 	metrics    *metrics
-	keys       string // what the keys of this process's objects begin with
+	keyPrefix  string // of this process's objects
 	maxBatches int    // of a commit
 	failures   lograte.Lines
 	lastRows   atomic.Int64 // of the object that was closed last
@@ -45,32 +44,32 @@ type Writer struct {
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
 	endSession context.CancelFunc
-	open       *object       // nil: no batch waits
-	sent       time.Time     // when an object was closed last
-	last       chan struct{} // over of the object that was closed last
+	open       *object       // nil if no batch is buffered
+	lastClosed time.Time     // when an object was closed last
+	lastDone   chan struct{} // the done channel of the object that was closed last
 	objectNo   uint64
-	ticket     uint64
+	lastSerial uint64
 	inFlight   int
-	idle       *sync.Cond // something has arrived
+	completed  *sync.Cond // signalled when an object or an inline buffer completes
 	routes     map[ops.LogRef]*route
 	budget     budget
 	heldBack   heldBackTable
-	// gaps are producers of which a batch was not committed, with the last ticket that had
-	// been given by then: what was taken up to there would leave a gap.
-	gaps map[producerOf]uint64
+	// gaps has the producers with a failed batch, and the last serial that was assigned at that time. Their batches up to that
+	// serial are failed too, since they would leave a sequence gap.
+	gaps map[producerKey]uint64
 }
 
-// object is one object on its way.
+// object is the batches of one commit, from the first add until their results.
 type object struct {
-	key     string
-	batches []*Batch
-	bytes   int
-	weight  int                        // of its batches
-	inline  bool                       // it is a buffer of a lane
-	overdue bool                       // its time has come, and others were in flight
-	before  <-chan struct{}            // over of the one before
-	behind  [laneCount]<-chan struct{} // over of the inline buffers that must be committed first
-	done    chan struct{}              // closed when its commit has an answer, or will never be asked for
+	key          string
+	batches      []*Batch
+	bytes        int
+	weight       int                               // of its batches
+	inline       bool                              // it is a buffer of an inline queue
+	overdue      bool                              // its interval ended while maxInFlight objects were in flight
+	previousDone <-chan struct{}                   // the done channel of the previous object
+	inlineDone   [inlineQueueCount]<-chan struct{} // the done channels of the inline buffers that must be committed first
+	done         chan struct{}                     // closed when all its batches have their results
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
@@ -95,29 +94,29 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 		maxBatches: maxBatches(config.Limits),
 		inline:     newInlinePath(&config),
 		routes:     map[ops.LogRef]*route{},
-		gaps:       map[producerOf]uint64{},
+		gaps:       map[producerKey]uint64{},
 		budget:     newBudget(config.InlineBudgetBytes),
 		heldBack:   heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
-		// Keys rise with time, and no other process has them.
-		keys: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:])),
+		// Keys sort by time, and are unique to this process.
+		keyPrefix: fmt.Sprintf("%s%013d-%s/", config.KeyPrefix, time.Now().UnixMilli(), hex.EncodeToString(process[:])),
 	}
 	m.budget.Set(float64(config.InlineBudgetBytes))
-	w.idle = sync.NewCond(&w.mu)
+	w.completed = sync.NewCond(&w.mu)
 	w.committer = newCommitter(w)
 	w.session, w.endSession = context.WithCancel(w.committer.ctx)
 	return w
 }
 
-// Suspend gives every batch a retriable error without waiting for the control plane, and so all that are added
-// until Resume. It is for a broker that is cut off: its producers had better go to another one. A commit that was
-// sent already may still be applied.
+// Suspend fails all pending batches with a retriable error without waiting for the control plane, and all that are added until
+// Resume. It is for a broker that has lost its session, whose producers should move to another one. A commit that was sent
+// already may still be applied.
 func (w *Writer) Suspend() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.endSession()
 }
 
-// Resume has the batches committed that are added from now on.
+// Resume ends a Suspend for the batches that are added from now on.
 func (w *Writer) Resume() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -126,26 +125,26 @@ func (w *Writer) Resume() {
 	}
 }
 
-// Add takes the batches of a request in their order. Each one's Done is called, once. The sender's next request
-// must wait for the delay.
+// Add accepts the batches of a request in their order. Each one's Done is called exactly once. The sender's next request must
+// wait for the delay.
 func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now, heldBack := time.Now(), false
 	s.small.began, s.inObjects.began = w.inline.rate.began, w.inline.rate.began
 	r, bytes := w.summarizeRequest(batches)
-	if w.budget.own > 0 && (r.bytes > 0 || r.large) {
+	if w.budget.configured > 0 && (r.bytes > 0 || r.large) {
 		heldBack, delay = w.classifySender(s, r, now)
 	}
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
-			b.Done(refused(kerr.InvalidRecord))
+			b.Done(errorResult(kerr.InvalidRecord))
 			continue
 		}
-		w.ticket++
-		s.sent = w.ticket
-		b.ticket, b.session, b.sender, b.tiny = w.ticket, w.session, s, bytes <= tinyRequest
-		if b.claimsLog = (heldBack || b.Latency == ops.LatencyLow) && w.inline.mayClaim(b); !b.claimsLog && w.inline.isSmall(b) {
+		w.lastSerial++
+		s.lastSent = w.lastSerial
+		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
+		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
 			s.small.add(len(b.Records), now)
 			w.inline.rate.add(len(b.Records), now)
 		}
@@ -155,7 +154,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	return delay
 }
 
-// summarizeRequest describes the batches that leave their way to the broker, and returns the size of all.
+// summarizeRequest summarizes the batches whose topics let the broker choose between inline and object. It also returns the
+// total size of all batches.
 func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int) {
 	for _, b := range batches {
 		bytes += len(b.Records)
@@ -164,7 +164,7 @@ func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int
 		}
 		r.large = r.large || cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1
 		r.transactional = r.transactional || b.TransactionalID != ""
-		if w.inline.mayClaim(b) {
+		if w.inline.canForceInline(b) {
 			r.bytes, r.batches = r.bytes+len(b.Records), r.batches+1
 		}
 	}
@@ -174,7 +174,7 @@ func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int
 // addToObject needs mu, as nextKey does.
 func (w *Writer) addToObject(b *Batch, p *route) {
 	if w.open != nil && !w.hasRoom(w.open, b, objectBytes) {
-		w.flush()
+		w.closeObject()
 	}
 	if w.open == nil {
 		w.openObject()
@@ -182,16 +182,16 @@ func (w *Writer) addToObject(b *Batch, p *route) {
 	w.open.add(b)
 	p.inObjects, p.object = p.inObjects+1, w.open
 	if p.inline > 0 {
-		w.open.behind[p.lane.number] = p.lane.last
+		w.open.inlineDone[p.queue.number] = p.queue.last
 	}
 }
 
 func (w *Writer) nextKey() string {
 	w.objectNo++
-	return fmt.Sprintf("%s%010d", w.keys, w.objectNo)
+	return fmt.Sprintf("%s%010d", w.keyPrefix, w.objectNo)
 }
 
-// openObject needs mu, as send does.
+// openObject starts an object, and the timer that closes it. It needs mu, as closeObject does.
 func (w *Writer) openObject() {
 	o := &object{key: w.nextKey(), done: make(chan struct{})}
 	w.open = o
@@ -202,28 +202,27 @@ func (w *Writer) openObject() {
 			return
 		}
 		if o.overdue = w.inFlight >= maxInFlight; !o.overdue {
-			w.flush()
+			w.closeObject()
 		}
 	})
 }
 
-// linger is how long an object that begins now takes more batches: an interval, since
-// objects cost money and commits take turns. After a pause a record waits only for those that
-// are sent at the same moment.
+// linger returns how long a new object stays open. That is the commit interval, since PUTs cost money and commits are
+// serialized. After an idle period it is only long enough to catch records that were sent at the same time.
 func (w *Writer) linger() time.Duration {
 	interval := w.interval()
 	w.metrics.interval.Set(interval.Seconds())
 	if w.inFlight > 0 {
 		return interval
 	}
-	return max(interval-time.Since(w.sent), w.config.CommitInterval/momentShare)
+	return max(interval-time.Since(w.lastClosed), w.config.CommitInterval/idleLingerDivisor)
 }
 
-// longestInterval bounds the latency that the budget of rows adds.
-const longestInterval = time.Second
+// maxInterval bounds the latency that the row budget adds.
+const maxInterval = time.Second
 
-// interval is longer than configured while objects have more rows than this broker's budget allows. An object has one
-// row for each of its partitions, however long it has filled.
+// interval returns the commit interval, stretched while objects have more rows than this broker's budget allows. That helps
+// because an object has one row per partition, however long it was open.
 func (w *Writer) interval() time.Duration {
 	var budget int64
 	if w.config.RowsPerSecond != nil {
@@ -233,17 +232,17 @@ func (w *Writer) interval() time.Duration {
 		return w.config.CommitInterval
 	}
 	needed := time.Duration(w.lastRows.Load()) * time.Second / time.Duration(budget)
-	return max(w.config.CommitInterval, min(needed, longestInterval))
+	return max(w.config.CommitInterval, min(needed, maxInterval))
 }
 
-// momentShare is the part of an interval that is the same moment: 5 of 250 ms.
-const momentShare = 50
+// idleLingerDivisor gives the linger after an idle period as a fraction of the interval: 5 of 250 ms.
+const idleLingerDivisor = 50
 
-// flush closes the open object, and has it written.
-func (w *Writer) flush() {
+// closeObject closes the open object, and uploads and commits it in the background.
+func (w *Writer) closeObject() {
 	o := w.open
-	w.sent = time.Now()
-	w.open, o.before, w.last = nil, w.last, o.done
+	w.lastClosed = time.Now()
+	w.open, o.previousDone, w.lastDone = nil, w.lastDone, o.done
 	w.inFlight++
 	go func() {
 		body, placed := o.layOut()
@@ -254,12 +253,12 @@ func (w *Writer) flush() {
 		w.inFlight--
 		w.complete(o)
 		if w.open != nil && w.open.overdue {
-			w.flush()
+			w.closeObject()
 		}
 	}()
 }
 
-// write puts an object and commits it. Every batch is answered, whatever happens.
+// write uploads an object and commits it. Every batch gets a result, whatever happens.
 func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	session := o.session()
 	ctx, cancel := context.WithDeadline(session, o.deadline())
@@ -268,12 +267,12 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 	cancel()
 	w.metrics.putTime.Observe(time.Since(began).Seconds())
 	w.metrics.written.Observe(float64(len(body)))
-	if o.before != nil {
-		<-o.before
+	if o.previousDone != nil {
+		<-o.previousDone
 	}
-	for _, over := range o.behind {
-		if over != nil {
-			<-over
+	for _, done := range o.inlineDone {
+		if done != nil {
+			<-done
 		}
 	}
 	if err != nil {
@@ -285,33 +284,33 @@ func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
 		return
 	}
 	w.config.Uploaded(o.key, body)
-	_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only bytes are handed back
+	_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only inline bytes can be rejected
 }
 
 func (w *Writer) warn(line string, args ...any) {
 	w.failures.Say(line, func() { w.logger.Warn(line, args...) })
 }
 
-// session is that of the newest batch, which ends last.
+// session returns the session of the newest batch, which ends last.
 func (o *object) session() context.Context {
-	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return cmp.Compare(x.ticket, y.ticket) }).session
+	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return cmp.Compare(x.serial, y.serial) }).session
 }
 
-// deadline is when the last of the producers has given up.
+// deadline returns the latest deadline of the object's batches.
 func (o *object) deadline() time.Time {
 	return slices.MaxFunc(o.batches, func(x, y *Batch) int { return x.Deadline.Compare(y.Deadline) }).Deadline
 }
 
-// placedBatch is a batch with its place in an object.
+// placedBatch is a batch with its byte offset in an object.
 type placedBatch struct {
 	*Batch
 	at int64
 }
 
-// layOut is the content of the object: the batches of a partition lie together, in the order
-// in which they came, so that the control plane keeps one row for them, and a reader reads one range.
+// layOut returns the content of the object. The batches of a partition are contiguous and in arrival order, so that the
+// control plane stores one row for them and a reader needs one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
-	slices.SortFunc(o.batches, func(x, y *Batch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.ticket, y.ticket)) })
+	slices.SortFunc(o.batches, func(x, y *Batch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.serial, y.serial)) })
 	placed = make([]placedBatch, len(o.batches))
 	parts, at := make([][]byte, len(o.batches)), int64(0)
 	for i, b := range o.batches {
@@ -331,7 +330,7 @@ func rowsOf(placed []placedBatch) (rows int64) {
 	return rows
 }
 
-// Close sends what is open, and waits until every batch has its result or ctx ends.
+// Close closes the open object, and waits until every batch has its result or ctx ends.
 func (w *Writer) Close(ctx context.Context) {
 	stop := context.AfterFunc(ctx, w.committer.stop)
 	defer stop()
@@ -339,8 +338,8 @@ func (w *Writer) Close(ctx context.Context) {
 	defer w.mu.Unlock()
 	for len(w.routes) > 0 || w.inline.small.running || w.inline.bulk.running {
 		if w.open != nil {
-			w.flush()
+			w.closeObject()
 		}
-		w.idle.Wait()
+		w.completed.Wait()
 	}
 }

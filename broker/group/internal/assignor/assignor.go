@@ -1,5 +1,5 @@
-// Package assignor decides which member of a group should have which partition. Members, topics and subscriptions are
-// indexes here. The result depends on the input alone, and one that is given back as the owners stays as it is.
+// Package assignor assigns partitions to the members of a group. Members, topics and subscriptions are indexes here. The
+// result is deterministic, and stable: passed in again as the owners, it stays unchanged.
 package assignor
 
 // The names that clients use.
@@ -29,8 +29,8 @@ type Group struct {
 	Owners [][]int32
 }
 
-// Range gives each topic in consecutive runs to its subscribers, in the order of the members. Topics of equal size and
-// the same subscribers so have equal numbers at one member.
+// Range gives each topic in consecutive runs to its subscribers, in the order of the members. So topics with equal sizes and
+// the same subscribers are co-partitioned.
 func Range(g *Group) {
 	for _, p := range g.pools() {
 		for _, topic := range p.topics {

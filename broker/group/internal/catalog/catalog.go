@@ -116,7 +116,7 @@ func (t *table) put(id store.TopicID, e Entry) {
 	t.byName[e.Name], t.names[id] = e, e.Name
 }
 
-// Changed holds something when Changes has.
+// Changed is signalled when Changes has something to return.
 func (c *Catalog) Changed() <-chan struct{} { return c.changes }
 
 // Changes returns the names of the topics that have appeared, gone or grown since the last call; or that any may have.

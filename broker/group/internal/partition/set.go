@@ -61,7 +61,7 @@ func (s Set) Find(log ops.LogRef) (Partition, bool) {
 	return s[i], true
 }
 
-// Diff parts two sets. The entries of both are a's.
+// Diff splits two sets into their intersection and their differences. The entries of both are a's.
 func Diff(a, b Set) (both, onlyA, onlyB Set) {
 	for len(a) > 0 && len(b) > 0 {
 		switch order := Compare(a[0], b[0]); {

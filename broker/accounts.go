@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Accounts is what a ControlPlane also has if Kafka's tools can change its users and ACLs.
+// Accounts is the optional part of a ControlPlane through which Kafka's tools change users and ACLs.
 type Accounts interface {
 	Guarded
 	ListUsers(context.Context, *ops.ListUsersRequest, ...api.Option) (*ops.ListUsersResponse, error)
@@ -21,40 +21,41 @@ type Accounts interface {
 	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...api.Option) (*ops.DeleteAclsResponse, error)
 }
 
-// accounts is nil for a client who may not use them.
-func (b *Broker) accounts(c *call) (Accounts, verdict) {
+// accounts returns nil and the error if the client lacks the permission, or the control plane lacks Accounts.
+func (b *Broker) accounts(c *call) (Accounts, itemStatus) {
 	switch {
 	case !c.mayCluster():
-		return nil, verdict{clusterRefused, c.lacks()}
+		return nil, itemStatus{clusterDenied, c.denialMessage()}
 	case !b.planeHas.accounts:
-		return nil, because(kerr.SecurityDisabled, "this broker's control plane does not support users and ACLs")
+		return nil, errorStatus(kerr.SecurityDisabled, "this broker's control plane does not support users and ACLs")
 	}
-	return b.plane, verdict{}
+	return b.plane, itemStatus{}
 }
 
-// changed is the verdict on a change of users or ACLs. Kafka's answers have no place for the nodes that lack it.
-func (b *Broker) changed(answer interface{ Change() *ops.AccessChange }, err error) verdict {
+// accessChangeStatus returns the status of a change of users or ACLs. Nodes that lag are only logged, since Kafka's responses have no
+// field for them.
+func (b *Broker) accessChangeStatus(answer interface{ Change() *ops.AccessChange }, err error) itemStatus {
 	if err != nil {
-		return unanswered(err)
+		return planeErrorStatus(err)
 	}
 	change := answer.Change()
 	if change.Error != ops.None {
-		return verdict{errcode.Of(change.Error), &change.Message}
+		return itemStatus{errcode.Of(change.Error), &change.Message}
 	}
 	if len(change.Behind) > 0 {
 		b.logger.Warn("kafka: some nodes enforce the previous users and ACLs until they have caught up", "nodes", change.Behind)
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
-// checked is what the control plane will say of the form of a request, under Kafka's code for it.
-func checked(r ops.Request, invalid *kerr.Error) verdict {
+// validationStatus validates a request as the control plane will, and reports a failure with the given Kafka error.
+func validationStatus(r ops.Request, invalid *kerr.Error) itemStatus {
 	err := wire.Check(r)
 	if err == nil {
 		err = r.Validate(ops.DefaultLimits())
 	}
 	if err != nil {
-		return because(invalid, err.Error())
+		return errorStatus(invalid, err.Error())
 	}
-	return verdict{}
+	return itemStatus{}
 }

@@ -11,57 +11,57 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// words are those of the control plane, by Kafka's numbers. The empty one is ANY, of filters.
-type words[N ~int8] []string
+// enumNames maps the numbers of a Kafka enum to the control plane's names. The empty name is ANY, which only filters have.
+type enumNames[N ~int8] []string
 
-const unknownWord = "UNKNOWN"
+const unknownName = "UNKNOWN"
 
 var (
-	aclResources = words[kmsg.ACLResourceType]{
-		unknownWord, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, ops.ResourceTransactionalID, "DELEGATION_TOKEN", "USER",
+	aclResources = enumNames[kmsg.ACLResourceType]{
+		unknownName, "", ops.ResourceTopic, ops.ResourceGroup, ops.ResourceCluster, ops.ResourceTransactionalID, "DELEGATION_TOKEN", "USER",
 	}
-	aclPatterns    = words[kmsg.ACLResourcePatternType]{unknownWord, "", ops.PatternMatch, ops.PatternLiteral, ops.PatternPrefixed}
-	aclPermissions = words[kmsg.ACLPermissionType]{unknownWord, "", ops.Deny, ops.Allow}
-	aclOperations  = words[kmsg.ACLOperation]{
-		unknownWord, "", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
+	aclPatterns    = enumNames[kmsg.ACLResourcePatternType]{unknownName, "", ops.PatternMatch, ops.PatternLiteral, ops.PatternPrefixed}
+	aclPermissions = enumNames[kmsg.ACLPermissionType]{unknownName, "", ops.Deny, ops.Allow}
+	aclOperations  = enumNames[kmsg.ACLOperation]{
+		unknownName, "", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
 		"DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT",
 	}
 )
 
-func (w words[N]) word(n N) string {
+func (w enumNames[N]) name(n N) string {
 	if n < 0 || int(n) >= len(w) {
-		return unknownWord
+		return unknownName
 	}
 	return w[n]
 }
 
-// exact is word where ANY will not do: the control plane has defaults for what is empty.
-func (w words[N]) exact(n N) string { return cmp.Or(w.word(n), "ANY") }
+// exact is like name, but spells out ANY: the control plane would replace an empty field by a default.
+func (w enumNames[N]) exact(n N) string { return cmp.Or(w.name(n), "ANY") }
 
-func (w words[N]) number(word string) N { return N(max(slices.Index(w, word), 0)) }
+func (w enumNames[N]) number(word string) N { return N(max(slices.Index(w, word), 0)) }
 
-// findACLs is those that a filter matches.
-func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestFilter) ([]ops.ACL, verdict) {
+// findACLs returns the ACLs that a filter matches.
+func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestFilter) ([]ops.ACL, itemStatus) {
 	r := &ops.DescribeAclsRequest{
-		ResourceType: aclResources.word(f.ResourceType), PatternType: aclPatterns.word(f.ResourcePatternType),
-		Operation: aclOperations.word(f.Operation), Permission: aclPermissions.word(f.PermissionType),
+		ResourceType: aclResources.name(f.ResourceType), PatternType: aclPatterns.name(f.ResourcePatternType),
+		Operation: aclOperations.name(f.Operation), Permission: aclPermissions.name(f.PermissionType),
 	}
-	if slices.Contains([]string{r.ResourceType, r.PatternType, r.Operation, r.Permission}, unknownWord) {
-		return nil, because(kerr.InvalidRequest, "the filter's resource type, pattern type, operation or permission is unknown")
+	if slices.Contains([]string{r.ResourceType, r.PatternType, r.Operation, r.Permission}, unknownName) {
+		return nil, errorStatus(kerr.InvalidRequest, "the filter's resource type, pattern type, operation or permission is unknown")
 	}
 	for to, given := range map[*string]*string{&r.ResourceName: f.ResourceName, &r.Principal: f.Principal, &r.Host: f.Host} {
 		if given == nil {
 			continue
 		}
-		if *to = *given; *to == "" { // no ACL has that, and the control plane would take it for any
-			return nil, verdict{}
+		if *to = *given; *to == "" { // matches no ACL, but the control plane would treat it as a wildcard
+			return nil, itemStatus{}
 		}
 	}
 	found, err := accounts.DescribeAcls(ctx, r)
 	if err != nil {
-		return nil, unanswered(err)
+		return nil, planeErrorStatus(err)
 	}
-	return found.ACLs, verdict{}
+	return found.ACLs, itemStatus{}
 }
 
 // describeACLs lists ACLs by resource.
@@ -75,10 +75,10 @@ func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLs
 		})
 	}
 	c.reserve(ctx, 2*len(found), 0)
-	response := &kmsg.DescribeACLsResponse{ErrorCode: v.code, ErrorMessage: v.why}
+	response := &kmsg.DescribeACLsResponse{ErrorCode: v.code, ErrorMessage: v.message}
 	var last *kmsg.DescribeACLsResponseResource
 	for _, acl := range found {
-		a := numbered(acl)
+		a := toKafkaACL(acl)
 		if last == nil || last.ResourceType != a.ResourceType || last.ResourceName != a.ResourceName ||
 			last.ResourcePatternType != a.ResourcePatternType {
 			response.Resources = append(response.Resources, kmsg.DescribeACLsResponseResource{
@@ -92,8 +92,8 @@ func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLs
 	return response
 }
 
-// numbered is an ACL in Kafka's numbers.
-func numbered(a ops.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
+// toKafkaACL converts an ACL to Kafka's enums.
+func toKafkaACL(a ops.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	return kmsg.DeleteACLsResponseResultMatchingACL{
 		ResourceType:        aclResources.number(a.ResourceType),
 		ResourceName:        a.ResourceName,
@@ -105,8 +105,8 @@ func numbered(a ops.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	}
 }
 
-// worded is an ACL in the words of the control plane.
-func worded(a *kmsg.CreateACLsRequestCreation) ops.ACL {
+// fromKafkaACL converts an ACL to the control plane's names.
+func fromKafkaACL(a *kmsg.CreateACLsRequestCreation) ops.ACL {
 	return ops.ACL{
 		ResourceType: aclResources.exact(a.ResourceType),
 		ResourceName: a.ResourceName,
@@ -118,35 +118,35 @@ func worded(a *kmsg.CreateACLsRequestCreation) ops.ACL {
 	}
 }
 
-// createACLs adds those that are valid.
+// createACLs creates the ACLs of a request that are valid.
 func (b *Broker) createACLs(ctx context.Context, c *call, r *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
-	accounts, refusal := b.accounts(c)
-	verdicts := make([]verdict, len(r.Creations))
+	accounts, rejection := b.accounts(c)
+	statuses := make([]itemStatus, len(r.Creations))
 	var valid []ops.ACL
 	for i := range r.Creations {
-		verdicts[i] = refusal
+		statuses[i] = rejection
 		if accounts == nil {
 			continue
 		}
-		one := []ops.ACL{worded(&r.Creations[i])}
-		if verdicts[i] = checked(&ops.CreateAclsRequest{ACLs: one}, kerr.InvalidRequest); verdicts[i].code == 0 {
+		one := []ops.ACL{fromKafkaACL(&r.Creations[i])}
+		if statuses[i] = validationStatus(&ops.CreateAclsRequest{ACLs: one}, kerr.InvalidRequest); statuses[i].code == 0 {
 			valid = append(valid, one...)
 		}
 	}
-	written := writeACLs(c, valid, func(some []ops.ACL) verdict {
-		return b.changed(accounts.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some}))
+	written := writeACLs(c, valid, func(some []ops.ACL) itemStatus {
+		return b.accessChangeStatus(accounts.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some}))
 	})
 	b.warnOfIneffectiveDenials(written)
 	response := kmsg.NewPtrCreateACLsResponse()
 	for i := range r.Creations {
-		v := cmp.Or(verdicts[i], written[worded(&r.Creations[i])])
-		response.Results = append(response.Results, kmsg.CreateACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.why})
+		v := cmp.Or(statuses[i], written[fromKafkaACL(&r.Creations[i])])
+		response.Results = append(response.Results, kmsg.CreateACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	return response
 }
 
 // warnOfIneffectiveDenials logs what the response cannot say: clients show a message only with an error.
-func (b *Broker) warnOfIneffectiveDenials(written map[ops.ACL]verdict) {
+func (b *Broker) warnOfIneffectiveDenials(written map[ops.ACL]itemStatus) {
 	for acl, v := range written {
 		if acl.Permission != ops.Deny || v.code != 0 {
 			continue
@@ -159,41 +159,41 @@ func (b *Broker) warnOfIneffectiveDenials(written map[ops.ACL]verdict) {
 	}
 }
 
-// maxMatchedACLs bounds the answer to filters that match the same again and again. It is more than there can be ACLs.
+// maxMatchedACLs bounds the response to filters that match the same ACLs repeatedly. It exceeds the number of ACLs that can exist.
 const maxMatchedACLs = 100_000
 
-// deleteACLs removes those that filters match.
+// deleteACLs deletes the ACLs that the filters match.
 func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
 	accounts, v := b.accounts(c)
 	response, found := kmsg.NewPtrDeleteACLsResponse(), make([][]ops.ACL, len(r.Filters))
 	var all []ops.ACL
 	for i := range r.Filters {
 		if len(all) > maxMatchedACLs {
-			v = because(kerr.InvalidRequest, "the preceding filters match too many ACLs: send this one in a separate request")
+			v = errorStatus(kerr.InvalidRequest, "the preceding filters match too many ACLs: send this one in a separate request")
 		} else if accounts != nil {
 			found[i], v = findACLs(ctx, accounts, &r.Filters[i])
 		}
 		c.reserve(ctx, 2*len(found[i]), 0)
 		all = append(all, found[i]...)
-		response.Results = append(response.Results, kmsg.DeleteACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.why})
+		response.Results = append(response.Results, kmsg.DeleteACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.message})
 	}
-	written := writeACLs(c, all, func(some []ops.ACL) verdict {
-		return b.changed(accounts.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some}))
+	written := writeACLs(c, all, func(some []ops.ACL) itemStatus {
+		return b.accessChangeStatus(accounts.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some}))
 	})
 	for i := range found {
 		for _, acl := range found[i] {
-			a := numbered(acl)
-			a.ErrorCode, a.ErrorMessage = written[acl].code, written[acl].why
+			a := toKafkaACL(acl)
+			a.ErrorCode, a.ErrorMessage = written[acl].code, written[acl].message
 			response.Results[i].MatchingACLs = append(response.Results[i].MatchingACLs, a)
 		}
 	}
 	return response
 }
 
-// writeACLs takes as few log entries as will do, and tries no more after one has failed.
-func writeACLs(c *call, acls []ops.ACL, write func([]ops.ACL) verdict) map[ops.ACL]verdict {
-	written := map[ops.ACL]verdict{}
-	var v verdict
+// writeACLs writes ACLs in as few log entries as possible, and stops at the first failure.
+func writeACLs(c *call, acls []ops.ACL, write func([]ops.ACL) itemStatus) map[ops.ACL]itemStatus {
+	written := map[ops.ACL]itemStatus{}
+	var v itemStatus
 	for some := range slices.Chunk(acls, ops.ACLsPerRequest) {
 		if v.code == 0 {
 			v = write(some)

@@ -29,7 +29,7 @@ func (b *Broker) admitOffsets(c *call, transactionalID, groupID string) int16 {
 	case code != 0:
 		return code
 	case !c.mayGroup(groupID):
-		return groupRefused
+		return groupDenied
 	case !group.ValidID(groupID):
 		return kerr.InvalidGroupID.Code
 	}

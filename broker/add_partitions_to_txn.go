@@ -16,15 +16,15 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 	response := kmsg.NewPtrAddPartitionsToTxnResponse()
 	response.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(r.Topics))
 	add := &ops.AddToTransactionRequest{TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch}
-	refusal, seen := b.admitTransaction(c, r.TransactionalID), seenLogs{}
+	rejection, seen := b.admitTransaction(c, r.TransactionalID), seenLogs{}
 	var results []*int16 // of the partitions in add
-	code, each := refusal, []ops.Code(nil)
+	code, each := rejection, []ops.Code(nil)
 	for i, asked := range r.Topics {
 		partitions := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, 0, len(asked.Partitions))
 		for _, p := range asked.Partitions {
-			result := kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p, ErrorCode: refusal}
+			result := kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p, ErrorCode: rejection}
 			var log ops.LogRef
-			if refusal == 0 {
+			if rejection == 0 {
 				log, result.ErrorCode = b.transactionPartition(ctx, c, asked.Topic, store.TopicID{}, p)
 			}
 			if result.ErrorCode != 0 {
@@ -55,7 +55,7 @@ func (b *Broker) transactionPartition(ctx context.Context, c *call, name string,
 	switch {
 	case info != nil:
 		return ops.LogRef{TopicID: info.TopicID, Partition: partition}, 0
-	case code == kerr.NotLeaderForPartition.Code: // the look-up failed
+	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
 		code = kerr.CoordinatorNotAvailable.Code
 	case code == kerr.UnknownTopicID.Code && (c.Key() != int16(kmsg.TxnOffsetCommit) || c.GetVersion() < txnOffsetCommitByID):
 		code = kerr.UnknownTopicOrPartition.Code // an empty name

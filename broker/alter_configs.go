@@ -32,7 +32,7 @@ func (b *Broker) incrementalAlterConfigs(
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for i, v := range b.changeConfigs(ctx, c, changes, r.ValidateOnly) {
 		response.Resources = append(response.Resources, kmsg.IncrementalAlterConfigsResponseResource{
-			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.why})
+			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	return response
 }
@@ -49,62 +49,62 @@ func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigs
 	response := kmsg.NewPtrAlterConfigsResponse()
 	for i, v := range b.changeConfigs(ctx, c, changes, r.ValidateOnly) {
 		response.Resources = append(response.Resources, kmsg.AlterConfigsResponseResource{
-			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.why})
+			ResourceType: changes[i].kind, ResourceName: changes[i].name, ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	return response
 }
 
-func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configChange, validateOnly bool) []verdict {
+func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configChange, validateOnly bool) []itemStatus {
 	defer b.awaitWrites(ctx, c)
-	verdicts, twice := make([]verdict, len(changes)), repeated(changes, func(c *configChange) configResource { return c.configResource })
+	statuses, twice := make([]itemStatus, len(changes)), repeated(changes, func(c *configChange) configResource { return c.configResource })
 	for i := range changes {
 		change := &changes[i]
 		if twice[change.configResource] {
-			verdicts[i] = because(kerr.InvalidRequest, "duplicate resource in the request")
-		} else if verdicts[i] = change.check(); verdicts[i].code == 0 {
-			verdicts[i] = b.changeConfig(ctx, c, change, validateOnly)
+			statuses[i] = errorStatus(kerr.InvalidRequest, "duplicate resource in the request")
+		} else if statuses[i] = change.check(); statuses[i].code == 0 {
+			statuses[i] = b.changeConfig(ctx, c, change, validateOnly)
 		}
 	}
-	return verdicts
+	return statuses
 }
 
-// check refuses what is wrong whatever the resource.
-func (change *configChange) check() verdict {
+// check validates what does not depend on the type of the resource.
+func (change *configChange) check() itemStatus {
 	twice := repeated(change.ops, func(op *configOp) string { return op.Name })
 	for _, op := range change.ops {
 		switch {
 		case twice[op.Name]:
-			return because(kerr.InvalidRequest, op.Name+": duplicate config key")
+			return errorStatus(kerr.InvalidRequest, op.Name+": duplicate config key")
 		case op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete:
-			return because(kerr.InvalidRequest, op.Name+": the value is null")
+			return errorStatus(kerr.InvalidRequest, op.Name+": the value is null")
 		case op.Op < kmsg.IncrementalAlterConfigOpSet || op.Op > kmsg.IncrementalAlterConfigOpSubtract:
-			return because(kerr.InvalidRequest, op.Name+": the operation must be SET, DELETE, APPEND or SUBTRACT")
+			return errorStatus(kerr.InvalidRequest, op.Name+": the operation must be SET, DELETE, APPEND or SUBTRACT")
 		}
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
-func (change *configChange) checkForTopic() verdict {
+func (change *configChange) checkForTopic() itemStatus {
 	if change.kind != kmsg.ConfigResourceTypeTopic {
-		return because(kerr.InvalidRequest,
+		return errorStatus(kerr.InvalidRequest,
 			"only topic and group configs can be altered; node settings are in the node's own configuration")
 	}
 	for _, op := range change.ops {
 		if op.Op >= kmsg.IncrementalAlterConfigOpAppend && topicKeys[op.Name].Kind != ops.ListConfig {
-			return because(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT apply only to list values")
+			return errorStatus(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT apply only to list values")
 		}
 	}
 	if change.name == "" {
-		return because(kerr.InvalidRequest, "a topic name is required: default topic configs cannot be altered")
+		return errorStatus(kerr.InvalidRequest, "a topic name is required: default topic configs cannot be altered")
 	}
 	if err := ops.CheckTopicName(change.name); err != nil {
-		return because(kerr.InvalidTopicException, err.Message)
+		return errorStatus(kerr.InvalidTopicException, err.Message)
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
-func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) verdict {
-	if v := c.configRefusal(change.kind, change.name); v.code != 0 {
+func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) itemStatus {
+	if v := c.authorizeConfig(change.kind, change.name); v.code != 0 {
 		return v
 	}
 	if change.kind == kmsg.ConfigResourceTypeGroupConfig {
@@ -117,9 +117,9 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 	if info == nil && missing.code != kerr.UnknownTopicOrPartition.Code {
 		return missing
 	}
-	info = cmp.Or(info, &ops.TopicInfo{}) // as in Kafka, an invalid config is told before a missing topic
+	info = cmp.Or(info, &ops.TopicInfo{}) // as in Kafka, an invalid config is reported before a missing topic
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
-	var v verdict
+	var v itemStatus
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
 	if change.replaces && len(info.Defaults) == 0 { // a topic from before ops.InheritedConfigLevel has the default as its own
 		t.Unset = slices.DeleteFunc(t.Unset, func(key string) bool {
@@ -135,8 +135,8 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 	return v
 }
 
-// changedConfig is the keys to set and to unset, given the present config.
-func (b *Broker) changedConfig(present map[string]string, change *configChange) (set map[string]string, unset []string, v verdict) {
+// changedConfig returns the keys to set and to unset, given the current config.
+func (b *Broker) changedConfig(present map[string]string, change *configChange) (set map[string]string, unset []string, v itemStatus) {
 	set = map[string]string{}
 	deleted := map[string]bool{}
 	for _, op := range change.ops {
@@ -160,7 +160,7 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 		case topicKeys[key].Fixed:
 			delete(set, key)
 			if (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
-				return nil, nil, because(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
+				return nil, nil, errorStatus(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
 			}
 		case !has || sets || !deleted[key] && !change.replaces:
 		case b.featureLevel() >= ops.KafkaLevel:
@@ -169,7 +169,7 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 			set[key] = b.config.topicDefault(key)
 		}
 	}
-	return set, unset, verdict{}
+	return set, unset, itemStatus{}
 }
 
 // changedList appends the words that a list lacks, or subtracts words from it.

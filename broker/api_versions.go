@@ -11,8 +11,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// apiVersions lists the table. librdkafka takes what codecs there are from the oldest versions
-// of Produce being listed, though their use closes the connection.
+// apiVersions lists the API table. It lists Produce from version 0, although the oldest versions close the connection, because
+// librdkafka infers the supported codecs from that.
 func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	if r.Version >= 3 && (!softwareName.MatchString(r.ClientSoftwareName) || !softwareName.MatchString(r.ClientSoftwareVersion)) {
@@ -36,7 +36,7 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 	return response
 }
 
-// unsupportedVersion is the answer, in version 0, to a version of ApiVersions that is not known.
+// unsupportedVersion returns the response, in version 0, to an unknown version of ApiVersions.
 func (b *Broker) unsupportedVersion() *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code

@@ -14,14 +14,14 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
 
-// batchError is why the batch of one partition is refused.
+// batchError is why the batch of one partition is rejected.
 type batchError struct {
 	code    int16
-	reason  string // empty where the code says it all
+	reason  string // empty if the code is enough
 	records []recordError
 }
 
-func refuseBatch(e *kerr.Error, format string, args ...any) *batchError {
+func rejectBatch(e *kerr.Error, format string, args ...any) *batchError {
 	return &batchError{code: e.Code, reason: fmt.Sprintf(format, args...)}
 }
 
@@ -36,14 +36,14 @@ const zstdVersion = 7
 
 // checkBatch returns the batch that a producer sent for one partition, with the timestamp fields of its header
 // corrected in place. Whatever it accepts, every consumer can read and the control plane can commit.
-func (a *accepted) checkBatch(sent []byte, version int16, now time.Time) (checkedBatch, *batchError) {
+func (a *recordLimits) checkBatch(sent []byte, version int16, now time.Time) (checkedBatch, *batchError) {
 	b, problem := onlyBatch(sent)
 	switch {
 	case problem != nil:
 	case b.IsZstd() && version < zstdVersion:
-		problem = refuseBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
+		problem = rejectBatch(kerr.UnsupportedCompressionType, "zstd requires Produce version %d", zstdVersion)
 	case len(b) > a.maxBytes:
-		problem = refuseBatch(kerr.MessageTooLarge,
+		problem = rejectBatch(kerr.MessageTooLarge,
 			"the record batch is %d bytes, which exceeds max.message.bytes (%d)", len(b), a.maxBytes)
 	default:
 		problem = checkHeader(b)
@@ -58,13 +58,13 @@ func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
 	b, rest, ok := recordbatch.Cut(sent)
 	switch {
 	case recordbatch.OfNoFormat(sent):
-		return nil, refuseBatch(kerr.CorruptMessage, "the record batch has an invalid length or magic byte")
+		return nil, rejectBatch(kerr.CorruptMessage, "the record batch has an invalid length or magic byte")
 	case recordbatch.OtherFormat(sent):
-		return nil, refuseBatch(kerr.InvalidRecord, "the record batch must have magic 2")
+		return nil, rejectBatch(kerr.InvalidRecord, "the record batch must have magic 2")
 	case !ok:
-		return nil, refuseBatch(kerr.InvalidRecord, "the record batch is missing or truncated")
+		return nil, rejectBatch(kerr.InvalidRecord, "the record batch is missing or truncated")
 	case len(rest) > 0:
-		return nil, refuseBatch(kerr.InvalidRecord,
+		return nil, rejectBatch(kerr.InvalidRecord,
 			"only one record batch per partition is allowed in a request, but %d bytes follow it", len(rest))
 	}
 	return b, nil
@@ -73,34 +73,34 @@ func onlyBatch(sent []byte) (recordbatch.Batch, *batchError) {
 func checkHeader(b recordbatch.Batch) *batchError {
 	switch {
 	case !b.Intact():
-		return refuseBatch(kerr.CorruptMessage, "the record batch failed its CRC check")
+		return rejectBatch(kerr.CorruptMessage, "the record batch failed its CRC check")
 	case b.BaseOffset() != 0:
-		return refuseBatch(kerr.InvalidRecord, "the base offset must be 0, not %d", b.BaseOffset())
+		return rejectBatch(kerr.InvalidRecord, "the base offset must be 0, not %d", b.BaseOffset())
 	case b.Count() < 1 || b.LastDelta() != b.Count()-1:
-		return refuseBatch(kerr.InvalidRecord,
+		return rejectBatch(kerr.InvalidRecord,
 			"the record batch has a record count of %d, but its last offset delta is %d", b.Count(), b.LastDelta())
 	case b.IsControl():
-		return refuseBatch(kerr.InvalidRecord, "clients cannot write control records")
+		return rejectBatch(kerr.InvalidRecord, "clients cannot write control records")
 	case b.ProducerID() >= 0 && b.Sequence() < 0:
-		return refuseBatch(kerr.InvalidRecord, "a record batch with a producer ID requires a base sequence >= 0, not %d", b.Sequence())
+		return rejectBatch(kerr.InvalidRecord, "a record batch with a producer ID requires a base sequence >= 0, not %d", b.Sequence())
 	case b.ProducerID() >= 0 && b.ProducerEpoch() < -1:
-		return refuseBatch(kerr.InvalidProducerEpoch, "invalid producer epoch %d", b.ProducerEpoch())
+		return rejectBatch(kerr.InvalidProducerEpoch, "invalid producer epoch %d", b.ProducerEpoch())
 	}
 	return nil
 }
 
-func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) (checkedBatch, *batchError) {
+func (a *recordLimits) checkRecords(b recordbatch.Batch, now time.Time) (checkedBatch, *batchError) {
 	earliest, latest := a.timestampBounds(now)
 	found, err := b.Validate(earliest, latest, a.maxDecompressed)
 	switch {
 	case errors.Is(err, recordbatch.ErrTooLarge): // the Java client then splits the batch
-		return checkedBatch{}, refuseBatch(kerr.MessageTooLarge, "%v", err)
+		return checkedBatch{}, rejectBatch(kerr.MessageTooLarge, "%v", err)
 	case err != nil:
-		return checkedBatch{}, refuseBatch(kerr.InvalidRecord, "%v", err)
+		return checkedBatch{}, rejectBatch(kerr.InvalidRecord, "%v", err)
 	case a.appendTime && b.HasAppendTime():
-		return checkedBatch{}, refuseBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
+		return checkedBatch{}, rejectBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
 	case len(found.Outside) > 0 || a.needsKeys && len(found.Keyless()) > 0:
-		return checkedBatch{}, a.refuseRecords(&found, earliest, latest)
+		return checkedBatch{}, a.rejectRecords(&found, earliest, latest)
 	}
 	b.SetCreateTime(found.Max)
 	return checkedBatch{b, found.Bytes}, nil
@@ -108,9 +108,9 @@ func (a *accepted) checkRecords(b recordbatch.Batch, now time.Time) (checkedBatc
 
 type recordError = kmsg.ProduceResponseTopicPartitionErrorRecord
 
-// refuseRecords names the records at fault. As in Kafka, a record's missing key is told before its timestamp, and any
-// timestamp that is told decides the error of the batch.
-func (a *accepted) refuseRecords(found *recordbatch.Findings, earliest, latest int64) *batchError {
+// rejectRecords lists the invalid records. As in Kafka, a record's missing key takes precedence over its timestamp, and any
+// reported timestamp decides the error of the batch.
+func (a *recordLimits) rejectRecords(found *recordbatch.Findings, earliest, latest int64) *batchError {
 	var keyless []int32
 	var records []recordError
 	if a.needsKeys {
@@ -125,9 +125,9 @@ func (a *accepted) refuseRecords(found *recordbatch.Findings, earliest, latest i
 			records = append(records, recordError{RelativeOffset: r.Index, ErrorMessage: &message})
 		}
 	}
-	problem := refuseBatch(kerr.InvalidRecord, "every record must have a key, since the topic's cleanup.policy includes compact")
+	problem := rejectBatch(kerr.InvalidRecord, "every record must have a key, since the topic's cleanup.policy includes compact")
 	if len(records) > len(keyless) {
-		problem = refuseBatch(kerr.InvalidTimestamp,
+		problem = rejectBatch(kerr.InvalidTimestamp,
 			"timestamps must be within [%d, %d]: see message.timestamp.before.max.ms and message.timestamp.after.max.ms", earliest, latest)
 	}
 	slices.SortFunc(records, func(x, y recordError) int { return cmp.Compare(x.RelativeOffset, y.RelativeOffset) })
@@ -135,7 +135,7 @@ func (a *accepted) refuseRecords(found *recordbatch.Findings, earliest, latest i
 	return problem
 }
 
-func (a *accepted) timestampBounds(now time.Time) (earliest, latest int64) {
+func (a *recordLimits) timestampBounds(now time.Time) (earliest, latest int64) {
 	earliest, latest = math.MinInt64, math.MaxInt64
 	if !a.appendTime && a.behind < forever {
 		earliest = now.Add(-a.behind).UnixMilli()

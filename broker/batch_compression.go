@@ -31,10 +31,10 @@ func (p *produceCall) recompress(ctx context.Context, b checkedBatch, config map
 	if !ok || b.Has(target) || p.broker.featureLevel() < ops.RecompressionLevel {
 		return b.Batch, nil
 	}
-	// The request memory lets one request exceed it, so small batches that grow need a bound of their own.
+	// The memory pool lets one request exceed its limit, so small batches that grow need a bound of their own.
 	room := min(target.MaxBatchBytes(b.recordsBytes), int64(maxBytes))
 	if p.recompressed > 0 && p.recompressed+room > int64(p.broker.config.MaxRequestBytes) {
-		return nil, refuseBatch(kerr.RequestTimedOut,
+		return nil, rejectBatch(kerr.RequestTimedOut,
 			"with the compression.type of its topics the request exceeds socket.request.max.bytes; send this record batch again")
 	}
 	p.recompressed += room
@@ -44,10 +44,10 @@ func (p *produceCall) recompress(ctx context.Context, b checkedBatch, config map
 	stored, err := b.Recompress(target, b.recordsBytes, int(room))
 	switch {
 	case errors.Is(err, recordbatch.ErrExceedsLimit):
-		return nil, refuseBatch(kerr.MessageTooLarge, "with compression.type=%s the record batch exceeds max.message.bytes (%d)",
+		return nil, rejectBatch(kerr.MessageTooLarge, "with compression.type=%s the record batch exceeds max.message.bytes (%d)",
 			config["compression.type"], maxBytes)
 	case err != nil:
-		return nil, refuseBatch(kerr.UnknownServerError, "cannot recompress the record batch: %v", err)
+		return nil, rejectBatch(kerr.UnknownServerError, "cannot recompress the record batch: %v", err)
 	}
 	return stored, nil
 }

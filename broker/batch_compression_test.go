@@ -86,7 +86,7 @@ func (earlierPlane) FeatureLevel() uint64 { return ops.RecompressionLevel - 1 }
 
 func TestRecompressionNeedsItsLevelAndTakesRequestMemory(t *testing.T) {
 	pool, config := memory.NewPool(64<<20), map[string]string{"compression.type": "uncompressed"}
-	a := accepted{maxBytes: 1 << 20, maxDecompressed: 1 << 20, ahead: forever, behind: forever}
+	a := recordLimits{maxBytes: 1 << 20, maxDecompressed: 1 << 20, ahead: forever, behind: forever}
 	sent, problem := a.checkBatch(snappyBatch(100_000, nil), 9, time.Now())
 	require.Nil(t, problem)
 	p := &produceCall{broker: &Broker{plane: earlierPlane{}}, call: &call{lease: pool.Lease(new(memory.Allowance), true)}}

@@ -33,7 +33,7 @@ func batchAt(timestamps []int64, change func(*kmsg.RecordBatch)) recordbatch.Bat
 
 func codeOfBatch(topic map[string]string, sent []byte, version int16, now time.Time) error {
 	config := DefaultConfig()
-	a := config.accepted(topic)
+	a := config.recordLimits(topic)
 	if _, problem := a.checkBatch(sent, version, now); problem != nil {
 		return kerr.ErrorForCode(problem.code)
 	}
@@ -135,7 +135,7 @@ func TestEveryRecordsTimeIsBounded(t *testing.T) {
 func FuzzBatch(f *testing.F) {
 	f.Add([]byte(batchtest.Of(3, nil)))
 	config := DefaultConfig()
-	c := config.accepted(nil)
+	c := config.recordLimits(nil)
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		if batch, problem := c.checkBatch(sent, zstdVersion, time.UnixMilli(0)); problem == nil {
 			require.True(t, batch.Intact())

@@ -5,27 +5,27 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// partitionBatch collects what a request asks of the control plane for each of its partitions, so that the cost
-// is a call for each batch of them. Q is the question, and R the part of the response that takes its answer.
+// partitionBatch collects the per-partition items of a request, so that the control plane is called once for many of them. Q
+// is an item for the control plane, and R the part of the response that receives its result.
 type partitionBatch[Q, R any] struct {
-	questions []Q
-	results   []*R
+	items   []Q
+	results []*R
 }
 
-func (p *partitionBatch[Q, R]) add(question Q, result *R) {
-	p.questions, p.results = append(p.questions, question), append(p.results, result)
+func (p *partitionBatch[Q, R]) add(item Q, result *R) {
+	p.items, p.results = append(p.items, item), append(p.results, result)
 }
 
-// ask calls do with batches of at most size questions. After an error the remaining results go to fail.
-func (p *partitionBatch[Q, R]) ask(size int, do func([]Q, []*R) error, fail func(*R, error)) {
-	done, err := split.Each(p.questions, size, func(first int, batch []Q) error { return do(batch, p.results[first:]) })
+// run calls do with batches of at most size items. After an error the remaining results go to fail.
+func (p *partitionBatch[Q, R]) run(size int, do func([]Q, []*R) error, fail func(*R, error)) {
+	done, err := split.Each(p.items, size, func(first int, batch []Q) error { return do(batch, p.results[first:]) })
 	for _, result := range p.results[done:] {
 		fail(result, err)
 	}
 }
 
-// distinct keeps the first item with each key. What a request repeats is answered once: otherwise a small
-// request could have a response of any size.
+// distinct keeps the first item with each key. A repeated item gets one result, because otherwise a small request could have a
+// response of any size.
 func distinct[T any, K comparable](items []T, key func(*T) K) []T {
 	if len(items) < 2 {
 		return items
@@ -41,7 +41,7 @@ func distinct[T any, K comparable](items []T, key func(*T) K) []T {
 	return kept
 }
 
-// repeated are the keys that several items have.
+// repeated reports for each key whether several items have it.
 func repeated[T any, K comparable](items []T, key func(*T) K) map[K]bool {
 	again := map[K]bool{}
 	for i := range items {

@@ -55,10 +55,10 @@ type Broker struct {
 
 	produceQuotas, fetchQuotas *quota.Limiter
 
-	ctx     context.Context // of all that is done for clients
+	ctx     context.Context // of all work for clients
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	// adopting begins once there are clients, as does handing groups over.
+	// adopting starts adoption and handover of groups with the first listener.
 	adopting   sync.Once
 	drainBegan atomic.Pointer[time.Time] // nil before Drain
 
@@ -70,7 +70,7 @@ type Broker struct {
 	connections map[*connection]struct{}
 }
 
-// New makes a broker whose records are kept in objects. The caller closes both, after it.
+// New returns a broker that stores its records in objects. The caller closes plane and objects after the broker.
 func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		PeerAddr:          config.PeerAddr,
 		NamedEndpoints:    config.namedEndpoints(),
 		HeldBack:          func() []ops.HeldBackProducer { return b.writer.HeldBack() },
-	}, b.address, b.moved)
+	}, b.address, b.serviceChanged)
 	// Package group is public and accepts any group.Plane, so it gets the plane as the caller gave it.
 	b.groups = group.New(plane, group.Config{
 		MinSessionTimeout:     config.MinSessionTimeout,
@@ -159,8 +159,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 // ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
 func ObjectPrefix(clusterID string) string { return clusterID + "/" }
 
-// moved is called when this broker comes into service, and when it is out.
-func (b *Broker) moved(self cluster.Broker, in bool) {
+// serviceChanged is called when this broker enters or leaves service.
+func (b *Broker) serviceChanged(self cluster.Broker, in bool) {
 	if in && self.Epoch >= 0 {
 		b.groups.Serve(self.ID, self.Epoch)
 	} else {
@@ -172,7 +172,7 @@ func (b *Broker) moved(self cluster.Broker, in bool) {
 	switch {
 	case in:
 		b.writer.Resume()
-	case !closing && !b.draining(): // a broker that leaves commits what it has
+	case !closing && !b.draining(): // a broker that shuts down still commits its pending batches
 		b.writer.Suspend()
 	}
 }
@@ -204,8 +204,8 @@ func (b *Broker) address() string {
 // ErrClosed is what Serve returns after Close.
 var ErrClosed = errors.New("broker: closed")
 
-// Serve answers the clients that come to l until Close, which closes it. It is called once for each listener.
-// Clients are told the brokers' AdvertisedAddr, or their TLSAdvertisedAddr if they use TLS.
+// Serve serves the clients of l until Close, which closes l. It is called once for each listener. Clients are told the
+// brokers' AdvertisedAddr, or their TLSAdvertisedAddr if they use TLS.
 func (b *Broker) Serve(l net.Listener) error { return b.ServeListener(l, ops.Listener{}) }
 
 // ServeListener is Serve for a named listener: its clients are told each broker's address for the listener of that name.
@@ -238,7 +238,7 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 		if b.ctx.Err() != nil || b.isClosing() {
 			return ErrClosed
 		}
-		if !errors.Is(err, net.ErrClosed) && isTemporary(err) { // no file left, say: others may end
+		if !errors.Is(err, net.ErrClosed) && isTemporary(err) { // for example, out of file descriptors
 			b.logger.Warn("kafka: cannot accept connections; retrying", "error", err)
 			time.Sleep(100 * time.Millisecond)
 			continue
@@ -258,13 +258,12 @@ func (b *Broker) isClosing() bool {
 	return b.closing
 }
 
-// Refuse closes a connection at which nothing was answered, so that the client tries another broker.
-// An orderly end would look like a port that speaks something else, and some clients then give up
-// the records that they hold.
+// Refuse resets a connection that has had no response, so that the client tries another broker. An orderly close would look
+// like a port with another protocol, and some clients then fail their buffered records.
 func Refuse(conn net.Conn) {
 	conn = connlimit.Bare(conn)
 	if tcp, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
-		_ = tcp.SetLinger(0) // what follows is a reset
+		_ = tcp.SetLinger(0) // makes Close send a TCP reset
 	}
 	_ = conn.Close()
 }
@@ -280,7 +279,7 @@ func (b *Broker) newConnectionAt(conn net.Conn, listener net.Addr, as ops.Listen
 func (b *Broker) open(c *connection) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.finishing || !c.login.decidable() { // until it finishes clients are answered, and sent to other brokers
+	if b.finishing || !c.login.decidable() { // until it finishes, clients are accepted and redirected
 		Refuse(c.conn)
 		return
 	}
@@ -301,11 +300,11 @@ func (b *Broker) openConnections() []*connection {
 	return slices.Collect(maps.Keys(b.connections))
 }
 
-// closeTimeout is how long records that were taken may take to be committed at the end.
+// closeTimeout bounds how long Close waits for accepted records to be committed.
 const closeTimeout = 10 * time.Second
 
-// Close sends clients to other brokers, takes no more requests, commits and answers what was
-// taken, and closes all connections. Closing again does nothing. Drain gives clients time to move before.
+// Close redirects clients to other brokers, stops reading requests, completes the accepted ones, and closes all connections.
+// It is idempotent. Call Drain first to give clients time to move.
 func (b *Broker) Close() error {
 	b.mu.Lock()
 	if b.closing {

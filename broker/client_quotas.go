@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// QuotaPlane is what a ControlPlane also has if it keeps client quotas.
+// QuotaPlane is the optional part of a ControlPlane that stores client quotas.
 type QuotaPlane interface {
 	AlterQuota(context.Context, *ops.AlterQuotaRequest, ...api.Option) (*ops.AlterQuotaResponse, error)
 	ListQuotas(context.Context, *ops.ListQuotasRequest, ...api.Option) (*ops.ListQuotasResponse, error)
@@ -28,7 +28,7 @@ const (
 	producerByteRate, consumerByteRate   = "producer_byte_rate", "consumer_byte_rate"
 )
 
-// alterClientQuotas changes each entity by itself. validate_only makes the same checks, but for the number of quotas.
+// alterClientQuotas changes each entity independently. validate_only makes the same checks, except the limit on the number of quotas.
 func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
 	response := kmsg.NewPtrAlterClientQuotasResponse()
 	twice := repeated(r.Entries, func(e *kmsg.AlterClientQuotasRequestEntry) ops.QuotaEntity {
@@ -39,17 +39,17 @@ func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterCl
 		change, v := quotaChange(&r.Entries[i])
 		switch {
 		case !c.mayCluster():
-			v = verdict{clusterRefused, c.lacks()}
+			v = itemStatus{clusterDenied, c.denialMessage()}
 		case v.code != 0:
 		case twice[change.Entity]:
-			v = because(kerr.InvalidRequest, "duplicate entity in the request")
+			v = errorStatus(kerr.InvalidRequest, "duplicate entity in the request")
 		default:
 			v = b.alterQuota(ctx, change, r.ValidateOnly)
 		}
 		if !r.ValidateOnly {
 			c.audit(v.code, "quota %+v", *change)
 		}
-		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.why}
+		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.message}
 		for _, e := range r.Entries[i].Entity {
 			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
 		}
@@ -58,26 +58,26 @@ func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterCl
 	return response
 }
 
-func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, validateOnly bool) verdict {
+func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, validateOnly bool) itemStatus {
 	switch {
 	case !b.planeHas.quotas:
-		return because(kerr.InvalidRequest, "this broker's control plane does not support client quotas")
+		return errorStatus(kerr.InvalidRequest, "this broker's control plane does not support client quotas")
 	case b.featureLevel() < ops.QuotasLevel:
-		return because(kerr.InvalidRequest, "client quotas require feature level 7; run cpnode cluster upgrade")
+		return errorStatus(kerr.InvalidRequest, "client quotas require feature level 7; run cpnode cluster upgrade")
 	case validateOnly:
-		return verdict{}
+		return itemStatus{}
 	}
 	switch answer, err := b.plane.AlterQuota(ctx, change); {
 	case err != nil:
-		return unanswered(err)
+		return planeErrorStatus(err)
 	case answer.Error != ops.None:
-		return verdict{errcode.Of(answer.Error), &answer.Message}
+		return itemStatus{errcode.Of(answer.Error), &answer.Message}
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 // quotaChange never returns nil.
-func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaRequest, v verdict) {
+func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaRequest, v itemStatus) {
 	change = &ops.AlterQuotaRequest{}
 	if change.Entity, v = quotaEntity(r.Entity); v.code != 0 {
 		return change, v
@@ -87,26 +87,26 @@ func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaR
 	for _, op := range r.Ops {
 		switch rate := rates[op.Key]; {
 		case twice[op.Key]:
-			return change, because(kerr.InvalidRequest, "duplicate quota key "+op.Key)
+			return change, errorStatus(kerr.InvalidRequest, "duplicate quota key "+op.Key)
 		case rate == nil && op.Remove: // it is not set
 		case rate == nil:
-			return change, because(kerr.InvalidRequest,
+			return change, errorStatus(kerr.InvalidRequest,
 				fmt.Sprintf("the supported quotas are %s and %s, not %s", producerByteRate, consumerByteRate, op.Key))
 		case op.Remove:
 			*rate = ops.RemoveQuota
 		case op.Value < 1 || op.Value > math.MaxInt64 || op.Value != math.Trunc(op.Value):
-			return change, because(kerr.InvalidRequest, op.Key+" must be a whole number greater than 0")
+			return change, errorStatus(kerr.InvalidRequest, op.Key+" must be a whole number greater than 0")
 		case op.Value == math.MaxInt64: // which a float rounds up
 			*rate = math.MaxInt64
 		default:
 			*rate = int64(op.Value)
 		}
 	}
-	return change, checked(change, kerr.InvalidRequest)
+	return change, validationStatus(change, kerr.InvalidRequest)
 }
 
-// quotaEntity reads an entity, in which a null name is the default. It is zero if it is refused.
-func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaEntity, _ verdict) {
+// quotaEntity parses an entity, in which a null name means the default. It returns the zero entity with an error.
+func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaEntity, _ itemStatus) {
 	for _, part := range parts {
 		name, isDefault := &e.User, &e.DefaultUser
 		if part.Type == entityClientID {
@@ -114,15 +114,16 @@ func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaE
 		}
 		switch {
 		case part.Type != entityUser && part.Type != entityClientID:
-			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "quotas apply to the entity types user and client-id, not "+part.Type)
+			return ops.QuotaEntity{},
+				errorStatus(kerr.InvalidRequest, "quotas apply to the entity types user and client-id, not "+part.Type)
 		case *name != "" || *isDefault:
-			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "duplicate entity type "+part.Type)
+			return ops.QuotaEntity{}, errorStatus(kerr.InvalidRequest, "duplicate entity type "+part.Type)
 		case part.Name != nil && *part.Name == "":
-			return ops.QuotaEntity{}, because(kerr.InvalidRequest, "the name of a "+part.Type+" must not be empty")
+			return ops.QuotaEntity{}, errorStatus(kerr.InvalidRequest, "the name of a "+part.Type+" must not be empty")
 		}
 		*name, *isDefault = text(part.Name), part.Name == nil
 	}
-	return e, verdict{}
+	return e, itemStatus{}
 }
 
 type (
@@ -131,27 +132,27 @@ type (
 	quotaFilter = kmsg.DescribeClientQuotasRequestComponent
 )
 
-// describeClientQuotas lists the quotas that match a filter. kafka-configs also asks before it describes users, so a
-// cluster that cannot have quotas answers that there are none.
+// describeClientQuotas lists the quotas that match a filter. kafka-configs also sends this before it describes users, so a
+// cluster without support for quotas responds with an empty list.
 func (b *Broker) describeClientQuotas(
 	ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest,
 ) *kmsg.DescribeClientQuotasResponse {
-	refuse := func(v verdict) *kmsg.DescribeClientQuotasResponse {
-		return &kmsg.DescribeClientQuotasResponse{ErrorCode: v.code, ErrorMessage: v.why}
+	refuse := func(v itemStatus) *kmsg.DescribeClientQuotasResponse {
+		return &kmsg.DescribeClientQuotasResponse{ErrorCode: v.code, ErrorMessage: v.message}
 	}
 	if !c.mayCluster() {
-		return refuse(verdict{clusterRefused, c.lacks()})
+		return refuse(itemStatus{clusterDenied, c.denialMessage()})
 	}
 	if v := checkQuotaFilters(r.Components); v.code != 0 {
 		return refuse(v)
 	}
-	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // Java takes no null
+	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // the Java client rejects null
 	if !b.planeHas.quotas || b.featureLevel() < ops.QuotasLevel {
 		return response
 	}
 	listed, err := b.plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
 	if err != nil {
-		return refuse(unanswered(err))
+		return refuse(planeErrorStatus(err))
 	}
 	for _, q := range listed.Quotas {
 		if entry := describeQuota(q); matchesQuota(entry.Entity, r) {
@@ -162,23 +163,23 @@ func (b *Broker) describeClientQuotas(
 	return response
 }
 
-func checkQuotaFilters(filters []quotaFilter) verdict {
+func checkQuotaFilters(filters []quotaFilter) itemStatus {
 	twice := repeated(filters, func(f *quotaFilter) string { return f.EntityType })
 	for _, f := range filters {
 		switch {
 		case f.EntityType == "" || twice[f.EntityType]:
-			return because(kerr.InvalidRequest, "each filter must have an entity type of its own")
+			return errorStatus(kerr.InvalidRequest, "each filter must have an entity type of its own")
 		case f.EntityType != entityUser && f.EntityType != entityClientID && f.EntityType != entityIP:
-			return because(kerr.UnsupportedVersion, "unsupported entity type "+f.EntityType)
+			return errorStatus(kerr.UnsupportedVersion, "unsupported entity type "+f.EntityType)
 		case f.MatchType < kmsg.QuotasMatchTypeExact || f.MatchType > kmsg.QuotasMatchTypeAny:
-			return because(kerr.InvalidRequest, "unknown match type")
+			return errorStatus(kerr.InvalidRequest, "unknown match type")
 		case (f.MatchType == kmsg.QuotasMatchTypeExact) != (f.Match != nil):
-			return because(kerr.InvalidRequest, "an exact match requires a name, and no other match takes one")
+			return errorStatus(kerr.InvalidRequest, "an exact match requires a name, and no other match takes one")
 		case f.EntityType == entityIP && len(filters) > 1:
-			return because(kerr.InvalidRequest, "a filter for ip cannot be combined with others")
+			return errorStatus(kerr.InvalidRequest, "a filter for ip cannot be combined with others")
 		}
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 func describeQuota(q ops.Quota) (entry quotaEntry) {
@@ -201,7 +202,7 @@ func describeQuota(q ops.Quota) (entry quotaEntry) {
 	return entry
 }
 
-// matchesQuota wants each filter met, and with strict no other part in the entity.
+// matchesQuota reports whether an entity matches every filter and, with strict, has no other part.
 func matchesQuota(entity []quotaPart, r *kmsg.DescribeClientQuotasRequest) bool {
 	for _, f := range r.Components {
 		if !slices.ContainsFunc(entity, func(p quotaPart) bool {

@@ -18,16 +18,15 @@ import (
 	"github.com/cpnode/cpnode/internal/hostport"
 )
 
-// Config is how a broker behaves. Start from DefaultConfig. The keys of cpnode's
-// configuration are named beside.
+// Config configures a broker. Start from DefaultConfig. The corresponding configuration keys are in parentheses.
 type Config struct {
-	// NodeID is the node of the control plane that this broker is part of. The control plane gives it
-	// its number, and tells brokers of each other. Empty: this broker is alone, and has no consumer groups.
+	// NodeID is the control plane node that this broker is part of. The control plane assigns its broker ID, and tells the
+	// brokers of each other. If it is empty, the broker is standalone, and has no consumer groups.
 	NodeID string
-	// Transient says that this broker is no node, and NodeID only its name. It gets a new number whenever it joins, and
-	// its registration goes when it leaves or its session ends.
+	// Transient means that this broker is not a node, and NodeID is only its name. It gets a new broker ID whenever it joins,
+	// and its registration is deleted when it leaves or its session ends.
 	Transient bool
-	// BrokerID is the number by which clients know a broker that is alone.
+	// BrokerID is the ID of a standalone broker.
 	BrokerID int32
 	// Rack is the zone that this broker is in (broker.rack).
 	Rack string
@@ -48,13 +47,12 @@ type Config struct {
 	// PeerAddr is where other brokers reach one of this broker's listeners, to forward the requests of its groups if they
 	// advertise the same address; empty: they cannot (broker.peer.addr). Only package server makes that work over TLS.
 	PeerAddr string
-	// Policy says which listeners ask for a user before access is on, and where passwords are taken (kafka.insecure).
+	// Policy decides which listeners require a login before access control is on, and where passwords are accepted (kafka.insecure).
 	Policy access.Policy
 	// DrainTime is how long Drain directs clients to the other brokers; 0: Drain does nothing (broker.drain.ms).
 	DrainTime time.Duration
 
-	// CommitInterval is how often records are put into an object, unless it is full before
-	// (produce.commit.interval.ms).
+	// CommitInterval is how often buffered records are uploaded as an object, unless it is full earlier (produce.commit.interval.ms).
 	CommitInterval time.Duration
 	// RowsPerSecond is the cluster's budget of rows, of which each broker has an equal share. Above it the commit
 	// interval grows, up to a second. 0 is no bound.
@@ -75,18 +73,16 @@ type Config struct {
 
 	// MaxRequestBytes bounds one request (socket.request.max.bytes).
 	MaxRequestBytes int
-	// MemoryBytes bounds the requests that are held at a time: beyond it connections are not
-	// read. The records in answers have as much: beyond it an answer holds one batch
-	// (kafka.request.memory.bytes).
+	// MemoryBytes bounds the requests in memory: beyond it connections are not read. The records in responses have a bound of
+	// the same size: beyond it a response holds one batch (kafka.request.memory.bytes).
 	MemoryBytes int64
 	// CacheBytes of what was written or read last are kept in memory (fetch.cache.max.bytes).
 	CacheBytes int64
-	// MaxFetchBytes bounds the records in one answer, but for its first batch (fetch.max.bytes).
+	// MaxFetchBytes bounds the records in one response, except for its first batch (fetch.max.bytes).
 	MaxFetchBytes int32
 
-	// AutoCreateTopics makes a topic when a client that allows it asks for its metadata
-	// (auto.create.topics.enable). Partitions is how many a topic has where nobody says
-	// (num.partitions).
+	// AutoCreateTopics creates a topic when a client that allows it asks for its metadata (auto.create.topics.enable).
+	// Partitions is the default number of partitions (num.partitions).
 	AutoCreateTopics bool
 	Partitions       int32
 	// DisableTopicDeletion rejects DeleteTopics (delete.topic.enable=false).
@@ -102,16 +98,16 @@ type Config struct {
 	// ConsumerGroups is for groups of the consumer protocol; zero means the defaults (group.consumer.*).
 	ConsumerGroups group.ConsumerConfig
 
-	// MaxTransactionTimeout bounds the time-out that a transactional producer may ask for; zero means the default
+	// MaxTransactionTimeout bounds the timeout that a transactional producer may ask for; zero means the default
 	// (transaction.max.timeout.ms).
 	MaxTransactionTimeout time.Duration
 
-	// Logger and Registerer may be nil: no lines, no metrics.
+	// Logger and Registerer may be nil.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
 
-// DefaultConfig suits an object store that costs money with each put.
+// DefaultConfig suits an object store that charges for each PUT.
 func DefaultConfig() Config {
 	return Config{
 		BrokerID:              1,
@@ -144,7 +140,7 @@ const (
 	DefaultInlineBudget = 16 << 20
 )
 
-// inlineBudget lets a rate that was chosen before there were budgets remain the bound.
+// inlineBudget resolves a negative budget. A rate that was configured before budgets existed stays the only bound.
 func (c *Config) inlineBudget() int64 {
 	switch {
 	case c.InlineBudgetBytes >= 0:

@@ -17,15 +17,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// topicKeys are what the config of a topic may have.
+// topicKeys are the valid keys of a topic's config.
 var topicKeys = ops.TopicConfigKeys()
 
 // forever stands for a time without limit.
 const forever = 100 * 365 * 24 * time.Hour
 
-// accepted is what a topic's own config says of records that are sent to it, and the broker's
-// where it says nothing.
-type accepted struct {
+// recordLimits holds the limits for produced records, from the topic's config or else the broker's.
+type recordLimits struct {
 	maxBytes        int
 	maxDecompressed int64 // of one record in a compressed batch
 	ahead, behind   time.Duration
@@ -33,8 +32,8 @@ type accepted struct {
 	needsKeys       bool // the topic is marked for compaction
 }
 
-func (c *Config) accepted(topic map[string]string) accepted {
-	a := accepted{maxBytes: c.MaxMessageBytes, maxDecompressed: math.MaxInt32, ahead: c.MaxTimestampAhead, behind: forever}
+func (c *Config) recordLimits(topic map[string]string) recordLimits {
+	a := recordLimits{maxBytes: c.MaxMessageBytes, maxDecompressed: math.MaxInt32, ahead: c.MaxTimestampAhead, behind: forever}
 	if len(topic) == 0 {
 		return a
 	}
@@ -84,25 +83,25 @@ func (c *Config) topicValue(config map[string]string, key string) string {
 
 func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
-// checkConfig is what the control plane will say of a cleaned config, so that validate_only says it too.
-func (b *Broker) checkConfig(config map[string]string) verdict {
+// checkConfig validates a cleaned config as the control plane will, so that validate_only gives the same result.
+func (b *Broker) checkConfig(config map[string]string) itemStatus {
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		if _, known := topicKeys[key]; !known {
-			return because(kerr.InvalidConfig, "unknown topic config: "+key)
+			return errorStatus(kerr.InvalidConfig, "unknown topic config: "+key)
 		}
 		if !utf8.ValidString(config[key]) {
-			return because(kerr.InvalidConfig, key+": the value is not UTF-8")
+			return errorStatus(kerr.InvalidConfig, key+": the value is not UTF-8")
 		}
 	}
 	if err := ops.CheckTopicConfig(config, b.featureLevel()); err != nil {
-		return because(kerr.InvalidConfig, err.Message)
+		return errorStatus(kerr.InvalidConfig, err.Message)
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
-// checkLags is what the control plane will say of the compaction lags that a change leaves a topic with. Lags that an
-// earlier release took stand in the way of no other change.
-func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) verdict {
+// checkLags validates the compaction lags that a change leaves a topic with, as the control plane will. Invalid lags that an
+// earlier release accepted do not block other changes.
+func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) itemStatus {
 	lags, changed := map[string]string{}, false
 	for _, key := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
 		if value := cmp.Or(change.Config[key], present[key]); value != "" && !slices.Contains(change.Unset, key) {
@@ -111,19 +110,19 @@ func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) v
 		changed = changed || lags[key] != present[key]
 	}
 	if err := ops.CheckCompactionLags(lags); err != nil && changed && b.featureLevel() >= ops.CompactionLevel {
-		return because(kerr.InvalidConfig, err.Message)
+		return errorStatus(kerr.InvalidConfig, err.Message)
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 // existingTopic is the topic whose config or partitions a request names.
-func (b *Broker) existingTopic(ctx context.Context, c *call, name string) (*ops.TopicInfo, verdict) {
+func (b *Broker) existingTopic(ctx context.Context, c *call, name string) (*ops.TopicInfo, itemStatus) {
 	info, err := b.currentTopic(ctx, c, name, store.TopicID{})
 	switch {
 	case err != nil:
-		return nil, unanswered(err)
+		return nil, planeErrorStatus(err)
 	case info == nil:
-		return nil, because(kerr.UnknownTopicOrPartition, "the topic does not exist")
+		return nil, errorStatus(kerr.UnknownTopicOrPartition, "the topic does not exist")
 	}
-	return info, verdict{}
+	return info, itemStatus{}
 }

@@ -24,29 +24,29 @@ import (
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
-// maxPipelined requests of one connection are taken before the first is answered.
+// maxPipelined bounds the requests of one connection that are read before the first has its response.
 const maxPipelined = 64
 
-// writeTimeout ends a connection whose client takes no answers.
+// writeTimeout closes a connection whose client does not read its responses.
 const writeTimeout = 30 * time.Second
 
-// connection is one client's. Requests are taken one after the other, and answered in that
-// order; the records of one may still be on their way when the next is taken.
+// connection is one client's connection. Requests are handled one at a time, and their responses are sent in that order. The
+// records of one request may still be uploading when the next is handled.
 type connection struct {
-	broker    *Broker
-	conn      net.Conn
-	listener  string // its name
-	zone      string // of the client, by its subnet or the listener
-	login     login
-	allowance memory.Allowance
-	answers   chan *answer
-	greeted   bool          // a request was taken; for the reader alone
-	ended     chan struct{} // closed when no more requests are read
-	end       sync.Once
-	throttle  throttle
-	unmuted   chan struct{} // closed when the connection or the broker closes
-	unmute    func()
-	view      atomic.Pointer[cachedView]
+	broker     *Broker
+	conn       net.Conn
+	listener   string // its name
+	zone       string // of the client, by its subnet or the listener
+	login      login
+	allowance  memory.Allowance
+	responses  chan *pendingResponse
+	hasRequest bool          // a request was handled; for the reader alone
+	ended      chan struct{} // closed when no more requests are read
+	end        sync.Once
+	throttle   throttle
+	unmuted    chan struct{} // closed when the connection or the broker closes
+	unmute     func()
+	view       atomic.Pointer[cachedView]
 	// forwardedFor is nil unless the connection is a link from another broker.
 	forwardedFor *forwardedClient
 	// These are for the writer alone. The first Fetch makes the consumer.
@@ -66,33 +66,34 @@ type connection struct {
 
 	mu            sync.Mutex
 	requests      int // so far
-	unanswered    int
+	inProgress    int
 	endsWhenIdle  bool
 	disconnecting *time.Timer // nil until disconnectUnlessUsed
 }
 
-// answer is what a request comes to. response waits until it is there; nil: none is sent.
-type answer struct {
+// pendingResponse is a request in the queue of responses. response blocks until it is ready; for nil, none is sent.
+type pendingResponse struct {
 	request  kmsg.Request
-	id       int32 // the client's number of the request
+	id       int32 // the correlation ID
 	lease    *memory.Lease
-	came     time.Time
-	time     prometheus.Observer // of its kind, until it is answered; nil: not measured
+	received time.Time
+	time     prometheus.Observer // records the request's latency; may be nil
 	response func() kmsg.Response
 }
 
 func newConnection(b *Broker, conn net.Conn) *connection {
 	c := &connection{
-		broker: b, conn: conn, answers: make(chan *answer, maxPipelined), ended: make(chan struct{}), unmuted: make(chan struct{}),
+		broker: b, conn: conn, responses: make(chan *pendingResponse, maxPipelined),
+		ended: make(chan struct{}), unmuted: make(chan struct{}),
 	}
 	c.unmute = sync.OnceFunc(func() { close(c.unmuted) })
 	return c
 }
 
-// finishTime is for requests that are on their way when a broker closes.
+// finishTime is the grace period for requests that are in transit when a broker closes.
 const finishTime = 200 * time.Millisecond
 
-// finish lets the connection take no more requests, but for those on their way; all are answered.
+// finish stops the connection from reading requests, except those in transit. All that were read get their responses.
 func (c *connection) finish() {
 	deadline := time.Now()
 	if !c.kept.Load() { // that producer must find the connection closed, and not be rejected
@@ -102,20 +103,20 @@ func (c *connection) finish() {
 	c.unmute()
 }
 
-// took and answered count requests. A connection without any may have to make room for another client.
-func (c *connection) took() {
+// requestStarted and requestDone count requests in progress. An idle connection may be evicted to make room for another client.
+func (c *connection) requestStarted() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
-	if c.unanswered++; c.unanswered == 1 {
+	if c.inProgress++; c.inProgress == 1 {
 		connlimit.Busy(c.conn, true)
 	}
 }
 
-func (c *connection) answered() {
+func (c *connection) requestDone() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unanswered--; c.unanswered == 0 {
+	if c.inProgress--; c.inProgress == 0 {
 		connlimit.Busy(c.conn, false)
 		if c.endsWhenIdle {
 			go c.disconnect() // closing a TLS connection may block
@@ -128,7 +129,7 @@ func (c *connection) close() {
 	c.unmute()
 }
 
-// serve answers the client until it goes, or sends what it should not.
+// serve serves the client until it disconnects or violates the protocol.
 func (c *connection) serve(ctx context.Context) {
 	var writing sync.WaitGroup
 	writing.Go(c.write)
@@ -136,34 +137,36 @@ func (c *connection) serve(ctx context.Context) {
 	c.forwarder.close()
 	close(c.ended)
 	c.unmute()
-	close(c.answers)
+	close(c.responses)
 	writing.Wait()
 	if c.consumer != nil {
 		c.consumer.Close()
 	}
-	if errors.Is(err, os.ErrDeadlineExceeded) && !c.greeted {
+	if errors.Is(err, os.ErrDeadlineExceeded) && !c.hasRequest {
 		Refuse(c.conn)
 	}
 	c.close()
-	if strange, ok := errors.AsType[*strangeError](err); ok {
-		c.broker.logger.Warn("kafka: a connection was closed", "client", c.conn.RemoteAddr().String(), "reason", strange.reason)
+	if violation, ok := errors.AsType[*protocolError](err); ok {
+		c.broker.logger.Warn("kafka: a connection was closed", "client", c.conn.RemoteAddr().String(), "reason", violation.reason)
 	}
 }
 
-// strangeError is about a client that is not, or not quite, one of Kafka.
-type strangeError struct{ reason string }
+// protocolError is a client's violation of the Kafka protocol, which closes its connection.
+type protocolError struct{ reason string }
 
-func (e *strangeError) Error() string { return e.reason }
+func (e *protocolError) Error() string { return e.reason }
 
-func strangef(format string, args ...any) error { return &strangeError{fmt.Sprintf(format, args...)} }
+func protocolErrorf(format string, args ...any) error {
+	return &protocolError{fmt.Sprintf(format, args...)}
+}
 
 // read takes requests until one cannot be read.
 func (c *connection) read(ctx context.Context) error {
 	if guard := c.login.guard; guard != nil {
-		if err := c.meet(ctx); err != nil {
+		if err := c.identifyPeer(ctx); err != nil {
 			return err
 		}
-		defer guard.Watch(c.login.holds, c.close)()
+		defer guard.Watch(c.login.isValid, c.close)()
 	}
 	in := bufio.NewReaderSize(c.conn, 4<<10)
 	if _, err := in.Peek(1); err != nil {
@@ -186,41 +189,41 @@ func (c *connection) read(ctx context.Context) error {
 			lease.Release()
 			return err
 		}
-		a.lease, c.greeted = lease, true
-		c.answers <- a // the writer takes all of them, whatever becomes of the connection
+		a.lease, c.hasRequest = lease, true
+		c.responses <- a // the writer always drains the queue, even after an error
 		if c.login.failed {
-			return errNotLetIn
+			return errAuthentication
 		}
 		time.Sleep(time.Until(c.mutedUntil))
 	}
 }
 
-// requestHeaderBytes are api key, version and the number of the request.
+// requestHeaderBytes covers the API key, the version and the correlation ID.
 const requestHeaderBytes = 8
 
-// handle has a request carried out, by the table of apis.
-func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lease) (*answer, error) {
+// handle decodes a request, and calls its handler from the API table.
+func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lease) (*pendingResponse, error) {
 	if c.login.bare {
 		return c.login.bareStep(ctx, frame)
 	}
-	header, came := kbin.Reader{Src: frame}, time.Now()
+	header, received := kbin.Reader{Src: frame}, time.Now()
 	key, version, id := header.Int16(), header.Int16(), header.Int32()
-	served, ok := c.broker.apis[key]
+	entry, ok := c.broker.apis[key]
 	if !ok || c.forwardedFor != nil && !crossesLinks(key) {
-		return nil, strangef("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
+		return nil, protocolErrorf("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
-	user, err := c.login.admit(&served)
+	user, err := c.login.admit(&entry)
 	if err != nil {
 		return nil, err
 	}
 	request := kmsg.RequestForKey(key)
-	if version < served.min || version > served.max {
+	if version < entry.min || version > entry.max {
 		if key != apiVersionsKey {
-			return nil, strangef("unsupported version %d of %s; supported versions are %d to %d",
-				version, kmsg.NameForKey(key), served.min, served.max)
+			return nil, protocolErrorf("unsupported version %d of %s; supported versions are %d to %d",
+				version, kmsg.NameForKey(key), entry.min, entry.max)
 		}
-		request.SetVersion(0) // a newer client asks again with what this answer lists
-		return &answer{request: request, id: id, response: now(c.broker.unsupportedVersion())}, nil
+		request.SetVersion(0) // a newer client retries with a version that this response lists
+		return &pendingResponse{request: request, id: id, response: readyResponse(c.broker.unsupportedVersion())}, nil
 	}
 	request.SetVersion(version)
 	client := header.NullableString()
@@ -231,7 +234,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		}
 	}
 	if !header.Ok() {
-		return nil, strangef("truncated %s request header", kmsg.NameForKey(key))
+		return nil, protocolErrorf("truncated %s request header", kmsg.NameForKey(key))
 	}
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
@@ -244,16 +247,16 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		lease:    lease,
 		guard:    c.login.guard,
 		user:     user,
-		needs:    served.needs,
+		needs:    entry.needs,
 	}
 	r.lookup.Request = r
-	latency := c.broker.metrics.requests.WithLabelValues(served.name)
-	response := c.broker.route(ctx, r, &served)
+	latency := c.broker.metrics.requests.WithLabelValues(entry.name)
+	response := c.broker.route(ctx, r, &entry)
 	c.wakeLibrdkafka(kmsg.Key(key))
-	return &answer{request: request, id: id, came: came, time: latency, response: response}, nil
+	return &pendingResponse{request: request, id: id, received: received, time: latency, response: response}, nil
 }
 
-// call is a request with who sent it.
+// call is a request with its sender and its state.
 type call struct {
 	kmsg.Request
 	clientID string
@@ -270,28 +273,28 @@ type call struct {
 	lastAsked access.Right
 }
 
-// write sends the answers in the order of the requests. After an error it goes on without
-// sending: what was taken must be let go of.
+// write sends the responses in the order of the requests. After an error it keeps draining the queue, because each request
+// must release its memory.
 func (c *connection) write() {
 	var kept []byte
-	for a := range c.answers {
+	for a := range c.responses {
 		var response kmsg.Response
 		if a.response != nil {
 			response = a.response()
 		}
 		if response != nil {
 			if a.time != nil {
-				a.time.Observe(time.Since(a.came).Seconds())
+				a.time.Observe(time.Since(a.received).Seconds())
 			}
 			kept = c.send(kept, a, response)
 		}
 		a.lease.Release()
-		c.answered()
+		c.requestDone()
 	}
 }
 
-// send writes an answer, and returns the buffer for the next one.
-func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte {
+// send writes a response, and returns the buffer for the next one.
+func (c *connection) send(kept []byte, a *pendingResponse, response kmsg.Response) []byte {
 	var parts net.Buffers
 	out := kept[:0]
 	if fetched, ok := response.(*read.Response); ok {
@@ -300,7 +303,7 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 		out = appendHeader(out, a)
 		parts, size = fetched.Buffers(out)
 		binary.BigEndian.PutUint32(out, uint32(len(out)+size-frameSizeBytes))
-	} else if out = appendAnswer(out, a, response); out != nil {
+	} else if out = appendResponse(out, a, response); out != nil {
 		parts = net.Buffers{out}
 	} else {
 		c.broker.logger.Error("kafka: cannot encode a response; closing the connection", "request", kmsg.NameForKey(response.Key()))
@@ -319,11 +322,11 @@ func (c *connection) send(kept []byte, a *answer, response kmsg.Response) []byte
 // maxKeptBytes is how large a buffer an idle connection may keep.
 const maxKeptBytes = 64 << 10
 
-// frameSizeBytes begin a frame, and say how many follow.
+// frameSizeBytes is the length of a frame's size prefix.
 const frameSizeBytes = 4
 
-// appendAnswer is the answer with its size before it; nil if it has a string that the protocol cannot carry.
-func appendAnswer(out []byte, a *answer, response kmsg.Response) []byte {
+// appendResponse appends the response with its size prefix. It returns nil if it has a string that the protocol cannot encode.
+func appendResponse(out []byte, a *pendingResponse, response kmsg.Response) []byte {
 	if bare, ok := response.(*bareMessage); ok {
 		return kbin.AppendBytes(out, bare.content)
 	}
@@ -336,7 +339,7 @@ func appendAnswer(out []byte, a *answer, response kmsg.Response) []byte {
 }
 
 // appendHeader leaves room for the size.
-func appendHeader(out []byte, a *answer) []byte {
+func appendHeader(out []byte, a *pendingResponse) []byte {
 	out = append(out, make([]byte, frameSizeBytes)...)
 	out = kbin.AppendInt32(out, a.id)
 	if a.request.IsFlexible() && a.request.Key() != apiVersionsKey {

@@ -48,8 +48,8 @@ func TestConnectionStaysUntilItsRequestIsAnswered(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Empty(t, accepted)
 
-	c.answers <- &answer{lease: lease}
-	close(c.answers)
+	c.responses <- &pendingResponse{lease: lease}
+	close(c.responses)
 	c.write()
 	require.NoError(t, (<-accepted).Close())
 	require.NoError(t, first.SetReadDeadline(time.Time{}))

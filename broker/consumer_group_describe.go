@@ -21,7 +21,7 @@ func (b *Broker) consumerGroupDescribe(
 	}
 	for _, g := range b.groups.DescribeConsumers(ctx, allowed) {
 		if slices.ContainsFunc(g.Members, func(m kmsg.ConsumerGroupDescribeResponseGroupMember) bool { return !c.seesMember(ctx, &m) }) {
-			refuse(g.Group, topicRefused, message("the group has topics that "+c.user.Principal()+" may not describe"))
+			refuse(g.Group, topicDenied, message("the group has topics that "+c.user.Principal()+" may not describe"))
 			continue
 		}
 		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
@@ -30,7 +30,7 @@ func (b *Broker) consumerGroupDescribe(
 		response.Groups = append(response.Groups, g)
 	}
 	for _, id := range denied {
-		refuse(id, groupRefused, nil)
+		refuse(id, groupDenied, nil)
 	}
 	return response
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 )
 
-// consumerGroupAPIs are listed only where groups may have the consumer protocol (KIP-848), so that clients fail
-// with their own advice.
+// consumerGroupAPIs are listed only if groups may have the consumer protocol (KIP-848), so that clients otherwise fail with
+// their own error message.
 var consumerGroupAPIs = []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}
 
 func (b *Broker) consumerGroupHeartbeat(
@@ -20,9 +20,9 @@ func (b *Broker) consumerGroupHeartbeat(
 ) *kmsg.ConsumerGroupHeartbeatResponse {
 	switch {
 	case !c.mayGroup(r.Group):
-		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupRefused, ErrorMessage: c.lacks()}
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupDenied, ErrorMessage: c.denialMessage()}
 	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
-		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicRefused, ErrorMessage: c.lacks()}
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicDenied, ErrorMessage: c.denialMessage()}
 	}
 	var who group.Viewer
 	if c.user != nil {

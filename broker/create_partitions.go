@@ -17,29 +17,29 @@ func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePa
 	response, name := kmsg.NewPtrCreatePartitionsResponse(), func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
 	twice := repeated(r.Topics, name)
 	for _, asked := range distinct(r.Topics, name) {
-		v := because(kerr.InvalidRequest, "duplicate topic in the request")
+		v := errorStatus(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
 			v = b.addPartitions(ctx, c, &asked, r.ValidateOnly)
 		}
 		response.Topics = append(response.Topics,
-			kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: v.code, ErrorMessage: v.why})
+			kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	return response
 }
 
-func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) verdict {
+func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) itemStatus {
 	if !c.mayTopic(r.Topic) {
-		return verdict{topicRefused, c.lacks()}
+		return itemStatus{topicDenied, c.denialMessage()}
 	}
 	info, v := b.existingTopic(ctx, c, r.Topic)
 	switch {
 	case info == nil:
 		return v
 	case int64(r.Count) <= info.Partitions:
-		return because(kerr.InvalidPartitions, fmt.Sprintf("the topic already has %d partitions", info.Partitions))
+		return errorStatus(kerr.InvalidPartitions, fmt.Sprintf("the topic already has %d partitions", info.Partitions))
 	case len(r.Assignment) > 0 && int64(len(r.Assignment)) != int64(r.Count)-info.Partitions,
 		slices.ContainsFunc(r.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) bool { return len(a.Replicas) == 0 }):
-		return because(kerr.InvalidReplicaAssignment, "a replica assignment must have a replica for each new partition")
+		return errorStatus(kerr.InvalidReplicaAssignment, "a replica assignment must have a replica for each new partition")
 	}
 	if v = b.allowPartitions(c, int32(info.Partitions), r.Count); v.code != 0 || validateOnly {
 		return v

@@ -26,7 +26,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
 	twice, view := repeated(r.Topics, name), b.viewOf(ctx, c)
 	for _, asked := range distinct(r.Topics, name) {
-		topic, v := ops.CreateTopic{}, because(kerr.InvalidRequest, "duplicate topic in the request")
+		topic, v := ops.CreateTopic{}, errorStatus(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
 			topic, v = b.checkNewTopic(ctx, c, &asked)
 		}
@@ -38,7 +38,7 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 			c.audit(v.code, "topic %q, %d partitions", asked.Topic, max(topic.NumPartitions, asked.NumPartitions))
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
-		t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.why
+		t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.message
 		if v.code == 0 {
 			replicas := int16(view.ReplicationFactor(topic.ReplicationFactor))
 			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
@@ -48,23 +48,23 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 	return response
 }
 
-func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsRequestTopic) (t ops.CreateTopic, v verdict) {
+func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopicsRequestTopic) (t ops.CreateTopic, v itemStatus) {
 	if !c.mayTopic(r.Topic) {
-		return t, verdict{topicRefused, c.lacks()}
+		return t, itemStatus{topicDenied, c.denialMessage()}
 	}
 	if err := ops.CheckTopicName(r.Topic); err != nil {
-		return t, because(kerr.InvalidTopicException, err.Message)
+		return t, errorStatus(kerr.InvalidTopicException, err.Message)
 	}
 	switch known, err := b.currentTopic(ctx, c, r.Topic, store.TopicID{}); {
 	case err != nil:
-		return t, unanswered(err)
+		return t, planeErrorStatus(err)
 	case known != nil:
-		return t, because(kerr.TopicAlreadyExists, "the topic already exists")
+		return t, errorStatus(kerr.TopicAlreadyExists, "the topic already exists")
 	}
 	t.TopicName, t.Config = r.Topic, map[string]string{}
 	for _, config := range r.Configs {
 		if config.Value == nil {
-			return t, because(kerr.InvalidConfig, config.Name+": the value is null")
+			return t, errorStatus(kerr.InvalidConfig, config.Name+": the value is null")
 		}
 		t.Config[config.Name] = *config.Value
 	}
@@ -91,45 +91,46 @@ func askedReplicas(r *kmsg.CreateTopicsRequestTopic) int16 {
 
 // askedPartitions is how many partitions a new topic is to have. Its replicas are checked only for their form:
 // the object store keeps the records.
-func (b *Broker) askedPartitions(r *kmsg.CreateTopicsRequestTopic) (int32, verdict) {
+func (b *Broker) askedPartitions(r *kmsg.CreateTopicsRequestTopic) (int32, itemStatus) {
 	switch {
 	case len(r.ReplicaAssignment) > 0 && (r.NumPartitions != -1 || r.ReplicationFactor != -1):
-		return 0, because(kerr.InvalidRequest, "with a replica assignment, the partitions and the replication factor must be -1")
+		return 0, errorStatus(kerr.InvalidRequest, "with a replica assignment, the partitions and the replication factor must be -1")
 	case len(r.ReplicaAssignment) > 0:
 		return int32(len(r.ReplicaAssignment)), checkAssignment(r.ReplicaAssignment)
 	case r.ReplicationFactor == 0 || r.ReplicationFactor < -1:
-		return 0, because(kerr.InvalidReplicationFactor, "must be -1 or greater than 0; any such value is accepted, since the "+
+		return 0, errorStatus(kerr.InvalidReplicationFactor, "must be -1 or greater than 0; any such value is accepted, since the "+
 			"object store provides durability")
 	case r.NumPartitions == -1:
-		return b.config.Partitions, verdict{}
+		return b.config.Partitions, itemStatus{}
 	case r.NumPartitions < 1:
-		return 0, because(kerr.InvalidPartitions, "the number of partitions must be at least 1")
+		return 0, errorStatus(kerr.InvalidPartitions, "the number of partitions must be at least 1")
 	}
-	return r.NumPartitions, verdict{}
+	return r.NumPartitions, itemStatus{}
 }
 
-func checkAssignment(partitions []kmsg.CreateTopicsRequestTopicReplicaAssignment) verdict {
+func checkAssignment(partitions []kmsg.CreateTopicsRequestTopicReplicaAssignment) itemStatus {
 	seen := make([]bool, len(partitions))
 	for _, p := range partitions {
 		if p.Partition < 0 || int(p.Partition) >= len(seen) || seen[p.Partition] || len(p.Replicas) == 0 {
-			return because(kerr.InvalidReplicaAssignment, "the partitions must be numbered from 0 without gaps, and each have a replica")
+			return errorStatus(kerr.InvalidReplicaAssignment,
+				"the partitions must be numbered from 0 without gaps, and each have a replica")
 		}
 		seen[p.Partition] = true
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 // allowPartitions lets a topic grow from one number of partitions to another, and counts that against the request.
-func (b *Broker) allowPartitions(c *call, from, to int32) verdict {
+func (b *Broker) allowPartitions(c *call, from, to int32) itemStatus {
 	if most := b.planeLimits().Partitions; int(to) > most {
-		return because(kerr.InvalidPartitions, fmt.Sprintf("a topic can have at most %d partitions (topic.max.partitions)", most))
+		return errorStatus(kerr.InvalidPartitions, fmt.Sprintf("a topic can have at most %d partitions (topic.max.partitions)", most))
 	}
 	if c.created+to-from > maxCreatedPartitions {
-		return because(kerr.PolicyViolation,
+		return errorStatus(kerr.PolicyViolation,
 			fmt.Sprintf("one request can create at most %d partitions; send the rest in another request", maxCreatedPartitions))
 	}
 	c.created += to - from
-	return verdict{}
+	return itemStatus{}
 }
 
 // From version firstCreatedConfigs on, a response has the configs of its first maxDescribed topics. Those of a topic are
@@ -141,7 +142,7 @@ func (b *Broker) describeCreated(
 ) {
 	t.TopicID = topic.TopicID
 	if !c.allows(access.DescribeConfigs.Topic(t.Topic)) {
-		t.ConfigErrorCode = topicRefused
+		t.ConfigErrorCode = topicDenied
 		return
 	}
 	t.NumPartitions, t.ReplicationFactor = topic.NumPartitions, max(replicas, 1)
@@ -167,22 +168,22 @@ func (b *Broker) configOfNew(own map[string]string) *ops.TopicInfo {
 
 func newTopicID() (id store.TopicID) {
 	_, _ = rand.Read(id[:])                         // it never fails
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID says so
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // the version and variant of a random UUID
 	return id
 }
 
 // putTopic creates a topic, or gives one more partitions or another config. The handler ends with awaitWrites.
-func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) verdict {
+func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) itemStatus {
 	var done api.Info
 	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}}, api.Observe(&done))
 	if err != nil {
-		return unanswered(err)
+		return planeErrorStatus(err)
 	}
 	c.written = max(c.written, done.Index)
 	if a := &answer.Topics[0]; a.Error != ops.None {
-		return verdict{errcode.Of(a.Error), &a.Message}
+		return itemStatus{errcode.Of(a.Error), &a.Message}
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 // awaitWrites returns when this broker's topics show what the request has changed.

@@ -34,7 +34,7 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 			}
 		}
 	}
-	batch.ask(b.planeLimits().Items, func(logs []ops.DeleteRecords, results []*deletedRecords) error {
+	batch.run(b.planeLimits().Items, func(logs []ops.DeleteRecords, results []*deletedRecords) error {
 		deleted, err := b.plane.DeleteRecords(ctx, &ops.DeleteRecordsRequest{Requests: logs})
 		if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 			results[i].LowWatermark, results[i].ErrorCode = d.LogStartOffset, errcode.Of(d.Error)
 		}
 		return nil
-	}, func(p *deletedRecords, err error) { p.ErrorCode = failure(err) })
+	}, func(p *deletedRecords, err error) { p.ErrorCode = planeErrorCode(err) })
 	for i, topic := range response.Topics {
 		for j, p := range topic.Partitions {
 			c.audit(p.ErrorCode, "topic %q, partition %d, before offset %d", topic.Topic, p.Partition, r.Topics[i].Partitions[j].Offset)

@@ -49,26 +49,26 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 	// Whoever may describe a topic learns whether it exists, and its name.
 	hidden := func(name string) bool { return !c.mayAll() && !c.may(access.Describe.Topic(name)) }
 	if name != "" && hidden(name) {
-		t.ErrorCode = topicRefused
+		t.ErrorCode = topicDenied
 		return t
 	}
 	known, err := b.currentTopic(ctx, c, name, store.TopicID(r.TopicID))
 	switch {
 	case err != nil:
-		t.ErrorCode = failure(err)
+		t.ErrorCode = planeErrorCode(err)
 	case known == nil && r.Topic == nil:
 		t.ErrorCode = kerr.UnknownTopicID.Code
 	case known == nil:
 		t.ErrorCode = kerr.UnknownTopicOrPartition.Code
 	case hidden(known.TopicName):
-		t.ErrorCode = topicRefused
+		t.ErrorCode = topicDenied
 	case !c.mayTopic(known.TopicName):
-		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicRefused, c.lacks()
+		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicDenied, c.denialMessage()
 	default:
 		t.Topic, t.TopicID = &known.TopicName, known.TopicID
 		var done api.Info
 		if err := b.discard(ctx, known.TopicID, &done); err != nil {
-			t.ErrorCode = failure(err)
+			t.ErrorCode = planeErrorCode(err)
 		}
 		c.written = max(c.written, done.Index)
 		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)

@@ -52,19 +52,20 @@ func (b *Broker) describeConfigs(ctx context.Context, c *call, r *kmsg.DescribeC
 		}
 		c.reserve(ctx, len(entries), 0)
 		response.Resources = append(response.Resources, kmsg.DescribeConfigsResponseResource{
-			ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, ErrorCode: v.code, ErrorMessage: v.why, Configs: entries})
+			ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+			ErrorCode: v.code, ErrorMessage: v.message, Configs: entries})
 	}
 	return response
 }
 
-func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourceType, name string) ([]configEntry, verdict) {
-	if v := c.configRefusal(kind, name); v.code != 0 {
+func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourceType, name string) ([]configEntry, itemStatus) {
+	if v := c.authorizeConfig(kind, name); v.code != 0 {
 		return nil, v
 	}
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		if err := ops.CheckTopicName(name); err != nil {
-			return nil, because(kerr.InvalidTopicException, err.Message)
+			return nil, errorStatus(kerr.InvalidTopicException, err.Message)
 		}
 		info, v := b.existingTopic(ctx, c, name)
 		if info == nil {
@@ -77,21 +78,21 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 			id = int32(asked) // the client has no other way to that broker
 		}
 		if name == "" { // the defaults that were set for all brokers while they run: there are none
-			return nil, verdict{}
+			return nil, itemStatus{}
 		} else if name != strconv.Itoa(int(id)) {
-			return nil, because(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
+			return nil, errorStatus(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
 		}
-		return b.config.brokerEntries(id, b.topicDefaults()), verdict{}
+		return b.config.brokerEntries(id, b.topicDefaults()), itemStatus{}
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return b.groupEntries(ctx, name)
 	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
-		return nil, verdict{}
+		return nil, itemStatus{}
 	default:
-		return nil, because(kerr.InvalidRequest, "unknown resource type")
+		return nil, errorStatus(kerr.InvalidRequest, "unknown resource type")
 	}
 }
 
-// topicEntries are all keys of a topic's config. One that was set says so, also if it was set to its default:
+// topicEntries returns all keys of a topic's config. A key that was set is marked so, even if it equals the default:
 // MirrorMaker copies only those, and another cluster has other defaults.
 func (c *Config) topicEntries(topic *ops.TopicInfo) []configEntry {
 	entries := make([]configEntry, len(topicKeyNames))

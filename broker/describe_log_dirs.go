@@ -18,7 +18,7 @@ const logDir = "object-store"
 func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
 	response, dir := kmsg.NewPtrDescribeLogDirsResponse(), kmsg.NewDescribeLogDirsResponseDir()
 	if !c.mayCluster() {
-		response.ErrorCode = clusterRefused
+		response.ErrorCode = clusterDenied
 		return response
 	}
 	dir.Dir = logDir
@@ -27,7 +27,7 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 		dir.Topics, err = b.logSizes(ctx, logs, names)
 	}
 	if err != nil {
-		dir.ErrorCode, dir.Topics = failure(err), nil
+		dir.ErrorCode, dir.Topics = planeErrorCode(err), nil
 	}
 	response.Dirs = append(response.Dirs, dir)
 	return response

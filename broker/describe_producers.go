@@ -31,9 +31,9 @@ func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.Describ
 			}
 		}
 	}
-	batch.ask(b.planeLimits().Items, func(logs []ops.LogRef, results []*partitionProducers) error {
+	batch.run(b.planeLimits().Items, func(logs []ops.LogRef, results []*partitionProducers) error {
 		return b.readProducers(ctx, c, logs, results)
-	}, func(p *partitionProducers, err error) { p.ErrorCode = failure(err) })
+	}, func(p *partitionProducers, err error) { p.ErrorCode = planeErrorCode(err) })
 	return response
 }
 
@@ -46,7 +46,7 @@ func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, 
 	for i := range state.Responses {
 		rows += len(state.Responses[i].Entries)
 	}
-	if rows >= b.planeLimits().AnswerRows && len(logs) > 1 { // the control plane cuts its answer without an error
+	if rows >= b.planeLimits().AnswerRows && len(logs) > 1 { // the control plane truncates its response without an error
 		return ops.Errorf(ops.RequestTooLarge, "these partitions have too many producers for one response")
 	}
 	c.reserve(ctx, rows, 0)

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 )
 
-// quorumPlane is what a ControlPlane also has if Kafka's tools can see its raft group.
+// quorumPlane is the optional part of a ControlPlane that shows its Raft group to Kafka's tools.
 type quorumPlane interface {
 	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 }
@@ -25,7 +25,7 @@ const quorumTopic = "__cluster_metadata"
 func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {
 	response := kmsg.NewPtrDescribeQuorumResponse()
 	if !c.mayCluster() {
-		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
+		response.ErrorCode, response.ErrorMessage = clusterDenied, c.denialMessage()
 		return response
 	}
 	if len(r.Topics) != 1 || r.Topics[0].Topic != quorumTopic ||
@@ -41,25 +41,25 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 		return response
 	}
 	status, v := b.quorumStatus(ctx)
-	response.ErrorCode, response.ErrorMessage = v.code, v.why
+	response.ErrorCode, response.ErrorMessage = v.code, v.message
 	if status != nil {
 		b.addQuorum(response, status, time.Now().UnixMilli())
 	}
 	return response
 }
 
-func (b *Broker) quorumStatus(ctx context.Context) (*api.ClusterStatusResponse, verdict) {
+func (b *Broker) quorumStatus(ctx context.Context) (*api.ClusterStatusResponse, itemStatus) {
 	if !b.planeHas.quorum {
-		return nil, because(kerr.InvalidRequest, "this broker's control plane does not expose its members")
+		return nil, errorStatus(kerr.InvalidRequest, "this broker's control plane does not expose its members")
 	}
 	status, err := b.plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	switch {
 	case err != nil:
-		return nil, unanswered(err)
+		return nil, planeErrorStatus(err)
 	case !status.Complete:
-		return nil, because(kerr.NotLeaderForPartition, "the control plane has no leader")
+		return nil, errorStatus(kerr.NotLeaderForPartition, "the control plane has no leader")
 	}
-	return status, verdict{}
+	return status, itemStatus{}
 }
 
 // addQuorum numbers a node by its broker's id. Those that are no brokers are numbered from 1, in the order of their names.

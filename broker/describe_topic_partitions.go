@@ -14,10 +14,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// maxDescribedPartitions bounds one answer, as Kafka's max.request.partition.size.limit.
+// maxDescribedPartitions bounds one response, like Kafka's max.request.partition.size.limit.
 const maxDescribedPartitions = 2000
 
-// describeTopicPartitions is Metadata in pages. No topics ask for all.
+// describeTopicPartitions is Metadata in pages. An empty list of topics means all.
 func (b *Broker) describeTopicPartitions(
 	ctx context.Context, c *call, r *kmsg.DescribeTopicPartitionsRequest,
 ) *kmsg.DescribeTopicPartitionsResponse {
@@ -59,7 +59,7 @@ func (b *Broker) describeTopicPartitions(
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 			t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code
 			if errors.Is(err, kerr.TopicAuthorizationFailed) {
-				t.ErrorCode = topicRefused
+				t.ErrorCode = topicDenied
 			} else if err != nil {
 				t.ErrorCode = kerr.LeaderNotAvailable.Code
 			} else if ops.CheckTopicName(name) != nil {
@@ -82,7 +82,7 @@ func hasValidCursor(r *kmsg.DescribeTopicPartitionsRequest) bool {
 	return r.Cursor.Partition >= 0 && (named || len(r.Topics) == 0)
 }
 
-// describedPage is an answer that fills up.
+// describedPage is a response that is being filled.
 type describedPage struct {
 	call     *call
 	response *kmsg.DescribeTopicPartitionsResponse
@@ -99,7 +99,7 @@ func (d *describedPage) endsBefore(topic string, partition int32) bool {
 	return d.left == 0
 }
 
-// add adds a topic's partitions, and says whether there may be room for more.
+// add adds a topic's partitions, and reports whether there may be room for more.
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
 	known := topicMetadata(d.view, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
@@ -121,7 +121,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 		p.LeaderEpoch = from.LeaderEpoch
 		p.Replicas = from.Replicas
 		p.ISR = from.ISR
-		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // Java takes no null
+		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // the Java client rejects null
 		t.Partitions = append(t.Partitions, p)
 	}
 	if len(t.Partitions) > 0 || d.response.NextCursor == nil {

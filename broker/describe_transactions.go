@@ -26,7 +26,7 @@ func (b *Broker) describeTransactions(
 			batch.add(id, state)
 		}
 	}
-	batch.ask(b.planeLimits().Items, func(ids []string, states []*transactionState) error {
+	batch.run(b.planeLimits().Items, func(ids []string, states []*transactionState) error {
 		described, err := b.plane.DescribeTransactions(ctx, &ops.DescribeTransactionsRequest{TransactionalIDs: ids})
 		for i := 0; err == nil && i < len(described.Transactions); i++ {
 			c.reserve(ctx, len(described.Transactions[i].Partitions), 0)

@@ -8,9 +8,9 @@ import (
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
-// The protocol has no way to call a client, except to end its connection.
+// The protocol has no server-initiated messages, so a broker can signal a client only by closing its connection.
 
-// disconnect ends only the broker's half of the connection, so that records with acks=0 on their way are still stored.
+// disconnect closes only the write half of the connection, so that records with acks=0 in transit are still stored.
 func (c *connection) disconnect() {
 	c.disconnected.Store(true)
 	if half, ok := connlimit.Bare(c.conn).(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
@@ -18,7 +18,7 @@ func (c *connection) disconnect() {
 	}
 }
 
-// disconnectUnlessUsed disconnects after a time, unless another request has come by then. Earlier ones are answered first.
+// disconnectUnlessUsed disconnects after a time, unless another request has arrived by then. Pending responses are sent first.
 func (c *connection) disconnectUnlessUsed(within time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,7 +31,7 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 		defer c.mu.Unlock()
 		switch {
 		case c.requests != requests || c.hasEnded():
-		case c.unanswered > 0:
+		case c.inProgress > 0:
 			c.disconnecting.Reset(within)
 		default:
 			go c.disconnect() // closing a TLS connection may block

@@ -5,11 +5,11 @@
 // a client, and rights.go authorizes it. The handlers are thin; the work is done in these packages:
 //
 //	internal/write    buffers record batches, uploads them as objects and commits them
-//	internal/read     fetch sessions, wake-ups, the cache of objects, look-ups by time
+//	internal/read     fetch sessions, wake-ups, the cache of objects, lookups by time
 //	internal/cluster  live brokers, the topic cache, leaders
 //	internal/memory   the memory of requests; internal/shape measures one before it is decoded
 //	group             the group coordinator
-//	merge             merging and gathering, in the background
+//	merge             merging, flushing of inline records, and compaction, in the background
 //
 // Every broker accepts and serves every partition; leaders only spread clients.
 package broker

@@ -9,29 +9,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// failure is what clients are told when the control plane gives no answer: that another try
-// may help, unless it says that it never will.
-func failure(err error) int16 {
+// planeErrorCode returns the error code for a failed call to the control plane. It is retriable unless the request can never succeed.
+func planeErrorCode(err error) int16 {
 	if ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge) {
 		return kerr.InvalidRequest.Code
 	}
 	return kerr.RequestTimedOut.Code
 }
 
-// verdict is what a client is told of one item. The zero value says that it was done.
-type verdict struct {
-	code int16
-	why  *string
+// itemStatus is the error code and message for one item of a request. The zero value means success.
+type itemStatus struct {
+	code    int16
+	message *string
 }
 
-func because(e *kerr.Error, why string) verdict { return verdict{e.Code, message(why)} }
+func errorStatus(e *kerr.Error, why string) itemStatus { return itemStatus{e.Code, message(why)} }
 
-// unanswered is the verdict where the control plane returned an error.
-func unanswered(err error) verdict {
+// planeErrorStatus returns the status for an error of the control plane.
+func planeErrorStatus(err error) itemStatus {
 	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
-		return because(kerr.UnsupportedVersion, err.Error())
+		return errorStatus(kerr.UnsupportedVersion, err.Error())
 	}
-	return verdict{failure(err), message(err.Error())}
+	return itemStatus{planeErrorCode(err), message(err.Error())}
 }
 
 // maxMessage bounds an error message, which may quote what a client sent.

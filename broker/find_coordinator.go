@@ -31,7 +31,7 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	for i, key := range keys {
 		all[i] = coordinator{Key: key, NodeID: -1, Port: -1}
 		v := b.admitCoordinatorKey(c, r.CoordinatorType, key)
-		all[i].ErrorCode, all[i].ErrorMessage = v.code, v.why
+		all[i].ErrorCode, all[i].ErrorMessage = v.code, v.message
 		if v.code == 0 {
 			allowed = append(allowed, &all[i])
 		}
@@ -60,22 +60,24 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	return response
 }
 
-func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) verdict {
+func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) itemStatus {
 	switch {
 	case keyType == coordinatesTransactions && b.refusesTransactions():
-		return verdict{b.admitTransaction(c, key), new("transactions are not supported below feature level 7; run cpnode cluster upgrade")}
+		return itemStatus{
+			b.admitTransaction(c, key), new("transactions are not supported below feature level 7; run cpnode cluster upgrade"),
+		}
 	case keyType == coordinatesTransactions && !c.mayTransaction(key):
-		return verdict{code: transactionRefused}
+		return itemStatus{code: transactionDenied}
 	case keyType == coordinatesTransactions: // as in Kafka, InitProducerId refuses an invalid ID
 	case keyType != coordinatesGroups:
 		b.logger.Warn("kafka: share groups are not supported", "id", key)
-		return verdict{transactionRefused, new("share groups are not supported")}
+		return itemStatus{transactionDenied, new("share groups are not supported")}
 	case !c.mayGroup(key):
-		return verdict{code: groupRefused}
+		return itemStatus{code: groupDenied}
 	case !group.ValidID(key):
-		return verdict{kerr.InvalidGroupID.Code, new("a group ID must be at most 1024 bytes of UTF-8")}
+		return itemStatus{kerr.InvalidGroupID.Code, new("a group ID must be at most 1024 bytes of UTF-8")}
 	}
-	return verdict{}
+	return itemStatus{}
 }
 
 // spreadTransactions fills in the node IDs of the coordinators of transactional IDs. Any broker would do, so nothing is stored.
@@ -117,7 +119,7 @@ func (b *Broker) claimGroups(ctx context.Context, view *cluster.View, groups []*
 			}
 			if at != nil {
 				g.NodeID = at.ID
-			} else { // one that is in service by now, or was: clients ask again
+			} else { // it has just joined or left service; clients retry
 				g.ErrorCode = kerr.CoordinatorNotAvailable.Code
 			}
 		}

@@ -20,7 +20,7 @@ import (
 // maxRoutes bounds the groups whose coordinators a connection remembers.
 const maxRoutes = 256
 
-// forwarder is what a client's connection knows of coordinators. It is for the connection's reader, but for stale.
+// forwarder holds a client connection's routes and links to coordinators. Only the connection's reader uses it, except for stale.
 type forwarder struct {
 	routes  map[string]int32 // the coordinator of each group
 	version uint64           // of the membership that the routes were found in
@@ -29,8 +29,8 @@ type forwarder struct {
 }
 
 // route serves a request here, or where its groups are coordinated.
-func (b *Broker) route(ctx context.Context, c *call, s *served) func() kmsg.Response {
-	if !s.needs.nothing && b.returnsToBalancer(c) {
+func (b *Broker) route(ctx context.Context, c *call, s *apiEntry) func() kmsg.Response {
+	if !s.needs.beforeLogin && b.returnsToBalancer(c) {
 		c.conn.disconnectUnlessUsed(sharedAddressGrace)
 	}
 	if !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || !b.brokers.SharesAddress(c.conn.listener) {
@@ -127,7 +127,7 @@ func (b *Broker) findRoutes(ctx context.Context, c *call, view *cluster.View, id
 // serveAt has a request served by a coordinator, or here if that is nil or cannot be reached: the response is then
 // NOT_COORDINATOR. If the request may have arrived and has no response, the client loses its connection, as it would
 // without a load balancer.
-func (b *Broker) serveAt(ctx context.Context, c *call, s *served, to *cluster.Broker) func() kmsg.Response {
+func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.Broker) func() kmsg.Response {
 	if to == nil {
 		return s.handle(b, ctx, c)
 	}
@@ -145,7 +145,7 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *served, to *cluster.Br
 		b.warnOfForwarding(to, err)
 		c.conn.close()
 	}
-	return now(response)
+	return readyResponse(response)
 }
 
 func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {

@@ -23,7 +23,7 @@ import (
 // requests stay in order, a parked JoinGroup holds up nobody else, and the coordinator checks the client's permissions.
 
 const (
-	// maxLinkIdle is how long a link is used again. The coordinator may have evicted an older one.
+	// maxLinkIdle is how long an idle link is reused. The coordinator may have evicted an older one.
 	maxLinkIdle = 30 * time.Second
 	// forwardTimeout bounds a request that does not wait for a rebalance.
 	forwardTimeout = 30 * time.Second
@@ -155,10 +155,10 @@ func (c *connection) acceptLink(ctx context.Context) error {
 	b, client := c.broker, &forwardedClient{}
 	conn, err := b.peerKey.Accept(ctx, c.conn, b.brokers.HasPeerKey, client)
 	if err != nil {
-		return strangef("rejected a link from another broker: %v", err)
+		return protocolErrorf("rejected a link from another broker: %v", err)
 	}
 	if client.User.Kind == access.Owner || client.User.Kind == access.Node {
-		return strangef("rejected a link from another broker: no Kafka client is %s", client.User.Principal())
+		return protocolErrorf("rejected a link from another broker: no Kafka client is %s", client.User.Principal())
 	}
 	c.end.Do(func() {}) // the socket is no longer this one's to close
 	forwarded := b.newConnectionAt(conn, c.login.listener, ops.Listener{Name: c.listener})

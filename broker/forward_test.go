@@ -193,7 +193,7 @@ func TestForwardedRequestsHaveTheClientsPermissions(t *testing.T) {
 	admin.addUser("outsider", allowing("outsider", "read", "group", group))
 	admin.addUser("observer", allowing("observer", "describe", "group", group))
 	commit := target{topic: "t0", group: group}.request(kmsg.OffsetCommit, 8)
-	for user, want := range map[string]int16{"reader": 0, "outsider": topicRefused, "observer": groupRefused} {
+	for user, want := range map[string]int16{"reader": 0, "outsider": topicDenied, "observer": groupDenied} {
 		response := dialAs(t, p.direct[0], user).ask(commit).(*kmsg.OffsetCommitResponse)
 		require.Equal(t, want, response.Topics[0].Partitions[0].ErrorCode, user)
 	}

@@ -29,8 +29,8 @@ const (
 	contendedChunkTime = 5 * time.Second
 )
 
-// frame reads one request. Its size is checked before memory is taken for it, and memory is
-// waited for: a client is kept waiting, not dropped.
+// frame reads one request. Its size is checked before memory is taken for it. If memory is short, the client waits and is not
+// disconnected.
 func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memory.Lease, error) {
 	var head [frameSizeBytes + 2]byte
 	size, key := head[:frameSizeBytes], head[frameSizeBytes:]
@@ -39,13 +39,13 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memo
 	}
 	n := int64(int32(binary.BigEndian.Uint32(size)))
 	if n < 0 || n < requestHeaderBytes && !c.login.bare || n > int64(c.broker.config.MaxRequestBytes) {
-		return nil, nil, strangef("%s", foreign(size, n, c.broker.config.MaxRequestBytes))
+		return nil, nil, protocolErrorf("%s", describeInvalidSize(size, n, c.broker.config.MaxRequestBytes))
 	}
-	if c.login.owed() {
+	if c.login.isRequired() {
 		frame, err := c.loginFrame(in, n)
 		return frame, nil, err
 	}
-	c.took()
+	c.requestStarted()
 	if err := c.fill(key, in, nil); err != nil {
 		return nil, nil, err
 	}
@@ -61,8 +61,8 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memo
 	return frame, lease, nil
 }
 
-// readRest reads a frame to its size. A size that is announced is not yet a byte, so memory is taken in steps,
-// each as large as what has arrived.
+// readRest reads the rest of a frame. A client can announce a size and never send it, so memory is taken in steps, each as
+// large as what has arrived.
 func (c *connection) readRest(ctx context.Context, in *bufio.Reader, frame []byte, size int64, lease *memory.Lease) ([]byte, error) {
 	for leased := int64(0); leased < size; {
 		next := size
@@ -111,13 +111,13 @@ func (c *connection) fillChunk(chunk []byte, in *bufio.Reader, pooled bool) erro
 	defer time.AfterFunc(contendedChunkTime, check).Stop()
 	_, err := io.ReadFull(in, chunk)
 	if over.Swap(true) {
-		return strangef("%d bytes of a request did not arrive within %s", len(chunk), time.Since(began).Round(time.Second))
+		return protocolErrorf("%d bytes of a request did not arrive within %s", len(chunk), time.Since(began).Round(time.Second))
 	}
 	return err
 }
 
-// foreign says what a client speaks whose first bytes are no size of a request.
-func foreign(begin []byte, size int64, limit int) string {
+// describeInvalidSize explains an invalid frame size, and names the protocol if it recognizes HTTP or TLS.
+func describeInvalidSize(begin []byte, size int64, limit int) string {
 	switch {
 	case slices.Contains([]string{"GET ", "POST", "HEAD", "PUT "}, string(begin)):
 		return "the client sent HTTP to the Kafka listener"
@@ -142,13 +142,13 @@ func decode(ctx context.Context, request kmsg.Request, body []byte, lease *memor
 		err = request.ReadFrom(body)
 	}
 	if err != nil {
-		return strangef("cannot decode %s request, version %d: %v", kmsg.NameForKey(request.Key()), request.GetVersion(), err)
+		return protocolErrorf("cannot decode %s request, version %d: %v", kmsg.NameForKey(request.Key()), request.GetVersion(), err)
 	}
 	return nil
 }
 
-// reserve waits for the memory of a response that grows with what is stored: so many elements more than the
-// request has, and bytes beside them. It is for a handler itself, not for a function that the handler returns.
+// reserve waits for the memory of a response that grows with the stored state: elements beyond those of the request, and bytes
+// in addition. Only a handler itself may call it, not the function that the handler returns.
 func (c *call) reserve(ctx context.Context, elements, bytes int) {
 	_ = c.lease.Grow(ctx, int64(elements)*elementBytes+int64(bytes)) // it fails only when the broker closes
 }

@@ -32,22 +32,22 @@ func (c *Config) consumerGroups() *group.ConsumerConfig {
 }
 
 // groupConfig is what was set for a group, which need not exist.
-func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string, verdict) {
+func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string, itemStatus) {
 	if id == "" || !group.ValidID(id) {
-		return nil, because(kerr.InvalidRequest, "a group id of 1 to 1024 bytes of UTF-8 is required")
+		return nil, errorStatus(kerr.InvalidRequest, "a group id of 1 to 1024 bytes of UTF-8 is required")
 	}
 	found, err := b.plane.ListGroupConfigs(ctx, &ops.ListGroupConfigsRequest{GroupIDs: []string{id}})
 	switch {
 	case err != nil:
-		return nil, unanswered(err)
+		return nil, planeErrorStatus(err)
 	case len(found.Groups) == 0:
-		return map[string]string{}, verdict{}
+		return map[string]string{}, itemStatus{}
 	}
-	return found.Groups[0].Config, verdict{}
+	return found.Groups[0].Config, itemStatus{}
 }
 
 // groupEntries are all keys of a group's config.
-func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configEntry, v verdict) {
+func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configEntry, v itemStatus) {
 	if !b.hasGroupConfigs() {
 		return nil, v
 	}
@@ -72,9 +72,9 @@ func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configE
 	return entries, v
 }
 
-func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) verdict {
+func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) itemStatus {
 	if !b.hasGroupConfigs() {
-		return because(kerr.InvalidRequest, "group configs require feature level 7; run cpnode cluster upgrade")
+		return errorStatus(kerr.InvalidRequest, "group configs require feature level 7; run cpnode cluster upgrade")
 	}
 	present, v := b.groupConfig(ctx, change.name)
 	if v.code != 0 {
@@ -86,7 +86,7 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 		case kmsg.IncrementalAlterConfigOpSet:
 			request.Config[op.Name] = canonicalNumber(*op.Value)
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-			return because(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT apply only to list values")
+			return errorStatus(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT apply only to list values")
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(present)) {
@@ -97,13 +97,13 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 	}
 	maps.Copy(present, request.Config)
 	if err := b.config.consumerGroups().Check(present); err != nil {
-		return because(kerr.InvalidConfig, err.Error())
+		return errorStatus(kerr.InvalidConfig, err.Error())
 	}
 	if validateOnly {
 		return v
 	}
 	if _, err := b.plane.PutGroupConfig(ctx, request); err != nil {
-		v = unanswered(err)
+		v = planeErrorStatus(err)
 	}
 	c.audit(v.code, "group %q, config %v, unset %v", change.name, request.Config, request.Unset)
 	return v

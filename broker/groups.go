@@ -13,11 +13,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// What coordinates groups knows no connections and no topics: both are looked up here.
+// The group coordinator is independent of connections and topics, so these handlers supply both.
 
 func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	if !c.mayGroup(r.Group) {
-		return &kmsg.JoinGroupResponse{ErrorCode: groupRefused, Generation: -1}
+		return &kmsg.JoinGroupResponse{ErrorCode: groupDenied, Generation: -1}
 	}
 	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
 	// counts against the coordinator's own bound, and nothing else may keep the frame alive.
@@ -36,9 +36,9 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 
 func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	if !c.mayGroup(r.Group) {
-		return &kmsg.SyncGroupResponse{ErrorCode: groupRefused}
+		return &kmsg.SyncGroupResponse{ErrorCode: groupDenied}
 	}
-	const namesProtocol = 5 // the version from which on it must
+	const namesProtocol = 5 // the first version that must name the protocol
 	if r.Version >= namesProtocol && (r.ProtocolType == nil || r.Protocol == nil) {
 		return &kmsg.SyncGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code}
 	}
@@ -47,14 +47,14 @@ func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupReques
 
 func (b *Broker) heartbeat(ctx context.Context, c *call, r *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse {
 	if !c.mayGroup(r.Group) {
-		return &kmsg.HeartbeatResponse{ErrorCode: groupRefused}
+		return &kmsg.HeartbeatResponse{ErrorCode: groupDenied}
 	}
 	return b.groups.Heartbeat(ctx, r)
 }
 
 func (b *Broker) leaveGroup(ctx context.Context, c *call, r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	if !c.mayGroup(r.Group) {
-		return &kmsg.LeaveGroupResponse{ErrorCode: groupRefused}
+		return &kmsg.LeaveGroupResponse{ErrorCode: groupDenied}
 	}
 	return b.groups.LeaveGroup(ctx, r)
 }
@@ -75,7 +75,7 @@ func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGr
 	}
 	for _, id := range denied {
 		g := kmsg.NewDescribeGroupsResponseGroup()
-		g.Group, g.ErrorCode = id, groupRefused
+		g.Group, g.ErrorCode = id, groupDenied
 		response.Groups = append(response.Groups, g)
 	}
 	return response
@@ -89,7 +89,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 		c.audit(g.ErrorCode, "group %q", g.Group)
 	}
 	for _, id := range denied {
-		response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: groupRefused})
+		response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: groupDenied})
 	}
 	return response
 }

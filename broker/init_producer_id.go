@@ -22,7 +22,7 @@ func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProduc
 	}
 	response := kmsg.NewPtrInitProducerIDResponse()
 	if !c.maySomeTopic() && !c.mayCluster() {
-		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterRefused, -1, -1
+		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterDenied, -1, -1
 		return response
 	}
 	if (r.ProducerID == -1) != (r.ProducerEpoch == -1) {

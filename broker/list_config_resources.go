@@ -22,7 +22,7 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 	}
 	switch {
 	case !c.mayCluster():
-		response.ErrorCode = clusterRefused
+		response.ErrorCode = clusterDenied
 		return response
 	case slices.ContainsFunc(r.ResourceTypes, func(kind int8) bool {
 		return !slices.Contains(resourceTypes, kmsg.ConfigResourceType(kind))
@@ -33,7 +33,7 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 	if wants(kmsg.ConfigResourceTypeTopic) {
 		topics, err := b.listTopics(ctx, c)
 		if err != nil {
-			response.ErrorCode = failure(err)
+			response.ErrorCode = planeErrorCode(err)
 			return response
 		}
 		for i := range topics {
@@ -43,7 +43,7 @@ func (b *Broker) listConfigResources(ctx context.Context, c *call, r *kmsg.ListC
 	if wants(kmsg.ConfigResourceTypeGroupConfig) {
 		ids, err := b.configuredGroups(ctx, c)
 		if err != nil {
-			return &kmsg.ListConfigResourcesResponse{ErrorCode: failure(err)}
+			return &kmsg.ListConfigResourcesResponse{ErrorCode: planeErrorCode(err)}
 		}
 		for _, id := range ids {
 			add(kmsg.ConfigResourceTypeGroupConfig, id)

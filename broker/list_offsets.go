@@ -43,7 +43,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 			*answer = kmsg.NewListOffsetsResponseTopicPartition()
 			answer.Partition, answer.Offset, answer.Timestamp, answer.LeaderEpoch = p.Partition, -1, -1, -1
 			switch since, known := specialTimestamps[p.Timestamp]; {
-			case code == topicRefused:
+			case code == topicDenied:
 				answer.ErrorCode = code
 			case repeated[namedPartition{asked.Topic, p.Partition}]:
 				answer.ErrorCode = kerr.InvalidRequest.Code

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// listTopics is the live topics by name. Without an answer of the cluster they are those that this node has: most
-// lists have no place for an error, and a consumer that subscribes by a pattern would give up its partitions.
+// listTopics returns the live topics, sorted by name. If the linearizable read fails, it reads this node's state: most
+// responses have no field for an error, and a consumer that subscribes by a pattern would give up its partitions.
 func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, err error) {
 	var options []api.Option
 	for request := (ops.ListTopicsRequest{}); ; {
@@ -37,7 +37,7 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
 	c.lists(c.needs.topic.Topic)
 	all, err := b.listTopics(ctx, c)
-	if err != nil { // an empty list would be taken for the truth
+	if err != nil { // the client would believe an empty list
 		c.conn.close()
 	}
 	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })

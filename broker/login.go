@@ -15,35 +15,35 @@ import (
 	"github.com/cpnode/cpnode/access"
 )
 
-// What a client that has yet to log in may take.
+// The limits for a client that has not logged in yet.
 const (
 	loginTime        = 10 * time.Second
 	maxLoginBytes    = 8 << 10 // of one request
 	maxLoginRequests = 8       // SCRAM takes five, with a version of ApiVersions that is not known
 )
 
-// login is who the client of a connection is. That is settled once: by SASL, or else by its first other request.
+// login is the identity of a connection's client. It is decided once: by SASL, or else by the first other request.
 type login struct {
-	guard        *access.Guard // nil: nobody is asked
+	guard        *access.Guard // nil: there is no authentication
 	listener     net.Addr
 	requiresSASL bool // by the listener's security protocol
 	peer         access.Peer
 	deadline     time.Time
 	user         atomic.Pointer[access.Identity] // nil until it is settled
-	begun        atomic.Bool                     // the client chose SASL, and cannot go on without
+	begun        atomic.Bool                     // the client began SASL, and must complete it
 
 	// For the reader alone:
-	exchange access.Exchange // while one goes on
-	bare     bool            // its messages come without a request around them, after version 0 of the handshake
-	failed   bool            // the connection ends with the answer
+	exchange access.Exchange // nil outside a SASL exchange
+	bare     bool            // SASL tokens come without a request header, after SaslHandshake version 0
+	failed   bool            // the connection closes after the response
 	requests int
 }
 
-// errNotLetIn ends a connection. The guard has logged why.
-var errNotLetIn = errors.New("broker: authentication failed")
+// errAuthentication ends a connection. The guard has logged why.
+var errAuthentication = errors.New("broker: authentication failed")
 
-// meet learns what the connection says of its client.
-func (c *connection) meet(ctx context.Context) error {
+// identifyPeer completes the TLS handshake, and records the peer's address and certificate.
+func (c *connection) identifyPeer(ctx context.Context) error {
 	c.login.deadline = time.Now().Add(loginTime)
 	var state *tls.ConnectionState
 	if secure, ok := c.conn.(*tls.Conn); ok {
@@ -61,58 +61,58 @@ func (c *connection) meet(ctx context.Context) error {
 	return nil
 }
 
-// owed says whether the client must log in before anything else.
-func (l *login) owed() bool {
+// isRequired reports whether the client must log in before any other request.
+func (l *login) isRequired() bool {
 	return l.guard != nil && l.user.Load() == nil && (l.begun.Load() || l.guard.Asks(l.peer))
 }
 
 // decidable is false while a broker without disks does not know the cluster's users and ACLs. It then closes connections
-// without an answer, so that clients go to another broker: they would take a refusal for final.
+// without a response, so that clients go to another broker: they would treat an authentication error as fatal.
 func (l *login) decidable() bool { return l.guard == nil || l.guard.Current() }
 
-// holds says whether the connection may stay open.
-func (l *login) holds() bool {
+// isValid reports whether the connection may stay open.
+func (l *login) isValid() bool {
 	if !l.decidable() {
 		return false
 	}
 	if user := l.user.Load(); user != nil {
 		return l.guard.Check(user) == nil
 	}
-	return !l.owed() || time.Now().Before(l.deadline)
+	return !l.isRequired() || time.Now().Before(l.deadline)
 }
 
-// admit is who sends a request; nil where that does not matter.
-func (l *login) admit(s *served) (*access.Identity, error) {
+// admit returns the user who sends a request; nil if the request needs none.
+func (l *login) admit(s *apiEntry) (*access.Identity, error) {
 	switch user := l.user.Load(); {
 	case !l.decidable():
-		return nil, errNotLetIn
+		return nil, errAuthentication
 	case user != nil:
 		return user, l.guard.Check(user)
-	case l.guard == nil || s.needs.nothing:
+	case l.guard == nil || s.needs.beforeLogin:
 		return nil, nil
 	case l.begun.Load():
-		return nil, strangef("unexpected %s request during SASL authentication", s.name)
+		return nil, protocolErrorf("unexpected %s request during SASL authentication", s.name)
 	}
 	user, err := l.guard.Unnamed(l.peer)
 	l.user.Store(user)
 	return user, err
 }
 
-// loginFrame reads a request of a client that owes a login. Such a one takes none of the memory that users wait for,
-// and does not keep its place at a full port by sending slowly.
+// loginFrame reads a request of a client that must still log in. Such a client takes no memory from the pool, and cannot avoid
+// eviction from a full listener by sending slowly.
 func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
 	if c.login.requests++; size > maxLoginBytes || c.login.requests > maxLoginRequests {
-		return nil, strangef("request too large for an unauthenticated client: configure SASL credentials")
+		return nil, protocolErrorf("request too large for an unauthenticated client: configure SASL credentials")
 	}
 	frame := make([]byte, size)
 	if err := c.fill(frame, in, nil); err != nil {
 		return nil, err
 	}
-	c.took()
+	c.requestStarted()
 	return frame, nil
 }
 
-// saslHandshake begins a login. There is no second one on a connection: clients are told of no end of their session.
+// saslHandshake begins a login. There is no re-authentication, since clients are given no session lifetime.
 func (b *Broker) saslHandshake(_ context.Context, c *call, r *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshakeResponse {
 	response, l := kmsg.NewPtrSASLHandshakeResponse(), &c.conn.login
 	if l.guard == nil || c.user != nil || l.begun.Swap(true) {
@@ -141,7 +141,7 @@ func (b *Broker) saslAuthenticate(ctx context.Context, c *call, r *kmsg.SASLAuth
 }
 
 func (l *login) step(ctx context.Context, message []byte) ([]byte, error) {
-	ctx, cancel := context.WithDeadline(ctx, l.deadline) // a password may wait for its turn
+	ctx, cancel := context.WithDeadline(ctx, l.deadline) // password checks may be queued
 	defer cancel()
 	reply, user, err := l.exchange(ctx, message)
 	if user != nil {
@@ -151,14 +151,14 @@ func (l *login) step(ctx context.Context, message []byte) ([]byte, error) {
 	return reply, err
 }
 
-// bareMessage is a message of SASL that is sent with nothing but its size.
+// bareMessage is a SASL token that is sent with only a size prefix.
 type bareMessage struct {
 	kmsg.Response
 	content []byte
 }
 
-// bareStep has no way to refuse but to end the connection.
-func (l *login) bareStep(ctx context.Context, message []byte) (*answer, error) {
+// bareStep handles a raw SASL token. It can report a failure only by closing the connection.
+func (l *login) bareStep(ctx context.Context, message []byte) (*pendingResponse, error) {
 	reply, err := l.step(ctx, message)
-	return &answer{response: now(&bareMessage{content: reply})}, err
+	return &pendingResponse{response: readyResponse(&bareMessage{content: reply})}, err
 }

@@ -201,7 +201,7 @@ func TestFetchDeliversNothingAfterItsRightWasTaken(t *testing.T) {
 			admin.ask(deleting("shop", func(*filter) {}))
 			close(objects.goOn)
 			p := shop.receive(r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-			require.Equal(t, topicRefused, p.ErrorCode)
+			require.Equal(t, topicDenied, p.ErrorCode)
 			require.Empty(t, p.RecordBatches)
 			require.Zero(t, b.reader.ResponseBytes())
 		})

@@ -57,13 +57,13 @@ func (c *call) addOperations(r *kmsg.MetadataRequest, response *kmsg.MetadataRes
 		response.AuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
 	}
 	for i := range response.Topics {
-		if t := &response.Topics[i]; r.IncludeTopicAuthorizedOperations && t.Topic != nil && t.ErrorCode != topicRefused {
+		if t := &response.Topics[i]; r.IncludeTopicAuthorizedOperations && t.Topic != nil && t.ErrorCode != topicDenied {
 			t.AuthorizedOperations = c.operations(ops.ResourceTopic, *t.Topic)
 		}
 	}
 }
 
-// controller is who administration is sent to: any broker carries it out.
+// controller returns the broker to which clients send admin requests. Any broker can serve them.
 func controller(brokers []cluster.Broker) int32 {
 	if len(brokers) == 0 {
 		return -1
@@ -78,7 +78,7 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 	if t == nil && err == nil && r.Topic != nil && store.TopicID(r.TopicID).IsZero() {
 		switch {
 		case create && !c.mayCreate(name):
-			return missing(r, topicRefused)
+			return missing(r, topicDenied)
 		case ops.CheckTopicName(name) != nil:
 			return missing(r, kerr.InvalidTopicException.Code)
 		case create:
@@ -87,9 +87,9 @@ func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataReq
 	}
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return missing(r, topicRefused)
+		return missing(r, topicDenied)
 	case err != nil:
-		return missing(r, kerr.LeaderNotAvailable.Code) // which clients ask again for
+		return missing(r, kerr.LeaderNotAvailable.Code) // retriable
 	case t == nil && name == "":
 		return missing(r, kerr.UnknownTopicID.Code)
 	case t == nil:
@@ -107,7 +107,7 @@ func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.Top
 		c.audit(v.code, "create topic %q", name)
 	}
 	if v.code != 0 && v.code != kerr.TopicAlreadyExists.Code {
-		b.logger.Warn("kafka: automatic topic creation failed", "topic", name, "reason", text(v.why))
+		b.logger.Warn("kafka: automatic topic creation failed", "topic", name, "reason", text(v.message))
 		return nil, kerr.ErrorForCode(v.code)
 	}
 	b.awaitWrites(ctx, c)

@@ -12,7 +12,7 @@ type metrics struct {
 	forwarded, forwardFailures       prometheus.Counter
 }
 
-// latencies reach from a read out of memory to a producer's patience.
+// latencies are buckets that range from a cached read to a producer's timeout.
 var latencies = prometheus.ExponentialBuckets(0.0005, 2, 17)
 
 // newMetrics registers them; a nil registerer keeps none.
@@ -33,8 +33,8 @@ func newMetrics(r prometheus.Registerer, apis apiTable) *metrics {
 		Help: "Group requests forwarded to a coordinator that advertises the same address as this broker."})
 	m.forwardFailures = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forward_failures_total",
 		Help: "Group requests whose coordinator could not be reached, or did not respond; their clients retry."})
-	for _, served := range apis {
-		m.requests.WithLabelValues(served.name)
+	for _, entry := range apis {
+		m.requests.WithLabelValues(entry.name)
 	}
 	if r != nil {
 		r.MustRegister(m.connections, m.requests, throttled, redirects, m.forwarded, m.forwardFailures)

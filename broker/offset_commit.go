@@ -11,8 +11,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// offsetCommit keeps how far a group has read. It takes its place among the group's commits at
-// once, whatever the client sends next.
+// offsetCommit stores a group's offsets. It queues the commit before it returns, so pipelined commits keep their order.
 func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommitRequest) func() kmsg.Response {
 	response := kmsg.NewPtrOffsetCommitResponse()
 	commit := group.Commit{
@@ -33,7 +32,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 			from, p := &asked.Partitions[j], &topic.Partitions[j]
 			p.Partition = from.Partition
 			if !allowed {
-				p.ErrorCode = groupRefused
+				p.ErrorCode = groupDenied
 				continue
 			}
 			info, code := b.offsetPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
@@ -48,7 +47,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 		}
 	}
 	if len(commit.Offsets) == 0 {
-		return now(response)
+		return readyResponse(response)
 	}
 	wait := b.groups.Commit(commit)
 	return func() kmsg.Response {
@@ -76,7 +75,7 @@ const namesTopicsByID = 10
 func (b *Broker) offsetPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
 	info, code := b.partition(ctx, c, name, id, partition)
 	switch {
-	case code == kerr.NotLeaderForPartition.Code: // the look-up failed
+	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
 		code = kerr.CoordinatorLoadInProgress.Code
 	case code == kerr.UnknownTopicID.Code && c.GetVersion() < namesTopicsByID: // an empty name
 		code = kerr.UnknownTopicOrPartition.Code

@@ -12,11 +12,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// offsetDelete forgets how far a group has read some partitions.
+// offsetDelete deletes a group's offsets of some partitions.
 func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
 	response := kmsg.NewPtrOffsetDeleteResponse()
 	if !c.mayGroup(r.Group) {
-		response.ErrorCode = groupRefused
+		response.ErrorCode = groupDenied
 		return response
 	}
 	var offsets []group.Offset

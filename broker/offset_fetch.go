@@ -13,8 +13,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// offsetFetch says how far groups have read. Only their coordinator answers, from what the
-// whole cluster agrees on.
+// offsetFetch returns the committed offsets of groups. Only their coordinator serves it, with a linearizable read.
 func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	response, stable := kmsg.NewPtrOffsetFetchResponse(), r.RequireStable && b.supportsTransactions()
 	if r.Version >= 8 {
@@ -73,7 +72,7 @@ func (b *Broker) fetchOffsets(
 	for i := range groups {
 		responses[i].Group = groups[i].Group
 		if !c.mayGroup(groups[i].Group) {
-			responses[i].ErrorCode = groupRefused
+			responses[i].ErrorCode = groupDenied
 			continue
 		}
 		allowed, requests = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(requests, &groups[i])
@@ -95,7 +94,7 @@ func (b *Broker) fetchOffsets(
 			g.hidePending()
 			b.hideWithheld(g, c.GetVersion())
 		}
-		if g.failed != nil { // without an offset a consumer would begin anew, so it must ask again
+		if g.failed != nil { // without an offset a consumer would reset its position, so it must retry
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
 			g.response.ErrorCode, g.response.Topics = kerr.CoordinatorLoadInProgress.Code, nil
 		}
@@ -103,7 +102,7 @@ func (b *Broker) fetchOffsets(
 	return responses
 }
 
-// resolveOffsets answers the partitions that a group names as if none were committed, and fills g.named.
+// resolveOffsets fills the response for the partitions that a group names as if none were committed, and fills g.named.
 func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) error {
 	g.named = map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition{}
 	for i := range g.request.Topics {
@@ -115,7 +114,7 @@ func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) e
 		g.names = append(g.names, asked.Topic)
 		switch {
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
-			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, topicRefused))
+			g.response.Topics = append(g.response.Topics, withoutOffsets(asked, topicDenied))
 		case err != nil:
 			return err
 		case info == nil && c.GetVersion() >= namesTopicsByID:
@@ -153,7 +152,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets, stable bool) {
 	limits, trashed := b.planeLimits(), b.featureLevel() >= ops.GroupLifetimeLevel
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
-	var wide []*groupOffsets // they have committed more than one answer holds
+	var wide []*groupOffsets // their offsets exceed one response of the control plane
 	name := func(g *groupOffsets, logs []ops.LogRef) {
 		for some := range slices.Chunk(logs, min(limits.Items, limits.AnswerRows)) {
 			batch.add(ops.GroupPartitions{GroupID: g.request.Group, Partitions: some}, g)
@@ -186,13 +185,13 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 			}
 		}
 	}
-	batch.ask(limits.Items, read, fail)
+	batch.run(limits.Items, read, fail)
 	for _, g := range wide {
 		var topics []ops.TopicInfo
 		topics, g.failed = b.listTopics(ctx, c)
 		batch = partitionBatch[ops.GroupPartitions, groupOffsets]{}
 		name(g, c.logsOf(ctx, topics))
-		batch.ask(1, read, fail)
+		batch.run(1, read, fail)
 	}
 }
 
@@ -285,7 +284,7 @@ func withoutOffsets(r *kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.Offse
 	return topic
 }
 
-// fetchedOffset is an answer for one partition; nil: the group has not committed it.
+// fetchedOffset returns the result for one partition. o is nil if the group has not committed it.
 func fetchedOffset(partition int32, o *ops.GroupOffset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, new("")

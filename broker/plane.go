@@ -52,8 +52,8 @@ type fullPlane interface {
 // A broker without disks does all that a node's broker does.
 var _, _ fullPlane = (*api.Embedded)(nil), (*api.Remote)(nil)
 
-// InlinePlane is a ControlPlane through which a broker can write and read records that lie in the state.
-// With any other it writes objects only, and reads inline records once they are gathered.
+// InlinePlane is a ControlPlane through which a broker can write and read inline records, which are stored in the state. With
+// any other it writes objects only, and reads inline records once they are flushed to an object.
 type InlinePlane interface {
 	FeatureLevel() uint64
 	Settings() ops.Settings

@@ -74,7 +74,7 @@ func TestWrapperThatHidesMethodsIsLogged(t *testing.T) {
 	for _, feature := range []string{"broker.Guarded", "broker.TransactionPlane", "broker.QuotaPlane", "WatchLogs or FollowLogs)"} {
 		require.Contains(t, logged, feature)
 	}
-	require.Equal(t, kerr.ErrorForCode(transactionRefused), l.errorOf(initRequest("app")))
+	require.Equal(t, kerr.ErrorForCode(transactionDenied), l.errorOf(initRequest("app")))
 	l.addTopic("orders")
 	require.Zero(t, l.produce("orders", batchtest.Of(1, nil)).ErrorCode)
 }
@@ -91,7 +91,7 @@ func TestEveryRequestIsAnsweredWithoutOptionalMethods(t *testing.T) {
 		l, _ := serveWrapped(t, plane)
 		l.addTopic(name)
 		for _, key := range slices.Sorted(maps.Keys(apis)) {
-			if !apis[key].needs.nothing {
+			if !apis[key].needs.beforeLogin {
 				l.ask(target{topic: name, group: name, transaction: name}.request(kmsg.Key(key), apis[key].max))
 			}
 		}

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// leastTimeout is for producers that do not wait, and mean their records to be kept.
-	leastTimeout = 5 * time.Second
-	// mostTimeout bounds how long one producer can have an upload repeated: later objects wait for it.
-	mostTimeout = 2 * time.Minute
-	// maxExplained refusals of a response have a message, which may be much larger than the batch was.
+	// minProduceTimeout is for producers that send no timeout, but still expect their records to be stored.
+	minProduceTimeout = 5 * time.Second
+	// maxProduceTimeout bounds how long one producer can have an upload retried, since later objects wait for it.
+	maxProduceTimeout = 2 * time.Minute
+	// maxExplained bounds the errors of a response that have a message, which may be much larger than the batch was.
 	maxExplained = 100
 	// produceAbortable is the only version of Produce that is told TRANSACTION_ABORTABLE.
 	produceAbortable = 11
@@ -28,15 +28,15 @@ const (
 	produceAddsPartition = 12
 )
 
-// produceCall is one Produce request on its way to its response.
+// produceCall is the state of one Produce request until its response.
 type produceCall struct {
-	broker   *Broker
-	call     *call
-	request  *kmsg.ProduceRequest
-	response *kmsg.ProduceResponse
-	client   traffic.Client
-	deadline time.Time
-	refusal  *batchError // of all batches
+	broker    *Broker
+	call      *call
+	request   *kmsg.ProduceRequest
+	response  *kmsg.ProduceResponse
+	client    traffic.Client
+	deadline  time.Time
+	rejection *batchError // of all batches
 
 	batches      []*write.Batch
 	pending      sync.WaitGroup // batches without a result
@@ -46,14 +46,14 @@ type produceCall struct {
 	leaders      cluster.Leaders // nil until a batch is redirected
 }
 
-// produce validates the batches of a request, and answers when each of them is committed, or not.
+// produce validates the batches of a request, and responds when each of them is committed or has failed.
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
-	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, leastTimeout), mostTimeout)
+	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, minProduceTimeout), maxProduceTimeout)
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
 	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited { // with acks=0 the mute alone holds the client back
 		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
 	}
-	p.client, p.refusal = b.locate(ctx, c, ""), p.checkTransaction()
+	p.client, p.rejection = b.locate(ctx, c, ""), p.checkTransaction()
 	c.conn.redirects.update(ctx, b, c)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
@@ -65,7 +65,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			*result = kmsg.NewProduceResponseTopicPartition()
 			result.Partition = asked.Partitions[j].Partition
 			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result); problem != nil {
-				p.refuse(asked, result, problem)
+				p.reject(asked, result, problem)
 			} else {
 				p.accept(batch, result)
 			}
@@ -83,12 +83,12 @@ func (p *produceCall) checkTransaction() *batchError {
 	switch id := p.request.TransactionID; {
 	case id == nil:
 	case p.broker.refusesTransactions():
-		return refuseBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
+		return rejectBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
 	case !hasTransactionalBatch(p.request):
 	case !p.call.mayTransaction(*id):
-		return &batchError{code: transactionRefused}
+		return &batchError{code: transactionDenied}
 	case !ops.ValidTransactionalID(*id):
-		return refuseBatch(kerr.InvalidRequest, "a transactional ID must be 1 to %d bytes of UTF-8", ops.MaxTransactionalIDBytes)
+		return rejectBatch(kerr.InvalidRequest, "a transactional ID must be 1 to %d bytes of UTF-8", ops.MaxTransactionalIDBytes)
 	case !p.broker.supportsTransactions():
 		return &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
@@ -111,8 +111,8 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	result *kmsg.ProduceResponseTopicPartition) (*write.Batch, *batchError) {
 	b, now := p.broker, time.Now()
 	switch {
-	case p.refusal != nil:
-		return nil, p.refusal
+	case p.rejection != nil:
+		return nil, p.rejection
 	case !b.brokers.InService() && !b.draining():
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
@@ -123,14 +123,14 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		return nil, &batchError{code: code}
 	}
 	if err := b.readOnly(); err != nil {
-		return nil, refuseBatch(kerr.PolicyViolation, "%v", err)
+		return nil, rejectBatch(kerr.PolicyViolation, "%v", err)
 	}
 	if acks := p.request.Acks; acks < -1 || acks > 1 {
-		return nil, refuseBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
+		return nil, rejectBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}
-	accepted := b.config.accepted(info.Config)
-	accepted.needsKeys = info.CompactedSince != 0
-	checked, problem := accepted.checkBatch(sent.Records, p.request.Version, now)
+	limits := b.config.recordLimits(info.Config)
+	limits.needsKeys = info.CompactedSince != 0
+	checked, problem := limits.checkBatch(sent.Records, p.request.Version, now)
 	if problem != nil {
 		return nil, problem
 	}
@@ -139,9 +139,9 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		p.nameLeader(ctx, info, result)
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
-	records, refusal := p.recompress(ctx, checked, info.Config, accepted.maxBytes)
-	if refusal != nil {
-		return nil, refusal
+	records, rejection := p.recompress(ctx, checked, info.Config, limits.maxBytes)
+	if rejection != nil {
+		return nil, rejection
 	}
 	batch := &write.Batch{
 		Log:        ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition},
@@ -149,7 +149,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		SentBytes:  len(checked.Batch),
 		ClientID:   p.call.clientID,
 		Topic:      info.TopicName,
-		AppendTime: accepted.appendTime,
+		AppendTime: limits.appendTime,
 		Latency:    ops.LatencyOf(info.Config),
 		Deadline:   p.deadline,
 	}
@@ -163,11 +163,11 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchError) {
 	switch {
 	case p.request.TransactionID == nil:
-		return nil, refuseBatch(kerr.TransactionalIDAuthorizationFailed, "a transactional record batch requires a transactional ID")
+		return nil, rejectBatch(kerr.TransactionalIDAuthorizationFailed, "a transactional record batch requires a transactional ID")
 	case batch.Records.ProducerID() < 0:
-		return nil, refuseBatch(kerr.InvalidProducerIDMapping, "a transactional record batch requires a producer ID")
+		return nil, rejectBatch(kerr.InvalidProducerIDMapping, "a transactional record batch requires a producer ID")
 	case batch.Records.ProducerEpoch() < 0:
-		return nil, refuseBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
+		return nil, rejectBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
 	}
 	batch.TransactionalID, batch.AddsPartition = *p.request.TransactionID, p.request.Version >= produceAddsPartition
 	return batch, nil
@@ -235,7 +235,7 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 	p.batches = append(p.batches, batch)
 }
 
-func (p *produceCall) refuse(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
+func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
 	result.ErrorCode, result.BaseOffset = problem.code, -1
 	if problem.reason == "" || p.explained == maxExplained {
 		return

@@ -9,20 +9,20 @@ import (
 
 // These requests have no meaning here. They are served so that a tool can say why, and what to do instead.
 
-// refuse is the verdict on such a request.
-func (c *call) refuse(why string) verdict {
+// refuse returns the error for such a request.
+func (c *call) refuse(why string) itemStatus {
 	if !c.mayCluster() {
-		return verdict{clusterRefused, c.lacks()}
+		return itemStatus{clusterDenied, c.denialMessage()}
 	}
-	return because(kerr.InvalidRequest, why)
+	return errorStatus(kerr.InvalidRequest, why)
 }
 
 func (b *Broker) updateFeatures(_ context.Context, c *call, _ *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	v := c.refuse("all features follow " + featureName + "; raise it with cpnode cluster upgrade")
-	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.why}
+	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.message}
 }
 
 func (b *Broker) unregisterBroker(_ context.Context, c *call, _ *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
 	v := c.refuse("a broker leaves the metadata when it stops; remove its node with cpnode cluster remove")
-	return &kmsg.UnregisterBrokerResponse{ErrorCode: v.code, ErrorMessage: v.why}
+	return &kmsg.UnregisterBrokerResponse{ErrorCode: v.code, ErrorMessage: v.message}
 }

@@ -65,7 +65,7 @@ func TestRemoteBrokerEnforcesAccess(t *testing.T) {
 	super.addUser("shop", allowing("shop", "read", "topic", "orders"))
 	shop := dialAs(t, b.addr, "shop")
 	require.NoError(t, shop.errorOf(fetchFrom("orders", 0, 0, 0)))
-	require.Equal(t, topicRefused, shop.produce("orders", batchtest.Of(1, nil)).ErrorCode)
+	require.Equal(t, topicDenied, shop.produce("orders", batchtest.Of(1, nil)).ErrorCode)
 	require.Equal(t, kerr.ClusterAuthorizationFailed, shop.errorOf(&kmsg.CreateACLsRequest{
 		Version: 3, Creations: []kmsg.CreateACLsRequestCreation{allowing("shop", "all", "cluster", "")},
 	}))

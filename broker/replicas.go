@@ -20,7 +20,7 @@ import (
 func (b *Broker) knownPartition(ctx context.Context, c *call, topic string, partition int32) int16 {
 	switch info, err := c.lookup.Find(ctx, b.topics, topic, store.TopicID{}, partition); {
 	case err != nil:
-		return failure(err)
+		return planeErrorCode(err)
 	case info == nil || partition < 0 || int64(partition) >= info.Partitions:
 		return kerr.UnknownTopicOrPartition.Code
 	}
@@ -33,7 +33,7 @@ func (b *Broker) electLeaders(ctx context.Context, c *call, r *kmsg.ElectLeaders
 	const preferred, unclean = 0, 1
 	response := kmsg.NewPtrElectLeadersResponse()
 	if !c.mayCluster() {
-		response.ErrorCode = clusterRefused
+		response.ErrorCode = clusterDenied
 	} else if r.ElectionType != preferred && r.ElectionType != unclean {
 		response.ErrorCode = kerr.InvalidRequest.Code
 	}
@@ -51,12 +51,12 @@ func (b *Broker) electLeaders(ctx context.Context, c *call, r *kmsg.ElectLeaders
 	return response
 }
 
-// listPartitionReassignments says that none is under way.
+// listPartitionReassignments says that none is in progress.
 func (b *Broker) listPartitionReassignments(
 	_ context.Context, c *call, _ *kmsg.ListPartitionReassignmentsRequest,
 ) *kmsg.ListPartitionReassignmentsResponse {
 	if !c.mayCluster() {
-		return &kmsg.ListPartitionReassignmentsResponse{ErrorCode: clusterRefused, ErrorMessage: c.lacks()}
+		return &kmsg.ListPartitionReassignmentsResponse{ErrorCode: clusterDenied, ErrorMessage: c.denialMessage()}
 	}
 	return &kmsg.ListPartitionReassignmentsResponse{}
 }
@@ -68,7 +68,7 @@ func (b *Broker) alterPartitionReassignments(
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = r.AllowReplicationFactorChange
 	if !c.mayCluster() {
-		response.ErrorCode, response.ErrorMessage = clusterRefused, c.lacks()
+		response.ErrorCode, response.ErrorMessage = clusterDenied, c.denialMessage()
 	}
 	view := b.viewOf(ctx, c)
 	for _, asked := range r.Topics {
@@ -82,7 +82,7 @@ func (b *Broker) alterPartitionReassignments(
 				p.ErrorCode = kerr.NoReassignmentInProgress.Code
 			} else if p.ErrorCode == 0 {
 				v := b.checkReassignment(ctx, c, view, asked.Topic, from.Replicas)
-				p.ErrorCode, p.ErrorMessage = v.code, v.why
+				p.ErrorCode, p.ErrorMessage = v.code, v.message
 			}
 			topic.Partitions = append(topic.Partitions, p)
 		}
@@ -91,22 +91,22 @@ func (b *Broker) alterPartitionReassignments(
 	return response
 }
 
-func (b *Broker) checkReassignment(ctx context.Context, c *call, view *cluster.View, topic string, replicas []int32) verdict {
+func (b *Broker) checkReassignment(ctx context.Context, c *call, view *cluster.View, topic string, replicas []int32) itemStatus {
 	info, err := c.lookup.Find(ctx, b.topics, topic, store.TopicID{}, 0)
 	switch {
 	case err != nil:
-		return unanswered(err)
+		return planeErrorStatus(err)
 	case info == nil:
-		return verdict{code: kerr.UnknownTopicOrPartition.Code}
+		return itemStatus{code: kerr.UnknownTopicOrPartition.Code}
 	}
 	if n := view.ReplicationFactor(info.ReplicationFactor); len(replicas) != n {
-		return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("name %d replicas: the object store provides durability, so the "+
+		return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("name %d replicas: the object store provides durability, so the "+
 			"replication factor does not change", n))
 	}
 	for i, id := range replicas {
 		if view.ByID(id) == nil || slices.Contains(replicas[:i], id) {
-			return because(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
+			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
 		}
 	}
-	return verdict{}
+	return itemStatus{}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// topic resolves a topic for a client. The error is kerr.TopicAuthorizationFailed if the client lacks the permission.
-// A name is judged before it is looked up, so a refusal does not tell whether the topic exists.
+// topic resolves a topic for a client. The error is kerr.TopicAuthorizationFailed if the client lacks the permission. A name
+// is authorized before it is looked up, so a denial does not reveal whether the topic exists.
 func (b *Broker) topic(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
 	if name != "" && !c.mayTopic(name) {
 		return nil, kerr.TopicAuthorizationFailed
@@ -23,14 +23,14 @@ func (b *Broker) topic(ctx context.Context, c *call, name string, id store.Topic
 	return t, err
 }
 
-// partition is the topic of a partition that a client names, or what to tell the client.
+// partition returns the topic of a partition that a client names, or else the error code.
 func (b *Broker) partition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
 	t, err := b.topic(ctx, c, name, id, partition)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return nil, topicRefused
+		return nil, topicDenied
 	case err != nil:
-		return nil, kerr.NotLeaderForPartition.Code // which has the client look, and try again
+		return nil, kerr.NotLeaderForPartition.Code // the client refreshes its metadata, and retries
 	case t == nil && name == "":
 		return nil, kerr.UnknownTopicID.Code
 	case t == nil || partition < 0 || int64(partition) >= t.Partitions:
@@ -39,7 +39,7 @@ func (b *Broker) partition(ctx context.Context, c *call, name string, id store.T
 	return t, 0
 }
 
-// currentTopic is a linearizable look-up, for requests that change a topic or show its config. It checks no permission.
+// currentTopic is a linearizable lookup, for requests that change a topic or show its config. It checks no permission.
 func (b *Broker) currentTopic(ctx context.Context, c *call, name string, id store.TopicID) (*ops.TopicInfo, error) {
 	return c.lookup.Current(ctx, b.topics, name, id)
 }

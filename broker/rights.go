@@ -11,29 +11,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Guarded is what a ControlPlane also has if clients log in and are held to their rights. Without it every client
-// may do everything.
+// Guarded is the optional part of a ControlPlane for authentication and authorization. Without it every client may do everything.
 type Guarded interface{ Guard() *access.Guard }
 
-// needs is what a request asks of its client, as in Apache Kafka. Most refusals are for one item, in a shape of the
-// request's own. So its handler asks, by mayTopic, mayGroup and the like, and these go by the table.
+// needs is the permissions that a request requires, as in Apache Kafka. Most denials are for one item, in a form that depends
+// on the request. So its handler checks them with mayTopic, mayGroup and the like, which read this entry of the API table.
 type needs struct {
-	nothing bool // it is answered before a login
-	noRight bool // it is answered to whoever was let in
+	beforeLogin  bool // it is served before a login
+	noPermission bool // it is served to every admitted client
 
 	topic, group, transaction, cluster access.Operation
-	// orCluster is a right on the cluster that stands for those on all topics or groups.
+	// orCluster is a permission on the cluster that implies those on all topics or groups.
 	orCluster access.Operation
 }
 
-// allows says whether the client has a right, and leaves no trace.
+// allows reports whether the client has a permission, without logging.
 func (c *call) allows(right access.Right) bool {
 	return right.Operation != "" && (c.guard == nil || c.guard.Allows(c.user, right))
 }
 
-// may is allows for what the client asked for: a refusal is logged, and so is what an anonymous client uses.
+// may is allows for what the client explicitly requested: a denial is logged, and so is what an anonymous client uses.
 func (c *call) may(right access.Right) bool {
-	if c.guard == nil || right.Operation == "" || right == c.lastAsked { // one trace for all partitions of a topic
+	if c.guard == nil || right.Operation == "" || right == c.lastAsked { // one log entry for all partitions of a topic
 		return c.allows(right)
 	}
 	c.lastAsked = right
@@ -42,7 +41,7 @@ func (c *call) may(right access.Right) bool {
 
 func (c *call) anonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }
 
-// mayAll is false for an anonymous client, so that the narrower right is the one that access status shows.
+// mayAll is false for an anonymous client, so that `cpnode access status` shows the narrower permission.
 func (c *call) mayAll() bool { return !c.anonymous() && c.allows(c.needs.orCluster.Cluster()) }
 
 func (c *call) mayTopic(name string) bool { return c.mayAll() || c.may(c.needs.topic.Topic(name)) }
@@ -59,7 +58,7 @@ func (c *call) seesTransaction(id string) bool {
 func (c *call) seesTopic(name string) bool { return c.mayAll() || c.allows(c.needs.topic.Topic(name)) }
 func (c *call) seesGroup(id string) bool   { return c.mayAll() || c.allows(c.needs.group.Group(id)) }
 
-// lists has access status show an anonymous client that does nothing but list.
+// lists makes `cpnode access status` show an anonymous client that only lists resources.
 func (c *call) lists(right func(name string) access.Right) {
 	if c.anonymous() {
 		c.may(right(ops.Wildcard))
@@ -75,39 +74,40 @@ func (c *call) maySomeTopic() bool {
 	return c.guard == nil || c.guard.AllowsSomeTopic(c.user, c.needs.topic)
 }
 
-// The codes of refusals.
+// The error codes of denied permissions.
 var (
-	topicRefused   = kerr.TopicAuthorizationFailed.Code
-	groupRefused   = kerr.GroupAuthorizationFailed.Code
-	clusterRefused = kerr.ClusterAuthorizationFailed.Code
-	// transactionRefused is also the answer where transactions are not supported.
-	transactionRefused = kerr.TransactionalIDAuthorizationFailed.Code
+	topicDenied   = kerr.TopicAuthorizationFailed.Code
+	groupDenied   = kerr.GroupAuthorizationFailed.Code
+	clusterDenied = kerr.ClusterAuthorizationFailed.Code
+	// transactionDenied is also the code if transactions are not supported.
+	transactionDenied = kerr.TransactionalIDAuthorizationFailed.Code
 )
 
-// lacks says which right was just refused. It names the resource, so it is not for topics that were asked for by id.
-func (c *call) lacks() *string {
+// denialMessage returns the message for the permission that was just denied. It names the resource, so it must not be used for topics
+// that were requested by id.
+func (c *call) denialMessage() *string {
 	return message(fmt.Sprintf("%s lacks the permission %s", c.user.Principal(), c.lastAsked))
 }
 
-// configRefusal is zero where the client may see or change the config of a resource.
-func (c *call) configRefusal(kind kmsg.ConfigResourceType, name string) verdict {
+// authorizeConfig returns zero if the client may see or change the config of a resource.
+func (c *call) authorizeConfig(kind kmsg.ConfigResourceType, name string) itemStatus {
 	var allowed bool
 	var code int16
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		allowed, code = c.mayTopic(name), topicRefused
+		allowed, code = c.mayTopic(name), topicDenied
 	case kmsg.ConfigResourceTypeGroupConfig:
-		allowed, code = c.mayGroup(name), groupRefused
+		allowed, code = c.mayGroup(name), groupDenied
 	default:
-		allowed, code = c.mayCluster(), clusterRefused
+		allowed, code = c.mayCluster(), clusterDenied
 	}
 	if allowed {
-		return verdict{}
+		return itemStatus{}
 	}
-	return verdict{code, c.lacks()}
+	return itemStatus{code, c.denialMessage()}
 }
 
-// splitGroups tells the groups that the client may ask for from the others.
+// splitGroups splits groups by whether the client has the request's permission on them.
 func (c *call) splitGroups(ids []string) (allowed, denied []string) {
 	for _, id := range ids {
 		if c.mayGroup(id) {
@@ -148,9 +148,9 @@ func (c *call) operations(resourceType, name string) (bits int32) {
 // The audit lines of one user and kind of request are limited too, but far above what an administrator needs.
 const auditBurst, auditInterval = 2000, time.Second
 
-// audit leaves a line about one item of an administrative request. A refusal has its own, of which there are fewer.
+// audit logs one item of an admin request. Denials are logged by the guard instead, at a lower rate.
 func (c *call) audit(code int16, format string, args ...any) {
-	if c.guard == nil || code == topicRefused || code == groupRefused || code == clusterRefused {
+	if c.guard == nil || code == topicDenied || code == groupDenied || code == clusterDenied {
 		return
 	}
 	outcome, verb := "OK", kmsg.NameForKey(c.Key())

@@ -203,7 +203,7 @@ func probes() []probe {
 	}
 	last := []int16{int16(kmsg.DeleteGroups), int16(kmsg.DeleteTopics)} // the others need group and topic
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(apis)), func(k int16) bool {
-		return apis[k].needs.nothing || slices.Contains(last, k)
+		return apis[k].needs.beforeLogin || slices.Contains(last, k)
 	})
 	for _, number := range append(keys, last...) {
 		key, s := kmsg.Key(number), apis[number]
@@ -291,7 +291,7 @@ func TestEveryRequestNeedsTheRightsThatKafkaAsksFor(t *testing.T) {
 
 func TestTableTakesNoRequestWithoutItsNeeds(t *testing.T) {
 	require.Panics(t, func() {
-		tableOf(answered(0, 0, needs{}, func(*Broker, context.Context, *call, *kmsg.EndTxnRequest) *kmsg.EndTxnResponse { return nil }))
+		tableOf(syncAPI(0, 0, needs{}, func(*Broker, context.Context, *call, *kmsg.EndTxnRequest) *kmsg.EndTxnResponse { return nil }))
 	})
 }
 

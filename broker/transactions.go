@@ -51,9 +51,9 @@ func (b *Broker) admitTransaction(c *call, id string) int16 {
 			b.logger.Warn("kafka: transactions are not supported below feature level 7; run cpnode cluster upgrade",
 				"transactional_id", fmt.Sprintf("%.200s", id))
 		})
-		return transactionRefused
+		return transactionDenied
 	case !c.mayTransaction(id):
-		return transactionRefused
+		return transactionDenied
 	case !ops.ValidTransactionalID(id):
 		return kerr.InvalidRequest.Code
 	case !b.supportsTransactions():

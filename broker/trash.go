@@ -9,12 +9,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Trash is what a ControlPlane also has if topics that clients delete can be brought back.
+// Trash is the optional part of a ControlPlane with which deleted topics can be undeleted.
 type Trash interface {
 	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...api.Option) (*ops.TrashTopicsResponse, error)
 }
 
-// discard deletes a topic; for good where the cluster has no trash yet.
+// discard moves a topic to the trash, or deletes it permanently if the cluster has no trash yet.
 func (b *Broker) discard(ctx context.Context, id store.TopicID, done *api.Info) error {
 	ids := []store.TopicID{id}
 	_, err := b.plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))

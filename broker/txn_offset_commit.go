@@ -35,7 +35,7 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 			AddsGroup:     r.Version >= txnOffsetCommitAddsGroup,
 		},
 	}
-	refusal := b.admitOffsets(c, r.TransactionalID, r.Group)
+	rejection := b.admitOffsets(c, r.TransactionalID, r.Group)
 	var results []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
@@ -44,8 +44,8 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
 			from, p := &asked.Partitions[j], &topic.Partitions[j]
-			p.Partition, p.ErrorCode = from.Partition, refusal
-			if refusal != 0 {
+			p.Partition, p.ErrorCode = from.Partition, rejection
+			if rejection != 0 {
 				continue
 			}
 			log, code := b.transactionPartition(ctx, c, asked.Topic, store.TopicID(asked.TopicID), from.Partition)
@@ -63,7 +63,7 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 		}
 	}
 	if len(results) == 0 {
-		return now(response)
+		return readyResponse(response)
 	}
 	wait := b.commitInTransaction(ctx, c, commit)
 	return func() kmsg.Response {
@@ -80,22 +80,22 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 }
 
 func (b *Broker) commitInTransaction(ctx context.Context, c *call, commit group.Commit) (wait func() (code int16, each []int16)) {
-	var refusal *kerr.Error
+	var rejection *kerr.Error
 	switch t := commit.Transaction; {
 	case t.ProducerID < 0:
-		refusal = kerr.InvalidProducerIDMapping
+		rejection = kerr.InvalidProducerIDMapping
 	case t.ProducerEpoch < 0:
-		refusal = kerr.InvalidProducerEpoch
+		rejection = kerr.InvalidProducerEpoch
 	case b.readOnly() != nil:
-		refusal = kerr.PolicyViolation
+		rejection = kerr.PolicyViolation
 	case len(commit.Offsets) > ops.MaxTransactionOffsets:
-		refusal = kerr.InvalidCommitOffsetSize
+		rejection = kerr.InvalidCommitOffsetSize
 	case !b.bindOffsets(ctx, c, t):
-		refusal = kerr.CoordinatorNotAvailable
+		rejection = kerr.CoordinatorNotAvailable
 	default:
 		return b.groups.Commit(commit)
 	}
-	return func() (int16, []int16) { return refusal.Code, nil }
+	return func() (int16, []int16) { return rejection.Code, nil }
 }
 
 // bindOffsets keeps the offsets of transaction version 1 out of any transaction that opens while they wait in their

@@ -13,19 +13,19 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-var scramMechanisms = words[int8]{unknownWord, ops.ScramSHA256, ops.ScramSHA512}
+var scramMechanisms = enumNames[int8]{unknownName, ops.ScramSHA256, ops.ScramSHA512}
 
 type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo
 
 // credentials are those of all users who have a password.
-func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credentialInfo, verdict) {
-	accounts, refusal := b.accounts(c)
+func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credentialInfo, itemStatus) {
+	accounts, rejection := b.accounts(c)
 	if accounts == nil {
-		return nil, refusal
+		return nil, rejection
 	}
 	listed, err := accounts.ListUsers(ctx, &ops.ListUsersRequest{})
 	if err != nil {
-		return nil, unanswered(err)
+		return nil, planeErrorStatus(err)
 	}
 	c.reserve(ctx, len(listed.Users), 0)
 	all := map[string][]credentialInfo{}
@@ -34,15 +34,15 @@ func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credent
 			all[u.Name] = append(all[u.Name], credentialInfo{Mechanism: scramMechanisms.number(has.Mechanism), Iterations: has.Iterations})
 		}
 	}
-	return all, verdict{}
+	return all, itemStatus{}
 }
 
-// describeUsers says by which mechanisms users log in. No users ask for all.
+// describeUsers returns the SCRAM mechanisms of users. An empty list of users means all.
 func (b *Broker) describeUsers(
 	ctx context.Context, c *call, r *kmsg.DescribeUserSCRAMCredentialsRequest,
 ) *kmsg.DescribeUserSCRAMCredentialsResponse {
 	all, whole := b.credentials(ctx, c)
-	response := &kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: whole.code, ErrorMessage: whole.why}
+	response := &kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: whole.code, ErrorMessage: whole.message}
 	names, asked := maps.Keys(all), map[string]int{}
 	for _, u := range r.Users {
 		asked[u.Name]++
@@ -55,33 +55,33 @@ func (b *Broker) describeUsers(
 		switch {
 		case v.code != 0:
 		case asked[name] > 1:
-			v = because(kerr.DuplicateResource, "duplicate user in the request")
+			v = errorStatus(kerr.DuplicateResource, "duplicate user in the request")
 		case all[name] == nil:
-			v = because(kerr.ResourceNotFound, "the user does not exist or has no password")
+			v = errorStatus(kerr.ResourceNotFound, "the user does not exist or has no password")
 		default:
 			result.CredentialInfos = all[name]
 		}
-		result.ErrorCode, result.ErrorMessage = v.code, v.why
+		result.ErrorCode, result.ErrorMessage = v.code, v.message
 		response.Results = append(response.Results, result)
 	}
 	return response
 }
 
-// alterUsers sets and removes passwords: of each user all that is asked, or nothing.
+// alterUsers sets and removes passwords. The changes of one user are atomic.
 func (b *Broker) alterUsers(
 	ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest,
 ) *kmsg.AlterUserSCRAMCredentialsResponse {
-	accounts, refusal := b.accounts(c)
+	accounts, rejection := b.accounts(c)
 	response, changes := kmsg.NewPtrAlterUserSCRAMCredentialsResponse(), changesOf(r)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		u := changes[name]
-		v := cmp.Or(refusal, u.wrong, checked(&u.request, kerr.UnacceptableCredential))
+		v := cmp.Or(rejection, u.wrong, validationStatus(&u.request, kerr.UnacceptableCredential))
 		if v.code == 0 {
-			v = b.changed(accounts.PutUser(ctx, &u.request))
+			v = b.accessChangeStatus(accounts.PutUser(ctx, &u.request))
 			c.audit(v.code, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
 		}
 		response.Results = append(response.Results,
-			kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.why})
+			kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	return response
 }
@@ -90,7 +90,7 @@ func (b *Broker) alterUsers(
 type userChange struct {
 	request ops.PutUserRequest
 	set     []string // the mechanisms of its credentials
-	wrong   verdict
+	wrong   itemStatus
 }
 
 type userChanges map[string]*userChange
@@ -109,23 +109,23 @@ func changesOf(r *kmsg.AlterUserSCRAMCredentialsRequest) userChanges {
 		}
 		credential := access.SaltedCredential(mechanism, s.Iterations, s.Salt, s.SaltedPassword)
 		if len(s.SaltedPassword) != len(credential.StoredKey) {
-			u.wrong = because(kerr.UnacceptableCredential, "the salted password must be as long as a hash of "+mechanism)
+			u.wrong = errorStatus(kerr.UnacceptableCredential, "the salted password must be as long as a hash of "+mechanism)
 		}
 		u.set, u.request.Credentials = append(u.set, mechanism), append(u.request.Credentials, credential)
 	}
 	return changes
 }
 
-// of is the change of a user, to which one of a mechanism is to be added.
+// of returns the change of a user, and checks that it may include the given mechanism.
 func (all userChanges) of(name string, number int8) (u *userChange, mechanism string) {
 	if all[name] == nil {
 		all[name] = &userChange{request: ops.PutUserRequest{Name: name}}
 	}
-	switch u, mechanism = all[name], scramMechanisms.word(number); {
-	case mechanism == unknownWord:
-		u.wrong = because(kerr.UnsupportedSaslMechanism, "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
+	switch u, mechanism = all[name], scramMechanisms.name(number); {
+	case mechanism == unknownName:
+		u.wrong = errorStatus(kerr.UnsupportedSaslMechanism, "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
 	case slices.Contains(u.set, mechanism) || slices.Contains(u.request.DropMechanisms, mechanism):
-		u.wrong = because(kerr.DuplicateResource, "duplicate mechanism for the same user")
+		u.wrong = errorStatus(kerr.DuplicateResource, "duplicate mechanism for the same user")
 	}
 	return u, mechanism
 }

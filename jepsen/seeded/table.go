@@ -68,7 +68,7 @@ var bugs = []mutation.Row{
 		"	if problem != nil {\n",
 		`	if problem != nil {
 		b.writer.Add(new(write.Sender), []*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: sent.Records,
-			Deadline: time.Now().Add(leastTimeout), Done: func(write.Result) {}}})
+			Deadline: time.Now().Add(minProduceTimeout), Done: func(write.Result) {}}})
 `,
 		kafka(10, checker.CheckSent)},
 	{"Kafka producer's batch accepted twice", "ops/commit_plan.go",

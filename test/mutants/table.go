@@ -346,7 +346,7 @@ var nodeMutations = []mutation.Row{
 	{"watch makes room for a new client", "internal/connlimit/connlimit.go",
 		"Busy(conn, state == http.StateActive)", "Busy(conn, state == http.StateNew)", test("./api", "TestWatchesKeepTheirPlace")},
 	{"Kafka client makes room before it is answered", "broker/connection.go",
-		"if c.unanswered++; c.unanswered == 1 {", "if c.unanswered++; c.unanswered == 0 {",
+		"if c.inProgress++; c.inProgress == 1 {", "if c.inProgress++; c.inProgress == 0 {",
 		test("./broker", "TestConnectionStaysUntilItsRequestIsAnswered")},
 	{"large requests leave nothing for small ones", "internal/budget/budget.go",
 		"limit -= limit / left", "limit -= 0 * limit", test("./internal/budget", "TestLargeRequestsLeaveRoomForSmallOnes")},

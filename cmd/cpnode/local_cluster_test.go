@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/demo"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/store"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/internal/replay"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/internal/replay"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
 )
 
 func replayCommand() *cobra.Command {

@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/internal/replay"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"

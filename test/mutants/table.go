@@ -153,7 +153,7 @@ var nodeMutations = []mutation.Row{
 		"	if err := mustBeEmpty(dir); err != nil {",
 		"	if err := mustBeEmpty(os.TempDir() + \"/none\"); err != nil && !errors.Is(err, os.ErrNotExist) {",
 		test("./raftnode", "TestRestoreRefuses")},
-	{"log without its beginning replayed", "internal/replay/log.go",
+	{"log without its beginning replayed", "cmd/cpnode/internal/replay/log.go",
 		"case header.FirstIndex <= applied+1:", "case header.FirstIndex <= applied+1 || r.From == \"\":",
 		test("./cmd/cpnode", "TestDumpAndReplayOfALog")},
 	{"write decided on a state that lacks answered entries", "raftnode/view.go",

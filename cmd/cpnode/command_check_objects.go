@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/objectcheck"
+	"github.com/cpnode/cpnode/cmd/cpnode/objectcheck"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/objectcheck"
+	"github.com/cpnode/cpnode/cmd/cpnode/objectcheck"
 	"github.com/cpnode/cpnode/ops"
 )
 

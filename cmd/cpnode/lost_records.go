@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/objectcheck"
+	"github.com/cpnode/cpnode/cmd/cpnode/objectcheck"
 )
 
 // printLost says which records are lost, and how readers come past them.

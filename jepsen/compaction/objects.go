@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/objectcheck"
+	"github.com/cpnode/cpnode/cmd/cpnode/objectcheck"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/purger"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/archive"
-	internalrestore "github.com/cpnode/cpnode/internal/restore"
+	internalrestore "github.com/cpnode/cpnode/cmd/cpnode/restore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"

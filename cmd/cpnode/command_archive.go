@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/restore"
+	"github.com/cpnode/cpnode/cmd/cpnode/restore"
 )
 
 func archiveCommand() *cobra.Command {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/restore"
 	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/restore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )

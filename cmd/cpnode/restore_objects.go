@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/restore"
+	"github.com/cpnode/cpnode/cmd/cpnode/restore"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"
 )

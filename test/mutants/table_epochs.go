@@ -39,7 +39,7 @@ var epochMutations = []mutation.Row{
 		"r.err = w.repair(ctx, s)", "r.err = nil", test("./archive", "TestUpToDateMeansRestorableAfterDamage")},
 	{"archive: unclaimed cluster deletes", "ops/archive.go",
 		"return !l.Unclaimed()", "return true", test("./archive", "TestRestoredFileTakesWrites")},
-	{"archive: deletion beside verify is a finding", "internal/restore/verify.go",
+	{"archive: deletion beside verify is a finding", "cmd/cpnode/restore/verify.go",
 		"inWindow || err != nil {", "inWindow || err == nil {", test("./archive", "TestVerifyBesideDeletionFindsNothing")},
 	{"archive: nested claim protects nothing", "purger/owners.go",
 		"f.neighbours[m[1]] = m[2]", "", test("./purger", "TestFindOrphansSparesAClusterBelowThePrefix")},

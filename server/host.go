@@ -16,8 +16,8 @@ import (
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/storehealth"
-	"github.com/cpnode/cpnode/internal/usage"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server/internal/usage"
 )
 
 // ErrClosed is the Err of a server or broker after Close.

@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/browse"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/server/internal/usage"
 )
 

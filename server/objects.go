@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storehealth"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
 )
 

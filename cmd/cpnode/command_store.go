@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/storehealth"
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -52,9 +52,9 @@ the object, it says why and what to check, and exits 1.`,
 		if err != nil {
 			return errors.New("the object store cannot be opened: " + objectstore.Explain(err))
 		}
-		results := storehealth.Probe(cmd.Context(), objects)
+		results := storeprobe.Probe(cmd.Context(), objects)
 		hazards := objectstore.HazardsOf(objects)
-		problem := cmp.Or(storehealth.Problem(results), hazards.Expiration)
+		problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
 		checked := storeChecked{OK: problem == "", Problem: problem, Warning: hazards.Versioning}
 		for _, r := range results {
 			checked.Requests = append(checked.Requests, storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})

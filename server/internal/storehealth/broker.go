@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -114,7 +115,7 @@ func (b *BrokerStore) publish(verdict error) {
 
 // round first asks one node about itself, which costs the leader nothing and waits for no node that is down.
 func (b *BrokerStore) round(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
 	if b.findMarker(ctx, api.Stale()) == nil {
 		return nil
@@ -138,7 +139,7 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 		if node.StoreMarker == "" {
 			continue
 		}
-		switch token, err := read(ctx, b.objects, markerPrefix+node.Instance); {
+		switch token, err := storeprobe.Read(ctx, b.objects, markerPrefix+node.Instance); {
 		case err == nil && token == node.StoreMarker:
 			return nil
 		case err != nil && !errors.Is(err, objectstore.ErrNotFound):
@@ -167,5 +168,5 @@ func (b *BrokerStore) findClaim(ctx context.Context) error {
 }
 
 func unreadable(kind objectstore.Request, err error) error {
-	return errors.New("this broker cannot use its object store: " + Problem([]Result{{Request: kind, Err: err}}))
+	return errors.New("this broker cannot use its object store: " + storeprobe.Problem([]storeprobe.Result{{Request: kind, Err: err}}))
 }

@@ -11,9 +11,14 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
+
+// markerPrefix lies below the archive's prefix, where no release takes a marker for an orphan.
+const markerPrefix = ops.ArchivePrefix + "nodes/"
 
 // Each node puts a marker with a random token, and then reports the token to the others. A node that cannot find a
 // reported token in its own store provably uses another one. Of two such nodes, the one that ranks lower is wrong.
@@ -83,7 +88,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		}
 		token, err := member.Token, error(nil)
 		if !c.seen[token] {
-			token, err = read(ctx, c.objects, markerPrefix+member.Instance)
+			token, err = storeprobe.Read(ctx, c.objects, markerPrefix+member.Instance)
 		}
 		switch {
 		case err == nil && token == member.Token:

@@ -1,6 +1,6 @@
-// Package storehealth finds out whether the object store of a node or broker works, and whether it is the cluster's.
-// [Probe] tries each kind of request once; a [Monitor] keeps watching.
-package storehealth
+// Package storeprobe tries each kind of request once on an object store, for `cpnode store check` and for the
+// monitor of a running node.
+package storeprobe
 
 import (
 	"cmp"
@@ -15,14 +15,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Probes and markers lie below the archive's prefix, where no release takes them for orphans.
-const (
-	probePrefix  = ops.ArchivePrefix + "probes/"
-	markerPrefix = ops.ArchivePrefix + "nodes/"
-)
+// Prefix lies below the archive's prefix, where no release takes a probe for an orphan.
+const Prefix = ops.ArchivePrefix + "probes/"
 
-// requestTimeout leaves time to report a store that hangs within 30 s.
-const requestTimeout = 8 * time.Second
+// RequestTimeout leaves time to report a store that hangs within 30 s.
+const RequestTimeout = 8 * time.Second
 
 // Result is the outcome of one request of a probe.
 type Result struct {
@@ -34,12 +31,12 @@ type Result struct {
 // Probe puts a small object, gets it, lists it and deletes it. If the put fails, the other requests are tried on the
 // missing key, so that each missing permission shows. It ends early if the store does not respond.
 func Probe(ctx context.Context, objects objectstore.Store) (results []Result) {
-	p := probe{objects: objects, key: probePrefix + rand.Text(), content: rand.Text()}
+	p := probe{objects: objects, key: Prefix + rand.Text(), content: rand.Text()}
 	for _, step := range []struct {
 		request objectstore.Request
 		run     func(context.Context) error
 	}{{objectstore.RequestPut, p.put}, {objectstore.RequestGet, p.get}, {objectstore.RequestList, p.list}, {objectstore.RequestDelete, p.delete}} {
-		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
 		began := time.Now()
 		err := step.run(bounded)
 		cancel()
@@ -79,7 +76,7 @@ func (p *probe) put(ctx context.Context) error {
 }
 
 func (p *probe) get(ctx context.Context) error {
-	content, err := read(ctx, p.objects, p.key)
+	content, err := Read(ctx, p.objects, p.key)
 	switch {
 	case !p.stored && errors.Is(err, objectstore.ErrNotFound):
 		return nil
@@ -107,8 +104,8 @@ func inconsistent(what string) error {
 	return &objectstore.Error{Cause: objectstore.CauseUnknown, Err: errors.New(what), Check: "that the store has read-after-write consistency, and that no cache is in front of it"}
 }
 
-// read returns the start of a probe or a marker.
-func read(ctx context.Context, objects objectstore.Store, key string) (string, error) {
+// Read returns the start of a probe or a marker.
+func Read(ctx context.Context, objects objectstore.Store, key string) (string, error) {
 	const maxBytes = 256
 	body, err := objects.Get(ctx, key)
 	if err != nil {

@@ -1,3 +1,5 @@
+// Package storehealth watches whether the object store of a node or broker works, and whether it is the cluster's.
+// A node has a [Monitor], and a broker without a disk a [BrokerStore].
 package storehealth
 
 import (
@@ -16,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -142,29 +145,29 @@ func (m *Monitor) mayWrite() bool {
 func (m *Monitor) probeAll(ctx context.Context) (problem string) {
 	if m.lacksMarker() { // first, because the other nodes may be waiting for it
 		token := rand.Text()
-		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+		bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 		err := m.objects.Put(bounded, m.marker(), strings.NewReader(token), int64(len(token)))
 		cancel()
 		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
-			return Problem([]Result{{Request: objectstore.RequestPut, Err: err}})
+			return storeprobe.Problem([]storeprobe.Result{{Request: objectstore.RequestPut, Err: err}})
 		}
 		if err == nil {
 			m.update(func() { m.report.Token = token })
 		}
 	}
-	return Problem(Probe(ctx, m.objects))
+	return storeprobe.Problem(storeprobe.Probe(ctx, m.objects))
 }
 
 // probeGet is the probe of a healthy node: a GET costs a twelfth of a PUT.
 func (m *Monitor) probeGet(ctx context.Context) (problem string) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
-	_, err := read(ctx, m.objects, cmp.Or(m.marker(), probePrefix+"absent"))
+	_, err := storeprobe.Read(ctx, m.objects, cmp.Or(m.marker(), storeprobe.Prefix+"absent"))
 	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
 		m.update(func() { m.report.Token = "" })
 		return ""
 	}
-	return Problem([]Result{{Request: objectstore.RequestGet, Err: err}})
+	return storeprobe.Problem([]storeprobe.Result{{Request: objectstore.RequestGet, Err: err}})
 }
 
 // Observe is an objectstore.Interceptor for the node's own requests. A failure starts a probe at once. It refuses
@@ -228,11 +231,11 @@ func (m *Monitor) update(change func()) {
 }
 
 func (m *Monitor) repeatedFailures() string {
-	var results []Result
+	var results []storeprobe.Result
 	for _, kind := range slices.Sorted(maps.Keys(m.failures)) {
 		if f := m.failures[kind]; f.count >= failuresInARow && time.Since(f.at) < failuresLast*m.interval {
-			results = append(results, Result{Request: kind, Err: f.last})
+			results = append(results, storeprobe.Result{Request: kind, Err: f.last})
 		}
 	}
-	return Problem(results)
+	return storeprobe.Problem(results)
 }

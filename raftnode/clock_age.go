@@ -45,7 +45,7 @@ func (k *clocks) marks(span time.Duration) unknownAge {
 	if k.config.ClockSettle == 0 {
 		return unknownAge{}
 	}
-	_, steady, jump := k.wall.look()
+	_, steady, jump := k.wall.Read()
 	need := max(k.config.ClockSettle, min(span, longestGrace))
 	wait := need - k.steady(steady)
 	switch {
@@ -71,7 +71,7 @@ func (k *clocks) steady(own time.Duration) time.Duration {
 // watch notes since when the clocks of a majority are steady, as the leader knows them:
 // commits ask too often to look at all of them each time.
 func (k *clocks) watch() {
-	_, own, _ := k.wall.look()
+	_, own, _ := k.wall.Read()
 	all := k.ofVoters()
 	var times []time.Duration
 	for _, c := range all {

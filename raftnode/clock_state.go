@@ -37,7 +37,7 @@ func (n *Node) keepClock(ctx context.Context) {
 // that starts with a clock behind the one that had settled before is as likely to be wrong
 // itself, and to be set right soon: what was stamped by then would look old.
 func (k *clocks) patience() time.Duration {
-	clock, _, jump := k.wall.look()
+	clock, _, jump := k.wall.Read()
 	if jump >= 0 && clock < k.identity.Load().SettledMs {
 		return max(k.config.clockPatience, k.config.ClockSettle)
 	}
@@ -53,7 +53,7 @@ func (k *clocks) noteClock() {
 		return
 	}
 	for sleep.For(k.ctx, min(k.config.ClockSettle, time.Minute)) == nil {
-		clock, steady, _ := k.wall.look()
+		clock, steady, _ := k.wall.Read()
 		id := k.identity.Load()
 		known := time.Duration(clock-id.SettledMs) * time.Millisecond
 		if steady < k.config.ClockSettle || !id.Joined || id.SettledMs > 0 && known.Abs() < settledAge {

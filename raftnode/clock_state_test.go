@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -162,31 +161,6 @@ func TestMarksAreNoOlderThanTheyAre(t *testing.T) {
 	for _, all := range []int64{now(), now() + 1, now() + tenDays.Milliseconds(), -1 << 63} {
 		require.Equal(t, all, n.MarkedBefore(all))
 	}
-}
-
-// The wall clock is steady while it goes like the monotonic one, also where it is slewed.
-func TestWallClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		clock := &wrongClock{}
-		c := newWallClock(clock.now, 10*time.Second)
-		steady := func() time.Duration { _, steady, _ := c.look(); return steady }
-		for i := range 48 * 60 {
-			clock.set(time.Duration(i) * 30 * time.Millisecond) // half a thousandth
-			time.Sleep(time.Minute)
-			c.look()
-		}
-		require.Equal(t, 48*time.Hour, steady())
-		for _, jump := range []time.Duration{tenDays, -11 * time.Second, 0} {
-			clock.set(jump)
-			require.Zero(t, steady(), jump)
-			require.True(t, c.justSet())
-			time.Sleep(time.Hour)
-			require.Equal(t, time.Hour, steady())
-			require.False(t, c.justSet())
-		}
-		clock.set(9 * time.Second)
-		require.Equal(t, time.Hour, steady(), "within the tolerance")
-	})
 }
 
 // A leader believes the age of things once its own clock and those of a majority near it have

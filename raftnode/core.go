@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/fsm"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/raftnode/internal/wallclock"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
@@ -38,7 +39,7 @@ type core struct {
 	network   *peer.Network
 	transport *peer.Transport
 	raft      *raft.Raft
-	wall      *wallClock
+	wall      *wallclock.Clock
 	inFlight  inFlight
 	missing   atomic.Pointer[missingState] // nil: the state is there
 
@@ -53,7 +54,7 @@ type core struct {
 func newCore(config Config) *core {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &core{
-		config: config, logger: config.Logger, wall: newWallClock(config.Now, config.ClockMaxSkew),
+		config: config, logger: config.Logger, wall: wallclock.New(config.Now, config.ClockMaxSkew),
 		inFlight: inFlight{maxEntries: config.MaxProposals, maxBytes: config.MaxProposalBytes},
 		ctx:      ctx, cancel: cancel, failed: make(chan struct{}),
 	}
@@ -160,4 +161,4 @@ func (c *core) others(servers []raft.Server) []raft.Server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.ID == c.id() })
 }
 
-func (c *core) clock() int64 { return c.wall.now() }
+func (c *core) clock() int64 { return c.wall.Now() }

@@ -52,7 +52,7 @@ func (h *health) watch() {
 	defer ticker.Stop()
 	for wake.Wait(h.ctx, ticker.C) == nil {
 		now := time.Now()
-		h.wall.look()
+		h.wall.Read()
 		h.space.look(now)
 		h.certificate.Look(now)
 		h.judgeLeader(&w, now)

@@ -81,7 +81,7 @@ const (
 
 func (n *Node) report(from peer.Party) *nodeReport {
 	_, leader := n.raft.LeaderWithID()
-	clock, steady, _ := n.wall.look()
+	clock, steady, _ := n.wall.Read()
 	steadyMs := steady.Milliseconds()
 	r := &nodeReport{
 		Party: n.self(), HTTPAddr: n.config.HTTPAdvertise, HTTPSAddr: n.config.HTTPSAdvertise, Removed: n.identity.Load().Removed,

@@ -86,7 +86,7 @@ func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 	p.aged = false
 	w, settings = ops.KeepAges(w, settings)
 	// A fence from before the clock was set may be among what readers do not see yet.
-	return p.carryOut(w, settings, frequent && !p.node.wall.justSet())
+	return p.carryOut(w, settings, frequent && !p.node.wall.JustSet())
 }
 
 // carryOut runs w. A frequent one first reads the state without its open transaction. Only

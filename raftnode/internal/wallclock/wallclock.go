@@ -1,13 +1,14 @@
-package raftnode
+// Package wallclock reads the wall clock that stamps log entries, and notices when it was set.
+package wallclock
 
 import (
 	"sync"
 	"time"
 )
 
-// wallClock is the clock that stamps entries, held against the monotonic one, which
+// Clock is the clock that stamps entries, held against the monotonic one, which
 // nobody can set.
-type wallClock struct {
+type Clock struct {
 	read      func() time.Time
 	tolerance time.Duration // what both may differ by, from one reference to the next
 
@@ -22,21 +23,22 @@ type wallClock struct {
 // thousandth at most, so it never comes near the tolerance.
 const referenceAge = time.Minute
 
-func newWallClock(read func() time.Time, tolerance time.Duration) *wallClock {
-	c := &wallClock{read: read, tolerance: tolerance, began: time.Now()}
+// New returns a Clock that takes the time from read. A change of more than tolerance counts as a jump.
+func New(read func() time.Time, tolerance time.Duration) *Clock {
+	c := &Clock{read: read, tolerance: tolerance, began: time.Now()}
 	c.at, c.wallMs = c.began, read().UnixMilli()
 	return c
 }
 
-// now is the time in Unix ms. Each reading notices a jump before anybody uses it.
-func (c *wallClock) now() int64 {
-	ms, _, _ := c.look()
+// Now is the time in Unix ms. Each reading notices a jump before anybody uses it.
+func (c *Clock) Now() int64 {
+	ms, _, _ := c.Read()
 	return ms
 }
 
-// look is the time, for how long the wall clock has agreed with the monotonic one, and by
-// how much it was set before.
-func (c *wallClock) look() (ms int64, steady, jump time.Duration) {
+// Read returns the time, for how long the wall clock has agreed with the monotonic one, and the
+// size of the jump before that.
+func (c *Clock) Read() (ms int64, steady, jump time.Duration) {
 	before := time.Now()
 	ms = c.read().UnixMilli()
 	at := time.Now()
@@ -56,9 +58,9 @@ func (c *wallClock) look() (ms int64, steady, jump time.Duration) {
 	return ms, at.Sub(c.began), c.jump
 }
 
-// justSet says whether the clock was set so lately that the state may lack entries which
+// JustSet says whether the clock was set so lately that the state may lack entries which
 // were stamped before.
-func (c *wallClock) justSet() bool {
-	_, steady, jump := c.look()
+func (c *Clock) JustSet() bool {
+	_, steady, jump := c.Read()
 	return jump != 0 && steady < 10*time.Second
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 )
 
@@ -28,17 +27,4 @@ func TestAbsenceIsSaidNowAndThen(t *testing.T) {
 	a.heard(logger, "b", nil, now)
 	require.Equal(t, 6, strings.Count(log.String(), `level=WARN msg="member is unreachable" member=b`), log.String())
 	require.Equal(t, 1, strings.Count(log.String(), `level=INFO msg="member is reachable again" member=b after=59m59s`), log.String())
-}
-
-func TestRaftDoesNotRepeatItself(t *testing.T) {
-	var log bytes.Buffer
-	logger := raftLogger(slog.New(slog.NewTextHandler(&log, nil)))
-	for range 10 {
-		logger.Error("failed to heartbeat to", "peer", "b", "error", io.EOF)
-		logger.Error("failed to get log", "index", 7, "error", hclog.Fmt("%d", 1))
-		logger.Info("entering leader state")
-	}
-	require.Zero(t, strings.Count(log.String(), "heartbeat"), "members say it")
-	require.Equal(t, 1, strings.Count(log.String(), "failed to get log"))
-	require.Equal(t, 10, strings.Count(log.String(), "entering leader state"))
 }

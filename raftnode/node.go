@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/fsm"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/raftnode/internal/raftlogger"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/store"
 )
@@ -193,7 +194,7 @@ func (n *Node) openRaft() (err error) {
 			err = fmt.Errorf("raft: %v", p)
 		}
 	}()
-	logger := raftLogger(n.logger)
+	logger := raftlogger.New(n.logger)
 	n.confirmer = newConfirmer(n, n.config.confirm)
 	n.health.fresh.applied = n.health.caughtUp
 	n.forwarding.forwards = peer.NewPool(n.members.dialKind(peer.KindForward))

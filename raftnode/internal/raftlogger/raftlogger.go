@@ -1,4 +1,5 @@
-package raftnode
+// Package raftlogger passes the log lines of hashicorp/raft on to slog, and limits the rate of its warnings.
+package raftlogger
 
 import (
 	"context"
@@ -27,7 +28,8 @@ var ofMembers = map[string]bool{
 	"failed to pipeline appendEntries": true, "failed to start pipeline replication to": true,
 }
 
-func raftLogger(logger *slog.Logger) hclog.Logger {
+// New returns a logger for raft that writes to logger.
+func New(logger *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(slogSink{logger.With("part", "raft"), &lograte.Lines{For: repeatAfter}})
 	return l

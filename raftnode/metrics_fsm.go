@@ -31,7 +31,7 @@ func (t *timedFSM) ApplyBatch(entries []*raft.Log) []any {
 	}
 	start := time.Now()
 	answers := t.FSM.ApplyBatch(entries)
-	t.node.trail.apply(entries[len(entries)-1].Index, start)
+	t.node.trace.Applied(entries[len(entries)-1].Index, start)
 	t.node.metrics.applySeconds.Observe(time.Since(start).Seconds())
 	t.node.metrics.batchEntries.Observe(float64(len(entries)))
 	return answers

@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/internal/raftlogger"
+	"github.com/cpnode/cpnode/raftnode/internal/writetrace"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/store"
 )
@@ -37,7 +38,7 @@ type Node struct {
 
 	lock        *datadir.Lock
 	drains      drains
-	trail       trail
+	trace       writetrace.Trace
 	confirmer   *confirmer
 	backups     atomic.Int32 // that are being read
 	note        atomic.Pointer[func() json.RawMessage]

@@ -38,20 +38,3 @@ func TestSlowWriteSaysWhereTheTimeWent(t *testing.T) {
 	require.GreaterOrEqual(t, disk, stall)
 	require.GreaterOrEqual(t, took, disk)
 }
-
-func TestTrailForgets(t *testing.T) {
-	var tr trail
-	began := time.Now()
-	for i := range uint64(3 * trailLength) {
-		tr.store(10*(i+1), began.Add(time.Millisecond))
-		tr.apply(10*(i+1), began.Add(time.Hour))
-	}
-	_, _, _, _, ok := tr.where(30*trailLength+1, began)
-	require.False(t, ok, "it is yet to come")
-	_, _, _, _, ok = tr.where(5, began)
-	require.False(t, ok, "it was long ago")
-	queue, _, majority, _, ok := tr.where(30*trailLength-15, began)
-	require.True(t, ok)
-	require.Equal(t, time.Millisecond, queue)
-	require.Greater(t, majority, 59*time.Minute)
-}

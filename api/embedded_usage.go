@@ -28,18 +28,6 @@ type usageNote struct {
 // ReportUsage has the web UI of every node show the result of usage for this one.
 func (e *Embedded) ReportUsage(usage func() console.Usage) { e.usage.Store(&usage) }
 
-// ReportUsage has each heartbeat carry the result of usage to the leader, for the web UI.
-func (r *Remote) ReportUsage(usage func() console.Usage) { r.usage.Store(&usage) }
-
-func (r *Remote) usageText() string {
-	usage := r.usage.Load()
-	if usage == nil {
-		return ""
-	}
-	text, _ := json.Marshal((*usage)()) // strings and numbers
-	return string(text)
-}
-
 func (e *Embedded) usageNote() usageNote {
 	n := usageNote{Zone: e.rack, Brokers: map[int32]*console.Usage{}}
 	if usage := e.usage.Load(); usage != nil {

@@ -1,5 +1,5 @@
 // Building fuzz targets instruments all that their package imports, which takes minutes for
-// the libraries here: see unjudged_test.go.
+// the libraries here: see openapi_fuzz_test.go.
 //go:build !fuzz
 
 package api

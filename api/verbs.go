@@ -20,7 +20,7 @@ type verb struct {
 	// write may change something: it takes no read options.
 	write bool
 	admin bool // about the cluster or its workers
-	// need and audited come from rights.go.
+	// need and audited come from permissions.go.
 	need    need
 	audited bool
 	// newRequest and newResponse make what bodies are decoded into.
@@ -113,3 +113,7 @@ func (v *verb) decodeAnswer(f wire.Format, refused bool, body []byte) (any, erro
 	}
 	return answer, nil
 }
+
+// Of all responses only those of find-batches carry inline records, so only they are compressed on their way to another
+// zone. A commit arrives compressed: see ops.CommitFileRequest.Compression.
+const findBatchesName = "find-batches"

@@ -4,7 +4,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // remoteMutations are those of brokers without disks.
 var remoteMutations = []mutation.Row{
-	{"transient broker: commits to another cluster", "api/pin.go",
+	{"transient broker: commits to another cluster", "api/server_pin.go",
 		"	if foreign {", "	if foreign && false {", test("./broker", "TestRemoteBrokerNeverCommitsToAnotherCluster")},
 	{"transient broker: reads without its own commits", "api/remote_calls.go",
 		"max(read.MinIndex, r.floor.Load())", "max(read.MinIndex, 1)", test("./api", "TestStaleReadsOfARemoteWaitForItsCommits")},

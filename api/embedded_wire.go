@@ -78,3 +78,10 @@ func (e *Embedded) explain(op *operation, err error) *ops.Error {
 func failed(f wire.Format, dst []byte, e *ops.Error) wireAnswer {
 	return wireAnswer{code: e.Code, body: protocol.AppendError(f, dst, e)}
 }
+
+// compress replaces the body of a response where that pays.
+func (e *Embedded) compress(a *wireAnswer) {
+	if body, ok := e.compressor.Compress(a.body); ok {
+		a.body, a.compressed = body, true
+	}
+}

@@ -1,0 +1,15 @@
+package api
+
+import "net/http"
+
+func (s *Server) listBrokers(w http.ResponseWriter, r *http.Request) {
+	if s.admit(w, r, nil) == nil {
+		return
+	}
+	all, err := s.embedded.brokers(r.Context())
+	if err != nil {
+		s.refuse(w, r, err)
+		return
+	}
+	sendJSON(w, http.StatusOK, brokerList{all})
+}

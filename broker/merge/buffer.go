@@ -25,7 +25,8 @@ type buffer struct {
 }
 
 func (b *buffer) get(size int64, now time.Time) (memory []byte, err error) {
-	if b.used = now; b.memory == nil {
+	b.used = now
+	if b.memory == nil {
 		if b.memory, err = allocate(int(size)); err != nil {
 			return nil, fmt.Errorf("allocating %d bytes for merging: %w", size, err)
 		}

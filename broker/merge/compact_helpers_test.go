@@ -53,12 +53,15 @@ func newCompacted(t *testing.T, partitions int, tableBytes int64, config map[str
 	c := DefaultCompactConfig()
 	c.MemoryBytes, c.MaxBytesPerSecond = tableBytes, 0
 	require.NoError(t, c.Validate())
-	w.compactor = NewCompactor(c, w, w.bucket, func() string { return prefix }, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
+	w.compactor = NewCompactor(c, w, w.bucket, func() string {
+		return prefix
+	}, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
 	return w
 }
 
 func (w *compacted) configure(config map[string]string) {
-	answer := w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", Config: config}}}).(*ops.CreateTopicsResponse)
+	answer := w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic,
+		TopicName: "t", Config: config}}}).(*ops.CreateTopicsResponse)
 	require.Equal(w.t, ops.None, answer.Topics[0].Error)
 }
 
@@ -72,7 +75,9 @@ func write[A any](w *compacted, r ops.Write) (*A, error) {
 	return typed, err
 }
 
-func (w *compacted) FindLogsToCompact(_ context.Context, r *ops.FindLogsToCompactRequest, _ ...api.Option) (*ops.FindLogsToCompactResponse, error) {
+func (w *compacted) FindLogsToCompact(
+	_ context.Context, r *ops.FindLogsToCompactRequest, _ ...api.Option,
+) (*ops.FindLogsToCompactResponse, error) {
 	return ask[ops.FindLogsToCompactResponse](w, r)
 }
 
@@ -80,7 +85,9 @@ func (w *compacted) FindBatches(_ context.Context, r *ops.FindBatchesRequest, _ 
 	return ask[ops.FindBatchesResponse](w, r)
 }
 
-func (w *compacted) BeginCompaction(_ context.Context, r *ops.BeginCompactionRequest, _ ...api.Option) (*ops.BeginCompactionResponse, error) {
+func (w *compacted) BeginCompaction(
+	_ context.Context, r *ops.BeginCompactionRequest, _ ...api.Option,
+) (*ops.BeginCompactionResponse, error) {
 	return write[ops.BeginCompactionResponse](w, r)
 }
 
@@ -144,13 +151,18 @@ type sending struct {
 	transaction        string
 }
 
-var compressors = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
+var compressors = []kgo.CompressionCodec{
+	kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
+}
 
 func encodeBatch(t testing.TB, header kmsg.RecordBatch, records []record) []byte {
-	header.Magic, header.NumRecords, header.LastOffsetDelta, header.FirstTimestamp = 2, int32(len(records)), int32(len(records)-1), records[0].time
+	header.Magic, header.NumRecords, header.LastOffsetDelta, header.FirstTimestamp =
+		2, int32(len(records)), int32(len(records)-1), records[0].time
 	header.MaxTimestamp = recordbatch.NoTimestamp
 	for i, r := range records {
-		encoded := kmsg.Record{OffsetDelta: int32(i), TimestampDelta64: r.time - records[0].time, Key: bytesOf(r.key), Value: bytesOf(r.value)}
+		encoded := kmsg.Record{
+			OffsetDelta: int32(i), TimestampDelta64: r.time - records[0].time, Key: bytesOf(r.key), Value: bytesOf(r.value),
+		}
 		if r.header != "" {
 			encoded.Headers = []kmsg.Header{{Key: "h", Value: []byte(r.header)}}
 		}
@@ -176,7 +188,8 @@ func (w *compacted) send(s sending, records ...record) []record {
 	now, base := w.clock.Now().UnixMilli(), w.log(s.partition).HighWatermark
 	for i := range records {
 		r := &records[i]
-		if r.offset, r.time, r.codec, r.appendTime = base+int64(i), cmp.Or(r.time, now), s.codec, s.appendTime; s.appendTime {
+		r.offset, r.time, r.codec, r.appendTime = base+int64(i), cmp.Or(r.time, now), s.codec, s.appendTime
+		if s.appendTime {
 			r.time = now
 		}
 	}
@@ -197,10 +210,11 @@ func (w *compacted) send(s sending, records ...record) []record {
 func (w *compacted) commitBytes(content []byte, batch ops.CommitBatch, inline bool) {
 	r := &ops.CommitFileRequest{ObjectKey: sourceKey(w.commits), Format: 1, FileSize: int64(len(content)),
 		Batches: []ops.CommitBatch{batch.At(0, int64(len(content))).Stamped(recordbatch.Batch(content).MaxTimestamp())}}
-	if w.commits++; inline {
+	w.commits++
+	if inline {
 		r.Bytes = content
 	} else {
-		w.putBack(r.ObjectKey, content)
+		w.putObject(r.ObjectKey, content)
 	}
 	require.Equal(w.t, ops.None, w.do(r).(*ops.CommitFileResponse).Batches[0].Error)
 }
@@ -215,7 +229,8 @@ func (w *compacted) producer(id string) *txnProducer {
 
 func (w *compacted) end(id string, commit bool) {
 	p := w.producers[id]
-	answer := w.do(&ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit, BumpEpoch: true}).(*ops.EndTransactionResponse)
+	answer := w.do(&ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID,
+		ProducerEpoch: p.ProducerEpoch, Commit: commit, BumpEpoch: true}).(*ops.EndTransactionResponse)
 	require.Equal(w.t, ops.None, answer.Error)
 	p.ProducerEpoch, p.sequence = answer.ProducerEpoch, 0
 }
@@ -229,7 +244,9 @@ func (w *compacted) log(partition int32) (l store.Log) {
 }
 
 // stored returns the batches of a partition from an offset on, as a fetch would place them, and the response that has them.
-func (w *compacted) stored(partition int32, from int64, committed bool) (batches []recordbatch.Batch, response kmsg.FetchResponseTopicPartition) {
+func (w *compacted) stored(
+	partition int32, from int64, committed bool,
+) (batches []recordbatch.Batch, response kmsg.FetchResponseTopicPartition) {
 	answer, err := w.FindBatches(w.t.Context(), &ops.FindBatchesRequest{FetchMaxBytes: 1 << 30, Inline: true, ReadCommitted: committed,
 		Requests: []ops.FindBatches{{TopicID: topic, Partition: partition, StartingOffset: from, MaxPartitionFetchBytes: 1 << 30}}})
 	require.NoError(w.t, err)
@@ -245,7 +262,8 @@ func (w *compacted) stored(partition int32, from int64, committed bool) (batches
 		for offset := row.BaseOffset; len(content) > 0 && (!committed || offset < found.LastStableOffset); {
 			var b recordbatch.Batch
 			b, content, _ = recordbatch.Cut(content)
-			if b.Place(offset, 0); row.TimestampType == store.TimestampTypeLogAppend {
+			b.Place(offset, 0)
+			if row.TimestampType == store.TimestampTypeLogAppend {
 				b.Stamp(row.LogAppendTimestamp)
 			}
 			if offset += int64(b.LastDelta()) + 1; offset > from {
@@ -254,7 +272,8 @@ func (w *compacted) stored(partition int32, from int64, committed bool) (batches
 		}
 	}
 	for _, a := range found.Aborted {
-		response.AbortedTransactions = append(response.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
+		response.AbortedTransactions = append(response.AbortedTransactions,
+			kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
 	}
 	return batches, response
 }
@@ -300,6 +319,8 @@ func (w *compacted) compactedObjects() (n int) {
 }
 
 func (w *compacted) gather() error {
-	_, err := NewGatherer(DefaultGatherConfig(), w.world, w.read, w.objects, func() string { return prefix }, worker.Deps{Clock: w.clock}).RunOnce(w.t.Context())
+	_, err := NewGatherer(DefaultGatherConfig(), w.world, w.read, w.objects, func() string {
+		return prefix
+	}, worker.Deps{Clock: w.clock}).RunOnce(w.t.Context())
 	return err
 }

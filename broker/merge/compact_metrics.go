@@ -15,19 +15,22 @@ type compactMetrics struct {
 }
 
 func newCompactMetrics(m worker.Metrics, delay func() time.Duration) *compactMetrics {
-	m.GaugeFunc("delay_seconds", "How long the longest overdue partition of the cluster has been due for compaction, as this broker last saw it.",
+	m.GaugeFunc("delay_seconds",
+		"How long the longest overdue partition of the cluster has been due for compaction, as this broker last saw it.",
 		func() float64 { return delay().Seconds() })
 	return &compactMetrics{
-		dirty:      m.Gauge("dirty_bytes", "Size of the records that no pass has taken, in all compacted topics, as this broker last saw it."),
-		passes:     m.Counter("passes_total", "Passes over a partition that have ended."),
-		removed:    m.Counter("records_removed_total", "Records and transaction markers removed."),
-		refused:    m.Counter("batches_refused_total", "Compacted batches rejected because their partition changed concurrently."),
-		unreadable: m.Counter("batches_unreadable_total", "Batches left as they are because they are corrupt, missing or of other brokers; counted in each pass."),
-		gets:       m.Counter("gets_total", "GET requests, including retries."),
-		read:       m.Counter("read_bytes_total", "Bytes requested by GET requests."),
-		puts:       m.Counter("puts_total", "Objects put, including temporary ones."),
-		written:    m.Counter("bytes_total", "Size of the objects with compacted batches."),
-		spilled:    m.Counter("spilled_bytes_total", "Size of the temporary objects for keys that did not fit into compaction.memory.bytes."),
+		dirty: m.Gauge("dirty_bytes",
+			"Size of the records that no pass has taken, in all compacted topics, as this broker last saw it."),
+		passes:  m.Counter("passes_total", "Passes over a partition that have ended."),
+		removed: m.Counter("records_removed_total", "Records and transaction markers removed."),
+		refused: m.Counter("batches_refused_total", "Compacted batches rejected because their partition changed concurrently."),
+		unreadable: m.Counter("batches_unreadable_total",
+			"Batches left as they are because they are corrupt, missing or of other brokers; counted in each pass."),
+		gets:    m.Counter("gets_total", "GET requests, including retries."),
+		read:    m.Counter("read_bytes_total", "Bytes requested by GET requests."),
+		puts:    m.Counter("puts_total", "Objects put, including temporary ones."),
+		written: m.Counter("bytes_total", "Size of the objects with compacted batches."),
+		spilled: m.Counter("spilled_bytes_total", "Size of the temporary objects for keys that did not fit into compaction.memory.bytes."),
 	}
 }
 

@@ -89,7 +89,7 @@ func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) 
 		o.piece.Replaced, o.lastRow = o.piece.Replaced+1, r
 	}
 	o.piece.EndOffset, o.piece.ReplacedBytes, o.removed = f.end, o.piece.ReplacedBytes+int64(len(f.Batch)), o.removed+int64(f.removed)
-	o.noteTimes(r, f)
+	o.recordTimes(r, f)
 	if f.verbatim {
 		o.copyBatch(f)
 		return nil
@@ -113,7 +113,7 @@ func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error 
 	}
 	extends := open && !full && len(o.request.Batches) < o.sizes.items
 	if !extends {
-		if err := o.ensure(ctx, max(o.sizes.row, len(f.Batch))); err != nil {
+		if err := o.ensureRoom(ctx, max(o.sizes.row, len(f.Batch))); err != nil {
 			return err
 		}
 		o.rowFrom, o.rowRecords = len(o.body), 0
@@ -140,18 +140,21 @@ func (o *output) spansTooLong(r *sourceRow, f *filtered) bool {
 	return latest > o.rowTime && latest-o.rowTime > o.pass.MaxSpanMs
 }
 
-// noteTimes measures a row's span from its first record, and not from a batch's time: joining makes that ever later.
-func (o *output) noteTimes(r *sourceRow, f *filtered) {
+// recordTimes measures a row's span from its first record, and not from a batch's time: joining makes that ever later.
+func (o *output) recordTimes(r *sourceRow, f *filtered) {
 	if f.count == 0 {
 		return
 	}
-	if o.rowSource = r; o.rowRecords == 0 {
-		if o.rowTime = max(f.firstTime, o.latestTime); f.maxTime == recordbatch.NoTimestamp {
+	o.rowSource = r
+	if o.rowRecords == 0 {
+		o.rowTime = max(f.firstTime, o.latestTime)
+		if f.maxTime == recordbatch.NoTimestamp {
 			o.rowTime = r.LogAppendTimestamp
 		}
 	}
 	o.rowRecords, o.latestTime = o.rowRecords+f.count, max(o.latestTime, f.maxTime)
-	if o.times.records = max(o.times.records, f.maxTime); f.maxTime == recordbatch.NoTimestamp {
+	o.times.records = max(o.times.records, f.maxTime)
+	if f.maxTime == recordbatch.NoTimestamp {
 		o.times.untimed = max(o.times.untimed, r.LogAppendTimestamp)
 	}
 }
@@ -200,7 +203,8 @@ func (o *output) closePiece() error {
 // submit adds what the pass knows by now. A worker that takes it over goes on from that.
 func (o *output) submit(b ops.CompactBatch) {
 	p := o.pass
-	b.TopicID, b.Partition, b.Pass, b.TombstonesEnd, b.UnreadOffset = p.TopicID, p.Partition, p.Pass, min(p.tombstonesEnd, b.EndOffset), p.unread
+	b.TopicID, b.Partition, b.Pass, b.TombstonesEnd, b.UnreadOffset =
+		p.TopicID, p.Partition, p.Pass, min(p.tombstonesEnd, b.EndOffset), p.unread
 	if p.unread == store.AllRead {
 		b.UnreadOffset = store.Absent
 	}
@@ -208,12 +212,12 @@ func (o *output) submit(b ops.CompactBatch) {
 	o.piece, o.removed = ops.CompactBatch{}, 0
 }
 
-// submitAlone takes a piece that has no bytes in the object.
-func (o *output) submitAlone(ctx context.Context, b ops.CompactBatch) error {
+// submitWithoutBytes takes a piece that has no bytes in the object.
+func (o *output) submitWithoutBytes(ctx context.Context, b ops.CompactBatch) error {
 	if err := o.closePiece(); err != nil {
 		return err
 	}
-	if err := o.ensure(ctx, 0); err != nil {
+	if err := o.ensureRoom(ctx, 0); err != nil {
 		return err
 	}
 	o.submit(b)
@@ -225,7 +229,9 @@ func (o *output) keep(ctx context.Context, r *sourceRow) error {
 	if err := o.advance(r.base, r.end); err != nil {
 		return err
 	}
-	return o.submitAlone(ctx, ops.CompactBatch{BaseOffset: r.base, EndOffset: r.end, Replaced: 1, ReplacedBytes: r.ByteSize, ByteOffset: none, ByteSize: r.ByteSize})
+	return o.submitWithoutBytes(ctx, ops.CompactBatch{
+		BaseOffset: r.base, EndOffset: r.end, Replaced: 1, ReplacedBytes: r.ByteSize, ByteOffset: none, ByteSize: r.ByteSize,
+	})
 }
 
 // end has the pass end where it stands.
@@ -234,7 +240,7 @@ func (o *output) end(ctx context.Context) error {
 		o.piece.Last = true
 		return o.closePiece()
 	}
-	return o.submitAlone(ctx, ops.CompactBatch{BaseOffset: o.position, EndOffset: o.position, Last: true})
+	return o.submitWithoutBytes(ctx, ops.CompactBatch{BaseOffset: o.position, EndOffset: o.position, Last: true})
 }
 
 // abandon drops the open piece. Those before it are right, and are swapped if the control plane still takes them.

@@ -49,7 +49,7 @@ func newPass(w *workspace, plan ops.CompactionPass) *pass {
 	return p
 }
 
-func (p *pass) is(other ops.CompactionPass) bool {
+func (p *pass) sameAs(other ops.CompactionPass) bool {
 	return other.TopicID == p.TopicID && other.Partition == p.Partition && other.Pass == p.Pass
 }
 
@@ -58,7 +58,9 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	p.output.begin(p)
-	err := p.source.scan(ctx, p, offsetRange{p.Position, p.EndOffset}, func(w *window, r *sourceRow, from int64) error { return p.filterRow(ctx, w, r, from) })
+	err := p.source.scan(ctx, p, offsetRange{p.Position, p.EndOffset}, func(w *window, r *sourceRow, from int64) error {
+		return p.filterRow(ctx, w, r, from)
+	})
 	if err != nil && !errors.Is(err, errUnreadableEnd) {
 		return err
 	}
@@ -67,7 +69,9 @@ func (p *pass) run(ctx context.Context) error {
 
 func (p *pass) indexKeys(ctx context.Context) error {
 	add := func(from, to int64) error {
-		return p.source.scan(ctx, p, offsetRange{from, to}, func(w *window, r *sourceRow, from int64) error { return p.indexRow(ctx, w, r, from, to) })
+		return p.source.scan(ctx, p, offsetRange{from, to}, func(w *window, r *sourceRow, from int64) error {
+			return p.indexRow(ctx, w, r, from, to)
+		})
 	}
 	p.index.Reset(max(p.EndOffset-p.KeysFrom, 0))
 	err := add(p.KeysFrom, p.EndOffset)
@@ -82,7 +86,7 @@ func (p *pass) indexKeys(ctx context.Context) error {
 
 func (p *pass) indexRow(ctx context.Context, w *window, r *sourceRow, from, to int64) error {
 	if r.damage != nil {
-		p.leaveOut(offsetRange{max(r.base, from), r.end})
+		p.skipIndexing(offsetRange{max(r.base, from), r.end})
 		return nil
 	}
 	for b := range r.batches(from, to) {
@@ -124,7 +128,7 @@ func (p *pass) hashed(records []recordbatch.Record) iter.Seq2[*recordbatch.Recor
 	}
 }
 
-func (p *pass) leaveOut(r offsetRange) {
+func (p *pass) skipIndexing(r offsetRange) {
 	p.unread = min(p.unread, r.from)
 	if n := len(p.unindexed); n == maxUnindexed || n > 0 && p.unindexed[n-1].to == r.from {
 		last := &p.unindexed[n-1]
@@ -176,11 +180,11 @@ func (p *pass) keepUnread(ctx context.Context, r *sourceRow, from int64) error {
 	case r.inline:
 		return fmt.Errorf("%w: an unreadable row must be gathered first", errPassLost)
 	}
-	p.noteUnread(r.base, r.damage)
+	p.recordUnread(r.base, r.damage)
 	return p.output.keep(ctx, r)
 }
 
-func (p *pass) noteUnread(offset int64, reason error) {
+func (p *pass) recordUnread(offset int64, reason error) {
 	p.unread = min(p.unread, offset)
 	p.countUnreadable(p.totals, store.LogKey{Topic: p.TopicID, Partition: p.Partition}, offset, reason)
 }
@@ -213,7 +217,7 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 	}
 	records, err := p.unpacker.Unpack(b.Batch, b.base)
 	if err != nil {
-		p.noteUnread(b.base, err)
+		p.recordUnread(b.base, err)
 		return whole, nil
 	}
 	f.records = records[:0]
@@ -225,7 +229,8 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 		}
 	}
 	f.count, f.removed = len(f.records), len(records)-len(f.records)
-	if f.changed = f.removed > 0 || b.OfTransaction(); f.count > 0 {
+	f.changed = f.removed > 0 || b.OfTransaction()
+	if f.count > 0 {
 		f.firstTime = f.records[0].Timestamp
 		f.verbatim = f.removed == 0 && int64(f.size) >= min(joinBelow, p.MaxMessageBytes/2)
 	}

@@ -47,7 +47,8 @@ func newRandomLog(t *testing.T, seed uint64) *randomLog {
 	if seed%4 == 3 {
 		table = 1 << 20
 	}
-	l := &randomLog{compacted: newCompacted(t, 1, table, map[string]string{"cleanup.policy": "compact,delete"}), random: rand.New(rand.NewPCG(seed, 0)),
+	l := &randomLog{compacted: newCompacted(t, 1, table, map[string]string{"cleanup.policy": "compact,delete"}),
+		random:  rand.New(rand.NewPCG(seed, 0)),
 		visible: map[int64]record{}, open: map[string][]record{}, stale: map[int64]time.Time{}}
 	l.keys = []int{5, 40, 300}[seed%3]
 	if seed%5 != 4 { // so that these few records fill rows, windows and objects
@@ -67,7 +68,9 @@ func (l *randomLog) step() {
 		require.NoError(l.t, l.reshape())
 	case n < 83:
 		log := l.log(0)
-		l.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: log.LogStartOffset + l.random.Int64N((log.HighWatermark-log.LogStartOffset)/3+1)}}})
+		l.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{
+			TopicID: topic, Offset: log.LogStartOffset + l.random.Int64N((log.HighWatermark-log.LogStartOffset)/3+1),
+		}}})
 	default:
 		l.compactWithTrouble()
 		l.check()
@@ -90,7 +93,8 @@ func (l *randomLog) write() {
 		}
 		records[i] = r
 	}
-	if records = l.send(s, records...); s.transaction != "" {
+	records = l.send(s, records...)
+	if s.transaction != "" {
 		l.open[s.transaction] = append(l.open[s.transaction], records...)
 		return
 	}
@@ -105,8 +109,10 @@ func (l *randomLog) reveal(records []record) {
 
 func (l *randomLog) endOne() {
 	for _, id := range []string{"a", "b"} {
-		if commit := l.random.IntN(2) == 0; l.open[id] != nil && l.random.IntN(3) > 0 {
-			if l.end(id, commit); commit {
+		commit := l.random.IntN(2) == 0
+		if l.open[id] != nil && l.random.IntN(3) > 0 {
+			l.end(id, commit)
+			if commit {
 				l.reveal(l.open[id])
 			}
 			delete(l.open, id)
@@ -122,7 +128,8 @@ func (l *randomLog) reshape() error {
 	r := &ops.MergeBatchesRequest{ObjectKey: sourceKey(l.commits), Format: 1}
 	l.commits++
 	level := int32(l.random.IntN(3))
-	found, err := ask[ops.FindBatchesToMergeResponse](l.compacted, &ops.FindBatchesToMergeRequest{Level: level, KeyPrefix: prefix, MaxBatchesPerPartition: 6})
+	found, err := ask[ops.FindBatchesToMergeResponse](l.compacted,
+		&ops.FindBatchesToMergeRequest{Level: level, KeyPrefix: prefix, MaxBatchesPerPartition: 6})
 	if err != nil || len(found.Partitions) == 0 {
 		return err
 	}
@@ -133,8 +140,9 @@ func (l *randomLog) reshape() error {
 		one := rowOf(&row, slices.Clone(l.content(key)[row.ByteOffset:][:row.ByteSize]))
 		body = append(body, one...)
 	}
-	l.putBack(r.ObjectKey, body)
-	r.FileSize, r.Batches = int64(len(body)), []ops.MergeBatch{{TopicID: topic, FirstBatchID: rows[0].BatchID, Replaced: int64(len(rows)), ByteSize: int64(len(body))}}
+	l.putObject(r.ObjectKey, body)
+	r.FileSize, r.Batches = int64(len(body)),
+		[]ops.MergeBatch{{TopicID: topic, FirstBatchID: rows[0].BatchID, Replaced: int64(len(rows)), ByteSize: int64(len(body))}}
 	_, err = l.run(r)
 	return err
 }

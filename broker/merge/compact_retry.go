@@ -14,9 +14,9 @@ import (
 // retryEvery spaces the attempts to read a row that a pass could not read.
 const retryEvery = time.Hour
 
-// worthPasses leaves out the partitions that are due only for a row that still cannot be read. That takes one GET, where
+// dropStillUnreadable leaves out the partitions that are due only for a row that still cannot be read. That takes one GET, where
 // a pass would read the whole partition for nothing.
-func (c *Compactor) worthPasses(ctx context.Context, due []ops.LogToCompact, totals *CompactTotals) (worth []ops.LogToCompact) {
+func (c *Compactor) dropStillUnreadable(ctx context.Context, due []ops.LogToCompact, totals *CompactTotals) (worth []ops.LogToCompact) {
 	for _, l := range due {
 		var err error
 		if l.Retry {
@@ -76,7 +76,7 @@ func (c *Compactor) countUnreadable(totals *CompactTotals, log store.LogKey, off
 	if reason == nil {
 		return
 	}
-	c.lines.Say("unreadable", func() {
+	c.logLimiter.Say("unreadable", func() {
 		c.worker.Logger.Warn("a batch cannot be read; it is not compacted, and tombstones after it do not expire",
 			"topic_id", log.Topic, "partition", log.Partition, "offset", offset, "error", reason)
 	})

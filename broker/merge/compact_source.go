@@ -72,7 +72,8 @@ func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
 	return func(yield func(sourceBatch) bool) {
 		for b, rest := (sourceBatch{end: r.base}), r.content; len(rest) > 0 && b.end < to; {
 			b.Batch, rest, _ = recordbatch.Cut(rest)
-			if b.base, b.end = b.end, b.end+int64(b.LastDelta())+1; b.end > from && !yield(b) {
+			b.base, b.end = b.end, b.end+int64(b.LastDelta())+1
+			if b.end > from && !yield(b) {
 				return
 			}
 		}
@@ -150,8 +151,8 @@ func (w *window) each(ctx context.Context, p *pass, left *offsetRange, fn rowFun
 	return ctx.Err()
 }
 
-// reading is a window whose GETs are under way.
-type reading struct {
+// pendingWindow is a window whose GETs are under way.
+type pendingWindow struct {
 	*window
 	done chan struct{}
 	err  error
@@ -160,7 +161,7 @@ type reading struct {
 // stream calls fn with the windows of a range in order, while the next ones are read.
 func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLeader bool, fn func(*window) error) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var queue []*reading
+	var queue []*pendingWindow
 	defer func() {
 		cancel()
 		for _, r := range queue {
@@ -177,7 +178,7 @@ func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLead
 			if w.bytes > s.sizes.window { // a single row
 				memory = make([]byte, w.bytes)
 			}
-			r := &reading{window: w, done: make(chan struct{})}
+			r := &pendingWindow{window: w, done: make(chan struct{})}
 			go func() {
 				defer close(r.done)
 				r.err = s.read(ctx, []*window{w}, memory)
@@ -186,7 +187,8 @@ func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLead
 		}
 		next := queue[0]
 		queue = queue[1:]
-		if <-next.done; next.err != nil {
+		<-next.done
+		if next.err != nil {
 			return next.err
 		}
 		if err := fn(next.window); err != nil {
@@ -199,7 +201,9 @@ func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLead
 // list returns a window from the start of a range: its first row, and more of them up to a size.
 func (s *source) list(ctx context.Context, p *pass, of offsetRange, bytes int64, fromLeader bool) (*window, error) {
 	r := &ops.FindBatchesRequest{
-		Requests:      []ops.FindBatches{{TopicID: p.TopicID, Partition: p.Partition, StartingOffset: of.from, MaxPartitionFetchBytes: int32(bytes)}},
+		Requests: []ops.FindBatches{{
+			TopicID: p.TopicID, Partition: p.Partition, StartingOffset: of.from, MaxPartitionFetchBytes: int32(bytes),
+		}},
 		FetchMaxBytes: int32(bytes), MaxBatchesPerPartition: windowRows, Inline: true, ReadCommitted: true,
 	}
 	opts := []api.Option{api.Stale(), api.MinIndex(s.minIndex)}
@@ -207,11 +211,11 @@ func (s *source) list(ctx context.Context, p *pass, of offsetRange, bytes int64,
 		opts = nil
 	}
 	for again := true; ; again = false {
-		answer, err := s.keeper.FindBatches(ctx, r, opts...)
+		response, err := s.keeper.FindBatches(ctx, r, opts...)
 		if err != nil {
 			return nil, fmt.Errorf("finding batches to compact: %w", err)
 		}
-		found := &answer.Responses[0]
+		found := &response.Responses[0]
 		if again && found.Error == ops.OffsetOutOfRange && found.LogStartOffset > of.from {
 			r.Requests[0].StartingOffset = found.LogStartOffset
 			continue
@@ -279,5 +283,5 @@ func (s *source) read(ctx context.Context, windows []*window, memory []byte) err
 	if err := gets.Wait(); err != nil {
 		return fmt.Errorf("reading records to compact: %w", err)
 	}
-	return s.pacer.wait(ctx, at)
+	return s.limiter.wait(ctx, at)
 }

@@ -85,7 +85,7 @@ func TestSmallPartitionsShareTheirGetsAndTheirObject(t *testing.T) {
 			r.Batches, body = append(r.Batches, ops.PlainBatch(topic, p, 1).At(int64(len(body)), int64(len(b)))), append(body, b...)
 		}
 		r.FileSize = int64(len(body))
-		w.putBack(r.ObjectKey, body)
+		w.putObject(r.ObjectKey, body)
 		w.do(r)
 	}
 	totals := w.compact()
@@ -223,7 +223,9 @@ func TestRetentionLeavesAGapAsLongAsItsRecords(t *testing.T) {
 	w.send(sending{}, distinct(0, 10, 1)...)
 	w.send(sending{}, distinct(0, 3000, 1000)...)
 	w.compact()
-	retain := &ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: topic, RetentionBytes: -1, RetentionMs: time.Hour.Milliseconds()}}}
+	retain := &ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{
+		TopicID: topic, RetentionBytes: -1, RetentionMs: time.Hour.Milliseconds(),
+	}}}
 	w.do(retain)
 	require.Zero(t, w.log(0).LogStartOffset)
 	w.clock.Advance(time.Hour)
@@ -246,7 +248,9 @@ func TestBatchesThatCannotBeDecodedStay(t *testing.T) {
 
 func TestObjectsOfOtherBrokersAreNotRead(t *testing.T) {
 	w := newCompacted(t, 1, ampleTable, nil)
-	w.do(&ops.CommitFileRequest{ObjectKey: "other/1", Format: 1, FileSize: 70, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 2).At(0, 70)}})
+	w.do(&ops.CommitFileRequest{
+		ObjectKey: "other/1", Format: 1, FileSize: 70, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 2).At(0, 70)},
+	})
 	w.send(sending{}, put("a", "1"), put("a", "2"))
 	totals := w.compact()
 	require.Equal(t, [2]int64{1, 1}, [2]int64{totals.Removed, totals.Unreadable})
@@ -282,14 +286,17 @@ func TestJoinedBatchesKeepToMaxMessageBytes(t *testing.T) {
 
 func TestOldKeysExpireThoughRowsAreJoined(t *testing.T) {
 	for timestamp, rows := range map[int64]int64{0: 10, recordbatch.NoTimestamp: 30} {
-		w := newCompacted(t, 1, ampleTable, map[string]string{"cleanup.policy": "compact,delete", "retention.ms": fmt.Sprint(10 * time.Hour.Milliseconds())})
+		w := newCompacted(t, 1, ampleTable,
+			map[string]string{"cleanup.policy": "compact,delete", "retention.ms": fmt.Sprint(10 * time.Hour.Milliseconds())})
 		for i := range 30 { // each pass could join the next record, and so make the row younger
 			w.send(sending{}, record{key: new(fmt.Sprint(i)), value: new("v"), time: timestamp})
 			w.compact()
 			w.clock.Advance(25 * time.Minute)
 		}
 		require.Equal(t, rows, w.rows(0))
-		w.do(&ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{TopicID: topic, RetentionBytes: -1, RetentionMs: 10 * time.Hour.Milliseconds()}}})
+		w.do(&ops.EnforceRetentionRequest{Requests: []ops.EnforceRetention{{
+			TopicID: topic, RetentionBytes: -1, RetentionMs: 10 * time.Hour.Milliseconds(),
+		}}})
 		require.InDelta(t, 6, w.log(0).LogStartOffset, 1)
 	}
 }
@@ -346,7 +353,7 @@ func TestALongPassKeepsItsLeaseAndShowsTheDelay(t *testing.T) {
 
 func TestPacerSpreadsBytes(t *testing.T) {
 	w := newWorld(t, 1, nil)
-	p, began, done := pacer{clock: w.clock, rate: 1000}, w.clock.Now(), make(chan struct{})
+	p, began, done := rateLimiter{clock: w.clock, rate: 1000}, w.clock.Now(), make(chan struct{})
 	go func() {
 		defer close(done)
 		for range 4 {

@@ -12,8 +12,8 @@ type uploads struct {
 	*Compactor
 	totals *CompactTotals
 	// An object begins in spare, and moves to whole once the one before has left that.
-	spare, whole []byte
-	moved        bool
+	startBuffer, mainBuffer []byte
+	inMainBuffer            bool
 
 	body    []byte // a huge batch may outgrow its memory
 	request *ops.CompactBatchesRequest
@@ -34,41 +34,41 @@ type uploaded struct {
 }
 
 func newUploads(c *Compactor, totals *CompactTotals, memory []byte) uploads {
-	u := uploads{Compactor: c, totals: totals, whole: memory[:0:c.sizes.object], spare: memory[c.sizes.object:c.sizes.object]}
+	u := uploads{Compactor: c, totals: totals, mainBuffer: memory[:0:c.sizes.object], startBuffer: memory[c.sizes.object:c.sizes.object]}
 	u.next()
 	return u
 }
 
 func (u *uploads) next() {
-	u.body, u.moved, u.request, u.items = u.spare, false, &ops.CompactBatchesRequest{UploaderBrokerID: none}, nil
+	u.body, u.inMainBuffer, u.request, u.items = u.startBuffer, false, &ops.CompactBatchesRequest{UploaderBrokerID: none}, nil
 }
 
-// move waits for the upload before: that frees its memory, and keeps the swaps in order.
-func (u *uploads) move() error {
-	if u.moved {
+// switchBuffer waits for the upload before: that frees its memory, and keeps the swaps in order.
+func (u *uploads) switchBuffer() error {
+	if u.inMainBuffer {
 		return nil
 	}
 	err := u.await()
-	u.body, u.moved = append(u.whole, u.body...), true
+	u.body, u.inMainBuffer = append(u.mainBuffer, u.body...), true
 	return err
 }
 
-// ensure begins another object unless this one has room for a batch of a size.
-func (u *uploads) ensure(ctx context.Context, bytes int) error {
+// ensureRoom begins another object unless this one has room for a batch of a size.
+func (u *uploads) ensureRoom(ctx context.Context, bytes int) error {
 	if len(u.request.Batches) >= u.sizes.items || len(u.body)+bytes > u.sizes.object {
 		if err := u.send(ctx); err != nil {
 			return err
 		}
 	}
-	if len(u.body)+bytes > cap(u.spare) {
-		return u.move()
+	if len(u.body)+bytes > cap(u.startBuffer) {
+		return u.switchBuffer()
 	}
 	return nil
 }
 
 // send starts the upload. If the one before has failed, this one is dropped.
 func (u *uploads) send(ctx context.Context) error {
-	err := u.move()
+	err := u.switchBuffer()
 	if err == nil && len(u.request.Batches) > 0 {
 		u.request.ObjectKey, u.request.FileSize, u.inFlight = u.nextKey(), int64(len(u.body)), make(chan uploaded, 1)
 		go func(r *ops.CompactBatchesRequest, body []byte, items []swapItem, done chan<- uploaded) {
@@ -111,17 +111,20 @@ func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, bo
 			return t, err
 		}
 	}
-	answer, err := untilKnown(ctx, &c.swapper, func() (*ops.CompactBatchesResponse, error) { return c.keeper.CompactBatches(ctx, r) })
+	response, err := retryUnknownOutcome(ctx, &c.swapper, func() (*ops.CompactBatchesResponse, error) {
+		return c.keeper.CompactBatches(ctx, r)
+	})
 	if err != nil {
 		return t, fmt.Errorf("swapping compacted batches: %w", err)
 	}
 	for i, b := range r.Batches {
-		if answer.Batches[i].Error != ops.None {
+		if response.Batches[i].Error != ops.None {
 			items[i].pass.lost.Store(true)
 			c.metrics.refused.Inc()
 			continue
 		}
-		if t.Removed += items[i].removed; b.Last {
+		t.Removed += items[i].removed
+		if b.Last {
 			t.Passes++
 		}
 		if b.ByteOffset != none && b.ByteSize > 0 {

@@ -79,7 +79,7 @@ func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []b
 	if err != nil {
 		return fmt.Errorf("reading the keys of a compaction pass: %w", err)
 	}
-	return s.pacer.wait(ctx, int64(len(into)))
+	return s.limiter.wait(ctx, int64(len(into)))
 }
 
 func (s *scratch) clear(ctx context.Context) {
@@ -90,7 +90,7 @@ func (s *scratch) clear(ctx context.Context) {
 	defer cancel()
 	for i, err := range s.objects.Delete(ctx, s.written) {
 		if err != nil {
-			s.lines.Say("scratch", func() { s.warnOfOrphan(s.written[i], err) })
+			s.logLimiter.Say("scratch", func() { s.warnOfOrphan(s.written[i], err) })
 		}
 	}
 	s.written = nil
@@ -98,31 +98,31 @@ func (s *scratch) clear(ctx context.Context) {
 
 // put stores an object within the compactor's rate.
 func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
-	if err := c.pacer.wait(ctx, int64(len(content))); err != nil {
+	if err := c.limiter.wait(ctx, int64(len(content))); err != nil {
 		return err
 	}
 	c.metrics.puts.Inc()
 	return c.transfer.put(ctx, key, &body{parts: [][]byte{content}, starts: []int64{0}}, int64(len(content)))
 }
 
-// pacer spreads bytes over time.
-type pacer struct {
+// rateLimiter spreads bytes over time.
+type rateLimiter struct {
 	clock clockwork.Clock
 	rate  int64 // bytes a second; 0: any
 
-	mu   sync.Mutex
-	free time.Time // from when on the next bytes may go
+	mu     sync.Mutex
+	nextAt time.Time // from when on the next bytes may go
 }
 
 // wait returns when the bytes before these have had their time.
-func (p *pacer) wait(ctx context.Context, bytes int64) error {
+func (p *rateLimiter) wait(ctx context.Context, bytes int64) error {
 	if p.rate == 0 {
 		return ctx.Err()
 	}
 	p.mu.Lock()
 	now := p.clock.Now()
-	pause := min(max(p.free.Sub(now), 0), time.Hour) // the clock may have been set back
-	p.free = now.Add(pause + time.Duration(float64(bytes)/float64(p.rate)*float64(time.Second)))
+	pause := min(max(p.nextAt.Sub(now), 0), time.Hour) // the clock may have been set back
+	p.nextAt = now.Add(pause + time.Duration(float64(bytes)/float64(p.rate)*float64(time.Second)))
 	p.mu.Unlock()
 	return sleep.By(ctx, p.clock, pause)
 }

@@ -43,13 +43,13 @@ const (
 // share the work by leases in the control plane.
 type Compactor struct {
 	swapper
-	config   CompactConfig
-	keeper   CompactPlane
-	sizes    compactSizes
-	transfer transfer
-	metrics  *compactMetrics
-	lines    lograte.Lines
-	pacer    pacer
+	config     CompactConfig
+	keeper     CompactPlane
+	sizes      compactSizes
+	transfer   transfer
+	metrics    *compactMetrics
+	logLimiter lograte.Lines
+	limiter    rateLimiter
 
 	dueSince atomic.Int64 // Unix ms of the longest overdue partition; 0 without
 	// retriedAt has the partitions whose unreadable row was tried within retryEvery. A cycle changes it before its passes.
@@ -79,13 +79,15 @@ func NewCompactor(config CompactConfig, plane CompactPlane, objects objectstore.
 	names := worker.Metrics{Prefix: "compactor", Registerer: deps.Registerer}
 	c := &Compactor{
 		swapper: newSwapper(worker.New("compactor", names, deps), plane, objects, prefix, "compacted"),
-		config:  config, keeper: plane, sizes: defaultCompactSizes, lines: lograte.Lines{For: time.Minute},
+		config:  config, keeper: plane, sizes: defaultCompactSizes, logLimiter: lograte.Lines{For: time.Minute},
 		retriedAt: map[store.LogKey]time.Time{},
 	}
 	c.sizes.items = min(c.sizes.items, config.MaxItems)
 	c.metrics = newCompactMetrics(names, c.Delay)
-	c.transfer = transfer{objects: objects, gets: c.metrics.gets, bytesRead: c.metrics.read, stallAfter: stallAfter, failing: map[string]failures{}}
-	c.pacer = pacer{clock: c.worker.Clock, rate: config.MaxBytesPerSecond}
+	c.transfer = transfer{
+		objects: objects, gets: c.metrics.gets, bytesRead: c.metrics.read, stallAfter: stallAfter, failing: map[string]failures{},
+	}
+	c.limiter = rateLimiter{clock: c.worker.Clock, rate: config.MaxBytesPerSecond}
 	return c
 }
 
@@ -127,10 +129,10 @@ func (c *Compactor) cycle(ctx context.Context, deadline time.Time) (totals Compa
 			clear(c.retriedAt)
 		}
 		c.forgetRetries()
-		due, err := c.look(ctx)
-		due = c.worthPasses(ctx, due, &totals)
+		due, err := c.findDue(ctx)
+		due = c.dropStillUnreadable(ctx, due, &totals)
 		for worked := false; err == nil && len(due) > 0 && !(worked && !deadline.IsZero() && c.worker.Clock.Now().After(deadline)); {
-			n := c.together(due)
+			n := c.groupSize(due)
 			var began bool
 			began, err = c.compact(ctx, due[:n], &totals)
 			worked, due = worked || began, due[n:]
@@ -138,13 +140,14 @@ func (c *Compactor) cycle(ctx context.Context, deadline time.Time) (totals Compa
 		return err
 	})
 	if totals.Passes > 0 {
-		c.worker.Logger.Info("compacted partitions", "partitions", totals.Passes, "records_removed", totals.Removed, "objects", totals.Objects, "bytes", totals.Bytes)
+		c.worker.Logger.Info("compacted partitions", "partitions", totals.Passes,
+			"records_removed", totals.Removed, "objects", totals.Objects, "bytes", totals.Bytes)
 	}
 	return totals, err
 }
 
-// look returns the partitions that are due and not leased, the longest overdue first.
-func (c *Compactor) look(ctx context.Context) (due []ops.LogToCompact, err error) {
+// findDue returns the partitions that are due and not leased, the longest overdue first.
+func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err error) {
 	r := ops.FindLogsToCompactRequest{NowMs: c.worker.Clock.Now().UnixMilli(), MaxWaitMs: c.config.MaxWait.Milliseconds()}
 	var dirty, since int64
 	for more := true; more; more = r.After != "" {
@@ -171,12 +174,13 @@ func (c *Compactor) look(ctx context.Context) (due []ops.LogToCompact, err error
 	return due, nil
 }
 
-// together is how many of the partitions are compacted at a time: one, or as many as fit into memory whole. Those share
+// groupSize is how many of the partitions are compacted at a time: one, or as many as fit into memory whole. Those share
 // their GETs and objects.
-func (c *Compactor) together(due []ops.LogToCompact) int {
+func (c *Compactor) groupSize(due []ops.LogToCompact) int {
 	var bytes, rows int64
 	for n, l := range due {
-		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 && (n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > jobRows) {
+		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 &&
+			(n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > jobRows) {
 			return n
 		}
 	}
@@ -206,13 +210,13 @@ func (c *Compactor) compact(ctx context.Context, logs []ops.LogToCompact, totals
 	for i := range passes {
 		passes[i] = newPass(w, begun.Passes[i])
 	}
-	defer c.keepLeases(ctx, passes)()
+	defer c.renewLeases(ctx, passes)()
 	err = w.run(ctx, passes)
 	return true, errors.Join(err, w.output.finish(ctx))
 }
 
-// keepLeases renews them, and keeps the metrics current, until stop is called.
-func (c *Compactor) keepLeases(ctx context.Context, passes []*pass) (stop func()) {
+// renewLeases renews them, and keeps the metrics current, until stop is called.
+func (c *Compactor) renewLeases(ctx context.Context, passes []*pass) (stop func()) {
 	request := &ops.BeginCompactionRequest{}
 	for _, p := range passes {
 		request.Logs = append(request.Logs, ops.BeginCompaction{TopicID: p.TopicID, Partition: p.Partition, Pass: p.Pass})
@@ -225,12 +229,12 @@ func (c *Compactor) keepLeases(ctx context.Context, passes []*pass) (stop func()
 			// After an error the passes go on: their swaps tell whether they still may.
 			if renewed, err := c.keeper.BeginCompaction(ctx, request); err == nil {
 				for _, p := range passes {
-					if !slices.ContainsFunc(renewed.Passes, p.is) {
+					if !slices.ContainsFunc(renewed.Passes, p.sameAs) {
 						p.lost.Store(true)
 					}
 				}
 			}
-			_, _ = c.look(ctx) // the next cycle reports a lasting error
+			_, _ = c.findDue(ctx) // the next cycle reports a lasting error
 		}
 	}()
 	return func() {

@@ -51,12 +51,12 @@ func TestDamagedRowStaysAlone(t *testing.T) {
 			sound := w.content(key)
 			require.NoError(t, w.objects.Delete(t.Context(), []string{key})[0])
 			if c.damage != nil {
-				w.putBack(key, c.damage(bytes.Clone(sound)))
+				w.putObject(key, c.damage(bytes.Clone(sound)))
 			}
 			totals := w.once()
 			require.EqualValues(t, len(c.partitions), totals.Damaged)
 			require.EqualValues(t, 120-len(c.partitions), totals.Replaced)
-			w.putBack(key, sound)
+			w.putObject(key, sound)
 			for p := range 3 {
 				found := w.found(int32(p))
 				if slices.Contains(c.partitions, p) {
@@ -136,7 +136,7 @@ func TestObjectThatIsAlwaysRefusedHoldsUpNoOthers(t *testing.T) {
 func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 	w := dueWorld(t)
 	require.NoError(t, w.objects.Delete(t.Context(), []string{sourceKey(0)})[0])
-	w.merger.transfer.objects = &meddler{Store: w.objects, before: func() {
+	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() {
 		for p := range int32(3) {
 			w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: p, Offset: 1}}})
 		}
@@ -147,9 +147,9 @@ func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 func TestObjectsThatAreAllRefusedAreGivenUp(t *testing.T) {
 	r := &transfer{failing: map[string]failures{}}
 	for range giveUpAfter - 1 {
-		require.False(t, r.unreadable("a@0"))
+		require.False(t, r.recordFailure("a@0"))
 	}
-	require.True(t, r.unreadable("a@0"))
+	require.True(t, r.recordFailure("a@0"))
 }
 
 // Other programs may commit what no broker would.
@@ -162,7 +162,7 @@ func TestImpossibleRowsAndSizesHoldUpNoOthers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := dueWorld(t)
 			odd := w.file(sourceKey(1000), 100, 0, 0, 1)
-			w.putBack(odd.ObjectKey, odd.Bytes)
+			w.putObject(odd.ObjectKey, odd.Bytes)
 			odd.Bytes = nil
 			change(odd)
 			w.do(odd)

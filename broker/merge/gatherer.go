@@ -34,8 +34,8 @@ const (
 	// busyInterval takes its place for busyFor after enough bytes had piled up: what is gathered soon never reaches the
 	// state file.
 	busyInterval, busyFor = 25 * time.Millisecond, 3 * time.Second
-	// gatheredAtOnce objects are put side by side, since one put carries less than the log does.
-	gatheredAtOnce = 4
+	// objectsPerRound objects are put side by side, since one put carries less than the log does.
+	objectsPerRound = 4
 	// putTimeout gives up on a store that stands still.
 	putTimeout = time.Minute
 	// expireRows are forgotten in a cycle: many times what brokers commit in that time.
@@ -50,14 +50,14 @@ type Gatherer struct {
 	state  StateReader
 
 	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
-	oldest uint64
-	seen   time.Time
-	// expired is when nothing was left to forget. Busy cycles would log an entry each.
-	expired time.Time
+	oldest       uint64
+	oldestSeenAt time.Time
+	// lastExpiry is when nothing was left to forget. Busy cycles would log an entry each.
+	lastExpiry time.Time
 	// busyUntil is in Unix nanoseconds. Run reads it between cycles, beside RunOnce.
 	busyUntil atomic.Int64
 
-	lines lograte.Lines
+	logLimiter lograte.Lines
 
 	written, bytes, replaced, refused, damaged prometheus.Counter
 }
@@ -72,10 +72,13 @@ type GatherTotals struct {
 }
 
 // NewGatherer makes a Gatherer that does nothing until it runs. prefix is that of New.
-func NewGatherer(config GatherConfig, plane GatherPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Gatherer {
+func NewGatherer(
+	config GatherConfig, plane GatherPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps,
+) *Gatherer {
 	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
 	return &Gatherer{
-		swapper: newSwapper(worker.New("gatherer", m, deps), plane, objects, prefix, "gathered"), config: config, keeper: plane, state: state,
+		swapper: newSwapper(worker.New("gatherer", m, deps), plane, objects, prefix, "gathered"),
+		config:  config, keeper: plane, state: state,
 		written:  m.Counter("objects_total", "Objects written to flush inline records."),
 		bytes:    m.Counter("bytes_total", "Size of the objects written."),
 		replaced: m.Counter("batches_replaced_total", "Inline batches that were replaced."),
@@ -109,15 +112,17 @@ func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) {
 func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, err error) {
 	err = g.worker.Once(ctx, func(ctx context.Context) error {
 		err := g.gather(ctx, all, &totals)
-		if now := g.worker.Clock.Now(); all || now.Sub(g.expired).Abs() >= gatherInterval/2 {
-			if err = errors.Join(err, g.expire(ctx, &totals)); totals.Forgotten < expireRows {
-				g.expired = now
+		if now := g.worker.Clock.Now(); all || now.Sub(g.lastExpiry).Abs() >= gatherInterval/2 {
+			err = errors.Join(err, g.expire(ctx, &totals))
+			if totals.Forgotten < expireRows {
+				g.lastExpiry = now
 			}
 		}
 		return err
 	})
 	if totals.Replaced > 0 {
-		g.worker.Logger.Debug("flushed inline batches to object storage", "batches", totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)
+		g.worker.Logger.Debug("flushed inline batches to object storage", "batches",
+			totals.Replaced, "objects", totals.Objects, "bytes", totals.Bytes)
 	}
 	return totals, err
 }
@@ -125,7 +130,7 @@ func (g *Gatherer) cycle(ctx context.Context, all bool) (totals GatherTotals, er
 // gather writes objects until nothing is due of what was there when it began.
 func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error {
 	for last := uint64(0); ; {
-		var round []*gathering
+		var round []*gatheredObject
 		err := g.state(ctx, func(tx *store.ReadTx) error {
 			if last == 0 {
 				last = tx.Meta().LastFileID
@@ -134,30 +139,32 @@ func (g *Gatherer) gather(ctx context.Context, all bool, t *GatherTotals) error 
 			if err != nil || oldest.ID == 0 || oldest.ID > last || !all && !g.isDue(&oldest, tx.Meta().Totals.InlineBytes) {
 				return err
 			}
-			round, err = g.read(tx)
+			round, err = g.readRound(tx)
 			return err
 		})
 		if err != nil || len(round) == 0 {
 			return err
 		}
-		if moved, err := g.move(ctx, round, t); err != nil || !moved {
+		if moved, err := g.putAndSwap(ctx, round, t); err != nil || !moved {
 			return err
 		}
 	}
 }
 
-// read fills the objects of a round, each of which continues the one before.
-func (g *Gatherer) read(tx *store.ReadTx) (round []*gathering, err error) {
-	progress := taken{logs: map[store.LogKey]uint64{}}
-	for len(round) < gatheredAtOnce {
+// readRound fills the objects of a round, each of which continues the one before.
+func (g *Gatherer) readRound(tx *store.ReadTx) (round []*gatheredObject, err error) {
+	progress := roundProgress{logs: map[store.LogKey]uint64{}}
+	for len(round) < objectsPerRound {
 		// Twice what is due: the object takes along what has come since.
-		like := gathering{prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches}
+		like := gatheredObject{
+			prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches,
+		}
 		next, err := like.fill(tx, &progress)
 		if err != nil || len(next) == 0 {
 			return round, err
 		}
 		round = append(round, next...)
-		full := slices.ContainsFunc(next, func(o *gathering) bool { return len(o.batches) == o.maxBatches })
+		full := slices.ContainsFunc(next, func(o *gatheredObject) bool { return len(o.batches) == o.maxBatches })
 		if full || tx.Meta().Totals.InlineBytes-progress.bytes < g.config.Bytes {
 			break
 		}
@@ -168,9 +175,9 @@ func (g *Gatherer) read(tx *store.ReadTx) (round []*gathering, err error) {
 func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	now := g.worker.Clock.Now()
 	if oldest.ID != g.oldest {
-		g.oldest, g.seen = oldest.ID, now
+		g.oldest, g.oldestSeenAt = oldest.ID, now
 	}
-	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.seen))
+	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.oldestSeenAt))
 	enough := g.config.Bytes
 	if room := g.keeper.Settings().InlineBytes; room > 0 { // without any there are still markers, which need none
 		enough = min(enough, room/2)
@@ -181,8 +188,8 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	return age >= g.config.MaxAge || held >= enough
 }
 
-// move puts the objects of a round at once, and has them committed in order. It says whether any batch was taken.
-func (g *Gatherer) move(ctx context.Context, round []*gathering, t *GatherTotals) (moved bool, err error) {
+// putAndSwap puts the objects of a round at once, and has them committed in order. It says whether any batch was taken.
+func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *GatherTotals) (moved bool, err error) {
 	keys, puts := make([]string, len(round)), make([]chan error, len(round))
 	for i, next := range round {
 		keys[i], puts[i] = g.nextKey(), make(chan error, 1)
@@ -206,15 +213,15 @@ func (g *Gatherer) move(ctx context.Context, round []*gathering, t *GatherTotals
 }
 
 // swap has an object committed. It says whether any batch was taken.
-func (g *Gatherer) swap(ctx context.Context, key string, next *gathering, t *GatherTotals) (moved bool, err error) {
+func (g *Gatherer) swap(ctx context.Context, key string, next *gatheredObject, t *GatherTotals) (moved bool, err error) {
 	if next.damage != nil {
 		g.damaged.Add(float64(next.damaged))
-		g.lines.Say("damage", func() {
+		g.logLimiter.Say("damage", func() {
 			g.worker.Logger.Warn("corrupt inline batches are stored unchanged and unmerged", "batches", next.damaged, "first", next.damage)
 		})
 	}
-	answer, err := g.commit(ctx, next.request(key))
-	return err == nil && g.count(next, answer, t), err
+	response, err := g.commit(ctx, next.request(key))
+	return err == nil && g.recordSwap(next, response, t), err
 }
 
 func (g *Gatherer) put(ctx context.Context, key string, body []byte) error {
@@ -226,10 +233,10 @@ func (g *Gatherer) put(ctx context.Context, key string, body []byte) error {
 	return g.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
 }
 
-func (g *Gatherer) count(next *gathering, answer *ops.MergeBatchesResponse, t *GatherTotals) (moved bool) {
+func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesResponse, t *GatherTotals) (moved bool) {
 	var replaced, refused int64
 	for i, b := range next.batches {
-		if answer.Batches[i].Error != ops.None {
+		if response.Batches[i].Error != ops.None {
 			refused++
 		} else if b.ByteOffset != none {
 			replaced += b.Replaced
@@ -259,10 +266,10 @@ func (g *Gatherer) expire(ctx context.Context, t *GatherTotals) error {
 	if err != nil || !found || !g.worker.KnowsAge(kept) {
 		return err
 	}
-	answer, err := g.keeper.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
+	response, err := g.keeper.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
 	if err != nil {
 		return fmt.Errorf("expiring flushed inline files: %w", err)
 	}
-	t.Forgotten = answer.Removed
+	t.Forgotten = response.Removed
 	return nil
 }

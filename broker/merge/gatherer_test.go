@@ -119,7 +119,7 @@ func TestInlineBatchesBetweenThoseInObjects(t *testing.T) {
 func TestPartitionThatIsCutMeanwhileWaitsARound(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	w.inline(300, 100, 0, 1)
-	w.objects = &meddler{w.objects, func() { w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: 5}}}) }}
+	w.objects = &putHook{w.objects, func() { w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: 5}}}) }}
 	require.Equal(t, GatherTotals{Objects: 2, Bytes: 89_500, Replaced: 595, Refused: 2}, w.gather(time.Minute))
 	w.verify(0, 5)
 	w.verify(1, 0)
@@ -128,7 +128,7 @@ func TestPartitionThatIsCutMeanwhileWaitsARound(t *testing.T) {
 func TestObjectThatNothingWentIntoIsDeleted(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	w.inline(3, 100, 0)
-	w.objects = &meddler{w.objects, func() { w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: 3}}}) }}
+	w.objects = &putHook{w.objects, func() { w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: 3}}}) }}
 	require.Equal(t, GatherTotals{Refused: 1}, w.gather(time.Minute))
 	require.NoError(t, w.objects.List(t.Context(), "", "", func(o objectstore.Object) bool {
 		t.Error("left:", o.Key)

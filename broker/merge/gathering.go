@@ -10,12 +10,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// gatheredFiles bounds the transaction that reads them where they are tiny.
-const gatheredFiles = 50_000
+// maxFilesPerObject bounds the transaction that reads them where they are tiny.
+const maxFilesPerObject = 50_000
 
-// gathering is one object of inline batches. It takes whole files, oldest first: the state keeps the
+// gatheredObject is one object of inline batches. It takes whole files, oldest first: the state keeps the
 // bytes of a file until the last of its batches is gone.
-type gathering struct {
+type gatheredObject struct {
 	prefix     string
 	maxBytes   int64 // but for the file that crosses it
 	maxBatches int
@@ -29,15 +29,15 @@ type gathering struct {
 	damage  error // the first
 }
 
-// taken is what the earlier objects of a round have.
-type taken struct {
+// roundProgress is what the earlier objects of a round have.
+type roundProgress struct {
 	file  uint64                  // the newest
 	logs  map[store.LogKey]uint64 // the newest of those files in which a log has batches
 	bytes int64
 }
 
 // fill reads the rows and bytes that follow those taken, sorted by partition, into an object like g for each lifetime.
-func (g *gathering) fill(tx *store.ReadTx, before *taken) (objects []*gathering, err error) {
+func (g *gatheredObject) fill(tx *store.ReadTx, before *roundProgress) (objects []*gatheredObject, err error) {
 	upTo := map[store.LogKey]uint64{} // as taken.logs
 	size, files := int64(0), 0
 	err = tx.InlineFiles(func(f *store.File, logs []store.LogKey) bool {
@@ -48,7 +48,7 @@ func (g *gathering) fill(tx *store.ReadTx, before *taken) (objects []*gathering,
 			upTo[k] = f.ID
 		}
 		size, files, before.file = size+f.Size, files+1, f.ID
-		return size < g.maxBytes && files < gatheredFiles && len(upTo) < g.maxBatches
+		return size < g.maxBytes && files < maxFilesPerObject && len(upTo) < g.maxBatches
 	})
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (g *gathering) fill(tx *store.ReadTx, before *taken) (objects []*gathering,
 
 // addLog adds the batches of a log that were never merged, behind those of one file and up to those of another. Only
 // the oldest can be replaced, so those in objects are named too, and stay where they are.
-func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, after, upTo uint64) error {
+func (g *gatheredObject) addLog(tx *store.ReadTx, k store.LogKey, after, upTo uint64) error {
 	l, ok, err := tx.Log(k)
 	if err != nil || !ok {
 		return err
@@ -89,19 +89,19 @@ func (g *gathering) addLog(tx *store.ReadTx, k store.LogKey, after, upTo uint64)
 		}
 		inline, err := tx.IsInline(b)
 		if err == nil && inline {
-			at, err = g.copy(tx, b)
+			at, err = g.copyBatch(tx, b)
 		}
 		if err != nil {
 			return err
 		}
-		g.name(k, b, at)
+		g.addToRequest(k, b, at)
 	}
 	return c.Err()
 }
 
-// copy returns where the bytes of a batch lie in the object. Bytes that fail the check stay as they
+// copyBatch returns where the bytes of a batch lie in the object. Bytes that fail the check stay as they
 // came: they are damaged, or another program sent something other than record batches.
-func (g *gathering) copy(tx *store.ReadTx, b *store.Batch) (at int64, err error) {
+func (g *gatheredObject) copyBatch(tx *store.ReadTx, b *store.Batch) (at int64, err error) {
 	start := len(g.body)
 	if g.body, err = tx.AppendInline(g.body, b); err != nil {
 		return 0, err
@@ -124,15 +124,15 @@ func (g *gathering) copy(tx *store.ReadTx, b *store.Batch) (at int64, err error)
 type contentKind int
 
 const (
-	soundRecords contentKind = iota
+	validRecords contentKind = iota
 	damagedRecords
 	foreignBytes
 )
 
 // kindOf classifies a batch by the result of its check, and notes damage.
-func (g *gathering) kindOf(tx *store.ReadTx, b *store.Batch, failure error) (contentKind, error) {
+func (g *gatheredObject) kindOf(tx *store.ReadTx, b *store.Batch, failure error) (contentKind, error) {
 	if failure == nil {
-		return soundRecords, nil
+		return validRecords, nil
 	}
 	key, err := tx.ObjectKey(b.FileID)
 	if err != nil || key != "" && !holdsRecords(key, g.prefix) { // markers have no key
@@ -145,19 +145,24 @@ func (g *gathering) kindOf(tx *store.ReadTx, b *store.Batch, failure error) (con
 	return damagedRecords, nil
 }
 
-// name adds a batch to the request.
-func (g *gathering) name(k store.LogKey, b *store.Batch, at int64) {
+// addToRequest adds a batch to the request.
+func (g *gatheredObject) addToRequest(k store.LogKey, b *store.Batch, at int64) {
 	if n := len(g.batches); n > 0 && at != none && b.Magic == g.magic {
 		last := &g.batches[n-1]
-		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != none && last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
+		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != none &&
+			last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
 			last.Replaced, last.ByteSize = last.Replaced+1, last.ByteSize+b.ByteSize
 			return
 		}
 	}
 	g.magic = b.Magic
-	g.batches = append(g.batches, ops.MergeBatch{TopicID: k.Topic, Partition: k.Partition, FirstBatchID: int64(b.ID), Replaced: 1, ByteOffset: at, ByteSize: b.ByteSize})
+	g.batches = append(g.batches, ops.MergeBatch{
+		TopicID: k.Topic, Partition: k.Partition, FirstBatchID: int64(b.ID), Replaced: 1, ByteOffset: at, ByteSize: b.ByteSize,
+	})
 }
 
-func (g *gathering) request(key string) *ops.MergeBatchesRequest {
-	return &ops.MergeBatchesRequest{ObjectKey: key, Format: 1, UploaderBrokerID: none, FileSize: int64(len(g.body)), Batches: g.batches, Gathers: true}
+func (g *gatheredObject) request(key string) *ops.MergeBatchesRequest {
+	return &ops.MergeBatchesRequest{
+		ObjectKey: key, Format: 1, UploaderBrokerID: none, FileSize: int64(len(g.body)), Batches: g.batches, Gathers: true,
+	}
 }

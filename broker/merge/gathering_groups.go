@@ -15,7 +15,7 @@ type logGroup struct {
 	bytes int64 // about
 }
 
-// groupByLifetime divides the logs that have so many inline bytes in the files between after and upTo.
+// groupByLifetime divides the logs that have so many inline bytes in the files between after and maxCommitMs.
 //
 // A busy gatherer writes several objects a second. There, a lifetime with less than an eighth of the bytes goes along with
 // the largest: merging or reclaiming later takes it out with a GET, which costs a twelfth of a PUT.
@@ -71,7 +71,7 @@ func inlineBytes(tx *store.ReadTx, logs []store.LogKey, after, upTo map[store.Lo
 			return 0, err
 		}
 		c := tx.LevelBatches(&l, 0)
-		for read := 0; read < gatheredFiles && c.Next() && c.Batch().FileID <= upTo[k]; read++ {
+		for read := 0; read < maxFilesPerObject && c.Next() && c.Batch().FileID <= upTo[k]; read++ {
 			if c.Batch().FileID <= after[k] {
 				continue
 			}

@@ -44,7 +44,7 @@ type world struct {
 	written   []int64    // for each partition, numbers of the records so far
 	writing   sync.Mutex // as the log orders writes
 	mu        sync.Mutex
-	problems  map[string][]error // by operation: what it answers instead of the next answers
+	injected  map[string][]error // by operation: what it answers instead of the next answers
 }
 
 func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
@@ -58,7 +58,7 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 		require.NoError(t, report.Err())
 	})
 	w := &world{t: t, state: s, objects: objectstore.NewMemory(nil), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_800_000_000_000)),
-		written: make([]int64, partitions), problems: map[string][]error{}}
+		written: make([]int64, partitions), injected: map[string][]error{}}
 	w.setLevel(ops.InlineLevel)
 	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "t", NumPartitions: int32(partitions)}}})
 	config := DefaultConfig()
@@ -67,7 +67,9 @@ func newWorld(t testing.TB, partitions int, change func(*Config)) *world {
 		change(&config)
 	}
 	require.NoError(t, config.Validate())
-	w.merger = New(config, w, w.read, w.bucket, func() string { return prefix }, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
+	w.merger = New(config, w, w.read, w.bucket, func() string {
+		return prefix
+	}, worker.Deps{Clock: w.clock, Registerer: prometheus.NewRegistry()})
 	return w
 }
 
@@ -116,24 +118,24 @@ func (w *world) propose(cmd ops.Command) (result any, err error) {
 	return result, err
 }
 
-// problem is what the operation answers now instead.
-func (w *world) problem(op string) error {
+// nextInjected is what the operation answers now instead.
+func (w *world) nextInjected(op string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	left := w.problems[op]
+	left := w.injected[op]
 	if len(left) == 0 {
 		return nil
 	}
-	w.problems[op] = left[1:]
+	w.injected[op] = left[1:]
 	return left[0]
 }
 
-// lostAnswer says that a request was carried out, and its answer is lost.
-var lostAnswer = ops.Errorf(ops.OutcomeUnknown, "lost")
+// errResponseLost says that a request was carried out, and its answer is lost.
+var errResponseLost = ops.Errorf(ops.OutcomeUnknown, "lost")
 
 func (w *world) MergeBatches(_ context.Context, r *ops.MergeBatchesRequest, _ ...api.Option) (*ops.MergeBatchesResponse, error) {
-	problem := w.problem("merge-batches")
-	if problem != nil && problem != error(lostAnswer) {
+	problem := w.nextInjected("merge-batches")
+	if problem != nil && problem != error(errResponseLost) {
 		return nil, problem
 	}
 	answer, err := w.run(r)
@@ -143,7 +145,9 @@ func (w *world) MergeBatches(_ context.Context, r *ops.MergeBatchesRequest, _ ..
 	return answer.(*ops.MergeBatchesResponse), nil
 }
 
-func (w *world) IsSafeToDeleteFile(_ context.Context, r *ops.IsSafeToDeleteFileRequest, _ ...api.Option) (*ops.IsSafeToDeleteFileResponse, error) {
+func (w *world) IsSafeToDeleteFile(
+	_ context.Context, r *ops.IsSafeToDeleteFileRequest, _ ...api.Option,
+) (*ops.IsSafeToDeleteFileResponse, error) {
 	answer, err := w.run(r)
 	if err != nil {
 		return nil, err
@@ -169,7 +173,7 @@ func (w *world) commit(size int, partitions ...int) {
 
 func (w *world) commitTo(key string, size int, timestampType int8, partitions ...int) {
 	r := w.file(key, size, timestampType, partitions...)
-	w.putBack(key, r.Bytes)
+	w.putObject(key, r.Bytes)
 	r.Bytes = nil
 	w.do(r)
 }
@@ -243,8 +247,8 @@ func (w *world) mergedObjects() (n int) {
 	return n
 }
 
-// away is an answer that nothing was done.
-var away = ops.Errorf(ops.NoLeader, "away")
+// errNoLeader is an answer that nothing was done.
+var errNoLeader = ops.Errorf(ops.NoLeader, "away")
 
 // advanceUntil lets the time pass by which the Merger waits.
 func (w *world) advanceUntil(done <-chan struct{}) {
@@ -258,13 +262,15 @@ func (w *world) advanceUntil(done <-chan struct{}) {
 	}
 }
 
-func (w *world) putBack(key string, content []byte) {
+func (w *world) putObject(key string, content []byte) {
 	require.NoError(w.t, w.objects.Put(w.t.Context(), key, bytes.NewReader(content), int64(len(content))))
 }
 
 // found is the batches of a partition as readers hear of them.
 func (w *world) found(partition int32) []ops.FoundBatch {
-	r := &ops.FindBatchesRequest{FetchMaxBytes: 1 << 30, Requests: []ops.FindBatches{{TopicID: topic, Partition: partition, MaxPartitionFetchBytes: 1 << 30}}}
+	r := &ops.FindBatchesRequest{
+		FetchMaxBytes: 1 << 30, Requests: []ops.FindBatches{{TopicID: topic, Partition: partition, MaxPartitionFetchBytes: 1 << 30}},
+	}
 	var answer any
 	require.NoError(w.t, w.state.View(func(tx *store.ReadTx) (err error) {
 		answer, err = r.Query(tx, ops.DefaultLimits())
@@ -273,13 +279,13 @@ func (w *world) found(partition int32) []ops.FoundBatch {
 	return answer.(*ops.FindBatchesResponse).Responses[0].Batches
 }
 
-// meddler does something before the first object is put.
-type meddler struct {
+// putHook does something before the first object is put.
+type putHook struct {
 	objectstore.Store
 	before func()
 }
 
-func (m *meddler) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+func (m *putHook) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if m.before != nil {
 		m.before()
 		m.before = nil
@@ -312,7 +318,8 @@ func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 // counts is the GETs of source objects, and of all.
 func (b *bucket) counts() (sources, all int) {
 	for key, n := range b.gets {
-		if all += n; !strings.Contains(key, "merged/") {
+		all += n
+		if !strings.Contains(key, "merged/") {
 			sources += n
 		}
 	}

@@ -35,9 +35,9 @@ type run struct {
 	rows  []row
 	bytes int64
 	// stays: the rows remain in their objects and only rise a level, so that those behind them can be merged.
-	stays bool
-	life  lifeClass
-	shard int32 // that reads it at the next level
+	inPlace bool
+	life    lifeClass
+	shard   int32 // that reads it at the next level
 }
 
 // job is the runs whose rows are in memory at the same time, in the order of partitions and offsets.
@@ -82,12 +82,12 @@ func (c *cycle) addJobs(ctx context.Context, p *pipeline, r ops.FindBatchesToMer
 }
 
 func (j *job) hasRoom(r *run, window int64) bool {
-	return j.rows+len(r.rows) <= jobRows && (r.stays || j.bytes+r.bytes <= window)
+	return j.rows+len(r.rows) <= jobRows && (r.inPlace || j.bytes+r.bytes <= window)
 }
 
 func (j *job) add(r run, keys map[int64]string) {
 	j.runs, j.rows = append(j.runs, r), j.rows+len(r.rows)
-	if r.stays {
+	if r.inPlace {
 		return
 	}
 	j.bytes += r.bytes
@@ -109,12 +109,12 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 		}
 		life, shard := classOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted}), int32(0)
 		if brokers.ranges > 0 {
-			shard = spanOf(p, int32(len(brokers.nodes))).index
+			shard = rangeOf(p, int32(len(brokers.nodes))).index
 		}
 		for len(rows) > 0 {
 			r := firstRun(rows)
 			r.log, r.life, r.shard = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}, life, shard
-			r.stays, rows = spared(p) || !r.worthCopying(level), rows[len(r.rows):]
+			r.inPlace, rows = expiresTooSoon(p) || !r.worthCopying(level), rows[len(r.rows):]
 			if full := len(rows) > 0 || len(r.rows) == ops.MaxReplaced || r.bytes >= rowBytes; full || !s.fullRuns {
 				runs = append(runs, r)
 			}
@@ -144,11 +144,11 @@ func (r *run) worthCopying(level int32) bool {
 	return r.bytes/int64(len(r.rows)) < largeRow
 }
 
-// aroundDamage splits a run that was read, so that each damaged row stays where it is, alone.
-func (r *run) aroundDamage() (runs []run) {
+// splitAtDamage splits a run that was read, so that each damaged row stays where it is, alone.
+func (r *run) splitAtDamage() (runs []run) {
 	for rows := r.rows; len(rows) > 0; {
 		n := slices.IndexFunc(rows, func(one row) bool { return one.damage != nil })
-		part := run{log: r.log, stays: r.stays || n == 0}
+		part := run{log: r.log, inPlace: r.inPlace || n == 0}
 		if n < 0 {
 			n = len(rows)
 		}

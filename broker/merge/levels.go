@@ -16,17 +16,17 @@ const (
 	// they then stay in step, and share their GETs.
 	drainRows = ops.MaxReplaced
 	// Level 2 is copied once more only where a partition's rows are smaller than smallRow on
-	// average, or more than crowdedRows.
-	smallRow, crowdedRows = 256 << 10, 50_000
+	// average, or more than maxLogRows.
+	smallRow, maxLogRows = 256 << 10, 50_000
 	// upperBudget is how long a cycle starts jobs at the upper levels: others may be waiting for its turn at level 0.
-	upperBudget = patience / 4
+	upperBudget = takeoverDelay / 4
 )
 
 // levelSummary is what a shard holds at one level.
 type levelSummary struct {
 	// Of the partitions whose oldest row is worth copying:
-	layer int64                // the size of one row of each
-	rows  [drainRows + 1]int64 // their rows, by how many a partition has
+	layerBytes int64                // the size of one row of each
+	rows       [drainRows + 1]int64 // their rows, by how many a partition has
 	// Of those that are worth draining:
 	longest  int64 // most rows
 	draining int64 // how many have half of drainRows
@@ -38,7 +38,9 @@ func (c *cycle) mergeUpper(ctx context.Context) (again bool, err error) {
 	shard, shards, ok := c.ring.shard(c.turn())
 	deadline, before := m.worker.Clock.Now().Add(upperBudget), c.swapped
 	for level := int32(1); ok && level <= 2; level++ {
-		r := ops.FindBatchesToMergeRequest{Level: level, Shard: shard, Shards: shards, ByPosition: c.ring.ranges > 0, MaxTimestamp: c.upTo}
+		r := ops.FindBatchesToMergeRequest{
+			Level: level, Shard: shard, Shards: shards, ByPosition: c.ring.ranges > 0, MaxTimestamp: c.maxCommitMs,
+		}
 		if complete, err := c.mergeLevel(ctx, r, deadline); err != nil || !complete {
 			return true, err
 		}
@@ -88,12 +90,13 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 
 func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) (s levelSummary, err error) {
 	// Two rows, since a marker says nothing about the size of the others.
-	if r.MaxBatchesPerPartition = 2; r.Level == 2 {
+	r.MaxBatchesPerPartition = 2
+	if r.Level == 2 {
 		r.MinCount, r.MaxBatchesPerPartition = drainRows/2, 1
 	}
 	err = c.merger.partitions(ctx, r, func(p *ops.PartitionToMerge) {
-		if size := p.Batches[0].ByteSize; size < largeRow && !spared(p) {
-			s.layer += max(size, min(p.Batches[len(p.Batches)-1].ByteSize, largeRow))
+		if size := p.Batches[0].ByteSize; size < largeRow && !expiresTooSoon(p) {
+			s.layerBytes += max(size, min(p.Batches[len(p.Batches)-1].ByteSize, largeRow))
 			s.rows[min(p.Count, drainRows)] += p.Count
 		}
 		if p.Count >= drainRows/2 && worthDraining(r.Level, p) {
@@ -104,20 +107,20 @@ func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 }
 
 func worthDraining(level int32, p *ops.PartitionToMerge) bool {
-	return level == 1 || p.LogBatches > crowdedRows || p.LogBytes/p.LogBatches < smallRow
+	return level == 1 || p.LogBatches > maxLogRows || p.LogBytes/p.LogBatches < smallRow
 }
 
 // sweepDepth is how many rows of each partition a sweep merges, or 0 while most rows are in
 // partitions that have fewer.
 func (s *levelSummary) sweepDepth(window int64, shards int32) int64 {
-	if s.layer == 0 {
+	if s.layerBytes == 0 {
 		return 0
 	}
 	// Rows between markers rise from level 0 in place, a minute's at once. This sweep makes up for the pass that they missed.
-	if deep := min(window/s.layer, drainRows); deep > maxDepth && s.mostHave(deep) {
+	if deep := min(window/s.layerBytes, drainRows); deep > maxDepth && s.mostHave(deep) {
 		return deep
 	}
-	if depth := min(max(minDepth*window/(s.layer*int64(shards)), minDepth), maxDepth); s.mostHave(depth) {
+	if depth := min(max(minDepth*window/(s.layerBytes*int64(shards)), minDepth), maxDepth); s.mostHave(depth) {
 		return depth
 	}
 	return 0
@@ -143,10 +146,11 @@ func (c *cycle) findCut(ctx context.Context, r ops.FindBatchesToMergeRequest, de
 	sampled := 0
 	err := c.merger.pages(ctx, r, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		for _, p := range page.Partitions {
-			if p.Batches[0].ByteSize >= largeRow || spared(&p) {
+			if p.Batches[0].ByteSize >= largeRow || expiresTooSoon(&p) {
 				continue
 			}
-			if sampled++; int64(len(p.Batches)) == depth {
+			sampled++
+			if int64(len(p.Batches)) == depth {
 				times = append(times, p.Batches[depth-1].LogAppendTimestamp)
 			}
 		}

@@ -11,9 +11,9 @@ import (
 // most 3,600 rows for each MiB/s that they take.
 const shortLife, shortestLife = time.Hour, time.Minute
 
-// spared reports whether a partition's rows expire too soon to repay a copy.
-func spared(p *ops.PartitionToMerge) bool {
-	if p.LifetimeMs == 0 || p.LifetimeMs >= shortLife.Milliseconds() || p.LogBatches > crowdedRows {
+// expiresTooSoon reports whether a partition's rows expire too soon to repay a copy.
+func expiresTooSoon(p *ops.PartitionToMerge) bool {
+	if p.LifetimeMs == 0 || p.LifetimeMs >= shortLife.Milliseconds() || p.LogBatches > maxLogRows {
 		return false
 	}
 	return p.LogBytes/p.LogBatches >= largeRow*max(p.LifetimeMs, shortestLife.Milliseconds())/shortLife.Milliseconds()

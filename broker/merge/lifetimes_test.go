@@ -11,7 +11,9 @@ import (
 )
 
 func (w *world) alter(id store.TopicID, name string, partitions int, config map[string]string) {
-	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: int32(partitions), Config: config}}})
+	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
+		TopicID: id, TopicName: name, NumPartitions: int32(partitions), Config: config,
+	}}})
 }
 
 func TestMergingCopiesOnlyWhereItPays(t *testing.T) {
@@ -47,9 +49,9 @@ func TestMergingCopiesOnlyWhereItPays(t *testing.T) {
 func TestSparedRowsAreBounded(t *testing.T) {
 	for _, life := range []time.Duration{time.Second, time.Minute, 10 * time.Minute, 59 * time.Minute} {
 		p := &ops.PartitionToMerge{LifetimeMs: life.Milliseconds(), LogBytes: int64(life.Seconds()) << 20, LogBatches: 3601} // 1 MiB/s
-		require.False(t, spared(p), life)
+		require.False(t, expiresTooSoon(p), life)
 		p.LogBatches = 3599
-		require.Equal(t, life >= shortestLife, spared(p), life)
+		require.Equal(t, life >= shortestLife, expiresTooSoon(p), life)
 	}
-	require.False(t, spared(&ops.PartitionToMerge{LifetimeMs: 1, LogBytes: 1 << 50, LogBatches: crowdedRows + 1}))
+	require.False(t, expiresTooSoon(&ops.PartitionToMerge{LifetimeMs: 1, LogBytes: 1 << 50, LogBatches: maxLogRows + 1}))
 }

@@ -25,7 +25,10 @@ func newTransactor(t *testing.T, partitions int) *transactor {
 		tx.SetFeatureLevel(ops.TransactionsLevel)
 		return nil
 	}))
-	return &transactor{w, *w.do(&ops.InitProducerRequest{TransactionalID: "a", TimeoutMs: math.MaxInt32, ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse)}
+	return &transactor{
+		w, *w.do(&ops.InitProducerRequest{TransactionalID: "a", TimeoutMs: math.MaxInt32,
+			ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse),
+	}
 }
 
 // transact leaves a record of so many bytes in each partition, and a marker behind it.
@@ -37,14 +40,16 @@ func (w *transactor) transact(size int, inline bool) {
 	r := w.file(sourceKey(w.commits), size, 0, all...)
 	for i := range r.Batches {
 		b := &r.Batches[i]
-		b.TransactionalID, b.AddsPartition, b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.LastSequence = "a", true, w.producer.ProducerID, w.producer.ProducerEpoch, 0, 0
+		b.TransactionalID, b.AddsPartition, b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.LastSequence =
+			"a", true, w.producer.ProducerID, w.producer.ProducerEpoch, 0, 0
 	}
 	if !inline {
-		w.putBack(r.ObjectKey, r.Bytes)
+		w.putObject(r.ObjectKey, r.Bytes)
 		r.Bytes = nil
 	}
 	w.do(r)
-	ended := w.do(&ops.EndTransactionRequest{TransactionalID: "a", ProducerID: w.producer.ProducerID, ProducerEpoch: w.producer.ProducerEpoch,
+	ended := w.do(&ops.EndTransactionRequest{TransactionalID: "a",
+		ProducerID: w.producer.ProducerID, ProducerEpoch: w.producer.ProducerEpoch,
 		Commit: true, BumpEpoch: true}).(*ops.EndTransactionResponse)
 	require.Equal(w.t, ops.None, ended.Error)
 	w.producer.ProducerID, w.producer.ProducerEpoch = ended.ProducerID, ended.ProducerEpoch
@@ -85,9 +90,9 @@ func TestMarkerCountsOnceForEachPartition(t *testing.T) {
 	for range 10 {
 		w.transact(100, false)
 	}
-	next := gathering{maxBytes: 3 * partitions * store.MarkerBytes, maxBatches: 10_000}
+	next := gatheredObject{maxBytes: 3 * partitions * store.MarkerBytes, maxBatches: 10_000}
 	require.NoError(t, w.state.View(func(tx *store.ReadTx) error {
-		objects, err := next.fill(tx, &taken{logs: map[store.LogKey]uint64{}})
+		objects, err := next.fill(tx, &roundProgress{logs: map[store.LogKey]uint64{}})
 		require.Len(t, objects[0].body, 3*partitions*store.MarkerBytes)
 		return err
 	}))
@@ -117,14 +122,16 @@ func TestTenTransactionsASecond(t *testing.T) {
 		if tick < minutes*600 {
 			w.transact(100, false)
 		}
-		if w.clock.Advance(100 * time.Millisecond); tick%100 == 99 {
+		w.clock.Advance(100 * time.Millisecond)
+		if tick%100 == 99 {
 			w.gather(0)
 			w.once()
 		}
 	}
 	_, all := w.bucket.counts()
 	rows := w.rowsOfLevel(2) / partitions
-	t.Logf("%d transactions: %d rows, %d of them at level 2; %d GETs, %d merged objects", minutes*600, w.rows(0), rows, all, w.mergedObjects())
+	t.Logf("%d transactions: %d rows, %d of them at level 2; %d GETs, %d merged objects",
+		minutes*600, w.rows(0), rows, all, w.mergedObjects())
 	require.Less(t, w.rowsOfLevel(0)+w.rowsOfLevel(1), int64(partitions*maxDepth))
 	require.Less(t, rows*aYear/int64(minutes)/ops.MaxReplaced, int64(25_000))
 	require.Less(t, all, minutes*630, "a GET for each produced object, and a few of the markers")

@@ -40,13 +40,13 @@ type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 // harm: the control plane refuses the later swap.
 type Merger struct {
 	swapper
-	config   Config
-	planner  Planner
-	nodeID   string // empty: it does not share
-	sizes    sizes
-	transfer transfer
-	metrics  *metrics
-	lines    lograte.Lines
+	config     Config
+	planner    Planner
+	nodeID     string // empty: it does not share
+	sizes      sizes
+	transfer   transfer
+	metrics    *metrics
+	logLimiter lograte.Lines
 
 	lag       lag
 	swapIndex atomic.Uint64 // of the log, at the last swap
@@ -54,8 +54,8 @@ type Merger struct {
 	mu        sync.Mutex // held by a cycle
 	buffer    buffer
 	takeover  takeover
-	stalls    map[span]stall
-	busySince map[span]int64 // Unix ms
+	stalls    map[partitionRange]stall
+	busySince map[partitionRange]int64 // Unix ms
 	prepared  *prepared
 	reclaimer reclaimer
 	upperDone int64 // the last turn in which the upper levels and reclaiming had nothing left
@@ -102,7 +102,7 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 	m := &Merger{
 		swapper: newSwapper(worker.New("merger", names, deps), plane, objects, prefix, "merged"),
 		config:  config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
-		lines: lograte.Lines{For: time.Minute}, takeover: takeover{passedOver: map[string]time.Time{}},
+		logLimiter: lograte.Lines{For: time.Minute}, takeover: takeover{skipped: map[string]time.Time{}},
 	}
 	m.reclaimer.deferred = map[int64]deferral{}
 	m.reclaimer.plane, _ = plane.(ReclaimPlane)
@@ -112,28 +112,30 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 	}); ok { // the leader may have no merger
 		remote.ReportMergeLag(m.Lag)
 	}
-	m.transfer = transfer{objects: objects, gets: m.metrics.gets, bytesRead: m.metrics.read, stallAfter: stallAfter, failing: map[string]failures{}}
+	m.transfer = transfer{
+		objects: objects, gets: m.metrics.gets, bytesRead: m.metrics.read, stallAfter: stallAfter, failing: map[string]failures{},
+	}
 	return m
 }
 
 // cycle is one look at the state, and the work that follows from it.
 type cycle struct {
-	merger     *Merger
-	upTo       int64 // Unix ms: later commits are too young
-	ring       ring
-	maxItems   int
-	canReclaim bool
+	merger      *Merger
+	maxCommitMs int64 // Unix ms: later commits are too young
+	ring        ring
+	maxItems    int
+	canReclaim  bool
 
-	span       span // this broker's at level 0
-	owners     ring // of the span
-	partitions int  // that have rows of level 0
+	ownRange   partitionRange // this broker's at level 0
+	owners     ring           // of the span
+	partitions int            // that have rows of level 0
 
 	totals  Totals
 	swapped int // runs that the state took
 }
 
-// never is the wait of a cycle that needs no further look before the next interval.
-const never = time.Duration(math.MaxInt64)
+// untilNextInterval is the wait of a cycle that needs no further look before the next interval.
+const untilNextInterval = time.Duration(math.MaxInt64)
 
 // Run does this merger's share until ctx ends, at once and then every interval: sooner while there
 // is more to do. It waits for a cycle under way, which ends with ctx.
@@ -156,7 +158,7 @@ func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
 	var next time.Time
 	_, err = m.inCycle(ctx, func(c *cycle) (err error) {
 		next = time.UnixMilli((c.turn() + 1) * m.intervalMs()).Add(m.config.MinAge)
-		wait, err = c.share(ctx)
+		wait, err = c.runShare(ctx)
 		if m.worker.Clock.Since(m.buffer.used) >= keepBufferFor {
 			m.buffer.release()
 		}
@@ -168,20 +170,20 @@ func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
 func (m *Merger) intervalMs() int64 { return max(m.config.Interval.Milliseconds(), 1) }
 
 // turn numbers the intervals since the epoch.
-func (c *cycle) turn() int64 { return c.upTo / c.merger.intervalMs() }
+func (c *cycle) turn() int64 { return c.maxCommitMs / c.merger.intervalMs() }
 
-// share does this broker's part. Level 0 comes first: it removes the most rows, and others wait for it.
-func (c *cycle) share(ctx context.Context) (time.Duration, error) {
+// runShare does this broker's part. Level 0 comes first: it removes the most rows, and others wait for it.
+func (c *cycle) runShare(ctx context.Context) (time.Duration, error) {
 	m := c.merger
-	b, oldest, err := c.look(ctx, m.nodeID)
+	b, oldest, err := c.findWork(ctx, m.nodeID)
 	if err != nil || c.ring.self < 0 {
-		return never, err
+		return untilNextInterval, err
 	}
 	wait, err := c.sweep(ctx, &b)
 	if err != nil || m.prepared != nil {
 		return wait, err
 	}
-	if merged, err := c.rescue(ctx, oldest); err != nil || merged {
+	if merged, err := c.takeOverRange(ctx, oldest); err != nil || merged {
 		return 0, err
 	}
 	if m.upperDone == c.turn() {
@@ -200,19 +202,19 @@ func (c *cycle) share(ctx context.Context) (time.Duration, error) {
 	return wait, err
 }
 
-// look finds the brokers to share with, this one's backlog at level 0, and the oldest unmerged file of each range.
-func (c *cycle) look(ctx context.Context, self string) (b backlog, oldest map[span]int64, err error) {
+// findWork finds the brokers to share with, this one's backlog at level 0, and the oldest unmerged file of each range.
+func (c *cycle) findWork(ctx context.Context, self string) (b backlog, oldest map[partitionRange]int64, err error) {
 	m := c.merger
 	if oldest, err = c.findOldest(ctx, self); err != nil {
 		return b, nil, err
 	}
-	c.span, c.owners = c.ring.ownSpan()
-	switch first, found := oldest[c.span]; {
+	c.ownRange, c.owners = c.ring.ownRange()
+	switch first, found := oldest[c.ownRange]; {
 	case !found:
-	case c.span == everything:
-		b, err = m.listFiles(ctx, first, c.upTo, c.maxItems)
+	case c.ownRange == allPartitions:
+		b, err = m.listFiles(ctx, first, c.maxCommitMs, c.maxItems)
 	default:
-		b, err = m.listSpan(ctx, c.span, c.upTo, c.partitions)
+		b, err = m.listRange(ctx, c.ownRange, c.maxCommitMs, c.partitions)
 	}
 	if err == nil {
 		m.lag.first.Store(max(m.dueSince(b.files).UnixMilli(), 0))
@@ -231,7 +233,7 @@ func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 		m.dropPrepared(ctx)
 		for before, more := -1, false; c.swapped > before || more; {
 			before = c.swapped
-			b, _, err := c.look(ctx, "")
+			b, _, err := c.findWork(ctx, "")
 			if err == nil {
 				_, err = c.sweep(ctx, &b)
 			}
@@ -254,7 +256,7 @@ func (m *Merger) inCycle(ctx context.Context, work func(*cycle) error) (Totals, 
 	err := m.worker.Once(ctx, func(context.Context) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		c.upTo = max(m.worker.Clock.Now().Add(-m.config.MinAge).UnixMilli(), 1)
+		c.maxCommitMs = max(m.worker.Clock.Now().Add(-m.config.MinAge).UnixMilli(), 1)
 		return work(c)
 	})
 	if t := c.totals; t.Replaced > 0 {
@@ -273,8 +275,8 @@ func (m *Merger) dropPrepared(ctx context.Context) {
 	}
 }
 
-// pace is how long this broker must take for so many bytes, to stay within its part of the cluster's rate.
-func (c *cycle) pace(bytes int64) time.Duration {
+// minDuration is how long this broker must take for so many bytes, to stay within its part of the cluster's rate.
+func (c *cycle) minDuration(bytes int64) time.Duration {
 	rate := c.merger.config.MaxBytesPerSecond
 	if rate == 0 {
 		return 0

@@ -125,7 +125,7 @@ func TestTrickleReachesTheLastLevel(t *testing.T) {
 }
 
 func TestCrowdedPartitionIsMergedAtAnyPrice(t *testing.T) {
-	large := &ops.PartitionToMerge{LogBatches: crowdedRows, LogBytes: crowdedRows * largeRow}
+	large := &ops.PartitionToMerge{LogBatches: maxLogRows, LogBytes: maxLogRows * largeRow}
 	require.False(t, worthDraining(2, large))
 	large.LogBatches++
 	require.True(t, worthDraining(2, large))
@@ -194,9 +194,9 @@ func TestObjectsThatNobodyKnowsGo(t *testing.T) {
 	}{
 		"refused for good":        {[]error{ops.Errorf(ops.Internal, "no")}, 0, false},
 		"away for a while":        {[]error{ops.Errorf(ops.NoLeader, "none")}, 1, true},
-		"the answer is lost":      {[]error{lostAnswer}, 1, true},
-		"no answer is ever heard": {[]error{lostAnswer, lostAnswer, lostAnswer, lostAnswer, lostAnswer}, 1, true},
-		"away until nobody asks":  {[]error{away, away, away, away, away}, 0, false},
+		"the answer is lost":      {[]error{errResponseLost}, 1, true},
+		"no answer is ever heard": {[]error{errResponseLost, errResponseLost, errResponseLost, errResponseLost, errResponseLost}, 1, true},
+		"away until nobody asks":  {[]error{errNoLeader, errNoLeader, errNoLeader, errNoLeader, errNoLeader}, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)
@@ -204,7 +204,7 @@ func TestObjectsThatNobodyKnowsGo(t *testing.T) {
 				w.commit(500, 0)
 			}
 			w.clock.Advance(time.Minute)
-			w.problems["merge-batches"] = c.problems
+			w.injected["merge-batches"] = c.problems
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
@@ -225,7 +225,7 @@ func TestBatchesCutMeanwhile(t *testing.T) {
 		w.commit(500, 0)
 	}
 	w.clock.Advance(time.Minute)
-	w.merger.transfer.objects = &meddler{Store: w.objects, before: func() {
+	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() {
 		w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: 0, Offset: 3}}})
 	}}
 	require.Equal(t, Totals{Refused: 1}, w.once())

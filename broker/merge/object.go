@@ -25,7 +25,9 @@ func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
 	var o *object
 	room := func(bytes int64) {
 		if o == nil || len(o.request.Batches) == maxItems || o.request.FileSize+bytes > m.config.MaxObjectBytes {
-			o = &object{request: ops.MergeBatchesRequest{ObjectKey: m.nextKey(), Format: 1, UploaderBrokerID: none}, damage: map[int]error{}}
+			o = &object{
+				request: ops.MergeBatchesRequest{ObjectKey: m.nextKey(), Format: 1, UploaderBrokerID: none}, damage: map[int]error{},
+			}
 			objects = append(objects, o)
 		}
 	}
@@ -33,8 +35,8 @@ func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
 		if i > 0 && j.runs[i].life != j.runs[i-1].life {
 			o = nil
 		}
-		for _, r := range j.runs[i].aroundDamage() {
-			if !r.stays {
+		for _, r := range j.runs[i].splitAtDamage() {
+			if !r.inPlace {
 				room(r.bytes)
 				o.addCopy(&r)
 				continue

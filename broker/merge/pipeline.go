@@ -24,9 +24,9 @@ const (
 // pipeline carries out jobs in order. While one is read, the one before is put, and earlier ones
 // are swapped. Successive jobs fill the buffer from opposite ends.
 type pipeline struct {
-	cycle *cycle
-	ctx   context.Context
-	hold  bool // keep the objects for the caller to swap
+	cycle      *cycle
+	ctx        context.Context
+	deferSwaps bool // keep the objects for the caller to swap
 
 	fromEnd   bool
 	lastBytes int64         // of the buffer that the last job takes
@@ -40,23 +40,24 @@ type pipeline struct {
 }
 
 func (c *cycle) newPipeline(ctx context.Context, hold bool) *pipeline {
-	p := &pipeline{cycle: c, ctx: ctx, hold: hold, lastPut: make(chan struct{}), stored: make(chan []*object, swapsBehind), ended: make(chan struct{})}
+	p := &pipeline{cycle: c, ctx: ctx, deferSwaps: hold, lastPut: make(chan struct{}),
+		stored: make(chan []*object, swapsBehind), ended: make(chan struct{})}
 	close(p.lastPut)
 	go func() {
 		defer close(p.ended)
 		for objects := range p.stored {
-			if p.hold || p.failure(nil) != nil {
+			if p.deferSwaps || p.recordError(nil) != nil {
 				p.held = append(p.held, objects...)
 			} else {
-				_ = p.failure(c.swapAll(ctx, objects)) // add and finish return it
+				_ = p.recordError(c.swapAll(ctx, objects)) // add and finish return it
 			}
 		}
 	}()
 	return p
 }
 
-// failure notes an error, if any, and returns the first.
-func (p *pipeline) failure(err error) error {
+// recordError notes an error, if any, and returns the first.
+func (p *pipeline) recordError(err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.err = cmp.Or(p.err, err)
@@ -65,30 +66,30 @@ func (p *pipeline) failure(err error) error {
 
 // add returns when the job is read and its puts have begun.
 func (p *pipeline) add(j *job) error {
-	if err := p.failure(nil); err != nil || len(j.runs) == 0 {
+	if err := p.recordError(nil); err != nil || len(j.runs) == 0 {
 		return err
 	}
 	m := p.cycle.merger
 	began := m.worker.Clock.Now()
 	bytes, err := p.read(j)
 	<-p.lastPut
-	if err := cmp.Or(p.failure(nil), err); err != nil {
+	if err := cmp.Or(p.recordError(nil), err); err != nil {
 		return err
 	}
 	objects, put := m.layOut(j, p.cycle.maxItems), make(chan struct{})
 	p.fromEnd, p.lastBytes, p.lastPut = !p.fromEnd, bytes, put
 	go func() {
 		defer close(put)
-		_ = p.failure(m.putAll(p.ctx, objects)) // the next add, or finish, returns it
+		_ = p.recordError(m.putAll(p.ctx, objects)) // the next add, or finish, returns it
 		p.stored <- objects
 	}()
-	return p.cycle.keepPace(p.ctx, j.bytes, began)
+	return p.cycle.throttle(p.ctx, j.bytes, began)
 }
 
-// keepPace waits for the rest of the time that a job of so many bytes must take.
-func (c *cycle) keepPace(ctx context.Context, bytes int64, began time.Time) error {
+// throttle waits for the rest of the time that a job of so many bytes must take.
+func (c *cycle) throttle(ctx context.Context, bytes int64, began time.Time) error {
 	clock := c.merger.worker.Clock
-	if rest := c.pace(bytes) - clock.Since(began); rest > 0 {
+	if rest := c.minDuration(bytes) - clock.Since(began); rest > 0 {
 		return sleep.By(ctx, clock, rest)
 	}
 	return nil
@@ -104,7 +105,8 @@ func (p *pipeline) read(j *job) (bytes int64, err error) {
 	gets := m.transfer.newGets(p.ctx)
 	for _, e := range j.extents(m.sizes.buffer) {
 		at := bytes
-		if bytes += e.size(); p.fromEnd {
+		bytes += e.size()
+		if p.fromEnd {
 			at = m.sizes.buffer - bytes
 		}
 		if bytes+p.lastBytes > m.sizes.buffer {
@@ -126,7 +128,7 @@ func (p *pipeline) finish(err error) ([]*object, error) {
 	<-p.lastPut
 	close(p.stored)
 	<-p.ended
-	if err = p.failure(err); err != nil {
+	if err = p.recordError(err); err != nil {
 		p.cycle.merger.discardAll(p.ctx, p.held)
 		return nil, err
 	}
@@ -149,13 +151,13 @@ func (c *cycle) swapAll(ctx context.Context, objects []*object) error {
 	m := c.merger
 	for i, o := range objects {
 		var info api.Info
-		answer, err := m.commit(ctx, &o.request, api.Observe(&info))
+		response, err := m.commit(ctx, &o.request, api.Observe(&info))
 		if err != nil {
 			m.discardAll(ctx, objects[i:])
 			return err
 		}
 		m.swapIndex.Store(max(m.swapIndex.Load(), info.Index))
-		if !c.count(o, answer) {
+		if !c.recordSwap(o, response) {
 			m.discardAll(ctx, objects[i:i+1])
 		}
 	}
@@ -176,12 +178,12 @@ func (m *Merger) discardAll(ctx context.Context, objects []*object) {
 	_ = discards.Wait() // each has logged its own failure
 }
 
-// count reports whether any row lies in the object now. Damage counts only once its row is known
+// recordSwap reports whether any row lies in the object now. Damage counts only once its row is known
 // to have been there still: an object is also missing when another broker has merged it.
-func (c *cycle) count(o *object, answer *ops.MergeBatchesResponse) (used bool) {
+func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used bool) {
 	m, t := c.merger, Totals{}
 	for i, b := range o.request.Batches {
-		if answer.Batches[i].Error != ops.None {
+		if response.Batches[i].Error != ops.None {
 			t.Refused++
 			continue
 		}
@@ -190,8 +192,9 @@ func (c *cycle) count(o *object, answer *ops.MergeBatchesResponse) (used bool) {
 			t.Merged, t.Replaced, t.Objects, t.Bytes = t.Merged+1, t.Replaced+b.Replaced, 1, o.request.FileSize
 		} else if damage := o.damage[i]; damage != nil {
 			t.Damaged++
-			m.lines.Say("damage", func() {
-				m.worker.Logger.Warn("a batch is corrupt or missing; it is left in place and the others are merged around it", "error", damage)
+			m.logLimiter.Say("damage", func() {
+				m.worker.Logger.Warn("a batch is corrupt or missing; it is left in place and the others are merged around it",
+					"error", damage)
 			})
 		}
 	}

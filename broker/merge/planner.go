@@ -34,7 +34,9 @@ func newStatePlanner(plane ControlPlane, state StateReader) statePlanner {
 	return statePlanner{state, ops.DefaultLimits()}
 }
 
-func (p statePlanner) FindBatchesToMerge(ctx context.Context, r *ops.FindBatchesToMergeRequest, _ ...api.Option) (*ops.FindBatchesToMergeResponse, error) {
+func (p statePlanner) FindBatchesToMerge(
+	ctx context.Context, r *ops.FindBatchesToMergeRequest, _ ...api.Option,
+) (*ops.FindBatchesToMergeResponse, error) {
 	return query[ops.FindBatchesToMergeResponse](ctx, p, r)
 }
 
@@ -44,8 +46,8 @@ func (p statePlanner) ListFiles(ctx context.Context, r *ops.ListFilesRequest, _ 
 
 func query[Response any](ctx context.Context, p statePlanner, q ops.Query) (response *Response, err error) {
 	err = p.state(ctx, func(tx *store.ReadTx) error {
-		answer, err := q.Query(tx, p.limits)
-		response, _ = answer.(*Response)
+		result, err := q.Query(tx, p.limits)
+		response, _ = result.(*Response)
 		return err
 	})
 	return response, err
@@ -104,20 +106,21 @@ type sourceFile struct {
 }
 
 // findOldest learns who shares the work, and returns the oldest file of each range that has a row to merge.
-func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[span]int64, err error) {
-	heads := ops.FindBatchesToMergeRequest{MaxTimestamp: c.upTo, MaxBatchesPerPartition: 1}
-	busy := map[span]int64{} // the oldest commit of partitions that have enough rows for a sweep
+func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partitionRange]int64, err error) {
+	heads := ops.FindBatchesToMergeRequest{MaxTimestamp: c.maxCommitMs, MaxBatchesPerPartition: 1}
+	busy := map[partitionRange]int64{} // the oldest commit of partitions that have enough rows for a sweep
 	err = c.merger.pages(ctx, heads, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		if oldest == nil {
-			oldest, c.partitions = map[span]int64{}, 0
+			oldest, c.partitions = map[partitionRange]int64{}, 0
 			c.ring, c.maxItems = newRing(page.NodeIDs, self, page.Ranges), int(page.MaxItems)
 			c.canReclaim = page.Ranges > 0 // the same feature level brought both
 		}
 		for i := range page.Partitions {
 			p := &page.Partitions[i]
-			s, file := spanOf(p, max(c.ring.ranges, 1)), p.Batches[0].FileID
+			s, file := rangeOf(p, max(c.ring.ranges, 1)), p.Batches[0].FileID
 			oldest[s] = min(cmp.Or(oldest[s], file), file)
-			if at := p.Batches[0].LogAppendTimestamp; p.Count >= sweepFiles && s != everything {
+			at := p.Batches[0].LogAppendTimestamp
+			if p.Count >= sweepFiles && s != allPartitions {
 				busy[s] = min(cmp.Or(busy[s], at), at)
 			}
 		}
@@ -125,13 +128,13 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[span]in
 		return true, nil
 	})
 	if err == nil {
-		c.noteBusy(busy)
+		c.updateRangeLag(busy)
 	}
 	return oldest, err
 }
 
-// listSpan adds up what each file has in a range. partitions is how many have such rows in all ranges.
-func (m *Merger) listSpan(ctx context.Context, s span, upTo int64, partitions int) (b backlog, err error) {
+// listRange adds up what each file has in a range. partitions is how many have such rows in all ranges.
+func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, partitions int) (b backlog, err error) {
 	depth := min(max(backlogRows*int(s.of)/max(partitions, 1), 2*sweepFiles), backlogFiles)
 	r := s.narrow(ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: int64(depth)})
 	files, known := map[int64]sourceFile{}, int64(math.MaxInt64) // of later files, not all rows are listed
@@ -139,7 +142,9 @@ func (m *Merger) listSpan(ctx context.Context, s span, upTo int64, partitions in
 		for i := range p.Batches {
 			row := &p.Batches[i]
 			f := files[row.FileID]
-			files[row.FileID] = sourceFile{row.FileID, min(f.size+min(row.ByteSize, maxFileSize), maxFileSize), f.rows + 1, row.LogAppendTimestamp}
+			files[row.FileID] = sourceFile{
+				row.FileID, min(f.size+min(row.ByteSize, maxFileSize), maxFileSize), f.rows + 1, row.LogAppendTimestamp,
+			}
 		}
 		if len(p.Batches) == depth {
 			known, b.truncated = min(known, p.Batches[depth-1].FileID), true
@@ -158,7 +163,7 @@ func (m *Merger) listSpan(ctx context.Context, s span, upTo int64, partitions in
 // maxFileSize keeps sums from overflowing: commit-file accepts any size.
 const maxFileSize = 1 << 40
 
-// listFiles is listSpan of everything, for which the files' own rows are enough.
+// listFiles is listRange of everything, for which the files' own rows are enough.
 func (m *Merger) listFiles(ctx context.Context, oldest, upTo int64, maxItems int) (b backlog, err error) {
 	r := ops.ListFilesRequest{After: strconv.FormatInt(oldest-1, 10), Limit: int64(min(maxItems, 500)), State: store.FileUploaded.String()}
 	prefix, committed := m.prefix(), int64(0)

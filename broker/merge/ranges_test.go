@@ -189,10 +189,10 @@ func TestATrickleOfAnotherRangeIsLeftToItsBroker(t *testing.T) {
 func TestRangesWaitForTheFeatureLevel(t *testing.T) {
 	c := newZones(t, 5, 5)
 	c.setLevel(ops.MergeRangesLevel - 1)
-	look := &cycle{merger: c.mergers[7], upTo: 1}
-	_, _, err := look.look(t.Context(), "node-7")
+	look := &cycle{merger: c.mergers[7], maxCommitMs: 1}
+	_, _, err := look.findWork(t.Context(), "node-7")
 	require.NoError(t, err)
-	require.Equal(t, everything, look.span)
+	require.Equal(t, allPartitions, look.ownRange)
 	require.Equal(t, 7, look.owners.self)
 	require.Len(t, look.owners.nodes, 10)
 	_, shards, _ := look.ring.shard(0)

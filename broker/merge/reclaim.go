@@ -29,8 +29,8 @@ const (
 	// An object is left alone for settleAges times Config.MinAge after its first byte has died: merging, retention and
 	// compaction each take the rows of one object within a short time. A row that expires within horizonAges is not copied.
 	settleAges, horizonAges = 5, 10
-	// lateBy is how long after that a row is copied all the same: its end was only an estimate.
-	lateBy = 5 * time.Minute
+	// expiryGrace is how long after that a row is copied all the same: its end was only an estimate.
+	expiryGrace = 5 * time.Minute
 	// retryDamagedAfter is how long an object with an unreadable row rests.
 	retryDamagedAfter = time.Hour
 	// maxDeferred bounds the objects that are remembered.
@@ -78,19 +78,21 @@ func (c *cycle) reclaimShare(ctx context.Context, onRequest bool) (more bool, er
 	}
 	shard, shards, _ := c.ring.shard(c.turn())
 	for class := store.MostlyDead; class <= store.MostlyLive && err == nil; class++ {
-		err = r.class(ctx, ops.FindFilesToReclaimRequest{Class: int32(class), KeyPrefix: m.prefix(), Shard: shard, Shards: shards})
+		err = r.scanClass(ctx, ops.FindFilesToReclaimRequest{Class: int32(class), KeyPrefix: m.prefix(), Shard: shard, Shards: shards})
 		more = more || r.after[class] != ""
 	}
 	if err == nil {
-		err = r.flush(ctx)
+		err = r.runPlannedJob(ctx)
 	}
 	if err != nil || shard != 0 || r.storage.Unindexed == 0 {
 		return more, err
 	}
-	return true, r.index(ctx)
+	return true, r.indexOldFiles(ctx)
 }
 
-func (r *reclaim) late() bool { return !r.onRequest && r.merger.worker.Clock.Now().After(r.deadline) }
+func (r *reclaim) pastDeadline() bool {
+	return !r.onRequest && r.merger.worker.Clock.Now().After(r.deadline)
+}
 
 // forgetDeferred drops the objects that nobody has come back to: they are gone.
 func (r *reclaim) forgetDeferred() {
@@ -100,21 +102,21 @@ func (r *reclaim) forgetDeferred() {
 	}
 }
 
-// index has the control plane count the live bytes of files from before it did so, for as long as the cycle may.
-func (r *reclaim) index(ctx context.Context) error {
+// indexOldFiles has the control plane count the live bytes of files from before it did so, for as long as the cycle may.
+func (r *reclaim) indexOldFiles(ctx context.Context) error {
 	for {
-		answer, err := r.plane.IndexFiles(ctx, &ops.IndexFilesRequest{MaxRows: indexRows})
+		response, err := r.plane.IndexFiles(ctx, &ops.IndexFilesRequest{MaxRows: indexRows})
 		if err != nil {
 			return fmt.Errorf("indexing the files of earlier releases: %w", err)
 		}
-		if answer.UnindexedFiles == 0 || r.late() {
+		if response.UnindexedFiles == 0 || r.pastDeadline() {
 			return nil
 		}
 	}
 }
 
-// class goes through the objects of one class, page by page.
-func (r *reclaim) class(ctx context.Context, request ops.FindFilesToReclaimRequest) error {
+// scanClass goes through the objects of one class, page by page.
+func (r *reclaim) scanClass(ctx context.Context, request ops.FindFilesToReclaimRequest) error {
 	class, after := store.DeadClass(request.Class), &r.after[request.Class]
 	for {
 		request.After, request.DeadBefore = *after, max(r.settledBefore(class), r.erasedBefore())
@@ -132,17 +134,18 @@ func (r *reclaim) class(ctx context.Context, request ops.FindFilesToReclaimReque
 		for i := range page.Files {
 			f := &page.Files[i]
 			if f.DeadSince < max(r.settledBefore(class), r.erasedBefore()) {
-				err = r.file(ctx, f)
+				err = r.planFile(ctx, f)
 			}
 			if err != nil {
 				return err
 			}
-			if r.late() && i+1 < len(page.Files) {
+			if r.pastDeadline() && i+1 < len(page.Files) {
 				*after = ops.PositionAfter(f)
 				return nil
 			}
 		}
-		if *after = page.Next; page.Next == "" || r.late() {
+		*after = page.Next
+		if page.Next == "" || r.pastDeadline() {
 			return nil
 		}
 	}
@@ -170,23 +173,23 @@ func (r *reclaim) erasedBefore() int64 {
 	return 0
 }
 
-// file plans to move those rows of an object that are not about to leave it anyway.
-func (r *reclaim) file(ctx context.Context, f *ops.FileToReclaim) error {
+// planFile plans to move those rows of an object that are not about to leave it anyway.
+func (r *reclaim) planFile(ctx context.Context, f *ops.FileToReclaim) error {
 	m := r.merger
-	p := r.patienceWith(f)
-	if p.rests {
+	p := r.skipPolicyFor(f)
+	if p.skipAll {
 		return nil
 	}
-	answer, err := r.plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: f.FileID}, m.readOptions()...)
+	response, err := r.plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: f.FileID}, m.readOptions()...)
 	if err != nil {
 		return fmt.Errorf("looking for batches to move: %w", err)
 	}
 	// The other brokers free as much meanwhile.
 	r.storage.Dead -= min(max(f.Size-f.LiveBytes, 0), maxFileSize) * int64(len(r.ring.nodes))
-	for i := range answer.Batches {
-		b := &answer.Batches[i]
+	for i := range response.Batches {
+		b := &response.Batches[i]
 		if b.ExpiresAt != 0 && b.ExpiresAt < p.expiryBefore || b.Unmerged && !b.Trashed && p.awaitsMerging {
-			r.deferred[f.FileID] = deferral{until: time.UnixMilli(r.horizon()).Add(lateBy)}
+			r.deferred[f.FileID] = deferral{until: time.UnixMilli(r.horizon()).Add(expiryGrace)}
 			continue
 		}
 		if err := r.add(ctx, f, b); err != nil {
@@ -201,24 +204,24 @@ func (r *reclaim) horizon() int64 {
 	return r.now.UnixMilli() + horizonAges*r.merger.config.MinAge.Milliseconds() + 1
 }
 
-// filePatience says which rows of an object are left to others.
-type filePatience struct {
-	rests         bool  // all are
+// skipPolicy says which rows of an object are left to others.
+type skipPolicy struct {
+	skipAll       bool  // all are
 	expiryBefore  int64 // those that expire before this
 	awaitsMerging bool  // those of level 0
 }
 
-// patienceWith an object ends when it has been waited for once, or at five eighths of Config.MaxDeadAge.
-func (r *reclaim) patienceWith(f *ops.FileToReclaim) filePatience {
+// skipPolicyFor an object ends when it has been waited for once, or at five eighths of Config.MaxDeadAge.
+func (r *reclaim) skipPolicyFor(f *ops.FileToReclaim) skipPolicy {
 	m := r.merger
 	last, waited := r.deferred[f.FileID]
 	resting := waited && r.now.Before(last.until) && !r.onRequest
 	if age := m.config.MaxDeadAge; age > 0 && !(resting && last.damaged) && r.now.UnixMilli()-f.DeadSince >= (age/8*5).Milliseconds() {
-		return filePatience{}
+		return skipPolicy{}
 	}
 	if resting || !waited || r.now.Before(last.until) {
-		return filePatience{rests: resting, expiryBefore: r.horizon(), awaitsMerging: true}
+		return skipPolicy{skipAll: resting, expiryBefore: r.horizon(), awaitsMerging: true}
 	}
 	// Moving the rows of a merger that is behind would only hold it up.
-	return filePatience{awaitsMerging: m.Lag() > patience}
+	return skipPolicy{awaitsMerging: m.Lag() > takeoverDelay}
 }

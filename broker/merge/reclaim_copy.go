@@ -29,14 +29,14 @@ type movedRow struct {
 func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInFile) error {
 	window := r.merger.sizes.window
 	if b.ByteSize > window {
-		r.noteDamage(f.FileID, fmt.Errorf("%q at byte %d: a row of %d bytes is too large to copy", f.ObjectKey, b.ByteOffset, b.ByteSize))
+		r.recordDamage(f.FileID, fmt.Errorf("%q at byte %d: a row of %d bytes is too large to copy", f.ObjectKey, b.ByteOffset, b.ByteSize))
 		return nil
 	}
 	// It has no timestamp type, so that it is not stamped: the row keeps its own.
 	source := &ops.BatchToMerge{FileID: f.FileID, ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Offsets: b.LastOffset - b.BaseOffset + 1}
 	one := run{rows: []row{{BatchToMerge: source}}, bytes: b.ByteSize}
 	if !r.next.hasRoom(&one, window) {
-		if err := r.flush(ctx); err != nil {
+		if err := r.runPlannedJob(ctx); err != nil {
 			return err
 		}
 	}
@@ -49,14 +49,16 @@ func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInF
 	}
 	r.next.add(one, map[int64]string{f.FileID: f.ObjectKey})
 	r.next.moves = append(r.next.moves, movedRow{ops.MoveBatch{TopicID: b.TopicID, Partition: b.Partition, FileID: f.FileID,
-		BaseOffset: b.BaseOffset, LastOffset: b.LastOffset, ErasedBelow: b.LogStartOffset, Unmerged: b.Unmerged}, &one.rows[0], classOf(life)})
+		BaseOffset: b.BaseOffset, LastOffset: b.LastOffset, ErasedBelow: b.LogStartOffset, Unmerged: b.Unmerged},
+		&one.rows[0], classOf(life)})
 	return nil
 }
 
-// flush reads the planned rows, writes them into new objects, and commits these.
-func (r *reclaim) flush(ctx context.Context) error {
+// runPlannedJob reads the planned rows, writes them into new objects, and commits these.
+func (r *reclaim) runPlannedJob(ctx context.Context) error {
 	m, j := r.merger, r.next
-	if r.next = (moveJob{}); len(j.runs) == 0 {
+	r.next = (moveJob{})
+	if len(j.runs) == 0 {
 		return nil
 	}
 	began := m.worker.Clock.Now()
@@ -76,7 +78,7 @@ func (r *reclaim) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.keepPace(ctx, j.bytes, began)
+	return r.throttle(ctx, j.bytes, began)
 }
 
 // layOut gives rows that will expire together an object together, so that they are not copied again.
@@ -90,7 +92,7 @@ func (r *reclaim) layOut(rows []movedRow) (objects []*object) {
 	for _, one := range rows {
 		content, err := one.withoutDeleted()
 		if err != nil {
-			r.noteDamage(one.MoveBatch.FileID, fmt.Errorf("topic %s, partition %d: %w", one.TopicID, one.Partition, err))
+			r.recordDamage(one.MoveBatch.FileID, fmt.Errorf("topic %s, partition %d: %w", one.TopicID, one.Partition, err))
 			continue
 		}
 		size := int64(len(content))
@@ -115,11 +117,11 @@ func (r *movedRow) withoutDeleted() ([]byte, error) {
 	return recordbatch.EraseBelow(r.content, r.BaseOffset, r.ErasedBelow)
 }
 
-func (r *reclaim) noteDamage(fileID int64, damage error) {
+func (r *reclaim) recordDamage(fileID int64, damage error) {
 	m := r.merger
 	r.deferred[fileID] = deferral{until: r.now.Add(retryDamagedAfter), damaged: true}
 	m.metrics.unmovable.Inc()
-	m.lines.Say("unmovable", func() {
+	m.logLimiter.Say("unmovable", func() {
 		m.worker.Logger.Warn("a batch cannot be read, so the dead bytes of its object stay; it is tried again in an hour", "error", damage)
 	})
 }
@@ -127,9 +129,11 @@ func (r *reclaim) noteDamage(fileID int64, damage error) {
 // commit deletes an object of which the state takes nothing.
 func (r *reclaim) commit(ctx context.Context, o *object) error {
 	m := r.merger
-	request := &ops.MoveBatchesRequest{ObjectKey: o.request.ObjectKey, UploaderBrokerID: none, FileSize: o.request.FileSize, Batches: o.moves}
+	request := &ops.MoveBatchesRequest{
+		ObjectKey: o.request.ObjectKey, UploaderBrokerID: none, FileSize: o.request.FileSize, Batches: o.moves,
+	}
 	var info api.Info
-	answer, err := untilKnown(ctx, &m.swapper, func() (*ops.MoveBatchesResponse, error) {
+	response, err := retryUnknownOutcome(ctx, &m.swapper, func() (*ops.MoveBatchesResponse, error) {
 		return r.plane.MoveBatches(ctx, request, api.Observe(&info))
 	})
 	if err != nil {
@@ -137,7 +141,7 @@ func (r *reclaim) commit(ctx context.Context, o *object) error {
 	}
 	m.swapIndex.Store(max(m.swapIndex.Load(), info.Index))
 	var t Totals
-	for _, b := range answer.Batches {
+	for _, b := range response.Batches {
 		if b.Error == ops.None {
 			t.Moved, t.MovedBytes = t.Moved+1, request.FileSize
 		}

@@ -176,7 +176,7 @@ func TestRowsAreMovedByTheirLifetimes(t *testing.T) {
 	for i := range sweepFiles {
 		r := w.file(sourceKey(i), 1000, 0, 0, 1, 1, 1, 1)
 		r.Batches = append(r.Batches, ops.PlainBatch(other, 0, 1).At(0, 1000).Stamped(w.clock.Now().UnixMilli()))
-		w.putBack(r.ObjectKey, r.Bytes)
+		w.putObject(r.ObjectKey, r.Bytes)
 		r.Bytes = nil
 		w.do(r)
 	}
@@ -196,8 +196,9 @@ func TestLifetimesAreKeptApart(t *testing.T) {
 		for i := range sweepFiles {
 			r := w.file(sourceKey(i), 1000, 0, 0)
 			r.Batches = append(r.Batches, ops.PlainBatch(other, 0, 1).At(1000, 1000))
-			if r.Bytes, r.FileSize = append(r.Bytes, recordBatch(0, 1000)...), 2000; !inline {
-				w.putBack(r.ObjectKey, r.Bytes)
+			r.Bytes, r.FileSize = append(r.Bytes, recordBatch(0, 1000)...), 2000
+			if !inline {
+				w.putObject(r.ObjectKey, r.Bytes)
 				r.Bytes = nil
 			}
 			w.do(r)
@@ -269,7 +270,7 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 		},
 		"a rejected batch": func(w *compacted) {
 			content := append(recordBatch(0, 10_000), "SECRET"...)
-			w.putBack(sourceKey(1000), content)
+			w.putObject(sourceKey(1000), content)
 			w.do(&ops.CommitFileRequest{ObjectKey: sourceKey(1000), FileSize: 10_006, Batches: []ops.CommitBatch{
 				ops.PlainBatch(topic, 1, 1).At(0, 10_000), ops.PlainBatch(store.TopicID{1}, 0, 1).At(10_000, 6)}})
 		},
@@ -283,7 +284,7 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 				if i == ops.MaxReplaced+9 {
 					content, batches = append(content, "SECRET"...), append(batches, ops.PlainBatch(gone, 0, 1).At(10_000, 6))
 				}
-				w.putBack(sourceKey(1000+i), content)
+				w.putObject(sourceKey(1000+i), content)
 				w.do(&ops.CommitFileRequest{ObjectKey: sourceKey(1000 + i), FileSize: int64(len(content)), Batches: batches})
 			}
 			w.do(&ops.TrashTopicsRequest{TopicIDs: []store.TopicID{trashed}})
@@ -338,11 +339,11 @@ func TestAnUnreadableRowKeepsItsObjectAndNoOther(t *testing.T) {
 	damaged := w.found(0)[0]
 	content := w.content(damaged.ObjectKey)
 	content[damaged.ByteOffset+100]++
-	w.putBack(damaged.ObjectKey, content)
+	w.putObject(damaged.ObjectKey, content)
 	require.Equal(t, 99*1000-damaged.ByteSize, w.pass(retryDamagedAfter))
 	require.EqualValues(t, 1, testutil.ToFloat64(w.merger.metrics.unmovable))
 	content[damaged.ByteOffset+100]--
-	w.putBack(damaged.ObjectKey, content)
+	w.putObject(damaged.ObjectKey, content)
 	require.Equal(t, damaged.ByteSize, w.pass(reclaimWindow))
 	w.verify(0, 0)
 }
@@ -351,7 +352,7 @@ func TestRowsThatGoWhileTheyAreCopiedLeaveNoObject(t *testing.T) {
 	w := newReclaiming(t, 100, 0)
 	w.fill()
 	w.deleteBelow(-1, sequence(1, 1)[:99]...)
-	w.merger.transfer.objects = &meddler{Store: w.objects, before: func() { w.deleteBelow(-1, 0) }}
+	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() { w.deleteBelow(-1, 0) }}
 	w.pass(reclaimWindow)
 	bucket, _ := w.storage()
 	require.Zero(t, bucket)

@@ -8,10 +8,10 @@ import (
 const (
 	// maxSlot is the length of a time slot, unless the interval is shorter.
 	maxSlot = 10 * time.Second
-	// patience is how long the oldest unmerged file may stay that, for each broker that is ahead in line.
-	patience = 20 * time.Second
-	// passOverFor is how long nobody waits again for a broker whose slot had to be taken over.
-	passOverFor = time.Minute
+	// takeoverDelay is how long the oldest unmerged file may stay that, for each broker that is ahead in line.
+	takeoverDelay = 20 * time.Second
+	// skipStalledFor is how long nobody waits again for a broker whose slot had to be taken over.
+	skipStalledFor = time.Minute
 	// maxShards is how many brokers work at the upper levels below ops.MergeRangesLevel.
 	maxShards = 8
 	// shardTurns is after how many intervals a shard moves on to the next broker, so that a broker
@@ -27,12 +27,12 @@ type ring struct {
 	ranges int32
 }
 
-// alone is the ring of a merger that does everything.
-var alone = ring{nodes: []string{""}}
+// soleRing is the ring of a merger that does everything.
+var soleRing = ring{nodes: []string{""}}
 
 func newRing(nodes []string, self string, ranges int32) ring {
 	if self == "" || len(nodes) == 0 {
-		return alone
+		return soleRing
 	}
 	return ring{nodes, slices.Index(nodes, self), ranges}
 }
@@ -57,9 +57,9 @@ func (r ring) shard(turn int64) (shard, shards int32, ok bool) {
 
 // takeover decides when this broker does the work of others that make no progress.
 type takeover struct {
-	file       int64     // the oldest unmerged one
-	since      time.Time // when this broker first waited for it
-	passedOver map[string]time.Time
+	file    int64     // the oldest unmerged one
+	since   time.Time // when this broker first waited for it
+	skipped map[string]time.Time
 }
 
 // due reports whether this broker should merge from a file on, although others are ahead in line.
@@ -67,17 +67,17 @@ func (t *takeover) due(now time.Time, file int64, ahead []string, each time.Dura
 	if file != t.file {
 		t.file, t.since = file, now
 	}
-	for node, at := range t.passedOver {
-		if now.Sub(at) >= passOverFor {
-			delete(t.passedOver, node)
+	for node, at := range t.skipped {
+		if now.Sub(at) >= skipStalledFor {
+			delete(t.skipped, node)
 		}
 	}
-	awaited := slices.DeleteFunc(slices.Clone(ahead), func(node string) bool { return !t.passedOver[node].IsZero() })
+	awaited := slices.DeleteFunc(slices.Clone(ahead), func(node string) bool { return !t.skipped[node].IsZero() })
 	if now.Sub(t.since) < time.Duration(len(awaited))*each {
 		return false
 	}
 	for _, node := range awaited {
-		t.passedOver[node] = now
+		t.skipped[node] = now
 	}
 	return true
 }

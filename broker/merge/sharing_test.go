@@ -148,7 +148,8 @@ func TestSharedMergingReadsEachSourceObjectOnce(t *testing.T) {
 			require.Positive(t, c.rowsOfLevel(2))
 			for i, m := range c.mergers {
 				require.Zero(t, testutil.ToFloat64(m.metrics.refused))
-				require.True(t, tc.brokers > 6 || testutil.ToFloat64(m.metrics.bytes) > float64(c.commits*sourceBytes/tc.brokers/2), "broker %d did little", i)
+				require.True(t, tc.brokers > 6 || testutil.ToFloat64(m.metrics.bytes) > float64(c.commits*sourceBytes/tc.brokers/2),
+					"broker %d did little", i)
 			}
 		})
 	}
@@ -195,7 +196,7 @@ func TestBrokersThatNeverMergeOnlyDelay(t *testing.T) {
 	c.stopped[0], c.stopped[1] = true, true
 	for range 12 {
 		c.run(1, sparse)
-		require.Less(t, c.mergers[2].Lag(), 2*patience+2*maxSlot)
+		require.Less(t, c.mergers[2].Lag(), 2*takeoverDelay+2*maxSlot)
 	}
 	c.run(3*shardTurns, nil)
 	c.requireMerged()

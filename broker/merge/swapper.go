@@ -48,12 +48,12 @@ const (
 	commitPause = time.Second
 )
 
-// untilKnown asks again while the outcome of a swap is not known: the same request goes on where it stopped.
-func untilKnown[A any](ctx context.Context, s *swapper, ask func() (A, error)) (A, error) {
+// retryUnknownOutcome asks again while the outcome of a swap is not known: the same request goes on where it stopped.
+func retryUnknownOutcome[A any](ctx context.Context, s *swapper, ask func() (A, error)) (A, error) {
 	for try := 1; ; try++ {
-		answer, err := ask()
+		response, err := ask()
 		if err == nil || try == commitTries || !worker.Unavailable(err) || sleep.By(ctx, s.worker.Clock, commitPause) != nil {
-			return answer, err
+			return response, err
 		}
 	}
 }
@@ -68,11 +68,11 @@ func (s *swapper) readOnly() error {
 }
 
 func (s *swapper) commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {
-	answer, err := untilKnown(ctx, s, func() (*ops.MergeBatchesResponse, error) { return s.plane.MergeBatches(ctx, r, opts...) })
+	response, err := retryUnknownOutcome(ctx, s, func() (*ops.MergeBatchesResponse, error) { return s.plane.MergeBatches(ctx, r, opts...) })
 	if err != nil {
 		return nil, fmt.Errorf("merging: %w", err)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // discardTimeout bounds the end of a worker that is stopped.
@@ -83,8 +83,8 @@ const discardTimeout = 5 * time.Second
 func (s *swapper) discard(ctx context.Context, key string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
 	defer cancel()
-	answer, err := s.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
-	if err == nil && answer.Safe {
+	response, err := s.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+	if err == nil && response.Safe {
 		err = s.objects.Delete(ctx, []string{key})[0]
 	}
 	if err != nil {

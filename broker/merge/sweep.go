@@ -17,7 +17,7 @@ const (
 
 // prepared is a time slot whose objects are written, and whose swaps wait for the slots before it.
 type prepared struct {
-	span      span
+	ownRange  partitionRange
 	firstFile int64
 	objects   []*object
 }
@@ -25,7 +25,7 @@ type prepared struct {
 // sweep does this broker's part at level 0. It returns how soon to look again, or never.
 func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	m := c.merger
-	if m.prepared != nil && m.prepared.span != c.span { // brokers have come or gone, and others may have its rows
+	if m.prepared != nil && m.prepared.ownRange != c.ownRange { // brokers have come or gone, and others may have its rows
 		m.dropPrepared(ctx)
 	}
 	if m.prepared != nil && (len(b.files) == 0 || b.files[0].id >= m.prepared.firstFile) {
@@ -36,41 +36,41 @@ func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	if len(c.owners.nodes) == 1 {
 		return c.sweepAlone(ctx, b)
 	}
-	slots := m.bySlot(b.files, c.upTo)
-	first, later := m.firstStretch(slots)
+	slots := m.bySlot(b.files, c.maxCommitMs)
+	first, later := m.firstSlots(slots)
 	if m.prepared != nil {
-		first = first[:sortedBefore(first, m.prepared.firstFile)]
+		first = first[:countBefore(first, m.prepared.firstFile)]
 	}
 	if len(later) == 0 && m.prepared == nil && !b.truncated && !m.worthSweep(first) || len(first) == 0 {
-		return never, nil
+		return untilNextInterval, nil
 	}
 	ahead := c.owners.ahead(m.slotOf(first[0]))
-	if m.takeover.due(m.worker.Clock.Now(), first[0].id, ahead, patience+c.pace(m.sizes.window)) {
-		return c.sweepNow(ctx, c.span, first)
+	if m.takeover.due(m.worker.Clock.Now(), first[0].id, ahead, takeoverDelay+c.minDuration(m.sizes.window)) {
+		return c.sweepNow(ctx, c.ownRange, first)
 	}
 	if len(later) == 0 && m.prepared == nil {
-		return patience, nil
+		return takeoverDelay, nil
 	}
 	return m.slot() / 20, c.prepare(ctx, later)
 }
 
 func (c *cycle) sweepAlone(ctx context.Context, b *backlog) (time.Duration, error) {
 	if len(b.files) == 0 || !b.truncated && c.merger.prepared == nil && !c.merger.worthSweep(b.files) {
-		return never, nil
+		return untilNextInterval, nil
 	}
 	files := b.files
 	if next := c.merger.prepared; next != nil { // the other brokers have left since
-		files = files[:sortedBefore(files, next.firstFile)]
+		files = files[:countBefore(files, next.firstFile)]
 	}
-	wait, err := c.sweepNow(ctx, c.span, files)
+	wait, err := c.sweepNow(ctx, c.ownRange, files)
 	if !b.truncated && len(files) == len(b.files) {
-		wait = never // what has come of age meanwhile fills no window yet
+		wait = untilNextInterval // what has come of age meanwhile fills no window yet
 	}
 	return wait, err
 }
 
 // sweepNow merges the oldest files of a range.
-func (c *cycle) sweepNow(ctx context.Context, s span, files []sourceFile) (time.Duration, error) {
+func (c *cycle) sweepNow(ctx context.Context, s partitionRange, files []sourceFile) (time.Duration, error) {
 	p := c.newPipeline(ctx, false)
 	_, err := p.finish(c.addWindows(ctx, p, s, files))
 	if c.swapped == 0 { // all was refused: asking again at once would only repeat that
@@ -83,21 +83,21 @@ func (c *cycle) sweepNow(ctx context.Context, s span, files []sourceFile) (time.
 func (c *cycle) prepare(ctx context.Context, slots [][]sourceFile) error {
 	m := c.merger
 	own := slices.IndexFunc(slots, func(files []sourceFile) bool {
-		return m.heavy(files) && len(c.owners.ahead(m.slotOf(files[0]))) == 0
+		return m.isHeavy(files) && len(c.owners.ahead(m.slotOf(files[0]))) == 0
 	})
 	if m.prepared != nil || own < 0 {
 		return nil
 	}
 	p := c.newPipeline(ctx, true)
-	objects, err := p.finish(c.addWindows(ctx, p, c.span, slots[own]))
+	objects, err := p.finish(c.addWindows(ctx, p, c.ownRange, slots[own]))
 	if err == nil {
-		m.prepared = &prepared{c.span, slots[own][0].id, objects}
+		m.prepared = &prepared{c.ownRange, slots[own][0].id, objects}
 	}
 	return err
 }
 
 // addWindows adds all rows of level 0 that lie in the range and in the files.
-func (c *cycle) addWindows(ctx context.Context, p *pipeline, s span, files []sourceFile) error {
+func (c *cycle) addWindows(ctx context.Context, p *pipeline, s partitionRange, files []sourceFile) error {
 	for len(files) > 0 {
 		n := c.merger.nextWindow(files)
 		r := s.narrow(ops.FindBatchesToMergeRequest{AfterFileID: files[0].id - 1, MaxFileID: files[n-1].id})
@@ -128,7 +128,7 @@ func (m *Merger) slot() time.Duration { return max(min(m.config.Interval, maxSlo
 
 func (m *Merger) slotOf(f sourceFile) int64 { return f.committed / m.slot().Milliseconds() }
 
-// bySlot groups files by the time slot of their commit. It leaves out the slot that goes on after upTo.
+// bySlot groups files by the time slot of their commit. It leaves out the slot that goes on after maxCommitMs.
 func (m *Merger) bySlot(files []sourceFile, upTo int64) (slots [][]sourceFile) {
 	open := m.slotOf(sourceFile{committed: upTo})
 	for len(files) > 0 && m.slotOf(files[0]) < open {
@@ -141,10 +141,10 @@ func (m *Merger) bySlot(files []sourceFile, upTo int64) (slots [][]sourceFile) {
 	return slots
 }
 
-// firstStretch is what the owner of the oldest slot merges: that slot if it is heavy, else all up to
+// firstSlots is what the owner of the oldest slot merges: that slot if it is heavy, else all up to
 // the next heavy one. So a heavy slot is always merged by itself, and its owner can begin early.
-func (m *Merger) firstStretch(slots [][]sourceFile) (first []sourceFile, later [][]sourceFile) {
-	n := slices.IndexFunc(slots, m.heavy)
+func (m *Merger) firstSlots(slots [][]sourceFile) (first []sourceFile, later [][]sourceFile) {
+	n := slices.IndexFunc(slots, m.isHeavy)
 	if n < 0 {
 		n = len(slots)
 	} else {
@@ -153,8 +153,8 @@ func (m *Merger) firstStretch(slots [][]sourceFile) (first []sourceFile, later [
 	return slices.Concat(slots[:n]...), slots[n:]
 }
 
-// heavy reports whether files fill half a window, by bytes or by rows.
-func (m *Merger) heavy(files []sourceFile) bool {
+// isHeavy reports whether files fill half a window, by bytes or by rows.
+func (m *Merger) isHeavy(files []sourceFile) bool {
 	rows := int64(0)
 	for _, f := range files {
 		rows += f.rows
@@ -163,7 +163,7 @@ func (m *Merger) heavy(files []sourceFile) bool {
 }
 
 func (m *Merger) worthSweep(files []sourceFile) bool {
-	return len(files) >= sweepFiles || m.heavy(files)
+	return len(files) >= sweepFiles || m.isHeavy(files)
 }
 
 // dueSince is when the oldest files became both old and many enough to be merged; zero if they have not.
@@ -183,8 +183,8 @@ func sizeOf(files []sourceFile) (bytes int64) {
 	return bytes
 }
 
-// sortedBefore is how many of the files have a lower id.
-func sortedBefore(files []sourceFile, id int64) int {
+// countBefore is how many of the files have a lower id.
+func countBefore(files []sourceFile, id int64) int {
 	if n := slices.IndexFunc(files, func(f sourceFile) bool { return f.id >= id }); n >= 0 {
 		return n
 	}

@@ -44,7 +44,7 @@ func (e *extent) size() int64 { return e.to - e.from }
 func (j *job) extents(capacity int64) []extent {
 	rows := make([]*row, 0, j.rows)
 	for i := range j.runs {
-		for k := 0; !j.runs[i].stays && k < len(j.runs[i].rows); k++ {
+		for k := 0; !j.runs[i].inPlace && k < len(j.runs[i].rows); k++ {
 			rows = append(rows, &j.runs[i].rows[k])
 		}
 	}
@@ -138,8 +138,8 @@ func (r *transfer) read(ctx context.Context, e *extent, into []byte) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil || errors.Is(err, recordbatch.ErrDamaged):
-		r.succeeded(id)
-	case errors.Is(err, objectstore.ErrNotFound) || impossible || r.unreadable(id):
+		r.recordSuccess(id)
+	case errors.Is(err, objectstore.ErrNotFound) || impossible || r.recordFailure(id):
 		for _, one := range e.rows {
 			one.content, one.damage = nil, err
 		}
@@ -228,7 +228,8 @@ func (r *transfer) readTruncated(ctx context.Context, e *extent, into []byte) er
 func (e *extent) check(content []byte) (first error) {
 	for _, one := range e.rows {
 		one.content, one.damage = nil, objectstore.ErrShort
-		if from, to := one.ByteOffset-e.from, one.ByteOffset-e.from+one.ByteSize; to <= int64(len(content)) {
+		from, to := one.ByteOffset-e.from, one.ByteOffset-e.from+one.ByteSize
+		if to <= int64(len(content)) {
 			one.content = content[from:to:to]
 			one.damage = recordbatch.CheckRow(one.content, one.Offsets)
 		}
@@ -240,15 +241,15 @@ func (e *extent) check(content []byte) (first error) {
 	return first
 }
 
-func (r *transfer) succeeded(key string) {
+func (r *transfer) recordSuccess(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reads++
 	delete(r.failing, key)
 }
 
-// unreadable notes a failure, and reports whether it is this object's own and lasting.
-func (r *transfer) unreadable(key string) bool {
+// recordFailure notes a failure, and reports whether it is this object's own and lasting.
+func (r *transfer) recordFailure(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.failing) >= maxFailing {

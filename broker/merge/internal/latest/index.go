@@ -47,7 +47,9 @@ func New(memory []byte, scratch Scratch) *Index {
 	// nobody can choose keys that collide, or that crowd the table.
 	var secret [16]byte
 	_, _ = rand.Read(secret[:]) // it never fails
-	return &Index{memory: memory, scratch: scratch, secret: [2]uint64{binary.LittleEndian.Uint64(secret[:]), binary.LittleEndian.Uint64(secret[8:])}}
+	return &Index{
+		memory: memory, scratch: scratch, secret: [2]uint64{binary.LittleEndian.Uint64(secret[:]), binary.LittleEndian.Uint64(secret[8:])},
+	}
 }
 
 // Reset empties the index for at most so many records. It touches only the memory that they need.
@@ -133,7 +135,8 @@ func (x *Index) sortLastOffsets(ctx context.Context) (runs []run, err error) {
 		if before.end != 0 {
 			offsets = append(offsets, before.end-1)
 		}
-		if before = e; len(offsets) == cap(offsets) || !ok && len(offsets) > 0 {
+		before = e
+		if len(offsets) == cap(offsets) || !ok && len(offsets) > 0 {
 			slices.Sort(offsets)
 			r, err := writeRun(ctx, x.scratch, offsets)
 			if err != nil {
@@ -158,7 +161,8 @@ func (x *Index) Replaced(ctx context.Context, key Key, offset int64) (bool, erro
 		if err != nil {
 			return false, err
 		}
-		if x.next = next; !ok {
+		x.next = next
+		if !ok {
 			x.next = math.MaxInt64
 		}
 	}

@@ -49,7 +49,8 @@ func (r *runReader[T]) fill(ctx context.Context, scratch Scratch) error {
 	if room := len(r.buffer) - held; n > room {
 		n = room / blockItems * blockItems
 	}
-	if r.ready = r.buffer[:held+n]; n == 0 {
+	r.ready = r.buffer[:held+n]
+	if n == 0 {
 		return nil
 	}
 	if err := scratch.ReadAt(ctx, r.name, int64(r.read*sizeOf[T]()), bytesOf(r.ready[held:])); err != nil {

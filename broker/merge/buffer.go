@@ -3,6 +3,8 @@ package merge
 import (
 	"fmt"
 	"time"
+
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 )
 
 // sizes are the memory bounds of a merger.
@@ -27,7 +29,7 @@ type buffer struct {
 func (b *buffer) get(size int64, now time.Time) (memory []byte, err error) {
 	b.used = now
 	if b.memory == nil {
-		if b.memory, err = allocate(int(size)); err != nil {
+		if b.memory, err = rewrite.Allocate(int(size)); err != nil {
 			return nil, fmt.Errorf("allocating %d bytes for merging: %w", size, err)
 		}
 	}
@@ -37,7 +39,7 @@ func (b *buffer) get(size int64, now time.Time) (memory []byte, err error) {
 // release must not be called while a job is under way.
 func (b *buffer) release() {
 	if b.memory != nil {
-		free(b.memory)
+		rewrite.Free(b.memory)
 		b.memory = nil
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -230,7 +231,7 @@ func (o *output) keep(ctx context.Context, r *sourceRow) error {
 		return err
 	}
 	return o.submitWithoutBytes(ctx, ops.CompactBatch{
-		BaseOffset: r.base, EndOffset: r.end, Replaced: 1, ReplacedBytes: r.ByteSize, ByteOffset: none, ByteSize: r.ByteSize,
+		BaseOffset: r.base, EndOffset: r.end, Replaced: 1, ReplacedBytes: r.ByteSize, ByteOffset: rewrite.None, ByteSize: r.ByteSize,
 	})
 }
 

@@ -85,7 +85,7 @@ func (p *pass) indexKeys(ctx context.Context) error {
 }
 
 func (p *pass) indexRow(ctx context.Context, w *window, r *sourceRow, from, to int64) error {
-	if r.damage != nil {
+	if r.Damage != nil {
 		p.skipIndexing(offsetRange{max(r.base, from), r.end})
 		return nil
 	}
@@ -140,10 +140,10 @@ func (p *pass) skipIndexing(r offsetRange) {
 
 // filterRow writes what is left of a row. A full one is copied only from its first change on, since it may have none.
 func (p *pass) filterRow(ctx context.Context, w *window, r *sourceRow, from int64) error {
-	if r.damage != nil || slices.ContainsFunc(p.unindexed, func(u offsetRange) bool { return u.from < r.end && max(r.base, from) < u.to }) {
+	if r.Damage != nil || slices.ContainsFunc(p.unindexed, func(u offsetRange) bool { return u.from < r.end && max(r.base, from) < u.to }) {
 		return p.keepUnread(ctx, r, from)
 	}
-	stays := !r.inline && r.base >= from && r.end <= p.EndOffset && len(r.content) >= p.sizes.row/2
+	stays := !r.inline && r.base >= from && r.end <= p.EndOffset && len(r.Content) >= p.sizes.row/2
 	var unchanged []filtered
 	for b := range r.batches(from, p.EndOffset) {
 		f, err := p.filter(ctx, w, b)
@@ -180,7 +180,7 @@ func (p *pass) keepUnread(ctx context.Context, r *sourceRow, from int64) error {
 	case r.inline:
 		return fmt.Errorf("%w: an unreadable row must be gathered first", errPassLost)
 	}
-	p.recordUnread(r.base, r.damage)
+	p.recordUnread(r.base, r.Damage)
 	return p.output.keep(ctx, r)
 }
 

@@ -58,8 +58,8 @@ func (c *Compactor) readRow(ctx context.Context, l ops.LogToCompact) error {
 		return err
 	}
 	r := w.rows[0]
-	if r.damage != nil {
-		return r.damage
+	if r.Damage != nil {
+		return r.Damage
 	}
 	var unpacker recordbatch.Unpacker
 	for b := range r.batches(at.from, at.to) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -42,7 +43,7 @@ type window struct {
 
 // sourceRow is a row with its offsets, from base up to end.
 type sourceRow struct {
-	row
+	rewrite.Row
 	base, end int64
 	key       string
 	inline    bool
@@ -70,7 +71,7 @@ type sourceBatch struct {
 // may lie inside a batch that a later worker has joined.
 func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
 	return func(yield func(sourceBatch) bool) {
-		for b, rest := (sourceBatch{end: r.base}), r.content; len(rest) > 0 && b.end < to; {
+		for b, rest := (sourceBatch{end: r.base}), r.Content; len(rest) > 0 && b.end < to; {
 			b.Batch, rest, _ = recordbatch.Cut(rest)
 			b.base, b.end = b.end, b.end+int64(b.LastDelta())+1
 			if b.end > from && !yield(b) {
@@ -109,7 +110,7 @@ func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, e
 }
 
 func (w *window) missesObject() bool {
-	return slices.ContainsFunc(w.rows, func(r *sourceRow) bool { return errors.Is(r.damage, objectstore.ErrNotFound) })
+	return slices.ContainsFunc(w.rows, func(r *sourceRow) bool { return errors.Is(r.Damage, objectstore.ErrNotFound) })
 }
 
 // rowFunc takes a row and the offset to go on from: merging may have joined the row to one that it has had.
@@ -211,7 +212,7 @@ func (s *source) list(ctx context.Context, p *pass, of offsetRange, bytes int64,
 		opts = nil
 	}
 	for again := true; ; again = false {
-		response, err := s.keeper.FindBatches(ctx, r, opts...)
+		response, err := s.plane.FindBatches(ctx, r, opts...)
 		if err != nil {
 			return nil, fmt.Errorf("finding batches to compact: %w", err)
 		}
@@ -242,15 +243,15 @@ func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 		r.BatchToMerge = &ops.BatchToMerge{ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Offsets: r.end - r.base,
 			LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType}
 		if _, known := foreign[r.key]; !known {
-			foreign[r.key] = !holdsRecords(r.key, prefix)
+			foreign[r.key] = !rewrite.HoldsRecords(r.key, prefix)
 		}
 		switch {
 		case foreign[r.key]:
-			r.damage = fmt.Errorf("%q: %w", r.key, errForeign)
+			r.Damage = fmt.Errorf("%q: %w", r.key, errForeign)
 		case r.inline:
-			r.content = []byte(b.Bytes)
-			r.damage = recordbatch.CheckRow(r.content, r.Offsets)
-			r.stamp()
+			r.Content = []byte(b.Bytes)
+			r.Damage = recordbatch.CheckRow(r.Content, r.Offsets)
+			r.Stamp()
 		default:
 			w.bytes += r.ByteSize
 		}
@@ -261,24 +262,24 @@ func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 
 // read gives the rows of the windows their content or their damage. They must fit into memory.
 func (s *source) read(ctx context.Context, windows []*window, memory []byte) error {
-	var rows []*row
+	var rows []*rewrite.Row
 	ids, keys := map[string]int64{}, map[int64]string{}
 	for _, w := range windows {
 		for _, r := range w.rows {
-			if r.inline || r.damage != nil {
+			if r.inline || r.Damage != nil {
 				continue
 			}
 			if ids[r.key] == 0 {
 				ids[r.key] = int64(len(ids) + 1)
 			}
-			r.FileID, keys[ids[r.key]], rows = ids[r.key], r.key, append(rows, &r.row)
+			r.FileID, keys[ids[r.key]], rows = ids[r.key], r.key, append(rows, &r.Row)
 		}
 	}
 	// One GET carries only so much a second, so a window takes several.
-	gets, at := s.transfer.newGets(ctx), int64(0)
-	extents := planExtents(rows, keys, int64(len(memory)), int64(s.sizes.row))
-	for i := 0; i < len(extents) && gets.start(&extents[i], memory[at:at+extents[i].size()]); i++ {
-		at += extents[i].size()
+	gets, at := s.transfer.NewGets(ctx), int64(0)
+	extents := rewrite.PlanExtents(rows, keys, int64(len(memory)), int64(s.sizes.row))
+	for i := 0; i < len(extents) && gets.Start(&extents[i], memory[at:at+extents[i].Size()]); i++ {
+		at += extents[i].Size()
 	}
 	if err := gets.Wait(); err != nil {
 		return fmt.Errorf("reading records to compact: %w", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -40,7 +41,7 @@ func newUploads(c *Compactor, totals *CompactTotals, memory []byte) uploads {
 }
 
 func (u *uploads) next() {
-	u.body, u.inMainBuffer, u.request, u.items = u.startBuffer, false, &ops.CompactBatchesRequest{UploaderBrokerID: none}, nil
+	u.body, u.inMainBuffer, u.request, u.items = u.startBuffer, false, &ops.CompactBatchesRequest{UploaderBrokerID: rewrite.None}, nil
 }
 
 // switchBuffer waits for the upload before: that frees its memory, and keeps the swaps in order.
@@ -70,7 +71,7 @@ func (u *uploads) ensureRoom(ctx context.Context, bytes int) error {
 func (u *uploads) send(ctx context.Context) error {
 	err := u.switchBuffer()
 	if err == nil && len(u.request.Batches) > 0 {
-		u.request.ObjectKey, u.request.FileSize, u.inFlight = u.nextKey(), int64(len(u.body)), make(chan uploaded, 1)
+		u.request.ObjectKey, u.request.FileSize, u.inFlight = u.swapper.NextKey(), int64(len(u.body)), make(chan uploaded, 1)
 		go func(r *ops.CompactBatchesRequest, body []byte, items []swapItem, done chan<- uploaded) {
 			totals, err := u.upload(ctx, r, body, items)
 			done <- uploaded{totals, err}
@@ -104,15 +105,15 @@ func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, bo
 	if len(body) > 0 {
 		defer func() {
 			if t.Objects == 0 {
-				c.discard(ctx, r.ObjectKey)
+				c.swapper.Discard(ctx, r.ObjectKey)
 			}
 		}()
 		if err := c.put(ctx, r.ObjectKey, body); err != nil {
 			return t, err
 		}
 	}
-	response, err := retryUnknownOutcome(ctx, &c.swapper, func() (*ops.CompactBatchesResponse, error) {
-		return c.keeper.CompactBatches(ctx, r)
+	response, err := rewrite.RetryUnknownOutcome(ctx, c.swapper, func() (*ops.CompactBatchesResponse, error) {
+		return c.plane.CompactBatches(ctx, r)
 	})
 	if err != nil {
 		return t, fmt.Errorf("swapping compacted batches: %w", err)
@@ -127,7 +128,7 @@ func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, bo
 		if b.Last {
 			t.Passes++
 		}
-		if b.ByteOffset != none && b.ByteSize > 0 {
+		if b.ByteOffset != rewrite.None && b.ByteSize > 0 {
 			t.Objects, t.Bytes = 1, r.FileSize
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -30,7 +31,7 @@ type workspace struct {
 func (c *Compactor) newWorkspace(begunAt uint64, totals *CompactTotals) (w *workspace, err error) {
 	table, windows := int(c.config.MemoryBytes), windowsAtOnce*int(c.sizes.window)
 	w = &workspace{Compactor: c, totals: totals, scratch: scratch{Compactor: c}}
-	if w.memory, err = allocate(table + windows + c.sizes.object + 2*c.sizes.row); err != nil {
+	if w.memory, err = rewrite.Allocate(table + windows + c.sizes.object + 2*c.sizes.row); err != nil {
 		return nil, fmt.Errorf("allocating memory for compaction: %w", err)
 	}
 	w.index = latest.New(w.memory[:table:table], &w.scratch)
@@ -40,7 +41,7 @@ func (c *Compactor) newWorkspace(begunAt uint64, totals *CompactTotals) (w *work
 }
 
 // release must not be called before the output has finished.
-func (w *workspace) release() { free(w.memory) }
+func (w *workspace) release() { rewrite.Free(w.memory) }
 
 // run carries out the passes. One that is lost does not affect the others.
 func (w *workspace) run(ctx context.Context, passes []*pass) error {
@@ -67,7 +68,7 @@ type scratch struct {
 
 // Put implements latest.Scratch. The index calls it from one goroutine.
 func (s *scratch) Put(ctx context.Context, content []byte) (string, error) {
-	key := s.nextKey()
+	key := s.swapper.NextKey()
 	s.written = append(s.written, key)
 	s.metrics.spilled.Add(float64(len(content)))
 	return key, s.put(ctx, key, content)
@@ -75,7 +76,7 @@ func (s *scratch) Put(ctx context.Context, content []byte) (string, error) {
 
 // ReadAt implements latest.Scratch.
 func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []byte) error {
-	err := retry(ctx, func(try int) error { return s.transfer.get(ctx, &extent{key: key, from: offset}, into, try) })
+	err := s.transfer.ReadAt(ctx, key, offset, into)
 	if err != nil {
 		return fmt.Errorf("reading the keys of a compaction pass: %w", err)
 	}
@@ -86,11 +87,11 @@ func (s *scratch) clear(ctx context.Context) {
 	if len(s.written) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rewrite.DiscardTimeout)
 	defer cancel()
 	for i, err := range s.objects.Delete(ctx, s.written) {
 		if err != nil {
-			s.logLimiter.Say("scratch", func() { s.warnOfOrphan(s.written[i], err) })
+			s.logLimiter.Say("scratch", func() { s.swapper.WarnOfOrphan(s.written[i], err) })
 		}
 	}
 	s.written = nil
@@ -102,7 +103,9 @@ func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
 		return err
 	}
 	c.metrics.puts.Inc()
-	return c.transfer.put(ctx, key, &body{parts: [][]byte{content}, starts: []int64{0}}, int64(len(content)))
+	var body rewrite.Body
+	body.Append(0, content)
+	return c.transfer.Put(ctx, key, &body, int64(len(content)))
 }
 
 // rateLimiter spreads bytes over time.

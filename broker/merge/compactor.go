@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
@@ -42,11 +43,14 @@ const (
 // Compactor keeps the last record of each key in the topics that are marked for it. Every broker should run one: they
 // share the work by leases in the control plane.
 type Compactor struct {
-	swapper
+	worker     *worker.Worker
+	swapper    *rewrite.Swapper
+	objects    objectstore.Store
+	prefix     func() string
 	config     CompactConfig
-	keeper     CompactPlane
+	plane      CompactPlane
 	sizes      compactSizes
-	transfer   transfer
+	transfer   *rewrite.Transfer
 	metrics    *compactMetrics
 	logLimiter lograte.Lines
 	limiter    rateLimiter
@@ -63,7 +67,7 @@ type compactSizes struct {
 	items       int // of a swap
 }
 
-var defaultCompactSizes = compactSizes{window: 8 << 20, row: rowBytes, object: 32 << 20, items: 1000}
+var defaultCompactSizes = compactSizes{window: 8 << 20, row: rewrite.RowBytes, object: 32 << 20, items: 1000}
 
 // CompactTotals is what one cycle did.
 type CompactTotals struct {
@@ -77,16 +81,15 @@ type CompactTotals struct {
 // NewCompactor makes a Compactor that does nothing until it runs. config must be valid, and prefix is that of New.
 func NewCompactor(config CompactConfig, plane CompactPlane, objects objectstore.Store, prefix func() string, deps worker.Deps) *Compactor {
 	names := worker.Metrics{Prefix: "compactor", Registerer: deps.Registerer}
+	w := worker.New("compactor", names, deps)
 	c := &Compactor{
-		swapper: newSwapper(worker.New("compactor", names, deps), plane, objects, prefix, "compacted"),
-		config:  config, keeper: plane, sizes: defaultCompactSizes, logLimiter: lograte.Lines{For: time.Minute},
+		worker: w, objects: objects, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "compacted"),
+		config: config, plane: plane, sizes: defaultCompactSizes, logLimiter: lograte.Lines{For: time.Minute},
 		retriedAt: map[store.LogKey]time.Time{},
 	}
 	c.sizes.items = min(c.sizes.items, config.MaxItems)
 	c.metrics = newCompactMetrics(names, c.Delay)
-	c.transfer = transfer{
-		objects: objects, gets: c.metrics.gets, bytesRead: c.metrics.read, stallAfter: stallAfter, failing: map[string]failures{},
-	}
+	c.transfer = rewrite.NewTransfer(objects, c.metrics.gets, c.metrics.read)
 	c.limiter = rateLimiter{clock: c.worker.Clock, rate: config.MaxBytesPerSecond}
 	return c
 }
@@ -95,7 +98,7 @@ func NewCompactor(config CompactConfig, plane CompactPlane, objects objectstore.
 func (c *Compactor) Run(ctx context.Context) {
 	defer c.dueSince.Store(0)
 	c.worker.Repeat(ctx, func() (time.Duration, error) {
-		if c.readOnly() != nil {
+		if c.swapper.ReadOnly() != nil {
 			c.dueSince.Store(0)
 			return c.config.Interval, nil
 		}
@@ -108,7 +111,7 @@ func (c *Compactor) Run(ctx context.Context) {
 // RunOnce compacts the partitions that are due now and not leased, after a cycle that is under way. The totals are true
 // also with an error.
 func (c *Compactor) RunOnce(ctx context.Context) (CompactTotals, error) {
-	if err := c.readOnly(); err != nil {
+	if err := c.swapper.ReadOnly(); err != nil {
 		return CompactTotals{}, err
 	}
 	return c.cycle(ctx, time.Time{})
@@ -151,7 +154,7 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 	r := ops.FindLogsToCompactRequest{NowMs: c.worker.Clock.Now().UnixMilli(), MaxWaitMs: c.config.MaxWait.Milliseconds()}
 	var dirty, since int64
 	for more := true; more; more = r.After != "" {
-		page, err := c.keeper.FindLogsToCompact(ctx, &r, api.Stale(), api.MaxStaleness(maxStaleness))
+		page, err := c.plane.FindLogsToCompact(ctx, &r, api.Stale(), api.MaxStaleness(rewrite.MaxStaleness))
 		if ops.HasCode(err, ops.UnsupportedFeatureLevel) {
 			break
 		} else if err != nil {
@@ -180,7 +183,7 @@ func (c *Compactor) groupSize(due []ops.LogToCompact) int {
 	var bytes, rows int64
 	for n, l := range due {
 		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 &&
-			(n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > jobRows) {
+			(n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > rewrite.JobRows) {
 			return n
 		}
 	}
@@ -194,7 +197,7 @@ func (c *Compactor) compact(ctx context.Context, logs []ops.LogToCompact, totals
 		request.Logs = append(request.Logs, ops.BeginCompaction{TopicID: l.TopicID, Partition: l.Partition})
 	}
 	var info api.Info
-	begun, err := c.keeper.BeginCompaction(ctx, request, api.Observe(&info))
+	begun, err := c.plane.BeginCompaction(ctx, request, api.Observe(&info))
 	if err != nil {
 		return false, fmt.Errorf("beginning to compact: %w", err)
 	}
@@ -227,7 +230,7 @@ func (c *Compactor) renewLeases(ctx context.Context, passes []*pass) (stop func(
 		defer close(ended)
 		for sleep.By(ctx, c.worker.Clock, renewEvery) == nil {
 			// After an error the passes go on: their swaps tell whether they still may.
-			if renewed, err := c.keeper.BeginCompaction(ctx, request); err == nil {
+			if renewed, err := c.plane.BeginCompaction(ctx, request); err == nil {
 				for _, p := range passes {
 					if !slices.ContainsFunc(renewed.Passes, p.sameAs) {
 						p.lost.Store(true)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -31,8 +32,8 @@ func DefaultConfig() Config {
 
 // Validate names the first field that is wrong.
 func (c *Config) Validate() error {
-	if c.MaxObjectBytes < rowBytes {
-		return configerr.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", rowBytes)
+	if c.MaxObjectBytes < rewrite.RowBytes {
+		return configerr.Errorf("MaxObjectBytes", "must be at least %d, the size of a merged batch", rewrite.RowBytes)
 	}
 	return cmp.Or(
 		configerr.AtLeast("Interval", c.Interval, 1),
@@ -49,7 +50,9 @@ type GatherConfig struct {
 }
 
 // DefaultGatherConfig is what docs/configuration.md says.
-func DefaultGatherConfig() GatherConfig { return GatherConfig{Bytes: rowBytes, MaxAge: time.Minute} }
+func DefaultGatherConfig() GatherConfig {
+	return GatherConfig{Bytes: rewrite.RowBytes, MaxAge: time.Minute}
+}
 
 // CompactConfig is compaction.* of the configuration.
 type CompactConfig struct {

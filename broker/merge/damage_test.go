@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -20,9 +22,9 @@ import (
 func dueWorld(t *testing.T) *world {
 	w := newWorld(t, 3, nil)
 	for i := range 40 {
-		w.commitTo(sourceKey(i), 100, store.TimestampTypeLogAppend, 0, 1, 2)
+		w.CommitTo(mergetest.SourceKey(i), 100, store.TimestampTypeLogAppend, 0, 1, 2)
 	}
-	w.clock.Advance(time.Hour)
+	w.Clock.Advance(time.Hour)
 	return w
 }
 
@@ -47,18 +49,18 @@ func TestDamagedRowStaysAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w, key := dueWorld(t), sourceKey(5)
-			sound := w.content(key)
-			require.NoError(t, w.objects.Delete(t.Context(), []string{key})[0])
+			w, key := dueWorld(t), mergetest.SourceKey(5)
+			sound := w.Content(key)
+			require.NoError(t, w.Objects.Delete(t.Context(), []string{key})[0])
 			if c.damage != nil {
-				w.putObject(key, c.damage(bytes.Clone(sound)))
+				w.PutObject(key, c.damage(bytes.Clone(sound)))
 			}
 			totals := w.once()
 			require.EqualValues(t, len(c.partitions), totals.Damaged)
 			require.EqualValues(t, 120-len(c.partitions), totals.Replaced)
-			w.putObject(key, sound)
+			w.PutObject(key, sound)
 			for p := range 3 {
-				found := w.found(int32(p))
+				found := w.Found(int32(p))
 				if slices.Contains(c.partitions, p) {
 					require.Len(t, found, 3)
 					require.Equal(t, key, found[1].ObjectKey)
@@ -66,7 +68,7 @@ func TestDamagedRowStaysAlone(t *testing.T) {
 				} else {
 					require.Len(t, found, 1)
 				}
-				w.verify(p, 0)
+				w.Verify(p, 0)
 			}
 		})
 	}
@@ -89,43 +91,43 @@ func TestOneBadGetCostsARetry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := dueWorld(t)
-			w.merger.transfer.stallAfter = 100 * time.Millisecond
-			w.bucket.fault = func(ctx context.Context, key string, n int) (io.ReadCloser, error) {
-				if key == sourceKey(5) && n == 1 {
+			w.merger.transfer.StallAfter = 100 * time.Millisecond
+			w.Bucket.Fault = func(ctx context.Context, key string, n int) (io.ReadCloser, error) {
+				if key == mergetest.SourceKey(5) && n == 1 {
 					return fault(ctx)
 				}
 				return nil, nil
 			}
 			require.Equal(t, Totals{Objects: 1, Bytes: 12_000, Replaced: 120, Merged: 3}, w.once())
-			require.Equal(t, 2, w.bucket.gets[sourceKey(5)])
-			w.verify(0, 0)
+			require.Equal(t, 2, w.Bucket.Gets[mergetest.SourceKey(5)])
+			w.Verify(0, 0)
 		})
 	}
 }
 
 func TestUnavailableStoreIsNoDamage(t *testing.T) {
 	w := dueWorld(t)
-	w.bucket.fault = func(context.Context, string, int) (io.ReadCloser, error) { return nil, errors.New("unavailable") }
-	for range unreadableAfter + 1 {
+	w.Bucket.Fault = func(context.Context, string, int) (io.ReadCloser, error) { return nil, errors.New("unavailable") }
+	for range rewrite.UnreadableAfter + 1 {
 		_, err := w.merger.RunOnce(t.Context())
 		require.ErrorContains(t, err, "unavailable")
 	}
-	require.EqualValues(t, 120, w.rowsOfLevel(0))
+	require.EqualValues(t, 120, w.RowsOfLevel(0))
 	require.Equal(t, 59*time.Minute, w.merger.Lag())
-	w.bucket.fault = nil
+	w.Bucket.Fault = nil
 	require.EqualValues(t, 120, w.once().Replaced)
 	require.Zero(t, w.merger.Lag())
 }
 
 func TestObjectThatIsAlwaysRefusedHoldsUpNoOthers(t *testing.T) {
 	w := dueWorld(t)
-	w.bucket.fault = func(_ context.Context, key string, _ int) (io.ReadCloser, error) {
-		if key == sourceKey(5) {
+	w.Bucket.Fault = func(_ context.Context, key string, _ int) (io.ReadCloser, error) {
+		if key == mergetest.SourceKey(5) {
 			return nil, errors.New("access denied")
 		}
 		return nil, nil
 	}
-	for range unreadableAfter - 1 {
+	for range rewrite.UnreadableAfter - 1 {
 		_, err := w.merger.RunOnce(t.Context())
 		require.ErrorContains(t, err, "access denied")
 	}
@@ -135,21 +137,13 @@ func TestObjectThatIsAlwaysRefusedHoldsUpNoOthers(t *testing.T) {
 // An object is also missing when its rows were deleted after the merger had listed them.
 func TestRowsThatAreGoneAreNoDamage(t *testing.T) {
 	w := dueWorld(t)
-	require.NoError(t, w.objects.Delete(t.Context(), []string{sourceKey(0)})[0])
-	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() {
+	require.NoError(t, w.Objects.Delete(t.Context(), []string{mergetest.SourceKey(0)})[0])
+	w.merger.transfer.Objects = &mergetest.PutHook{Store: w.Objects, Before: func() {
 		for p := range int32(3) {
-			w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: p, Offset: 1}}})
+			w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: mergetest.Topic, Partition: p, Offset: 1}}})
 		}
 	}}
 	require.Equal(t, Totals{Objects: 1, Bytes: 11_700, Replaced: 117, Merged: 3, Refused: 3}, w.once())
-}
-
-func TestObjectsThatAreAllRefusedAreGivenUp(t *testing.T) {
-	r := &transfer{failing: map[string]failures{}}
-	for range giveUpAfter - 1 {
-		require.False(t, r.recordFailure("a@0"))
-	}
-	require.True(t, r.recordFailure("a@0"))
 }
 
 // Other programs may commit what no broker would.
@@ -161,14 +155,14 @@ func TestImpossibleRowsAndSizesHoldUpNoOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := dueWorld(t)
-			odd := w.file(sourceKey(1000), 100, 0, 0, 1)
-			w.putObject(odd.ObjectKey, odd.Bytes)
+			odd := w.File(mergetest.SourceKey(1000), 100, 0, 0, 1)
+			w.PutObject(odd.ObjectKey, odd.Bytes)
 			odd.Bytes = nil
 			change(odd)
-			w.do(odd)
-			w.clock.Advance(time.Hour)
+			w.Do(odd)
+			w.Clock.Advance(time.Hour)
 			require.GreaterOrEqual(t, w.once().Replaced, int64(121))
-			require.Zero(t, w.rowsOfLevel(0))
+			require.Zero(t, w.RowsOfLevel(0))
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -44,10 +45,13 @@ const (
 
 // Gatherer moves the records that commits brought along from the state into objects. One in a cluster is enough.
 type Gatherer struct {
-	swapper
-	config GatherConfig
-	keeper GatherPlane
-	state  StateReader
+	worker  *worker.Worker
+	swapper *rewrite.Swapper
+	objects objectstore.Store
+	prefix  func() string
+	config  GatherConfig
+	plane   GatherPlane
+	state   StateReader
 
 	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
 	oldest       uint64
@@ -76,9 +80,10 @@ func NewGatherer(
 	config GatherConfig, plane GatherPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps,
 ) *Gatherer {
 	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
+	w := worker.New("gatherer", m, deps)
 	return &Gatherer{
-		swapper: newSwapper(worker.New("gatherer", m, deps), plane, objects, prefix, "gathered"),
-		config:  config, keeper: plane, state: state,
+		worker: w, objects: objects, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "gathered"),
+		config: config, plane: plane, state: state,
 		written:  m.Counter("objects_total", "Objects written to flush inline records."),
 		bytes:    m.Counter("bytes_total", "Size of the objects written."),
 		replaced: m.Counter("batches_replaced_total", "Inline batches that were replaced."),
@@ -90,7 +95,7 @@ func NewGatherer(
 // Run gathers what is due until ctx ends.
 func (g *Gatherer) Run(ctx context.Context) {
 	g.worker.Repeat(ctx, func() (time.Duration, error) {
-		if g.readOnly() != nil {
+		if g.swapper.ReadOnly() != nil {
 			return gatherInterval, nil
 		}
 		_, err := g.cycle(ctx, false)
@@ -103,7 +108,7 @@ func (g *Gatherer) Run(ctx context.Context) {
 
 // RunOnce gathers all that lies inline now, due or not. The totals are true also with an error.
 func (g *Gatherer) RunOnce(ctx context.Context) (GatherTotals, error) {
-	if err := g.readOnly(); err != nil {
+	if err := g.swapper.ReadOnly(); err != nil {
 		return GatherTotals{}, err
 	}
 	return g.cycle(ctx, true)
@@ -157,7 +162,7 @@ func (g *Gatherer) readRound(tx *store.ReadTx) (round []*gatheredObject, err err
 	for len(round) < objectsPerRound {
 		// Twice what is due: the object takes along what has come since.
 		like := gatheredObject{
-			prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rowBytes), maxBatches: g.keeper.Settings().Limits.Batches,
+			prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rewrite.RowBytes), maxBatches: g.plane.Settings().Limits.Batches,
 		}
 		next, err := like.fill(tx, &progress)
 		if err != nil || len(next) == 0 {
@@ -179,7 +184,7 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	}
 	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.oldestSeenAt))
 	enough := g.config.Bytes
-	if room := g.keeper.Settings().InlineBytes; room > 0 { // without any there are still markers, which need none
+	if room := g.plane.Settings().InlineBytes; room > 0 { // without any there are still markers, which need none
 		enough = min(enough, room/2)
 	}
 	if held >= enough {
@@ -192,7 +197,7 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *GatherTotals) (moved bool, err error) {
 	keys, puts := make([]string, len(round)), make([]chan error, len(round))
 	for i, next := range round {
-		keys[i], puts[i] = g.nextKey(), make(chan error, 1)
+		keys[i], puts[i] = g.swapper.NextKey(), make(chan error, 1)
 		go func() { puts[i] <- g.put(ctx, keys[i], next.body) }()
 	}
 	for i, next := range round {
@@ -206,7 +211,7 @@ func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *G
 			moved = moved || some
 		}
 		if len(next.body) > 0 && t.Objects == before {
-			g.discard(ctx, keys[i])
+			g.swapper.Discard(ctx, keys[i])
 		}
 	}
 	return moved, err
@@ -220,7 +225,7 @@ func (g *Gatherer) swap(ctx context.Context, key string, next *gatheredObject, t
 			g.worker.Logger.Warn("corrupt inline batches are stored unchanged and unmerged", "batches", next.damaged, "first", next.damage)
 		})
 	}
-	response, err := g.commit(ctx, next.request(key))
+	response, err := g.swapper.Commit(ctx, next.request(key))
 	return err == nil && g.recordSwap(next, response, t), err
 }
 
@@ -238,7 +243,7 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 	for i, b := range next.batches {
 		if response.Batches[i].Error != ops.None {
 			refused++
-		} else if b.ByteOffset != none {
+		} else if b.ByteOffset != rewrite.None {
 			replaced += b.Replaced
 		}
 	}
@@ -256,7 +261,7 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 // expire has files forgotten whose commits nobody repeats any more. It looks first: a write that finds
 // nothing to do still asks the other nodes who leads.
 func (g *Gatherer) expire(ctx context.Context, t *GatherTotals) error {
-	found, kept := false, time.Duration(g.keeper.Settings().ForgottenKeyRetentionMs)*time.Millisecond
+	found, kept := false, time.Duration(g.plane.Settings().ForgottenKeyRetentionMs)*time.Millisecond
 	err := g.state(ctx, func(tx *store.ReadTx) error {
 		return tx.GatheredFiles(g.worker.Clock.Now().Add(-kept).UnixMilli(), func(*store.File) bool {
 			found = true
@@ -266,7 +271,7 @@ func (g *Gatherer) expire(ctx context.Context, t *GatherTotals) error {
 	if err != nil || !found || !g.worker.KnowsAge(kept) {
 		return err
 	}
-	response, err := g.keeper.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
+	response, err := g.plane.ExpireGathered(ctx, &ops.ExpireGatheredRequest{MaxRows: expireRows})
 	if err != nil {
 		return fmt.Errorf("expiring flushed inline files: %w", err)
 	}

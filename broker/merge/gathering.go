@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -83,7 +84,7 @@ func (g *gatheredObject) addLog(tx *store.ReadTx, k store.LogKey, after, upTo ui
 	}
 	c := tx.LevelBatches(&l, 0)
 	for len(g.batches) < g.maxBatches && c.Next() && c.Batch().FileID <= upTo {
-		b, at := c.Batch(), int64(none)
+		b, at := c.Batch(), int64(rewrite.None)
 		if b.FileID <= after {
 			continue
 		}
@@ -108,7 +109,7 @@ func (g *gatheredObject) copyBatch(tx *store.ReadTx, b *store.Batch) (at int64, 
 	}
 	failure := recordbatch.CheckRow(g.body[start:], b.LastOffset-b.BaseOffset+1)
 	if failure == nil && b.TimestampType == store.TimestampTypeLogAppend {
-		stamp(g.body[start:], b.LogAppendTimestamp)
+		rewrite.Stamp(g.body[start:], b.LogAppendTimestamp)
 	}
 	kind, err := g.kindOf(tx, b, failure)
 	if start > 0 && (kind != g.kind || kind == damagedRecords) {
@@ -135,7 +136,7 @@ func (g *gatheredObject) kindOf(tx *store.ReadTx, b *store.Batch, failure error)
 		return validRecords, nil
 	}
 	key, err := tx.ObjectKey(b.FileID)
-	if err != nil || key != "" && !holdsRecords(key, g.prefix) { // markers have no key
+	if err != nil || key != "" && !rewrite.HoldsRecords(key, g.prefix) { // markers have no key
 		return foreignBytes, err
 	}
 	g.damaged++
@@ -147,9 +148,9 @@ func (g *gatheredObject) kindOf(tx *store.ReadTx, b *store.Batch, failure error)
 
 // addToRequest adds a batch to the request.
 func (g *gatheredObject) addToRequest(k store.LogKey, b *store.Batch, at int64) {
-	if n := len(g.batches); n > 0 && at != none && b.Magic == g.magic {
+	if n := len(g.batches); n > 0 && at != rewrite.None && b.Magic == g.magic {
 		last := &g.batches[n-1]
-		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != none &&
+		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != rewrite.None &&
 			last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
 			last.Replaced, last.ByteSize = last.Replaced+1, last.ByteSize+b.ByteSize
 			return
@@ -163,6 +164,6 @@ func (g *gatheredObject) addToRequest(k store.LogKey, b *store.Batch, at int64) 
 
 func (g *gatheredObject) request(key string) *ops.MergeBatchesRequest {
 	return &ops.MergeBatchesRequest{
-		ObjectKey: key, Format: 1, UploaderBrokerID: none, FileSize: int64(len(g.body)), Batches: g.batches, Gathers: true,
+		ObjectKey: key, Format: 1, UploaderBrokerID: rewrite.None, FileSize: int64(len(g.body)), Batches: g.batches, Gathers: true,
 	}
 }

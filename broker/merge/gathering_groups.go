@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -35,7 +36,7 @@ func groupByLifetime(tx *store.ReadTx, after, upTo map[store.LogKey]uint64, size
 		groups = append(groups, group)
 	}
 	slices.SortStableFunc(groups, func(a, b logGroup) int { return cmp.Compare(b.bytes, a.bytes) })
-	for n := len(groups) - 1; n > 0 && size >= rowBytes && groups[n].bytes < size/8; n-- {
+	for n := len(groups) - 1; n > 0 && size >= rewrite.RowBytes && groups[n].bytes < size/8; n-- {
 		logs := slices.SortedFunc(slices.Values(slices.Concat(groups[0].logs, groups[n].logs)), store.LogKey.Compare)
 		groups[0], groups = logGroup{logs, groups[0].bytes + groups[n].bytes}, groups[:n]
 	}
@@ -43,8 +44,8 @@ func groupByLifetime(tx *store.ReadTx, after, upTo map[store.LogKey]uint64, size
 }
 
 // classify takes logs that are sorted.
-func classify(tx *store.ReadTx, logs []store.LogKey) (map[lifeClass][]store.LogKey, error) {
-	classes := map[lifeClass][]store.LogKey{}
+func classify(tx *store.ReadTx, logs []store.LogKey) (map[rewrite.LifeClass][]store.LogKey, error) {
+	classes := map[rewrite.LifeClass][]store.LogKey{}
 	var retention ops.Retention
 	for i, k := range logs {
 		if i == 0 || k.Topic != logs[i-1].Topic {
@@ -58,7 +59,7 @@ func classify(tx *store.ReadTx, logs []store.LogKey) (map[lifeClass][]store.LogK
 		if err != nil {
 			return nil, err
 		}
-		class := classOf(retention.Lifetime(&l, tx.Meta().LastClockMs))
+		class := rewrite.ClassOf(retention.Lifetime(&l, tx.Meta().LastClockMs))
 		classes[class] = append(classes[class], k)
 	}
 	return classes, nil

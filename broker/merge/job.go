@@ -5,38 +5,25 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 )
 
 const (
-	// rowBytes is how large a merged row gets.
-	rowBytes = 4 << 20
 	// largeRow is the average size from which rows are not worth copying, except at the last level.
 	largeRow = 1 << 20
-	// jobRows bounds the memory of a job's plan.
-	jobRows = 100_000
 	// recordBatchMagic is the only format that can be checked.
 	recordBatchMagic = 2
 )
 
-// none is the byte offset of a row that stays in its object, and the broker id of a worker.
-const none = -1
-
-// row is a row of the state with what was read for it.
-type row struct {
-	*ops.BatchToMerge
-	content []byte // in the buffer
-	damage  error  // why it has no content
-}
-
 // run is consecutive rows of a partition that one replaces.
 type run struct {
 	log   ops.LogRef
-	rows  []row
+	rows  []rewrite.Row
 	bytes int64
 	// stays: the rows remain in their objects and only rise a level, so that those behind them can be merged.
 	inPlace bool
-	life    lifeClass
+	life    rewrite.LifeClass
 	shard   int32 // that reads it at the next level
 }
 
@@ -82,7 +69,7 @@ func (c *cycle) addJobs(ctx context.Context, p *pipeline, r ops.FindBatchesToMer
 }
 
 func (j *job) hasRoom(r *run, window int64) bool {
-	return j.rows+len(r.rows) <= jobRows && (r.inPlace || j.bytes+r.bytes <= window)
+	return j.rows+len(r.rows) <= rewrite.JobRows && (r.inPlace || j.bytes+r.bytes <= window)
 }
 
 func (j *job) add(r run, keys map[int64]string) {
@@ -103,11 +90,11 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 		if s.wants != nil && !s.wants(p) {
 			continue
 		}
-		rows := make([]row, len(p.Batches))
+		rows := make([]rewrite.Row, len(p.Batches))
 		for k := range rows {
 			rows[k].BatchToMerge = &p.Batches[k]
 		}
-		life, shard := classOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted}), int32(0)
+		life, shard := rewrite.ClassOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted}), int32(0)
 		if brokers.ranges > 0 {
 			shard = rangeOf(p, int32(len(brokers.nodes))).index
 		}
@@ -115,7 +102,7 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 			r := firstRun(rows)
 			r.log, r.life, r.shard = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}, life, shard
 			r.inPlace, rows = expiresTooSoon(p) || !r.worthCopying(level), rows[len(r.rows):]
-			if full := len(rows) > 0 || len(r.rows) == ops.MaxReplaced || r.bytes >= rowBytes; full || !s.fullRuns {
+			if full := len(rows) > 0 || len(r.rows) == ops.MaxReplaced || r.bytes >= rewrite.RowBytes; full || !s.fullRuns {
 				runs = append(runs, r)
 			}
 		}
@@ -124,9 +111,9 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 }
 
 // firstRun takes as many rows as one may replace, and at least one.
-func firstRun(rows []row) run {
+func firstRun(rows []rewrite.Row) run {
 	n, bytes := 1, rows[0].ByteSize
-	for n < min(len(rows), ops.MaxReplaced) && rows[n].Magic == rows[0].Magic && bytes+rows[n].ByteSize <= rowBytes {
+	for n < min(len(rows), ops.MaxReplaced) && rows[n].Magic == rows[0].Magic && bytes+rows[n].ByteSize <= rewrite.RowBytes {
 		n, bytes = n+1, bytes+rows[n].ByteSize
 	}
 	return run{rows: rows[:n], bytes: bytes}
@@ -147,7 +134,7 @@ func (r *run) worthCopying(level int32) bool {
 // splitAtDamage splits a run that was read, so that each damaged row stays where it is, alone.
 func (r *run) splitAtDamage() (runs []run) {
 	for rows := r.rows; len(rows) > 0; {
-		n := slices.IndexFunc(rows, func(one row) bool { return one.damage != nil })
+		n := slices.IndexFunc(rows, func(one rewrite.Row) bool { return one.Damage != nil })
 		part := run{log: r.log, inPlace: r.inPlace || n == 0}
 		if n < 0 {
 			n = len(rows)
@@ -159,4 +146,15 @@ func (r *run) splitAtDamage() (runs []run) {
 		runs = append(runs, part)
 	}
 	return runs
+}
+
+// extents are the GETs of a job.
+func (j *job) extents(capacity int64) []rewrite.Extent {
+	rows := make([]*rewrite.Row, 0, j.rows)
+	for i := range j.runs {
+		for k := 0; !j.runs[i].inPlace && k < len(j.runs[i].rows); k++ {
+			rows = append(rows, &j.runs[i].rows[k])
+		}
+	}
+	return rewrite.PlanExtents(rows, j.keys, capacity, rewrite.ExtentBytes)
 }

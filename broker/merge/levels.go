@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -83,8 +84,8 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 	}
 	// One run of each partition, so that a job spans many and its GETs are large. More where they are few.
 	r.MinCount = drainRows / 2
-	r.MaxBytesPerPartition = max(rowBytes, c.merger.sizes.window/summary.draining)
-	r.MaxBatchesPerPartition = max(drainRows, jobRows/summary.draining)
+	r.MaxBytesPerPartition = max(rewrite.RowBytes, c.merger.sizes.window/summary.draining)
+	r.MaxBatchesPerPartition = max(drainRows, rewrite.JobRows/summary.draining)
 	return r, &selection{fullRuns: true, wants: func(p *ops.PartitionToMerge) bool { return worthDraining(r.Level, p) }}, nil
 }
 

@@ -18,26 +18,3 @@ func expiresTooSoon(p *ops.PartitionToMerge) bool {
 	}
 	return p.LogBytes/p.LogBatches >= largeRow*max(p.LifetimeMs, shortestLife.Milliseconds())/shortLife.Milliseconds()
 }
-
-// lifeClass says which rows may share an object: it is deleted only when the last of them is.
-type lifeClass int
-
-// Classes 0 to 5 end at 1, 4, 16, 64, 256 and 1,024 hours. Each costs a PUT where it occurs, so they are few.
-const (
-	longLived lifeClass = 6 + iota
-	compactedLife
-)
-
-func classOf(life ops.Lifetime) lifeClass {
-	switch {
-	case life.Compacted:
-		return compactedLife
-	case life.Ms == 0:
-		return longLived
-	}
-	class := lifeClass(0)
-	for end := time.Hour.Milliseconds(); class < longLived && life.Ms > end; end *= 4 {
-		class++
-	}
-	return class
-}

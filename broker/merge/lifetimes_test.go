@@ -6,12 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
 func (w *world) alter(id store.TopicID, name string, partitions int, config map[string]string) {
-	w.do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
+	w.Do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{
 		TopicID: id, TopicName: name, NumPartitions: int32(partitions), Config: config,
 	}}})
 }
@@ -30,18 +31,18 @@ func TestMergingCopiesOnlyWhereItPays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)
-			w.setLevel(ops.MergeRangesLevel)
-			w.alter(topic, "t", 1, c.config)
+			w.SetLevel(ops.MergeRangesLevel)
+			w.alter(mergetest.Topic, "t", 1, c.config)
 			for i := range 2 * sweepFiles {
-				w.commit([]int{c.size / 10, c.size, 19 * c.size / 10}[i%3], 0)
-				w.clock.Advance(time.Second)
+				w.Commit([]int{c.size / 10, c.size, 19 * c.size / 10}[i%3], 0)
+				w.Clock.Advance(time.Second)
 			}
-			w.clock.Advance(time.Minute)
+			w.Clock.Advance(time.Minute)
 			require.Equal(t, c.copied, w.once().Bytes > 0)
-			_, gets := w.bucket.counts()
+			_, gets := w.Bucket.Counts()
 			require.Equal(t, c.copied, gets > 0)
-			require.Zero(t, w.rowsOfLevel(0))
-			w.verify(0, 0)
+			require.Zero(t, w.RowsOfLevel(0))
+			w.Verify(0, 0)
 		})
 	}
 }

@@ -8,18 +8,17 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
 
-// ControlPlane is what the Merger needs of the control plane to swap rows.
-type ControlPlane interface {
-	MergeBatches(context.Context, *ops.MergeBatchesRequest, ...api.Option) (*ops.MergeBatchesResponse, error)
-	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
-}
+// ControlPlane is what every worker needs to swap rows: MergeBatches and IsSafeToDeleteFile.
+type ControlPlane = rewrite.ControlPlane
+
+// StateReader calls a function with this node's state, as a stale read.
+type StateReader = rewrite.StateReader
 
 // SharedPlane is all that a Merger needs of the control plane when it has no state of its own.
 type SharedPlane interface {
@@ -33,18 +32,17 @@ var (
 	_ SharedPlane = (*api.Remote)(nil)
 )
 
-// StateReader calls fn with the state as this node has it: a stale read of its node.
-type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
-
 // Merger merges the rows of partitions, cycle by cycle. Mergers that take the same rows do no
 // harm: the control plane refuses the later swap.
 type Merger struct {
-	swapper
+	worker     *worker.Worker
+	swapper    *rewrite.Swapper
+	prefix     func() string
 	config     Config
 	planner    Planner
 	nodeID     string // empty: it does not share
 	sizes      sizes
-	transfer   transfer
+	transfer   *rewrite.Transfer
 	metrics    *metrics
 	logLimiter lograte.Lines
 
@@ -99,9 +97,10 @@ func New(config Config, plane ControlPlane, state StateReader, objects objectsto
 // with the other brokers in service, each of which should run one. The rest is as for New.
 func NewShared(config Config, plane SharedPlane, nodeID string, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
 	names := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
+	w := worker.New("merger", names, deps)
 	m := &Merger{
-		swapper: newSwapper(worker.New("merger", names, deps), plane, objects, prefix, "merged"),
-		config:  config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
+		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "merged"),
+		config: config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
 		logLimiter: lograte.Lines{For: time.Minute}, takeover: takeover{skipped: map[string]time.Time{}},
 	}
 	m.reclaimer.deferred = map[int64]deferral{}
@@ -112,9 +111,7 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 	}); ok { // the leader may have no merger
 		remote.ReportMergeLag(m.Lag)
 	}
-	m.transfer = transfer{
-		objects: objects, gets: m.metrics.gets, bytesRead: m.metrics.read, stallAfter: stallAfter, failing: map[string]failures{},
-	}
+	m.transfer = rewrite.NewTransfer(objects, m.metrics.gets, m.metrics.read)
 	return m
 }
 
@@ -151,7 +148,7 @@ func (m *Merger) Run(ctx context.Context) {
 // step is one cycle of Run, and returns the wait for the next. All brokers look at the same
 // moments: when another interval's commits have come of age.
 func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
-	if m.readOnly() != nil {
+	if m.swapper.ReadOnly() != nil {
 		m.lag.reset()
 		return m.config.Interval, nil
 	}
@@ -225,7 +222,7 @@ func (c *cycle) findWork(ctx context.Context, self string) (b backlog, oldest ma
 // RunOnce merges and reclaims all that is due now, in all partitions and whoever's turn it is, after a cycle
 // that is under way. The totals are true also with an error.
 func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
-	if err := m.readOnly(); err != nil {
+	if err := m.swapper.ReadOnly(); err != nil {
 		return totals, err
 	}
 	return m.inCycle(ctx, func(c *cycle) error {

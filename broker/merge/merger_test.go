@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -22,36 +24,36 @@ var mergeCommits = flag.Int("merge.commits", 10_000, "commits of TestAYearOfSmal
 func TestAYearOfSmallCommits(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	for i := range *mergeCommits {
-		w.commit(1024, 0)
-		w.clock.Advance(time.Millisecond)
+		w.Commit(1024, 0)
+		w.Clock.Advance(time.Millisecond)
 		if i%10_000 == 9_999 {
 			w.once()
-			require.Less(t, w.rows(0), int64(100_000))
+			require.Less(t, w.Rows(0), int64(100_000))
 		}
 	}
 	for range 30 {
-		w.clock.Advance(10 * time.Second)
+		w.Clock.Advance(10 * time.Second)
 		w.once()
 	}
-	t.Logf("%d commits: %d batches are left, %d objects were written", *mergeCommits, w.rows(0), w.mergedObjects())
-	require.LessOrEqual(t, w.rows(0), int64(200))
-	w.verify(0, 0)
+	t.Logf("%d commits: %d batches are left, %d objects were written", *mergeCommits, w.Rows(0), w.mergedObjects())
+	require.LessOrEqual(t, w.Rows(0), int64(200))
+	w.Verify(0, 0)
 }
 
 func TestMergesOldBatchesOfAllPartitions(t *testing.T) {
 	w := newWorld(t, 3, nil)
 	for range 100 {
-		w.commit(500, 0, 1, 2)
+		w.Commit(500, 0, 1, 2)
 	}
-	w.commit(500, 1)
+	w.Commit(500, 1)
 	require.Zero(t, w.once(), "they are too young")
-	w.clock.Advance(time.Minute)
-	w.commit(500, 0)
+	w.Clock.Advance(time.Minute)
+	w.Commit(500, 0)
 	require.Equal(t, Totals{Objects: 1, Bytes: 301 * 500, Replaced: 301, Merged: 3}, w.once())
-	require.Equal(t, []int64{2, 1, 1}, []int64{w.rows(0), w.rows(1), w.rows(2)})
+	require.Equal(t, []int64{2, 1, 1}, []int64{w.Rows(0), w.Rows(1), w.Rows(2)})
 	for p := range 3 {
-		w.verify(p, 0)
-		w.verify(p, 57)
+		w.Verify(p, 0)
+		w.Verify(p, 57)
 	}
 	require.Zero(t, w.once())
 }
@@ -59,17 +61,17 @@ func TestMergesOldBatchesOfAllPartitions(t *testing.T) {
 func TestLeavesWhatIsNotWorthIt(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	for range sweepFiles - 1 {
-		w.commit(500, 0)
+		w.Commit(500, 0)
 	}
-	w.clock.Advance(time.Hour)
+	w.Clock.Advance(time.Hour)
 	require.Zero(t, w.once(), "too few objects")
 	require.Zero(t, w.merger.Lag())
 	for range 8 {
-		w.commit(largeRow, 1)
+		w.Commit(largeRow, 1)
 	}
-	w.clock.Advance(time.Hour)
+	w.Clock.Advance(time.Hour)
 	require.Equal(t, Totals{Objects: 1, Bytes: 31 * 500, Replaced: 31, Merged: 1}, w.once(), "large rows are not copied")
-	w.verify(1, 0)
+	w.Verify(1, 0)
 }
 
 func TestMergesAroundALargeRow(t *testing.T) {
@@ -79,49 +81,49 @@ func TestMergesAroundALargeRow(t *testing.T) {
 		if i == 70 {
 			size = 5 << 20
 		}
-		w.commit(size, 0)
+		w.Commit(size, 0)
 	}
-	w.clock.Advance(time.Hour)
+	w.Clock.Advance(time.Hour)
 	require.EqualValues(t, 199, w.once().Replaced)
-	require.EqualValues(t, 3, w.rows(0))
-	require.Zero(t, w.bucket.gets[sourceKey(70)])
-	w.verify(0, 0)
+	require.EqualValues(t, 3, w.Rows(0))
+	require.Zero(t, w.Bucket.Gets[mergetest.SourceKey(70)])
+	w.Verify(0, 0)
 }
 
 func TestObjectsOfAFormerClusterAreMergedAndForeignOnesAreNot(t *testing.T) {
 	w := newWorld(t, 2, nil)
 	for i := range 40 {
-		w.commitTo(fmt.Sprintf("%032x/1700000000000-0123456789abcdef/%010d", 7, i), 500, 0, 0)
-		w.commitTo(fmt.Sprint("others/", i), 500, 0, 1)
-		w.commit(500, 0, 1)
+		w.CommitTo(fmt.Sprintf("%032x/1700000000000-0123456789abcdef/%010d", 7, i), 500, 0, 0)
+		w.CommitTo(fmt.Sprint("others/", i), 500, 0, 1)
+		w.Commit(500, 0, 1)
 	}
-	w.clock.Advance(time.Hour)
-	foreign := w.found(1)
+	w.Clock.Advance(time.Hour)
+	foreign := w.Found(1)
 	require.Equal(t, Totals{Objects: 1, Bytes: 80 * 500, Replaced: 80, Merged: 1}, w.once())
-	require.Equal(t, foreign, w.found(1))
+	require.Equal(t, foreign, w.Found(1))
 	require.Zero(t, w.merger.Lag(), "rows behind foreign ones are not due")
-	w.verify(0, 0)
+	w.Verify(0, 0)
 
-	w.merger.prefix = func() string { return fmt.Sprintf("%032x/", 8) }
-	require.True(t, ops.IsBrokerKey(w.merger.nextKey()))
+	m := New(DefaultConfig(), w, w.Read, w.Bucket, func() string { return fmt.Sprintf("%032x/", 8) }, w.Deps())
+	require.True(t, ops.IsBrokerKey(m.swapper.NextKey()))
 }
 
 // One commit in ten seconds passes through all levels, and the last takes only full runs.
 func TestTrickleReachesTheLastLevel(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	for range drainRows + 10 {
-		w.commit(100, 0)
+		w.Commit(100, 0)
 	}
 	for range 2 { // as if each were what a sweep had left
-		for _, b := range w.found(0) {
-			w.do(&ops.MergeBatchesRequest{ObjectKey: "none", Batches: []ops.MergeBatch{
-				{TopicID: topic, FirstBatchID: b.BatchID, Replaced: 1, ByteOffset: none, ByteSize: b.ByteSize}}})
+		for _, b := range w.Found(0) {
+			w.Do(&ops.MergeBatchesRequest{ObjectKey: "none", Batches: []ops.MergeBatch{
+				{TopicID: mergetest.Topic, FirstBatchID: b.BatchID, Replaced: 1, ByteOffset: rewrite.None, ByteSize: b.ByteSize}}})
 		}
 	}
-	w.clock.Advance(time.Hour)
+	w.Clock.Advance(time.Hour)
 	require.EqualValues(t, drainRows, w.once().Replaced)
-	require.Equal(t, []int64{10, 1}, []int64{w.rowsOfLevel(2), w.rowsOfLevel(3)})
-	w.verify(0, 0)
+	require.Equal(t, []int64{10, 1}, []int64{w.RowsOfLevel(2), w.RowsOfLevel(3)})
+	w.Verify(0, 0)
 }
 
 func TestCrowdedPartitionIsMergedAtAnyPrice(t *testing.T) {
@@ -129,7 +131,7 @@ func TestCrowdedPartitionIsMergedAtAnyPrice(t *testing.T) {
 	require.False(t, worthDraining(2, large))
 	large.LogBatches++
 	require.True(t, worthDraining(2, large))
-	two := run{rows: []row{{BatchToMerge: &ops.BatchToMerge{Magic: 2}}, {}}, bytes: rowBytes}
+	two := run{rows: []rewrite.Row{{BatchToMerge: &ops.BatchToMerge{Magic: 2}}, {}}, bytes: rewrite.RowBytes}
 	require.True(t, two.worthCopying(2))
 	require.False(t, two.worthCopying(1))
 }
@@ -146,33 +148,33 @@ func (l limited) Settings() ops.Settings {
 func TestSmallLimitsOnlyTakeMoreRequests(t *testing.T) {
 	w := newWorld(t, 10, nil)
 	for range 100 {
-		w.commit(100, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+		w.Commit(100, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
 	}
-	w.clock.Advance(time.Hour)
-	w.merger.planner = newStatePlanner(limited{w}, w.read)
+	w.Clock.Advance(time.Hour)
+	w.merger.planner = newStatePlanner(limited{w}, w.Read)
 	totals := w.once()
 	require.GreaterOrEqual(t, 4*totals.Objects, totals.Merged)
-	require.Less(t, w.rowsOfLevel(0), int64(10*sweepFiles))
+	require.Less(t, w.RowsOfLevel(0), int64(10*sweepFiles))
 	for p := range 10 {
-		w.verify(p, 0)
+		w.Verify(p, 0)
 	}
 }
 
 // Records that got the time of their commit say it themselves once they are merged.
 func TestAppendTimesAreKept(t *testing.T) {
 	w := newWorld(t, 1, nil)
-	began := w.clock.Now().UnixMilli()
+	began := w.Clock.Now().UnixMilli()
 	for i := range 40 {
-		w.commitTo(fmt.Sprint(prefix, i), 100, store.TimestampTypeLogAppend, 0)
-		w.clock.Advance(time.Second)
+		w.CommitTo(fmt.Sprint(mergetest.Prefix, i), 100, store.TimestampTypeLogAppend, 0)
+		w.Clock.Advance(time.Second)
 	}
-	w.clock.Advance(time.Minute)
+	w.Clock.Advance(time.Minute)
 	w.once()
-	found := w.found(0)
+	found := w.Found(0)
 	require.Len(t, found, 1)
 	require.EqualValues(t, 0, found[0].TimestampType)
 	require.Equal(t, began+39_000, found[0].BatchMaxTimestamp)
-	content, err := objectstore.GetRange(t.Context(), w.objects, found[0].ObjectKey, found[0].ByteOffset, found[0].ByteSize)
+	content, err := objectstore.GetRange(t.Context(), w.Objects, found[0].ObjectKey, found[0].ByteOffset, found[0].ByteSize)
 	require.NoError(t, err)
 	for i := range 40 {
 		b := content[100*i:][:100]
@@ -183,7 +185,7 @@ func TestAppendTimesAreKept(t *testing.T) {
 		require.True(t, recordbatch.Batch(b).Intact())
 		require.EqualValues(t, 1<<3, read.Attributes, "the time of the append")
 	}
-	w.verify(0, 0)
+	w.Verify(0, 0)
 }
 
 func TestObjectsThatNobodyKnowsGo(t *testing.T) {
@@ -194,26 +196,26 @@ func TestObjectsThatNobodyKnowsGo(t *testing.T) {
 	}{
 		"refused for good":        {[]error{ops.Errorf(ops.Internal, "no")}, 0, false},
 		"away for a while":        {[]error{ops.Errorf(ops.NoLeader, "none")}, 1, true},
-		"the answer is lost":      {[]error{errResponseLost}, 1, true},
-		"no answer is ever heard": {[]error{errResponseLost, errResponseLost, errResponseLost, errResponseLost, errResponseLost}, 1, true},
-		"away until nobody asks":  {[]error{errNoLeader, errNoLeader, errNoLeader, errNoLeader, errNoLeader}, 0, false},
+		"the answer is lost":      {[]error{mergetest.ErrResponseLost}, 1, true},
+		"no answer is ever heard": {[]error{mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost}, 1, true},
+		"away until nobody asks":  {[]error{mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader}, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)
 			for range 50 {
-				w.commit(500, 0)
+				w.Commit(500, 0)
 			}
-			w.clock.Advance(time.Minute)
-			w.injected["merge-batches"] = c.problems
+			w.Clock.Advance(time.Minute)
+			w.Injected["merge-batches"] = c.problems
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
 				_, _ = w.merger.RunOnce(t.Context())
 			}()
-			w.advanceUntil(done)
+			w.AdvanceUntil(done)
 			require.Equal(t, c.objects, w.mergedObjects())
-			require.Equal(t, c.merged, w.rows(0) == 1)
-			w.verify(0, 0)
+			require.Equal(t, c.merged, w.Rows(0) == 1)
+			w.Verify(0, 0)
 		})
 	}
 }
@@ -222,31 +224,31 @@ func TestObjectsThatNobodyKnowsGo(t *testing.T) {
 func TestBatchesCutMeanwhile(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	for range 50 {
-		w.commit(500, 0)
+		w.Commit(500, 0)
 	}
-	w.clock.Advance(time.Minute)
-	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() {
-		w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: 0, Offset: 3}}})
+	w.Clock.Advance(time.Minute)
+	w.merger.transfer.Objects = &mergetest.PutHook{Store: w.Objects, Before: func() {
+		w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: mergetest.Topic, Partition: 0, Offset: 3}}})
 	}}
 	require.Equal(t, Totals{Refused: 1}, w.once())
 	require.Zero(t, w.mergedObjects())
 	require.Equal(t, int64(47), w.once().Replaced)
-	w.verify(0, 3)
+	w.Verify(0, 3)
 }
 
 func TestPaceIsBounded(t *testing.T) {
 	w := newWorld(t, 1, func(c *Config) { c.MaxBytesPerSecond = 1000 })
 	for range 50 {
-		w.commit(500, 0)
+		w.Commit(500, 0)
 	}
-	w.clock.Advance(time.Minute)
-	began, done := w.clock.Now(), make(chan struct{})
+	w.Clock.Advance(time.Minute)
+	began, done := w.Clock.Now(), make(chan struct{})
 	go func() {
 		defer close(done)
 		_, _ = w.merger.RunOnce(t.Context())
 	}()
-	w.advanceUntil(done)
-	require.GreaterOrEqual(t, w.clock.Since(began), 25*time.Second)
+	w.AdvanceUntil(done)
+	require.GreaterOrEqual(t, w.Clock.Since(began), 25*time.Second)
 }
 
 func TestConfigNamesTheField(t *testing.T) {

@@ -2,12 +2,10 @@ package merge
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"sync"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -15,7 +13,7 @@ import (
 type object struct {
 	request ops.MergeBatchesRequest
 	damage  map[int]error // by place in the request: why that row stays
-	body    body
+	body    rewrite.Body
 	moves   []ops.MoveBatch // of an object for move-batches, whose request has only the key and the size
 }
 
@@ -26,7 +24,7 @@ func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
 	room := func(bytes int64) {
 		if o == nil || len(o.request.Batches) == maxItems || o.request.FileSize+bytes > m.config.MaxObjectBytes {
 			o = &object{
-				request: ops.MergeBatchesRequest{ObjectKey: m.nextKey(), Format: 1, UploaderBrokerID: none}, damage: map[int]error{},
+				request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey(), Format: 1, UploaderBrokerID: rewrite.None}, damage: map[int]error{},
 			}
 			objects = append(objects, o)
 		}
@@ -54,56 +52,19 @@ func (o *object) addCopy(r *run) {
 	o.request.Batches = append(o.request.Batches, ops.MergeBatch{TopicID: r.log.TopicID, Partition: r.log.Partition,
 		FirstBatchID: r.rows[0].BatchID, Replaced: int64(len(r.rows)), ByteOffset: o.request.FileSize, ByteSize: r.bytes})
 	for _, one := range r.rows {
-		o.append(one.content)
+		o.append(one.Content)
 	}
 }
 
 func (o *object) append(content []byte) {
-	o.body.starts, o.body.parts = append(o.body.starts, o.request.FileSize), append(o.body.parts, content)
+	o.body.Append(o.request.FileSize, content)
 	o.request.FileSize += int64(len(content))
 }
 
-func (o *object) addInPlace(log ops.LogRef, one row) {
-	if one.damage != nil {
-		o.damage[len(o.request.Batches)] = fmt.Errorf("topic %s, partition %d: %w", log.TopicID, log.Partition, one.damage)
+func (o *object) addInPlace(log ops.LogRef, one rewrite.Row) {
+	if one.Damage != nil {
+		o.damage[len(o.request.Batches)] = fmt.Errorf("topic %s, partition %d: %w", log.TopicID, log.Partition, one.Damage)
 	}
 	o.request.Batches = append(o.request.Batches, ops.MergeBatch{TopicID: log.TopicID, Partition: log.Partition,
-		FirstBatchID: one.BatchID, Replaced: 1, ByteOffset: none, ByteSize: one.ByteSize})
-}
-
-// body is the content of an object, read straight from where its rows lie in the buffer.
-type body struct {
-	mu     sync.RWMutex
-	parts  [][]byte
-	starts []int64 // of the parts, in the object
-}
-
-var errReleased = errors.New("the upload has ended")
-
-// ReadAt implements io.ReaderAt.
-func (b *body) ReadAt(into []byte, at int64) (n int, err error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	if b.parts == nil {
-		return 0, errReleased
-	}
-	i, exact := slices.BinarySearch(b.starts, at)
-	if !exact {
-		i--
-	}
-	for ; n < len(into) && i < len(b.parts); i++ {
-		skip := min(at+int64(n)-b.starts[i], int64(len(b.parts[i])))
-		n += copy(into[n:], b.parts[i][skip:])
-	}
-	if n < len(into) {
-		return n, io.EOF
-	}
-	return n, nil
-}
-
-// release gives up the buffer. An HTTP transport may go on reading the body of a request that has failed.
-func (b *body) release() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.parts, b.starts = nil, nil
+		FirstBatchID: one.BatchID, Replaced: 1, ByteOffset: rewrite.None, ByteSize: one.ByteSize})
 }

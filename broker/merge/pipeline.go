@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
 const (
-	getsAtOnce = 32
 	putsAtOnce = 8
 	// swapsBehind is how many jobs may be stored and still wait for their swaps.
 	swapsBehind = 4
@@ -102,17 +102,17 @@ func (p *pipeline) read(j *job) (bytes int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	gets := m.transfer.newGets(p.ctx)
+	gets := m.transfer.NewGets(p.ctx)
 	for _, e := range j.extents(m.sizes.buffer) {
 		at := bytes
-		bytes += e.size()
+		bytes += e.Size()
 		if p.fromEnd {
 			at = m.sizes.buffer - bytes
 		}
 		if bytes+p.lastBytes > m.sizes.buffer {
 			<-p.lastPut
 		}
-		if !gets.start(&e, memory[at:at+e.size()]) {
+		if !gets.Start(&e, memory[at:at+e.Size()]) {
 			break
 		}
 	}
@@ -140,7 +140,7 @@ func (m *Merger) putAll(ctx context.Context, objects []*object) error {
 	puts.SetLimit(putsAtOnce)
 	for _, o := range objects {
 		if o.request.FileSize > 0 {
-			puts.Go(func() error { return m.transfer.put(ctx, o.request.ObjectKey, &o.body, o.request.FileSize) })
+			puts.Go(func() error { return m.transfer.Put(ctx, o.request.ObjectKey, &o.body, o.request.FileSize) })
 		}
 	}
 	return puts.Wait()
@@ -151,7 +151,7 @@ func (c *cycle) swapAll(ctx context.Context, objects []*object) error {
 	m := c.merger
 	for i, o := range objects {
 		var info api.Info
-		response, err := m.commit(ctx, &o.request, api.Observe(&info))
+		response, err := m.swapper.Commit(ctx, &o.request, api.Observe(&info))
 		if err != nil {
 			m.discardAll(ctx, objects[i:])
 			return err
@@ -166,11 +166,11 @@ func (c *cycle) swapAll(ctx context.Context, objects []*object) error {
 
 func (m *Merger) discardAll(ctx context.Context, objects []*object) {
 	var discards errgroup.Group
-	discards.SetLimit(getsAtOnce)
+	discards.SetLimit(rewrite.GetsAtOnce)
 	for _, o := range objects {
 		if o.request.FileSize > 0 {
 			discards.Go(func() error {
-				m.discard(ctx, o.request.ObjectKey)
+				m.swapper.Discard(ctx, o.request.ObjectKey)
 				return nil
 			})
 		}
@@ -188,7 +188,7 @@ func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used 
 			continue
 		}
 		c.swapped++
-		if b.ByteOffset != none {
+		if b.ByteOffset != rewrite.None {
 			t.Merged, t.Replaced, t.Objects, t.Bytes = t.Merged+1, t.Replaced+b.Replaced, 1, o.request.FileSize
 		} else if damage := o.damage[i]; damage != nil {
 			t.Damaged++

@@ -8,9 +8,9 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -53,13 +53,10 @@ func query[Response any](ctx context.Context, p statePlanner, q ops.Query) (resp
 	return response, err
 }
 
-// maxStaleness keeps a node that is cut off from copying what others have merged long ago.
-const maxStaleness = 10 * time.Second
-
 // readOptions let any node answer, the leader of an earlier release being one that cannot,
 // from a state that has this merger's own swaps.
 func (m *Merger) readOptions() []api.Option {
-	return []api.Option{api.Stale(), api.MaxStaleness(maxStaleness), api.MinIndex(m.swapIndex.Load())}
+	return []api.Option{api.Stale(), api.MaxStaleness(rewrite.MaxStaleness), api.MinIndex(m.swapIndex.Load())}
 }
 
 // pages calls fn with each page of a listing, until it returns false.
@@ -91,7 +88,7 @@ func (m *Merger) partitions(ctx context.Context, r ops.FindBatchesToMergeRequest
 const backlogFiles = 10_000
 
 // backlogRows does so for a range, together with a least number for each partition.
-const backlogRows = 4 * jobRows
+const backlogRows = 4 * rewrite.JobRows
 
 // backlog is what waits for its first merge.
 type backlog struct {
@@ -177,7 +174,7 @@ func (m *Merger) listFiles(ctx context.Context, oldest, upTo int64, maxItems int
 			if committed = max(committed, f.CommittedAt); committed > upTo {
 				return b, nil
 			}
-			if f.Reason != store.FileReasonMerge.String() && holdsRecords(f.ObjectKey, prefix) {
+			if f.Reason != store.FileReasonMerge.String() && rewrite.HoldsRecords(f.ObjectKey, prefix) {
 				b.files = append(b.files, sourceFile{f.FileID, min(max(f.Size, 0), maxFileSize), f.BatchCount, committed})
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/internal/placement"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -18,7 +19,7 @@ import (
 // newZones is a cluster that merges by ranges, with so many brokers in each zone.
 func newZones(t *testing.T, sizes ...int) *cluster {
 	c := newCluster(t, 0)
-	c.setLevel(ops.MergeRangesLevel)
+	c.SetLevel(ops.MergeRangesLevel)
 	for zone, size := range sizes {
 		for range size {
 			c.join(fmt.Sprint("zone-", zone))
@@ -30,7 +31,7 @@ func newZones(t *testing.T, sizes ...int) *cluster {
 // led is the partitions that a broker of a zone leads.
 func led(rank, size int) (all []int) {
 	for p := range partitions {
-		if placement.Range(placement.Position(topic, int32(p), partitions), size) == rank {
+		if placement.Range(placement.Position(mergetest.Topic, int32(p), partitions), size) == rank {
 			all = append(all, p)
 		}
 	}
@@ -44,7 +45,7 @@ func zoned(sizes ...int) load {
 		ticks++
 		for rank := range sizes[ticks%len(sizes)] {
 			own := led(rank, sizes[ticks%len(sizes)])
-			w.commit(sourceBytes/len(own), own...)
+			w.Commit(sourceBytes/len(own), own...)
 		}
 	}
 }
@@ -67,7 +68,7 @@ func (c *cluster) holdUpper(slots int, l load) {
 			l(w, n)
 		}
 		for _, m := range c.mergers {
-			m.upperDone = (w.clock.Now().Add(maxSlot/objectsPerSlot + time.Microsecond - m.config.MinAge).UnixMilli()) / m.intervalMs()
+			m.upperDone = (w.Clock.Now().Add(maxSlot/objectsPerSlot + time.Microsecond - m.config.MinAge).UnixMilli()) / m.intervalMs()
 		}
 	})
 }
@@ -82,13 +83,13 @@ func TestRowsGrowWithTheBrokersAndAllWorkInEachPass(t *testing.T) {
 		c.holdUpper(3, zoned(n, n, n))
 		c.holdUpper(3, nil)
 		c.requireMerged()
-		sources, _ := c.bucket.counts()
-		require.Equal(t, c.commits, sources, "each source object is read once")
-		rowSize[n] = int64(c.commits) * sourceBytes / c.rowsOfLevel(1)
+		sources, _ := c.Bucket.Counts()
+		require.Equal(t, c.Commits, sources, "each source object is read once")
+		rowSize[n] = int64(c.Commits) * sourceBytes / c.RowsOfLevel(1)
 		var first []float64
 		for i, m := range c.mergers {
 			first = append(first, bytesWritten(m.metrics))
-			require.InEpsilon(t, c.commits*sourceBytes/(3*n), first[i], 0.1, "broker %d of %d at level 0", i, 3*n)
+			require.InEpsilon(t, c.Commits*sourceBytes/(3*n), first[i], 0.1, "broker %d of %d at level 0", i, 3*n)
 		}
 
 		c.run(2, nil)
@@ -96,9 +97,9 @@ func TestRowsGrowWithTheBrokersAndAllWorkInEachPass(t *testing.T) {
 		for i, m := range c.mergers {
 			require.InEpsilon(t, first[i], bytesWritten(m.metrics)-first[i], 0.2, "broker %d of %d at level 1", i, 3*n)
 		}
-		_, all := c.bucket.counts()
-		t.Logf("%d brokers: rows of %d bytes at level 1, %d GETs for %d objects", 3*n, rowSize[n]*scale, all, c.commits)
-		require.LessOrEqual(t, all, 2*c.commits)
+		_, all := c.Bucket.Counts()
+		t.Logf("%d brokers: rows of %d bytes at level 1, %d GETs for %d objects", 3*n, rowSize[n]*scale, all, c.Commits)
+		require.LessOrEqual(t, all, 2*c.Commits)
 		require.InEpsilon(t, c.sum(bytesWritten), c.sum(bytesRead), 0.05)
 		require.Zero(t, c.sum(runsRefused))
 	}
@@ -115,8 +116,8 @@ func TestUnequalZonesStayBounded(t *testing.T) {
 		c.holdUpper(4, zoned(sizes...))
 		c.holdUpper(3, nil)
 		c.requireMerged()
-		sources, _ := c.bucket.counts()
-		require.LessOrEqual(t, sources, 2*c.commits, "%v", sizes)
+		sources, _ := c.Bucket.Counts()
+		require.LessOrEqual(t, sources, 2*c.Commits, "%v", sizes)
 		require.Less(t, c.sum(bytesRead), 1.5*c.sum(bytesWritten), "%v", sizes)
 		require.Zero(t, c.sum(runsRefused), "%v", sizes)
 		for i, m := range c.mergers {
@@ -129,7 +130,7 @@ func TestUnequalZonesStayBounded(t *testing.T) {
 func thin(ranges int) load {
 	return func(w *world, n int) {
 		own := led(n%ranges, ranges)
-		w.commit(sourceBytes/32, slices.Concat(own[:8], own[len(own)-8:])...)
+		w.Commit(sourceBytes/32, slices.Concat(own[:8], own[len(own)-8:])...)
 	}
 }
 
@@ -139,7 +140,7 @@ func TestRangesChangeWhileSlotsArePrepared(t *testing.T) {
 	c.pause(2, nil)
 	prepared := 0
 	for i, m := range c.mergers {
-		if int(m.slotOf(sourceFile{committed: c.found(0)[0].LogAppendTimestamp}))%2 == i/2 { // it has the first turn
+		if int(m.slotOf(sourceFile{committed: c.Found(0)[0].LogAppendTimestamp}))%2 == i/2 { // it has the first turn
 			continue
 		}
 		_, err := m.step(t.Context())
@@ -152,12 +153,12 @@ func TestRangesChangeWhileSlotsArePrepared(t *testing.T) {
 	c.join("zone-1")
 	c.run(1, thin(3))
 	c.stopped[0] = true
-	c.do(&ops.FenceBrokerRequest{BrokerID: c.ids[0]})
+	c.Do(&ops.FenceBrokerRequest{BrokerID: c.ids[0]})
 	c.run(2, thin(3))
 	c.run(3, nil)
 	c.requireMerged()
-	sources, _ := c.bucket.counts()
-	require.LessOrEqual(t, sources, 2*c.commits)
+	sources, _ := c.Bucket.Counts()
+	require.LessOrEqual(t, sources, 2*c.Commits)
 }
 
 func TestARangeWhoseBrokersNeverMergeIsRescued(t *testing.T) {
@@ -169,8 +170,8 @@ func TestARangeWhoseBrokersNeverMergeIsRescued(t *testing.T) {
 	c.run(7, nil)
 	require.Zero(t, c.mergers[2].Lag())
 	c.requireMerged()
-	sources, _ := c.bucket.counts()
-	require.Equal(t, c.commits, sources)
+	sources, _ := c.Bucket.Counts()
+	require.Equal(t, c.Commits, sources)
 }
 
 func TestATrickleOfAnotherRangeIsLeftToItsBroker(t *testing.T) {
@@ -178,7 +179,7 @@ func TestATrickleOfAnotherRangeIsLeftToItsBroker(t *testing.T) {
 	ticks := 0
 	c.run(40, func(w *world, _ int) {
 		if ticks++; ticks%objectsPerSlot == 0 {
-			w.commit(100, led(1, 2)[0])
+			w.Commit(100, led(1, 2)[0])
 		}
 	})
 	require.Zero(t, bytesWritten(c.mergers[0].metrics))
@@ -188,7 +189,7 @@ func TestATrickleOfAnotherRangeIsLeftToItsBroker(t *testing.T) {
 // Brokers of 0.3.0 go by the order of ids, by time slots over all partitions, and by at most eight shards.
 func TestRangesWaitForTheFeatureLevel(t *testing.T) {
 	c := newZones(t, 5, 5)
-	c.setLevel(ops.MergeRangesLevel - 1)
+	c.SetLevel(ops.MergeRangesLevel - 1)
 	look := &cycle{merger: c.mergers[7], maxCommitMs: 1}
 	_, _, err := look.findWork(t.Context(), "node-7")
 	require.NoError(t, err)
@@ -206,8 +207,8 @@ func TestABrokerThatKnowsNoRangesOnlyRepeatsWork(t *testing.T) {
 	c.run(6, thin(2))
 	c.run(8, nil)
 	c.requireMerged()
-	sources, _ := c.bucket.counts()
-	require.LessOrEqual(t, sources, 2*c.commits)
+	sources, _ := c.Bucket.Counts()
+	require.LessOrEqual(t, sources, 2*c.Commits)
 }
 
 type withoutRanges struct{ Planner }
@@ -229,6 +230,6 @@ func TestWideObjectsAreStillReadOnce(t *testing.T) {
 	c.holdUpper(2, sparse)
 	c.holdUpper(3, nil)
 	c.requireMerged()
-	sources, _ := c.bucket.counts()
-	require.LessOrEqual(t, sources, 2*c.commits)
+	sources, _ := c.Bucket.Counts()
+	require.LessOrEqual(t, sources, 2*c.Commits)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -21,8 +22,8 @@ type moveJob struct {
 // movedRow is what move-batches is told about a row.
 type movedRow struct {
 	ops.MoveBatch
-	*row
-	life lifeClass
+	*rewrite.Row
+	life rewrite.LifeClass
 }
 
 // add plans to move a row, after what is planned so far if there is no room beside it.
@@ -34,7 +35,7 @@ func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInF
 	}
 	// It has no timestamp type, so that it is not stamped: the row keeps its own.
 	source := &ops.BatchToMerge{FileID: f.FileID, ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Offsets: b.LastOffset - b.BaseOffset + 1}
-	one := run{rows: []row{{BatchToMerge: source}}, bytes: b.ByteSize}
+	one := run{rows: []rewrite.Row{{BatchToMerge: source}}, bytes: b.ByteSize}
 	if !r.next.hasRoom(&one, window) {
 		if err := r.runPlannedJob(ctx); err != nil {
 			return err
@@ -50,7 +51,7 @@ func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInF
 	r.next.add(one, map[int64]string{f.FileID: f.ObjectKey})
 	r.next.moves = append(r.next.moves, movedRow{ops.MoveBatch{TopicID: b.TopicID, Partition: b.Partition, FileID: f.FileID,
 		BaseOffset: b.BaseOffset, LastOffset: b.LastOffset, ErasedBelow: b.LogStartOffset, Unmerged: b.Unmerged},
-		&one.rows[0], classOf(life)})
+		&one.rows[0], rewrite.ClassOf(life)})
 	return nil
 }
 
@@ -88,7 +89,7 @@ func (r *reclaim) layOut(rows []movedRow) (objects []*object) {
 		return cmp.Or(cmp.Compare(a.life, b.life), a.log().Compare(b.log()), cmp.Compare(a.BaseOffset, b.BaseOffset))
 	})
 	var o *object
-	var life lifeClass
+	var life rewrite.LifeClass
 	for _, one := range rows {
 		content, err := one.withoutDeleted()
 		if err != nil {
@@ -97,7 +98,7 @@ func (r *reclaim) layOut(rows []movedRow) (objects []*object) {
 		}
 		size := int64(len(content))
 		if o == nil || one.life != life || len(o.moves) == r.maxItems || o.request.FileSize+size > m.config.MaxObjectBytes {
-			o, life = &object{request: ops.MergeBatchesRequest{ObjectKey: m.nextKey()}}, one.life
+			o, life = &object{request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey()}}, one.life
 			objects = append(objects, o)
 		}
 		one.MoveBatch.ByteOffset, one.MoveBatch.ByteSize = o.request.FileSize, size
@@ -111,10 +112,10 @@ func (r *movedRow) log() store.LogKey { return store.LogKey{Topic: r.TopicID, Pa
 
 // withoutDeleted is the content of a row that was read, less the records that DeleteRecords has left at its start.
 func (r *movedRow) withoutDeleted() ([]byte, error) {
-	if r.damage != nil || r.ErasedBelow <= r.BaseOffset {
-		return r.content, r.damage
+	if r.Damage != nil || r.ErasedBelow <= r.BaseOffset {
+		return r.Content, r.Damage
 	}
-	return recordbatch.EraseBelow(r.content, r.BaseOffset, r.ErasedBelow)
+	return recordbatch.EraseBelow(r.Content, r.BaseOffset, r.ErasedBelow)
 }
 
 func (r *reclaim) recordDamage(fileID int64, damage error) {
@@ -130,10 +131,10 @@ func (r *reclaim) recordDamage(fileID int64, damage error) {
 func (r *reclaim) commit(ctx context.Context, o *object) error {
 	m := r.merger
 	request := &ops.MoveBatchesRequest{
-		ObjectKey: o.request.ObjectKey, UploaderBrokerID: none, FileSize: o.request.FileSize, Batches: o.moves,
+		ObjectKey: o.request.ObjectKey, UploaderBrokerID: rewrite.None, FileSize: o.request.FileSize, Batches: o.moves,
 	}
 	var info api.Info
-	response, err := retryUnknownOutcome(ctx, &m.swapper, func() (*ops.MoveBatchesResponse, error) {
+	response, err := rewrite.RetryUnknownOutcome(ctx, m.swapper, func() (*ops.MoveBatchesResponse, error) {
 		return r.plane.MoveBatches(ctx, request, api.Observe(&info))
 	})
 	if err != nil {
@@ -147,7 +148,7 @@ func (r *reclaim) commit(ctx context.Context, o *object) error {
 		}
 	}
 	if t.Moved == 0 {
-		m.discard(ctx, request.ObjectKey)
+		m.swapper.Discard(ctx, request.ObjectKey)
 	}
 	m.metrics.add(t)
 	r.totals.add(t)

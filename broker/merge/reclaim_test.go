@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -20,24 +21,24 @@ import (
 func (w *world) FindFilesToReclaim(
 	ctx context.Context, r *ops.FindFilesToReclaimRequest, _ ...api.Option,
 ) (*ops.FindFilesToReclaimResponse, error) {
-	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(w, w.read), r)
+	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(w, w.Read), r)
 }
 
 func (w *world) FindBatchesInFile(
 	ctx context.Context, r *ops.FindBatchesInFileRequest, _ ...api.Option,
 ) (*ops.FindBatchesInFileResponse, error) {
 	w.filesRead++
-	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(w, w.read), r)
+	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(w, w.Read), r)
 }
 
 func (w *world) MoveBatches(_ context.Context, r *ops.MoveBatchesRequest, _ ...api.Option) (*ops.MoveBatchesResponse, error) {
-	answer, err := w.run(r)
+	answer, err := w.Run(r)
 	response, _ := answer.(*ops.MoveBatchesResponse)
 	return response, err
 }
 
 func (w *world) IndexFiles(_ context.Context, r *ops.IndexFilesRequest, _ ...api.Option) (*ops.IndexFilesResponse, error) {
-	answer, err := w.run(r)
+	answer, err := w.Run(r)
 	response, _ := answer.(*ops.IndexFilesResponse)
 	return response, err
 }
@@ -45,7 +46,7 @@ func (w *world) IndexFiles(_ context.Context, r *ops.IndexFilesRequest, _ ...api
 // newReclaiming is a world at the feature level of reclaiming, with all sizes divided by scale.
 func newReclaiming(t *testing.T, partitions int, maxDeadAge time.Duration) *world {
 	w := newWorld(t, partitions, func(c *Config) { c.MaxDeadAge = maxDeadAge })
-	w.setLevel(ops.ReclaimLevel)
+	w.SetLevel(ops.ReclaimLevel)
 	w.scaleDown()
 	return w
 }
@@ -53,16 +54,16 @@ func newReclaiming(t *testing.T, partitions int, maxDeadAge time.Duration) *worl
 func (w *world) scaleDown() {
 	w.merger.sizes = sizes{window: defaultSizes.window / scale, buffer: defaultSizes.buffer / scale}
 	w.merger.config.MaxObjectBytes /= scale
-	w.t.Cleanup(w.merger.buffer.release)
+	w.T.Cleanup(w.merger.buffer.release)
 }
 
 // pass lets the merger and the file cleaner run for a time, and returns the bytes that reclaiming has written in it.
 func (w *world) pass(d time.Duration) int64 {
 	before := testutil.ToFloat64(w.merger.metrics.movedBytes)
-	for end := w.clock.Now().Add(d); w.clock.Now().Before(end); {
-		wait, err := w.merger.step(w.t.Context())
-		require.NoError(w.t, err)
-		w.clock.Advance(wait)
+	for end := w.Clock.Now().Add(d); w.Clock.Now().Before(end); {
+		wait, err := w.merger.step(w.T.Context())
+		require.NoError(w.T, err)
+		w.Clock.Advance(wait)
 		w.clean()
 	}
 	return int64(testutil.ToFloat64(w.merger.metrics.movedBytes) - before)
@@ -70,49 +71,49 @@ func (w *world) pass(d time.Duration) int64 {
 
 func (w *world) clean() {
 	var keys []string
-	require.NoError(w.t, w.state.View(func(tx *store.ReadTx) error {
-		return tx.DeletingFiles(w.clock.Now().UnixMilli()+1, func(f *store.File) bool {
+	require.NoError(w.T, w.State.View(func(tx *store.ReadTx) error {
+		return tx.DeletingFiles(w.Clock.Now().UnixMilli()+1, func(f *store.File) bool {
 			keys = append(keys, f.ObjectKey)
 			return true
 		})
 	}))
 	if len(keys) > 0 {
-		w.objects.Delete(w.t.Context(), keys)
-		w.do(&ops.DeleteFilesRequest{ObjectKeys: keys})
+		w.Objects.Delete(w.T.Context(), keys)
+		w.Do(&ops.DeleteFilesRequest{ObjectKeys: keys})
 	}
 }
 
 // storage is the bucket's size. The state must know the same.
 func (w *world) storage() (bucket int64, known store.ObjectBytes) {
-	require.NoError(w.t, w.objects.List(w.t.Context(), "", "", func(o objectstore.Object) bool {
+	require.NoError(w.T, w.Objects.List(w.T.Context(), "", "", func(o objectstore.Object) bool {
 		bucket += o.Size
 		return true
 	}))
-	require.NoError(w.t, w.state.View(func(tx *store.ReadTx) (err error) {
+	require.NoError(w.T, w.State.View(func(tx *store.ReadTx) (err error) {
 		known, err = tx.ObjectBytes()
 		return err
 	}))
-	require.Zero(w.t, known.Unindexed)
-	require.Equal(w.t, bucket, known.Live+known.Dead+known.Deleting)
+	require.Zero(w.T, known.Unindexed)
+	require.Equal(w.T, bucket, known.Live+known.Dead+known.Deleting)
 	return bucket, known
 }
 
 // holds reports whether any object has a text.
 func (w *world) holds(text string) (found bool) {
 	var keys []string
-	require.NoError(w.t, w.objects.List(w.t.Context(), "", "", func(o objectstore.Object) bool {
+	require.NoError(w.T, w.Objects.List(w.T.Context(), "", "", func(o objectstore.Object) bool {
 		keys = append(keys, o.Key)
 		return true
 	}))
 	for _, key := range keys {
-		found = found || bytes.Contains(w.content(key), []byte(text))
+		found = found || bytes.Contains(w.Content(key), []byte(text))
 	}
 	return found
 }
 
 func (w *world) deleteBelow(offset int64, partitions ...int) {
 	for _, p := range partitions {
-		w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Partition: int32(p), Offset: offset}}})
+		w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: mergetest.Topic, Partition: int32(p), Offset: offset}}})
 	}
 }
 
@@ -120,7 +121,7 @@ func (w *world) deleteBelow(offset int64, partitions ...int) {
 func (w *world) fill() {
 	for range 3 {
 		for range sweepFiles + 1 {
-			w.commit(1000, sequence(0, 1)[:100]...)
+			w.Commit(1000, sequence(0, 1)[:100]...)
 		}
 		w.pass(2 * time.Minute)
 	}
@@ -135,14 +136,14 @@ func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
 	}{{1, ops.ReclaimLevel}, {6, ops.ReclaimLevel}, {7, ops.ReclaimLevel}, {9, ops.ReclaimLevel}, {1, ops.ReclaimLevel - 1}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			w := newReclaiming(t, 100, 0)
-			w.setLevel(c.level)
+			w.SetLevel(c.level)
 			w.fill()
 			for p := range 100 {
 				if p%10 >= c.keptOfTen {
 					w.deleteBelow(-1, p)
 				}
 			}
-			w.setLevel(ops.ReclaimLevel)
+			w.SetLevel(ops.ReclaimLevel)
 			copied := w.pass(reclaimWindow)
 			bucket, known := w.storage()
 			require.EqualValues(t, c.keptOfTen*10*99*1000, known.Live)
@@ -154,7 +155,7 @@ func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
 			require.Zero(t, w.pass(reclaimWindow))
 			require.Zero(t, w.filesRead, "at rest, no batch is looked at")
 			for p := 0; p < 100; p += 10 {
-				w.verify(p, 0)
+				w.Verify(p, 0)
 			}
 		})
 	}
@@ -163,22 +164,22 @@ func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
 func TestWhatRetentionIsAboutToDeleteIsNotCopied(t *testing.T) {
 	w := newReclaiming(t, 100, 0)
 	w.fill()
-	w.alter(topic, "t", 100, map[string]string{"retention.ms": fmt.Sprint((16 * time.Minute).Milliseconds())})
+	w.alter(mergetest.Topic, "t", 100, map[string]string{"retention.ms": fmt.Sprint((16 * time.Minute).Milliseconds())})
 	w.deleteBelow(-1, sequence(1, 1)[:99]...)
 	require.Zero(t, w.pass(15*time.Minute))
 	require.EqualValues(t, 99*1000, w.pass(15*time.Minute), "retention has not come after all")
-	w.verify(0, 0)
+	w.Verify(0, 0)
 }
 
 func TestRowsAreMovedByTheirLifetimes(t *testing.T) {
 	w, other := newReclaiming(t, 2, 0), store.TopicID{15: 2}
 	w.alter(other, "other", 1, nil)
 	for i := range sweepFiles {
-		r := w.file(sourceKey(i), 1000, 0, 0, 1, 1, 1, 1)
-		r.Batches = append(r.Batches, ops.PlainBatch(other, 0, 1).At(0, 1000).Stamped(w.clock.Now().UnixMilli()))
-		w.putObject(r.ObjectKey, r.Bytes)
+		r := w.File(mergetest.SourceKey(i), 1000, 0, 0, 1, 1, 1, 1)
+		r.Batches = append(r.Batches, ops.PlainBatch(other, 0, 1).At(0, 1000).Stamped(w.Clock.Now().UnixMilli()))
+		w.PutObject(r.ObjectKey, r.Bytes)
 		r.Bytes = nil
-		w.do(r)
+		w.Do(r)
 	}
 	w.pass(2 * time.Minute)
 	require.Equal(t, 1, w.mergedObjects())
@@ -186,7 +187,7 @@ func TestRowsAreMovedByTheirLifetimes(t *testing.T) {
 	w.deleteBelow(-1, 1)
 	w.pass(reclaimWindow)
 	require.Equal(t, 2, w.mergedObjects())
-	w.verify(0, 0)
+	w.Verify(0, 0)
 }
 
 func TestLifetimesAreKeptApart(t *testing.T) {
@@ -194,33 +195,33 @@ func TestLifetimesAreKeptApart(t *testing.T) {
 		w, other := newReclaiming(t, 1, 0), store.TopicID{15: 2}
 		w.alter(other, "other", 1, map[string]string{"retention.ms": "7200000"})
 		for i := range sweepFiles {
-			r := w.file(sourceKey(i), 1000, 0, 0)
+			r := w.File(mergetest.SourceKey(i), 1000, 0, 0)
 			r.Batches = append(r.Batches, ops.PlainBatch(other, 0, 1).At(1000, 1000))
-			r.Bytes, r.FileSize = append(r.Bytes, recordBatch(0, 1000)...), 2000
+			r.Bytes, r.FileSize = append(r.Bytes, mergetest.RecordBatch(0, 1000)...), 2000
 			if !inline {
-				w.putObject(r.ObjectKey, r.Bytes)
+				w.PutObject(r.ObjectKey, r.Bytes)
 				r.Bytes = nil
 			}
-			w.do(r)
+			w.Do(r)
 		}
 		require.NoError(t, (&compacted{world: w}).gather())
 		w.pass(2 * time.Minute)
-		w.do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: other, Offset: -1}}})
+		w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: other, Offset: -1}}})
 		w.clean()
 		bucket, _ := w.storage()
 		require.EqualValues(t, sweepFiles*1000, bucket, "inline: %t", inline)
-		w.verify(0, 0)
+		w.Verify(0, 0)
 	}
 }
 
 func TestCompactedObjectsAreReclaimed(t *testing.T) {
 	w := newCompacted(t, 10, 1<<20, nil)
-	w.setLevel(ops.ReclaimLevel)
+	w.SetLevel(ops.ReclaimLevel)
 	write := func(from int32, value string) {
 		for p := from; p < 10; p++ {
-			w.send(sending{partition: p}, put("key", strings.Repeat(value, 1000)), put("key", strings.Repeat(value, 1000)))
+			w.Send(mergetest.SendOptions{Partition: p}, mergetest.Put("key", strings.Repeat(value, 1000)), mergetest.Put("key", strings.Repeat(value, 1000)))
 		}
-		w.clock.Advance(2 * time.Hour)
+		w.Clock.Advance(2 * time.Hour)
 		w.compact()
 	}
 	write(0, "old")
@@ -228,81 +229,81 @@ func TestCompactedObjectsAreReclaimed(t *testing.T) {
 	w.clean()
 	_, before := w.storage()
 	require.Greater(t, before.Dead, int64(9*3000))
-	kept := w.consume(0, true)
+	kept := w.Consume(0, true)
 	w.pass(reclaimWindow)
 	bucket, after := w.storage()
 	require.Equal(t, before.Live, bucket)
 	require.Equal(t, before.Live, after.Live)
-	require.Equal(t, kept, w.consume(0, true))
+	require.Equal(t, kept, w.Consume(0, true))
 }
 
 const maxDeadAge = 40 * time.Minute
 
 func TestNoDeadByteOutstaysTheBound(t *testing.T) {
-	filler := put("filler", strings.Repeat("x", 10_000))
+	filler := mergetest.Put("filler", strings.Repeat("x", 10_000))
 	for name, erase := range map[string]func(w *compacted){
 		"inside a record batch": func(w *compacted) {
-			w.send(sending{}, put("a", "SECRET"), filler)
+			w.Send(mergetest.SendOptions{}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
 		},
 		"inside a row that is merged later": func(w *compacted) {
-			w.send(sending{}, put("a", "SECRET"), filler)
+			w.Send(mergetest.SendOptions{}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
 			w.pass(maxDeadAge / 2 * 9 / 10)
 			for range sweepFiles {
-				w.send(sending{}, filler)
+				w.Send(mergetest.SendOptions{}, filler)
 			}
 		},
 		"inside a row that was inline": func(w *compacted) {
-			w.send(sending{inline: true}, put("a", "SECRET"), filler)
+			w.Send(mergetest.SendOptions{Inline: true}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
-			require.NoError(w.t, w.gather())
+			require.NoError(w.T, w.gather())
 		},
 		"inside an open transaction": func(w *compacted) {
-			w.send(sending{transaction: "t"}, put("a", "SECRET"), filler)
+			w.Send(mergetest.SendOptions{Transaction: "t"}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
 		},
 		"before the upgrade": func(w *compacted) {
-			w.setLevel(ops.ReclaimLevel - 1)
-			w.send(sending{}, put("a", "SECRET"), filler)
+			w.SetLevel(ops.ReclaimLevel - 1)
+			w.Send(mergetest.SendOptions{}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
-			w.setLevel(ops.ReclaimLevel)
+			w.SetLevel(ops.ReclaimLevel)
 		},
 		"a rejected batch": func(w *compacted) {
-			content := append(recordBatch(0, 10_000), "SECRET"...)
-			w.putObject(sourceKey(1000), content)
-			w.do(&ops.CommitFileRequest{ObjectKey: sourceKey(1000), FileSize: 10_006, Batches: []ops.CommitBatch{
-				ops.PlainBatch(topic, 1, 1).At(0, 10_000), ops.PlainBatch(store.TopicID{1}, 0, 1).At(10_000, 6)}})
+			content := append(mergetest.RecordBatch(0, 10_000), "SECRET"...)
+			w.PutObject(mergetest.SourceKey(1000), content)
+			w.Do(&ops.CommitFileRequest{ObjectKey: mergetest.SourceKey(1000), FileSize: 10_006, Batches: []ops.CommitBatch{
+				ops.PlainBatch(mergetest.Topic, 1, 1).At(0, 10_000), ops.PlainBatch(store.TopicID{1}, 0, 1).At(10_000, 6)}})
 		},
 		"a deleted topic beside one in the trash": func(w *compacted) {
 			gone, trashed := store.TopicID{2}, store.TopicID{3}
 			w.alter(gone, "gone", 1, nil)
 			w.alter(trashed, "trashed", 1, nil)
 			for i := range ops.MaxReplaced + 10 { // so many rows are ahead of the one that must move
-				content := recordBatch(0, 10_000)
+				content := mergetest.RecordBatch(0, 10_000)
 				batches := []ops.CommitBatch{ops.PlainBatch(trashed, 0, 1).At(0, 10_000)}
 				if i == ops.MaxReplaced+9 {
 					content, batches = append(content, "SECRET"...), append(batches, ops.PlainBatch(gone, 0, 1).At(10_000, 6))
 				}
-				w.putObject(sourceKey(1000+i), content)
-				w.do(&ops.CommitFileRequest{ObjectKey: sourceKey(1000 + i), FileSize: int64(len(content)), Batches: batches})
+				w.PutObject(mergetest.SourceKey(1000+i), content)
+				w.Do(&ops.CommitFileRequest{ObjectKey: mergetest.SourceKey(1000 + i), FileSize: int64(len(content)), Batches: batches})
 			}
-			w.do(&ops.TrashTopicsRequest{TopicIDs: []store.TopicID{trashed}})
-			w.do(&ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{gone}})
-			w.do(&ops.PurgeDeletedLogsRequest{})
+			w.Do(&ops.TrashTopicsRequest{TopicIDs: []store.TopicID{trashed}})
+			w.Do(&ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{gone}})
+			w.Do(&ops.PurgeDeletedLogsRequest{})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newCompacted(t, 2, 1<<20, nil)
-			w.setLevel(ops.ReclaimLevel)
+			w.SetLevel(ops.ReclaimLevel)
 			w.merger.config.MaxDeadAge = maxDeadAge
-			began := w.clock.Now()
+			began := w.Clock.Now()
 			erase(w)
-			kept := w.consume(0, false)
+			kept := w.Consume(0, false)
 			require.True(t, w.holds("SECRET"))
-			w.pass(maxDeadAge*3/4 - w.clock.Since(began))
+			w.pass(maxDeadAge*3/4 - w.Clock.Since(began))
 			require.False(t, w.holds("SECRET"))
-			require.Equal(t, kept, w.consume(0, false))
+			require.Equal(t, kept, w.Consume(0, false))
 			require.Zero(t, w.pass(maxDeadAge), "nothing is copied again")
 			_, known := w.storage()
 			require.Zero(t, known.Dead)
@@ -311,22 +312,22 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 }
 
 func TestErasedRecordsStayInTheirAbortedTransaction(t *testing.T) {
-	for codec := range uint8(len(compressors)) {
+	for codec := range uint8(len(mergetest.Compressors)) {
 		w := newCompacted(t, 1, 1<<20, nil)
-		w.setLevel(ops.ReclaimLevel)
+		w.SetLevel(ops.ReclaimLevel)
 		w.merger.config.MaxDeadAge = maxDeadAge
-		w.send(sending{}, put("before", "1"))
-		w.send(sending{transaction: "t", codec: codec}, put("a", "1"), put("b", "2"), put("c", "3"))
-		w.end("t", false)
-		last := w.send(sending{}, put("after", "4"))
-		w.send(sending{inline: true}, put("inline", "5"))
+		w.Send(mergetest.SendOptions{}, mergetest.Put("before", "1"))
+		w.Send(mergetest.SendOptions{Transaction: "t", Codec: codec}, mergetest.Put("a", "1"), mergetest.Put("b", "2"), mergetest.Put("c", "3"))
+		w.EndTransaction("t", false)
+		last := w.Send(mergetest.SendOptions{}, mergetest.Put("after", "4"))
+		w.Send(mergetest.SendOptions{Inline: true}, mergetest.Put("inline", "5"))
 		require.NoError(t, w.gather())
 		w.deleteBelow(2, 0)
-		all := w.consume(0, false)
+		all := w.Consume(0, false)
 		require.Positive(t, w.pass(maxDeadAge))
-		require.Equal(t, all, w.consume(0, false))
-		require.Equal(t, last[0], w.consume(0, true)[0])
-		batches, _ := w.stored(0, 2, false)
+		require.Equal(t, all, w.Consume(0, false))
+		require.Equal(t, last[0], w.Consume(0, true)[0])
+		batches, _ := w.Stored(0, 2, false)
 		require.EqualValues(t, 2, batches[0].Count())
 	}
 }
@@ -336,23 +337,23 @@ func TestAnUnreadableRowKeepsItsObjectAndNoOther(t *testing.T) {
 	w.fill()
 	w.deleteBelow(-1, sequence(1, 1)[:99]...)
 	w.clean()
-	damaged := w.found(0)[0]
-	content := w.content(damaged.ObjectKey)
+	damaged := w.Found(0)[0]
+	content := w.Content(damaged.ObjectKey)
 	content[damaged.ByteOffset+100]++
-	w.putObject(damaged.ObjectKey, content)
+	w.PutObject(damaged.ObjectKey, content)
 	require.Equal(t, 99*1000-damaged.ByteSize, w.pass(retryDamagedAfter))
 	require.EqualValues(t, 1, testutil.ToFloat64(w.merger.metrics.unmovable))
 	content[damaged.ByteOffset+100]--
-	w.putObject(damaged.ObjectKey, content)
+	w.PutObject(damaged.ObjectKey, content)
 	require.Equal(t, damaged.ByteSize, w.pass(reclaimWindow))
-	w.verify(0, 0)
+	w.Verify(0, 0)
 }
 
 func TestRowsThatGoWhileTheyAreCopiedLeaveNoObject(t *testing.T) {
 	w := newReclaiming(t, 100, 0)
 	w.fill()
 	w.deleteBelow(-1, sequence(1, 1)[:99]...)
-	w.merger.transfer.objects = &putHook{Store: w.objects, before: func() { w.deleteBelow(-1, 0) }}
+	w.merger.transfer.Objects = &mergetest.PutHook{Store: w.Objects, Before: func() { w.deleteBelow(-1, 0) }}
 	w.pass(reclaimWindow)
 	bucket, _ := w.storage()
 	require.Zero(t, bucket)

@@ -46,29 +46,29 @@ func (c *cluster) join(zone string) {
 	plane := struct {
 		ControlPlane
 		Planner
-	}{c.world, newStatePlanner(c.world, c.read)}
+	}{c.world, newStatePlanner(c.world, c.Read)}
 	node := fmt.Sprint("node-", len(c.mergers))
-	b := c.do(&ops.RegisterNodeBrokerRequest{NodeID: node, IncarnationID: node, Rack: zone}).(*ops.RegisterNodeBrokerResponse)
-	c.do(&ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
-	m := NewShared(config, plane, node, c.bucket, func() string { return prefix }, worker.Deps{Clock: c.clock})
+	b := c.Do(&ops.RegisterNodeBrokerRequest{NodeID: node, IncarnationID: node, Rack: zone}).(*ops.RegisterNodeBrokerResponse)
+	c.Do(&ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})
+	m := NewShared(config, plane, node, c.Bucket, c.KeyPrefix, worker.Deps{Clock: c.Clock})
 	m.sizes = sizes{window: defaultSizes.window / scale, buffer: defaultSizes.buffer / scale}
-	c.t.Cleanup(m.buffer.release)
+	c.T.Cleanup(m.buffer.release)
 	c.mergers, c.ids, c.wake = append(c.mergers, m), append(c.ids, b.BrokerID), append(c.wake, time.Time{})
 }
 
 // load commits the nth object.
 type load func(w *world, n int)
 
-func dense(w *world, _ int) { w.commit(sourceBytes/partitions, sequence(0, 1)...) }
+func dense(w *world, _ int) { w.Commit(sourceBytes/partitions, sequence(0, 1)...) }
 
 // thirds is producers without a zone: each of three brokers has its own partitions.
-func thirds(w *world, n int) { w.commit(3*sourceBytes/partitions-30, sequence(n%3, 3)...) }
+func thirds(w *world, n int) { w.Commit(3*sourceBytes/partitions-30, sequence(n%3, 3)...) }
 
 // sparse is a sticky partitioner: an object has larger batches of some partitions.
 func sparse(w *world, n int) {
 	some := rand.New(rand.NewPCG(1, uint64(n))).Perm(partitions)[:partitions/8]
 	slices.Sort(some)
-	w.commit(sourceBytes/len(some), some...)
+	w.Commit(sourceBytes/len(some), some...)
 }
 
 func sequence(from, step int) (all []int) {
@@ -82,14 +82,14 @@ func sequence(from, step int) (all []int) {
 func (c *cluster) run(slots int, l load) {
 	for range slots * objectsPerSlot {
 		if l != nil {
-			l(c.world, c.commits)
+			l(c.world, c.Commits)
 		}
-		c.clock.Advance(maxSlot/objectsPerSlot + time.Microsecond)
+		c.Clock.Advance(maxSlot/objectsPerSlot + time.Microsecond)
 		for i, m := range c.mergers {
-			if !c.stopped[i] && !c.clock.Now().Before(c.wake[i]) {
-				wait, err := m.step(c.t.Context())
-				require.NoError(c.t, err)
-				c.wake[i] = c.clock.Now().Add(wait)
+			if !c.stopped[i] && !c.Clock.Now().Before(c.wake[i]) {
+				wait, err := m.step(c.T.Context())
+				require.NoError(c.T, err)
+				c.wake[i] = c.Clock.Now().Add(wait)
 			}
 		}
 	}
@@ -107,9 +107,9 @@ func (c *cluster) pause(slots int, l load) {
 }
 
 func (c *cluster) requireMerged() {
-	require.Zero(c.t, c.rowsOfLevel(0))
+	require.Zero(c.T, c.RowsOfLevel(0))
 	for p := 0; p < partitions; p += 7 {
-		c.verify(p, 0)
+		c.Verify(p, 0)
 	}
 }
 
@@ -140,15 +140,15 @@ func TestSharedMergingReadsEachSourceObjectOnce(t *testing.T) {
 			}
 			c.run(4, nil)
 			c.requireMerged()
-			sources, all := c.bucket.counts()
-			t.Logf("%d objects, %d GETs; rows by level: %d, %d", c.commits, all, c.rowsOfLevel(1), c.rowsOfLevel(2))
-			require.Equal(t, c.commits, sources)
-			require.LessOrEqual(t, all, 2*c.commits)
-			require.LessOrEqual(t, c.rowsOfLevel(1)+c.rowsOfLevel(2), int64(partitions*(minDepth+3)))
-			require.Positive(t, c.rowsOfLevel(2))
+			sources, all := c.Bucket.Counts()
+			t.Logf("%d objects, %d GETs; rows by level: %d, %d", c.Commits, all, c.RowsOfLevel(1), c.RowsOfLevel(2))
+			require.Equal(t, c.Commits, sources)
+			require.LessOrEqual(t, all, 2*c.Commits)
+			require.LessOrEqual(t, c.RowsOfLevel(1)+c.RowsOfLevel(2), int64(partitions*(minDepth+3)))
+			require.Positive(t, c.RowsOfLevel(2))
 			for i, m := range c.mergers {
 				require.Zero(t, testutil.ToFloat64(m.metrics.refused))
-				require.True(t, tc.brokers > 6 || testutil.ToFloat64(m.metrics.bytes) > float64(c.commits*sourceBytes/tc.brokers/2),
+				require.True(t, tc.brokers > 6 || testutil.ToFloat64(m.metrics.bytes) > float64(c.Commits*sourceBytes/tc.brokers/2),
 					"broker %d did little", i)
 			}
 		})
@@ -157,24 +157,24 @@ func TestSharedMergingReadsEachSourceObjectOnce(t *testing.T) {
 
 func TestBrokersWorkAheadOfTheirTurn(t *testing.T) {
 	c := newCluster(t, 3)
-	first := int(c.mergers[0].slotOf(sourceFile{committed: c.clock.Now().UnixMilli()}) % 3)
+	first := int(c.mergers[0].slotOf(sourceFile{committed: c.Clock.Now().UnixMilli()}) % 3)
 	c.pause(3, sparse)
 	c.pause(2, nil)
 	c.stopped[first] = true
 	c.run(1, nil)
-	sources, _ := c.bucket.counts()
+	sources, _ := c.Bucket.Counts()
 	require.Equal(t, 2*objectsPerSlot, sources)
-	require.Zero(t, c.rowsOfLevel(1), "their swaps wait")
+	require.Zero(t, c.RowsOfLevel(1), "their swaps wait")
 	c.stopped[first] = false
 	c.run(1, nil)
 	c.requireMerged()
-	sources, _ = c.bucket.counts()
+	sources, _ = c.Bucket.Counts()
 	require.Equal(t, 3*objectsPerSlot, sources)
 }
 
 func TestOthersTakeOverFromABrokerThatDies(t *testing.T) {
 	c := newCluster(t, 3)
-	first := int(c.mergers[0].slotOf(sourceFile{committed: c.clock.Now().UnixMilli()}) % 3)
+	first := int(c.mergers[0].slotOf(sourceFile{committed: c.Clock.Now().UnixMilli()}) % 3)
 	victim := (first + 1) % 3
 	c.pause(4, sparse)
 	_, err := c.mergers[victim].step(t.Context())
@@ -182,12 +182,12 @@ func TestOthersTakeOverFromABrokerThatDies(t *testing.T) {
 	require.NotNil(t, c.mergers[victim].prepared, "it dies between its puts and its swaps")
 	c.stopped[victim] = true
 	c.run(1, sparse)
-	c.do(&ops.FenceBrokerRequest{BrokerID: c.ids[victim]})
+	c.Do(&ops.FenceBrokerRequest{BrokerID: c.ids[victim]})
 	c.run(1, sparse)
 	c.run(3, nil)
 	c.requireMerged()
-	sources, _ := c.bucket.counts()
-	require.LessOrEqual(t, sources, c.commits+2*objectsPerSlot)
+	sources, _ := c.Bucket.Counts()
+	require.LessOrEqual(t, sources, c.Commits+2*objectsPerSlot)
 }
 
 // A follower of an earlier release is such a broker.
@@ -201,7 +201,7 @@ func TestBrokersThatNeverMergeOnlyDelay(t *testing.T) {
 	c.run(3*shardTurns, nil)
 	c.requireMerged()
 	for p := range partitions {
-		require.Less(t, c.rows(p), int64(2*minDepth+4), "partition %d", p)
+		require.Less(t, c.Rows(p), int64(2*minDepth+4), "partition %d", p)
 	}
 }
 
@@ -210,19 +210,19 @@ func TestTrickleIsSweptByOneBrokerAtATime(t *testing.T) {
 	ticks := 0
 	c.run(100, func(w *world, _ int) {
 		if ticks++; ticks%objectsPerSlot == 0 {
-			w.commit(100, 0, 1+w.commits)
+			w.Commit(100, 0, 1+w.Commits)
 		}
 	})
-	sources, _ := c.bucket.counts()
+	sources, _ := c.Bucket.Counts()
 	require.Equal(t, 3*sweepFiles, sources)
 	require.Equal(t, 3, c.mergedObjects())
-	c.verify(0, 0)
+	c.Verify(0, 0)
 }
 
 // The leader of an earlier release, and `worker run merger`, merge without regard to turns.
 func TestRowsThatAnotherMergerTookAreLeftToIt(t *testing.T) {
 	c := newCluster(t, 3)
-	first := int(c.mergers[0].slotOf(sourceFile{committed: c.clock.Now().UnixMilli()}) % 3)
+	first := int(c.mergers[0].slotOf(sourceFile{committed: c.Clock.Now().UnixMilli()}) % 3)
 	c.pause(3, sparse)
 	c.pause(7, nil)
 	c.stopped[first] = true

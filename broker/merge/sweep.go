@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -116,7 +117,7 @@ func (m *Merger) nextWindow(files []sourceFile) int {
 	even := total / (total/(m.sizes.window+1) + 1)
 	var bytes, rows int64
 	for n, f := range files {
-		if n > 0 && (bytes >= even || bytes+f.size > m.sizes.window || rows+f.rows > jobRows || n == windowFiles) {
+		if n > 0 && (bytes >= even || bytes+f.size > m.sizes.window || rows+f.rows > rewrite.JobRows || n == windowFiles) {
 			return n
 		}
 		bytes, rows = bytes+f.size, rows+f.rows
@@ -159,7 +160,7 @@ func (m *Merger) isHeavy(files []sourceFile) bool {
 	for _, f := range files {
 		rows += f.rows
 	}
-	return sizeOf(files) >= m.sizes.window/2 || rows >= jobRows/2
+	return sizeOf(files) >= m.sizes.window/2 || rows >= rewrite.JobRows/2
 }
 
 func (m *Merger) worthSweep(files []sourceFile) bool {

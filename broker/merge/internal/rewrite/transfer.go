@@ -1,4 +1,4 @@
-package merge
+package rewrite
 
 import (
 	"cmp"
@@ -23,38 +23,28 @@ import (
 const (
 	// maxGap between two rows is read along: that takes less time than another GET.
 	maxGap = 1 << 20
-	// extentBytes bounds a GET.
-	extentBytes = 32 << 20
+	// ExtentBytes bounds a GET.
+	ExtentBytes = 32 << 20
 	// requestTries is how often a GET or PUT is sent before its job fails.
 	requestTries = 3
-	// A request has stalled after stallAfter, plus its bytes at stallRate a second. Each try gets twice the time.
+	// A request has stalled after StallAfter, plus its bytes at stallRate a second. Each try gets twice the time.
 	stallAfter, stallRate = 3 * time.Second, 8 << 20
 )
 
-// extent is a range of an object with the rows that lie in it: one GET.
-type extent struct {
+// Extent is a range of an object with the rows that lie in it: one GET.
+type Extent struct {
 	key      string
 	from, to int64
-	rows     []*row
+	rows     []*Row
 }
 
-func (e *extent) size() int64 { return e.to - e.from }
+// Size is the length of the range in bytes.
+func (e *Extent) Size() int64 { return e.to - e.from }
 
-// extents are the GETs of a job.
-func (j *job) extents(capacity int64) []extent {
-	rows := make([]*row, 0, j.rows)
-	for i := range j.runs {
-		for k := 0; !j.runs[i].inPlace && k < len(j.runs[i].rows); k++ {
-			rows = append(rows, &j.runs[i].rows[k])
-		}
-	}
-	return planExtents(rows, j.keys, capacity, extentBytes)
-}
-
-// planExtents sorts rows, whose objects keys has by file id, into GETs of at most maxBytes: as few as fit into
+// PlanExtents sorts rows, whose objects keys has by file id, into GETs of at most maxBytes: as few as fit into
 // capacity together with the gaps that they span.
-func planExtents(rows []*row, keys map[int64]string, capacity, maxBytes int64) []extent {
-	slices.SortFunc(rows, func(a, b *row) int {
+func PlanExtents(rows []*Row, keys map[int64]string, capacity, maxBytes int64) []Extent {
+	slices.SortFunc(rows, func(a, b *Row) int {
 		return cmp.Or(cmp.Compare(a.FileID, b.FileID), cmp.Compare(a.ByteOffset, b.ByteOffset))
 	})
 	for gap := int64(maxGap); ; gap /= 2 {
@@ -65,9 +55,9 @@ func planExtents(rows []*row, keys map[int64]string, capacity, maxBytes int64) [
 }
 
 // coalesce gives rows that overlap an extent each, since stamping changes their bytes.
-func coalesce(rows []*row, keys map[int64]string, gap, maxBytes int64) (extents []extent, bytes int64) {
+func coalesce(rows []*Row, keys map[int64]string, gap, maxBytes int64) (extents []Extent, bytes int64) {
 	for len(rows) > 0 {
-		e, n := extent{key: keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
+		e, n := Extent{key: keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
 		for ; n < len(rows) && rows[n].FileID == rows[0].FileID; n++ {
 			from, to := rows[n].ByteOffset, rows[n].ByteOffset+rows[n].ByteSize
 			if e.from < 0 || e.to < 0 || from < e.to || to < 0 || from-e.to > gap || to-e.from > maxBytes {
@@ -76,20 +66,25 @@ func coalesce(rows []*row, keys map[int64]string, gap, maxBytes int64) (extents 
 			e.to = to
 		}
 		e.rows, rows = rows[:n], rows[n:]
-		extents, bytes = append(extents, e), bytes+e.size()
+		extents, bytes = append(extents, e), bytes+e.Size()
 	}
 	return extents, bytes
 }
 
-// transfer reads extents and puts objects. It tells damage from a store that is merely unavailable.
-type transfer struct {
-	objects         objectstore.Store
+// Transfer reads extents and puts objects. It tells damage from a store that is merely unavailable.
+type Transfer struct {
+	Objects         objectstore.Store
 	gets, bytesRead prometheus.Counter
-	stallAfter      time.Duration
+	StallAfter      time.Duration
 
 	mu      sync.Mutex
 	reads   int64 // that succeeded
 	failing map[string]failures
+}
+
+// NewTransfer returns a Transfer that counts its GETs and their bytes.
+func NewTransfer(objects objectstore.Store, gets, bytesRead prometheus.Counter) *Transfer {
+	return &Transfer{Objects: objects, gets: gets, bytesRead: bytesRead, StallAfter: stallAfter, failing: map[string]failures{}}
 }
 
 // failures is the history of an extent whose GETs end in errors that say nothing about its content.
@@ -100,11 +95,11 @@ type failures struct {
 }
 
 const (
-	// unreadableAfter so many failed jobs, an object no longer holds up the others.
-	unreadableAfter = 3
-	// giveUpAfter so many failures it does not either, though no other read has succeeded: a job may hold only unreadable
+	// UnreadableAfter so many failed jobs, an object no longer holds up the others.
+	UnreadableAfter = 3
+	// GiveUpAfter so many failures it does not either, though no other read has succeeded: a job may hold only unreadable
 	// objects. If the whole store was unavailable, that costs their rows one pass of merging.
-	giveUpAfter = 20
+	GiveUpAfter = 20
 	maxFailing  = 10_000
 )
 
@@ -122,7 +117,7 @@ func retry(ctx context.Context, request func(try int) error) error {
 
 // read gives each row of an extent its checked and stamped content, or its damage. Only what the
 // store says on the last try counts as damage. After an error the job cannot go on.
-func (r *transfer) read(ctx context.Context, e *extent, into []byte) error {
+func (r *Transfer) read(ctx context.Context, e *Extent, into []byte) error {
 	err := retry(ctx, func(try int) error {
 		if err := r.get(ctx, e, into, try); err != nil {
 			return err
@@ -141,35 +136,36 @@ func (r *transfer) read(ctx context.Context, e *extent, into []byte) error {
 		r.recordSuccess(id)
 	case errors.Is(err, objectstore.ErrNotFound) || impossible || r.recordFailure(id):
 		for _, one := range e.rows {
-			one.content, one.damage = nil, err
+			one.Content, one.Damage = nil, err
 		}
 	default:
 		return err
 	}
 	for _, one := range e.rows {
-		one.stamp()
+		one.Stamp()
 	}
 	return nil
 }
 
-// gets are reads that run at the same time.
-type gets struct {
+// Gets is a group of concurrent reads. Wait returns the first error.
+type Gets struct {
 	errgroup.Group
-	transfer *transfer
+	transfer *Transfer
 	ctx      context.Context
 	failed   atomic.Int64
 }
 
-func (r *transfer) newGets(ctx context.Context) *gets {
-	g := &gets{transfer: r, ctx: ctx}
-	g.SetLimit(getsAtOnce)
+// NewGets returns an empty group of reads.
+func (r *Transfer) NewGets(ctx context.Context) *Gets {
+	g := &Gets{transfer: r, ctx: ctx}
+	g.SetLimit(GetsAtOnce)
 	return g
 }
 
-// start reports whether it has started the read. A few failures do not keep it from that: whether the other GETs succeed
+// Start reports whether it has started the read. A few failures do not keep it from that: whether the other GETs succeed
 // tells an unreadable object from an unavailable store.
-func (g *gets) start(e *extent, into []byte) bool {
-	if g.failed.Load() >= getsAtOnce {
+func (g *Gets) Start(e *Extent, into []byte) bool {
+	if g.failed.Load() >= GetsAtOnce {
 		return false
 	}
 	g.Go(func() error {
@@ -182,13 +178,13 @@ func (g *gets) start(e *extent, into []byte) bool {
 	return true
 }
 
-// put stores an object, and releases its body.
-func (r *transfer) put(ctx context.Context, key string, content *body, size int64) error {
+// Put stores an object, and releases its body.
+func (r *Transfer) Put(ctx context.Context, key string, content *Body, size int64) error {
 	defer content.release()
 	err := retry(ctx, func(try int) error {
 		ctx, cancel := context.WithTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
 		defer cancel()
-		return r.objects.Put(ctx, key, io.NewSectionReader(content, 0, size), size)
+		return r.Objects.Put(ctx, key, io.NewSectionReader(content, 0, size), size)
 	})
 	if err != nil {
 		return fmt.Errorf("writing an object: %w", err)
@@ -196,27 +192,32 @@ func (r *transfer) put(ctx context.Context, key string, content *body, size int6
 	return nil
 }
 
-func (r *transfer) get(ctx context.Context, e *extent, into []byte, try int) error {
+// ReadAt fills into from an object that does not hold rows, with retries.
+func (r *Transfer) ReadAt(ctx context.Context, key string, offset int64, into []byte) error {
+	return retry(ctx, func(try int) error { return r.get(ctx, &Extent{key: key, from: offset}, into, try) })
+}
+
+func (r *Transfer) get(ctx context.Context, e *Extent, into []byte, try int) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout(int64(len(into)), try))
 	defer cancel()
 	r.gets.Inc()
 	r.bytesRead.Add(float64(len(into)))
-	return objectstore.ReadRange(ctx, r.objects, e.key, e.from, into)
+	return objectstore.ReadRange(ctx, r.Objects, e.key, e.from, into)
 }
 
-func (r *transfer) timeout(bytes int64, try int) time.Duration {
-	return (r.stallAfter + time.Duration(bytes)*time.Second/stallRate) << try
+func (r *Transfer) timeout(bytes int64, try int) time.Duration {
+	return (r.StallAfter + time.Duration(bytes)*time.Second/stallRate) << try
 }
 
 // readTruncated saves the rows before the end of an object that is too short.
-func (r *transfer) readTruncated(ctx context.Context, e *extent, into []byte) error {
+func (r *Transfer) readTruncated(ctx context.Context, e *Extent, into []byte) error {
 	bounded, cancel := context.WithTimeout(ctx, r.timeout(0, requestTries))
 	defer cancel()
-	object, err := r.objects.Stat(bounded, e.key)
+	object, err := r.Objects.Stat(bounded, e.key)
 	if err != nil {
 		return err
 	}
-	if into = into[:min(max(object.Size-e.from, 0), e.size())]; len(into) > 0 {
+	if into = into[:min(max(object.Size-e.from, 0), e.Size())]; len(into) > 0 {
 		if err := r.get(ctx, e, into, requestTries-1); err != nil {
 			return err
 		}
@@ -225,23 +226,23 @@ func (r *transfer) readTruncated(ctx context.Context, e *extent, into []byte) er
 }
 
 // check judges each row by what was read of the extent, and returns the first damage.
-func (e *extent) check(content []byte) (first error) {
+func (e *Extent) check(content []byte) (first error) {
 	for _, one := range e.rows {
-		one.content, one.damage = nil, objectstore.ErrShort
+		one.Content, one.Damage = nil, objectstore.ErrShort
 		from, to := one.ByteOffset-e.from, one.ByteOffset-e.from+one.ByteSize
 		if to <= int64(len(content)) {
-			one.content = content[from:to:to]
-			one.damage = recordbatch.CheckRow(one.content, one.Offsets)
+			one.Content = content[from:to:to]
+			one.Damage = recordbatch.CheckRow(one.Content, one.Offsets)
 		}
-		if one.damage != nil {
-			one.damage = fmt.Errorf("%q at byte %d: %w", e.key, one.ByteOffset, one.damage)
+		if one.Damage != nil {
+			one.Damage = fmt.Errorf("%q at byte %d: %w", e.key, one.ByteOffset, one.Damage)
 			first = recordbatch.ErrDamaged
 		}
 	}
 	return first
 }
 
-func (r *transfer) recordSuccess(key string) {
+func (r *Transfer) recordSuccess(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reads++
@@ -249,7 +250,7 @@ func (r *transfer) recordSuccess(key string) {
 }
 
 // recordFailure notes a failure, and reports whether it is this object's own and lasting.
-func (r *transfer) recordFailure(key string) bool {
+func (r *Transfer) recordFailure(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.failing) >= maxFailing {
@@ -261,17 +262,18 @@ func (r *transfer) recordFailure(key string) bool {
 	}
 	f.total++
 	r.failing[key] = f
-	return f.jobs >= unreadableAfter || f.total >= giveUpAfter
+	return f.jobs >= UnreadableAfter || f.total >= GiveUpAfter
 }
 
-func (r *row) stamp() {
-	if r.damage == nil && r.TimestampType == store.TimestampTypeLogAppend {
-		stamp(r.content, r.LogAppendTimestamp)
+// Stamp writes the commit time into the content of a valid row that has LogAppendTime.
+func (r *Row) Stamp() {
+	if r.Damage == nil && r.TimestampType == store.TimestampTypeLogAppend {
+		Stamp(r.Content, r.LogAppendTimestamp)
 	}
 }
 
-// stamp writes the time of their commit into record batches that have passed their check.
-func stamp(content []byte, appended int64) {
+// Stamp writes the time of their commit into record batches that have passed their check.
+func Stamp(content []byte, appended int64) {
 	for batch, rest, ok := recordbatch.Cut(content); ok; batch, rest, ok = recordbatch.Cut(rest) {
 		batch.StampStored(appended)
 	}

@@ -43,17 +43,6 @@ func (c *Config) Validate() error {
 	)
 }
 
-// GatherConfig is inline.gather.* of the configuration: what lies inline is gathered when it is Bytes, or MaxAge old.
-type GatherConfig struct {
-	Bytes  int64
-	MaxAge time.Duration
-}
-
-// DefaultGatherConfig is what docs/configuration.md says.
-func DefaultGatherConfig() GatherConfig {
-	return GatherConfig{Bytes: rewrite.RowBytes, MaxAge: time.Minute}
-}
-
 // CompactConfig is compaction.* of the configuration.
 type CompactConfig struct {
 	// Interval lies between two looks for partitions that are due.

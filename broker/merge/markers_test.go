@@ -1,54 +1,32 @@
 package merge
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
-func TestInlineTransactionsBecomeOneRow(t *testing.T) {
-	w := newWorld(t, 3, nil)
-	w.EnableTransactions()
-	for range 200 {
-		w.Transact(100, true)
-	}
-	require.Equal(t, GatherTotals{Objects: 1, Bytes: 600 * (100 + store.MarkerBytes), Replaced: 1200}, w.gather(time.Minute))
-	for p := range 3 {
-		require.EqualValues(t, 1, w.Rows(p))
-		w.VerifyPairs(int32(p))
-	}
+// gatherDue runs one background cycle of a Gatherer.
+func (w *world) gatherDue() {
+	ctx, stop := context.WithCancel(w.T.Context())
+	go func() {
+		defer stop()
+		_ = w.Clock.BlockUntilContext(ctx, 1) // the cycle has ended
+	}()
+	NewGatherer(DefaultGatherConfig(), w, w.Read, w.Objects, w.KeyPrefix, w.Deps()).Run(ctx)
 }
 
-func TestMarkerCountsOnceForEachPartition(t *testing.T) {
-	const partitions = 50
-	w := newWorld(t, partitions, nil)
-	w.EnableTransactions()
-	for range 10 {
-		w.Transact(100, false)
-	}
-	next := gatheredObject{maxBytes: 3 * partitions * store.MarkerBytes, maxBatches: 10_000}
-	require.NoError(t, w.State.View(func(tx *store.ReadTx) error {
-		objects, err := next.fill(tx, &roundProgress{logs: map[store.LogKey]uint64{}})
-		require.Len(t, objects[0].body, 3*partitions*store.MarkerBytes)
-		return err
-	}))
-}
-
-// noInline is a cluster that has turned inline writes off.
-type noInline struct{ *world }
-
-func (noInline) Settings() ops.Settings { return ops.Settings{Limits: ops.DefaultLimits()} }
-
-func TestMarkersWaitAMinuteAlsoWithoutInlineWrites(t *testing.T) {
-	w := newWorld(t, 1, nil)
-	w.EnableTransactions()
-	w.Transact(100, false)
-	require.Zero(t, w.gatherBy(noInline{w}, time.Second))
-	require.EqualValues(t, 1, w.gatherBy(noInline{w}, time.Minute).Replaced)
+func TestInlineRowsAreLeftToTheGatherer(t *testing.T) {
+	w := newWorld(t, 2, nil)
+	w.CommitInline(600, 100, 1, 0)
+	w.Clock.Advance(time.Minute)
+	require.Zero(t, w.once(), "the merger has no object to read them from")
+	w.gatherDue()
+	require.EqualValues(t, 1, w.Rows(0))
 }
 
 // The last level takes MaxReplaced rows into one. So a year has fewer than 100,000 if the level before it gets few enough.
@@ -66,7 +44,7 @@ func TestTenTransactionsASecond(t *testing.T) {
 		}
 		w.Clock.Advance(100 * time.Millisecond)
 		if tick%100 == 99 {
-			w.gather(0)
+			w.gatherDue()
 			w.once()
 		}
 	}

@@ -6,8 +6,8 @@ import "github.com/cpnode/cpnode/test/mutation"
 var mergeMutations = []mutation.Row{
 	{"merge: a damaged row is merged", "broker/merge/internal/rewrite/transfer.go",
 		"one.Damage = recordbatch.CheckRow(one.Content, one.Offsets)", "one.Damage = nil", test("./broker/merge", "TestDamagedRowStaysAlone")},
-	{"merge: the gatherer gives damage a new checksum", "broker/merge/gathering.go",
-		"if failure == nil && b.TimestampType", "if b.TimestampType", test("./broker/merge", "TestDamagedInlineBatchIsGatheredAloneAndUnchanged")},
+	{"merge: the gatherer gives damage a new checksum", "broker/merge/internal/gather/object.go",
+		"if failure == nil && b.TimestampType", "if b.TimestampType", test("./broker/merge/internal/gather", "TestDamagedInlineBatchIsGatheredAloneAndUnchanged")},
 	{"merge: nobody takes over from a stuck broker", "broker/merge/sharing.go",
 		"if now.Sub(t.since) < time.Duration(len(awaited))*each {", "if len(awaited) > 0 {", test("./broker/merge", "TestBrokersThatNeverMergeOnlyDelay")},
 	{"merge ranges: nobody rescues a range", "broker/merge/ranges.go",

@@ -19,8 +19,8 @@ var transactionReadMutations = []mutation.Row{
 		test(readPath, "TestIsolationLevelChangesWithinASession")},
 	{"txn reads: a look-up finds an open transaction's record", "broker/internal/read/lookup.go",
 		"if s.Offset >= s.limit {", "if false {", test(readPath, "TestLookupWithReadCommitted")},
-	{"txn reads: without inline writes each marker gets an object", "broker/merge/gatherer.go",
-		"room > 0 {", "room >= 0 {", test("./broker/merge", "TestMarkersWaitAMinuteAlsoWithoutInlineWrites")},
+	{"txn reads: without inline writes each marker gets an object", "broker/merge/internal/gather/gatherer.go",
+		"room > 0 {", "room >= 0 {", test("./broker/merge/internal/gather", "TestMarkersWaitAMinuteAlsoWithoutInlineWrites")},
 	{"txn reads: rows between markers miss a pass of merging", "broker/merge/levels.go",
 		"deep > maxDepth &&", "false &&", test("./broker/merge", "TestTenTransactionsASecond")},
 }

@@ -1,4 +1,4 @@
-package merge
+package gather
 
 import (
 	"context"
@@ -18,35 +18,38 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// gather is a cycle after so long.
-func (w *world) gather(after time.Duration) GatherTotals { return w.gatherBy(w, after) }
+type world struct{ *mergetest.World }
 
-func (w *world) gatherBy(plane GatherPlane, after time.Duration) GatherTotals {
+func newWorld(t *testing.T, partitions int) *world { return &world{mergetest.New(t, partitions)} }
+
+// gather advances the clock and runs one background cycle.
+func (w *world) gather(after time.Duration) Totals { return w.gatherBy(w, after) }
+
+func (w *world) gatherBy(plane ControlPlane, after time.Duration) Totals {
 	w.Clock.Advance(after)
-	g := NewGatherer(DefaultGatherConfig(), plane, w.Read, w.Objects, w.KeyPrefix, worker.Deps{Clock: w.Clock})
+	g := New(DefaultConfig(), plane, w.Read, w.Objects, w.KeyPrefix, worker.Deps{Clock: w.Clock})
 	totals, err := g.cycle(w.T.Context(), false)
 	require.NoError(w.T, err)
 	return totals
 }
 
 func TestGatheringLeavesOneRowAPartition(t *testing.T) {
-	w := newWorld(t, 2, nil)
+	w := newWorld(t, 2)
 	w.CommitInline(600, 100, 1, 0)
 	require.Zero(t, w.gather(59*time.Second))
 	w.Clock.Advance(time.Second)
-	require.Zero(t, w.once(), "the merger has no object to read them from")
-	require.Equal(t, GatherTotals{Objects: 1, Bytes: 120_000, Replaced: 1200}, w.gather(0))
+	require.Equal(t, Totals{Objects: 1, Bytes: 120_000, Replaced: 1200}, w.gather(0))
 	for p := range 2 {
 		require.EqualValues(t, 1, w.Rows(p))
 		w.Verify(p, 0)
 	}
-	require.Equal(t, GatherTotals{Forgotten: 600}, w.gather(11*time.Minute))
+	require.Equal(t, Totals{Forgotten: 600}, w.gather(11*time.Minute))
 }
 
 func TestBacklogIsGatheredInBoundedObjects(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	w.CommitInline(200, 64<<10, 0)
-	require.Equal(t, GatherTotals{Objects: 2, Bytes: 200 << 16, Replaced: 200}, w.gather(0))
+	require.Equal(t, Totals{Objects: 2, Bytes: 200 << 16, Replaced: 200}, w.gather(0))
 	w.Verify(0, 0)
 }
 
@@ -63,7 +66,7 @@ func (c countedPuts) Put(ctx context.Context, key string, body io.Reader, size i
 }
 
 func TestObjectsOfABacklogArePutAtOnce(t *testing.T) {
-	w := newWorld(t, 2, nil)
+	w := newWorld(t, 2)
 	for range 3 {
 		w.CommitInline(16, 256<<10, 0, 1)
 		w.Commit(100, 1)
@@ -71,7 +74,7 @@ func TestObjectsOfABacklogArePutAtOnce(t *testing.T) {
 	puts := countedPuts{w.Objects, new(sync.WaitGroup)}
 	puts.together.Add(3)
 	w.Objects = puts
-	require.Equal(t, GatherTotals{Objects: 3, Bytes: 24 << 20, Replaced: 96}, w.gather(0))
+	require.Equal(t, Totals{Objects: 3, Bytes: 24 << 20, Replaced: 96}, w.gather(0))
 	w.Verify(0, 0)
 	w.Verify(1, 0)
 }
@@ -86,7 +89,7 @@ func (f fewBatches) Settings() ops.Settings {
 }
 
 func TestInlineBatchesBetweenThoseInObjects(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	for i := range 7 {
 		w.CommitTo(fmt.Sprint("another broker/", i), 100, 0, 0)
 	}
@@ -101,23 +104,23 @@ func TestInlineBatchesBetweenThoseInObjects(t *testing.T) {
 }
 
 func TestPartitionThatIsCutMeanwhileWaitsARound(t *testing.T) {
-	w := newWorld(t, 2, nil)
+	w := newWorld(t, 2)
 	w.CommitInline(300, 100, 0, 1)
 	w.Objects = &mergetest.PutHook{Store: w.Objects, Before: func() {
 		w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: mergetest.Topic, Offset: 5}}})
 	}}
-	require.Equal(t, GatherTotals{Objects: 2, Bytes: 89_500, Replaced: 595, Refused: 2}, w.gather(time.Minute))
+	require.Equal(t, Totals{Objects: 2, Bytes: 89_500, Replaced: 595, Refused: 2}, w.gather(time.Minute))
 	w.Verify(0, 5)
 	w.Verify(1, 0)
 }
 
 func TestObjectThatNothingWentIntoIsDeleted(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	w.CommitInline(3, 100, 0)
 	w.Objects = &mergetest.PutHook{Store: w.Objects, Before: func() {
 		w.Do(&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: mergetest.Topic, Offset: 3}}})
 	}}
-	require.Equal(t, GatherTotals{Refused: 1}, w.gather(time.Minute))
+	require.Equal(t, Totals{Refused: 1}, w.gather(time.Minute))
 	require.NoError(t, w.Objects.List(t.Context(), "", "", func(o objectstore.Object) bool {
 		t.Error("left:", o.Key)
 		return true
@@ -125,7 +128,7 @@ func TestObjectThatNothingWentIntoIsDeleted(t *testing.T) {
 }
 
 func TestTopicInTheTrashIsGathered(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	w.CommitInline(3, 100, 0)
 	w.Do(&ops.TrashTopicsRequest{TopicIDs: []store.TopicID{mergetest.Topic}})
 	require.EqualValues(t, 3, w.gather(time.Minute).Replaced)
@@ -134,7 +137,7 @@ func TestTopicInTheTrashIsGathered(t *testing.T) {
 }
 
 func TestGatheredRecordsKeepTheTimeOfTheirCommit(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	at := w.Clock.Now().UnixMilli()
 	w.Do(w.File("inline", 100, store.TimestampTypeLogAppend, 0))
 	w.gather(time.Minute)
@@ -144,7 +147,7 @@ func TestGatheredRecordsKeepTheTimeOfTheirCommit(t *testing.T) {
 }
 
 func TestDamagedInlineBatchIsGatheredAloneAndUnchanged(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	var damaged []byte
 	for i := range 5 {
 		r := w.File(fmt.Sprint(mergetest.Prefix, "inline/", i), 100, store.TimestampTypeLogAppend, 0)
@@ -162,7 +165,7 @@ func TestDamagedInlineBatchIsGatheredAloneAndUnchanged(t *testing.T) {
 }
 
 func TestForeignInlineBytesStillBecomeOneRow(t *testing.T) {
-	w := newWorld(t, 1, nil)
+	w := newWorld(t, 1)
 	for i := range 5 {
 		r := w.File(fmt.Sprint("others/", i), 100, 0, 0)
 		clear(r.Bytes)

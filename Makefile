@@ -32,7 +32,7 @@ race:
 	$(RACE) $(PACKAGES)
 
 # Where goroutines meet and a run is short: what the gate takes.
-RACY := ./api ./archive ./broker ./broker/group ./broker/internal/read ./broker/internal/write ./broker/merge ./fsm ./pruner ./purger \
+RACY := ./api ./archive ./broker ./broker/group ./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
 	./raftnode/peer ./server ./sessions ./switch ./worker
 
 race-some:

@@ -32,12 +32,8 @@ func (w *compacted) gather() error {
 
 // compact runs a cycle once all leases are over.
 func (w *compacted) compact() CompactTotals {
-	totals, err := w.tryCompact()
+	w.Clock.Advance(ops.CompactionLeaseMs * time.Millisecond)
+	totals, err := w.compactor.RunOnce(w.T.Context())
 	require.NoError(w.T, err)
 	return totals
-}
-
-func (w *compacted) tryCompact() (CompactTotals, error) {
-	w.Clock.Advance(ops.CompactionLeaseMs * time.Millisecond)
-	return w.compactor.RunOnce(w.T.Context())
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/configerr"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // Config is merge.* of the configuration.
@@ -40,46 +38,5 @@ func (c *Config) Validate() error {
 		configerr.AtLeast("MinAge", c.MinAge, 0),
 		configerr.AtLeast("MaxDeadAge", c.MaxDeadAge, 0),
 		configerr.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
-	)
-}
-
-// CompactConfig is compaction.* of the configuration.
-type CompactConfig struct {
-	// Interval lies between two looks for partitions that are due.
-	Interval time.Duration
-	// MaxWait takes the place of a longer segment.ms.
-	MaxWait time.Duration
-	// MemoryBytes is the size of the table of keys, of which each takes 27 bytes.
-	MemoryBytes int64
-	// MaxBytesPerSecond bounds what one compactor reads and writes together; 0: nothing does.
-	MaxBytesPerSecond int64
-	// MaxItems is the control plane's ops.Limits.Batches.
-	MaxItems int
-	// MaxMessageBytes is that of the broker.
-	MaxMessageBytes int
-}
-
-// The bounds of CompactConfig.MemoryBytes. A full table must fit into one PUT.
-const (
-	MinCompactMemory = int64(latest.MinMemory)
-	MaxCompactMemory = 2 << 30
-)
-
-// DefaultCompactConfig is what docs/configuration.md says.
-func DefaultCompactConfig() CompactConfig {
-	return CompactConfig{Interval: 5 * time.Second, MaxWait: time.Hour, MemoryBytes: 128 << 20, MaxBytesPerSecond: 64 << 20,
-		MaxItems: ops.DefaultLimits().Batches, MaxMessageBytes: joinedBytes}
-}
-
-// Validate names the first field that is wrong.
-func (c *CompactConfig) Validate() error {
-	if c.MemoryBytes < MinCompactMemory || c.MemoryBytes > MaxCompactMemory {
-		return configerr.Errorf("MemoryBytes", "must be %d to %d", MinCompactMemory, int64(MaxCompactMemory))
-	}
-	return cmp.Or(
-		configerr.AtLeast("Interval", c.Interval, 1),
-		configerr.AtLeast("MaxWait", c.MaxWait, 0),
-		configerr.AtLeast("MaxBytesPerSecond", c.MaxBytesPerSecond, 0),
-		configerr.AtLeast("MaxItems", c.MaxItems, 1),
 	)
 }

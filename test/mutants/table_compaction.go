@@ -3,11 +3,11 @@ package main
 import "github.com/cpnode/cpnode/test/mutation"
 
 const (
-	compactPass   = "broker/merge/compact_pass.go"
-	compactOutput = "broker/merge/compact_output.go"
+	compactPass   = "broker/merge/internal/compact/pass.go"
+	compactOutput = "broker/merge/internal/compact/output.go"
 )
 
-var randomLogs = test("./broker/merge", "TestRandomLogsAgreeWithAMap")
+var randomLogs = test("./broker/merge/internal/compact", "TestRandomLogsAgreeWithAMap")
 
 // compactionMutations are those of compaction.
 var compactionMutations = []mutation.Row{
@@ -24,19 +24,19 @@ var compactionMutations = []mutation.Row{
 	{"compaction: the first record of a spilled key stays", "broker/merge/internal/latest/index.go",
 		"max(before.end, e.end)", "min(before.end, e.end)", randomLogs},
 	{"compaction: scratch objects are trusted", "broker/merge/internal/latest/runs.go",
-		"!= r.sums[r.read/blockItems] {", "== 0 {", test("./broker/merge", "TestDamagedScratchObjectsLoseNothing")},
+		"!= r.sums[r.read/blockItems] {", "== 0 {", test("./broker/merge/internal/compact", "TestDamagedScratchObjectsLoseNothing")},
 	{"compaction: a cut row keeps its bytes", "store/compaction.go",
-		"offset, b.ByteOffset+size,", "offset, b.ByteOffset,", test("./broker/merge", "TestARowThatWasGatheredDuringThePassIsCut")},
+		"offset, b.ByteOffset+size,", "offset, b.ByteOffset,", test("./broker/merge/internal/compact", "TestARowThatWasGatheredDuringThePassIsCut")},
 	{"compaction: keys that could not be read are not indexed later", "ops/begin_compaction.go",
-		"min(l.CleanEnd(), state.Unread)", "l.CleanEnd()", test("./broker/merge", "TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead")},
+		"min(l.CleanEnd(), state.Unread)", "l.CleanEnd()", test("./broker/merge/internal/compact", "TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead")},
 	{"compaction: the next worker is not told what was not read", compactPass,
-		"p.unread = min(p.unread, r.from)", "", test("./broker/merge", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
-	{"compaction: a joined batch hides keys that were not read", "broker/merge/compact_source.go",
-		"b.end > from && !yield(b)", "b.base >= from && !yield(b)", test("./broker/merge", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
+		"p.unread = min(p.unread, r.from)", "", test("./broker/merge/internal/compact", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
+	{"compaction: a joined batch hides keys that were not read", "broker/merge/internal/compact/source.go",
+		"b.end > from && !yield(b)", "b.base >= from && !yield(b)", test("./broker/merge/internal/compact", "TestAPassThatIsTakenOverKnowsWhatWasNotRead")},
 	{"compaction: a batch spans two leader epochs", compactOutput,
-		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge", "TestNoBatchSpansTheStartOfALeaderEpoch")},
+		"epoch != o.epoch || f.verbatim", "f.verbatim", test("./broker/merge/internal/compact", "TestNoBatchSpansTheStartOfALeaderEpoch")},
 	{"compaction: joined rows never expire", compactOutput,
-		"max(f.firstTime, o.latestTime)", "max(f.maxTime, o.latestTime)", test("./broker/merge", "TestOldKeysExpireThoughRowsAreJoined")},
-	{"compaction: a lost object causes a pass every hour", "broker/merge/compact_retry.go",
-		"if l.Retry {", "if l.Leased {", test("./broker/merge", "TestALostObjectIsTriedWithoutReadingItsPartition")},
+		"max(f.firstTime, o.latestTime)", "max(f.maxTime, o.latestTime)", test("./broker/merge/internal/compact", "TestOldKeysExpireThoughRowsAreJoined")},
+	{"compaction: a lost object causes a pass every hour", "broker/merge/internal/compact/retry.go",
+		"if l.Retry {", "if l.Leased {", test("./broker/merge/internal/compact", "TestALostObjectIsTriedWithoutReadingItsPartition")},
 }

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 // lies outside Go's heap, is resident only where it is touched, and is returned when they end.
 type workspace struct {
 	*Compactor
-	totals   *CompactTotals
+	totals   *Totals
 	memory   []byte
 	source   source
 	index    *latest.Index
@@ -28,7 +28,7 @@ type workspace struct {
 	output   output
 }
 
-func (c *Compactor) newWorkspace(begunAt uint64, totals *CompactTotals) (w *workspace, err error) {
+func (c *Compactor) newWorkspace(begunAt uint64, totals *Totals) (w *workspace, err error) {
 	table, windows := int(c.config.MemoryBytes), windowsAtOnce*int(c.sizes.window)
 	w = &workspace{Compactor: c, totals: totals, scratch: scratch{Compactor: c}}
 	if w.memory, err = rewrite.Allocate(table + windows + c.sizes.object + 2*c.sizes.row); err != nil {

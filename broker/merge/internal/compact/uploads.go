@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 // uploads has the object that is being filled, while the one before is put and swapped.
 type uploads struct {
 	*Compactor
-	totals *CompactTotals
+	totals *Totals
 	// An object begins in spare, and moves to whole once the one before has left that.
 	startBuffer, mainBuffer []byte
 	inMainBuffer            bool
@@ -30,11 +30,11 @@ type swapItem struct {
 }
 
 type uploaded struct {
-	totals CompactTotals
+	totals Totals
 	err    error
 }
 
-func newUploads(c *Compactor, totals *CompactTotals, memory []byte) uploads {
+func newUploads(c *Compactor, totals *Totals, memory []byte) uploads {
 	u := uploads{Compactor: c, totals: totals, mainBuffer: memory[:0:c.sizes.object], startBuffer: memory[c.sizes.object:c.sizes.object]}
 	u.next()
 	return u
@@ -101,7 +101,7 @@ func (u *uploads) finish(ctx context.Context) error {
 }
 
 // upload puts an object and has it swapped. It deletes the object if no row lies in it.
-func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, body []byte, items []swapItem) (t CompactTotals, err error) {
+func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, body []byte, items []swapItem) (t Totals, err error) {
 	if len(body) > 0 {
 		defer func() {
 			if t.Objects == 0 {

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func (t pieceTimes) max() int64 {
 	return max(t.records, t.untimed)
 }
 
-func newOutput(c *Compactor, totals *CompactTotals, memory []byte) output {
+func newOutput(c *Compactor, totals *Totals, memory []byte) output {
 	return output{uploads: newUploads(c, totals, memory)}
 }
 

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -16,7 +16,7 @@ const retryEvery = time.Hour
 
 // dropStillUnreadable leaves out the partitions that are due only for a row that still cannot be read. That takes one GET, where
 // a pass would read the whole partition for nothing.
-func (c *Compactor) dropStillUnreadable(ctx context.Context, due []ops.LogToCompact, totals *CompactTotals) (worth []ops.LogToCompact) {
+func (c *Compactor) dropStillUnreadable(ctx context.Context, due []ops.LogToCompact, totals *Totals) (worth []ops.LogToCompact) {
 	for _, l := range due {
 		var err error
 		if l.Retry {
@@ -70,7 +70,7 @@ func (c *Compactor) readRow(ctx context.Context, l ops.LogToCompact) error {
 	return err
 }
 
-func (c *Compactor) countUnreadable(totals *CompactTotals, log store.LogKey, offset int64, reason error) {
+func (c *Compactor) countUnreadable(totals *Totals, log store.LogKey, offset int64, reason error) {
 	totals.Unreadable++
 	c.metrics.unreadable.Inc()
 	if reason == nil {

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"errors"
@@ -45,7 +45,7 @@ func TestRandomLogsAgreeWithAMap(t *testing.T) {
 }
 
 func newRandomLog(t *testing.T, seed uint64) *randomLog {
-	table := MinCompactMemory // ten keys
+	table := MinMemory // ten keys
 	if seed%4 == 3 {
 		table = 1 << 20
 	}
@@ -54,7 +54,7 @@ func newRandomLog(t *testing.T, seed uint64) *randomLog {
 		visible: map[int64]mergetest.Record{}, open: map[string][]mergetest.Record{}, stale: map[int64]time.Time{}}
 	l.keys = []int{5, 40, 300}[seed%3]
 	if seed%5 != 4 { // so that these few records fill rows, windows and objects
-		l.compactor.sizes = compactSizes{window: 1 << 10, row: 1 << 10, object: 3 << 10, items: 5}
+		l.compactor.sizes = sizes{window: 1 << 10, row: 1 << 10, object: 3 << 10, items: 5}
 	}
 	return l
 }
@@ -237,6 +237,6 @@ func (l *randomLog) settle() {
 	}
 	log := l.Log(0)
 	require.Zero(l.T, log.DirtyBytes())
-	require.Equal(l.T, CompactTotals{}, l.compact(), "nothing is due")
+	require.Equal(l.T, Totals{}, l.compact(), "nothing is due")
 	l.CompactedObjects()
 }

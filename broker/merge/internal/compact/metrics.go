@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"time"
@@ -8,17 +8,17 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-type compactMetrics struct {
+type metrics struct {
 	dirty                                prometheus.Gauge
 	passes, removed, refused, unreadable prometheus.Counter
 	gets, read, puts, written, spilled   prometheus.Counter
 }
 
-func newCompactMetrics(m worker.Metrics, delay func() time.Duration) *compactMetrics {
+func newMetrics(m worker.Metrics, delay func() time.Duration) *metrics {
 	m.GaugeFunc("delay_seconds",
 		"How long the longest overdue partition of the cluster has been due for compaction, as this broker last saw it.",
 		func() float64 { return delay().Seconds() })
-	return &compactMetrics{
+	return &metrics{
 		dirty: m.Gauge("dirty_bytes",
 			"Size of the records that no pass has taken, in all compacted topics, as this broker last saw it."),
 		passes:  m.Counter("passes_total", "Passes over a partition that have ended."),
@@ -34,7 +34,7 @@ func newCompactMetrics(m worker.Metrics, delay func() time.Duration) *compactMet
 	}
 }
 
-func (m *compactMetrics) add(t CompactTotals) {
+func (m *metrics) add(t Totals) {
 	m.passes.Add(float64(t.Passes))
 	m.removed.Add(float64(t.Removed))
 	m.written.Add(float64(t.Bytes))

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func TestSmallPartitionsShareTheirGetsAndTheirObject(t *testing.T) {
 		w.Do(r)
 	}
 	totals := w.compact()
-	require.Equal(t, CompactTotals{Passes: partitions, Removed: partitions * (objects - 1), Objects: 1, Bytes: totals.Bytes}, totals)
+	require.Equal(t, Totals{Passes: partitions, Removed: partitions * (objects - 1), Objects: 1, Bytes: totals.Bytes}, totals)
 	_, gets := w.Bucket.Counts()
 	require.Equal(t, objects, gets)
 	require.Equal(t, "[4:k=4]", fmt.Sprint(w.Consume(partitions-1, true)))
@@ -101,7 +101,7 @@ func TestAFullRowThatLosesNothingStays(t *testing.T) {
 	for row := range 3 {
 		w.Send(mergetest.SendOptions{}, distinct(row*3000, 3000, 1000)...)
 	}
-	require.Equal(t, CompactTotals{Passes: 1}, w.compact())
+	require.Equal(t, Totals{Passes: 1}, w.compact())
 	w.Send(mergetest.SendOptions{}, mergetest.Put("4000", "new"))
 	require.EqualValues(t, 1, w.compact().Removed)
 	rows := w.Found(0)
@@ -112,7 +112,7 @@ func TestAFullRowThatLosesNothingStays(t *testing.T) {
 func TestReadsAreLinearWhateverTheKeys(t *testing.T) {
 	for _, keys := range []int{2000, 20_000} { // 5 and 50 tables
 		w := newCompacted(t, 1, 400*27, nil)
-		w.compactor.sizes = compactSizes{window: 64 << 10, row: 16 << 10, object: 128 << 10, items: 100}
+		w.compactor.sizes = sizes{window: 64 << 10, row: 16 << 10, object: 128 << 10, items: 100}
 		for round := range 2 {
 			for from := 0; from < keys; from += 100 {
 				w.Send(mergetest.SendOptions{}, distinct(from, 100, 100+round)...)
@@ -129,7 +129,7 @@ func TestReadsAreLinearWhateverTheKeys(t *testing.T) {
 }
 
 func TestDamagedScratchObjectsLoseNothing(t *testing.T) {
-	w := newCompacted(t, 1, MinCompactMemory, nil)
+	w := newCompacted(t, 1, MinMemory, nil)
 	w.Send(mergetest.SendOptions{}, distinct(0, 50, 1)...)
 	w.Bucket.Fault = func(_ context.Context, key string, _ int) (io.ReadCloser, error) {
 		if !strings.Contains(key, "compacted/") {
@@ -162,7 +162,7 @@ func TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead(t *testing.T) {
 	require.EqualValues(t, 2, w.compact().Unreadable)
 	require.Zero(t, w.compact().Passes, "damage does not keep a log due")
 	w.Clock.Advance(2 * mergetest.KeepTombstones)
-	require.Equal(t, CompactTotals{Unreadable: 1}, w.compact(), "but the first of it is tried again")
+	require.Equal(t, Totals{Unreadable: 1}, w.compact(), "but the first of it is tried again")
 	w.Send(mergetest.SendOptions{}, mergetest.Put("d", "3"))
 	w.compact()
 	w.RequireRecords("1:b=1 3:a=lost 4:b=<null> 6:a=<null> 9:d=3")
@@ -179,7 +179,7 @@ func TestNoTombstoneOrMarkerGoesBehindWhatCannotBeRead(t *testing.T) {
 // The worker that takes over can read the row, but its keys are missing from what the first one has swapped.
 func TestAPassThatIsTakenOverKnowsWhatWasNotRead(t *testing.T) {
 	w := newCompacted(t, 1, ampleTable, nil)
-	w.compactor.sizes = compactSizes{window: 4 << 10, row: 200, object: 200, items: 1}
+	w.compactor.sizes = sizes{window: 4 << 10, row: 200, object: 200, items: 1}
 	w.Send(mergetest.SendOptions{}, mergetest.Put("a", "1"))
 	w.Send(mergetest.SendOptions{}, distinct(0, 1, 300)...)
 	w.Send(mergetest.SendOptions{}, mergetest.Put("y", "1"))
@@ -200,7 +200,7 @@ func TestAPassThatIsTakenOverKnowsWhatWasNotRead(t *testing.T) {
 	}
 	_, err := w.tryCompact()
 	require.ErrorIs(t, err, errKilled)
-	w.Bucket.Fault, w.BeforeSwap, w.compactor.sizes = nil, nil, defaultCompactSizes // which joins the tombstone with its neighbours
+	w.Bucket.Fault, w.BeforeSwap, w.compactor.sizes = nil, nil, defaultSizes // which joins the tombstone with its neighbours
 	for range 3 {
 		require.EqualValues(t, 1, w.compact().Passes)
 		w.Clock.Advance(2 * mergetest.KeepTombstones)
@@ -352,8 +352,8 @@ func TestALongPassKeepsItsLeaseAndShowsTheDelay(t *testing.T) {
 	require.Zero(t, w.compactor.Delay())
 }
 
-func TestPacerSpreadsBytes(t *testing.T) {
-	w := newWorld(t, 1, nil)
+func TestRateLimiterSpreadsBytes(t *testing.T) {
+	w := mergetest.New(t, 1)
 	p, began, done := rateLimiter{clock: w.Clock, rate: 1000}, w.Clock.Now(), make(chan struct{})
 	go func() {
 		defer close(done)

@@ -1,4 +1,4 @@
-package merge
+package compact
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func TestALostObjectIsTriedWithoutReadingItsPartition(t *testing.T) {
 		return nil, nil
 	}
 	require.EqualValues(t, 1, w.compact().Passes)
-	background := func(after time.Duration) CompactTotals {
+	background := func(after time.Duration) Totals {
 		w.Clock.Advance(after)
 		totals, err := w.compactor.cycle(t.Context(), w.Clock.Now())
 		require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestALostObjectIsTriedWithoutReadingItsPartition(t *testing.T) {
 	}
 	clear(w.Bucket.Gets)
 	for range 3 {
-		require.Equal(t, CompactTotals{Unreadable: 1}, background(retryEvery))
+		require.Equal(t, Totals{Unreadable: 1}, background(retryEvery))
 		require.Zero(t, background(time.Minute))
 		require.Zero(t, w.compactor.Delay())
 	}

@@ -11,19 +11,19 @@ import (
 // Config is merge.* of the configuration.
 type Config struct {
 	Interval time.Duration
-	// MinAge is how old batches are that are merged for the first time: until then their
-	// readers have them in memory, and there are more of them to merge.
+	// MinAge is the age at which batches are first merged. Until then, their readers have them cached, and more of them
+	// accumulate.
 	MinAge time.Duration
-	// MaxBytesPerSecond bounds what all mergers together copy; 0: nothing does.
+	// MaxBytesPerSecond bounds what all mergers together copy; 0 means no limit.
 	MaxBytesPerSecond int64
 	// MaxObjectBytes bounds a merged object.
 	MaxObjectBytes int64
-	// MaxDeadAge bounds how long dead bytes stay in an object, however live it is; 0: nothing does. The merger empties the
-	// object within three quarters of it, and leaves the rest to the file cleaner.
+	// MaxDeadAge bounds how long dead bytes stay in an object, however few they are; 0 means no limit. The merger empties
+	// the object within three quarters of that time, and leaves the rest to the file cleaner.
 	MaxDeadAge time.Duration
 }
 
-// DefaultConfig is what docs/configuration.md says.
+// DefaultConfig returns the defaults of docs/configuration.md.
 func DefaultConfig() Config {
 	return Config{Interval: 10 * time.Second, MinAge: time.Minute, MaxObjectBytes: 32 << 20}
 }

@@ -35,7 +35,7 @@ type job struct {
 	rows  int
 }
 
-// selection says what of a listing is merged. Its zero value takes everything.
+// selection filters the rows of a listing. Its zero value selects all.
 type selection struct {
 	wants    func(*ops.PartitionToMerge) bool
 	fullRuns bool      // leave a partition's last run while more rows can join it

@@ -32,8 +32,8 @@ var (
 	_ SharedPlane = (*api.Remote)(nil)
 )
 
-// Merger merges the rows of partitions, cycle by cycle. Mergers that take the same rows do no
-// harm: the control plane refuses the later swap.
+// Merger merges the rows of partitions, cycle by cycle. Two mergers that pick the same rows do no harm: the control plane
+// rejects the later swap.
 type Merger struct {
 	worker     *worker.Worker
 	swapper    *rewrite.Swapper
@@ -115,7 +115,7 @@ func NewShared(config Config, plane SharedPlane, nodeID string, objects objectst
 	return m
 }
 
-// cycle is one look at the state, and the work that follows from it.
+// cycle is one scan of the state, and the work that it finds.
 type cycle struct {
 	merger      *Merger
 	maxCommitMs int64 // Unix ms: later commits are too young
@@ -124,14 +124,14 @@ type cycle struct {
 	canReclaim  bool
 
 	ownRange   partitionRange // this broker's at level 0
-	owners     ring           // of the span
+	owners     ring           // of ownRange
 	partitions int            // that have rows of level 0
 
 	totals  Totals
 	swapped int // runs that the state took
 }
 
-// untilNextInterval is the wait of a cycle that needs no further look before the next interval.
+// untilNextInterval is the wait after a cycle that has left nothing to do before the next interval.
 const untilNextInterval = time.Duration(math.MaxInt64)
 
 // Run does this merger's share until ctx ends, at once and then every interval: sooner while there
@@ -145,8 +145,8 @@ func (m *Merger) Run(ctx context.Context) {
 	m.lag.reset()
 }
 
-// step is one cycle of Run, and returns the wait for the next. All brokers look at the same
-// moments: when another interval's commits have come of age.
+// step runs one cycle of Run, and returns the wait for the next. All brokers start their cycles together: each time another
+// interval's commits have reached MinAge.
 func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
 	if m.swapper.ReadOnly() != nil {
 		m.lag.reset()
@@ -190,7 +190,7 @@ func (c *cycle) runShare(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// It has its own time, since a busy cluster always has more to merge.
+	// Reclaiming has its own time budget, since a busy cluster always has more to merge.
 	more, err := c.reclaimShare(ctx, false)
 	if again || more {
 		return 0, err
@@ -219,8 +219,8 @@ func (c *cycle) findWork(ctx context.Context, self string) (b backlog, oldest ma
 	return b, oldest, err
 }
 
-// RunOnce merges and reclaims all that is due now, in all partitions and whoever's turn it is, after a cycle
-// that is under way. The totals are true also with an error.
+// RunOnce merges and reclaims all that is due now, in all partitions and whichever broker owns them. It waits for a running
+// cycle first. The totals are valid even with an error.
 func (m *Merger) RunOnce(ctx context.Context) (totals Totals, err error) {
 	if err := m.swapper.ReadOnly(); err != nil {
 		return totals, err
@@ -272,7 +272,7 @@ func (m *Merger) dropPrepared(ctx context.Context) {
 	}
 }
 
-// minDuration is how long this broker must take for so many bytes, to stay within its part of the cluster's rate.
+// minDuration is the shortest time in which this broker may copy the bytes, given its share of the cluster's rate limit.
 func (c *cycle) minDuration(bytes int64) time.Duration {
 	rate := c.merger.config.MaxBytesPerSecond
 	if rate == 0 {

@@ -45,8 +45,8 @@ func (m *metrics) add(t Totals) {
 	m.movedBytes.Add(float64(t.MovedBytes))
 }
 
-// lag is since when work has been due, in Unix ms, or 0. Times rather than durations let it grow
-// while a cycle hangs.
+// lag holds the times at which pending work became due, in Unix ms, or 0. They are times and not durations, so that the lag
+// grows while a cycle hangs.
 type lag struct {
 	first  atomic.Int64 // at level 0, in this broker's range
 	others atomic.Int64 // at level 0, in all ranges that are busy

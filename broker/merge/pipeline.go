@@ -86,7 +86,7 @@ func (p *pipeline) add(j *job) error {
 	return p.cycle.throttle(p.ctx, j.bytes, began)
 }
 
-// throttle waits for the rest of the time that a job of so many bytes must take.
+// throttle waits until a job of the given size has lasted its minDuration.
 func (c *cycle) throttle(ctx context.Context, bytes int64, began time.Time) error {
 	clock := c.merger.worker.Clock
 	if rest := c.minDuration(bytes) - clock.Since(began); rest > 0 {
@@ -122,8 +122,8 @@ func (p *pipeline) read(j *job) (bytes int64, err error) {
 	return bytes, nil
 }
 
-// finish waits for all that is under way. err is the caller's, which stops no swap of what is
-// stored. It returns the objects that were to be held, or after an error deletes them.
+// finish waits for all puts and swaps. err is the caller's error, and does not stop the swaps of stored objects. It returns
+// the objects whose swaps were deferred, or deletes them after an error.
 func (p *pipeline) finish(err error) ([]*object, error) {
 	<-p.lastPut
 	close(p.stored)
@@ -146,7 +146,7 @@ func (m *Merger) putAll(ctx context.Context, objects []*object) error {
 	return puts.Wait()
 }
 
-// swapAll commits objects in their order, and deletes those that the state does not take.
+// swapAll commits objects in order, and deletes those that the control plane rejects.
 func (c *cycle) swapAll(ctx context.Context, objects []*object) error {
 	m := c.merger
 	for i, o := range objects {
@@ -178,8 +178,8 @@ func (m *Merger) discardAll(ctx context.Context, objects []*object) {
 	_ = discards.Wait() // each has logged its own failure
 }
 
-// recordSwap reports whether any row lies in the object now. Damage counts only once its row is known
-// to have been there still: an object is also missing when another broker has merged it.
+// recordSwap counts the result of a swap, and reports whether any row is in the object now. Damage counts only if its row
+// still existed: an object is also missing when another broker has merged it.
 func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used bool) {
 	m, t := c.merger, Totals{}
 	for i, b := range o.request.Batches {

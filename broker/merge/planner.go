@@ -53,8 +53,8 @@ func query[Response any](ctx context.Context, p statePlanner, q ops.Query) (resp
 	return response, err
 }
 
-// readOptions let any node answer, the leader of an earlier release being one that cannot,
-// from a state that has this merger's own swaps.
+// readOptions allow a stale read that includes this merger's own swaps. The read must not go to the leader, which may run an
+// earlier release that lacks the operation.
 func (m *Merger) readOptions() []api.Option {
 	return []api.Option{api.Stale(), api.MaxStaleness(rewrite.MaxStaleness), api.MinIndex(m.swapIndex.Load())}
 }
@@ -87,7 +87,7 @@ func (m *Merger) partitions(ctx context.Context, r ops.FindBatchesToMergeRequest
 // backlogFiles bounds how far a cycle looks ahead.
 const backlogFiles = 10_000
 
-// backlogRows does so for a range, together with a least number for each partition.
+// backlogRows bounds how many rows of a range a cycle lists, above a minimum for each partition.
 const backlogRows = 4 * rewrite.JobRows
 
 // backlog is what waits for its first merge.
@@ -130,7 +130,8 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partiti
 	return oldest, err
 }
 
-// listRange adds up what each file has in a range. partitions is how many have such rows in all ranges.
+// listRange sums the size and rows that each file has in a range. partitions is the number of partitions, in all ranges,
+// with unmerged rows.
 func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, partitions int) (b backlog, err error) {
 	depth := min(max(backlogRows*int(s.of)/max(partitions, 1), 2*sweepFiles), backlogFiles)
 	r := s.narrow(ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: int64(depth)})
@@ -160,7 +161,7 @@ func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, pa
 // maxFileSize keeps sums from overflowing: commit-file accepts any size.
 const maxFileSize = 1 << 40
 
-// listFiles is listRange of everything, for which the files' own rows are enough.
+// listFiles is listRange for all partitions. It reads only the rows of the files.
 func (m *Merger) listFiles(ctx context.Context, oldest, upTo int64, maxItems int) (b backlog, err error) {
 	r := ops.ListFilesRequest{After: strconv.FormatInt(oldest-1, 10), Limit: int64(min(maxItems, 500)), State: store.FileUploaded.String()}
 	prefix, committed := m.prefix(), int64(0)

@@ -9,13 +9,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// partitionRange is one of so many equal ranges of the line on which package placement puts the partitions.
+// partitionRange is one of several equal ranges of the line on which package placement puts the partitions.
 type partitionRange struct{ index, of int32 }
 
 // allPartitions is the whole line.
 var allPartitions = partitionRange{0, 1}
 
-// narrow limits a listing to the span. Only a control plane that has named ranges is asked for one.
+// narrow limits a listing to the range. A control plane that has reported no ranges is never asked for one.
 func (s partitionRange) narrow(r ops.FindBatchesToMergeRequest) ops.FindBatchesToMergeRequest {
 	if s.of > 1 {
 		r.Shard, r.Shards, r.ByPosition = s.index, s.of, true
@@ -23,7 +23,7 @@ func (s partitionRange) narrow(r ops.FindBatchesToMergeRequest) ops.FindBatchesT
 	return r
 }
 
-// rangeOf is the one of so many ranges that holds a partition.
+// rangeOf returns the range that holds a partition, given the number of ranges.
 func rangeOf(p *ops.PartitionToMerge, of int32) partitionRange {
 	return partitionRange{int32(placement.Range(placement.Position(p.TopicID, p.Partition, p.TopicPartitions), int(of))), of}
 }
@@ -43,8 +43,8 @@ func (r ring) ownRange() (partitionRange, ring) {
 	return s, ring{nodes: r.nodes[from:to], self: r.self - from}
 }
 
-// updateRangeLag lets every broker report the lag of all ranges, given the oldest unmerged commit of those that are busy. The
-// rows of a trickle were not due before this broker saw their range busy.
+// updateRangeLag lets every broker report the lag of all ranges, given the oldest unmerged commit of the busy ones. The rows
+// of a quiet range were not due before this broker saw it become busy.
 func (c *cycle) updateRangeLag(oldest map[partitionRange]int64) {
 	m, since, due := c.merger, map[partitionRange]int64{}, int64(0)
 	for s, committed := range oldest {
@@ -56,7 +56,7 @@ func (c *cycle) updateRangeLag(oldest map[partitionRange]int64) {
 	m.lag.others.Store(due)
 }
 
-// stall is since when the oldest unmerged file of another range has been the same.
+// stall records how long the oldest unmerged file of another range has been the same.
 type stall struct {
 	file   int64
 	since  time.Time
@@ -88,7 +88,7 @@ func (c *cycle) takeOverRange(ctx context.Context, oldest map[partitionRange]int
 		if err != nil {
 			return false, err
 		}
-		// A trickle rightly waits, and its owners get their time once it is due.
+		// A quiet range is expected to wait. Its owners' time starts once it is due.
 		if due := m.dueSince(b.files); due.IsZero() || now.Sub(due) < wait {
 			stalls[s] = stall{file: oldest[s], since: now}
 			continue

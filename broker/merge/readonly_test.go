@@ -20,7 +20,7 @@ type readOnlyPlane struct {
 
 func (readOnlyPlane) ReadOnly() error { return errReadOnly }
 
-func TestWorkersRestInAReadOnlyCluster(t *testing.T) {
+func TestWorkersPauseInAReadOnlyCluster(t *testing.T) {
 	w := newCompacted(t, 1, 1<<20, nil)
 	w.Send(mergetest.SendOptions{}, mergetest.Put("a", "1"), mergetest.Put("a", "2"))
 	w.Clock.Advance(time.Hour)

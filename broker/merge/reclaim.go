@@ -29,9 +29,9 @@ const (
 	// An object is left alone for settleAges times Config.MinAge after its first byte has died: merging, retention and
 	// compaction each take the rows of one object within a short time. A row that expires within horizonAges is not copied.
 	settleAges, horizonAges = 5, 10
-	// expiryGrace is how long after that a row is copied all the same: its end was only an estimate.
+	// expiryGrace is how long after that horizon a row is copied anyway, since its expiry was only an estimate.
 	expiryGrace = 5 * time.Minute
-	// retryDamagedAfter is how long an object with an unreadable row rests.
+	// retryDamagedAfter is how long an object with an unreadable row is skipped.
 	retryDamagedAfter = time.Hour
 	// maxDeferred bounds the objects that are remembered.
 	maxDeferred = 100_000
@@ -58,7 +58,7 @@ type reclaim struct {
 	*reclaimer
 	now       time.Time
 	deadline  time.Time
-	onRequest bool // nothing settles or rests, and there is no deadline
+	onRequest bool // no object is deferred, and there is no deadline
 
 	storage store.ObjectBytes // less what the cycle has planned to free
 	next    moveJob
@@ -94,7 +94,7 @@ func (r *reclaim) pastDeadline() bool {
 	return !r.onRequest && r.merger.worker.Clock.Now().After(r.deadline)
 }
 
-// forgetDeferred drops the objects that nobody has come back to: they are gone.
+// forgetDeferred drops the deferrals of objects that were not listed again for a day: those are deleted.
 func (r *reclaim) forgetDeferred() {
 	maps.DeleteFunc(r.deferred, func(_ int64, d deferral) bool { return r.now.Sub(d.until) > 24*time.Hour })
 	if len(r.deferred) >= maxDeferred {
@@ -102,7 +102,7 @@ func (r *reclaim) forgetDeferred() {
 	}
 }
 
-// indexOldFiles has the control plane count the live bytes of files from before it did so, for as long as the cycle may.
+// indexOldFiles asks the control plane to count the live bytes of files from earlier releases, until the cycle's deadline.
 func (r *reclaim) indexOldFiles(ctx context.Context) error {
 	for {
 		response, err := r.plane.IndexFiles(ctx, &ops.IndexFilesRequest{MaxRows: indexRows})
@@ -204,14 +204,15 @@ func (r *reclaim) horizon() int64 {
 	return r.now.UnixMilli() + horizonAges*r.merger.config.MinAge.Milliseconds() + 1
 }
 
-// skipPolicy says which rows of an object are left to others.
+// skipPolicy selects the rows of an object that reclaiming leaves to retention and merging.
 type skipPolicy struct {
 	skipAll       bool  // all are
 	expiryBefore  int64 // those that expire before this
 	awaitsMerging bool  // those of level 0
 }
 
-// skipPolicyFor an object ends when it has been waited for once, or at five eighths of Config.MaxDeadAge.
+// skipPolicyFor returns the policy for an object. Rows are no longer skipped after one deferral, or from five eighths of
+// Config.MaxDeadAge on.
 func (r *reclaim) skipPolicyFor(f *ops.FileToReclaim) skipPolicy {
 	m := r.merger
 	last, waited := r.deferred[f.FileID]

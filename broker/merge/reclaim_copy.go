@@ -26,7 +26,7 @@ type movedRow struct {
 	life rewrite.LifeClass
 }
 
-// add plans to move a row, after what is planned so far if there is no room beside it.
+// add plans to move a row. If the planned job is full, it runs that first.
 func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInFile) error {
 	window := r.merger.sizes.window
 	if b.ByteSize > window {
@@ -127,7 +127,7 @@ func (r *reclaim) recordDamage(fileID int64, damage error) {
 	})
 }
 
-// commit deletes an object of which the state takes nothing.
+// commit calls move-batches, and deletes the object if every row is rejected.
 func (r *reclaim) commit(ctx context.Context, o *object) error {
 	m := r.merger
 	request := &ops.MoveBatchesRequest{

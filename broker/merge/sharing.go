@@ -8,9 +8,10 @@ import (
 const (
 	// maxSlot is the length of a time slot, unless the interval is shorter.
 	maxSlot = 10 * time.Second
-	// takeoverDelay is how long the oldest unmerged file may stay that, for each broker that is ahead in line.
+	// takeoverDelay is how long a broker waits for each broker ahead of it in line, while the oldest unmerged file stays the
+	// same.
 	takeoverDelay = 20 * time.Second
-	// skipStalledFor is how long nobody waits again for a broker whose slot had to be taken over.
+	// skipStalledFor is how long a broker is no longer waited for after its slot was taken over.
 	skipStalledFor = time.Minute
 	// maxShards is how many brokers work at the upper levels below ops.MergeRangesLevel.
 	maxShards = 8
@@ -23,7 +24,7 @@ const (
 type ring struct {
 	nodes []string
 	self  int // -1: this broker is not in service
-	// ranges is into how many level 0 is divided. It is 0 while the cluster may have brokers that know no ranges.
+	// ranges is the number of ranges at level 0. It is 0 while the cluster may have brokers that do not support ranges.
 	ranges int32
 }
 
@@ -37,7 +38,8 @@ func newRing(nodes []string, self string, ranges int32) ring {
 	return ring{nodes, slices.Index(nodes, self), ranges}
 }
 
-// ahead is the brokers that come before this one for a time slot, its owner first. None: the slot is this one's.
+// ahead returns the brokers that come before this one for a time slot, the owner first. It is empty for this broker's own
+// slot.
 func (r ring) ahead(slot int64) (nodes []string) {
 	for i := int(slot % int64(len(r.nodes))); i != r.self; i = (i + 1) % len(r.nodes) {
 		nodes = append(nodes, r.nodes[i])

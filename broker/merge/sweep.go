@@ -12,7 +12,7 @@ import (
 const (
 	// sweepFiles source objects are worth a sweep, however small they are.
 	sweepFiles = 32
-	// windowFiles bounds the GETs of a window, so that it ends well within patience.
+	// windowFiles bounds the GETs of a window, so that it ends well within takeoverDelay.
 	windowFiles = 1024
 )
 
@@ -23,7 +23,7 @@ type prepared struct {
 	objects   []*object
 }
 
-// sweep does this broker's part at level 0. It returns how soon to look again, or never.
+// sweep does this broker's part at level 0, and returns the wait before the next cycle.
 func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	m := c.merger
 	if m.prepared != nil && m.prepared.ownRange != c.ownRange { // brokers have come or gone, and others may have its rows
@@ -65,7 +65,7 @@ func (c *cycle) sweepAlone(ctx context.Context, b *backlog) (time.Duration, erro
 	}
 	wait, err := c.sweepNow(ctx, c.ownRange, files)
 	if !b.truncated && len(files) == len(b.files) {
-		wait = untilNextInterval // what has come of age meanwhile fills no window yet
+		wait = untilNextInterval // what has reached MinAge meanwhile fills no window yet
 	}
 	return wait, err
 }
@@ -74,7 +74,7 @@ func (c *cycle) sweepAlone(ctx context.Context, b *backlog) (time.Duration, erro
 func (c *cycle) sweepNow(ctx context.Context, s partitionRange, files []sourceFile) (time.Duration, error) {
 	p := c.newPipeline(ctx, false)
 	_, err := p.finish(c.addWindows(ctx, p, s, files))
-	if c.swapped == 0 { // all was refused: asking again at once would only repeat that
+	if c.swapped == 0 { // all was rejected: retrying at once would only repeat that
 		return c.merger.slot(), err
 	}
 	return 0, err
@@ -129,7 +129,7 @@ func (m *Merger) slot() time.Duration { return max(min(m.config.Interval, maxSlo
 
 func (m *Merger) slotOf(f sourceFile) int64 { return f.committed / m.slot().Milliseconds() }
 
-// bySlot groups files by the time slot of their commit. It leaves out the slot that goes on after maxCommitMs.
+// bySlot groups files by the time slot of their commit. It leaves out the slot that is still open at upTo.
 func (m *Merger) bySlot(files []sourceFile, upTo int64) (slots [][]sourceFile) {
 	open := m.slotOf(sourceFile{committed: upTo})
 	for len(files) > 0 && m.slotOf(files[0]) < open {
@@ -167,7 +167,7 @@ func (m *Merger) worthSweep(files []sourceFile) bool {
 	return len(files) >= sweepFiles || m.isHeavy(files)
 }
 
-// dueSince is when the oldest files became both old and many enough to be merged; zero if they have not.
+// dueSince returns when the oldest files became old and numerous enough to be merged, or the zero time.
 func (m *Merger) dueSince(files []sourceFile) time.Time {
 	for n := 1; n <= min(len(files), sweepFiles); n++ {
 		if m.worthSweep(files[:n]) {

@@ -36,7 +36,7 @@ var (
 const (
 	// renewEvery leaves room for two renewals to fail.
 	renewEvery = ops.CompactionLeaseMs * time.Millisecond / 4
-	// maxDue bounds the partitions that one look keeps.
+	// maxDue bounds the partitions that findDue returns.
 	maxDue = 10_000
 )
 
@@ -108,8 +108,8 @@ func (c *Compactor) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce compacts the partitions that are due now and not leased, after a cycle that is under way. The totals are true
-// also with an error.
+// RunOnce compacts the partitions that are due now and not leased. It waits for a running cycle first. The totals are valid
+// even with an error.
 func (c *Compactor) RunOnce(ctx context.Context) (Totals, error) {
 	if err := c.swapper.ReadOnly(); err != nil {
 		return Totals{}, err
@@ -125,7 +125,8 @@ func (c *Compactor) Delay() time.Duration {
 	return 0
 }
 
-// cycle begins no pass after a deadline, if there is one, unless it has begun none.
+// cycle compacts the partitions that are due. After a non-zero deadline it begins no more passes, provided that it has begun
+// one.
 func (c *Compactor) cycle(ctx context.Context, deadline time.Time) (totals Totals, err error) {
 	err = c.worker.Once(ctx, func(ctx context.Context) error {
 		if deadline.IsZero() { // on request

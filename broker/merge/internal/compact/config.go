@@ -11,13 +11,13 @@ import (
 
 // Config is compaction.* of the configuration.
 type Config struct {
-	// Interval lies between two looks for partitions that are due.
+	// Interval is the time between two searches for partitions that are due.
 	Interval time.Duration
-	// MaxWait takes the place of a longer segment.ms.
+	// MaxWait caps a topic's segment.ms.
 	MaxWait time.Duration
 	// MemoryBytes is the size of the table of keys, of which each takes 27 bytes.
 	MemoryBytes int64
-	// MaxBytesPerSecond bounds what one compactor reads and writes together; 0: nothing does.
+	// MaxBytesPerSecond bounds what one compactor reads and writes together; 0 means no limit.
 	MaxBytesPerSecond int64
 	// MaxItems is the control plane's ops.Limits.Batches.
 	MaxItems int
@@ -31,7 +31,7 @@ const (
 	MaxMemory = 2 << 30
 )
 
-// DefaultConfig is what docs/configuration.md says.
+// DefaultConfig returns the defaults of docs/configuration.md.
 func DefaultConfig() Config {
 	return Config{Interval: 5 * time.Second, MaxWait: time.Hour, MemoryBytes: 128 << 20, MaxBytesPerSecond: 64 << 20,
 		MaxItems: ops.DefaultLimits().Batches, MaxMessageBytes: joinedBytes}

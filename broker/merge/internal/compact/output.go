@@ -71,7 +71,7 @@ func (o *output) advance(from, to int64) error {
 	return nil
 }
 
-// add takes what is left of a batch of a row.
+// add appends the surviving records of a record batch.
 func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) (err error) {
 	if err := o.advance(f.base, f.end); err != nil {
 		return err
@@ -201,7 +201,7 @@ func (o *output) closePiece() error {
 	return nil
 }
 
-// submit adds what the pass knows by now. A worker that takes it over goes on from that.
+// submit adds a piece to the swap, with the state of the pass, from which another worker can resume it.
 func (o *output) submit(b ops.CompactBatch) {
 	p := o.pass
 	b.TopicID, b.Partition, b.Pass, b.TombstonesEnd, b.UnreadOffset =
@@ -213,7 +213,7 @@ func (o *output) submit(b ops.CompactBatch) {
 	o.piece, o.removed = ops.CompactBatch{}, 0
 }
 
-// submitWithoutBytes takes a piece that has no bytes in the object.
+// submitWithoutBytes submits a piece that has no bytes in the object.
 func (o *output) submitWithoutBytes(ctx context.Context, b ops.CompactBatch) error {
 	if err := o.closePiece(); err != nil {
 		return err
@@ -235,7 +235,7 @@ func (o *output) keep(ctx context.Context, r *sourceRow) error {
 	})
 }
 
-// end has the pass end where it stands.
+// end marks the pass as ended at its current position.
 func (o *output) end(ctx context.Context) error {
 	if o.piece.Replaced > 0 {
 		o.piece.Last = true
@@ -244,7 +244,7 @@ func (o *output) end(ctx context.Context) error {
 	return o.submitWithoutBytes(ctx, ops.CompactBatch{BaseOffset: o.position, EndOffset: o.position, Last: true})
 }
 
-// abandon drops the open piece. Those before it are right, and are swapped if the control plane still takes them.
+// abandon drops the open piece. The earlier ones are valid, and are swapped if the control plane still accepts them.
 func (o *output) abandon() {
 	if o.piece.Replaced > 0 {
 		o.body = o.body[:o.piece.ByteOffset]

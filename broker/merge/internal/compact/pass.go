@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// errPassLost ends a pass that cannot go on now. When its lease is over, a worker takes it up where it stands.
+// errPassLost ends a pass that cannot continue now. When its lease has expired, a worker resumes it at its stored position.
 var errPassLost = errors.New("the pass cannot go on")
 
 // errUnreadableEnd ends a pass before its end offset.
@@ -110,7 +110,7 @@ func (p *pass) indexRow(ctx context.Context, w *window, r *sourceRow, from, to i
 	return nil
 }
 
-// hashed yields records with the hashes of their keys, whose slots in the index are then at hand.
+// hashed yields records with the hashes of their keys, and prefetches their slots in the index.
 func (p *pass) hashed(records []recordbatch.Record) iter.Seq2[*recordbatch.Record, latest.Key] {
 	return func(yield func(*recordbatch.Record, latest.Key) bool) {
 		var keys [64]latest.Key

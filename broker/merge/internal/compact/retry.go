@@ -39,7 +39,7 @@ func logOf(l ops.LogToCompact) store.LogKey {
 	return store.LogKey{Topic: l.TopicID, Partition: l.Partition}
 }
 
-// forgetRetries lets the partitions be tried again whose last attempt is old enough.
+// forgetRetries allows a retry for the partitions whose last attempt is older than retryEvery.
 func (c *Compactor) forgetRetries() {
 	maps.DeleteFunc(c.retriedAt, func(_ store.LogKey, at time.Time) bool { return c.worker.Clock.Since(at).Abs() >= retryEvery })
 }

@@ -51,7 +51,7 @@ type sourceRow struct {
 
 func (w *window) end() int64 { return w.rows[len(w.rows)-1].end }
 
-// isAborted takes a batch that is no marker.
+// isAborted reports whether a batch belongs to an aborted transaction. It must not be a control batch.
 func (w *window) isAborted(b sourceBatch) bool {
 	if !b.OfTransaction() {
 		return false
@@ -67,8 +67,8 @@ type sourceBatch struct {
 	base, end int64
 }
 
-// batches yields those of a sound row that have offsets of a range. The lowest unread offset, from which a pass indexes,
-// may lie inside a batch that a later worker has joined.
+// batches yields the record batches of a valid row that overlap a range of offsets. The lowest unread offset, from which a
+// pass indexes, may be inside a batch that a later worker has joined.
 func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
 	return func(yield func(sourceBatch) bool) {
 		for b, rest := (sourceBatch{end: r.base}), r.Content; len(rest) > 0 && b.end < to; {
@@ -113,7 +113,8 @@ func (w *window) missesObject() bool {
 	return slices.ContainsFunc(w.rows, func(r *sourceRow) bool { return errors.Is(r.Damage, objectstore.ErrNotFound) })
 }
 
-// rowFunc takes a row and the offset to go on from: merging may have joined the row to one that it has had.
+// rowFunc receives a row and the offset to continue from: merging may have joined the row with one that was already
+// processed.
 type rowFunc func(w *window, r *sourceRow, from int64) error
 
 var errMissing = errors.New("an object is missing")
@@ -136,7 +137,7 @@ func (s *source) scan(ctx context.Context, p *pass, left offsetRange, fn rowFunc
 	return s.stream(ctx, p, left, true, func(w *window) error { return w.each(ctx, p, &left, fn) })
 }
 
-// each moves the start of the range on.
+// each calls fn with the window's rows that overlap left, and advances left past them.
 func (w *window) each(ctx context.Context, p *pass, left *offsetRange, fn rowFunc) error {
 	for _, r := range w.rows {
 		if p.lost.Load() {
@@ -275,7 +276,7 @@ func (s *source) read(ctx context.Context, windows []*window, memory []byte) err
 			r.FileID, keys[ids[r.key]], rows = ids[r.key], r.key, append(rows, &r.Row)
 		}
 	}
-	// One GET carries only so much a second, so a window takes several.
+	// The throughput of one GET is limited, so a window is read with several.
 	gets, at := s.transfer.NewGets(ctx), int64(0)
 	extents := rewrite.PlanExtents(rows, keys, int64(len(memory)), int64(s.sizes.row))
 	for i := 0; i < len(extents) && gets.Start(&extents[i], memory[at:at+extents[i].Size()]); i++ {

@@ -8,11 +8,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// uploads has the object that is being filled, while the one before is put and swapped.
+// uploads holds the object that is being filled, while the previous one is put and swapped.
 type uploads struct {
 	*Compactor
 	totals *Totals
-	// An object begins in spare, and moves to whole once the one before has left that.
+	// An object begins in startBuffer, and moves to mainBuffer once the previous upload has released that.
 	startBuffer, mainBuffer []byte
 	inMainBuffer            bool
 
@@ -44,7 +44,8 @@ func (u *uploads) next() {
 	u.body, u.inMainBuffer, u.request, u.items = u.startBuffer, false, &ops.CompactBatchesRequest{UploaderBrokerID: rewrite.None}, nil
 }
 
-// switchBuffer waits for the upload before: that frees its memory, and keeps the swaps in order.
+// switchBuffer moves the object to mainBuffer. It waits for the previous upload, which frees that memory and keeps the swaps
+// in order.
 func (u *uploads) switchBuffer() error {
 	if u.inMainBuffer {
 		return nil
@@ -54,7 +55,7 @@ func (u *uploads) switchBuffer() error {
 	return err
 }
 
-// ensureRoom begins another object unless this one has room for a batch of a size.
+// ensureRoom begins another object unless this one has room for the given bytes.
 func (u *uploads) ensureRoom(ctx context.Context, bytes int) error {
 	if len(u.request.Batches) >= u.sizes.items || len(u.body)+bytes > u.sizes.object {
 		if err := u.send(ctx); err != nil {
@@ -100,7 +101,7 @@ func (u *uploads) finish(ctx context.Context) error {
 	return u.await()
 }
 
-// upload puts an object and has it swapped. It deletes the object if no row lies in it.
+// upload puts an object and commits its swap. It deletes the object if no row ends up in it.
 func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, body []byte, items []swapItem) (t Totals, err error) {
 	if len(body) > 0 {
 		defer func() {

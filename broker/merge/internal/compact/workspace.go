@@ -60,7 +60,7 @@ func (w *workspace) run(ctx context.Context, passes []*pass) error {
 	return err
 }
 
-// scratch keeps the keys that do not fit into memory in objects that the control plane never hears of.
+// scratch stores the keys that do not fit into memory in temporary objects, which are never committed.
 type scratch struct {
 	*Compactor
 	written []string
@@ -108,7 +108,7 @@ func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
 	return c.transfer.Put(ctx, key, &body, int64(len(content)))
 }
 
-// rateLimiter spreads bytes over time.
+// rateLimiter limits bytes per second. It is safe for concurrent use.
 type rateLimiter struct {
 	clock clockwork.Clock
 	rate  int64 // bytes a second; 0: any
@@ -117,7 +117,7 @@ type rateLimiter struct {
 	nextAt time.Time // from when on the next bytes may go
 }
 
-// wait returns when the bytes before these have had their time.
+// wait blocks until the rate allows for all earlier bytes, and then charges these.
 func (p *rateLimiter) wait(ctx context.Context, bytes int64) error {
 	if p.rate == 0 {
 		return ctx.Err()

@@ -6,13 +6,13 @@ import (
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 )
 
-// Config is inline.gather.* of the configuration: what lies inline is gathered when it is Bytes, or MaxAge old.
+// Config is inline.gather.* of the configuration: inline records are gathered once they reach Bytes or MaxAge.
 type Config struct {
 	Bytes  int64
 	MaxAge time.Duration
 }
 
-// DefaultConfig is what docs/configuration.md says.
+// DefaultConfig returns the defaults of docs/configuration.md.
 func DefaultConfig() Config {
 	return Config{Bytes: rewrite.RowBytes, MaxAge: time.Minute}
 }

@@ -35,20 +35,20 @@ type ControlPlane interface {
 var _ ControlPlane = (*api.Embedded)(nil)
 
 const (
-	// gatherInterval lies between two looks at the state, which cost a few rows.
+	// gatherInterval is the time between two cycles. An idle one reads only a few rows.
 	gatherInterval = time.Second
-	// busyInterval takes its place for busyFor after enough bytes had piled up: what is gathered soon never reaches the
+	// busyInterval replaces it for busyFor after Config.Bytes was reached: records that are gathered quickly never reach the
 	// state file.
 	busyInterval, busyFor = 25 * time.Millisecond, 3 * time.Second
-	// objectsPerRound objects are put side by side, since one put carries less than the log does.
+	// objectsPerRound objects are put concurrently, since one PUT has less throughput than the raft log.
 	objectsPerRound = 4
-	// putTimeout gives up on a store that stands still.
+	// putTimeout bounds a PUT to a store that hangs.
 	putTimeout = time.Minute
-	// expireRows are forgotten in a cycle: many times what brokers commit in that time.
+	// expireRows bounds the gathered files that one cycle expires. It is many times what brokers commit in that time.
 	expireRows = 10_000
 )
 
-// Gatherer moves the records that commits brought along from the state into objects. One in a cluster is enough.
+// Gatherer moves inline records from the state into objects. One in a cluster is enough.
 type Gatherer struct {
 	worker  *worker.Worker
 	swapper *rewrite.Swapper
@@ -58,10 +58,10 @@ type Gatherer struct {
 	plane   ControlPlane
 	state   rewrite.StateReader
 
-	// The oldest inline file, and since when cycles find it: its own time may be of a clock that was ahead.
+	// The oldest inline file, and when a cycle first saw it. Its commit time may come from a clock that was ahead.
 	oldest       uint64
 	oldestSeenAt time.Time
-	// lastExpiry is when nothing was left to forget. Busy cycles would log an entry each.
+	// lastExpiry is when nothing was last left to expire. Without it, each busy cycle would log an entry.
 	lastExpiry time.Time
 	// busyUntil is in Unix nanoseconds. Run reads it between cycles, beside RunOnce.
 	busyUntil atomic.Int64
@@ -111,7 +111,7 @@ func (g *Gatherer) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce gathers all that lies inline now, due or not. The totals are true also with an error.
+// RunOnce gathers all inline records now, due or not. The totals are valid even with an error.
 func (g *Gatherer) RunOnce(ctx context.Context) (Totals, error) {
 	if err := g.swapper.ReadOnly(); err != nil {
 		return Totals{}, err
@@ -137,7 +137,7 @@ func (g *Gatherer) cycle(ctx context.Context, all bool) (totals Totals, err erro
 	return totals, err
 }
 
-// gather writes objects until nothing is due of what was there when it began.
+// gather writes objects until none of the files that existed at its start is due.
 func (g *Gatherer) gather(ctx context.Context, all bool, t *Totals) error {
 	for last := uint64(0); ; {
 		var round []*gatheredObject
@@ -165,7 +165,7 @@ func (g *Gatherer) gather(ctx context.Context, all bool, t *Totals) error {
 func (g *Gatherer) readRound(tx *store.ReadTx) (round []*gatheredObject, err error) {
 	progress := roundProgress{logs: map[store.LogKey]uint64{}}
 	for len(round) < objectsPerRound {
-		// Twice what is due: the object takes along what has come since.
+		// Twice the threshold, so that the object also takes what has arrived since that was reached.
 		like := gatheredObject{
 			prefix: g.prefix(), maxBytes: 2 * max(g.config.Bytes, rewrite.RowBytes), maxBatches: g.plane.Settings().Limits.Batches,
 		}
@@ -198,7 +198,7 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	return age >= g.config.MaxAge || held >= enough
 }
 
-// putAndSwap puts the objects of a round at once, and has them committed in order. It says whether any batch was taken.
+// putAndSwap puts the objects of a round concurrently, and commits them in order. It reports whether any batch was accepted.
 func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *Totals) (moved bool, err error) {
 	keys, puts := make([]string, len(round)), make([]chan error, len(round))
 	for i, next := range round {
@@ -222,7 +222,7 @@ func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *T
 	return moved, err
 }
 
-// swap has an object committed. It says whether any batch was taken.
+// swap commits one object, and reports whether any batch was accepted.
 func (g *Gatherer) swap(ctx context.Context, key string, next *gatheredObject, t *Totals) (moved bool, err error) {
 	if next.damage != nil {
 		g.damaged.Add(float64(next.damaged))
@@ -263,8 +263,8 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 	return refused < int64(len(next.batches))
 }
 
-// expire has files forgotten whose commits nobody repeats any more. It looks first: a write that finds
-// nothing to do still asks the other nodes who leads.
+// expire removes the gathered files whose commits can no longer be retried. It reads the state first, because even a write
+// that changes nothing costs a quorum round.
 func (g *Gatherer) expire(ctx context.Context, t *Totals) error {
 	found, kept := false, time.Duration(g.plane.Settings().ForgottenKeyRetentionMs)*time.Millisecond
 	err := g.state(ctx, func(tx *store.ReadTx) error {

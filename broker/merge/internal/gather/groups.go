@@ -16,10 +16,9 @@ type logGroup struct {
 	bytes int64 // about
 }
 
-// groupByLifetime divides the logs that have so many inline bytes in the files between after and maxCommitMs.
-//
-// A busy gatherer writes several objects a second. There, a lifetime with less than an eighth of the bytes goes along with
-// the largest: merging or reclaiming later takes it out with a GET, which costs a twelfth of a PUT.
+// groupByLifetime groups the logs by class of lifetime. size is their inline bytes in the files between after and upTo. A
+// busy gatherer writes several objects a second, so there a class with less than an eighth of the bytes joins the largest:
+// merging or reclaiming later separates it with a GET, which costs a twelfth of a PUT.
 func groupByLifetime(tx *store.ReadTx, after, upTo map[store.LogKey]uint64, size int64) ([]logGroup, error) {
 	classes, err := classify(tx, slices.SortedFunc(maps.Keys(upTo), store.LogKey.Compare))
 	if err != nil {
@@ -43,7 +42,7 @@ func groupByLifetime(tx *store.ReadTx, after, upTo map[store.LogKey]uint64, size
 	return groups, nil
 }
 
-// classify takes logs that are sorted.
+// classify returns the logs of each class of lifetime. logs must be sorted.
 func classify(tx *store.ReadTx, logs []store.LogKey) (map[rewrite.LifeClass][]store.LogKey, error) {
 	classes := map[rewrite.LifeClass][]store.LogKey{}
 	var retention ops.Retention

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// maxFilesPerObject bounds the transaction that reads them where they are tiny.
+// maxFilesPerObject bounds the read transaction when the inline files are tiny.
 const maxFilesPerObject = 50_000
 
 // gatheredObject is one object of inline batches. It takes whole files, oldest first: the state keeps the
@@ -30,7 +30,7 @@ type gatheredObject struct {
 	damage  error // the first
 }
 
-// roundProgress is what the earlier objects of a round have.
+// roundProgress is what the earlier objects of a round already contain.
 type roundProgress struct {
 	file  uint64                  // the newest
 	logs  map[store.LogKey]uint64 // the newest of those files in which a log has batches

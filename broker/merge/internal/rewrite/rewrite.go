@@ -33,7 +33,7 @@ type ControlPlane interface {
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
 }
 
-// StateReader calls fn with the state as this node has it: a stale read of its node.
+// StateReader calls fn with this node's state, as a stale read.
 type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 
 // Row is a row of the state with the bytes that were read for it.

@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// maxGap between two rows is read along: that takes less time than another GET.
+	// maxGap is the largest gap between two rows that one GET reads too: that takes less time than another GET.
 	maxGap = 1 << 20
 	// ExtentBytes bounds a GET.
 	ExtentBytes = 32 << 20
 	// requestTries is how often a GET or PUT is sent before its job fails.
 	requestTries = 3
-	// A request has stalled after StallAfter, plus its bytes at stallRate a second. Each try gets twice the time.
+	// A request times out after stallAfter, plus the time for its bytes at stallRate a second. Each try gets twice the time.
 	stallAfter, stallRate = 3 * time.Second, 8 << 20
 )
 
@@ -41,8 +41,8 @@ type Extent struct {
 // Size is the length of the range in bytes.
 func (e *Extent) Size() int64 { return e.to - e.from }
 
-// PlanExtents sorts rows, whose objects keys has by file id, into GETs of at most maxBytes: as few as fit into
-// capacity together with the gaps that they span.
+// PlanExtents groups rows into as few GETs of at most maxBytes as fit into capacity, including the gaps that they span. keys
+// maps file ids to object keys.
 func PlanExtents(rows []*Row, keys map[int64]string, capacity, maxBytes int64) []Extent {
 	slices.SortFunc(rows, func(a, b *Row) int {
 		return cmp.Or(cmp.Compare(a.FileID, b.FileID), cmp.Compare(a.ByteOffset, b.ByteOffset))
@@ -95,10 +95,10 @@ type failures struct {
 }
 
 const (
-	// UnreadableAfter so many failed jobs, an object no longer holds up the others.
+	// UnreadableAfter is the number of failed jobs after which an object counts as damaged, and no longer blocks the others.
 	UnreadableAfter = 3
-	// GiveUpAfter so many failures it does not either, though no other read has succeeded: a job may hold only unreadable
-	// objects. If the whole store was unavailable, that costs their rows one pass of merging.
+	// GiveUpAfter is the number of failures after which it does so even though no other read has succeeded: a job may hold
+	// only unreadable objects. If the whole store was unavailable, their rows miss one pass of merging.
 	GiveUpAfter = 20
 	maxFailing  = 10_000
 )
@@ -162,8 +162,8 @@ func (r *Transfer) NewGets(ctx context.Context) *Gets {
 	return g
 }
 
-// Start reports whether it has started the read. A few failures do not keep it from that: whether the other GETs succeed
-// tells an unreadable object from an unavailable store.
+// Start begins a read, and reports false if too many have failed. It continues after a few failures, because the other GETs
+// tell an unreadable object from an unavailable store.
 func (g *Gets) Start(e *Extent, into []byte) bool {
 	if g.failed.Load() >= GetsAtOnce {
 		return false
@@ -225,7 +225,7 @@ func (r *Transfer) readTruncated(ctx context.Context, e *Extent, into []byte) er
 	return e.check(into)
 }
 
-// check judges each row by what was read of the extent, and returns the first damage.
+// check validates each row against the bytes that were read, and returns ErrDamaged if any fails.
 func (e *Extent) check(content []byte) (first error) {
 	for _, one := range e.rows {
 		one.Content, one.Damage = nil, objectstore.ErrShort
@@ -249,7 +249,7 @@ func (r *Transfer) recordSuccess(key string) {
 	delete(r.failing, key)
 }
 
-// recordFailure notes a failure, and reports whether it is this object's own and lasting.
+// recordFailure counts a failed read, and reports whether the failure is permanent and specific to this object.
 func (r *Transfer) recordFailure(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -40,6 +40,7 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode/jepsen, desc: the product does not link its fault harness}
             - {pkg: github.com/cpnode/cpnode/test, desc: the product does not link test code}
+            - {pkg: github.com/cpnode/cpnode/broker/merge/internal/mergetest, desc: the product does not link test code}
         examples:
           files: ["${base-path}/examples/**", "!$test"]
           deny:
@@ -97,13 +98,13 @@ linters:
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a worker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
         broker:
-          files: ["${base-path}/broker/*.go", "${base-path}/broker/internal/**.go", "!$test"]
+          files: ["${base-path}/broker/*.go", "${base-path}/broker/internal/**.go", "${base-path}/broker/merge/**.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
         server:
-          files: ["${base-path}/server/*.go", "!$test"]
+          files: ["${base-path}/server/**.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: raftnode is in between}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
@@ -119,6 +120,54 @@ linters:
           allow: [github.com/cpnode/cpnode/objectstore/internal, github.com/cpnode/cpnode/internal/textfile, github.com/cpnode/cpnode/internal/configerr, github.com/cpnode/cpnode/internal/durable]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
+        leaves:
+          files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/internal]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: internal holds leaves; a library belongs below its user}
+        # Not a part of leaves: depguard overlooks a prefix if a longer one is in the same list.
+        notleaves:
+          files: ["${base-path}/internal/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
+        storeprobe:
+          files: ["${base-path}/internal/storeprobe/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: a probe needs only the object store and its key prefix}
+        localcluster:
+          files: ["${base-path}/internal/localcluster/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/broker, desc: it runs the binary and is a client of the api}
+            - {pkg: github.com/cpnode/cpnode/server, desc: it runs the binary and is a client of the api}
+            - {pkg: github.com/cpnode/cpnode/cmd, desc: it runs the binary and is a client of the api}
+        processes:
+          files: ["$all", "!${base-path}/cmd/**", "!${base-path}/bench/**", "!${base-path}/jepsen/**", "!${base-path}/test/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/internal/localcluster, desc: only commands and harnesses start processes}
+        commands:
+          files: ["${base-path}/cmd/cpnode/internal/**", "${base-path}/cmd/cpnode/objectcheck/**", "${base-path}/cmd/cpnode/restore/**", "!$test"]
+          deny:
+            - {pkg: github.com/spf13, desc: flags and verbs stay in package main}
+        kafkaclient:
+          files: ["${base-path}/cmd/cpnode/internal/kafkaclient/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/internal]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: it uses the Kafka protocol alone}
+        raftparts:
+          files: ["${base-path}/raftnode/internal/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/internal]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: these parts need nothing of a node}
+        rewriters:
+          files: ["${base-path}/broker/merge/internal/compact/**", "${base-path}/broker/merge/internal/gather/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/broker/merge/internal/compact, desc: the workers share only package rewrite}
+            - {pkg: github.com/cpnode/cpnode/broker/merge/internal/gather, desc: the workers share only package rewrite}
         independent:
           files: ["${base-path}/test/model/*.go", "!$test"]
           deny:

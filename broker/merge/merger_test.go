@@ -194,11 +194,17 @@ func TestObjectsThatNobodyKnowsGo(t *testing.T) {
 		objects  int // that are left
 		merged   bool
 	}{
-		"refused for good":        {[]error{ops.Errorf(ops.Internal, "no")}, 0, false},
-		"away for a while":        {[]error{ops.Errorf(ops.NoLeader, "none")}, 1, true},
-		"the answer is lost":      {[]error{mergetest.ErrResponseLost}, 1, true},
-		"no answer is ever heard": {[]error{mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost}, 1, true},
-		"away until nobody asks":  {[]error{mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader}, 0, false},
+		"refused for good":   {[]error{ops.Errorf(ops.Internal, "no")}, 0, false},
+		"away for a while":   {[]error{ops.Errorf(ops.NoLeader, "none")}, 1, true},
+		"the answer is lost": {[]error{mergetest.ErrResponseLost}, 1, true},
+		"no answer is ever heard": {
+			[]error{mergetest.ErrResponseLost, mergetest.ErrResponseLost, mergetest.ErrResponseLost,
+				mergetest.ErrResponseLost, mergetest.ErrResponseLost}, 1, true,
+		},
+		"away until nobody asks": {
+			[]error{mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader, mergetest.ErrNoLeader},
+			0, false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)

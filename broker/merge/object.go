@@ -24,7 +24,8 @@ func (m *Merger) layOut(j *job, maxItems int) (objects []*object) {
 	room := func(bytes int64) {
 		if o == nil || len(o.request.Batches) == maxItems || o.request.FileSize+bytes > m.config.MaxObjectBytes {
 			o = &object{
-				request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey(), Format: 1, UploaderBrokerID: rewrite.None}, damage: map[int]error{},
+				request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey(), Format: 1, UploaderBrokerID: rewrite.None},
+				damage:  map[int]error{},
 			}
 			objects = append(objects, o)
 		}

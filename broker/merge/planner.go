@@ -150,7 +150,8 @@ func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, pa
 	})
 	committed := int64(0)
 	for _, id := range slices.Sorted(maps.Keys(files)) {
-		if f := files[id]; id <= known {
+		f := files[id]
+		if id <= known {
 			committed = max(committed, f.committed)
 			b.files = append(b.files, sourceFile{id, f.size, f.rows, committed})
 		}

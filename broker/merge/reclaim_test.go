@@ -219,7 +219,8 @@ func TestCompactedObjectsAreReclaimed(t *testing.T) {
 	w.SetLevel(ops.ReclaimLevel)
 	write := func(from int32, value string) {
 		for p := from; p < 10; p++ {
-			w.Send(mergetest.SendOptions{Partition: p}, mergetest.Put("key", strings.Repeat(value, 1000)), mergetest.Put("key", strings.Repeat(value, 1000)))
+			w.Send(mergetest.SendOptions{Partition: p}, mergetest.Put("key", strings.Repeat(value, 1000)),
+				mergetest.Put("key", strings.Repeat(value, 1000)))
 		}
 		w.Clock.Advance(2 * time.Hour)
 		w.compact()
@@ -317,7 +318,8 @@ func TestErasedRecordsStayInTheirAbortedTransaction(t *testing.T) {
 		w.SetLevel(ops.ReclaimLevel)
 		w.merger.config.MaxDeadAge = maxDeadAge
 		w.Send(mergetest.SendOptions{}, mergetest.Put("before", "1"))
-		w.Send(mergetest.SendOptions{Transaction: "t", Codec: codec}, mergetest.Put("a", "1"), mergetest.Put("b", "2"), mergetest.Put("c", "3"))
+		w.Send(mergetest.SendOptions{Transaction: "t", Codec: codec},
+			mergetest.Put("a", "1"), mergetest.Put("b", "2"), mergetest.Put("c", "3"))
 		w.EndTransaction("t", false)
 		last := w.Send(mergetest.SendOptions{}, mergetest.Put("after", "4"))
 		w.Send(mergetest.SendOptions{Inline: true}, mergetest.Put("inline", "5"))

@@ -33,7 +33,8 @@ func distinct(from, n, valueBytes int) (records []mergetest.Record) {
 
 func TestATombstoneStaysFromTheEndOfItsPass(t *testing.T) {
 	w := newCompacted(t, 1, ampleTable, nil)
-	w.Send(mergetest.SendOptions{}, mergetest.Put("a", "1"), mergetest.Put("b", "1"), mergetest.Tombstone("a"), mergetest.Put("b", ""), mergetest.Tombstone("c"))
+	w.Send(mergetest.SendOptions{}, mergetest.Put("a", "1"), mergetest.Put("b", "1"),
+		mergetest.Tombstone("a"), mergetest.Put("b", ""), mergetest.Tombstone("c"))
 	w.Clock.Advance(10 * mergetest.KeepTombstones)
 	w.compact()
 	w.RequireRecords("2:a=<null> 3:b= 4:c=<null>")
@@ -83,7 +84,8 @@ func TestSmallPartitionsShareTheirGetsAndTheirObject(t *testing.T) {
 		r, body := &ops.CommitFileRequest{ObjectKey: mergetest.SourceKey(n), Format: 1}, []byte(nil)
 		for p := range int32(partitions) {
 			b := mergetest.EncodeBatch(t, kmsg.RecordBatch{}, []mergetest.Record{mergetest.Put("k", fmt.Sprint(n))})
-			r.Batches, body = append(r.Batches, ops.PlainBatch(mergetest.Topic, p, 1).At(int64(len(body)), int64(len(b)))), append(body, b...)
+			r.Batches, body = append(r.Batches, ops.PlainBatch(mergetest.Topic, p, 1).At(int64(len(body)), int64(len(b)))),
+				append(body, b...)
 		}
 		r.FileSize = int64(len(body))
 		w.PutObject(r.ObjectKey, body)

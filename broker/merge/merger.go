@@ -85,22 +85,26 @@ func (t *Totals) add(more Totals) {
 // begin with. Objects with that prefix and those of cpnode's brokers (ops.IsBrokerKey) hold record
 // batches; rows in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	m := NewShared(config, struct {
-		ControlPlane
-		Planner
-	}{plane, newStatePlanner(plane, state)}, "", objects, prefix, deps)
-	m.reclaimer.plane, _ = plane.(ReclaimPlane)
-	return m
+	return newMerger(config, plane, newStatePlanner(plane, state), objects, prefix, deps)
 }
 
 // NewShared makes the Merger of the broker that is registered for nodeID. Its Run shares the work
 // with the other brokers in service, each of which should run one. The rest is as for New.
 func NewShared(config Config, plane SharedPlane, nodeID string, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
+	m := newMerger(config, plane, plane, objects, prefix, deps)
+	m.nodeID = nodeID
+	return m
+}
+
+// newMerger takes the caller's own plane: a wrapper would hide its optional methods.
+func newMerger(config Config, plane ControlPlane, planner Planner, objects objectstore.Store, prefix func() string,
+	deps worker.Deps,
+) *Merger {
 	names := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
 	w := worker.New("merger", names, deps)
 	m := &Merger{
 		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "merged"),
-		config: config, planner: plane, nodeID: nodeID, sizes: defaultSizes,
+		config: config, planner: planner, sizes: defaultSizes,
 		logLimiter: lograte.Lines{For: time.Minute}, takeover: takeover{skipped: map[string]time.Time{}},
 	}
 	m.reclaimer.deferred = map[int64]deferral{}

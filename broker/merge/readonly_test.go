@@ -26,7 +26,7 @@ func TestWorkersPauseInAReadOnlyCluster(t *testing.T) {
 	w.Clock.Advance(time.Hour)
 	plane, index := readOnlyPlane{w, newStatePlanner(w, w.Read)}, w.Index
 	compactor := NewCompactor(DefaultCompactConfig(), plane, w.Bucket, w.KeyPrefix, w.Deps())
-	merger := NewShared(DefaultConfig(), plane, "", w.Bucket, w.KeyPrefix, w.Deps())
+	merger := New(DefaultConfig(), plane, w.Read, w.Bucket, w.KeyPrefix, w.Deps())
 	gatherer := NewGatherer(DefaultGatherConfig(), plane, w.Read, w.Bucket, w.KeyPrefix, w.Deps())
 
 	for _, run := range []func(context.Context){compactor.Run, merger.Run, gatherer.Run} {

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -19,23 +20,38 @@ func (t Test) String() string { return fmt.Sprintf("go test %s -run '%s'", t.Pac
 
 // Catch implements Catcher.
 func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said string, err error) {
-	binary := filepath.Join(filepath.Dir(dir), strings.ReplaceAll(t.Package, "/", "-")+".test")
-	if err := BuildOnce(ctx, binary, t.Package, "test", "-c"); err != nil {
+	passes, _ := passed.LoadOrStore(t, sync.OnceValue(func() error { return t.passUnchanged(ctx, filepath.Dir(dir)) }))
+	if err := passes.(func() error)(); err != nil {
 		return false, "", err
 	}
-	if failed, out, err := t.run(ctx, binary); err != nil || failed {
-		return false, "", fmt.Errorf("%v does not pass on the code as it is: %w\n%s", t, err, out)
-	}
 	wrong := filepath.Join(dir, "wrong.test")
-	if err := Build(ctx, wrong, t.Package, "test", "-c", "-overlay", overlay); err != nil {
+	if err := Build(ctx, wrong, t.Package, "test", "-c", "-vet=off", quickCompile, "-overlay", overlay); err != nil {
 		return false, "", err
 	}
 	return t.run(ctx, wrong)
 }
 
+// quickCompile leaves out inlining and debug information: each mutation compiles all packages that import its own.
+const quickCompile = "-gcflags=github.com/cpnode/cpnode/...=-l -dwarf=false"
+
+// passed holds, by Test, the function that runs it once on the unchanged code.
+var passed sync.Map
+
+func (t Test) passUnchanged(ctx context.Context, dir string) error {
+	binary := filepath.Join(dir, strings.ReplaceAll(t.Package, "/", "-")+".test")
+	if err := BuildOnce(ctx, binary, t.Package, "test", "-c", "-vet=off", quickCompile); err != nil {
+		return err
+	}
+	failed, out, err := t.run(ctx, binary)
+	if failed {
+		return fmt.Errorf("%v does not pass on the code as it is:\n%s", t, out)
+	}
+	return err
+}
+
 // run reports whether the tests fail. A name that matches no test is an error.
 func (t Test) run(ctx context.Context, binary string) (failed bool, said string, err error) {
-	args := []string{"-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String()}
+	args := []string{"-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String(), "-test.failfast"}
 	if strings.Contains(t.Run, "TestModel") {
 		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // the failure's output is not needed
 	}

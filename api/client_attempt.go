@@ -65,7 +65,8 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	req.Header["Content-Type"], req.Header["Accept"] = []string{mediaType}, []string{mediaType}
 	c.addCredentials(req)
 	c.acceptCompressed(req, cl)
-	if c.pin.mark(req); cl.verb.write {
+	c.pin.mark(req)
+	if cl.verb.write {
 		c.pin.stamp(req, endpoint)
 	}
 	return req, nil
@@ -119,7 +120,8 @@ func infoOf(h http.Header) Info {
 	info.Index, _ = strconv.ParseUint(h.Get(protocol.HeaderIndex), 10, 64)
 	info.AppliedIndex, _ = strconv.ParseUint(h.Get(protocol.HeaderAppliedIndex), 10, 64)
 	ms, _ := strconv.ParseInt(h.Get(protocol.HeaderStaleness), 10, 64)
-	if info.Staleness = time.Duration(ms) * time.Millisecond; ms < 0 {
+	info.Staleness = time.Duration(ms) * time.Millisecond
+	if ms < 0 {
 		info.Staleness = raftnode.Unknown
 	}
 	return info

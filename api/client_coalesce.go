@@ -64,7 +64,8 @@ func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, er
 		}
 		return o.answer, o.info, o.err
 	case <-ctx.Done():
-		if c.lost(ctx, endpoint); g.withdraw(r) {
+		c.lost(ctx, endpoint)
+		if g.withdraw(r) {
 			return nil, Info{}, &NoAnswerError{ops.NoLeader, ctx.Err()}
 		}
 		return nil, Info{}, unansweredError(cl, ctx.Err())

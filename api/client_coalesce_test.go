@@ -76,7 +76,8 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 // commitsOnce has a partition to itself, so that an answer for another caller shows.
 func commitsOnce(t *testing.T, client *Client, i int, spoil func(*ops.CommitFileRequest)) {
 	r, spoilt := commitOf(fmt.Sprint(i), 1), i == gatherBeyond && spoil != nil
-	if r.Batches[0].Partition = int32(i); spoilt {
+	r.Batches[0].Partition = int32(i)
+	if spoilt {
 		spoil(r)
 	}
 	var info Info

@@ -55,7 +55,8 @@ func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err 
 	node, first := f.embedded.node, f.events == nil
 	f.addLogs(&frame)
 	facts := feedFacts{node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion()}
-	if facts.Lineage.Floor = 0; first || facts != f.facts { // the floor moves often, and means nothing to a broker
+	facts.Lineage.Floor = 0
+	if first || facts != f.facts { // the floor moves often, and means nothing to a broker
 		f.facts, frame.Facts = facts, jsonText(facts)
 	}
 	if !first && !f.more && node.AccessVersion() == f.version && node.Events() == f.events.Seq() {
@@ -109,7 +110,8 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 	var events []ops.WatchEvent
 	events, f.more, err = f.events.Read(tx)
 	for _, event := range events {
-		if event.Partitions = nil; len(event.Topics)+len(event.DeletedTopics)+len(event.Brokers) > 0 {
+		event.Partitions = nil
+		if len(event.Topics)+len(event.DeletedTopics)+len(event.Brokers) > 0 {
 			frame.Events = append(frame.Events, event)
 		}
 	}
@@ -153,7 +155,8 @@ func (s *fedStrangers) set(f *feed, n note) {
 	if s.byFeed == nil {
 		s.byFeed = map[*feed]note{}
 	}
-	if s.byFeed[f] = n; len(n.Strangers) == 0 {
+	s.byFeed[f] = n
+	if len(n.Strangers) == 0 {
 		delete(s.byFeed, f)
 	}
 }

@@ -79,7 +79,8 @@ func writeFrame(w io.Writer, buf []byte, frame any) (_ []byte, err error) {
 		return nil, err
 	}
 	binary.BigEndian.PutUint32(buf, uint32(len(buf)-frameHeadBytes))
-	if _, err = w.Write(buf); cap(buf) > keptBytes {
+	_, err = w.Write(buf)
+	if cap(buf) > keptBytes {
 		buf = nil
 	}
 	return buf, err

@@ -82,7 +82,8 @@ func (r *Remote) collectOffers(ctx context.Context) (offers []offer) {
 	for len(offers) < endpoints {
 		select {
 		case o := <-answers:
-			if offers = append(offers, o); o.err == nil && grace == nil {
+			offers = append(offers, o)
+			if o.err == nil && grace == nil {
 				grace = time.After(offerGrace)
 			}
 		case <-grace:

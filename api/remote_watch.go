@@ -53,14 +53,16 @@ func (w *remoteWatchers) add(events []ops.WatchEvent, reset bool) {
 	}
 	for _, event := range events {
 		for _, b := range event.Brokers {
-			if w.brokers[b.BrokerID] = b; b.Fenced && (b.Transient || b.NodeID == "") { // a node keeps its id
+			w.brokers[b.BrokerID] = b
+			if b.Fenced && (b.Transient || b.NodeID == "") { // a node keeps its id
 				delete(w.brokers, b.BrokerID)
 			}
 		}
 		event.Kind = ops.WatchChange
 		w.events, w.index, w.next = append(w.events, event), event.Index, w.next+1
 	}
-	if w.events = w.events[max(len(w.events)-keptEvents, 0):]; reset {
+	w.events = w.events[max(len(w.events)-keptEvents, 0):]
+	if reset {
 		w.events = nil // so every consumer has missed something
 	}
 	w.grown.Wake()
@@ -71,7 +73,8 @@ func (w *remoteWatchers) since(position *uint64) (events []ops.WatchEvent, more 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	missed := w.next - *position
-	if *position = w.next; missed <= uint64(len(w.events)) {
+	*position = w.next
+	if missed <= uint64(len(w.events)) {
 		return w.events[len(w.events)-int(missed):], w.grown.Next()
 	}
 	return []ops.WatchEvent{

@@ -21,7 +21,8 @@ func (s *Server) compressResponse(w http.ResponseWriter, r *http.Request, c *wir
 	if e.rack != "" && r.Header.Get(protocol.HeaderRack) == url.QueryEscape(e.rack) {
 		return
 	}
-	if e.compress(a); a.compressed {
+	e.compress(a)
+	if a.compressed {
 		w.Header().Set("Content-Encoding", compression.Name)
 	}
 }

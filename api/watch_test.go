@@ -387,7 +387,8 @@ func TestClientWatchOfGarbledEvents(t *testing.T) {
 	var indexes []int64
 	var ended error
 	for event, err := range client.Watch(t.Context(), 3) {
-		if ended = err; err == nil {
+		ended = err
+		if err == nil {
 			indexes = append(indexes, int64(event.Index))
 		}
 	}

@@ -122,7 +122,8 @@ func (m *members) checkMayForm(ctx context.Context) []string {
 		return nil
 	}
 	err := m.config.MayForm(ctx)
-	if m.mayForm.Store(err == nil); err != nil {
+	m.mayForm.Store(err == nil)
+	if err != nil {
 		return []string{err.Error()}
 	}
 	return nil

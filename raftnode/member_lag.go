@@ -12,7 +12,8 @@ type keeping struct {
 
 // heard notes what the member has, and what was committed when it was asked.
 func (k *keeping) heard(has, committed uint64, now time.Time) {
-	if k.has = has; k.since.IsZero() || has >= k.goal {
+	k.has = has
+	if k.since.IsZero() || has >= k.goal {
 		k.goal, k.since = committed, now
 	}
 }

@@ -47,7 +47,8 @@ func (c *cleanup) GetFilesToDelete(ctx context.Context, r *ops.GetFilesToDeleteR
 	if response, err = c.Embedded.GetFilesToDelete(ctx, &request, opts...); err != nil {
 		return nil, err
 	}
-	if response.Files = slices.DeleteFunc(response.Files, spared); r.Limit > 0 {
+	response.Files = slices.DeleteFunc(response.Files, spared)
+	if r.Limit > 0 {
 		response.Files = response.Files[:min(int64(len(response.Files)), r.Limit)]
 	}
 	return response, nil

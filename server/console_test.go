@@ -62,7 +62,8 @@ func browseAll(t *testing.T, s *server.Server, r console.RecordsRequest) (all []
 	for {
 		page := browse(t, s, r)
 		require.Empty(t, page.Problem)
-		if all, r.Ranges = append(all, page.Records...), page.Rest; len(page.Rest) == 0 {
+		all, r.Ranges = append(all, page.Records...), page.Rest
+		if len(page.Rest) == 0 {
 			return all
 		}
 		require.Positive(t, page.Scanned)

@@ -142,7 +142,8 @@ func (l *listener) completeAdvertised(h *host) {
 	host, port, _ := net.SplitHostPort(l.advertised) // validated
 	boundHost, boundPort, _ := net.SplitHostPort(l.tcp.Addr().String())
 	if host == "" {
-		if host = boundHost; hostport.Wildcard(l.tcp.Addr().String()) {
+		host = boundHost
+		if hostport.Wildcard(l.tcp.Addr().String()) {
 			host = h.publicHost()
 		}
 	}

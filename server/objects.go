@@ -73,7 +73,8 @@ func (s *Server) missingStore() raftnode.StoreReport {
 func (s *Server) reportMissingStore(ctx context.Context) {
 	for sleep.For(ctx, withdrawInterval) == nil {
 		if report := s.missingStore(); report != s.node.StoreReport() {
-			if s.node.SetStoreReport(report); report.Problem != "" {
+			s.node.SetStoreReport(report)
+			if report.Problem != "" {
 				s.logger.Error("the object store is misconfigured", "reason", report.Problem)
 			}
 		}

@@ -71,7 +71,8 @@ func perSecond(n, ms int64) float64 { return share(1000*float64(n), float64(ms))
 
 func (c *Cluster) addFlows(r *rates, p process, crossings float64) {
 	flows := p.usage.Flows
-	if long := p.usage.Long; flows == nil { // release 0.3.0
+	long := p.usage.Long
+	if flows == nil { // release 0.3.0
 		flows = &console.Flows{Ms: long.Ms, Total: console.Flow{Bucket: long.ProducedBytes - long.InlineBytes, Log: long.InlineBytes}}
 	}
 	elsewhere := c.shareElsewhere(p.zone)

@@ -42,7 +42,8 @@ type decoder struct {
 }
 
 func (d *decoder) reset(f Format, data []byte) {
-	if d.raw = f == MsgpackRaw; f != JSON {
+	d.raw = f == MsgpackRaw
+	if f != JSON {
 		d.msgpack.data = data
 		d.reader = &d.msgpack
 		return

@@ -127,7 +127,8 @@ func (s *scan) openRange(tx *store.ReadTx, id store.TopicID, r console.Range) er
 		if err != nil {
 			return err
 		}
-		if r.From = max(r.From, first.BaseOffset); !found {
+		r.From = max(r.From, first.BaseOffset)
+		if !found {
 			r.From = r.To
 		}
 	}

@@ -87,14 +87,16 @@ func (f *aclFlags) resources() (all []ops.DescribeAclsRequest) {
 // filters has one for each operation on each resource. What was not said is left empty.
 func (f *aclFlags) filters(user string) (all []ops.DescribeAclsRequest, err error) {
 	for _, r := range f.resources() {
-		if r.Host = f.host; user != "" {
+		r.Host = f.host
+		if user != "" {
 			r.Principal = principalOf(user)
 		}
 		if len(f.allow)+len(f.deny) == 0 {
 			all = append(all, r)
 		}
 		for i, word := range slices.Concat(f.allow, f.deny) {
-			if r.Permission = ops.Allow; i >= len(f.allow) {
+			r.Permission = ops.Allow
+			if i >= len(f.allow) {
 				r.Permission = ops.Deny
 			}
 			if r.Operation, err = operationOf(word, r.ResourceType); err != nil {

@@ -100,7 +100,8 @@ func (f *kafkaFlags) kafkaConfig() (c kafkaclient.Config, err error) {
 	}
 	for i, broker := range c.Brokers {
 		scheme, addr, named := strings.Cut(strings.TrimSpace(broker), "://") // Java takes PLAINTEXT://host:port
-		if c.Brokers[i] = addr; !named {
+		c.Brokers[i] = addr
+		if !named {
 			c.Brokers[i] = scheme
 		}
 		if _, _, bad := net.SplitHostPort(c.Brokers[i]); bad != nil || named && strings.HasPrefix(scheme, "http") {
@@ -189,7 +190,8 @@ func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclie
 	}
 	var failures []error
 	for _, r := range routes {
-		if c.Brokers, c.TLS = r.addrs, nil; r.UsesTLS() {
+		c.Brokers, c.TLS = r.addrs, nil
+		if r.UsesTLS() {
 			c.TLS = trust
 		}
 		client, err := kafkaclient.Connect(ctx, c)

@@ -89,7 +89,8 @@ func addSourceFlags(c *cobra.Command, when string) *sourceFlags {
 
 // source lacks the object store.
 func (f *sourceFlags) source() (s archive.Source, _ error) {
-	if s.ClusterID = f.cluster; f.cluster != "" && !clusterIDText.MatchString(f.cluster) {
+	s.ClusterID = f.cluster
+	if f.cluster != "" && !clusterIDText.MatchString(f.cluster) {
 		return s, usagef("--cluster: %q is not a cluster ID, which has 32 lower-case hexadecimal digits", f.cluster)
 	}
 	if f.to == "" && !f.flags.Changed("to") { // an unset shell variable must not restore everything

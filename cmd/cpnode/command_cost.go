@@ -102,7 +102,8 @@ func printCost(p *printer, e *cost.Estimate) {
 }
 
 func printCostSummary(p *printer, e *cost.Estimate, total string) {
-	if measured := duration(e.MeasuredMs / 1000); e.Priced {
+	measured := duration(e.MeasuredMs / 1000)
+	if e.Priced {
 		p.linef("about %s for the next 30 days without machines, from the rates of the last %s", total, measured)
 	} else {
 		p.line("a directory has no price; give one, such as --storage-price 0.023, to see what a bucket would cost")

@@ -38,7 +38,8 @@ and the topics.
 	completeFlagWith(c, "topic", f.completion((*kafkaclient.Client).TopicNames, 2))
 	completeWords(c, "to", "start", "end")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if o.Group = args[0]; (*to == "") == (o.ShiftBy == 0) {
+		o.Group = args[0]
+		if (*to == "") == (o.ShiftBy == 0) {
 			return usagef("specify one of --to and --shift-by, such as --to start")
 		}
 		if o.To, err = kafkaclient.ParsePosition(*to, time.Now()); err != nil && *to != "" {
@@ -61,7 +62,8 @@ func parseTopicPartitions(items []string) (map[string][]int32, error) {
 		if name == "" || strings.Contains(name, ",") || repeated && (earlier == nil || !some) {
 			return nil, usagef("--topic: %q is not another TOPIC or TOPIC:0,1; repeat the flag for several topics", item)
 		}
-		if topics[name] = earlier; !some {
+		topics[name] = earlier
+		if !some {
 			continue
 		}
 		for text := range strings.SplitSeq(list, ",") {
@@ -103,7 +105,8 @@ func resetGroup(ctx context.Context, s *kafkaSession, o kafkaclient.ResetOptions
 func showReset(s *kafkaSession, plan *kafkaclient.Reset, asks bool) error {
 	p := printer{w: s.cmd.OutOrStdout()}
 	if *s.flags.output == outputJSON {
-		if p.w = s.cmd.ErrOrStderr(); !asks {
+		p.w = s.cmd.ErrOrStderr()
+		if !asks {
 			return nil
 		}
 	}

@@ -216,7 +216,8 @@ func firstKept(ctx context.Context, client *api.Client, t *ops.DescribeTopicResp
 			return nil, err
 		}
 		for i, a := range answer.Responses {
-			if kept[first+i] = a.Offset; a.Offset < 0 { // none is as young
+			kept[first+i] = a.Offset
+			if a.Offset < 0 { // none is as young
 				kept[first+i] = some[i].HighWatermark
 			}
 		}

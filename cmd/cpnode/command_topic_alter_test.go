@@ -34,7 +34,8 @@ func TestUnsetRemovesTheKeyOrStoresItsDefault(t *testing.T) {
 	for _, refusal := range []ops.Code{ops.UnsupportedFeatureLevel, ops.InvalidRequest} {
 		older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			if r.Body = io.NopCloser(bytes.NewReader(body)); !bytes.Contains(body, []byte("unset")) {
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if !bytes.Contains(body, []byte("unset")) {
 				httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
 				return
 			}

@@ -134,7 +134,8 @@ func TestDeletionWithoutATrashIsFinal(t *testing.T) {
 	node, err := url.Parse(startDev(t, filepath.Join(t.TempDir(), "data")).URL())
 	require.NoError(t, err)
 	older := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		if r.SetURL(node); r.In.URL.Path == "/v1/trash-topics" {
+		r.SetURL(node)
+		if r.In.URL.Path == "/v1/trash-topics" {
 			r.Out.URL.Path = "/v1/not-yet"
 		}
 	}})

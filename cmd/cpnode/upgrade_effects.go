@@ -89,7 +89,8 @@ Their retention is enforced by cpnode now, and only by their partition leaders a
 func compactionBegins(ctx context.Context, client *api.Client) (string, error) {
 	effects := "Topics that get cleanup.policy=compact from now on will be compacted, unless compaction.enable is false.\n"
 	names, err := unmarkedTopicNames(ctx, client, "")
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		effects += fmt.Sprintf("These topics have that policy already, and keep every record until `%s topic compact NAME`: %s.\n", program, firstNames(names))
 	}
 	return effects, err

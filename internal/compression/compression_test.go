@@ -37,7 +37,8 @@ func TestRandomPayloadsAreOnlySampled(t *testing.T) {
 	c, random, tried := new(Compressor), noise(size), 0
 	for range payloads {
 		before := c.wasted.Load()
-		if c.Compress(random); c.wasted.Load() > before {
+		c.Compress(random)
+		if c.wasted.Load() > before {
 			tried++
 		}
 	}

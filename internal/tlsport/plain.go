@@ -44,7 +44,8 @@ func (c *plainConn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p)
 	if !c.begun && n > 0 {
-		if c.begun, c.refused = true, bytes.HasPrefix(p[:n], handshakeRecord); c.refused {
+		c.begun, c.refused = true, bytes.HasPrefix(p[:n], handshakeRecord)
+		if c.refused {
 			c.refusals.note(c, unexpectedTLS, errHandshake)
 			return 0, errHandshake
 		}

@@ -61,7 +61,8 @@ func (f *fleet) start(b *localcluster.Node) {
 		return
 	}
 	name := &b.Flags[len(b.Flags)-1]
-	if *name = ""; f.run.Random.IntN(2) == 0 {
+	*name = ""
+	if f.run.Random.IntN(2) == 0 {
 		*name = fmt.Sprint("pod-", f.started)
 	}
 	f.chooseRelease(b)
@@ -103,7 +104,8 @@ func (f *fleet) keepOnly(ctx context.Context, kept []*localcluster.Node) {
 func (f *fleet) end(ctx context.Context, b *localcluster.Node) {
 	kill := f.stopped[true] < f.stopped[false]
 	f.up = slices.DeleteFunc(f.up, func(other *localcluster.Node) bool { return other == b })
-	if f.stopped[kill]++; kill {
+	f.stopped[kill]++
+	if kill {
 		must.Get(b.NotReady(ctx)) // it must not have ended by itself
 		f.note("broker killed", b, b.Kill)
 	} else {

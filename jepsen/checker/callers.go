@@ -87,7 +87,8 @@ func (c *called) checkWhole(f *nemesis.Fault) error {
 			}
 		case r.Invoke >= f.Begin+int64(noticedAfter) && !c.excused(r.Invoke, r.Return):
 			name := nameOf(r)
-			if calls[name]++; r.Outcome != history.OK {
+			calls[name]++
+			if r.Outcome != history.OK {
 				failed[name] = append(failed[name], i+1)
 			}
 		}

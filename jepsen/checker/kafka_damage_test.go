@@ -40,7 +40,8 @@ func TestDamagedRecords(t *testing.T) {
 			s.kafka(2, history.KafkaPoll, &history.Poll{}, &history.Polled{Records: test.polled})
 			s.kafka(3, history.KafkaReadAll, &struct{}{}, &history.Polled{Records: test.a}).Node = "a"
 			s.kafka(4, history.KafkaReadAll, &struct{}{}, &history.Polled{Records: test.b}).Node = "b"
-			if found := checksOf(judgeKafka(t, s)); test.check == "" {
+			found := checksOf(judgeKafka(t, s))
+			if test.check == "" {
 				require.Empty(t, found)
 			} else {
 				require.Contains(t, found, test.check)

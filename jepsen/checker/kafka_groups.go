@@ -62,13 +62,15 @@ func (l *kafkaLog) addGroup(line int, r *history.Record) error {
 		})
 	case history.KafkaCommit:
 		return decoded(r, func(q *history.CommittedOffset, _ *struct{}) {
-			if g := l.group(q.Group); r.Outcome != history.Refused {
+			g := l.group(q.Group)
+			if r.Outcome != history.Refused {
 				g.offsets = append(g.offsets, groupOffset{s, q.Offset, false})
 			}
 		})
 	case history.KafkaCommitted:
 		return decoded(r, func(q *history.GroupRef, a *history.CommittedOffset) {
-			if g := l.group(q.Group); r.Outcome == history.OK {
+			g := l.group(q.Group)
+			if r.Outcome == history.OK {
 				g.offsets = append(g.offsets, groupOffset{s, a.Offset, true})
 				l.from[r.Client] = position{next: a.Offset, began: true}
 			}

@@ -95,7 +95,8 @@ func (s *Summary) recovery(faults []nemesis.Fault) {
 	for _, f := range faults {
 		took = append(took, f.Ready-f.End)
 	}
-	if slices.Sort(took); len(took) > 0 {
+	slices.Sort(took)
+	if len(took) > 0 {
 		s.Recovery, s.LongestRecovery = time.Duration(took[len(took)/2]), time.Duration(took[len(took)-1])
 	}
 }

@@ -86,21 +86,24 @@ func addSwitched(of func(store.TopicID, int32) *switched, line int, r *history.R
 		return decoded(r, func(_ *ops.DescribePartitionsRequest, a *ops.DescribePartitionsResponse) {
 			for _, p := range a.Responses {
 				s := of(p.TopicID, p.Partition)
-				if s.seen = append(s.seen, sighted{line, r, p}); r.Final {
+				s.seen = append(s.seen, sighted{line, r, p})
+				if r.Final {
 					s.final = append(s.final, sighted{line, r, p})
 				}
 			}
 		})
 	case "commit-seal":
 		return decoded(r, func(q *ops.CommitSealRequest, a *ops.CommitSealResponse) {
-			if c := q.Requests[0]; a.Responses[0].Error == ops.None {
+			c := q.Requests[0]
+			if a.Responses[0].Error == ops.None {
 				s := of(c.TopicID, c.Partition)
 				s.acts = append(s.acts, acted{line, r, stages[ops.StatePrefixWaitingForUpload], c.DisklessStartOffset, false})
 			}
 		})
 	case "commit-prefix-in-remote-storage":
 		return decoded(r, func(q *ops.CommitPrefixInRemoteStorageRequest, a *ops.CommitPrefixInRemoteStorageResponse) {
-			if c := q.Requests[0]; a.Responses[0].Error == ops.None {
+			c := q.Requests[0]
+			if a.Responses[0].Error == ops.None {
 				s := of(c.TopicID, c.Partition)
 				s.acts = append(s.acts, acted{line, r, stages[ops.StatePrefixInRemoteStorage], -1, false})
 			}

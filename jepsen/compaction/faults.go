@@ -132,7 +132,8 @@ func betweenEntries(worker role) step {
 				part = r.swapped(ctx, follower, held.key)
 			}
 			must.Do(cluster.Delay(leader, cluster.Delays{}))
-			if must.Do(r.Cluster.Start(ctx)); kills {
+			must.Do(r.Cluster.Start(ctx))
+			if kills {
 				return part < held.size
 			}
 		}

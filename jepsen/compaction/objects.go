@@ -45,7 +45,8 @@ func (r *round) explain(ctx context.Context, key string) verify.Orphan {
 	o.Ended = must.Get(node.Metrics(ctx))["cpnode_compactor_puts_total"] == 0
 	for _, p := range puts[i:] {
 		same := path.Dir(p.key) == path.Dir(key)
-		if o.Ended = o.Ended || p.node == node && !same; same && p.records && p.key > key {
+		o.Ended = o.Ended || p.node == node && !same
+		if same && p.records && p.key > key {
 			later[p.key] = true
 		}
 	}

@@ -36,7 +36,8 @@ func (r *round) addRead(read verify.Read) {
 func take(read *verify.Read, p *kgo.FetchPartition) {
 	read.LogStart = max(read.LogStart, p.LogStartOffset)
 	for _, r := range p.Records {
-		if read.Next = r.Offset + 1; r.Attrs.IsControl() {
+		read.Next = r.Offset + 1
+		if r.Attrs.IsControl() {
 			continue
 		}
 		id := -1
@@ -72,7 +73,8 @@ func (s scanner) fetch(ctx context.Context, p partition, read *verify.Read, maxB
 	options := kgo.ProcessFetchPartitionOpts{Offset: read.Next, IsolationLevel: isolation[read.Committed]}
 	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
 	take(read, &fetched)
-	if read.Next = next; errors.Is(fetched.Err, kerr.OffsetOutOfRange) && read.LogStart > next {
+	read.Next = next
+	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) && read.LogStart > next {
 		read.Next, fetched.Err = read.LogStart, nil
 	}
 	if read.Committed {
@@ -114,7 +116,8 @@ func (r *round) keepScanning(ctx context.Context, n *localcluster.Node) {
 	for sleep.For(ctx, readPause) == nil {
 		p := r.logs[rand.N(len(r.logs))]
 		read := s.scan(ctx, p, rand.N(ends[p]+1)*rand.N[int64](2), rand.N(2) == 0, verify.UnderLoad)
-		if ends[p] = read.Next; read.Next > read.From || read.Stuck != "" {
+		ends[p] = read.Next
+		if read.Next > read.From || read.Stuck != "" {
 			r.addRead(read)
 		}
 	}
@@ -185,7 +188,8 @@ func (r *round) readEverywhere(ctx context.Context, phase verify.Phase) {
 	for _, p := range r.logs {
 		if r.history.Logs[p.String()].Retention == 0 { // else it may be overtaken
 			read, err := r.consume(ctx, p, true, r.describe(ctx, p).HighWatermark, stuckAfter)
-			if read.Phase = phase; err != nil {
+			read.Phase = phase
+			if err != nil {
 				read.Stuck = err.Error()
 			}
 			r.addRead(read)

@@ -89,7 +89,8 @@ func (w *writer) begin(ctx context.Context, records ...*kgo.Record) error {
 func (w *writer) end(ctx context.Context, commit kgo.TransactionEndTry) error {
 	t := verify.Transaction{CommitSent: time.Now()}
 	err := w.client.EndTransaction(ctx, commit)
-	if t.Acknowledged = err == nil; commit {
+	t.Acknowledged = err == nil
+	if commit {
 		w.record(func(h *verify.History) { h.Transactions[w.transaction] = t })
 	}
 	return err
@@ -144,7 +145,8 @@ func (r *round) keepWriting(ctx, running context.Context, id string, codec kgo.C
 				err = w.randomTransaction(ctx)
 			}
 		}
-		if w.client.Close(); err != nil {
+		w.client.Close()
+		if err != nil {
 			r.count("producers replaced", 1)
 		}
 	}

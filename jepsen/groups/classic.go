@@ -22,7 +22,8 @@ type classic struct {
 func (m *classic) beat(ctx context.Context) time.Duration {
 	now, _ := m.find(func(t *topic) bool { return t.name == m.round.name+shared })
 	var err error
-	if sent := m.Now(); m.rejoin || now.partitions != m.seen {
+	sent := m.Now()
+	if m.rejoin || now.partitions != m.seen {
 		m.rejoin, m.seen = true, now.partitions
 		err = m.rebalance(ctx)
 	} else if _, err = ask(ctx, m.member, &kmsg.HeartbeatRequest{Group: m.round.name, MemberID: m.id, Generation: m.epoch},

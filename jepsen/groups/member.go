@@ -95,7 +95,8 @@ func (m *member) live(ctx context.Context, s speaker) {
 	for wait := time.Duration(0); sleep.For(ctx, wait) == nil; wait = s.beat(ctx) {
 		select {
 		case o := <-m.orders:
-			if m.count(string(o), 1); !m.obey(ctx, s, o) {
+			m.count(string(o), 1)
+			if !m.obey(ctx, s, o) {
 				return
 			}
 		default:

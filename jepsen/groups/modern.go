@@ -33,7 +33,8 @@ func (m *modern) beat(ctx context.Context) time.Duration {
 	}
 	asked, sent := m.epoch, m.Now()
 	response, err := m.send(ctx, m.request())
-	if m.doubt = m.doubt || errors.Is(err, errTimedOut); err == nil && rand.N(20) == 0 {
+	m.doubt = m.doubt || errors.Is(err, errTimedOut)
+	if err == nil && rand.N(20) == 0 {
 		m.count(lost, 1)
 		err = errors.New("lost")
 	}
@@ -97,7 +98,8 @@ func (m *modern) request() *kmsg.ConsumerGroupHeartbeatRequest {
 
 // take uses new partitions at once, and those that it must give up for a little longer.
 func (m *modern) take(response *kmsg.ConsumerGroupHeartbeatResponse, sent int64) {
-	if m.epoch, m.changed = response.MemberEpoch, response.Assignment != nil; m.changed {
+	m.epoch, m.changed = response.MemberEpoch, response.Assignment != nil
+	if m.changed {
 		m.assigned = nil
 		for _, given := range response.Assignment.Topics {
 			_, t := m.find(func(t *topic) bool { return t.id == given.TopicID })

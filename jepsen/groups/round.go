@@ -117,7 +117,8 @@ func (r *round) owners() (owners map[string]string, problem string) {
 	owners = map[string]string{}
 	for _, m := range r.members {
 		for p := range m.holds {
-			if owners[p.String()] = m.name; !p.topic.lives {
+			owners[p.String()] = m.name
+			if !p.topic.lives {
 				problem = fmt.Sprint(m.name, " holds ", p, " of a deleted topic")
 			}
 		}

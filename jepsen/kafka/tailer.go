@@ -79,7 +79,8 @@ func (t *tailer) follow(ctx context.Context, id int) {
 		t.mu.Lock()
 		maps.Copy(t.next, moved)
 		t.mu.Unlock()
-		if session = given; len(moved) == 0 {
+		session = given
+		if len(moved) == 0 {
 			_ = sleep.For(ctx, retryAfter) // errors are answered at once
 		}
 	}

@@ -73,7 +73,8 @@ func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) 
 	if err := cluster.RunJSON(ctx, &result, s.Binary(), slices.Concat(args, s.StoreFlags, flags)...); err != nil {
 		return err
 	}
-	if g.id, g.from = result.ClusterID, result.From; !result.Objects.Complete() {
+	g.id, g.from = result.ClusterID, result.From
+	if !result.Objects.Complete() {
 		return fmt.Errorf("%s: the restore of index %d found %+v", objectGone, g.from.Index, result.Objects)
 	}
 	return nil

@@ -137,7 +137,8 @@ func (s *stream) send(data []byte, at time.Time, held bool) bool {
 	if s.bytes+len(data) > window {
 		return false
 	}
-	if s.held = s.held || held; at.Before(s.last) {
+	s.held = s.held || held
+	if at.Before(s.last) {
 		at = s.last
 	}
 	s.segments, s.bytes, s.last = append(s.segments, segment{data, at}), s.bytes+len(data), at
@@ -218,7 +219,8 @@ func (s *stream) take(p []byte, now time.Time) (n int, wait time.Duration, err e
 				return 0, 0, io.EOF
 			}
 			n = copy(p, first.data)
-			if s.bytes -= n; n == len(first.data) {
+			s.bytes -= n
+			if n == len(first.data) {
 				s.segments = s.segments[1:]
 			} else {
 				first.data = first.data[n:]

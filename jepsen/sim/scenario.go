@@ -138,7 +138,8 @@ func (s *Scenario) fault(r *rand.Rand) Fault {
 	case SlowLog:
 		f.Arg = 50 << r.IntN(8)
 	case Clock:
-		if f.Arg = r.Int64N(12_000) - 6_000; r.IntN(2) == 0 {
+		f.Arg = r.Int64N(12_000) - 6_000
+		if r.IntN(2) == 0 {
 			f.Arg *= 600
 		}
 	case WrongBoot: // for days, and set right before it is believed

@@ -85,7 +85,8 @@ func (r *round) startCopier(ctx context.Context, id string, frozen *sync.Mutex, 
 	running.Go(func() {
 		defer log.Close() //nolint:errcheck // only for debugging
 		for sleep.For(ctx, openFor) == nil {
-			if err := must.Try(func() { live(ctx) }); ctx.Err() == nil {
+			err := must.Try(func() { live(ctx) })
+			if ctx.Err() == nil {
 				fmt.Fprintln(log, time.Now().Format(time.TimeOnly), err)
 				r.count(id + failures)
 			}

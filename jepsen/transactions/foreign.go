@@ -39,7 +39,8 @@ func (r *round) startProcess(ctx context.Context, id string, command func() *exe
 	running.Go(func() {
 		defer log.Close() //nolint:errcheck // only for debugging
 		for sleep.For(ctx, openFor) == nil {
-			if err := must.Try(func() { r.runProcess(ctx, id, command(), log, &current) }); ctx.Err() == nil {
+			err := must.Try(func() { r.runProcess(ctx, id, command(), log, &current) })
+			if ctx.Err() == nil {
 				fmt.Fprintln(log, "exited:", err)
 				r.count(id + exits)
 			}

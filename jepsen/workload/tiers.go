@@ -56,7 +56,8 @@ func (t *tiers) run(ctx context.Context) {
 		for _, b := range t.brokers {
 			b.step(ctx)
 		}
-		if t.use(ctx); t.operator.chance(0.5) { // a topic is used for a while
+		t.use(ctx)
+		if t.operator.chance(0.5) { // a topic is used for a while
 			t.operate(ctx)
 		}
 	}
@@ -96,7 +97,8 @@ func (t *tiers) replaced(before, after *ops.DescribePartitionsResponse) {
 // sealed is for a seal without the leader: remote storage lists what is above it.
 func (t *tiers) sealed(q *ops.OverrideSwitchRequest, answer *ops.OverrideSwitchResponse) {
 	t.expect(answer.Error == ops.None, "seal partition %d at %d: %s %s", q.Partition, q.SealOffset, answer.Error, answer.Message)
-	if l := &t.logs[q.Partition]; answer.Error == ops.None && q.SealOffset < q.LogEndOffset {
+	l := &t.logs[q.Partition]
+	if answer.Error == ops.None && q.SealOffset < q.LogEndOffset {
 		l.copied, l.stray = q.SealOffset, max(l.stray, q.LogEndOffset)
 	}
 }

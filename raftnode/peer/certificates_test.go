@@ -33,7 +33,8 @@ func TestStepsToTLS(t *testing.T) {
 		}
 		for from, row := range []string{"yyy-", "yyy-", "-yyy", "-yyy"} {
 			for to, want := range row {
-				if err := reaches(t, steps[from], steps[to]); want == 'y' {
+				err := reaches(t, steps[from], steps[to])
+				if want == 'y' {
 					require.NoError(t, err, "%d to %d", from, to)
 				} else {
 					require.ErrorContains(t, err, "raft.tls.mode", "%d to %d", from, to)

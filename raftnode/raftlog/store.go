@@ -186,7 +186,8 @@ func openEntry(index uint64, entry *raft.Log) error {
 		return fmt.Errorf("%w: entry %d does not match its position", ErrDamaged, index)
 	}
 	sum := entry.Extensions[n:]
-	if entry.Extensions = entry.Extensions[:n:n]; n == 0 {
+	entry.Extensions = entry.Extensions[:n:n]
+	if n == 0 {
 		entry.Extensions = nil
 	}
 	if entryCRC(entry) != binary.BigEndian.Uint32(sum) {

@@ -248,7 +248,8 @@ func TestInsecurePorts(t *testing.T) {
 	} {
 		l, err := load(t, "", nil, append(c.allowed, open...)...)
 		require.NoError(t, err)
-		if err := l.Validate(); c.want != "" {
+		err = l.Validate()
+		if c.want != "" {
 			require.ErrorContains(t, err, c.want)
 		} else {
 			require.NoError(t, err)
@@ -386,7 +387,8 @@ func TestFilesThatAreNamedAreLookedAt(t *testing.T) {
 	} {
 		l, err := load(t, "", nil, c.args...)
 		require.NoError(t, err)
-		if err := l.CheckFiles(t.Context()); c.want != "" {
+		err = l.CheckFiles(t.Context())
+		if c.want != "" {
 			require.ErrorContains(t, err, c.want)
 		} else {
 			require.NoError(t, err)

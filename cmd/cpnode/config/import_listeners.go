@@ -178,7 +178,8 @@ func (m *importer) importTLS(secure []ops.Listener) bool {
 	m.takeFile("tls.key.file", storeKey)
 	if auth != "none" {
 		m.takeFile("tls.client.ca.file", trustKey)
-		if m.Settings["tls.client.auth"], m.handled[authKey] = auth, ""; len(secure) > 1 {
+		m.Settings["tls.client.auth"], m.handled[authKey] = auth, ""
+		if len(secure) > 1 {
 			m.todo("tls.client.auth: %s applies to all TLS listeners, not only to %s.", auth, asker.Name)
 		}
 	}

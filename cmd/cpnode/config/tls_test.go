@@ -36,7 +36,8 @@ func TestTLSIsChecked(t *testing.T) {
 	} {
 		l, err := load(t, c.file, nil, "--node-id=a")
 		require.NoError(t, err)
-		if err := cmp.Or(l.Validate(), l.CheckFiles(t.Context())); c.says == "" {
+		err = cmp.Or(l.Validate(), l.CheckFiles(t.Context()))
+		if c.says == "" {
 			require.NoError(t, err, c.file)
 		} else {
 			require.ErrorContains(t, err, c.says, c.file)

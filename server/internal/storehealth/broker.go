@@ -83,7 +83,8 @@ func (b *BrokerStore) verify(ctx context.Context) {
 		for b.cluster.Ready() != nil && sleep.For(ctx, memberPoll) == nil {
 		}
 		err, verified := b.round(ctx), b.Verified() == nil
-		if differing++; !errors.Is(err, errOtherStore) {
+		differing++
+		if !errors.Is(err, errOtherStore) {
 			differing = 0
 		}
 		switch {

@@ -51,7 +51,8 @@ func (c *comparison) run(ctx context.Context) {
 	accepted, differing, began := false, 0, time.Now()
 	for ctx.Err() == nil {
 		differs, outrankedBy := c.round(ctx)
-		if differing++; !differs {
+		differing++
+		if !differs {
 			differing = 0
 		}
 		if differs && differing < confirmations || !differs && !c.Compared() && !c.conclusive && time.Since(began) < evidenceTimeout {
@@ -92,7 +93,8 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		}
 		switch {
 		case err == nil && token == member.Token:
-			if seen[token] = true; !member.Mismatch {
+			seen[token] = true
+			if !member.Mismatch {
 				agreeing++
 			}
 		case err == nil || errors.Is(err, objectstore.ErrNotFound):

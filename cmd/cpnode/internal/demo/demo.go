@@ -178,7 +178,8 @@ func (s *runner) purge(ctx context.Context) (total ops.PurgeDeletedLogsResponse,
 		total.BatchesDeleted += part.BatchesDeleted
 		total.LogsPurged += part.LogsPurged
 		total.FilesMarked += part.FilesMarked
-		if total.MoreRemain = part.MoreRemain; !part.MoreRemain || part.BatchesDeleted+part.LogsPurged == 0 {
+		total.MoreRemain = part.MoreRemain
+		if !part.MoreRemain || part.BatchesDeleted+part.LogsPurged == 0 {
 			return total, nil
 		}
 	}

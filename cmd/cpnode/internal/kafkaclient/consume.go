@@ -229,7 +229,8 @@ func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]in
 			w.text = r.Format(w.text, record)
 			r.printed++
 		}
-		if w.mark(record.Partition, record.Offset+1); len(w.text) >= writeBytes {
+		w.mark(record.Partition, record.Offset+1)
+		if len(w.text) >= writeBytes {
 			if err := w.flush(); err != nil {
 				return w.reached, err
 			}
@@ -304,7 +305,8 @@ func (r *consumer) firstVisible(ctx context.Context, t *kmsg.MetadataResponseTop
 		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, next, batchBytes
 		request := kmsg.NewPtrFetchRequest()
 		request.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
-		if request.MaxBytes = batchBytes; r.ReadCommitted {
+		request.MaxBytes = batchBytes
+		if r.ReadCommitted {
 			request.IsolationLevel = 1
 		}
 		response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(p.Leader)))

@@ -154,12 +154,14 @@ func (p *producer) send(ctx context.Context, line int64, r *kgo.Record) bool {
 		return false
 	}
 	p.mu.Lock()
-	if p.sent, p.pending = p.sent+1, p.pending+1; p.pending == 1 {
+	p.sent, p.pending = p.sent+1, p.pending+1
+	if p.pending == 1 {
 		p.stalled.Reset(p.Timeout)
 	}
 	p.mu.Unlock()
 	counted := func(r *kgo.Record, err error) { p.count(line, r, err) }
-	if r.Partition = p.Partition; alone {
+	r.Partition = p.Partition
+	if alone {
 		p.single.Produce(ctx, r, counted)
 		return p.single.Flush(ctx) == nil
 	}

@@ -54,7 +54,8 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 	}
 	committed, topics := map[topicPartition]int64{}, map[string][]int32{}
 	for _, p := range g.Partitions {
-		if committed[topicPartition{p.Topic, p.Partition}] = p.Offset; p.EndOffset != Unknown {
+		committed[topicPartition{p.Topic, p.Partition}] = p.Offset
+		if p.EndOffset != Unknown {
 			topics[p.Topic] = nil
 		}
 	}

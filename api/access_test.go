@@ -74,7 +74,8 @@ func TestEveryRouteAsksForAUserAndARight(t *testing.T) {
 		anonymous, named := s.send(t, http.MethodGet, p.Path, nil), s.send(t, http.MethodGet, p.Path, nil, basic("nobody")...)
 		require.Equal(t, public[p.Path], anonymous.status == http.StatusOK, p.Path)
 		require.Equal(t, public[p.Path], anonymous.header.Get("WWW-Authenticate") == "", p.Path)
-		require.Equal(t, public[p.Path] || p.Path == "/version" || p.Path == brokersPath || p.Path == sessionPath, named.status == http.StatusOK, p.Path)
+		require.Equal(t, public[p.Path] || p.Path == "/version" || p.Path == brokersPath || p.Path == sessionPath,
+			named.status == http.StatusOK, p.Path)
 	}
 }
 
@@ -161,7 +162,8 @@ func TestAccessInACluster(t *testing.T) {
 		revoked, err := ada.DeleteToken(ctx, &ops.DeleteTokenRequest{User: "ada", TokenID: create.TokenID})
 		require.NoError(t, err)
 		require.Empty(t, revoked.Behind)
-		require.Equal(t, http.StatusUnauthorized, nodes[2].send(t, http.MethodPost, stale, []byte(`{}`), "Authorization", "Bearer "+secret).status)
+		require.Equal(t, http.StatusUnauthorized,
+			nodes[2].send(t, http.MethodPost, stale, []byte(`{}`), "Authorization", "Bearer "+secret).status)
 		_, err = io.ReadAll(watch.Body)
 		require.NoError(t, err, "the watch ends")
 	})
@@ -199,7 +201,9 @@ func TestNodeWithoutUsers(t *testing.T) {
 	require.Equal(t, http.StatusOK, s.send(t, http.MethodGet, "/version", nil, basic("of-a-proxy")...).status)
 	machine, err := os.Hostname()
 	require.NoError(t, err)
-	for host, status := range map[string]int{"LocalHost:1": 200, "[::1]:1": 200, "10.0.0.1": 200, machine: 200, "example.org:1": 400, "localhost.example.org": 400} {
+	for host, status := range map[string]int{
+		"LocalHost:1": 200, "[::1]:1": 200, "10.0.0.1": 200, machine: 200, "example.org:1": 400, "localhost.example.org": 400,
+	} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/metrics", nil)
 		require.NoError(t, err)
 		request.Host = host

@@ -111,7 +111,9 @@ func TestBackupCutShortIsRefused(t *testing.T) {
 	whole := s.send(t, http.MethodGet, protocol.BackupPath, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	cut := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(whole.body[:len(whole.body)-1]) })}
+	cut := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write(whole.body[:len(whole.body)-1])
+	})}
 	go func() { _ = cut.Serve(l) }()
 	t.Cleanup(func() { require.NoError(t, cut.Close()) })
 	_, err = clientOf(t, "http://"+l.Addr().String()).Backup(t.Context(), &bytes.Buffer{}, nil)

@@ -27,7 +27,8 @@ func TestAnnouncedBodiesTakeNoMemory(t *testing.T) {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
-		_, err = fmt.Fprintf(conn, "POST /v1/get-log-info HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n{", 8<<20)
+		_, err = fmt.Fprintf(conn,
+			"POST /v1/get-log-info HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n{", 8<<20)
 		require.NoError(t, err)
 	}
 	reading := func() bool {

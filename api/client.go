@@ -120,13 +120,16 @@ func NewClient(config ClientConfig) (*Client, error) {
 		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, maxIdleConns
 		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
 		transport.DialTLSContext, transport.TLSClientConfig = c.dialTLS, config.TLS.Clone() // the latter for the way through a proxy
-		c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		c.http = &http.Client{
+			Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		}
 	}
 	return c, nil
 }
 
 func clientOver(config ClientConfig, http *http.Client) *Client {
-	c := &Client{config: config, http: http, route: newRouter(config.Endpoints), gatherings: make([]gathering, len(config.Endpoints)), silence: defaultSilence}
+	c := &Client{config: config, http: http, route: newRouter(config.Endpoints),
+		gatherings: make([]gathering, len(config.Endpoints)), silence: defaultSilence}
 	c.Operations = Operations{c}
 	return c
 }

@@ -108,7 +108,8 @@ func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 func (c *Client) answer(cl *call, resp *http.Response, body []byte) (any, Info, error) {
 	format, ok := protocol.FormatOf(resp.Header.Get("Content-Type"))
 	if !ok || resp.Header.Get(protocol.HeaderNode) == "" {
-		return nil, Info{}, unansweredError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
+		return nil, Info{},
+			unansweredError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
 	}
 	answer, err := cl.verb.decodeAnswer(format, resp.StatusCode != http.StatusOK, body)
 	return answer, infoOf(resp.Header), err

@@ -23,7 +23,8 @@ func TestRefusedBytesDoNotHideAnEarlierAttempt(t *testing.T) {
 	t.Cleanup(breaks.Close)
 	commit := func(t *testing.T, endpoints ...string) error {
 		_, err := newClient(t, DefaultClientConfig(endpoints...)).CommitFile(t.Context(), &ops.CommitFileRequest{
-			ObjectKey: "a", FileSize: 5, Bytes: ops.Bytes("hello"), Batches: []ops.CommitBatch{ops.PlainBatch(store.TopicID{15: 1}, 0, 1).At(0, 5)}})
+			ObjectKey: "a", FileSize: 5, Bytes: ops.Bytes("hello"),
+			Batches: []ops.CommitBatch{ops.PlainBatch(store.TopicID{15: 1}, 0, 1).At(0, 5)}})
 		return err
 	}
 	requireCode(t, commit(t, s.url), ops.InlineRefused)

@@ -70,7 +70,8 @@ func (p *pin) check(resp *http.Response, endpoint int) error {
 	case theirs == noCluster:
 		return fmt.Errorf("the node at %s is not part of a cluster yet", host)
 	case theirs != own:
-		return fmt.Errorf("%w: %s belongs to cluster %s, and this broker to %s; correct the endpoints, or restart the broker to join that cluster",
+		return fmt.Errorf(
+			"%w: %s belongs to cluster %s, and this broker to %s; correct the endpoints, or restart the broker to join that cluster",
 			errOtherCluster, host, theirs, own)
 	}
 	if clock := clockOf(resp.Header.Get(protocol.HeaderClock)); clock.id != "" {
@@ -82,5 +83,6 @@ func (p *pin) check(resp *http.Response, endpoint int) error {
 }
 
 func tooOldNode(host string) error {
-	return fmt.Errorf("%w: the node at %s does not support brokers without disks; upgrade all nodes, then run cpnode cluster upgrade", errTooOld, host)
+	return fmt.Errorf("%w: the node at %s does not support brokers without disks; upgrade all nodes, then run cpnode cluster upgrade",
+		errTooOld, host)
 }

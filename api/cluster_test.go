@@ -102,7 +102,8 @@ func TestStatusOfOneNode(t *testing.T) {
 		require.NoError(t, s.node.Close())
 	}
 	eventually(t, "no leader is known", func() bool { return alone.node.LeaderID() == "" })
-	alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader, "no leader is known: a quorum of the voters, ")
+	alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader,
+		"no leader is known: a quorum of the voters, ")
 	validate := answerValidator(t)
 	r := alone.post(t, "cluster-status?consistency=stale", `{}`)
 	validate("cluster-status", r)
@@ -126,7 +127,8 @@ func TestExamplesOfTheCluster(t *testing.T) {
 	for _, v := range adminVerbs {
 		e, ok := examples[v.name]
 		require.True(t, ok, v.name)
-		validate(v.name, reply{status: http.StatusOK, body: e.Response, header: http.Header{"Content-Type": {protocol.MediaTypes[wire.JSON]}}})
+		validate(v.name,
+			reply{status: http.StatusOK, body: e.Response, header: http.Header{"Content-Type": {protocol.MediaTypes[wire.JSON]}}})
 		require.NoError(t, wire.DecodeAnswer(wire.JSON, e.Response, v.newResponse()))
 	}
 }

@@ -168,7 +168,8 @@ func TestContractOfRefusals(t *testing.T) {
 func TestQueryOptionsRoundTrip(t *testing.T) {
 	t.Parallel()
 	for _, want := range []raftnode.ReadOptions{
-		{}, {Level: raftnode.Stale}, {Level: raftnode.Stale, MinIndex: 1<<64 - 1}, {Level: raftnode.Stale, MaxStaleness: 1500 * time.Millisecond},
+		{}, {Level: raftnode.Stale}, {Level: raftnode.Stale, MinIndex: 1<<64 - 1},
+		{Level: raftnode.Stale, MaxStaleness: 1500 * time.Millisecond},
 	} {
 		got, err := protocol.ParseQuery(protocol.QueryOf(want), false)
 		require.NoError(t, err)
@@ -195,7 +196,9 @@ func TestContractOfSealsWithManyProducers(t *testing.T) {
 		for i := range states {
 			states[i] = ops.ProducerState{ProducerID: int64(i)}
 		}
-		request := &ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: testTopic, BrokerID: 1, DisklessStartOffset: 5, ProducerStates: states}}}
+		request := &ops.CommitSealRequest{
+			Requests: []ops.CommitSeal{{TopicID: testTopic, BrokerID: 1, DisklessStartOffset: 5, ProducerStates: states}},
+		}
 		answer, err := cp.CommitSeal(t.Context(), request)
 		require.NoError(t, err)
 		require.Equal(t, ops.UnknownTopicID, answer.Responses[0].Error)

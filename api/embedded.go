@@ -136,11 +136,13 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	e := &Embedded{
 		node: node, id: node.Status().NodeID, rack: config.Rack, limits: config.Limits, logger: config.Logger,
-		memory: budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)), operations: map[string]*operation{},
+		memory:     budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)),
+		operations: map[string]*operation{},
 	}
 	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
-	e.guard = access.New(node, access.Config{SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer})
+	e.guard = access.New(node,
+		access.Config{SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}

@@ -76,7 +76,8 @@ func (e *Embedded) nameTopics(ctx context.Context, topics []topicRight) (rights 
 			case !exists && t.name != "":
 				rights = append(rights, namedRight{Right: t.operation.Topic(t.name)})
 			case t.operation == access.Create: // of one that exists: it adds partitions and sets configs
-				rights = append(rights, namedRight{access.Alter.Topic(topic.Name), t.id}, namedRight{access.AlterConfigs.Topic(topic.Name), t.id})
+				rights = append(rights, namedRight{access.Alter.Topic(topic.Name), t.id},
+					namedRight{access.AlterConfigs.Topic(topic.Name), t.id})
 			default:
 				rights = append(rights, namedRight{t.operation.Topic(topic.Name), t.id})
 			}
@@ -87,7 +88,9 @@ func (e *Embedded) nameTopics(ctx context.Context, topics []topicRight) (rights 
 }
 
 // run carries out a decoded request on this node, if it is valid and its caller may make it.
-func (e *Embedded) run(ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+func (e *Embedded) run(
+	ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
+) (any, Info, error) {
 	if err := req.Validate(e.limits); err != nil {
 		return nil, Info{}, err
 	}

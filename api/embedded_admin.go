@@ -21,27 +21,32 @@ var adminVerbs = []*verb{
 	looking("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
 	looking("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.", getCost),
 	looking("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
-	direct("cluster-join", "Add a node to the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
-		instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
-		return &ClusterJoinResponse{instance}, err
-	}),
-	direct("cluster-remove", "Remove a node from the cluster permanently.", true, func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
-		return &ClusterRemoveResponse{r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
-	}),
-	direct("cluster-transfer", "Transfer leadership to another node.", true, func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
-		err := e.node.Transfer(ctx, r.NodeID)
-		return &ClusterTransferResponse{e.node.LeaderID()}, err
-	}),
-	direct("cluster-upgrade", "Raise the feature level of the cluster.", true, func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
-		from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
-		return &ClusterUpgradeResponse{int64(from), int64(to)}, err
-	}),
+	direct("cluster-join", "Add a node to the cluster.", true,
+		func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
+			instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
+			return &ClusterJoinResponse{instance}, err
+		}),
+	direct("cluster-remove", "Remove a node from the cluster permanently.", true,
+		func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
+			return &ClusterRemoveResponse{r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
+		}),
+	direct("cluster-transfer", "Transfer leadership to another node.", true,
+		func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
+			err := e.node.Transfer(ctx, r.NodeID)
+			return &ClusterTransferResponse{e.node.LeaderID()}, err
+		}),
+	direct("cluster-upgrade", "Raise the feature level of the cluster.", true,
+		func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
+			from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
+			return &ClusterUpgradeResponse{int64(from), int64(to)}, err
+		}),
 	looking("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
 	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true, archiveClaim),
 	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
 	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
 	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
-	direct("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
+	direct("report-remote-offsets",
+		"Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
 }
 
 // direct is a verb that is no log entry of its own, by the types of its request and
@@ -71,7 +76,8 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	answer := &ClusterStatusResponse{
 		Complete: true, ClusterID: s.ClusterID, LeaderID: s.LeaderID, Term: int64(s.Term),
 		ConfigurationIndex: int64(s.ConfigurationIndex), FeatureLevel: int64(s.FeatureLevel), FailuresTolerated: int64(s.FailuresTolerated),
-		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
+		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(),
+		DeletionWaitsMs:   s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
 	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 { // the members matter most when the state cannot be read
@@ -90,9 +96,12 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	}
 	for i, m := range s.Members {
 		answer.Members[i] = MemberStatus{
-			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr, HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
-			LastContactMs: protocol.Millis(m.LastContact), LastIndex: int64(m.LastIndex), CommitIndex: int64(m.CommitIndex), AppliedIndex: int64(m.AppliedIndex),
-			ClockOffsetMs: m.ClockOffset.Milliseconds(), FeatureLevel: int64(m.FeatureLevel), DiskFreeBytes: m.DiskFreeBytes, Problem: m.Problem,
+			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr,
+			HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
+			LastContactMs: protocol.Millis(m.LastContact), LastIndex: int64(m.LastIndex),
+			CommitIndex: int64(m.CommitIndex), AppliedIndex: int64(m.AppliedIndex),
+			ClockOffsetMs: m.ClockOffset.Milliseconds(), FeatureLevel: int64(m.FeatureLevel),
+			DiskFreeBytes: m.DiskFreeBytes, Problem: m.Problem,
 			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store),
 		}
 	}
@@ -116,7 +125,8 @@ func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 	answer := &ClusterStatusResponse{
 		ClusterID: s.ClusterID, LeaderID: s.LeaderID, Term: int64(s.Term),
 		ConfigurationIndex: -1, FeatureLevel: int64(e.node.FeatureLevel()), FailuresTolerated: -1,
-		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(), DeletionWaitsMs: s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
+		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(),
+		DeletionWaitsMs:   s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: []MemberStatus{},
 	}
 	peers := s.Peers

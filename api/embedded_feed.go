@@ -54,7 +54,9 @@ func (f *feed) subscribe(r *brokerFrame) {
 func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err error) {
 	node, first := f.embedded.node, f.events == nil
 	f.addLogs(&frame)
-	facts := feedFacts{node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion()}
+	facts := feedFacts{
+		node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion(),
+	}
 	facts.Lineage.Floor = 0
 	if first || facts != f.facts { // the floor moves often, and means nothing to a broker
 		f.facts, frame.Facts = facts, jsonText(facts)

@@ -28,7 +28,8 @@ func TestWatchLogsNamesWhatStaleReadsSee(t *testing.T) {
 	id := topic.Topics[0].TopicID
 	all := []ops.LogRef{{TopicID: id}, {TopicID: id, Partition: 1}}
 	find := func() ops.FoundBatches {
-		found, err := follower.embedded.FindBatches(t.Context(), &ops.FindBatchesRequest{Requests: []ops.FindBatches{{TopicID: id}}, Objects: true}, Stale())
+		found, err := follower.embedded.FindBatches(t.Context(),
+			&ops.FindBatchesRequest{Requests: []ops.FindBatches{{TopicID: id}}, Objects: true}, Stale())
 		require.NoError(t, err)
 		return found.Responses[0]
 	}

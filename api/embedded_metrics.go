@@ -48,7 +48,9 @@ func newMetrics(r prometheus.Registerer, memory *budget.Budget) *metrics {
 			Help: "Requests that other nodes forwarded to this node."}),
 	}
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_requests_held_bytes",
-		Help: "Memory used by requests in flight, as counted against request.memory.bytes."}, func() float64 { return float64(memory.Held()) })
+		Help: "Memory used by requests in flight, as counted against request.memory.bytes."}, func() float64 {
+		return float64(memory.Held())
+	})
 	return m
 }
 

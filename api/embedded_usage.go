@@ -62,7 +62,8 @@ func (e *Embedded) describeCluster(ctx context.Context) (*console.Cluster, error
 	slices.SortFunc(c.Nodes, func(a, b console.Node) int { return cmp.Compare(a.ID, b.ID) })
 	_, err := e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 		return tx.Brokers(func(id int32, b *store.Broker) bool {
-			one := console.Broker{ID: id, Name: b.NodeID, Diskless: b.Transient, Zone: b.Rack, Fenced: b.Fenced, Listeners: ops.BrokerListeners(b.Endpoints, b.TLSEndpoint), Usage: ofBrokers[id]}
+			one := console.Broker{ID: id, Name: b.NodeID, Diskless: b.Transient, Zone: b.Rack, Fenced: b.Fenced,
+				Listeners: ops.BrokerListeners(b.Endpoints, b.TLSEndpoint), Usage: ofBrokers[id]}
 			if !b.Transient {
 				one.Usage = ofNodes[b.NodeID]
 			}

@@ -15,8 +15,9 @@ import (
 func TestExamplesPage(t *testing.T) {
 	const file = "../docs/operation-examples.md"
 	var page strings.Builder
-	page.WriteString("# HTTP API examples\n\nThese requests follow each other on an empty state. [The reference](operations.md) has their rules. " +
-		"`make docs` generates this page from `api/examples.jsonl`, which a test replays.\n")
+	page.WriteString(
+		"# HTTP API examples\n\nThese requests follow each other on an empty state. [The reference](operations.md) has their rules. " +
+			"`make docs` generates this page from `api/examples.jsonl`, which a test replays.\n")
 	shown := map[string]bool{}
 	for _, line := range readTrace(t, "examples.jsonl") {
 		if !shown[line.Op] {

@@ -186,7 +186,8 @@ func TestForwardedCallsHaveABudget(t *testing.T) {
 	t.Parallel()
 	e := single(t, nil).embedded
 	ask := func(bytes int) ops.Code {
-		frame := appendCall(nil, forwardVersion, &wireCall{op: e.operations["list-topics"], body: []byte(strings.Repeat(" ", bytes) + "{}")})
+		frame := appendCall(nil, forwardVersion,
+			&wireCall{op: e.operations["list-topics"], body: []byte(strings.Repeat(" ", bytes) + "{}")})
 		a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
 		require.NoError(t, err)
 		return a.code
@@ -235,8 +236,10 @@ func TestWithoutMajorityThereIsNoLeader(t *testing.T) {
 
 // FuzzFrames holds frames to their round trip; what is not a frame is refused.
 func FuzzFrames(f *testing.F) {
-	f.Add(appendCall(nil, forwardWithCaller, &wireCall{op: &operation{verb: &verb{name: "x"}}, by: &access.Identity{Kind: access.ByToken, Name: "ada"}}))
-	f.Add(appendCall(nil, forwardVersion, &wireCall{op: &operation{verb: &verb{name: "commit-file"}}, in: wire.Msgpack, body: []byte("body")}))
+	f.Add(appendCall(nil, forwardWithCaller,
+		&wireCall{op: &operation{verb: &verb{name: "x"}}, by: &access.Identity{Kind: access.ByToken, Name: "ada"}}))
+	f.Add(appendCall(nil, forwardVersion,
+		&wireCall{op: &operation{verb: &verb{name: "commit-file"}}, in: wire.Msgpack, body: []byte("body")}))
 	f.Add(appendAnswer(wireAnswer{code: ops.NoLeader, info: Info{Index: 1 << 60, AppliedIndex: 7}, body: []byte("body")}))
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		if name, c, err := parseCall(frame); err == nil {

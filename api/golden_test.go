@@ -43,7 +43,8 @@ func (line *traceLine) matches(t *testing.T, i int, r reply) {
 	}
 	require.Equal(t, http.StatusOK, r.status, "line %d: %s %s: %s", i+1, line.Op, line.Request, r.body)
 	words := regexp.MustCompile(`,"message":"[^"]*"`) // for people
-	require.Equal(t, canonical(t, words.ReplaceAll(line.Response, nil)), canonical(t, words.ReplaceAll(r.body, nil)), "line %d: %s %s", i+1, line.Op, line.Request)
+	require.Equal(t, canonical(t, words.ReplaceAll(line.Response, nil)), canonical(t, words.ReplaceAll(r.body, nil)), "line %d: %s %s",
+		i+1, line.Op, line.Request)
 }
 
 // goldenOfRelease is the traces whose answers are those of a new cluster.

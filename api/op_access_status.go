@@ -44,7 +44,9 @@ func (e *Embedded) note() json.RawMessage {
 	return text
 }
 
-func accessStatus(ctx context.Context, e *Embedded, _ *AccessStatusRequest, _ raftnode.ReadOptions) (*AccessStatusResponse, raftnode.ReadInfo, error) {
+func accessStatus(
+	ctx context.Context, e *Embedded, _ *AccessStatusRequest, _ raftnode.ReadOptions,
+) (*AccessStatusResponse, raftnode.ReadInfo, error) {
 	answer := &AccessStatusResponse{}
 	answer.On, answer.Users, answer.ACLs = e.guard.Summary()
 	for node, text := range e.node.Notes(ctx) {

@@ -75,7 +75,8 @@ func (e *Embedded) archiveHooks() (*ArchiveHooks, error) {
 		return nil, err
 	}
 	if w.Archive.Status == nil {
-		return nil, ops.Errorf(ops.InvalidRequest, "the leader, %s, has no durable object store: set one on all nodes and restart them", e.id)
+		return nil, ops.Errorf(ops.InvalidRequest, "the leader, %s, has no durable object store: set one on all nodes and restart them",
+			e.id)
 	}
 	return &w.Archive, nil
 }
@@ -104,9 +105,10 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 		found = append(found, Finding{Down, "", "this cluster has ended", "cluster " + a.Owner + " has taken over its object store prefix",
 			"Stop its nodes, and point the clients at the other cluster."})
 	case a.State == "read-only":
-		found = append(found, Finding{Degraded, "", "this restored cluster is read-only", "cluster " + a.Owner + " owns its object store prefix",
-			"After a drill, stop it. If the other cluster's archive is newer (`cpnode archive status`), " +
-				"use `cpnode restore --from-bucket`. To replace that cluster and discard its archive, run `cpnode archive claim`."})
+		found = append(found,
+			Finding{Degraded, "", "this restored cluster is read-only", "cluster " + a.Owner + " owns its object store prefix",
+				"After a drill, stop it. If the other cluster's archive is newer (`cpnode archive status`), " +
+					"use `cpnode restore --from-bucket`. To replace that cluster and discard its archive, run `cpnode archive claim`."})
 	case a.State == "unclaimed":
 		found = append(found, Finding{Degraded, "", "this restored cluster archives nothing and deletes no objects",
 			"cluster " + a.Owner + " owns its object store prefix",
@@ -120,7 +122,8 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 			"Check the object store and the leader's log. An owner deletes no objects until its archive has caught up."})
 	}
 	if a.KeepsEarlierObjects {
-		found = append(found, Finding{Healthy, "", "objects of an earlier cluster are not deleted", "the cluster that this one was restored from may still be running",
+		found = append(found, Finding{Healthy, "", "objects of an earlier cluster are not deleted",
+			"the cluster that this one was restored from may still be running",
 			"Once it is gone, run `cpnode archive claim` (feature level 7)."})
 	}
 	return found

@@ -75,6 +75,8 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 		return nil, saw, err
 	}
 	prices, err := r.prices()
-	c := cost.Cluster{Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting}
+	c := cost.Cluster{
+		Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting,
+	}
 	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, saw, err
 }

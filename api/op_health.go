@@ -44,7 +44,8 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	}
 	if lag := time.Duration(s.MergeLagMs) * time.Millisecond; lag >= mergeBehindAfter {
 		found = append(found, Finding{Degraded, "", "merging is lagging",
-			fmt.Sprintf("small batches have waited %s to be merged, so the state grows and reads of old data are slow", lag.Round(time.Second)),
+			fmt.Sprintf("small batches have waited %s to be merged, so the state grows and reads of old data are slow",
+				lag.Round(time.Second)),
 			"Check the node logs for merger errors. If there are none, raise or remove `merge.max.bytes.per.second`, or add brokers."})
 	}
 	if s.DeletionWaitsFor != "" {
@@ -71,7 +72,8 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 	}
 	if len(found) > 0 && len(found) == reachable {
 		return []Finding{{Degraded, "", "the object store is failing", found[0].Cause,
-			"Run `cpnode store check` with the nodes' settings. Meanwhile only small writes, which are stored inline, and cached reads succeed."}}
+			"Run `cpnode store check` with the nodes' settings. Meanwhile only small writes, which are stored inline, " +
+				"and cached reads succeed."}}
 	}
 	return found
 }
@@ -85,11 +87,14 @@ var remedies = []remedy{
 	{"lead: disk_hangs", "has a hung disk", "Check its disk."},
 	{"raft log hangs", "has a hung disk", "Check its disk."},
 	{"lead: disk_slow", "has a slow disk", "Check its disk. If all disks are that slow, raise `leader.slow.disk.ms`."},
-	{"lead: space", "is low on disk space", "Free or add space on its disk. If its state file is near `state.max.bytes`, raise that or delete topics."},
+	{"lead: space", "is low on disk space",
+		"Free or add space on its disk. If its state file is near `state.max.bytes`, raise that or delete topics."},
 	{"wait for space", "has a full disk", "Free or add space on its disk; it then catches up automatically."},
 	{"lead: state", "has no usable state", "It fetches the state from another node automatically. Check its disk and its log."},
-	{"object store", "is waiting for its object store", "Follow the message above. `cpnode store check` and `cpnode archive status` examine the store."},
-	{"not part of a cluster yet", "is not part of a cluster yet", "Start its peers. To add it to a running cluster, use `cpnode cluster join`."},
+	{"object store", "is waiting for its object store",
+		"Follow the message above. `cpnode store check` and `cpnode archive status` examine the store."},
+	{"not part of a cluster yet", "is not part of a cluster yet",
+		"Start its peers. To add it to a running cluster, use `cpnode cluster join`."},
 	{"was removed", "was removed from the cluster", "Stop it. It can rejoin only with an empty data directory."},
 }
 
@@ -108,11 +113,13 @@ func (m *MemberStatus) finding() Finding {
 		return f
 	}
 	if m.Reachable {
-		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " has a problem", m.Problem, "Check its log, and restart it if it has stopped."}
+		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " has a problem", m.Problem,
+			"Check its log, and restart it if it has stopped."}
 	}
 	cause := cmp.Or(m.Problem, "it has not responded to the leader")
 	return Finding{Degraded, m.NodeID, "node " + m.NodeID + " is unreachable", cause,
-		"Start it, or restore network connectivity. If it is permanently lost, run `cpnode cluster remove " + m.NodeID + "` and add a new node."}
+		"Start it, or restore network connectivity. If it is permanently lost, run `cpnode cluster remove " +
+			m.NodeID + "` and add a new node."}
 }
 
 // withoutLeader is what one node can say that has no answer from a leader.

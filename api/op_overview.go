@@ -89,7 +89,9 @@ func looking[Req, Resp any, R interface {
 // leaderPatience is how long cluster-health waits for a leader, which answers from memory.
 const leaderPatience = 2 * time.Second
 
-func clusterHealth(ctx context.Context, e *Embedded, _ *ClusterHealthRequest, read raftnode.ReadOptions) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
+func clusterHealth(
+	ctx context.Context, e *Embedded, _ *ClusterHealthRequest, read raftnode.ReadOptions,
+) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()
 	status, unanswered := e.ClusterStatus(ctx, &ClusterStatusRequest{})
@@ -118,7 +120,9 @@ func newSurveyor(node Node) *survey.Surveyor {
 // is late. Without it nothing is late.
 func (e *Embedded) SetSchedule(s survey.Schedule) { e.surveyor.SetSchedule(s) }
 
-func getOverview(ctx context.Context, e *Embedded, r *GetOverviewRequest, read raftnode.ReadOptions) (*GetOverviewResponse, raftnode.ReadInfo, error) {
+func getOverview(
+	ctx context.Context, e *Embedded, r *GetOverviewRequest, read raftnode.ReadOptions,
+) (*GetOverviewResponse, raftnode.ReadInfo, error) {
 	// A node that may not be read says so, whatever it remembers; and the answer tells how stale it is.
 	saw, err := e.node.View(ctx, read, func(*store.ReadTx) error { return nil })
 	if err != nil {
@@ -131,7 +135,9 @@ func getOverview(ctx context.Context, e *Embedded, r *GetOverviewRequest, read r
 	return &GetOverviewResponse{time.Now().UnixMilli(), last.Select(int(r.Limit), r.Match, r.Topic)}, saw, nil
 }
 
-func getGroupLag(ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
+func getGroupLag(
+	ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions,
+) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
 	answer := &GetGroupLagResponse{Error: ops.GroupIDNotFound, NowMs: time.Now().UnixMilli()}
 	saw, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
 		g, ok, err := tx.Group(r.GroupID)
@@ -140,7 +146,9 @@ func getGroupLag(ctx context.Context, e *Embedded, r *GetGroupLagRequest, read r
 		}
 		answer.Error = ops.None
 		from, rows := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}, int(r.Limit)
-		next, err := survey.Lags(tx, g.ID, from, &rows, answer.NowMs, func(p survey.PartitionLag) { answer.Partitions = append(answer.Partitions, p) })
+		next, err := survey.Lags(tx, g.ID, from, &rows, answer.NowMs, func(p survey.PartitionLag) {
+			answer.Partitions = append(answer.Partitions, p)
+		})
 		if next != nil {
 			answer.Next = []ops.LogRef{{TopicID: next.Topic, Partition: next.Partition}}
 		}

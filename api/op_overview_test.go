@@ -31,7 +31,8 @@ func (s *served) lagBehind(t *testing.T) {
 	require.NoError(t, err)
 	s.post(t, "register-broker", `{"broker_id":1,"incarnation_id":"i","endpoints":["b:1"],"clean_shutdown":true}`)
 	s.post(t, "broker-heartbeat", `{"broker_id":1,"broker_epoch":1}`)
-	claimed, err := s.embedded.ClaimGroups(t.Context(), &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: "g", BrokerID: 1, BrokerEpoch: 1}}})
+	claimed, err := s.embedded.ClaimGroups(t.Context(),
+		&ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: "g", BrokerID: 1, BrokerEpoch: 1}}})
 	require.NoError(t, err)
 	commit := ops.OffsetCommit{GroupID: "g", GroupEpoch: claimed.Groups[0].GroupEpoch}
 	for p := range int32(3) {
@@ -107,7 +108,8 @@ func TestGroupLagInPages(t *testing.T) {
 	require.EqualValues(t, 6, last.Partitions[0].LagRecords)
 
 	require.Contains(t, string(s.post(t, "get-group-lag", `{"group_id":"other"}`).body), ops.GroupIDNotFound)
-	s.post(t, "get-group-lag", `{"group_id":"g","limit":1001}`).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "limit: must be <= 1000")
+	s.post(t, "get-group-lag", `{"group_id":"g","limit":1001}`).
+		requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "limit: must be <= 1000")
 	s.post(t, "get-overview", `{"limit":1001}`).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "limit: must be <= 1000")
 }
 
@@ -127,6 +129,7 @@ func TestPageIsServed(t *testing.T) {
 	for _, name := range names {
 		r := s.send(t, http.MethodGet, "/"+name, nil)
 		require.Regexp(t, "^(text|image)/", r.header.Get("Content-Type"), name)
-		require.Equal(t, http.StatusNotModified, s.send(t, http.MethodGet, "/"+name, nil, "If-None-Match", r.header.Get("ETag")).status, name)
+		require.Equal(t, http.StatusNotModified,
+			s.send(t, http.MethodGet, "/"+name, nil, "If-None-Match", r.header.Get("ETag")).status, name)
 	}
 }

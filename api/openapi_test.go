@@ -116,7 +116,8 @@ func TestDocumentDescribesTheErrors(t *testing.T) {
 			continue
 		}
 		for code := range protocol.Errors {
-			require.JSONEq(t, `{"$ref": "#/components/responses/`+reference.ResponseName(Status(code))+`"}`, string(refusable.Responses[strconv.Itoa(Status(code))]), "%s %s", path, code)
+			require.JSONEq(t, `{"$ref": "#/components/responses/`+reference.ResponseName(Status(code))+`"}`,
+				string(refusable.Responses[strconv.Itoa(Status(code))]), "%s %s", path, code)
 		}
 	}
 }

@@ -30,7 +30,8 @@ var needs = []struct {
 	verbs   []string
 }{
 	{forBrokers, false, []string{
-		"commit-file", "commit-files", "find-batches", "find-batches-to-merge", "merge-batches", "list-files", "get-files-to-delete", "delete-files", "is-safe-to-delete-file",
+		"commit-file", "commit-files", "find-batches", "find-batches-to-merge", "merge-batches",
+		"list-files", "get-files-to-delete", "delete-files", "is-safe-to-delete-file",
 		"find-logs-to-compact", "begin-compaction", "compact-batches",
 		"find-files-to-reclaim", "find-batches-in-file", "move-batches", "index-files",
 		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
@@ -40,7 +41,9 @@ var needs = []struct {
 		"claim-groups", "put-group", "commit-offsets",
 		"init-producer", "add-to-transaction", "end-transaction", "expire-transactions", "expire-aborts",
 	}},
-	{forBrokers, true, []string{"create-topics", "delete-topics", "trash-topics", "delete-records", "delete-offsets", "delete-groups", "put-group-config"}},
+	{forBrokers, true, []string{
+		"create-topics", "delete-topics", "trash-topics", "delete-records", "delete-offsets", "delete-groups", "put-group-config",
+	}},
 	{forObservers, false, []string{
 		"cluster-status", "list-topics", "find-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
@@ -48,7 +51,8 @@ var needs = []struct {
 		"describe-transactions", "list-transactions", "list-group-members", "list-group-configs",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},
-	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch", "override-switch", "repair-diskless-log", "undelete-topic", "abort-transaction", "alter-quota"}},
+	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch",
+		"override-switch", "repair-diskless-log", "undelete-topic", "abort-transaction", "alter-quota"}},
 	{forAdministrators, true, []string{
 		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",

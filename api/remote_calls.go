@@ -102,7 +102,8 @@ func (r *Remote) awaitAccess(ctx context.Context, index uint64) {
 
 // sharedReads are the linearizable reads whose number grows with a broker's clients.
 var sharedReads = map[string]bool{
-	"list-offsets": true, "find-batches": true, "list-topics": true, "describe-topic": true, "get-offsets": true, "describe-groups": true, "list-groups": true,
+	"list-offsets": true, "find-batches": true, "list-topics": true, "describe-topic": true,
+	"get-offsets": true, "describe-groups": true, "list-groups": true,
 	"describe-transactions": true, "find-topics": true,
 }
 

@@ -12,17 +12,22 @@ type remoteMetrics struct {
 
 func newRemoteMetrics(registerer prometheus.Registerer, r *Remote) *remoteMetrics {
 	with := promauto.With(registerer)
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_ready", Help: "1 while a node streams changes to this broker."}, func() float64 {
-		if r.Ready() == nil {
-			return 1
-		}
-		return 0
-	})
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_subscriptions", Help: "Partitions whose changes are streamed to this broker."},
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_ready", Help: "1 while a node streams changes to this broker."},
+		func() float64 {
+			if r.Ready() == nil {
+				return 1
+			}
+			return 0
+		})
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_subscriptions",
+		Help: "Partitions whose changes are streamed to this broker."},
 		func() float64 { return float64(r.logs.count()) })
 	return &remoteMetrics{
 		calls: with.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_remote_calls_total",
-			Help: "Calls of this broker to the control plane, by operation and kind: write, linearizable or stale."}, []string{"operation", "kind"}),
-		feeds: with.NewCounter(prometheus.CounterOpts{Name: "cpnode_remote_feeds_total", Help: "Feeds that this broker has opened: one, and one for each reconnection."}),
+			Help: "Calls of this broker to the control plane, by operation and kind: write, linearizable or stale."},
+			[]string{"operation", "kind"}),
+		feeds: with.NewCounter(prometheus.CounterOpts{
+			Name: "cpnode_remote_feeds_total", Help: "Feeds that this broker has opened: one, and one for each reconnection.",
+		}),
 	}
 }

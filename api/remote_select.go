@@ -103,7 +103,8 @@ func (r *Remote) askOffer(ctx context.Context, endpoint int) (o feedOffer, err e
 		return o, fmt.Errorf("%w: the response of %s cannot be read", errUnreachable, resp.Request.URL.Host)
 	}
 	if o.FeatureLevel < feedLevel {
-		return o, fmt.Errorf("%w: the cluster is at feature level %d, and brokers without disks require %d; run cpnode cluster upgrade", errTooOld, o.FeatureLevel, feedLevel)
+		return o, fmt.Errorf("%w: the cluster is at feature level %d, and brokers without disks require %d; run cpnode cluster upgrade",
+			errTooOld, o.FeatureLevel, feedLevel)
 	}
 	return o, nil
 }
@@ -117,7 +118,8 @@ var (
 )
 
 // problems are in the order of how much they say, where endpoints differ.
-var problems = []error{errCredentials, errPermission, errTooOld, errOtherCluster, errNotReady, ErrClientCertificate, ErrNodeCertificate, ErrScheme, errUnreachable}
+var problems = []error{errCredentials, errPermission, errTooOld, errOtherCluster,
+	errNotReady, ErrClientCertificate, ErrNodeCertificate, ErrScheme, errUnreachable}
 
 func rankOf(err error) int {
 	return slices.IndexFunc(problems, func(problem error) bool { return errors.Is(err, problem) })

@@ -116,8 +116,9 @@ func TestOnlyAdministratorsAreFed(t *testing.T) {
 	_, err = s.embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
 	require.NoError(t, err)
 	allow := func(operation access.Operation) {
-		_, err := s.embedded.CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName,
-			PatternType: "LITERAL", Principal: "User:b", Host: "*", Operation: string(operation), Permission: ops.Allow}}})
+		_, err := s.embedded.CreateAcls(t.Context(),
+			&ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName,
+				PatternType: "LITERAL", Principal: "User:b", Host: "*", Operation: string(operation), Permission: ops.Allow}}})
 		require.NoError(t, err)
 	}
 	requireProblem(t, remoteAt(t, "", s.url), "give the broker a valid token")
@@ -126,7 +127,8 @@ func TestOnlyAdministratorsAreFed(t *testing.T) {
 	requireProblem(t, r, "lacks the permission CLUSTER_ACTION")
 	allow(access.ClusterAction)
 	requireProblem(t, r, "lacks the permission ALTER")
-	s.send(t, http.MethodPost, protocol.FeedPath, nil, "Authorization", "Bearer "+token).requireCode(t, http.StatusForbidden, ops.Unauthorized, "ALTER")
+	s.send(t, http.MethodPost, protocol.FeedPath, nil, "Authorization", "Bearer "+token).
+		requireCode(t, http.StatusForbidden, ops.Unauthorized, "ALTER")
 	allow(access.Alter)
 	requireProblem(t, r, "<nil>")
 	_, err = s.embedded.DeleteToken(t.Context(), &ops.DeleteTokenRequest{User: "b", TokenID: request.TokenID})
@@ -235,7 +237,8 @@ func TestSlowWatcherOfARemoteGetsAReset(t *testing.T) {
 	var w remoteWatchers
 	var position uint64
 	add := func(index int64, fenced bool) {
-		w.add([]ops.WatchEvent{{Index: index, Brokers: []ops.WatchedBroker{{BrokerID: int32(index / 2), NodeID: "b", Transient: true, Fenced: fenced}}}}, index == 0)
+		w.add([]ops.WatchEvent{{Index: index,
+			Brokers: []ops.WatchedBroker{{BrokerID: int32(index / 2), NodeID: "b", Transient: true, Fenced: fenced}}}}, index == 0)
 	}
 	add(0, false)
 	events, _ := w.since(&position)
@@ -288,7 +291,8 @@ func TestStaleReadsOfARemoteWaitForItsCommits(t *testing.T) {
 func TestFeedKeepsItsFieldNames(t *testing.T) {
 	text := jsonText([]any{feedFacts{}, access.Snapshot{ACLs: make([]store.ACL, 1),
 		Users: map[string]*store.User{"u": {Credentials: make([]store.Credential, 1), Tokens: make([]store.Token, 1)}}}})
-	for name := range strings.FieldsSeq(`FeatureLevel Leads Settings Limits Batches Items Partitions ObjectKey AnswerRows EntryBytes RequestBytes ListedMaximum
+	for name := range strings.FieldsSeq(
+		`FeatureLevel Leads Settings Limits Batches Items Partitions ObjectKey AnswerRows EntryBytes RequestBytes ListedMaximum
 		ForgottenKeyRetentionMs ObjectFenceRetentionMs BrokerSessionMs InlineBytes Compaction Lineage LeaderEpoch Archive Other
 		Access Version On DecoyKey Users Created PasswordSet Admin Credentials Mechanism Iterations Salt StoredKey ServerKey Tokens Hash ExpiresAt
 		ACLs ResourceType ResourceName PatternType Principal Host Operation Permission SuperUsers`) {

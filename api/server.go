@@ -65,7 +65,10 @@ const (
 
 // NewServer serves e over HTTP.
 func NewServer(e *Embedded, config ServerConfig) *Server {
-	s := &Server{embedded: e, config: config, readiness: e.node.Ready, sites: http.NewCrossOriginProtection(), heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind}
+	s := &Server{
+		embedded: e, config: config, readiness: e.node.Ready, sites: http.NewCrossOriginProtection(),
+		heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind,
+	}
 	closing, end := context.WithCancel(context.Background())
 	s.closing, s.clock = closing, newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
@@ -133,7 +136,9 @@ func (s *Server) makeRoutes() map[string]route {
 		}
 	}
 	for name, op := range s.embedded.operations {
-		routes[protocol.OperationPath+name] = route{[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) { s.operation(w, r, op) }}
+		routes[protocol.OperationPath+name] = route{
+			[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) { s.operation(w, r, op) },
+		}
 	}
 	s.addConsoleRoutes(routes)
 	return routes
@@ -150,7 +155,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, errHost(r))
 	case !ok && serveUI(w, r):
 	case !ok:
-		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes", strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
+		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes",
+			strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
 		w.Header().Set("Allow", strings.Join(rt.methods, ", "))
 		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s accepts only %s", r.URL.Path, strings.Join(rt.methods, " or ")))

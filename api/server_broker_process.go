@@ -50,7 +50,8 @@ func (s *BrokerServer) route(w http.ResponseWriter, r *http.Request) error {
 	case !s.hosts.allow(r):
 		return errHost(r)
 	case path != "/healthz" && path != "/livez" && path != "/readyz" && (path != metricsPath || s.config.Gatherer == nil):
-		return ops.Errorf(ops.UnknownOperation, "no such route %q: this is a broker, which serves /healthz, /readyz and /metrics; use the address of a node", path)
+		return ops.Errorf(ops.UnknownOperation,
+			"no such route %q: this is a broker, which serves /healthz, /readyz and /metrics; use the address of a node", path)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
 		return ops.Errorf(ops.MethodNotAllowed, "%s accepts only GET or HEAD", path)

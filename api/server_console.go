@@ -33,9 +33,10 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 		return
 	}
 	routes[consolePath+"records"] = consoleRoute(s, nil, s.records)
-	routes[consolePath+"group"] = consoleRoute(s, forObservers, func(_ context.Context, _ *access.Identity, r *console.GroupRequest) (any, error) {
-		return s.config.Console.Group(r.GroupID)
-	})
+	routes[consolePath+"group"] = consoleRoute(s, forObservers,
+		func(_ context.Context, _ *access.Identity, r *console.GroupRequest) (any, error) {
+			return s.config.Console.Group(r.GroupID)
+		})
 }
 
 func consoleRoute[Req any](s *Server, n need, call func(context.Context, *access.Identity, *Req) (any, error)) route {

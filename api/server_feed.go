@@ -48,7 +48,8 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) fitToFeed() error {
-	if node, ok := s.embedded.node.(interface{ Staleness() time.Duration }); ok && node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
+	if node, ok := s.embedded.node.(interface{ Staleness() time.Duration }); ok &&
+		node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
 	}
 	return s.fitToWatch()
@@ -73,11 +74,13 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Id
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
 	e, control := s.embedded, http.NewResponseController(w)
-	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame), out: patientWriter{w, control, protocol.WatchStall},
+	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame),
+		out:     patientWriter{w, control, protocol.WatchStall},
 		allowed: func() bool { return e.meets(by, forBrokers) && e.meets(by, forAdministrators) }}
 	first, err := stream.feed.next(ctx, read.MinIndex)
 	if err == nil { // by the state that was waited for
-		err = errors.Join(e.demand(by, forBrokers), e.demand(by, forAdministrators), control.EnableFullDuplex(), control.SetReadDeadline(time.Time{}))
+		err = errors.Join(e.demand(by, forBrokers), e.demand(by, forAdministrators),
+			control.EnableFullDuplex(), control.SetReadDeadline(time.Time{}))
 	}
 	if err != nil {
 		return err

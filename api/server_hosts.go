@@ -43,5 +43,6 @@ func (h hosts) allow(r *http.Request) bool {
 }
 
 func errHost(r *http.Request) error {
-	return ops.Errorf(ops.InvalidRequest, "Host: %q is not an allowed host name: use the node's address, or add the name to http.allowed.hosts", hostName(r.Host))
+	return ops.Errorf(ops.InvalidRequest,
+		"Host: %q is not an allowed host name: use the node's address, or add the name to http.allowed.hosts", hostName(r.Host))
 }

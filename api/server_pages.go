@@ -25,25 +25,39 @@ type page struct {
 
 func pages() []page {
 	return []page{
-		{reference.Page{Path: "/livez", Summary: "Liveness: whether the process is running.", MediaType: "text/plain"}, (*Server).live, false},
-		{reference.Page{Path: "/readyz", Summary: "Readiness: whether this node can serve requests, and if not, why.", MediaType: "text/plain", NotReady: true},
+		{reference.Page{Path: "/livez", Summary: "Liveness: whether the process is running.", MediaType: "text/plain"},
+			(*Server).live, false},
+		{reference.Page{
+			Path: "/readyz", Summary: "Readiness: whether this node can serve requests, and if not, why.",
+			MediaType: "text/plain", NotReady: true,
+		},
 			(*Server).ready, false},
-		{reference.Page{Path: "/version", Summary: "The running version.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true}, (*Server).version, false},
-		{reference.Page{Path: brokersPath, Summary: "The Kafka brokers and their listeners, for any authenticated user.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true},
+		{reference.Page{Path: "/version", Summary: "The running version.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true},
+			(*Server).version, false},
+		{reference.Page{
+			Path: brokersPath, Summary: "The Kafka brokers and their listeners, for any authenticated user.",
+			MediaType: protocol.MediaTypes[wire.JSON], Refuses: true,
+		},
 			(*Server).listBrokers, false},
-		{reference.Page{Path: metricsPath, Summary: "Metrics in the Prometheus formats.", MediaType: "text/plain", Refuses: true}, (*Server).showMetrics, false},
+		{reference.Page{Path: metricsPath, Summary: "Metrics in the Prometheus formats.", MediaType: "text/plain", Refuses: true},
+			(*Server).showMetrics, false},
 		{reference.Page{Path: protocol.BackupPath, Summary: "The state of this node as one stream, for cpnode restore and cpnode check.",
 			MediaType: backupMediaType, Refuses: true}, (*Server).backup, true},
 		{reference.Page{Path: protocol.WatchPath, Summary: "Server-sent events change, reset, rows and reset-end: changes to " +
 			"topics, brokers and partitions.",
 			MediaType: watchMediaType, Refuses: true, Parameters: []string{protocol.ParamFromIndex, protocol.HeaderLastEventID},
 			Item: reflect.TypeFor[ops.WatchEvent]()}, (*Server).watch, true},
-		{reference.Page{Path: protocol.FeedPath, Summary: "What a broker without disks chooses its node by.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true,
-			Also: map[string]string{http.MethodPost: "Stream changes to a broker without disks, in binary frames. Use api.Remote."}}, (*Server).brokerFeed, true},
-		{reference.Page{Path: sessionPath, Summary: "The authenticated user.", MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
-			http.MethodPost: "Exchange Basic authentication credentials for a session token that this node accepts for 12 hours.", http.MethodDelete: "End the session of a token.",
-		}}, (*Server).session, false},
-		{reference.Page{Path: "/openapi.json", Summary: "This document.", MediaType: protocol.MediaTypes[wire.JSON]}, (*Server).openAPI, false},
+		{reference.Page{Path: protocol.FeedPath, Summary: "What a broker without disks chooses its node by.",
+			MediaType: protocol.MediaTypes[wire.JSON], Refuses: true,
+			Also: map[string]string{http.MethodPost: "Stream changes to a broker without disks, in binary frames. Use api.Remote."}},
+			(*Server).brokerFeed, true},
+		{reference.Page{Path: sessionPath, Summary: "The authenticated user.",
+			MediaType: protocol.MediaTypes[wire.JSON], Refuses: true, Also: map[string]string{
+				http.MethodPost:   "Exchange Basic authentication credentials for a session token that this node accepts for 12 hours.",
+				http.MethodDelete: "End the session of a token.",
+			}}, (*Server).session, false},
+		{reference.Page{Path: "/openapi.json", Summary: "This document.", MediaType: protocol.MediaTypes[wire.JSON]},
+			(*Server).openAPI, false},
 	}
 }
 

@@ -32,20 +32,22 @@ func TestRefusedRequestsNameWhatIsWrong(t *testing.T) {
 	for name, c := range map[string]struct {
 		operation, body, message string
 	}{
-		"empty body":        {"commit-file", ``, "body: is empty"},
-		"not an object":     {"commit-file", `[]`, "body: must be an object"},
-		"cut short":         {"commit-file", `{"object_key":"k"`, "unexpected end of input"},
-		"trailing data":     {"commit-file", commitBody + `{}`, "trailing data"},
-		"null":              {"commit-file", strings.Replace(commitBody, `"k"`, `null`, 1), "object_key: must not be null"},
-		"duplicate key":     {"commit-file", strings.Replace(commitBody, `{`, `{"file_size":1,`, 1), "file_size: duplicate key"},
-		"unknown field":     {"commit-file", strings.Replace(commitBody, `{`, `{"fil_size":1,`, 1), "fil_size: unknown field (did you mean file_size?)"},
-		"missing field":     {"commit-file", strings.Replace(commitBody, `"file_size":100,`, ``, 1), "file_size: is required"},
-		"fraction":          {"commit-file", strings.Replace(commitBody, `100`, `1.5`, 1), "file_size: must be an integer"},
-		"overflow":          {"commit-file", strings.Replace(commitBody, `100`, `9223372036854775808`, 1), "file_size: does not fit"},
-		"empty object key":  {"commit-file", strings.Replace(commitBody, `"k"`, `""`, 1), "object_key:"},
-		"misspelt cap":      {"purge-deleted-logs", `{"max_batch":1}`, "max_batch: unknown field (did you mean max_batches?)"},
-		"negative cap":      {"purge-deleted-logs", `{"max_batches":-1}`, "max_batches: must be >= 0"},
-		"negative in depth": {"get-log-info", `{"requests":[{"topic_id":"00000000-0000-0000-0000-000000000001","partition":-1}]}`, "requests[0].partition: must be >= 0"},
+		"empty body":    {"commit-file", ``, "body: is empty"},
+		"not an object": {"commit-file", `[]`, "body: must be an object"},
+		"cut short":     {"commit-file", `{"object_key":"k"`, "unexpected end of input"},
+		"trailing data": {"commit-file", commitBody + `{}`, "trailing data"},
+		"null":          {"commit-file", strings.Replace(commitBody, `"k"`, `null`, 1), "object_key: must not be null"},
+		"duplicate key": {"commit-file", strings.Replace(commitBody, `{`, `{"file_size":1,`, 1), "file_size: duplicate key"},
+		"unknown field": {"commit-file", strings.Replace(commitBody, `{`, `{"fil_size":1,`, 1),
+			"fil_size: unknown field (did you mean file_size?)"},
+		"missing field":    {"commit-file", strings.Replace(commitBody, `"file_size":100,`, ``, 1), "file_size: is required"},
+		"fraction":         {"commit-file", strings.Replace(commitBody, `100`, `1.5`, 1), "file_size: must be an integer"},
+		"overflow":         {"commit-file", strings.Replace(commitBody, `100`, `9223372036854775808`, 1), "file_size: does not fit"},
+		"empty object key": {"commit-file", strings.Replace(commitBody, `"k"`, `""`, 1), "object_key:"},
+		"misspelt cap":     {"purge-deleted-logs", `{"max_batch":1}`, "max_batch: unknown field (did you mean max_batches?)"},
+		"negative cap":     {"purge-deleted-logs", `{"max_batches":-1}`, "max_batches: must be >= 0"},
+		"negative in depth": {"get-log-info", `{"requests":[{"topic_id":"00000000-0000-0000-0000-000000000001","partition":-1}]}`,
+			"requests[0].partition: must be >= 0"},
 		"bad topic id":      {"delete-topics", `{"topic_ids":["x"]}`, "topic_ids[0]: must be a UUID"},
 		"write with query":  {"commit-file?min_index=1", commitBody, `"min_index": a write accepts no query parameters`},
 		"unknown parameter": {"get-log-info?consistancy=stale", `{"requests":[]}`, `"consistancy": unknown query parameter`},
@@ -53,9 +55,11 @@ func TestRefusedRequestsNameWhatIsWrong(t *testing.T) {
 		"parameter twice":   {"get-log-info?consistency=stale&consistency=stale", `{"requests":[]}`, "consistency: is specified twice"},
 		"bad index":         {"get-log-info?consistency=stale&min_index=-1", `{"requests":[]}`, "min_index: must be an integer >= 0"},
 		"index, not stale":  {"get-log-info?min_index=1", `{"requests":[]}`, "min_index: applies only to consistency=stale"},
-		"age, not stale":    {"get-log-info?consistency=linearizable&max_staleness_ms=1", `{"requests":[]}`, "max_staleness_ms: applies only to consistency=stale"},
-		"no age":            {"get-log-info?consistency=stale&max_staleness_ms=0", `{"requests":[]}`, "max_staleness_ms: must be an integer from 1"},
-		"broken query":      {"get-log-info?%zz", `{"requests":[]}`, "query:"},
+		"age, not stale": {"get-log-info?consistency=linearizable&max_staleness_ms=1", `{"requests":[]}`,
+			"max_staleness_ms: applies only to consistency=stale"},
+		"no age": {"get-log-info?consistency=stale&max_staleness_ms=0", `{"requests":[]}`,
+			"max_staleness_ms: must be an integer from 1"},
+		"broken query": {"get-log-info?%zz", `{"requests":[]}`, "query:"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := s.post(t, c.operation, c.body)
@@ -121,7 +125,8 @@ func TestRequestsAsPeopleSendThem(t *testing.T) {
 // sendChunked posts a body whose length is not announced.
 func (s *served) sendChunked(t *testing.T, operation, body string) reply {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url+protocol.OperationPath+operation, io.MultiReader(strings.NewReader(body)))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+		s.url+protocol.OperationPath+operation, io.MultiReader(strings.NewReader(body)))
 	require.NoError(t, err)
 	resp, err := http.DefaultClient.Do(req)
 	require.NoError(t, err)
@@ -265,7 +270,8 @@ func TestPages(t *testing.T) {
 	r = s.send(t, http.MethodGet, "/readyz", nil)
 	require.Equal(t, "ok\n", string(r.body))
 	r = s.send(t, http.MethodGet, "/version", nil)
-	require.JSONEq(t, fmt.Sprintf(`{"version":"test","go":%q,"feature_level":%d,"node":"n1"}`, runtime.Version(), ops.FeatureLevel), string(r.body))
+	require.JSONEq(t, fmt.Sprintf(`{"version":"test","go":%q,"feature_level":%d,"node":"n1"}`, runtime.Version(), ops.FeatureLevel),
+		string(r.body))
 	r = s.send(t, http.MethodGet, "/openapi.json", nil)
 	require.True(t, json.Valid(r.body))
 	r = s.send(t, http.MethodHead, "/metrics", nil)
@@ -354,8 +360,10 @@ func TestEveryErrorCodeHasItsStatus(t *testing.T) {
 	t.Parallel()
 	for code, status := range map[ops.Code]int{
 		ops.InvalidRequest: 400, ops.Unauthenticated: 401, ops.Unauthorized: 403, ops.UnknownOperation: 404, ops.MethodNotAllowed: 405,
-		ops.ObjectKeyConflict: 409, ops.ObjectKeyFenced: 409, ops.InlineRefused: 409, ops.ClusterReadOnly: 409, ops.RequestTooLarge: 413, ops.UnsupportedMediaType: 415, ops.Overloaded: 429,
-		ops.Internal: 500, ops.UnsupportedFeatureLevel: 501, ops.NoLeader: 503, ops.ShuttingDown: 503, ops.StorageFull: 503, ops.NodeCorrupt: 503,
+		ops.ObjectKeyConflict: 409, ops.ObjectKeyFenced: 409, ops.InlineRefused: 409, ops.ClusterReadOnly: 409,
+		ops.RequestTooLarge: 413, ops.UnsupportedMediaType: 415, ops.Overloaded: 429,
+		ops.Internal: 500, ops.UnsupportedFeatureLevel: 501, ops.NoLeader: 503,
+		ops.ShuttingDown: 503, ops.StorageFull: 503, ops.NodeCorrupt: 503,
 		ops.OutcomeUnknown: 504, ops.NotCaughtUp: 504, "A_CODE_OF_A_LATER_RELEASE": 500,
 	} {
 		require.Equal(t, status, Status(code), code)

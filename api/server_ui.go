@@ -16,7 +16,8 @@ var uiFiles embed.FS
 
 // uiTypes do not depend on the machine's table of media types, as those of package mime do.
 var uiTypes = map[string]string{
-	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
+	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
+	".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
 // uiPolicy lets the page load its own files and ask its own node. With trusted types and no policy

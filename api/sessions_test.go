@@ -23,7 +23,8 @@ func (s *served) propose(t *testing.T, w ops.Write) any {
 // registerBroker registers a broker and unfences it by its first heartbeat.
 func (s *served) registerBroker(t *testing.T, id int32) (epoch int64) {
 	t.Helper()
-	registered := s.propose(t, &ops.RegisterBrokerRequest{BrokerID: id, IncarnationID: "a", CleanShutdown: true}).(*ops.RegisterBrokerResponse)
+	registered := s.propose(t,
+		&ops.RegisterBrokerRequest{BrokerID: id, IncarnationID: "a", CleanShutdown: true}).(*ops.RegisterBrokerResponse)
 	require.Equal(t, ops.None, registered.Error)
 	_, _, err := s.embedded.sessions.Heartbeat(t.Context(), &ops.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: registered.BrokerEpoch})
 	require.NoError(t, err)

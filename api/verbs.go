@@ -43,7 +43,9 @@ func makeVerbs() map[string]*verb {
 		if _, ok := op.NewResponse().(accessChange); ok {
 			run = runAccessChange
 		}
-		all[op.Name] = &verb{name: op.Name, summary: op.Summary, write: op.IsWrite(), newRequest: op.NewRequest, newResponse: op.NewResponse, run: run}
+		all[op.Name] = &verb{
+			name: op.Name, summary: op.Summary, write: op.IsWrite(), newRequest: op.NewRequest, newResponse: op.NewResponse, run: run,
+		}
 	}
 	all["broker-heartbeat"].run = runHeartbeat
 	all["get-files-to-delete"].run = runFilesToDelete

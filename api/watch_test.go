@@ -87,7 +87,8 @@ func TestWatchOverHTTP(t *testing.T) {
 	stream := s.openWatch(t, "?from_index=0")
 	const deleted = `"deleted_topics":["00000000-0000-0000-0000-000000000001"]`
 	topic := func(i int) string {
-		return fmt.Sprintf(`"topics":[{"topic_id":"00000000-0000-0000-0000-00000000000%d","topic_name":"t%d","origin":"diskless","partitions":1,"deleted_at":-1,"config":{}}]`, i, i)
+		return fmt.Sprintf(`"topics":[{"topic_id":"00000000-0000-0000-0000-00000000000%d","topic_name":"t%d","origin":"diskless",`+
+			`"partitions":1,"deleted_at":-1,"config":{}}]`, i, i)
 	}
 	change := func(index uint64, what string) string {
 		return fmt.Sprintf("event: change\nid: %d\ndata: {\"index\":%d,%s}\n", index, index, what)
@@ -116,7 +117,8 @@ func TestWatchRefusals(t *testing.T) {
 	} {
 		s.send(t, http.MethodGet, protocol.WatchPath+query, nil).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, message)
 	}
-	s.send(t, http.MethodGet, protocol.WatchPath, nil, "Last-Event-ID", "x").requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "Last-Event-ID: must be an integer >= 0")
+	s.send(t, http.MethodGet, protocol.WatchPath, nil, "Last-Event-ID", "x").requireCode(t, http.StatusBadRequest, ops.InvalidRequest,
+		"Last-Event-ID: must be an integer >= 0")
 	require.Equal(t, http.StatusMethodNotAllowed, s.send(t, http.MethodPost, protocol.WatchPath, nil).status)
 }
 
@@ -428,5 +430,6 @@ func TestClientWatchGoesOn(t *testing.T) {
 		kinds = append(kinds, fmt.Sprint(event.Kind, event.Index))
 	}
 	require.Equal(t, []string{"change5", "reset7", "rows9", "reset7", "rows9", "reset-end9", "change10"}, kinds)
-	require.Equal(t, []string{"/v1/watch?from_index=3", "/v1/watch?from_index=5", "/v1/watch?from_index=5", "/v1/watch?from_index=9"}, requests)
+	require.Equal(t, []string{"/v1/watch?from_index=3", "/v1/watch?from_index=5", "/v1/watch?from_index=5", "/v1/watch?from_index=9"},
+		requests)
 }

@@ -29,7 +29,8 @@ func TestContractOfWorkers(t *testing.T) {
 					"failed": func(context.Context) ([]WorkerTotal, error) {
 						return []WorkerTotal{{"deleted", 0}, {"failed", 7}}, errors.New("the store refuses")
 					},
-					"refused": func(context.Context) ([]WorkerTotal, error) { return nil, ops.Errorf(ops.RequestTooLarge, "too much") }, // which no client tries again
+					// No client retries this error.
+					"refused": func(context.Context) ([]WorkerTotal, error) { return nil, ops.Errorf(ops.RequestTooLarge, "too much") },
 				},
 				ReportRemoteOffsets: func(offsets []ops.PruneLog) bool {
 					reported = len(offsets)
@@ -50,13 +51,16 @@ func TestContractOfWorkers(t *testing.T) {
 		answer, err = admin.ReportRemoteOffsets(ctx, &ReportRemoteOffsetsRequest{Offsets: offsets[:1]})
 		require.NoError(t, err)
 		require.True(t, answer.Complete)
-		logStarts := []ops.AdvanceLogStart{{TopicID: testTopic, RemoteLogStartOffset: 5}, {TopicID: testTopic, Partition: 1, RemoteLogStartOffset: 6}}
+		logStarts := []ops.AdvanceLogStart{
+			{TopicID: testTopic, RemoteLogStartOffset: 5}, {TopicID: testTopic, Partition: 1, RemoteLogStartOffset: 6},
+		}
 		answer, err = admin.ReportRemoteOffsets(ctx, &ReportRemoteOffsetsRequest{Offsets: offsets[:1], LogStarts: logStarts})
 		require.NoError(t, err)
 		require.False(t, answer.Complete)
 		ran, err := admin.RunWorker(ctx, &RunWorkerRequest{Worker: "sweeper"})
 		require.NoError(t, err)
-		require.Equal(t, &RunWorkerResponse{[]WorkerTotal{{"node", 0}, {"reported", 1}, {"starts", 2}}, ops.None, ""}, ran, "the leader is the first node")
+		require.Equal(t, &RunWorkerResponse{[]WorkerTotal{{"node", 0}, {"reported", 1}, {"starts", 2}}, ops.None, ""}, ran,
+			"the leader is the first node")
 
 		ran, err = admin.RunWorker(ctx, &RunWorkerRequest{Worker: "half"})
 		require.NoError(t, err)
@@ -76,7 +80,9 @@ func TestContractOfWorkers(t *testing.T) {
 		require.NotContains(t, err.Error(), "fire")
 		_, err = admin.RunWorker(ctx, &RunWorkerRequest{Worker: "refused"})
 		requireCode(t, err, ops.RequestTooLarge)
-		_, err = admin.ReportRemoteOffsets(ctx, &ReportRemoteOffsetsRequest{Offsets: make([]ops.PruneLog, 9000), LogStarts: make([]ops.AdvanceLogStart, 1001)})
+		_, err = admin.ReportRemoteOffsets(ctx, &ReportRemoteOffsetsRequest{
+			Offsets: make([]ops.PruneLog, 9000), LogStarts: make([]ops.AdvanceLogStart, 1001),
+		})
 		requireCode(t, err, ops.RequestTooLarge)
 		negative := []ops.PruneLog{{TopicID: testTopic, Partition: -1}}
 		_, err = admin.ReportRemoteOffsets(ctx, &ReportRemoteOffsetsRequest{Offsets: negative})

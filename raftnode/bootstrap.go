@@ -92,7 +92,8 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 		case r.Cluster != peer.ClusterID{}:
 			clusters[r.Cluster] = append(clusters[r.Cluster], r.peer.ID)
 		case !samePeers(r.Peers, m.config.Peers):
-			waiting = append(waiting, fmt.Sprintf("%s: was started with the peers %s, this node with %s", r.peer.ID, peerList(r.Peers), peerList(m.config.Peers)))
+			waiting = append(waiting,
+				fmt.Sprintf("%s: was started with the peers %s, this node with %s", r.peer.ID, peerList(r.Peers), peerList(m.config.Peers)))
 		case r.MayNotForm:
 			waiting = append(waiting, r.peer.ID+": has not found its object store prefix free; see its /readyz")
 		default:
@@ -132,7 +133,8 @@ func (m *members) checkMayForm(ctx context.Context) []string {
 func foreign(clusters map[peer.ClusterID][]string) (waiting []string) {
 	for cluster, names := range clusters {
 		slices.Sort(names)
-		waiting = append(waiting, fmt.Sprintf("%s: belongs to cluster %s; the peers belong to different clusters", strings.Join(names, ", "), cluster))
+		waiting = append(waiting,
+			fmt.Sprintf("%s: belongs to cluster %s; the peers belong to different clusters", strings.Join(names, ", "), cluster))
 	}
 	return waiting
 }
@@ -157,7 +159,8 @@ func (m *members) become(id datadir.Identity) error {
 func (m *members) beginLog(id *datadir.Identity) error {
 	var servers []raft.Server
 	for _, founder := range id.Members {
-		servers = append(servers, raft.Server{Suffrage: raft.Voter, ID: peer.ServerID(founder.ID, founder.Instance), Address: raft.ServerAddress(founder.Addr)})
+		servers = append(servers,
+			raft.Server{Suffrage: raft.Voter, ID: peer.ServerID(founder.ID, founder.Instance), Address: raft.ServerAddress(founder.Addr)})
 	}
 	err := m.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
 	if errors.Is(err, raft.ErrCantBootstrap) { // begun before a crash

@@ -33,7 +33,8 @@ func (m *members) adopt(ctx context.Context, replies []reply, silent []string) (
 		}
 	}
 	if !replaced {
-		return false, []string{fmt.Sprintf("%s: %s is not a member yet: run cpnode cluster join %s=%s", names(formed), m.config.NodeID, m.config.NodeID, m.advertised)}, nil
+		return false, []string{fmt.Sprintf("%s: %s is not a member yet: run cpnode cluster join %s=%s",
+			names(formed), m.config.NodeID, m.config.NodeID, m.advertised)}, nil
 	}
 	return false, slices.Concat(m.lost(replies), m.askBack(ctx, formed), silent), nil
 }
@@ -78,7 +79,8 @@ func (m *members) askBack(ctx context.Context, formed []reply) (waiting []string
 		case err != nil:
 			waiting = append(waiting, fmt.Sprintf("%s: %v", p.ID, err))
 		case said.Error != nil:
-			waiting = append(waiting, fmt.Sprintf("%s: %s has lost its data and requests to rejoin: %s", p.ID, m.config.NodeID, said.Error.Message))
+			waiting = append(waiting,
+				fmt.Sprintf("%s: %s has lost its data and requests to rejoin: %s", p.ID, m.config.NodeID, said.Error.Message))
 		default:
 			waiting = append(waiting, fmt.Sprintf("%s: is re-adding %s", p.ID, m.config.NodeID))
 		}

@@ -135,7 +135,8 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	for _, kind := range []peer.Kind{peer.KindRaft, peer.KindTerm, peer.KindForward, peer.KindControl} {
 		_, _, err := ours.network.Dial(t.Context(), theirs.RaftAddr(), kind, theirs.id())
 		require.ErrorIs(t, err, peer.ErrRefused)
-		require.ErrorContains(t, err, "node n2: it belongs to cluster "+theirs.Status().ClusterID+", node n1 to cluster "+ours.Status().ClusterID)
+		require.ErrorContains(t, err,
+			"node n2: it belongs to cluster "+theirs.Status().ClusterID+", node n1 to cluster "+ours.Status().ClusterID)
 	}
 	_, _, err := ours.network.Dial(t.Context(), theirs.RaftAddr(), 99, "")
 	require.ErrorContains(t, err, "it does not support this connection type")
@@ -249,7 +250,8 @@ func TestFilesAreThisUsersOnly(t *testing.T) {
 
 func TestIdentityIsTheSameOnAllMembers(t *testing.T) {
 	t.Parallel()
-	members := []datadir.Member{{Peer: Peer{ID: "n2", Addr: "b:2"}, Instance: peer.InstanceID{2}}, {Peer: Peer{ID: "n1", Addr: "a:1"}, Instance: peer.InstanceID{1}}}
+	members := []datadir.Member{{Peer: Peer{ID: "n2", Addr: "b:2"}, Instance: peer.InstanceID{2}},
+		{Peer: Peer{ID: "n1", Addr: "a:1"}, Instance: peer.InstanceID{1}}}
 	var a, b datadir.Identity
 	a.Form(members)
 	b.Form([]datadir.Member{members[1], members[0]})

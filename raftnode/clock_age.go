@@ -33,7 +33,9 @@ const (
 // waits until then: a clock may have been wrong when they were written, or be wrong now.
 func (k *clocks) ages() unknownAge {
 	if ahead := k.stateAhead(); ahead > k.config.ClockMaxSkew {
-		return unknownAge{stateAhead, fmt.Sprintf("the cluster clock is %s ahead of this node's clock", rounded(ahead)), ahead - k.config.ClockMaxSkew}
+		return unknownAge{
+			stateAhead, fmt.Sprintf("the cluster clock is %s ahead of this node's clock", rounded(ahead)), ahead - k.config.ClockMaxSkew,
+		}
 	}
 	return k.marks(0)
 }

@@ -75,7 +75,8 @@ func (k *clocks) sayAges(said ageProblem) ageProblem {
 	case u.kind == clockNew:
 		k.logger.Info("time-based retention is paused until node clocks are confirmed stable", "for", rounded(u.wait))
 	case u.kind == stateAhead && k.fsm.FeatureLevel() < ops.ClockLevel:
-		k.logger.Warn("new records get future timestamps, and time-based retention is paused: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait),
+		k.logger.Warn("new records get future timestamps, and time-based retention is paused: see Clocks in docs/operating.md",
+			"why", u.why, "for", rounded(u.wait),
 			"cure", "cpnode cluster upgrade, once all nodes run a version with feature level 3")
 	default:
 		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait))
@@ -100,6 +101,7 @@ func (n *Node) setClockBack(ctx context.Context) {
 		return
 	}
 	if c := result.Answer.(ops.ClockSet); c.From != c.To {
-		n.logger.Warn("the cluster clock was moved back; data stamped in the meantime expires later by the same amount", "by", rounded(time.Duration(c.From-c.To)*time.Millisecond))
+		n.logger.Warn("the cluster clock was moved back; data stamped in the meantime expires later by the same amount",
+			"by", rounded(time.Duration(c.From-c.To)*time.Millisecond))
 	}
 }

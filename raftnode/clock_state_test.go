@@ -136,7 +136,9 @@ func TestAgesAreKeptWhileTheClockSettles(t *testing.T) {
 	clock.set(tenDays)
 	_, err = n.Propose(t.Context(), commitOf("fenced", 0))
 	requireCode(t, err, ops.ObjectKeyFenced)
-	for _, w := range []ops.Write{&ops.ExpireFencesRequest{}, &ops.ExpireReplaysRequest{}, &ops.ExpireProducersRequest{IdleBefore: clock.now().UnixMilli()}} {
+	for _, w := range []ops.Write{
+		&ops.ExpireFencesRequest{}, &ops.ExpireReplaysRequest{}, &ops.ExpireProducersRequest{IdleBefore: clock.now().UnixMilli()},
+	} {
 		r, err := n.Propose(t.Context(), w)
 		require.NoError(t, err)
 		require.Zero(t, r.Index, "%T", w)

@@ -57,7 +57,8 @@ func (n *Node) Cluster(context.Context) (ClusterStatus, error) {
 	servers := n.servers()
 	s := ClusterStatus{
 		ClusterID: n.identity.Load().Cluster.String(), LeaderID: n.config.NodeID, Term: leads.term,
-		ConfigurationIndex: index, FeatureLevel: n.fsm.FeatureLevel(), FailuresTolerated: n.members.tolerated(servers), Clock: n.clocks.status(),
+		ConfigurationIndex: index, FeatureLevel: n.fsm.FeatureLevel(),
+		FailuresTolerated: n.members.tolerated(servers), Clock: n.clocks.status(),
 	}
 	for _, server := range servers {
 		s.Members = append(s.Members, n.memberStatus(server))
@@ -66,7 +67,8 @@ func (n *Node) Cluster(context.Context) (ClusterStatus, error) {
 }
 
 func (n *Node) memberStatus(s raft.Server) MemberStatus {
-	m := MemberStatus{ID: peer.NameOf(s.ID), Instance: peer.InstanceOf(s.ID), Addr: peer.AddrOf(s), Role: "learner", Reachable: n.members.reachable(s.ID), LastContact: Unknown, DiskFreeBytes: -1}
+	m := MemberStatus{ID: peer.NameOf(s.ID), Instance: peer.InstanceOf(s.ID), Addr: peer.AddrOf(s),
+		Role: "learner", Reachable: n.members.reachable(s.ID), LastContact: Unknown, DiskFreeBytes: -1}
 	if s.Suffrage == raft.Voter {
 		m.Role = "voter"
 	}

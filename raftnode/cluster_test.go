@@ -244,7 +244,9 @@ func randomWrite(r *rand.Rand, client, i int) ops.Write {
 	case 0:
 		return &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: partition, Offset: -1}}}
 	case 1:
-		return &ops.PruneDisklessLogsRequest{MaxBatches: 5, Requests: []ops.PruneLog{{TopicID: testTopic, Partition: partition, HighestRemoteOffset: int64(r.IntN(200))}}}
+		return &ops.PruneDisklessLogsRequest{
+			MaxBatches: 5, Requests: []ops.PruneLog{{TopicID: testTopic, Partition: partition, HighestRemoteOffset: int64(r.IntN(200))}},
+		}
 	default:
 		w := commitOf(fmt.Sprintf("c%d-%d", client, i), partition)
 		w.Batches[0].ProducerID, w.Batches[0].ProducerEpoch = int64(100+client), int16(i)

@@ -205,7 +205,8 @@ func DefaultConfig() Config {
 		OutcomeTimeout: 10 * time.Second, ReadTimeout: 5 * time.Second,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond,
 		LeaderLeaseTimeout: 500 * time.Millisecond, CommitTimeout: 50 * time.Millisecond,
-		LeaderSlowDisk: 5 * time.Second, SlowWrite: time.Second, DiskMinFree: 256 << 20, ClockMaxSkew: 10 * time.Second, ClockSettle: 5 * time.Minute, CheckpointInterval: 10 * time.Second,
+		LeaderSlowDisk: 5 * time.Second, SlowWrite: time.Second, DiskMinFree: 256 << 20,
+		ClockMaxSkew: 10 * time.Second, ClockSettle: 5 * time.Minute, CheckpointInterval: 10 * time.Second,
 		MaxAppendEntries: 512,
 		TrailingLogs:     32_768, SnapshotThreshold: 32_768, SnapshotInterval: 30 * time.Second, LogMaxBytes: 512 << 20,
 		RaftLogStore: LogStoreWAL,
@@ -234,7 +235,8 @@ func (c *Config) Validate() error {
 	case c.MaxProposals < 1:
 		return configerr.Errorf("MaxProposals", "%d must be at least 1", c.MaxProposals)
 	case c.MaxProposalBytes < int64(max(c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)):
-		return configerr.Errorf("MaxProposalBytes", "%d must be large enough for one entry (%d, or %d for a seal)", c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
+		return configerr.Errorf("MaxProposalBytes", "%d must be large enough for one entry (%d, or %d for a seal)",
+			c.MaxProposalBytes, c.Settings.Limits.EntryBytes, c.Settings.Limits.SealEntryBytes)
 	case c.Settings.Limits.EntryBytes < 1 || c.Settings.Limits.RequestBytes < 1:
 		return configerr.Errorf("Settings.Limits", "EntryBytes and RequestBytes must be at least 1")
 	case c.OutcomeTimeout <= 0:
@@ -286,7 +288,8 @@ func (c *Config) validatePeers() error {
 	}
 	for _, p := range c.Peers {
 		if p.ID == c.NodeID && c.RaftAdvertise != "" && !strings.EqualFold(p.Addr, c.RaftAdvertise) {
-			return configerr.Errorf("Peers", "%s=%s is this node, and %s is %s; set the same address in both, or omit %[3]s", p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
+			return configerr.Errorf("Peers", "%s=%s is this node, and %s is %s; set the same address in both, or omit %[3]s",
+				p.ID, p.Addr, raftAdvertise, c.RaftAdvertise)
 		}
 	}
 	if len(c.Peers) == 0 && c.RaftAdvertise == "" && hostport.Wildcard(c.RaftAddr) {
@@ -297,7 +300,9 @@ func (c *Config) validatePeers() error {
 
 // Security is what the raft port goes by.
 func (c *Config) Security() peer.SecurityConfig {
-	return peer.SecurityConfig{TLS: c.RaftTLS, Mode: c.RaftTLSMode, Names: c.RaftTLSNames, ClientCAFile: c.ClientCAFile, SecretFile: c.RaftSecretFile}
+	return peer.SecurityConfig{
+		TLS: c.RaftTLS, Mode: c.RaftTLSMode, Names: c.RaftTLSNames, ClientCAFile: c.ClientCAFile, SecretFile: c.RaftSecretFile,
+	}
 }
 
 func (c *Config) validateSecurity() error {

@@ -90,7 +90,8 @@ func short(left, bound int64, was bool) bool {
 func (s *space) low() string {
 	switch {
 	case s.disk.Load():
-		return fmt.Sprintf("%d bytes are free in the data directory, %d are required before clients can write again", s.bytes.Load(), s.minFree+s.minFree/spaceSlack)
+		return fmt.Sprintf("%d bytes are free in the data directory, %d are required before clients can write again",
+			s.bytes.Load(), s.minFree+s.minFree/spaceSlack)
 	case s.file.Load():
 		return "the state file is near its size limit"
 	case s.waits():

@@ -17,7 +17,9 @@ func topic(i byte) store.TopicID { return store.TopicID{14: 1, 15: i} }
 
 func create(t *testing.T, n *Node, id byte, partitions int32) error {
 	t.Helper()
-	_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic(id), TopicName: fmt.Sprint("topic", id), NumPartitions: partitions}}})
+	_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{
+		Topics: []ops.CreateTopic{{TopicID: topic(id), TopicName: fmt.Sprint("topic", id), NumPartitions: partitions}},
+	})
 	return err
 }
 
@@ -40,7 +42,8 @@ func TestWritesAreRefusedWithoutSpace(t *testing.T) {
 	s, err := n.Cluster(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "not fit to lead: space", s.Members[0].Problem)
-	_, err = n.Propose(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 0, Offset: -1}}})
+	_, err = n.Propose(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 0, Offset: -1}}})
 	require.NoError(t, err)
 	_, err = n.Propose(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{testTopic}})
 	require.NoError(t, err)
@@ -127,15 +130,20 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		}
 	}
 	require.Equal(t, map[string]bool{
-		"delete-topics": true, "delete-files": true, "delete-records": true, "merge-batches": true, "purge-deleted-logs": true, "prune-diskless-logs": true,
-		"enforce-retention": true, "expire-producers": true, "expire-fences": true, "expire-gathered": true, "expire-replays": true, "trash-topics": true, "undelete-topic": true,
+		"delete-topics": true, "delete-files": true, "delete-records": true,
+		"merge-batches": true, "purge-deleted-logs": true, "prune-diskless-logs": true,
+		"enforce-retention": true, "expire-producers": true, "expire-fences": true,
+		"expire-gathered": true, "expire-replays": true, "trash-topics": true, "undelete-topic": true,
 		"create-topics": false, "commit-file": false, "is-safe-to-delete-file": false, "advance-cross-tier-log-start": false,
 		"init-diskless-log": false, "repair-diskless-log": false,
 		"broker-heartbeat": true, "fence-broker": true, "unfence-broker": true, "alter-partition": true, "elect-leader": true,
 		"register-broker": false, "register-node-broker": true, "register-partitions": false, "begin-switch": false, "commit-seal": false,
-		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
-		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false, "delete-offsets": true, "delete-groups": true, "expire-offsets": true,
-		"init-producer": false, "add-to-transaction": false, "end-transaction": true, "abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
+		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true,
+		"create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
+		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false,
+		"delete-offsets": true, "delete-groups": true, "expire-offsets": true,
+		"init-producer": false, "add-to-transaction": false, "end-transaction": true,
+		"abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
 		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
 		"move-batches": true, "index-files": false,
 	}, runs)

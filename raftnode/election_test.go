@@ -26,12 +26,16 @@ func TestVoterThatIsNotKnownAsOneIsElected(t *testing.T) {
 	require.Empty(t, n.LeaderID())
 
 	from := func(index uint64) (pre, vote bool) {
-		h := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n9/new"), Addr: other.transport.EncodePeer("n9/new", "127.0.0.1:9")}
+		h := raft.RPCHeader{
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n9/new"), Addr: other.transport.EncodePeer("n9/new", "127.0.0.1:9"),
+		}
 		term := n.raft.CurrentTerm() + 1
 		var said raft.RequestPreVoteResponse
-		require.NoError(t, other.transport.RequestPreVote(n.id(), "", &raft.RequestPreVoteRequest{RPCHeader: h, Term: term, LastLogIndex: index, LastLogTerm: lastTerm}, &said))
+		require.NoError(t, other.transport.RequestPreVote(n.id(), "",
+			&raft.RequestPreVoteRequest{RPCHeader: h, Term: term, LastLogIndex: index, LastLogTerm: lastTerm}, &said))
 		var voted raft.RequestVoteResponse
-		require.NoError(t, other.transport.RequestVote(n.id(), "", &raft.RequestVoteRequest{RPCHeader: h, Term: term, LastLogIndex: index, LastLogTerm: lastTerm}, &voted))
+		require.NoError(t, other.transport.RequestVote(n.id(), "",
+			&raft.RequestVoteRequest{RPCHeader: h, Term: term, LastLogIndex: index, LastLogTerm: lastTerm}, &voted))
 		return said.Granted, voted.Granted
 	}
 	pre, vote := from(last - 1)

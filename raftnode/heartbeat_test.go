@@ -43,7 +43,8 @@ func TestVoterTakesNothingFromAnEarlierTerm(t *testing.T) {
 	var others []raft.RPCHeader
 	for _, s := range n.servers() {
 		if s.ID != n.id() {
-			others = append(others, raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.ID), Addr: n.transport.EncodePeer(s.ID, s.Address)})
+			others = append(others,
+				raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.ID), Addr: n.transport.EncodePeer(s.ID, s.Address)})
 		}
 	}
 	term, last := n.raft.CurrentTerm(), n.raft.LastIndex()
@@ -54,7 +55,8 @@ func TestVoterTakesNothingFromAnEarlierTerm(t *testing.T) {
 	var beaten, appended raft.AppendEntriesResponse
 	vote, beat := make(chan error, 1), make(chan error, 1)
 	go func() {
-		vote <- other.transport.RequestVote(n.id(), "", &raft.RequestVoteRequest{RPCHeader: others[0], Term: later, LastLogIndex: last + 10, LastLogTerm: term}, &voted)
+		vote <- other.transport.RequestVote(n.id(), "",
+			&raft.RequestVoteRequest{RPCHeader: others[0], Term: later, LastLogIndex: last + 10, LastLogTerm: term}, &voted)
 	}()
 	<-g.entered
 	go func() {

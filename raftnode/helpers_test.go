@@ -197,13 +197,16 @@ var testTopic = store.TopicID{15: 1}
 // createTopic makes testTopic with partitions 0 to 3 on the leader.
 func createTopic(t *testing.T, n *Node) Result {
 	t.Helper()
-	r, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
+	r, err := n.Propose(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
 	require.NoError(t, err)
 	return r
 }
 
 func commitOf(key string, partition int32) *ops.CommitFileRequest {
-	return &ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, partition, 10).At(0, 100)}}
+	return &ops.CommitFileRequest{
+		ObjectKey: key, Format: 1, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, partition, 10).At(0, 100)},
+	}
 }
 
 func commit(ctx context.Context, n *Node, key string, partition int32) (Result, error) {

@@ -19,9 +19,9 @@ func (n *Node) Lineage() store.Lineage { return n.fsm.Lineage() }
 // Now is the clock that stamps this node's entries.
 func (n *Node) Now() time.Time { return n.config.Now() }
 
-// Committed returns the head of the state, with all acknowledged writes, on the leader, and ErrNotLeader elsewhere. Up to its AppliedIndex, Entry
-// returns only committed entries, even after leadership has ended. A follower's state gives no such promise: it may
-// have come from a snapshot while its log still holds entries that were never committed.
+// Committed returns the head of the state, with all acknowledged writes, on the leader, and ErrNotLeader elsewhere.
+// Up to its AppliedIndex, Entry returns only committed entries, even after leadership has ended. A follower's state gives
+// no such promise: it may have come from a snapshot while its log still holds entries that were never committed.
 func (n *Node) Committed(ctx context.Context) (meta store.Meta, err error) {
 	err = n.viewAnswered(ctx)(func(tx *store.ReadTx) error { meta = tx.Meta(); return nil })
 	if err == nil && n.raft.State() != raft.Leader {

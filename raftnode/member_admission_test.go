@@ -51,7 +51,8 @@ func TestJudge(t *testing.T) {
 		}
 	}
 	n := c.nodes[followerAt]
-	eventually(t, func() bool { return n.members.judge(peer.KindRaft, helloOf(stranger, n.id())) == peer.Accepted }, "any node of the cluster may be its leader")
+	eventually(t, func() bool { return n.members.judge(peer.KindRaft, helloOf(stranger, n.id())) == peer.Accepted },
+		"any node of the cluster may be its leader")
 	require.Equal(t, peer.RefusedCluster, n.members.judge(peer.KindRaft, helloOf(foreign, n.id())))
 
 	config := testConfig(t, "n9")

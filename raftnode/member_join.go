@@ -120,7 +120,8 @@ func (m *members) mayJoin(r *nodeReport) error {
 	case r.Cluster != peer.ClusterID{}:
 		return invalid("node_id: node %s already belongs to cluster %s; this cluster is %s", r.NodeID, r.Cluster, m.identity.Load().Cluster)
 	case r.FeatureLevel < m.fsm.FeatureLevel():
-		return invalid("node_id: node %s runs a version that supports feature level %d, the cluster is at %d; upgrade it first", r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
+		return invalid("node_id: node %s runs a version that supports feature level %d, the cluster is at %d; upgrade it first",
+			r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
 	}
 	for _, p := range r.Peers {
 		if p.ID != r.NodeID && len(called(m.servers(), p.ID)) > 0 {

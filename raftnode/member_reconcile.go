@@ -38,7 +38,8 @@ func (m *members) takeStep(ctx context.Context) {
 		}
 		err := m.carryOut(ctx, c)
 		if err == nil {
-			m.logger.Info("changed the cluster membership", "node", peer.NameOf(c.id), "instance", peer.InstanceOf(c.id), "reason", c.reason)
+			m.logger.Info("changed the cluster membership", "node", peer.NameOf(c.id),
+				"instance", peer.InstanceOf(c.id), "reason", c.reason)
 			return nil
 		}
 		return fmt.Errorf("%s, instance %s: %s: %w", peer.NameOf(c.id), peer.InstanceOf(c.id), c.reason, err)

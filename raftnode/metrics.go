@@ -57,17 +57,20 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 		entryBytes:   histogram("cpnode_entry_bytes", "Size of proposed log entries.", entrySizes),
 		batchEntries: histogram("cpnode_apply_batch_entries", "Log entries applied per batch.", batchSizes),
 		applySeconds: histogram("cpnode_apply_duration_seconds", "Time to apply the log entries of one batch.", ioSeconds),
-		logSeconds:   prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_raft_log_duration_seconds", Help: "Duration of raft log calls, by kind.", Buckets: ioSeconds}, []string{"op"}),
+		logSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_raft_log_duration_seconds",
+			Help: "Duration of raft log calls, by kind.", Buckets: ioSeconds}, []string{"op"}),
 		confirmations: counters("cpnode_leader_confirmations_total", "Rounds of leadership confirmation for linearizable "+
 			"reads, by outcome.", "outcome"),
-		confirmTime:  histogram("cpnode_leader_confirmation_duration_seconds", "Duration of one round of leadership confirmation.", ioSeconds),
+		confirmTime: histogram("cpnode_leader_confirmation_duration_seconds",
+			"Duration of one round of leadership confirmation.", ioSeconds),
 		persistTime:  histogram("cpnode_snapshot_duration_seconds", "Time to take a snapshot of the state.", ioSeconds),
 		persistFails: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_snapshot_failures_total", Help: "Failed snapshots."}),
 		persistedAt: newGauge("cpnode_snapshot_last_success_timestamp_seconds", "Time of this node's last snapshot, in Unix time; "+
 			"0 if none since startup."),
 		replacedAt: newGauge("cpnode_state_replaced_timestamp_seconds", "Time when this node set aside its corrupt or "+
 			"diverged state, in Unix time; 0 if not since startup."),
-		syncTime:    histogram("cpnode_state_sync_duration_seconds", "Duration of syncing the state to disk, excluding snapshots.", ioSeconds),
+		syncTime: histogram("cpnode_state_sync_duration_seconds",
+			"Duration of syncing the state to disk, excluding snapshots.", ioSeconds),
 		restoreTime: histogram("cpnode_restore_duration_seconds", "Time to install a snapshot as the state.", copySeconds),
 	}
 	m.collectors = []prometheus.Collector{
@@ -139,29 +142,47 @@ func (n *Node) gauges() []prometheus.Collector {
 	return []prometheus.Collector{
 		stateCollector{n}, memberCollector{n}, n.health.certificate.Metric("cpnode_raft_certificate_end_timestamp_seconds"),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "cpnode_raft_refused_connections_total",
-			Help: "Connections rejected by the raft port because of their certificate, shared secret or handshake."}, func() float64 { return float64(n.network.Refusals()) }),
+			Help: "Connections rejected by the raft port because of their certificate, shared secret or handshake."}, func() float64 {
+			return float64(n.network.Refusals())
+		}),
 		gauge("cpnode_raft_term", "Current raft term.", func() float64 { return float64(n.raft.CurrentTerm()) }),
 		gauge("cpnode_raft_leader", "1 on the leader.", func() float64 { return one(n.raft.State() == raft.Leader) }),
 		gauge("cpnode_raft_has_leader", "1 when a leader is known.", func() float64 { return one(n.LeaderID() != "") }),
 		gauge("cpnode_raft_last_index", "Last index in this node's raft log.", func() float64 { return float64(n.raft.LastIndex()) }),
 		gauge("cpnode_raft_commit_index", "Last index known to be committed.", func() float64 { return float64(n.raft.CommitIndex()) }),
 		gauge("cpnode_applied_index", "Last index applied to the state.", func() float64 { return float64(n.fsm.Applied()) }),
-		gauge("cpnode_staleness_seconds", "Staleness of the state relative to the leader's commit index; -1 if unknown.", n.stalenessSeconds),
-		gauge("cpnode_raft_last_contact_seconds", "Time since the last contact with the leader; 0 on the leader, -1 before first contact.", n.contactSeconds),
-		gauge("cpnode_raft_mute", "1 while this node suspends raft traffic so that the others elect a new leader.", func() float64 { return one(n.transport.IsMute()) }),
+		gauge("cpnode_staleness_seconds",
+			"Staleness of the state relative to the leader's commit index; -1 if unknown.", n.stalenessSeconds),
+		gauge("cpnode_raft_last_contact_seconds",
+			"Time since the last contact with the leader; 0 on the leader, -1 before first contact.", n.contactSeconds),
+		gauge("cpnode_raft_mute", "1 while this node suspends raft traffic so that the others elect a new leader.", func() float64 {
+			return one(n.transport.IsMute())
+		}),
 		gauge("cpnode_raft_log_slow_seconds", "How long every write to the raft log has been slow.", n.slowSeconds),
-		gauge("cpnode_disk_free_bytes", "Free space in the data directory's file system; -1 when unknown.", func() float64 { return float64(n.health.space.bytes.Load()) }),
+		gauge("cpnode_disk_free_bytes", "Free space in the data directory's file system; -1 when unknown.", func() float64 {
+			return float64(n.health.space.bytes.Load())
+		}),
 		gauge("cpnode_disk_min_free_bytes", "Value of disk.min.free.bytes: client writes are rejected below this much free "+
 			"space; 0 if disabled.", func() float64 { return float64(n.config.DiskMinFree) }),
-		gauge("cpnode_proposals_in_flight", "Proposed log entries awaiting a result.", func() float64 { entries, _ := n.inFlight.now(); return float64(entries) }),
-		gauge("cpnode_proposals_in_flight_bytes", "Size of the proposed log entries awaiting a result.", func() float64 { _, bytes := n.inFlight.now(); return float64(bytes) }),
+		gauge("cpnode_proposals_in_flight", "Proposed log entries awaiting a result.", func() float64 {
+			entries, _ := n.inFlight.now()
+			return float64(entries)
+		}),
+		gauge("cpnode_proposals_in_flight_bytes", "Size of the proposed log entries awaiting a result.", func() float64 {
+			_, bytes := n.inFlight.now()
+			return float64(bytes)
+		}),
 		gauge("cpnode_clock_offset_seconds", "On the leader: its clock minus the median of the voters' clocks.", n.clocks.skew),
 		gauge("cpnode_state_clock_ahead_seconds", "How far the cluster clock is ahead of this node's clock; new records are "+
 			"stamped with the later of the two.", func() float64 { return n.clocks.stateAhead().Seconds() }),
 		gauge("cpnode_clock_deletion_wait_seconds", "Expected time until time-based retention resumes, after a clock jump or "+
 			"until clocks are confirmed stable; 0 if it is not paused.", func() float64 { return n.clocks.ages().wait.Seconds() }),
-		gauge("cpnode_state_divergence", "1 once this node's state has diverged from the other nodes'.", func() float64 { return one(n.identity.Load().Corrupt != "") }),
-		gauge("cpnode_storage_full", "1 while this node has no disk space for client writes.", func() float64 { return one(n.health.space.low() != "") }),
+		gauge("cpnode_state_divergence", "1 once this node's state has diverged from the other nodes'.", func() float64 {
+			return one(n.identity.Load().Corrupt != "")
+		}),
+		gauge("cpnode_storage_full", "1 while this node has no disk space for client writes.", func() float64 {
+			return one(n.health.space.low() != "")
+		}),
 		gauge("cpnode_node_failed", "1 once the node has stopped after a fatal error.", func() float64 { return one(n.Err() != nil) }),
 	}
 }

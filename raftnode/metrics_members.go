@@ -13,10 +13,12 @@ type memberCollector struct{ node *Node }
 
 var (
 	descMembers   = stateDesc("cpnode_members", "Members of the cluster known to this node, by role: voter or learner.", "role")
-	descTolerated = stateDesc("cpnode_failures_tolerated", "On the leader: how many more voters can fail without the cluster losing quorum.")
-	descPeerUp    = stateDesc("cpnode_peer_up", "On the leader: 1 if the member responded recently, else 0.", "peer")
-	descContact   = stateDesc("cpnode_peer_last_contact_seconds", "On the leader: time since the member last responded; -1 if it never has.", "peer")
-	descLag       = stateDesc("cpnode_peer_lag_entries", "On the leader: committed log entries that the member had not "+
+	descTolerated = stateDesc("cpnode_failures_tolerated",
+		"On the leader: how many more voters can fail without the cluster losing quorum.")
+	descPeerUp  = stateDesc("cpnode_peer_up", "On the leader: 1 if the member responded recently, else 0.", "peer")
+	descContact = stateDesc("cpnode_peer_last_contact_seconds",
+		"On the leader: time since the member last responded; -1 if it never has.", "peer")
+	descLag = stateDesc("cpnode_peer_lag_entries", "On the leader: committed log entries that the member had not "+
 		"applied when last polled; -1 if unknown.", "peer")
 	descBehind = stateDesc("cpnode_peer_lag_seconds", "On the leader: how long the member's log has been missing committed "+
 		"entries; a second or two is normal under heavy writes; -1 if unknown.", "peer")

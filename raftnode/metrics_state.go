@@ -12,32 +12,39 @@ import (
 type stateCollector struct{ node *Node }
 
 var (
-	descTopics            = stateDesc("cpnode_topics", "Live topics.")
-	descLogs              = stateDesc("cpnode_logs", "Logs (partitions), by state: live, trash (can be restored) or deleted (awaiting purge).", "state")
-	descBatches           = stateDesc("cpnode_batches", "Retained batches.")
-	descFiles             = stateDesc("cpnode_files", "Files, by state.", "state")
-	descInline            = stateDesc("cpnode_inline_bytes", "Inline records held in the state until they are flushed to object storage.")
-	descInlineMax         = stateDesc("cpnode_inline_max_bytes", "Limit on inline records (inline.max.bytes), above which writes need the object store.")
-	descInlineAge         = stateDesc("cpnode_inline_oldest_age_seconds", "Age of the oldest inline record; 0 if there is none.")
-	descReplays           = stateDesc("cpnode_commit_replays", "Cached commit responses, kept for retries.")
-	descProducers         = stateDesc("cpnode_producer_states", "States of idempotent producers.")
-	descFences            = stateDesc("cpnode_object_fences", "Fenced object keys.")
-	descBrokers           = stateDesc("cpnode_brokers", "Registered brokers.")
-	descGroups            = stateDesc("cpnode_consumer_groups", "Consumer groups, including empty ones.")
-	descOffsets           = stateDesc("cpnode_consumer_group_offsets", "Partitions with a committed offset, summed over all consumer groups.")
+	descTopics = stateDesc("cpnode_topics", "Live topics.")
+	descLogs   = stateDesc("cpnode_logs",
+		"Logs (partitions), by state: live, trash (can be restored) or deleted (awaiting purge).", "state")
+	descBatches   = stateDesc("cpnode_batches", "Retained batches.")
+	descFiles     = stateDesc("cpnode_files", "Files, by state.", "state")
+	descInline    = stateDesc("cpnode_inline_bytes", "Inline records held in the state until they are flushed to object storage.")
+	descInlineMax = stateDesc("cpnode_inline_max_bytes",
+		"Limit on inline records (inline.max.bytes), above which writes need the object store.")
+	descInlineAge = stateDesc("cpnode_inline_oldest_age_seconds", "Age of the oldest inline record; 0 if there is none.")
+	descReplays   = stateDesc("cpnode_commit_replays", "Cached commit responses, kept for retries.")
+	descProducers = stateDesc("cpnode_producer_states", "States of idempotent producers.")
+	descFences    = stateDesc("cpnode_object_fences", "Fenced object keys.")
+	descBrokers   = stateDesc("cpnode_brokers", "Registered brokers.")
+	descGroups    = stateDesc("cpnode_consumer_groups", "Consumer groups, including empty ones.")
+	descOffsets   = stateDesc("cpnode_consumer_group_offsets",
+		"Partitions with a committed offset, summed over all consumer groups.")
 	descTransactionalIDs  = stateDesc("cpnode_transactional_ids", "Transactional ids, including idle ones.")
 	descOpenTransactions  = stateDesc("cpnode_transactions_open", "Open transactions.")
-	descEndedTransactions = stateDesc("cpnode_transactions_ended_total", "Transactions that have ended, by result: committed, aborted or timed_out.", "result")
-	descTransactionAge    = stateDesc("cpnode_transaction_oldest_age_seconds", "Age of the oldest open transaction, at which read_committed consumers wait; 0 if there is none.")
-	descSwitch            = stateDesc("cpnode_switch_partitions", "Registered partitions, by the location of their classic records: "+
+	descEndedTransactions = stateDesc("cpnode_transactions_ended_total",
+		"Transactions that have ended, by result: committed, aborted or timed_out.", "result")
+	descTransactionAge = stateDesc("cpnode_transaction_oldest_age_seconds",
+		"Age of the oldest open transaction, at which read_committed consumers wait; 0 if there is none.")
+	descSwitch = stateDesc("cpnode_switch_partitions", "Registered partitions, by the location of their classic records: "+
 		"the state reported by describe-partitions.", "state")
 	descNoLeader  = stateDesc("cpnode_switch_partitions_without_leader", "Registered partitions that have no leader.")
 	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of the node's data, by file: state; raft_log (votes, and "+
 		"entries if raft.log.store is boltdb); raft_wal (entry segments).", "file")
 	descObjectBytes = stateDesc("cpnode_object_bytes", "Size of the objects with records, by state: live; dead (the rest of "+
 		"objects that have live batches); deleting (objects that have none). Requires feature level 8.", "state")
-	descUnindexed = stateDesc("cpnode_files_unindexed", "Objects from before feature level 8 that cpnode_object_bytes does not include yet.")
-	descDeadAge   = stateDesc("cpnode_object_dead_oldest_age_seconds", "The longest that an object with live batches has had dead bytes; 0 if none has.")
+	descUnindexed = stateDesc("cpnode_files_unindexed",
+		"Objects from before feature level 8 that cpnode_object_bytes does not include yet.")
+	descDeadAge = stateDesc("cpnode_object_dead_oldest_age_seconds",
+		"The longest that an object with live batches has had dead bytes; 0 if none has.")
 	descFreeBytes = stateDesc("cpnode_store_free_bytes", "Size of the free pages available for reuse, by file.", "file")
 )
 
@@ -47,8 +54,11 @@ func stateDesc(name, help string, labels ...string) *prometheus.Desc {
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge, descReplays, descProducers, descFences, descBrokers, descGroups, descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes,
-		descTransactionalIDs, descOpenTransactions, descEndedTransactions, descTransactionAge, descObjectBytes, descUnindexed, descDeadAge} {
+	for _, d := range []*prometheus.Desc{descTopics, descLogs, descBatches, descFiles, descInline, descInlineMax, descInlineAge,
+		descReplays, descProducers, descFences, descBrokers, descGroups,
+		descOffsets, descSwitch, descNoLeader, descFileBytes, descFreeBytes,
+		descTransactionalIDs, descOpenTransactions, descEndedTransactions,
+		descTransactionAge, descObjectBytes, descUnindexed, descDeadAge} {
 		to <- d
 	}
 }
@@ -139,7 +149,8 @@ func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, err
 		return prometheus.MustNewConstMetric(descEndedTransactions, prometheus.CounterValue, float64(v), result)
 	}
 	return []prometheus.Metric{
-		gauge(descTransactionalIDs, meta.Totals.Transactions), gauge(descOpenTransactions, meta.Totals.OpenTransactions), gauge(descTransactionAge, age),
+		gauge(descTransactionalIDs, meta.Totals.Transactions),
+		gauge(descOpenTransactions, meta.Totals.OpenTransactions), gauge(descTransactionAge, age),
 		ended("committed", meta.Ended.Committed), ended("aborted", meta.Ended.Aborted), ended("timed_out", meta.Ended.TimedOut),
 	}, err
 }

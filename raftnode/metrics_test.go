@@ -170,7 +170,8 @@ func TestMetricsOfPeers(t *testing.T) {
 			if n == nil {
 				return false
 			}
-			_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
+			_, err := n.Propose(t.Context(),
+				&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
 			return err == nil
 		})
 	}, "an entry that the other lacks")

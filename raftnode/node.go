@@ -134,7 +134,8 @@ func (n *Node) openFiles(dir string) (err error) {
 		return err
 	}
 	n.fsm, err = fsm.New(n.store, fsm.Owner{
-		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.starve("entries", &n.health.space.apply), Held: n.held(), Committed: n.committed,
+		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.starve("entries", &n.health.space.apply),
+		Held: n.held(), Committed: n.committed,
 		Cluster: func() [16]byte { return n.identity.Load().Cluster },
 	})
 	if err != nil {
@@ -167,7 +168,8 @@ func (n *Node) openNetwork() error {
 	}
 	n.health.certificate = keyfiles.Expiry{Ends: security.Ends, For: "the raft port", Peer: "other node", Logger: n.logger}
 	if n.network, err = peer.Listen(n.config.RaftAddr, peer.Options{
-		Security: security, Logger: n.logger, Self: n.self, Judge: n.members.judge, Listen: n.config.Surroundings.Listen, Dial: n.config.Surroundings.Dial,
+		Security: security, Logger: n.logger, Self: n.self, Judge: n.members.judge,
+		Listen: n.config.Surroundings.Listen, Dial: n.config.Surroundings.Dial,
 	}); err != nil {
 		return err
 	}

@@ -89,7 +89,8 @@ func answerLine(n *Node, line string) (int64, error) {
 	ctx := context.Background()
 	switch verb {
 	case "create":
-		_, err := n.Propose(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 1}}})
+		_, err := n.Propose(ctx,
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 1}}})
 		return 0, err
 	case "commit":
 		r, err := commit(ctx, n, key, 0)

@@ -79,7 +79,8 @@ func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 		return p.carryOut(w, settings, frequent)
 	}
 	if p.node.clocks.ages().kind == agesKnown {
-		if out, err := p.carryOut(w, settings, frequent); err != errClockSet { //nolint:errorlint // of later parts it is not the whole answer
+		//nolint:errorlint // of later parts it is not the whole answer
+		if out, err := p.carryOut(w, settings, frequent); err != errClockSet {
 			return out, err
 		}
 	}
@@ -174,7 +175,8 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 // their refusal would leave it half done.
 func (n *Node) encode(op *ops.Operation, cmd ops.Command, later bool) ([]byte, error) {
 	if level := n.fsm.FeatureLevel(); op.FeatureLevel > level {
-		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d", op.Name, op.FeatureLevel, level)
+		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d",
+			op.Name, op.FeatureLevel, level)
 	}
 	if err := ops.WriteRefusal(n.Lineage(), op); err != nil {
 		return nil, err

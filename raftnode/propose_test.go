@@ -48,7 +48,8 @@ func TestAnswerFromReadingIsConfirmed(t *testing.T) {
 		c.confirm = func(context.Context, *Node, *tenure) error { return confirmed }
 	})
 	confirmed = ErrNotLeader
-	_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
+	_, err := n.Propose(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: testTopic, TopicName: "t", NumPartitions: 4}}})
 	require.ErrorIs(t, err, ErrNotLeader)
 	mustCommit(t, n, "a", 0) // decided by its entry
 }
@@ -60,7 +61,8 @@ func TestLongWriteIsSplit(t *testing.T) {
 		mustCommit(t, n, fmt.Sprint(i), 0)
 	}
 	before := n.raft.LastIndex()
-	r, err := n.Propose(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 0, Offset: -1}}})
+	r, err := n.Propose(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Partition: 0, Offset: -1}}})
 	require.NoError(t, err)
 	require.EqualValues(t, 90, r.Answer.(*ops.DeleteRecordsResponse).Responses[0].LogStartOffset)
 	require.Greater(t, r.Index, before+3)

@@ -73,7 +73,8 @@ func TestRecover(t *testing.T) {
 	mustCommit(t, n, "c", 0)
 	require.Len(t, voters(n.servers()), 1)
 	require.NotNil(t, n.leadership.leading())
-	_, err = n.members.askAddr(t.Context(), Peer{ID: c.configs[old[0]].NodeID, Addr: c.configs[old[0]].RaftAddr}, controlRequest{Verb: verbReport})
+	_, err = n.members.askAddr(t.Context(),
+		Peer{ID: c.configs[old[0]].NodeID, Addr: c.configs[old[0]].RaftAddr}, controlRequest{Verb: verbReport})
 	require.ErrorContains(t, err, "it belongs to cluster "+lost)
 	require.Contains(t, []string{c.configs[old[0]].NodeID, c.configs[old[1]].NodeID}, c.nodes[old[0]].LeaderID())
 

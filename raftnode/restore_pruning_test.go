@@ -13,7 +13,8 @@ import (
 // pruneFirst asks for the first ten offsets of a partition.
 func pruneFirst(t *testing.T, n *Node, id store.TopicID) ops.PrunedLog {
 	t.Helper()
-	r, err := n.Propose(t.Context(), &ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: id, Partition: 1, HighestRemoteOffset: 9}}})
+	r, err := n.Propose(t.Context(),
+		&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: id, Partition: 1, HighestRemoteOffset: 9}}})
 	require.NoError(t, err)
 	return r.Answer.(*ops.PruneDisklessLogsResponse).Responses[0]
 }
@@ -44,7 +45,8 @@ func TestNothingIsPrunedAfterARestore(t *testing.T) {
 	require.Zero(t, answer.BatchesDeleted)
 
 	created := store.TopicID{15: 99}
-	_, err = joins.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: created, TopicName: "new", NumPartitions: 2}}})
+	_, err = joins.Propose(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: created, TopicName: "new", NumPartitions: 2}}})
 	require.NoError(t, err)
 	require.False(t, pruneFirst(t, joins, created).Blocked, "what it never had cannot be mistaken")
 	if ops.FeatureLevel >= ops.TiersLevel {
@@ -56,7 +58,8 @@ func TestNothingIsPrunedAfterARestore(t *testing.T) {
 func cleanedIsPruned(t *testing.T, n *Node) {
 	t.Helper()
 	eventually(t, func() bool { return meta(t, n).Doubt.Index > 0 }, "the state says that it was set back")
-	_, err := n.Propose(t.Context(), &ops.OverrideSwitchRequest{TopicID: testTopic, Partition: 1, SealOffset: store.NoSwitch, RemoteCleaned: true})
+	_, err := n.Propose(t.Context(),
+		&ops.OverrideSwitchRequest{TopicID: testTopic, Partition: 1, SealOffset: store.NoSwitch, RemoteCleaned: true})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, pruneFirst(t, n, testTopic).BatchesDeleted)
 }

@@ -87,7 +87,9 @@ func TestRestoreRefuses(t *testing.T) {
 
 	flipped := bytes.Clone(stream)
 	flipped[len(flipped)/2] ^= 1
-	for name, bad := range map[string][]byte{"cut": stream[:len(stream)-1], "flipped": flipped, "longer": append(bytes.Clone(stream), 0), "none": nil} {
+	for name, bad := range map[string][]byte{
+		"cut": stream[:len(stream)-1], "flipped": flipped, "longer": append(bytes.Clone(stream), 0), "none": nil,
+	} {
 		dir := filepath.Join(t.TempDir(), name)
 		_, err := RestoreDir(bytes.NewReader(bad), dir, self)
 		require.ErrorIs(t, err, store.ErrStream, name)

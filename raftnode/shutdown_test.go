@@ -85,11 +85,13 @@ func TestSnapshotIsTakenWhileTheStateIsClosed(t *testing.T) {
 	createTopic(t, n)
 	s, err := n.fsm.Snapshot()
 	require.NoError(t, err)
-	sink, err := n.snapshots.Create(raft.SnapshotVersionMax, n.raft.AppliedIndex(), n.raft.CurrentTerm(), n.raft.GetConfiguration().Configuration(), 1, nil)
+	sink, err := n.snapshots.Create(raft.SnapshotVersionMax, n.raft.AppliedIndex(),
+		n.raft.CurrentTerm(), n.raft.GetConfiguration().Configuration(), 1, nil)
 	require.NoError(t, err)
 	closed := make(chan error)
 	go func() { closed <- n.Close() }()
-	eventually(t, func() bool { return n.view(func(*store.ReadTx) error { return nil }) != nil }, "the state is closed, and readers do not wait for it")
+	eventually(t, func() bool { return n.view(func(*store.ReadTx) error { return nil }) != nil },
+		"the state is closed, and readers do not wait for it")
 	require.Error(t, s.Persist(sink))
 	s.Release()
 	require.NoError(t, <-closed)

@@ -178,6 +178,7 @@ func TestFollowerBehindASlowLink(t *testing.T) {
 		require.Less(t, time.Since(began), 10*time.Minute)
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Logf("%.1f MB over %.1f MB/s: caught up after %s", float64(*linkBehind)/1e6, float64(*linkRate)/1e6, time.Since(began).Round(100*time.Millisecond))
+	t.Logf("%.1f MB over %.1f MB/s: caught up after %s",
+		float64(*linkBehind)/1e6, float64(*linkRate)/1e6, time.Since(began).Round(100*time.Millisecond))
 	eventually(t, func() bool { return tolerated() == 1 }, "it counts again")
 }

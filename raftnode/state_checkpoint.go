@@ -116,7 +116,8 @@ func (d *divergence) compare(mine checkpoint) {
 			return
 		case divided:
 			sleep.For(d.ctx, dividedGrace)
-			d.fail(fmt.Errorf("%w: at log entry %d no majority of the voters has the same digest, this node has %s; run cpnode check on each node's directory: see Diverged cluster in docs/operating.md",
+			d.fail(fmt.Errorf("%w: at log entry %d no majority of the voters has the same digest, this node has %s; "+
+				"run cpnode check on each node's directory: see Diverged cluster in docs/operating.md",
 				ErrDiverged, mine.Index, mine.Digest))
 			return
 		}

@@ -24,7 +24,8 @@ func TestWhatWasAnsweredIsNotMissed(t *testing.T) {
 func missesNothing(t *testing.T, n *Node) {
 	for i := range 20 {
 		id := store.TopicID{0: byte(i + 1), 15: 2}
-		_, err := n.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: fmt.Sprint("t", i), NumPartitions: 1}}})
+		_, err := n.Propose(t.Context(),
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: fmt.Sprint("t", i), NumPartitions: 1}}})
 		require.NoError(t, err)
 		c := commitOf(fmt.Sprint("f", i), 0)
 		c.Batches[0].TopicID = id

@@ -199,7 +199,8 @@ func (r *repair) pause(full bool, free int64) error {
 // rebuild applies the whole log to an empty state.
 func (r *repair) rebuild(m *missingState) {
 	if m.position.Index > 0 {
-		r.fail(fmt.Errorf("%w: the log begins after entry 1, and there is no other node to fetch the state from: restore a backup with cpnode restore into an empty directory", store.ErrCorrupt))
+		r.fail(fmt.Errorf("%w: the log begins after entry 1, and there is no other node to fetch the state from: "+
+			"restore a backup with cpnode restore into an empty directory", store.ErrCorrupt))
 		return
 	}
 	r.logger.Warn("rebuilding the state from the log")

@@ -85,7 +85,8 @@ func (n *Node) Ready() error {
 	case n.StoreReport().Mismatch:
 		return errors.New(n.StoreReport().Problem)
 	case lineage.Archive == store.ArchiveRestored && n.config.AwaitOwner && leader != "":
-		return errors.New("this restored cluster is looking for the owner of its object store prefix; if this lasts, the object store is unavailable")
+		return errors.New(
+			"this restored cluster is looking for the owner of its object store prefix; if this lasts, the object store is unavailable")
 	case n.health.diskHangs(time.Now()):
 		return errors.New("a write to this node's raft log hangs: check its disk")
 	case n.transport.IsMute():

@@ -60,7 +60,8 @@ func (m *members) notReadyFor(ctx context.Context, level uint64) (lag []string) 
 				all = false
 				lag = append(lag, m.silence(s.ID))
 			case supported < level:
-				lag = append(lag, fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", peer.NameOf(s.ID), supported))
+				lag = append(lag,
+					fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", peer.NameOf(s.ID), supported))
 			}
 		}
 		return all
@@ -88,7 +89,8 @@ func (m *members) silence(id raft.ServerID) string {
 			return name + " is being replaced by another data directory; try again once cpnode cluster status shows one " + name
 		}
 	}
-	return fmt.Sprintf("%s is unreachable (%s); check that it is running and reachable, or if it is permanently lost, run: cpnode cluster remove %s",
+	return fmt.Sprintf(
+		"%s is unreachable (%s); check that it is running and reachable, or if it is permanently lost, run: cpnode cluster remove %s",
 		name, strings.ReplaceAll(p.problem, "\n", ", "), name)
 }
 

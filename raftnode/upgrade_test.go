@@ -73,7 +73,8 @@ func TestUpgradeAsksTheMembersNow(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotLeader)
 
 	c.become(other, levelBefore)
-	require.Equal(t, fmt.Sprintf("UNSUPPORTED_FEATURE_LEVEL: level %d: %s runs a version that supports feature level %d; upgrade it first", ops.FeatureLevel, name, levelBefore),
+	require.Equal(t, fmt.Sprintf("UNSUPPORTED_FEATURE_LEVEL: level %d: %s runs a version that supports feature level %d; upgrade it first",
+		ops.FeatureLevel, name, levelBefore),
 		refusedUpgrade(t, leader, nil))
 
 	c.stop(other)
@@ -107,7 +108,8 @@ func TestUpgradeWaitsForAReplacedDirectory(t *testing.T) {
 	require.NoError(t, leader.members.changeAlone(t.Context(), func(ctx context.Context) error {
 		return leader.members.carryOut(ctx, leader.members.newLearner(lost))
 	}))
-	require.Contains(t, refusedUpgrade(t, leader, func(p *poll) bool { return p.problem != "" }), lost.NodeID+" is being replaced by another data directory")
+	require.Contains(t, refusedUpgrade(t, leader, func(p *poll) bool { return p.problem != "" }),
+		lost.NodeID+" is being replaced by another data directory")
 }
 
 // A cluster that nobody had written to raised its level by itself once some nodes ran a new

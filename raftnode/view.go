@@ -175,7 +175,8 @@ func (n *Node) readError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("read: %w", ctx.Err())
 	default:
-		return ops.Errorf(ops.NotCaughtUp, "this node's state, at index %d, did not catch up within %s", n.fsm.Applied(), n.config.ReadTimeout)
+		return ops.Errorf(ops.NotCaughtUp, "this node's state, at index %d, did not catch up within %s",
+			n.fsm.Applied(), n.config.ReadTimeout)
 	}
 }
 

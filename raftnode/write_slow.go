@@ -11,7 +11,8 @@ func (n *Node) noteSlow(operation string, index uint64, began time.Time, err err
 	n.quiet.Say("slow write", func() {
 		details := []any{"operation", operation, "took", rounded(took)}
 		if queue, disk, majority, state, ok := n.trace.Breakdown(index, began); ok {
-			details = append(details, "queue", rounded(queue), "disk", rounded(disk), "majority", rounded(majority), "state", rounded(state))
+			details = append(details, "queue", rounded(queue), "disk", rounded(disk),
+				"majority", rounded(majority), "state", rounded(state))
 		}
 		if err != nil {
 			details = append(details, "error", err)

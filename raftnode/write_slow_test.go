@@ -29,7 +29,8 @@ func TestSlowWriteSaysWhereTheTimeWent(t *testing.T) {
 	slow.Store(true)
 	mustCommit(t, n, "slow", 0)
 	require.NoError(t, n.Close()) // nobody writes to the log any more
-	said := regexp.MustCompile(`msg="slow write request" operation=commit-file took=(\S+) queue=\S+ disk=(\S+) majority=\S+ state=\S+\n`).FindStringSubmatch(log.String())
+	said := regexp.MustCompile(`msg="slow write request" operation=commit-file took=(\S+) queue=\S+ disk=(\S+) majority=\S+ state=\S+\n`).
+		FindStringSubmatch(log.String())
 	require.NotNil(t, said, log.String())
 	took, err := time.ParseDuration(said[1])
 	require.NoError(t, err)

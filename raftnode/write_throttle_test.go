@@ -50,7 +50,8 @@ func TestDrainsGiveWay(t *testing.T) {
 	mustCommit(t, n, "another", 2)
 	n.drains.ended = time.Now()
 	began := time.Now()
-	_, err := n.Propose(t.Context(), &ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: testTopic, Partition: 1, HighestRemoteOffset: 9}}})
+	_, err := n.Propose(t.Context(),
+		&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: testTopic, Partition: 1, HighestRemoteOffset: 9}}})
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, time.Since(began), longestPause)
 }

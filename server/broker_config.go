@@ -65,7 +65,8 @@ func (c *BrokerConfig) Validate() error {
 	case notInName.MatchString(c.AdvertiseDomain):
 		return fmt.Errorf("advertise-domain: %q must be a DNS name, without a port", c.AdvertiseDomain)
 	case !config.durableStore():
-		return errors.New("object.store.url: a broker needs the object store of its cluster: give it the object.store.* settings of the nodes")
+		return errors.New(
+			"object.store.url: a broker needs the object store of its cluster: give it the object.store.* settings of the nodes")
 	}
 	if err := c.ControlPlane.Validate(); err != nil {
 		return fmt.Errorf("ControlPlane.%w", err)

@@ -79,7 +79,8 @@ func TestBrokerOfAnEndedClusterClosesItsListener(t *testing.T) {
 	b := launchBroker(t, c)
 	require.NoError(t, b.WaitReady(t.Context()))
 	const ending = `{"by":"another"}`
-	require.NoError(t, c.Objects.Put(t.Context(), ops.ArchivePrefix+node.Node().Status().ClusterID+"/ended", strings.NewReader(ending), int64(len(ending))))
+	require.NoError(t, c.Objects.Put(t.Context(), ops.ArchivePrefix+node.Node().Status().ClusterID+"/ended",
+		strings.NewReader(ending), int64(len(ending))))
 	eventually(t, "the node to end", func() bool {
 		_, _ = runWorker(t, node, "archiver") // it fails once it has
 		return node.Plane().ReadOnly() != nil

@@ -23,7 +23,9 @@ type cleanup struct {
 
 // GetFilesToDelete raises the archive's floor as far as the window allows, and leaves out the files whose objects are
 // not this cluster's to delete.
-func (c *cleanup) GetFilesToDelete(ctx context.Context, r *ops.GetFilesToDeleteRequest, opts ...api.Option) (*ops.GetFilesToDeleteResponse, error) {
+func (c *cleanup) GetFilesToDelete(
+	ctx context.Context, r *ops.GetFilesToDeleteRequest, opts ...api.Option,
+) (*ops.GetFilesToDeleteResponse, error) {
 	s, request := c.server, *r
 	request.MarkedBefore -= (s.window() - s.config.FileCleaner.Retention).Milliseconds()
 	if s.archiver != nil {
@@ -68,7 +70,8 @@ func (c *cleanup) spared() func(ops.FileToDelete) bool {
 		}
 		c.sparing.Store(true)
 		c.lines.Say("", func() {
-			s.logger.Warn("objects of an earlier cluster are not deleted, because it may still be running; once it is gone, run cpnode archive claim", "cluster", cluster)
+			s.logger.Warn("objects of an earlier cluster are not deleted, because it may still be running; "+
+				"once it is gone, run cpnode archive claim", "cluster", cluster)
 		})
 		return true
 	}

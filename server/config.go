@@ -111,7 +111,8 @@ func DefaultConfig() Config {
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
 		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
-		ObjectStore: objectstore.Config{Type: NoObjectStore}, InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval,
+		ObjectStore: objectstore.Config{Type: NoObjectStore},
+		InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval,
 		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
 		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),

@@ -69,7 +69,8 @@ func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {
 	for _, l := range named {
 		for _, other := range all {
 			if other.Name == l.Name {
-				return nil, fmt.Errorf("%s: %s is the listener of %s; set only one of them, or use another name", listenersKey, l.Name, other.key)
+				return nil, fmt.Errorf("%s: %s is the listener of %s; set only one of them, or use another name",
+					listenersKey, l.Name, other.key)
 			}
 			if other.listen == l.Addr && !strings.HasSuffix(l.Addr, ":0") {
 				return nil, fmt.Errorf("%s: %s and %s both listen on %s; give each its own port", listenersKey, other.Name, l.Name, l.Addr)
@@ -92,7 +93,8 @@ func (c *Config) setProtocols(all []kafkaListenerConfig) error {
 		l := &all[i]
 		switch l.Protocol = cmp.Or(mapped[l.Name], l.Name); {
 		case !slices.Contains(protocols, l.Protocol):
-			return fmt.Errorf("%s: the listener %s has no security protocol; add %[2]s:PLAINTEXT, or SSL, SASL_PLAINTEXT or SASL_SSL", protocolMapKey, l.Name)
+			return fmt.Errorf("%s: the listener %s has no security protocol; add %[2]s:PLAINTEXT, or SSL, SASL_PLAINTEXT or SASL_SSL",
+				protocolMapKey, l.Name)
 		// Earlier releases send clients to these two by whether they use TLS, so they are registered without a protocol.
 		case (l.Name == ops.ProtocolPlaintext || l.Name == ops.ProtocolSSL) && l.Protocol != l.Name:
 			return fmt.Errorf("%s: a listener named %s cannot use %s; give it another name", protocolMapKey, l.Name, l.Protocol)
@@ -115,9 +117,11 @@ func (c *Config) setAdvertised(all []kafkaListenerConfig) error {
 		case i < 0:
 			return fmt.Errorf("%s: there is no listener %s; add it to %s", advertisedKey, a.Name, listenersKey)
 		case all[i].Addr != "":
-			return fmt.Errorf("%s: kafka.advertised.addr or kafka.tls.advertised.addr already advertises %s; set only one of them", advertisedKey, a.Name)
+			return fmt.Errorf("%s: kafka.advertised.addr or kafka.tls.advertised.addr already advertises %s; set only one of them",
+				advertisedKey, a.Name)
 		case hostport.Wildcard(a.Addr) && !strings.HasPrefix(a.Addr, ":"):
-			return fmt.Errorf("%s: clients cannot connect to %s; give %s a host name or an IP address that they can reach", advertisedKey, a.Addr, a.Name)
+			return fmt.Errorf("%s: clients cannot connect to %s; give %s a host name or an IP address that they can reach",
+				advertisedKey, a.Addr, a.Name)
 		default:
 			all[i].Addr = a.Addr
 		}
@@ -132,7 +136,8 @@ func parseListeners(key, text string) (all []ops.Listener, err error) {
 		name = strings.ToUpper(name)
 		_, port, _ := net.SplitHostPort(addr) // empty after an error
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil || !listenerName.MatchString(name) || strings.ContainsAny(addr, " /") {
-			return nil, fmt.Errorf("%s: %q is not NAME://host:port, such as PLAINTEXT://127.0.0.1:9092; separate listeners with commas", key, item)
+			return nil, fmt.Errorf("%s: %q is not NAME://host:port, such as PLAINTEXT://127.0.0.1:9092; separate listeners with commas",
+				key, item)
 		}
 		if slices.ContainsFunc(all, func(l ops.Listener) bool { return l.Name == name }) {
 			return nil, fmt.Errorf("%s: %s appears twice; give each listener its own name", key, name)

@@ -50,7 +50,8 @@ func (c *Config) ValidateObjectStore() error {
 		return nil
 	}
 	if least := c.FileCleaner.LongestDeletion().Milliseconds(); c.Node.Settings.ForgottenKeyRetentionMs < least {
-		return fmt.Errorf("forgotten.key.retention.ms: must be at least %d on a node that deletes objects: a deletion can take that long, and its key must not be reused meanwhile", least)
+		return fmt.Errorf("forgotten.key.retention.ms: must be at least %d on a node that deletes objects: "+
+			"a deletion can take that long, and its key must not be reused meanwhile", least)
 	}
 	return cmp.Or(c.validateDeadAge(), c.validateStoreName())
 }

@@ -62,7 +62,8 @@ func (c *Config) validateTLS() error {
 	case (t.CertFile == "") != (t.KeyFile == ""):
 		return errors.New("tls.cert.file, tls.key.file: set both or neither")
 	case c.servesTLS() && t.CertFile == "":
-		return errors.New("tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr, or a listener with SSL or SASL_SSL")
+		return errors.New(
+			"tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr, or a listener with SSL or SASL_SSL")
 	case t.clientAuthType() != tls.NoClientCert && t.ClientCAFile == "":
 		return fmt.Errorf("tls.client.ca.file: is required with tls.client.auth %s, to verify client certificates", t.ClientAuth)
 	}
@@ -74,10 +75,12 @@ func (c *Config) tlsWarnings() (warnings []string) {
 		warnings = append(warnings, "tls.cert.file: no listener uses it: set https.addr or kafka.tls.listen.addr")
 	}
 	if c.TLS.ClientCAFile != "" && c.TLS.clientAuthType() == tls.NoClientCert {
-		warnings = append(warnings, "tls.client.ca.file: client certificates are not requested: set tls.client.auth to requested or required")
+		warnings = append(warnings,
+			"tls.client.ca.file: client certificates are not requested: set tls.client.auth to requested or required")
 	}
 	if c.Node.RaftTLS.CertFile != "" && c.Node.Security().TakesPlain() {
-		warnings = append(warnings, "raft.tls.mode: with "+c.Node.RaftTLSMode+" the Raft listener still accepts plaintext connections: move to the next mode once all nodes use this one")
+		warnings = append(warnings, "raft.tls.mode: with "+c.Node.RaftTLSMode+
+			" the Raft listener still accepts plaintext connections: move to the next mode once all nodes use this one")
 	}
 	return warnings
 }

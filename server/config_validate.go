@@ -21,7 +21,9 @@ func (c *Config) Validate() error {
 func (c *Config) Warnings() (warnings []string) {
 	for _, p := range c.Node.Peers {
 		if p.ID == c.Node.NodeID && hostport.Loopback(c.Node.RaftAddr) && !hostport.Loopback(p.Addr) {
-			warnings = append(warnings, fmt.Sprintf("raft.addr: %s is on loopback, but peers lists this node at %s; set raft.addr unless a proxy forwards to it", c.Node.RaftAddr, p.Addr))
+			warnings = append(warnings,
+				fmt.Sprintf("raft.addr: %s is on loopback, but peers lists this node at %s; set raft.addr unless a proxy forwards to it",
+					c.Node.RaftAddr, p.Addr))
 		}
 	}
 	return append(warnings, c.tlsWarnings()...)
@@ -42,7 +44,8 @@ func (c *Config) validateNode() error {
 
 func (c *Config) validateHTTP() error {
 	if c.HTTPAddr != "" && !c.Insecure && !c.HTTPInsecure && !hostport.Loopback(c.HTTPAddr) {
-		return fmt.Errorf("http.addr: %s is not a loopback address, and passwords need TLS; use 127.0.0.1, https.addr, or --http.insecure on a network you trust", c.HTTPAddr)
+		return fmt.Errorf("http.addr: %s is not a loopback address, and passwords need TLS; "+
+			"use 127.0.0.1, https.addr, or --http.insecure on a network you trust", c.HTTPAddr)
 	}
 	return nil
 }
@@ -92,12 +95,15 @@ func (c *Config) validateKafka() error {
 
 // keyNames maps the fields that other packages name in their errors to configuration keys.
 var keyNames = map[configerr.Name]string{
-	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr", "RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
-	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes", "RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
+	"NodeID": "node.id", "DataDir": "data.dir", "RaftAddr": "raft.addr",
+	"RaftAdvertise": "raft.advertise", "Peers": "peers", "Insecure": "--raft.insecure",
+	"MaxProposalBytes": "proposals.max.bytes", "StateMaxBytes": "state.max.bytes",
+	"RaftTLS": "raft.tls.*", "RaftSecretFile": "raft.secret.file",
 	"RaftTLSMode": "raft.tls.mode", "RaftTLSNames": "raft.tls.names",
 	"Default.SessionTimeout": "group.consumer.session.timeout.ms", "Max.SessionTimeout": "group.consumer.max.session.timeout.ms",
-	"Max.HeartbeatInterval": "group.consumer.max.heartbeat.interval.ms", "Max.AssignmentInterval": "group.consumer.max.assignment.interval.ms",
-	"SubnetZones": "client.subnet.zone.map", "ListenerZones": "listener.zone.map", "PeerAddr": "broker.peer.addr",
+	"Max.HeartbeatInterval":  "group.consumer.max.heartbeat.interval.ms",
+	"Max.AssignmentInterval": "group.consumer.max.assignment.interval.ms",
+	"SubnetZones":            "client.subnet.zone.map", "ListenerZones": "listener.zone.map", "PeerAddr": "broker.peer.addr",
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
 	"URL": "object.store.url", "Type": "object.store.type", "Prefix": "object.store.prefix", "S3.Region": "object.store.region",

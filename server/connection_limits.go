@@ -49,12 +49,15 @@ func limitConnections(l net.Listener, name string, limit int, logger *slog.Logge
 	limited := connlimit.New(l, limit, func() {
 		full.Inc()
 		lines.Say(name, func() {
-			logger.Warn("connection limit reached: idle connections are closed, or new ones wait; raise the open file limit (ulimit -n, LimitNOFILE)",
+			logger.Warn("connection limit reached: idle connections are closed, or new ones wait; "+
+				"raise the open file limit (ulimit -n, LimitNOFILE)",
 				"port", name, "connections", limit)
 		})
 	})
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections", ConstLabels: label,
-		Help: "Open client connections, by listener: http, https, kafka, kafka_tls, or the name of a Kafka listener."}, func() float64 { return float64(limited.Open()) })
+		Help: "Open client connections, by listener: http, https, kafka, kafka_tls, or the name of a Kafka listener."}, func() float64 {
+		return float64(limited.Open())
+	})
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_client_connections_max", ConstLabels: label,
 		Help: "The listener's connection limit, derived from the open file limit."}, func() float64 { return float64(limit) })
 	return limited

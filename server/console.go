@@ -35,10 +35,13 @@ func (s *Server) describeGroup(id string) (*console.Group, error) {
 	if g == nil {
 		return &console.Group{Members: []console.Member{}}, err
 	}
-	shown := &console.Group{Type: g.Type, State: g.State, ProtocolType: g.ProtocolType, Assignor: g.Assignor, Epoch: g.Epoch, BrokerID: g.BrokerID,
+	shown := &console.Group{Type: g.Type, State: g.State, ProtocolType: g.ProtocolType,
+		Assignor: g.Assignor, Epoch: g.Epoch, BrokerID: g.BrokerID,
 		Members: []console.Member{}, MemberCount: len(g.Members)}
 	for _, m := range g.Members[:min(len(g.Members), maxShownMembers)] {
-		member := console.Member{ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Assigned: []console.Assignment{}}
+		member := console.Member{
+			ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Assigned: []console.Assignment{},
+		}
 		for _, t := range m.Partitions {
 			if len(t.Partitions) > 0 {
 				member.Assigned = append(member.Assigned, console.Assignment{Topic: t.Topic, Partitions: t.Partitions})

@@ -64,7 +64,9 @@ func (r *repeatingStore) take() (gets, size int64) {
 
 // recordBatch has records of 100 bytes.
 func recordBatch(records int32, timestamp int64) []byte {
-	b := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: records - 1, FirstTimestamp: timestamp, MaxTimestamp: timestamp, ProducerID: -1, NumRecords: records}
+	b := kmsg.RecordBatch{
+		Magic: 2, LastOffsetDelta: records - 1, FirstTimestamp: timestamp, MaxTimestamp: timestamp, ProducerID: -1, NumRecords: records,
+	}
 	for i := range records {
 		r := kmsg.Record{OffsetDelta: i, Value: make([]byte, 90)}
 		fields := r.AppendTo(nil)[1:]
@@ -79,16 +81,20 @@ func recordBatch(records int32, timestamp int64) []byte {
 // commitRows gives each partition of a new topic so many rows, with timestamps from 1 on.
 func commitRows(t *testing.T, s *server.Server, name string, partitions, rows int, size, records int64) {
 	id := store.TopicID{byte(len(name))}
-	_, err := s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: int32(partitions)}}})
+	_, err := s.Plane().CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: int32(partitions)}}})
 	require.NoError(t, err)
 	var commits errgroup.Group
 	for p := range partitions {
 		commits.Go(func() (err error) {
 			for i := 0; i < rows && err == nil; i++ {
-				_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: fmt.Sprintf("row-%s-%d-%d", name, p, i), Format: 1, FileSize: size, Batches: []ops.CommitBatch{{
-					TopicID: id, Partition: int32(p), Magic: 2, ByteSize: size, LastOffset: records - 1, BatchMaxTimestamp: int64(1 + i), ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1,
-					ByteOffset: 0, BaseOffset: 0, TimestampType: 0, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0,
-				}}})
+				_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: fmt.Sprintf("row-%s-%d-%d", name, p, i),
+					Format: 1, FileSize: size, Batches: []ops.CommitBatch{{
+						TopicID: id, Partition: int32(p), Magic: 2, ByteSize: size, LastOffset: records - 1,
+						BatchMaxTimestamp: int64(1 + i), ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1,
+						ByteOffset: 0, BaseOffset: 0, TimestampType: 0, BeginsProducer: false,
+						TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0,
+					}}})
 			}
 			return err
 		})
@@ -100,7 +106,8 @@ func TestBrowsingReadsLittleOfALongLog(t *testing.T) {
 	t.Parallel()
 	const timestamp, rowRecords = 1000, 40_000
 	batch := recordBatch(100, timestamp)
-	objects := &repeatingStore{Store: objectstore.NewMemory(nil), read: map[string]int64{}, content: bytes.Repeat(batch, rowRecords/100)} // as large as a merged row
+	// The content is as large as a merged row.
+	objects := &repeatingStore{Store: objectstore.NewMemory(nil), read: map[string]int64{}, content: bytes.Repeat(batch, rowRecords/100)}
 	c, rowBytes := testConfig(t), int64(len(objects.content))
 	c.Objects, c.KafkaAddr, c.DisabledWorkers = objects, "", []string{"merger"}
 	s := startReady(t, c)

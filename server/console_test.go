@@ -28,7 +28,8 @@ func post(t *testing.T, s *server.Server, route string, request any, prepare fun
 	t.Helper()
 	body, err := json.Marshal(request)
 	require.NoError(t, err)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+s.Addresses().HTTP.Advertised+"/ui/api/"+route, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+		"http://"+s.Addresses().HTTP.Advertised+"/ui/api/"+route, bytes.NewReader(body))
 	require.NoError(t, err)
 	prepare(r)
 	response, err := http.DefaultClient.Do(r)
@@ -146,12 +147,15 @@ var mixedBegan = time.Now().Add(-time.Hour)
 // writeMixed spreads records of every codec unevenly over three partitions, and returns their values.
 func writeMixed(t *testing.T, s *server.Server) (values []string) {
 	createTopic(t, s, "mixed", 3, inBucket)
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
+	for _, codec := range []kgo.CompressionCodec{
+		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
+	} {
 		var records []*kgo.Record
 		for range 30 {
 			n := len(values)
 			values = append(values, fmt.Sprintf("Value %03d %s", n, strings.Repeat("x", 200)))
-			records = append(records, &kgo.Record{Topic: "mixed", Partition: int32(n * n % 7 % 3), Value: []byte(values[n]), Timestamp: mixedBegan.Add(time.Duration(n) * time.Second)})
+			records = append(records, &kgo.Record{Topic: "mixed", Partition: int32(n * n % 7 % 3),
+				Value: []byte(values[n]), Timestamp: mixedBegan.Add(time.Duration(n) * time.Second)})
 		}
 		client := kafkaClient(t, s, kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		require.NoError(t, client.ProduceSync(t.Context(), records...).FirstErr())
@@ -199,7 +203,8 @@ func testHugeRecord(t *testing.T, s *server.Server) {
 		require.Equal(t, console.Field{}, r.Key)
 		require.EqualValues(t, 1000, r.HeaderCount)
 		require.Len(t, r.Headers, 100)
-		require.Equal(t, console.Header{Key: console.Field{Bytes: []byte("header-99"), Size: 9}, Value: console.Field{Size: -1}}, r.Headers[99])
+		require.Equal(t, console.Header{Key: console.Field{Bytes: []byte("header-99"), Size: 9}, Value: console.Field{Size: -1}},
+			r.Headers[99])
 	}
 	require.Empty(t, browse(t, s, console.RecordsRequest{Topic: "huge", Filter: "aheader"}).Records, "a match lies within one field")
 
@@ -221,11 +226,14 @@ func testTransactions(t *testing.T, s *server.Server) {
 	}
 	require.NoError(t, client.BeginTransaction())
 	send(t, client, "payments", "open")
-	require.Equal(t, []string{"aborted false", "abort", "true", "commit", "unstable open"}, gists(browseAll(t, s, console.RecordsRequest{Topic: "payments"})))
+	require.Equal(t, []string{"aborted false", "abort", "true", "commit", "unstable open"},
+		gists(browseAll(t, s, console.RecordsRequest{Topic: "payments"})))
 }
 
 func testCompacted(t *testing.T, s *server.Server) {
-	createTopic(t, s, "stock", 1, map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"), "diskless.latency": new("bucket")})
+	createTopic(t, s, "stock", 1, map[string]*string{
+		"cleanup.policy": new("compact"), "segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"), "diskless.latency": new("bucket"),
+	})
 	client := kafkaClient(t, s)
 	for i, key := range []string{"a", "b", "b", "b", "c", "b", "c"} {
 		r := &kgo.Record{Topic: "stock", Key: []byte(key), Value: fmt.Append(nil, key, i)}
@@ -252,8 +260,9 @@ func testDamage(t *testing.T, s *server.Server, objects *flakyStore) {
 	require.NoError(t, objects.Put(t.Context(), rows[2].ObjectKey, strings.NewReader("x"), 1))
 	require.NoError(t, objects.Put(t.Context(), rows[3].ObjectKey, bytes.NewReader(make([]byte, 1000)), 1000))
 	request := console.RecordsRequest{Topic: "damaged", Limit: 2}
-	require.Equal(t, []string{"first", "unreadable 1-1: the object is missing from the object store", "unreadable 2-2: the object is truncated",
-		"unreadable 3-3: corrupt record batch: wrong checksum, length or offsets", "last"}, gists(browseAll(t, s, request)))
+	require.Equal(t,
+		[]string{"first", "unreadable 1-1: the object is missing from the object store", "unreadable 2-2: the object is truncated",
+			"unreadable 3-3: corrupt record batch: wrong checksum, length or offsets", "last"}, gists(browseAll(t, s, request)))
 
 	objects.deny(objectstore.RequestGet)
 	defer objects.deny()
@@ -305,8 +314,10 @@ func allow(t *testing.T, s *server.Server, user string, rights ...access.Right) 
 	_, err = s.Plane().PutUser(t.Context(), &ops.PutUserRequest{Name: user, Credentials: credentials})
 	require.NoError(t, err)
 	for _, r := range rights {
-		_, err = s.Plane().CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: r.ResourceType, ResourceName: r.Name,
-			PatternType: ops.PatternLiteral, Principal: "User:" + user, Host: "*", Operation: string(r.Operation), Permission: ops.Allow}}})
+		_, err = s.Plane().CreateAcls(t.Context(),
+			&ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: r.ResourceType, ResourceName: r.Name,
+				PatternType: ops.PatternLiteral, Principal: "User:" + user, Host: "*",
+				Operation: string(r.Operation), Permission: ops.Allow}}})
 		require.NoError(t, err)
 	}
 }
@@ -318,7 +329,8 @@ func TestWebUISeesBrokersWithoutDisksAndTheirGroups(t *testing.T) {
 	b := launchBroker(t, c)
 	require.NoError(t, b.WaitReady(t.Context()))
 	address := b.Addresses().Kafka.Advertised
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ClientID("till"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.MetadataMinAge(10*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ClientID("till"),
+		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.MetadataMinAge(10*time.Millisecond))
 	require.NoError(t, err)
 	defer client.Close()
 	_, err = kadm.NewClient(client).CreateTopic(t.Context(), 2, -1, inBucket, "orders")

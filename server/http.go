@@ -34,7 +34,9 @@ func (s *Server) startHTTP() error {
 
 func (h *host) httpConfig() api.ServerConfig {
 	c := &h.config
-	return api.ServerConfig{Version: c.Version, Gatherer: h.registry, Access: networkPolicy(c.Insecure || c.HTTPInsecure), AllowedHosts: c.allowedHosts()}
+	return api.ServerConfig{
+		Version: c.Version, Gatherer: h.registry, Access: networkPolicy(c.Insecure || c.HTTPInsecure), AllowedHosts: c.allowedHosts(),
+	}
 }
 
 // httpServer is that of a node, or of a broker.

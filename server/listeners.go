@@ -103,7 +103,8 @@ func (h *host) listen() error {
 		closeListeners(append(l.forHTTP(), l.kafka...))
 		return nil
 	})
-	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise), h.listenForKafka(), l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise))
+	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise),
+		h.listenForKafka(), l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise))
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,8 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 		return h.listeners.explainAddress(err, key, addr)
 	}
 	l.key, l.tcp = key, socket.(*net.TCPListener)
-	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) { // which no client can dial
+	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) {
+		// No client can dial a wildcard address.
 		_, port, _ := net.SplitHostPort(l.advertised)
 		l.advertised = net.JoinHostPort(h.publicHost(), port)
 	}
@@ -204,7 +206,9 @@ func (l *listeners) wrap(of *listener, tcp net.Listener, r prometheus.Registerer
 
 // watchCertificate warns before the certificate of the client listeners expires.
 func (h *host) watchCertificate() error {
-	expiry := &keyfiles.Expiry{Ends: func() time.Time { return h.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: h.logger}
+	expiry := &keyfiles.Expiry{
+		Ends: func() time.Time { return h.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: h.logger,
+	}
 	h.background(expiry.Run)
 	return h.registry.Register(expiry.Metric("cpnode_tls_certificate_end_timestamp_seconds"))
 }

@@ -63,9 +63,15 @@ func (h *host) guardObjects(member storehealth.Member) {
 func (s *Server) missingStore() raftnode.StoreReport {
 	switch lineage := s.node.Lineage(); {
 	case lineage.Claim > 0 && s.objects != nil:
-		return raftnode.StoreReport{Mismatch: true, Problem: "this node keeps objects in memory, but its cluster has a durable object store: give all nodes the same object.store.* settings, and restart this one"}
+		return raftnode.StoreReport{
+			Mismatch: true, Problem: "this node keeps objects in memory, but its cluster has a durable object store: " +
+				"give all nodes the same object.store.* settings, and restart this one",
+		}
 	case lineage.Archive == store.ArchiveOwned && s.node.LeaderID() == s.config.Node.NodeID:
-		return raftnode.StoreReport{Problem: "the leader has no object store, so nothing is archived: give it the object.store.* settings of the other nodes, and restart it"}
+		return raftnode.StoreReport{
+			Problem: "the leader has no object store, so nothing is archived: give it the object.store.* settings of the other nodes, " +
+				"and restart it",
+		}
 	}
 	return raftnode.StoreReport{}
 }

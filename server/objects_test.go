@@ -72,7 +72,9 @@ func awaitFinding(t *testing.T, s *server.Server, cause string) {
 		if err != nil || cause == "" {
 			return err == nil && health.Verdict == api.Healthy
 		}
-		return slices.ContainsFunc(health.Findings, func(f api.Finding) bool { return f.Severity == api.Degraded && strings.Contains(f.Cause, cause) })
+		return slices.ContainsFunc(health.Findings, func(f api.Finding) bool {
+			return f.Severity == api.Degraded && strings.Contains(f.Cause, cause)
+		})
 	})
 }
 

@@ -40,7 +40,9 @@ func TestQuotasAreAlteredAndDescribed(t *testing.T) {
 	for i, entity := range []quotaEntity{ada, {{Type: "user"}}, {ada[0], {Type: "client-id"}}, {{Type: "client-id", Name: new("ada")}}} {
 		require.Zero(t, alterQuota(t, at, entity, quotaOp{Key: rate.Key, Value: float64(i + 1)}))
 	}
-	for _, entity := range []quotaEntity{{}, {{Type: "ip"}}, {ada[0], ada[0]}, {{Type: "user", Name: new("")}}, {{Type: "user", Name: new("\xff")}}} {
+	for _, entity := range []quotaEntity{
+		{}, {{Type: "ip"}}, {ada[0], ada[0]}, {{Type: "user", Name: new("")}}, {{Type: "user", Name: new("\xff")}},
+	} {
 		require.Equal(t, kerr.InvalidRequest.Code, alterQuota(t, at, entity, rate), entity)
 	}
 	for _, value := range []float64{0, -1, 1.5, math.NaN(), math.Inf(1)} {
@@ -97,13 +99,16 @@ func TestBrokersWithoutDisksMuteThrottledClients(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t)
 	node := startReady(t, c)
-	b := launchBroker(t, server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + node.Addresses().HTTP.Advertised)})
+	b := launchBroker(t,
+		server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + node.Addresses().HTTP.Advertised)})
 	require.NoError(t, b.WaitReady(t.Context()))
 	addr, name := b.Addresses().Kafka.Listen, strings.Repeat("t", 240)
 	admin, slow := dial(t, node.Addresses().Kafka.Listen), quotaEntity{{Type: "client-id", Name: new("slow")}}
 	for key, request := range map[string]kmsg.Request{
 		"producer_byte_rate": &kmsg.ProduceRequest{Version: 7, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: name}}},
-		"consumer_byte_rate": &kmsg.FetchRequest{Version: 4, Topics: []kmsg.FetchRequestTopic{{Topic: name, Partitions: make([]kmsg.FetchRequestTopicPartition, 1)}}},
+		"consumer_byte_rate": &kmsg.FetchRequest{
+			Version: 4, Topics: []kmsg.FetchRequestTopic{{Topic: name, Partitions: make([]kmsg.FetchRequestTopicPartition, 1)}},
+		},
 	} {
 		send, neighbour := ignoresThrottle(t, addr, "slow", request), ignoresThrottle(t, addr, "other", request)
 		require.Zero(t, alterQuota(t, admin, slow, quotaOp{Key: key, Value: 1}))
@@ -132,12 +137,16 @@ func TestTopicDefaultsReachKafkaClients(t *testing.T) {
 	require.Equal(t, map[string]string{"retention.ms": "3600000"}, described.Config)
 
 	at := dial(t, s.Addresses().Kafka.Listen)
-	created, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 1}}}).RequestWith(t.Context(), at)
+	created, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new",
+		NumPartitions: 1, ReplicationFactor: 1}}}).RequestWith(t.Context(), at)
 	require.NoError(t, err)
 	require.Contains(t, created.Topics[0].Configs,
-		kmsg.CreateTopicsResponseTopicConfig{Name: "retention.ms", Value: new("3600000"), Source: int8(kmsg.ConfigSourceStaticBrokerConfig)})
+		kmsg.CreateTopicsResponseTopicConfig{
+			Name: "retention.ms", Value: new("3600000"), Source: int8(kmsg.ConfigSourceStaticBrokerConfig),
+		})
 	configs, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1000001", ConfigNames: []string{"log.retention.ms"}}}}).RequestWith(t.Context(), at)
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1000001",
+			ConfigNames: []string{"log.retention.ms"}}}}).RequestWith(t.Context(), at)
 	require.NoError(t, err)
 	require.Equal(t, "3600000", *configs.Resources[0].Configs[0].Value)
 }

@@ -12,28 +12,33 @@ import (
 
 func purgeTotals(t ops.PurgeDeletedLogsResponse) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "batches_deleted", Value: t.BatchesDeleted}, {Name: "logs_purged", Value: t.LogsPurged}, {Name: "files_marked", Value: t.FilesMarked},
+		{Name: "batches_deleted", Value: t.BatchesDeleted},
+		{Name: "logs_purged", Value: t.LogsPurged}, {Name: "files_marked", Value: t.FilesMarked},
 		{Name: "more_remain", Value: oneIf(t.MoreRemain)}, {Name: "cap_reached", Value: oneIf(t.CapReached)},
 	}
 }
 
 func cleanTotals(t purger.CleanTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "objects_deleted", Value: t.ObjectsDeleted}, {Name: "bytes_deleted", Value: t.BytesDeleted}, {Name: "files_forgotten", Value: t.FilesForgotten},
+		{Name: "objects_deleted", Value: t.ObjectsDeleted}, {Name: "bytes_deleted", Value: t.BytesDeleted},
+		{Name: "files_forgotten", Value: t.FilesForgotten},
 		{Name: "objects_failed", Value: t.ObjectsFailed}, {Name: "cap_reached", Value: oneIf(t.CapReached)},
 	}
 }
 
 func scanTotals(t purger.ScanTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "objects", Value: t.Objects}, {Name: "orphans", Value: t.Orphans}, {Name: "orphan_bytes", Value: t.OrphanBytes}, {Name: "more_remain", Value: oneIf(t.MoreRemain)},
+		{Name: "objects", Value: t.Objects}, {Name: "orphans", Value: t.Orphans},
+		{Name: "orphan_bytes", Value: t.OrphanBytes}, {Name: "more_remain", Value: oneIf(t.MoreRemain)},
 	}
 }
 
 func mergeTotals(t merge.Totals) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes}, {Name: "batches_replaced", Value: t.Replaced}, {Name: "batches", Value: t.Merged},
-		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: oneIf(t.More)}, {Name: "batches_damaged", Value: t.Damaged},
+		{Name: "objects", Value: t.Objects}, {Name: "bytes", Value: t.Bytes},
+		{Name: "batches_replaced", Value: t.Replaced}, {Name: "batches", Value: t.Merged},
+		{Name: "batches_refused", Value: t.Refused}, {Name: "more_remain", Value: oneIf(t.More)},
+		{Name: "batches_damaged", Value: t.Damaged},
 		{Name: "batches_moved", Value: t.Moved}, {Name: "bytes_moved", Value: t.MovedBytes},
 	}
 }
@@ -54,14 +59,16 @@ func gatherTotals(t merge.GatherTotals) []api.WorkerTotal {
 
 func pruneTotals(t pruner.PruneTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "partitions", Value: t.Partitions}, {Name: "batches_deleted", Value: t.BatchesDeleted}, {Name: "bytes_deleted", Value: t.BytesDeleted},
+		{Name: "partitions", Value: t.Partitions}, {Name: "batches_deleted", Value: t.BatchesDeleted},
+		{Name: "bytes_deleted", Value: t.BytesDeleted},
 		{Name: "more_remain", Value: oneIf(t.MoreRemain)},
 	}
 }
 
 func retentionTotals(t pruner.RetentionTotals) []api.WorkerTotal {
 	return []api.WorkerTotal{
-		{Name: "partitions", Value: t.Partitions}, {Name: "batches_deleted", Value: t.BatchesDeleted}, {Name: "bytes_deleted", Value: t.BytesDeleted},
+		{Name: "partitions", Value: t.Partitions}, {Name: "batches_deleted", Value: t.BatchesDeleted},
+		{Name: "bytes_deleted", Value: t.BytesDeleted},
 	}
 }
 

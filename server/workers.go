@@ -64,7 +64,9 @@ func (s *Server) startWorkers() error {
 	c.FileCleaner, c.Pruner = c.FileCleaner.Within(c.Node.Settings.Limits), c.Pruner.Within(c.Node.Settings.Limits)
 	w := &workerSet{
 		Server: s, cleanup: &cleanup{Embedded: s.plane, server: s, lines: lograte.Lines{For: time.Hour}},
-		deps:  worker.Deps{Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: s.node.KnowsAge, Logger: s.logger, Registerer: s.registry},
+		deps: worker.Deps{
+			Clock: nodeClock{clockwork.NewRealClock(), c.Node.Now}, KnowsAge: s.node.KnowsAge, Logger: s.logger, Registerer: s.registry,
+		},
 		hooks: api.Workers{RunOnce: map[string]func(context.Context) ([]api.WorkerTotal, error){}},
 	}
 	w.startStateWorkers()

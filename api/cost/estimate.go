@@ -121,7 +121,9 @@ func (c *Cluster) topics(r *rates, prices Prices, requests float64, limit int) [
 		if !named {
 			own = flow{}.plus(rest, share(float64(t.BytesPerSecond), restWritten))
 		}
-		d := dollars{prices.OfStorage(float64(t.MonthBytes)), requests * share(own.written, r.total.written), prices.OfZones(own.betweenZones())}
+		d := dollars{
+			prices.OfStorage(float64(t.MonthBytes)), requests * share(own.written, r.total.written), prices.OfZones(own.betweenZones()),
+		}
 		exact[t.TopicName], all = d.total(), append(all, Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, d.bill()})
 	}
 	slices.SortStableFunc(all, func(a, b Topic) int { return cmp.Compare(exact[b.TopicName], exact[a.TopicName]) })

@@ -45,7 +45,9 @@ type PartitionLag struct {
 
 // Lags calls fn for the live partitions that a group has committed, from a key on. It counts rows
 // down for each offset, and returns where to go on if they were too few.
-func Lags(tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag)) (next *store.LogKey, err error) {
+func Lags(
+	tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
+) (next *store.LogKey, err error) {
 	var id store.TopicID
 	var topic store.Topic
 	err = tx.GroupOffsets(group, from, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
@@ -62,7 +64,9 @@ func Lags(tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs in
 		if err != nil || !lives {
 			return true, err
 		}
-		p := PartitionLag{TopicName: topic.Name, Partition: k.Partition, Offset: o.Offset, HighWatermark: l.HighWatermark, CommittedAt: o.CommittedAt}
+		p := PartitionLag{
+			TopicName: topic.Name, Partition: k.Partition, Offset: o.Offset, HighWatermark: l.HighWatermark, CommittedAt: o.CommittedAt,
+		}
 		if err = p.measure(tx, &topic, &l, o, nowMs); err == nil {
 			fn(p)
 		}
@@ -136,7 +140,8 @@ func (w *walk) groups() error {
 	err := w.inSteps(func(tx *store.ReadTx) error {
 		return tx.Groups(from, func(id string, g *store.Group) (_ bool, err error) {
 			if next == nil || sum.GroupID != id {
-				sum, next = GroupLag{GroupID: id, Members: g.Members, EmptySince: g.EmptySince, RecordsRead: unknown, CommittedAt: unknown}, &store.LogKey{}
+				sum, next = GroupLag{GroupID: id, Members: g.Members, EmptySince: g.EmptySince, RecordsRead: unknown, CommittedAt: unknown},
+					&store.LogKey{}
 			}
 			from = id
 			if next, err = Lags(tx, g.ID, *next, &w.left, w.now(), sum.add); err != nil || next != nil {

@@ -88,7 +88,8 @@ func (s *state) produce(topic string, partitions int32) {
 // consume commits the offsets of the first partitions.
 func (s *state) consume(group, topic string, offsets ...int64) {
 	s.serial++
-	claimed := s.do(&ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: group, BrokerID: 1, BrokerEpoch: 1}}}).(*ops.ClaimGroupsResponse).Groups[0]
+	claimed := s.do(&ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: group,
+		BrokerID: 1, BrokerEpoch: 1}}}).(*ops.ClaimGroupsResponse).Groups[0]
 	require.Equal(s.t, ops.None, claimed.Error)
 	commit := ops.OffsetCommit{GroupID: group, GroupEpoch: claimed.GroupEpoch, Sequence: s.serial}
 	for p, offset := range offsets {

@@ -19,7 +19,8 @@ const (
 
 var (
 	lagRecords = prometheus.NewDesc("cpnode_consumer_group_lag_records",
-		"Records after a group's committed offsets in a topic. On the leader only, for 2,000 pairs: groups with members first, then by lag.", []string{"group", "topic"}, nil)
+		"Records after a group's committed offsets in a topic. On the leader only, for 2,000 pairs: "+
+			"groups with members first, then by lag.", []string{"group", "topic"}, nil)
 	lagSeconds = prometheus.NewDesc("cpnode_consumer_group_lag_seconds",
 		"Age of the oldest of those records, or an upper bound of it.", []string{"group", "topic"}, nil)
 	lagMembers = prometheus.NewDesc("cpnode_consumer_group_members",
@@ -94,7 +95,8 @@ func (s *Survey) lagPairs() (pairs []lagPair) {
 		}
 	}
 	slices.SortStableFunc(pairs, func(a, b lagPair) int {
-		return cmp.Or(cmp.Compare(min(b.group.Members, 1), min(a.group.Members, 1)), cmp.Compare(b.ms, a.ms), cmp.Compare(b.records, a.records))
+		return cmp.Or(cmp.Compare(min(b.group.Members, 1), min(a.group.Members, 1)),
+			cmp.Compare(b.ms, a.ms), cmp.Compare(b.records, a.records))
 	})
 	return pairs
 }

@@ -46,7 +46,8 @@ func TestMergingHidesNoLag(t *testing.T) {
 	s.consume("from-the-start", "a", 0)
 	s.consume("after", "a", 25)
 	o := s.after(103 * time.Second)
-	require.Equal(t, []string{"from-the-start 121s false", "goes-back 121s true", "after 121s true", "caught-up 116s true", "before 112s true", "commits-again 112s true"}, lagsOf(o))
+	require.Equal(t, []string{"from-the-start 121s false", "goes-back 121s true", "after 121s true",
+		"caught-up 116s true", "before 112s true", "commits-again 112s true"}, lagsOf(o))
 	require.Equal(t, []string{"growing", "growing", "growing"}, column(o.Groups, func(g GroupLag) string { return g.Trend })[3:])
 	require.EqualValues(t, 100, slices.Max(o.BytesWritten), "a merge is no write of a client")
 	s.merge(4, 1)
@@ -65,7 +66,8 @@ func TestLagInBatchesThatWereMergedBelowLevel7(t *testing.T) {
 	s.merge(3, 2)
 	s.consume("first", "a", 0)
 	s.consume("second", "a", 20)
-	require.Equal(t, []string{"first 40s true", "second 20s true"}, lagsOf(s.after(0)), "since the topic was created; since the batch before")
+	require.Equal(t, []string{"first 40s true", "second 20s true"}, lagsOf(s.after(0)),
+		"since the topic was created; since the batch before")
 }
 
 func TestLagMetrics(t *testing.T) {
@@ -94,7 +96,8 @@ func TestLagMetrics(t *testing.T) {
 		require.Equal(t, want, strings.Join(lines, "; "))
 	}
 	const prefix = "cpnode_consumer_group_lag_"
-	series(`lag_omitted 1; lag_records{group="both",topic="a"} 6; lag_records{group="both",topic="b"} 3`, prefix+"records", prefix+"omitted")
+	series(`lag_omitted 1; lag_records{group="both",topic="a"} 6; lag_records{group="both",topic="b"} 3`,
+		prefix+"records", prefix+"omitted")
 	s.clock.Advance(500 * time.Millisecond) // too early for the next walk
 	series(`lag_seconds{group="both",topic="a"} 62; lag_seconds{group="both",topic="b"} 2`, prefix+"seconds")
 	leads = false

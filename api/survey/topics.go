@@ -72,16 +72,17 @@ func (w *walk) registrations(tx *store.ReadTx, t *store.Topic, sum *topicSum) er
 	if t.Origin != store.OriginClassic {
 		return nil
 	}
-	return tx.Registrations(store.LogKey{Topic: sum.TopicID, Partition: sum.nextRegistration}, func(k store.LogKey, r *store.Registration) (bool, error) {
-		if k.Topic != sum.TopicID {
-			return false, nil
-		}
-		sum.nextRegistration = k.Partition + 1
-		if ops.PartitionStates[r.Stage(t.Origin)].ClassicPrefixOnlyOnLocalDisks() {
-			sum.switching++
-		}
-		return w.spend(), nil
-	})
+	return tx.Registrations(store.LogKey{Topic: sum.TopicID, Partition: sum.nextRegistration},
+		func(k store.LogKey, r *store.Registration) (bool, error) {
+			if k.Topic != sum.TopicID {
+				return false, nil
+			}
+			sum.nextRegistration = k.Partition + 1
+			if ops.PartitionStates[r.Stage(t.Origin)].ClassicPrefixOnlyOnLocalDisks() {
+				sum.switching++
+			}
+			return w.spend(), nil
+		})
 }
 
 func (w *walk) addTopic(t *store.Topic, sum *topicSum) {

@@ -64,7 +64,8 @@ func keyed(key string) string {
 }
 
 func unknownField(p *plan, name string) error {
-	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != "" || name == "" || len(name) > maxShownName {
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != "" ||
+		name == "" || len(name) > maxShownName {
 		return in(keyed(name), problem("unknown field"))
 	}
 	names := make([]string, len(p.fields))

@@ -68,13 +68,15 @@ func TestDefaultsReplaceWhatWasThere(t *testing.T) {
 func TestAppendJSON(t *testing.T) {
 	data, err := Append(JSON, []byte("> "), everything{})
 	require.NoError(t, err)
-	require.Equal(t, `> {"flag":false,"tiny":0,"small":0,"medium":0,"large":0,"name":"","mode":"","topic":"00000000000000000000000000000000",`+
-		`"keys":[],"config":{},"counts":{},"window":{"from":0,"to":0},"windows":[]}`, string(data))
+	require.Equal(t,
+		`> {"flag":false,"tiny":0,"small":0,"medium":0,"large":0,"name":"","mode":"","topic":"00000000000000000000000000000000",`+
+			`"keys":[],"config":{},"counts":{},"window":{"from":0,"to":0},"windows":[]}`, string(data))
 	data, err = Append(JSON, nil, full())
 	require.NoError(t, err)
 	require.Equal(t, `{"flag":true,"tiny":3,"small":-300,"medium":1048576,"large":9007199254740993,"name":"é\"\n","mode":"safe",`+
 		`"topic":"01000000000000000000000000000002","keys":["a","","<&>"],"config":{"a":"","retention.ms":"1"},`+
-		`"counts":{"x":-9223372036854775808},"window":{"from":3,"to":4},"windows":[{"from":5,"to":6},{"from":-1,"to":1099511627776}],"note":"n"}`,
+		`"counts":{"x":-9223372036854775808},"window":{"from":3,"to":4},"windows":[{"from":5,"to":6},{"from":-1,`+
+		`"to":1099511627776}],"note":"n"}`,
 		string(data))
 }
 

@@ -39,10 +39,12 @@ var operationsOn = map[string][]access.Operation{
 	ops.ResourceTopic:           topicOperations,
 	ops.ResourceGroup:           {access.All, access.Read, access.Describe, access.Delete},
 	ops.ResourceTransactionalID: {access.All, access.Write, access.Describe},
-	ops.ResourceCluster:         {access.All, access.Create, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
+	ops.ResourceCluster: {access.All, access.Create, access.Alter, access.Describe,
+		access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
 }
 
-var topicOperations = []access.Operation{access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs}
+var topicOperations = []access.Operation{access.All, access.Read, access.Write, access.Create,
+	access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs}
 
 func spelled(operations []access.Operation) string {
 	return strings.ToLower(strings.Join(texts(operations), ", "))
@@ -56,7 +58,8 @@ func operationOf(word, resourceType string) (string, error) {
 			return string(o), nil
 		}
 	}
-	return "", usagef("--allow, --deny: %q is not a valid operation on a %s: %s", word, cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
+	return "", usagef("--allow, --deny: %q is not a valid operation on a %s: %s", word,
+		cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
 }
 
 func principalOf(user string) string { return "User:" + strings.TrimPrefix(user, "User:") }

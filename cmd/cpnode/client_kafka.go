@@ -119,7 +119,9 @@ func (f *kafkaFlags) readProperties() (c kafkaclient.Config, err error) {
 	if c, err = kafkaclient.FromProperties(file); err != nil {
 		return c, usagef("--command-config: %s: %w", f.properties, err)
 	}
-	for key, flag := range map[string]string{"group.id": "group", "isolation.level": "read-committed", "auto.offset.reset": "offset", "compression.type": "compression"} {
+	for key, flag := range map[string]string{
+		"group.id": "group", "isolation.level": "read-committed", "auto.offset.reset": "offset", "compression.type": "compression",
+	} {
 		if own := f.login.command.Flags().Lookup(flag); own != nil && !own.Changed && file.Get(key) != "" {
 			warn(f.login.command, fmt.Sprintf("%s in %s is ignored: use --%s", key, f.properties, flag))
 		}
@@ -200,7 +202,8 @@ func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclie
 		}
 		failures = append(failures, fmt.Errorf("listener %s: %w", r.Name, err))
 	}
-	return nil, cmp.Or(errors.Join(failures...), errors.New("no Kafka listener of the cluster has the security.protocol of --command-config"))
+	return nil, cmp.Or(errors.Join(failures...),
+		errors.New("no Kafka listener of the cluster has the security.protocol of --command-config"))
 }
 
 func awaitBrokers(ctx context.Context, http *api.Client) ([]api.BrokerStatus, error) {

@@ -31,9 +31,11 @@ type loginFlags struct {
 func (l *loginFlags) add(c *cobra.Command) {
 	l.command = c
 	c.Flags().StringVarP(&l.user, "user", "u", textfile.Getenv(config.UserEnv), "log in as this user; env "+config.UserEnv)
-	c.Flags().StringVar(&l.passwordFile, "password-file", textfile.Path(os.Getenv(config.PasswordFileEnv)), "file with the password of --user, instead of a prompt; env "+
-		config.PasswordFileEnv)
-	c.Flags().StringVar(&l.tokenFile, "token-file", textfile.Path(os.Getenv(config.TokenFileEnv)), "log in with the token in this file; env "+config.TokenFileEnv)
+	c.Flags().StringVar(&l.passwordFile, "password-file", textfile.Path(os.Getenv(config.PasswordFileEnv)),
+		"file with the password of --user, instead of a prompt; env "+
+			config.PasswordFileEnv)
+	c.Flags().StringVar(&l.tokenFile, "token-file", textfile.Path(os.Getenv(config.TokenFileEnv)),
+		"log in with the token in this file; env "+config.TokenFileEnv)
 }
 
 func (l *loginFlags) addDataDir(c *cobra.Command) {

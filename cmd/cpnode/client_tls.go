@@ -18,9 +18,11 @@ import (
 type tlsFlags struct{ ca, cert, key string }
 
 func (f *tlsFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.ca, "ca-file", textfile.Path(os.Getenv(config.CAFileEnv)), "CA certificates to trust instead of the system's; env "+config.CAFileEnv)
+	c.Flags().StringVar(&f.ca, "ca-file", textfile.Path(os.Getenv(config.CAFileEnv)),
+		"CA certificates to trust instead of the system's; env "+config.CAFileEnv)
 	c.Flags().StringVar(&f.cert, "cert-file", textfile.Path(os.Getenv(config.CertFileEnv)), "client certificate; env "+config.CertFileEnv)
-	c.Flags().StringVar(&f.key, "key-file", textfile.Path(os.Getenv(config.KeyFileEnv)), "private key of --cert-file; env "+config.KeyFileEnv)
+	c.Flags().StringVar(&f.key, "key-file", textfile.Path(os.Getenv(config.KeyFileEnv)),
+		"private key of --cert-file; env "+config.KeyFileEnv)
 }
 
 func (f *tlsFlags) config() (*tls.Config, error) {

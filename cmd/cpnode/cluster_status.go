@@ -118,7 +118,8 @@ func memberRow(p *printer, m api.MemberStatus, end int64) {
 		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)
 	}
 	p.row(m.NodeID, orDash(role), answers, knownAs(m.LastIndex, max(0, end-m.LastIndex)),
-		orDash(m.RaftAddr), orDash(besides(m.HTTPAddr, m.RaftAddr)), clock, knownAs(m.DiskFreeBytes, size(m.DiskFreeBytes)), known(m.FeatureLevel))
+		orDash(m.RaftAddr), orDash(besides(m.HTTPAddr, m.RaftAddr)), clock,
+		knownAs(m.DiskFreeBytes, size(m.DiskFreeBytes)), known(m.FeatureLevel))
 }
 
 // besides is an address without its host where other has the same.

@@ -84,7 +84,9 @@ directory can always connect with --data-dir.`,
 }
 
 func accessOffCommand() *cobra.Command {
-	c := &cobra.Command{Use: "off", Short: "Allow unauthenticated clients again, on loopback and with --insecure", Example: "  cpnode access off"}
+	c := &cobra.Command{
+		Use: "off", Short: "Allow unauthenticated clients again, on loopback and with --insecure", Example: "  cpnode access off",
+	}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		if err := confirmed(s.cmd, *yes, "Give unauthenticated clients full access, on loopback and with --insecure?"); err != nil {
@@ -109,7 +111,8 @@ func (s *session) printChange(answer interface{ Change() *ops.AccessChange }, do
 		return errors.New(change.Message)
 	}
 	if len(change.Behind) > 0 {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "not confirmed by %s: the previous rules apply there until the node has caught up\n", strings.Join(change.Behind, ", "))
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "not confirmed by %s: the previous rules apply there until the node has caught up\n",
+			strings.Join(change.Behind, ", "))
 	}
 	return s.print(answer, func(p *printer) { p.line(done) })
 }

@@ -62,7 +62,8 @@ func printOwners(p *printer, owners []archive.Summary) {
 			state = "owner, archive abandoned"
 		}
 		p.linef("claim %d: cluster %s (%s)", o.Number, o.ClusterID, state)
-		p.linef("  %s and %s, %s; floor %d, newest entry %d", counted(o.Bases, "base"), counted(o.Segments, "segment"), size(o.Bytes), o.Floor, o.Tail)
+		p.linef("  %s and %s, %s; floor %d, newest entry %d",
+			counted(o.Bases, "base"), counted(o.Segments, "segment"), size(o.Bytes), o.Floor, o.Tail)
 		for _, r := range o.Ranges {
 			p.line("  restorable: " + r.String())
 		}
@@ -112,7 +113,8 @@ func (f *sourceFlags) source() (s archive.Source, _ error) {
 }
 
 func describePoint(p archive.Point) string {
-	return fmt.Sprintf("cluster %s at index %d, last changed %s (%s ago)", p.ClusterID, p.Index, at(p.TimeMs), max(0, time.Since(time.UnixMilli(p.TimeMs))).Round(time.Second))
+	return fmt.Sprintf("cluster %s at index %d, last changed %s (%s ago)",
+		p.ClusterID, p.Index, at(p.TimeMs), max(0, time.Since(time.UnixMilli(p.TimeMs))).Round(time.Second))
 }
 
 func archiveVerifyCommand() *cobra.Command {
@@ -224,6 +226,7 @@ func printArchiveStatus(p *printer, a api.ArchiveStatus) {
 	case a.LagMs == 0:
 		p.linef("archive: up to date at index %d", a.ArchivedIndex)
 	default:
-		p.linef("archive: at index %d, oldest unarchived change %s ago", a.ArchivedIndex, (time.Duration(a.LagMs) * time.Millisecond).Round(100*time.Millisecond))
+		p.linef("archive: at index %d, oldest unarchived change %s ago",
+			a.ArchivedIndex, (time.Duration(a.LagMs) * time.Millisecond).Round(100*time.Millisecond))
 	}
 }

@@ -28,16 +28,19 @@ func archivedCluster(t *testing.T) (objects string, storeFlags []string) {
 	defer func() { require.NoError(t, s.Close()) }()
 	require.NoError(t, s.WaitReady(t.Context()))
 	endpoint, topic := "--endpoints=http://"+s.Addresses().HTTP.Advertised, store.TopicID{7}
-	_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "orders", NumPartitions: 1}}})
+	_, err = s.Plane().CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(objects, "one"), []byte("record"), 0o600))
-	_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "one", Format: 1, FileSize: 6, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 1).At(0, 6)}})
+	_, err = s.Plane().CommitFile(t.Context(),
+		&ops.CommitFileRequest{ObjectKey: "one", Format: 1, FileSize: 6, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 1).At(0, 6)}})
 	require.NoError(t, err)
 
 	storeFlags = []string{"--object.store.url", "file://" + objects}
 	require.Contains(t, mustRun(t, "worker", "run", "archiver", endpoint), "archived")
 	require.Contains(t, mustRun(t, "cluster", "status", endpoint), "archive: up to date at index")
-	require.Contains(t, mustRun(t, slices.Concat([]string{"check", "--objects", "--older-than=0", "--delete", "--yes", endpoint}, storeFlags)...), "objects: 1 ")
+	require.Contains(t, mustRun(t, slices.Concat([]string{"check", "--objects", "--older-than=0", "--delete", "--yes", endpoint},
+		storeFlags)...), "objects: 1 ")
 	return objects, storeFlags
 }
 
@@ -111,7 +114,9 @@ func TestRestoreAndRecoverSayWhatTheOwnerMeans(t *testing.T) {
 	require.Contains(t, cpnode(t, "recover", "--dry-run", stale, storeFlag).stderr, "restore --from-bucket` keeps them")
 	require.Empty(t, cpnode(t, "recover", "--dry-run", c.Node.DataDir, storeFlag).stderr)
 
-	for flag, status := range map[string]string{"--read-only=false": "archive: unclaimed; nothing is", "--read-only": "archive: read-only"} {
+	for flag, status := range map[string]string{
+		"--read-only=false": "archive: unclaimed; nothing is", "--read-only": "archive: read-only",
+	} {
 		dir := t.TempDir()
 		r := cpnode(t, "restore", file, "--data-dir", dir, "--node-id", "a", storeFlag, flag)
 		require.Equal(t, exitOK, r.code, r.stderr)
@@ -126,7 +131,8 @@ func TestRestoreAndRecoverSayWhatTheOwnerMeans(t *testing.T) {
 func TestStoreCheck(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	require.Regexp(t, `(?s)PUT +\S+ +ok\nGET .*LIST .*DELETE +\S+ +ok\nthe object store works`, mustRun(t, "store", "check", "--object.store.url", "file://"+dir))
+	require.Regexp(t, `(?s)PUT +\S+ +ok\nGET .*LIST .*DELETE +\S+ +ok\nthe object store works`,
+		mustRun(t, "store", "check", "--object.store.url", "file://"+dir))
 
 	r := cpnode(t, "store", "check", "--object.store.url", "file://"+filepath.Join(dir, "missing"))
 	require.Equal(t, exitFailed, r.code)

@@ -16,7 +16,8 @@ import (
 func TestBackupOfARunningNode(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
-	_, err := n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
+	_, err := n.client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "state.cpnode")
 	endpoint := "--endpoints=" + n.URL()
@@ -67,7 +68,9 @@ func TestBackupOfARunningNode(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, left, 1)
 
-	for name, damaged := range map[string][]byte{"cut": before[:len(before)-7], "longer": append(before[:len(before):len(before)], 0), "flipped": flipped(before, len(before)/2)} {
+	for name, damaged := range map[string][]byte{
+		"cut": before[:len(before)-7], "longer": append(before[:len(before):len(before)], 0), "flipped": flipped(before, len(before)/2),
+	} {
 		path := filepath.Join(t.TempDir(), name)
 		require.NoError(t, os.WriteFile(path, damaged, 0o600))
 		r := cpnode(t, "check", path)

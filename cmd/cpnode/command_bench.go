@@ -21,7 +21,8 @@ three processes with three of etcd instead.
 
 The kafka suite runs three broker processes on a simulated bucket with S3's latency,
 and measures produce and fetch latency, throughput and requests to the bucket.`,
-		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n  cpnode bench --markdown report.md\n  cpnode bench --peer etcd\n  cpnode bench --suite kafka --only tail --quick",
+		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n" +
+			"  cpnode bench --markdown report.md\n  cpnode bench --peer etcd\n  cpnode bench --suite kafka --only tail --quick",
 	}
 	b := suite.Benchmark{Default: suite.Plane}
 	b.AddFlags(c.Flags())

@@ -39,8 +39,10 @@ Its HTTP listener serves /healthz, /readyz and /metrics.`,
 	}
 	f := &brokerFlags{}
 	f.addEndpoints(c)
-	c.Flags().StringVar(&f.name, "name", "", "name that no other running broker has; by default derived from the host name and the Kafka address")
-	c.Flags().StringVar(&f.domain, "advertise-domain", "", "advertise a listener on all interfaces as 10-1-2-3.DOMAIN instead of 10.1.2.3, for a wildcard certificate")
+	c.Flags().StringVar(&f.name, "name", "",
+		"name that no other running broker has; by default derived from the host name and the Kafka address")
+	c.Flags().StringVar(&f.domain, "advertise-domain", "",
+		"advertise a listener on all interfaces as 10-1-2-3.DOMAIN instead of 10.1.2.3, for a wildcard certificate")
 	config.AddBrokerFlags(c.Flags())
 	c.SetFlagErrorFunc(brokerFlagError)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -58,7 +60,8 @@ Its HTTP listener serves /healthz, /readyz and /metrics.`,
 
 func brokerFlagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && config.OnlyOfNodes(unknown.GetSpecifiedName()) {
-		return usagef("--%s: applies to nodes only (cpnode serve); a broker has no data directory and no vote, and follows the nodes' settings", unknown.GetSpecifiedName())
+		return usagef("--%s: applies to nodes only (cpnode serve); a broker has no data directory and no vote, "+
+			"and follows the nodes' settings", unknown.GetSpecifiedName())
 	}
 	return flagError(cmd, err)
 }
@@ -91,5 +94,7 @@ func (f *brokerFlags) start(ctx context.Context, c config.Config, controlPlane a
 	c.Logger.Info("serving", "release", release(), "broker", b.Name(), "kafka", a.Kafka.Advertised, "kafka_tls", a.KafkaTLS.Advertised,
 		"http", listenerURL("http", a.HTTP), "https", listenerURL("https", a.HTTPS))
 	logNamedListeners(c.Logger, b.KafkaListeners())
-	return service{lifecycle: b, announceReady: func() { c.Logger.Info("ready") }, describe: func() []any { return []any{"broker", b.Name()} }}, nil
+	return service{
+		lifecycle: b, announceReady: func() { c.Logger.Info("ready") }, describe: func() []any { return []any{"broker", b.Name()} },
+	}, nil
 }

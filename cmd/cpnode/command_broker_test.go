@@ -151,7 +151,8 @@ func TestNodesWithoutAKafkaPortAndBrokersAreACluster(t *testing.T) {
 	require.Regexp(t, `batches_replaced +[1-9]`, mustRun(t, "worker", "run", "gatherer", d.endpoints))
 	require.Regexp(t, `batches_replaced +[1-9]`, mustRun(t, "worker", "run", "merger", d.endpoints))
 	require.NoError(t, nodes.Eventually(t.Context(), "merged objects to be deleted", func() (bool, error) {
-		return !strings.Contains(strings.Join(strings.Fields(mustRun(t, "worker", "run", "file-cleaner", d.endpoints)), " "), "objects_deleted 0"), nil
+		return !strings.Contains(strings.Join(strings.Fields(mustRun(t, "worker", "run", "file-cleaner", d.endpoints)), " "),
+			"objects_deleted 0"), nil
 	}))
 	mustRun(t, "worker", "run", "compactor", d.endpoints)
 	require.Regexp(t, `orphans +0`, mustRun(t, "worker", "run", "orphan-scanner", d.endpoints))
@@ -242,14 +243,17 @@ func TestBrokerWithTLSAndAccessControl(t *testing.T) {
 	require.NoError(t, d.Start(t.Context()))
 	owner, tokens := " --data-dir "+d.Nodes[0].Dir, map[string]string{}
 	typing(t, exitOK, "sesame\n", "user add ada --admin"+owner)
-	for user, right := range map[string]string{"broker": "cluster-action,alter --cluster", "prometheus": "describe --cluster", "shop": "all --topic orders"} {
+	for user, right := range map[string]string{
+		"broker": "cluster-action,alter --cluster", "prometheus": "describe --cluster", "shop": "all --topic orders",
+	} {
 		typing(t, exitOK, "sesame\n", "user add "+user+owner)
 		typing(t, exitOK, "", "acl add "+user+" --allow "+right+owner)
 		tokens[user] = strings.TrimSpace(mustRun(t, "token", "create", user, "--data-dir", d.Nodes[0].Dir))
 	}
 	typing(t, exitOK, "", "access on --yes"+owner)
 	broker := func(token string, flags ...string) *nodes.Node {
-		b, err := d.AddBroker(fmt.Sprint("broker-", len(token), len(flags), token[len(token)-4:]), append(flags, d.config, "--ca-file="+ca.File, "--token-file="+secretFile(t, token))...)
+		b, err := d.AddBroker(fmt.Sprint("broker-", len(token), len(flags), token[len(token)-4:]),
+			append(flags, d.config, "--ca-file="+ca.File, "--token-file="+secretFile(t, token))...)
 		require.NoError(t, err)
 		b.Endpoints = []string{"https://" + addrs[0]}
 		require.NoError(t, b.Start())
@@ -269,7 +273,8 @@ func TestBrokerWithTLSAndAccessControl(t *testing.T) {
 
 	https := &http.Client{Transport: &http.Transport{TLSClientConfig: trusting}}
 	defer https.CloseIdleConnections()
-	for token, want := range map[string]int{"": http.StatusUnauthorized, "wrong": http.StatusUnauthorized, tokens["shop"]: http.StatusForbidden, tokens["prometheus"]: http.StatusOK} {
+	for token, want := range map[string]int{"": http.StatusUnauthorized, "wrong": http.StatusUnauthorized,
+		tokens["shop"]: http.StatusForbidden, tokens["prometheus"]: http.StatusOK} {
 		code, body := httpGet(t, https, "https://"+addrs[1]+"/metrics", token)
 		require.Equal(t, want, code, body)
 	}

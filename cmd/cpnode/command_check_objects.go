@@ -28,9 +28,11 @@ type objectsFlags struct {
 func addObjectsFlags(c *cobra.Command) *objectsFlags {
 	f := &objectsFlags{}
 	c.Flags().BoolVar(&f.wanted, "objects", false, "compare the object store with the files of a running cluster")
-	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge, "with --objects: skip newer objects, whose commit may still be in flight")
+	c.Flags().DurationVar(&f.olderThan, "older-than", purger.OrphanAge,
+		"with --objects: skip newer objects, whose commit may still be in flight")
 	c.Flags().BoolVar(&f.remove, "delete", false, "with --objects: delete orphaned objects, fencing each key against a late commit")
-	c.Flags().StringSliceVar(&f.formerClusters, "former-cluster", nil, "with --objects: ID of a former cluster, whose objects can also be orphans")
+	c.Flags().StringSliceVar(&f.formerClusters, "former-cluster", nil,
+		"with --objects: ID of a former cluster, whose objects can also be orphans")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "with --delete: skip the confirmation prompt")
 	c.Flags().IntVar(&f.limit, "limit", pageRows, "with --objects: maximum findings to list (all are counted); 0 = no limit")
 	config.AddObjectStoreFlags(c.Flags())
@@ -67,7 +69,8 @@ func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error
 	defer objects.Close() //nolint:errcheck // only read, or answered
 	return flags.run(cmd, nil, func(ctx context.Context, s *session, _ []string) error {
 		check := &objectcheck.Check{
-			Client: s.Client, Objects: objects, ModifiedBefore: time.Now().Add(-f.olderThan), FormerClusters: f.formerClusters, MaxFindings: f.limit,
+			Client: s.Client, Objects: objects, ModifiedBefore: time.Now().Add(-f.olderThan),
+			FormerClusters: f.formerClusters, MaxFindings: f.limit,
 		}
 		found, err := f.run(ctx, cmd, check)
 		if err != nil {
@@ -111,7 +114,8 @@ func (f *objectsFlags) run(ctx context.Context, cmd *cobra.Command, check *objec
 		if err != nil || found.Totals.Orphans == 0 {
 			return found, err
 		}
-		question := fmt.Sprintf("Delete %s (%s) older than %s?", counted(found.Totals.Orphans, "orphaned object"), size(found.Totals.OrphanBytes), f.olderThan)
+		question := fmt.Sprintf("Delete %s (%s) older than %s?",
+			counted(found.Totals.Orphans, "orphaned object"), size(found.Totals.OrphanBytes), f.olderThan)
 		if err := confirmed(cmd, false, question); err != nil {
 			return nil, err
 		}
@@ -123,7 +127,9 @@ func (f *objectsFlags) run(ctx context.Context, cmd *cobra.Command, check *objec
 const progressAfter = 2 * time.Second
 
 // withCheckProgress runs one pass of a check, with a progress line on a terminal.
-func withCheckProgress(ctx context.Context, cmd *cobra.Command, check *objectcheck.Check, pass func(context.Context) (*objectcheck.Report, error)) (*objectcheck.Report, error) {
+func withCheckProgress(
+	ctx context.Context, cmd *cobra.Command, check *objectcheck.Check, pass func(context.Context) (*objectcheck.Report, error),
+) (*objectcheck.Report, error) {
 	if !isTerminal(cmd.ErrOrStderr()) {
 		return pass(ctx)
 	}

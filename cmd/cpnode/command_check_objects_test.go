@@ -26,7 +26,8 @@ type objectsWorld struct {
 
 func newObjectsWorld(t *testing.T) *objectsWorld {
 	w := &objectsWorld{startDev(t, filepath.Join(t.TempDir(), "data")), t, t.TempDir()}
-	_, err := w.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
+	_, err := w.client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 	return w
 }
@@ -48,7 +49,9 @@ func (w *objectsWorld) commit(key string) {
 // check runs the verb with what a person types.
 func (w *objectsWorld) check(typed string, args ...string) result {
 	var stdout, stderr bytes.Buffer
-	all := append([]string{"check", "--objects", "--endpoints", w.URL(), "--object.store.type=directory", "--object.store.directory=" + w.dir}, args...)
+	all := append([]string{
+		"check", "--objects", "--endpoints", w.URL(), "--object.store.type=directory", "--object.store.directory=" + w.dir,
+	}, args...)
 	return result{run(w.t.Context(), all, strings.NewReader(typed), &stdout, &stderr), stdout.String(), stderr.String()}
 }
 
@@ -122,13 +125,16 @@ func TestCheckObjects(t *testing.T) {
 	require.Equal(t, exitOK, r.code, r.stdout)
 	require.Equal(t, []string{"fine", "gone", "short"}, w.keys())
 
-	require.Equal(t, "orders-0 starts at offset 2\n", mustRun(t, "topic", "delete-records", "orders", "--before=0=2", "--yes", "--endpoints="+w.URL()))
+	require.Equal(t, "orders-0 starts at offset 2\n",
+		mustRun(t, "topic", "delete-records", "orders", "--before=0=2", "--yes", "--endpoints="+w.URL()))
 	r = cpnode(t, "topic", "delete-records", "orders", "--before=0=9,7=1", "--yes", "--endpoints="+w.URL())
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "orders-0: OFFSET_OUT_OF_RANGE\norders-7: UNKNOWN_TOPIC_OR_PARTITION\n")
 
 	// What was deleted was fenced: a late commit of it is refused.
-	_, err := w.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "old-orphan", FileSize: 10, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 1).At(0, 10)}})
+	_, err := w.client.CommitFile(t.Context(), &ops.CommitFileRequest{
+		ObjectKey: "old-orphan", FileSize: 10, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 1).At(0, 10)},
+	})
 	require.ErrorIs(t, err, &ops.Error{Code: ops.ObjectKeyFenced})
 }
 
@@ -141,8 +147,10 @@ func TestCheckObjectsSaysWhatItNeeds(t *testing.T) {
 	}{
 		{nil, exitUsage, `object.store.type: "none" has no objects`},
 		{[]string{"--object.store.type=directory"}, exitUsage, "object.store.directory: is required"},
-		{[]string{"--object.store.type=directory", "--object.store.directory=" + filepath.Join(t.TempDir(), "none")}, exitFailed, "no such file or directory: mount or create the directory"},
-		{[]string{"--object.store.type=directory", "--object.store.directory=" + t.TempDir(), "--endpoints", "http://127.0.0.1:1"}, exitFailed, "nothing is listening at"},
+		{[]string{"--object.store.type=directory", "--object.store.directory=" + filepath.Join(t.TempDir(), "none")}, exitFailed,
+			"no such file or directory: mount or create the directory"},
+		{[]string{"--object.store.type=directory", "--object.store.directory=" + t.TempDir(), "--endpoints", "http://127.0.0.1:1"},
+			exitFailed, "nothing is listening at"},
 		{[]string{"dir"}, exitUsage, "does not accept dir"},
 		{[]string{"--older-than=-1h"}, exitUsage, "--older-than"},
 		{[]string{"--limit=-1"}, exitUsage, "--limit"},

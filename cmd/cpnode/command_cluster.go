@@ -33,7 +33,8 @@ is promoted to voter once it has caught up. Adding an existing member has no eff
 		}
 		answer, err := s.ClusterJoin(ctx, &api.ClusterJoinRequest{NodeID: name, RaftAddr: addr})
 		return s.report(answer, err, func(p *printer) {
-			p.linef("%s is a member (directory %s); a new member is promoted to voter once it has caught up: %s cluster status", name, answer.Instance, program)
+			p.linef("%s is a member (directory %s); a new member is promoted to voter once it has caught up: %s cluster status",
+				name, answer.Instance, program)
 		})
 	})
 }
@@ -50,7 +51,8 @@ not be a quorum: start the others first, or use --force.`,
 	yes := addYesFlag(c)
 	force := c.Flags().Bool("force", false, "remove even if the remaining reachable voters are not a quorum")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
+		if err := confirmed(s.cmd, *yes,
+			fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
 			return err
 		}
 		answer, err := s.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})

@@ -29,7 +29,8 @@ func TestClusterVerbs(t *testing.T) {
 		out = mustRun(t, "cluster", "status", endpoints)
 		return strings.Contains(out, "tolerates 1 more"), nil
 	}))
-	require.Regexp(t, fmt.Sprintf(`^cluster [0-9a-f]{32}, term \d+\nfeature level %d, tolerates 1 more failure\nNAME +ROLE +UP`, ops.FeatureLevel), out)
+	require.Regexp(t,
+		fmt.Sprintf(`^cluster [0-9a-f]{32}, term \d+\nfeature level %d, tolerates 1 more failure\nNAME +ROLE +UP`, ops.FeatureLevel), out)
 	require.Equal(t, 3, voters(out))
 	require.Equal(t, 1, strings.Count(out, " leader "))
 	for line := range strings.Lines(out) {

@@ -72,7 +72,8 @@ func importFile(cmd *cobra.Command, path string) (*config.Imported, error) {
 	if (given["tls.cert.file"] == "") != (given["tls.key.file"] == "") {
 		return nil, errors.New("--tls.cert.file and --tls.key.file must be used together")
 	}
-	if _, err := (keyfiles.Files{CertFile: given["tls.cert.file"], KeyFile: given["tls.key.file"], CAFile: given["tls.client.ca.file"]}).Read(); err != nil {
+	if _, err := (keyfiles.Files{CertFile: given["tls.cert.file"],
+		KeyFile: given["tls.key.file"], CAFile: given["tls.client.ca.file"]}).Read(); err != nil {
 		return nil, err
 	}
 	file, err := properties.ReadFile(path)

@@ -64,12 +64,15 @@ func TestConfigImport(t *testing.T) {
 		"listeners":                      "INTERNAL://0.0.0.0:9092,EXTERNAL://0.0.0.0:9094",
 		"advertised.listeners":           "INTERNAL://k3.example.org:9092,EXTERNAL://kafka-3.example.org:9094",
 		"listener.security.protocol.map": "INTERNAL:SASL_PLAINTEXT,EXTERNAL:SASL_SSL",
-		"log.retention.hours":            "72", "log.retention.bytes": "-1", "message.max.bytes": "10485760", "auto.create.topics.enable": "false",
+		"log.retention.hours":            "72", "log.retention.bytes": "-1",
+		"message.max.bytes": "10485760", "auto.create.topics.enable": "false",
 		"compaction.enable": "true", "tls.cert.file": own.CertFile, "tls.key.file": own.KeyFile,
 	}, imported.Settings)
 	for _, line := range []string{
-		`12 +\(not shown\)`, `14 +ssl.keystore.password`, `20 +log.dirs +records are in the object store`, `num.partitions +its value is a variable`,
-		`group.max.size +group.max.size must be 1 to`, `vendor.plugin.token +cpnode has no such setting`, "TODO: This is a cluster of one node", "cpnode access on",
+		`12 +\(not shown\)`, `14 +ssl.keystore.password`,
+		`20 +log.dirs +records are in the object store`, `num.partitions +its value is a variable`,
+		`group.max.size +group.max.size must be 1 to`, `vendor.plugin.token +cpnode has no such setting`,
+		"TODO: This is a cluster of one node", "cpnode access on",
 	} {
 		require.Regexp(t, line, report)
 	}
@@ -120,11 +123,13 @@ func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {
 	t.Parallel()
 	ca := certs.New(t)
 	own := ca.Issue(t.TempDir())
-	text := "node.id=1\nlisteners=SSL://localhost:9093\nssl.client.auth=required\nssl.keystore.location=" + secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile)))
+	text := "node.id=1\nlisteners=SSL://localhost:9093\nssl.client.auth=required\nssl.keystore.location=" +
+		secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile)))
 	imported, _ := importing(t, text)
 	require.Empty(t, imported.Settings["listeners"], "no CA could check them")
 	imported, _ = importing(t, text+"\nssl.truststore.location="+ca.File)
-	require.Subset(t, imported.Settings, map[string]string{"listeners": "SSL://localhost:9093", "tls.client.auth": "required", "tls.client.ca.file": ca.File})
+	require.Subset(t, imported.Settings,
+		map[string]string{"listeners": "SSL://localhost:9093", "tls.client.auth": "required", "tls.client.ca.file": ca.File})
 }
 
 func TestConfigImportDeletesAndAdmitsNoMoreThanKafka(t *testing.T) {

@@ -22,10 +22,12 @@ func stoppedDev(t *testing.T) string {
 		require.Equal(t, exitFailed, r.code)
 		require.Contains(t, r.stderr, "data directory is in use by another process")
 	}
-	_, err := n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
+	_, err := n.client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 	for i := range 10 {
-		_, err := n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: fmt.Sprint("wal/", i), Format: 1, FileSize: 1, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 5).At(0, 1)}})
+		_, err := n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: fmt.Sprint("wal/", i),
+			Format: 1, FileSize: 1, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 5).At(0, 1)}})
 		require.NoError(t, err)
 	}
 	require.NoError(t, n.Stop())

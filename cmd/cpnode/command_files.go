@@ -70,7 +70,9 @@ func fileHeader() []string {
 }
 
 func fileRow(f *ops.FileInfo) []any {
-	return []any{f.FileID, f.ObjectKey, f.State, size(f.Size), f.BatchCount, f.UploaderBrokerID, at(f.CommittedAt), at(f.MarkedForDeletionAt)}
+	return []any{
+		f.FileID, f.ObjectKey, f.State, size(f.Size), f.BatchCount, f.UploaderBrokerID, at(f.CommittedAt), at(f.MarkedForDeletionAt),
+	}
 }
 
 func printNext(p *printer, next string) {

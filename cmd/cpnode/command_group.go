@@ -59,7 +59,8 @@ func listGroups(ctx context.Context, s *kafkaSession) error {
 		for _, g := range groups {
 			p.row(g.ID, g.State, len(g.Members), g.LagRecords, timeLag(g.LagMs), orDash(strings.Join(g.Topics(), ",")))
 		}
-		p.tableOr(fmt.Sprintf("no groups; `%s topic consume TOPIC --group NAME` starts one", program), "GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS")
+		p.tableOr(fmt.Sprintf("no groups; `%s topic consume TOPIC --group NAME` starts one", program),
+			"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS")
 	})
 }
 
@@ -107,7 +108,9 @@ func printGroup(p *printer, g *kafkaclient.Group) {
 		return
 	}
 	for _, m := range g.Members {
-		assigned := nameEach(slices.Sorted(maps.Keys(m.Assignment)), func(topic string) string { return topic + ":" + strings.Join(texts(m.Assignment[topic]), ",") })
+		assigned := nameEach(slices.Sorted(maps.Keys(m.Assignment)), func(topic string) string {
+			return topic + ":" + strings.Join(texts(m.Assignment[topic]), ",")
+		})
 		p.row(owners[m.ID], m.Host, orDash(m.InstanceID), m.ID, orDash(strings.Join(assigned, " ")))
 	}
 	p.line("")
@@ -142,7 +145,8 @@ func setTimeLag(ctx context.Context, http *api.Client, g *kafkaclient.Group) err
 	}
 	lags := map[partition]int64{}
 	for next := []ops.LogRef{{}}; len(next) > 0; {
-		page, err := http.GetGroupLag(ctx, &api.GetGroupLagRequest{GroupID: g.ID, FromTopicID: next[0].TopicID, FromPartition: next[0].Partition, Limit: survey.MaxRows})
+		page, err := http.GetGroupLag(ctx,
+			&api.GetGroupLagRequest{GroupID: g.ID, FromTopicID: next[0].TopicID, FromPartition: next[0].Partition, Limit: survey.MaxRows})
 		if err != nil {
 			return err
 		}
@@ -193,7 +197,8 @@ func deleteGroups(ctx context.Context, s *kafkaSession, ids []string, yes bool) 
 			return err
 		}
 	}
-	if err := confirmed(s.cmd, yes, fmt.Sprintf("Delete %s (%s) with all committed offsets? This cannot be undone.", counted(len(ids), "group"), strings.Join(ids, ", "))); err != nil {
+	if err := confirmed(s.cmd, yes, fmt.Sprintf("Delete %s (%s) with all committed offsets? This cannot be undone.",
+		counted(len(ids), "group"), strings.Join(ids, ", "))); err != nil {
 		return err
 	}
 	done := deletedGroups{[]string{}}

@@ -108,7 +108,8 @@ func printSpared(ctx context.Context, p *printer, client *api.Client) {
 		return
 	}
 	if kept := len(inTrash(all.Topics)); kept > 0 {
-		p.linef("%s can still be restored (`%s purge status`); `%[2]s topic delete ID --now` deletes one permanently", counted(kept, "deleted topic"), program)
+		p.linef("%s can still be restored (`%s purge status`); `%[2]s topic delete ID --now` deletes one permanently",
+			counted(kept, "deleted topic"), program)
 	}
 }
 

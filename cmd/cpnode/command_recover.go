@@ -66,7 +66,8 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	}
 	for _, r := range found[1:] {
 		if r.ClusterID != found[0].ClusterID {
-			return fmt.Errorf("%s belongs to cluster %s, %s to %s: their logs cannot be compared", found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
+			return fmt.Errorf("%s belongs to cluster %s, %s to %s: their logs cannot be compared",
+				found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
 		}
 	}
 	if err := compareWithArchive(cmd, furthest(found)); err != nil {

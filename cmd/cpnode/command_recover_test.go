@@ -50,7 +50,8 @@ func TestRecoverComparesOneClusterOnly(t *testing.T) {
 func TestRecoverSaysThatANodeWasRemoved(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	printRecoverable(&printer{w: &out}, []recoverable{{"a", raftnode.RecoverReport{LastIndex: 9}}, {"b", raftnode.RecoverReport{LastIndex: 5, Removed: true}}})
+	printRecoverable(&printer{w: &out},
+		[]recoverable{{"a", raftnode.RecoverReport{LastIndex: 9}}, {"b", raftnode.RecoverReport{LastIndex: 5, Removed: true}}})
 	require.Contains(t, out.String(), "b was removed from its cluster")
 	require.NotContains(t, out.String(), "a was removed")
 }
@@ -67,7 +68,8 @@ func TestRecoverSaysToCompareTheOthers(t *testing.T) {
 	three := raftnode.RecoverReport{LastIndex: 9, Members: make([]raftnode.RecoverMember, 3)}
 	require.Contains(t, printed(recoverable{"a", three}), advice)
 	require.NotContains(t, printed(recoverable{"a", three}, recoverable{"b", three}), advice)
-	require.NotContains(t, printed(recoverable{"a", raftnode.RecoverReport{LastIndex: 9, Members: make([]raftnode.RecoverMember, 1)}}), advice)
+	require.NotContains(t, printed(recoverable{"a", raftnode.RecoverReport{LastIndex: 9, Members: make([]raftnode.RecoverMember, 1)}}),
+		advice)
 }
 
 func TestFurthestIsWhomAnElectionWouldPrefer(t *testing.T) {

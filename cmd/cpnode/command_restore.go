@@ -144,10 +144,12 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	}
 	defer objects.Close() //nolint:errcheck // every put was confirmed
 	source.Objects = objects
-	report, point, err := archive.Restore(cmd.Context(), archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Confirm: func(p archive.Point) error {
-		fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
-		return confirmed(cmd, *f.yes || f.readOnly, "Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost.")
-	}}, f.dir, f.self)
+	report, point, err := archive.Restore(cmd.Context(),
+		archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Confirm: func(p archive.Point) error {
+			fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
+			return confirmed(cmd, *f.yes || f.readOnly,
+				"Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost.")
+		}}, f.dir, f.self)
 	if err != nil {
 		return err
 	}
@@ -157,7 +159,8 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 	return f.output.print(cmd, r, func(p *printer) {
-		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s", f.dir, r.Index, r.Digest, r.NodeID, r.ClusterID)
+		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s",
+			f.dir, r.Index, r.Digest, r.NodeID, r.ClusterID)
 		printMissingObjects(p, r.Objects)
 		if r.Objects.Needed > 0 && !r.Objects.Complete() {
 			p.linef("Once the node is running, `%s check --objects` lists the lost records.", program)

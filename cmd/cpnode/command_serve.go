@@ -42,7 +42,8 @@ order; on first start, the cluster forms once all of them can reach each other.`
 func devConfig() config.Config {
 	c := config.Default()
 	c.Node.NodeID, c.Node.RaftAddr, c.Node.ClockSettle = "dev", "127.0.0.1:0", 0
-	c.KafkaAddr, c.Kafka.AutoCreateTopics, c.Kafka.CommitInterval, c.Kafka.InitialRebalanceDelay = "127.0.0.1:9092", true, 5*time.Millisecond, 0
+	c.KafkaAddr, c.Kafka.AutoCreateTopics, c.Kafka.CommitInterval, c.Kafka.InitialRebalanceDelay =
+		"127.0.0.1:9092", true, 5*time.Millisecond, 0
 	c.Archive.Enable, c.Kafka.DrainTime = false, 0
 	return c
 }

@@ -57,11 +57,13 @@ the object, it says why and what to check, and exits 1.`,
 		problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
 		checked := storeChecked{OK: problem == "", Problem: problem, Warning: hazards.Versioning}
 		for _, r := range results {
-			checked.Requests = append(checked.Requests, storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
+			checked.Requests = append(checked.Requests,
+				storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
 		}
 		return verdict(checked.OK, output.print(cmd, checked, func(p *printer) {
 			for _, r := range results {
-				p.row(strings.ToUpper(string(r.Request)), r.Took.Round(10*time.Microsecond), cmp.Or(string(objectstore.CauseOf(r.Err)), "ok"))
+				p.row(strings.ToUpper(string(r.Request)), r.Took.Round(10*time.Microsecond),
+					cmp.Or(string(objectstore.CauseOf(r.Err)), "ok"))
 			}
 			p.table("REQUEST", "LATENCY", "RESULT")
 			if checked.Warning != "" {

@@ -83,7 +83,8 @@ that need this.`,
 		if err != nil || partition < 0 {
 			return usagef("PARTITION: %q is not a partition number", args[1])
 		}
-		r := &ops.OverrideSwitchRequest{Partition: int32(partition), LogStartOffset: o.logStart, LogEndOffset: o.logEnd, ClearProducerStates: o.clearProducers, RemoteCleaned: o.remoteCleaned}
+		r := &ops.OverrideSwitchRequest{Partition: int32(partition), LogStartOffset: o.logStart,
+			LogEndOffset: o.logEnd, ClearProducerStates: o.clearProducers, RemoteCleaned: o.remoteCleaned}
 		if r.SealOffset, err = o.offset(s.cmd.Flags().Changed("seal")); err != nil {
 			return err
 		}

@@ -26,7 +26,8 @@ func TestSwitchCommands(t *testing.T) {
 	require.Equal(t, exitFailed, r.code)
 
 	override := []string{"switch", "override", "ledger", "0", "--seal=70", "--log-start-offset=0", "--log-end-offset=100", endpoint}
-	require.Contains(t, mustRun(t, append(override, "--dry-run")...), "dry run: ledger-0 is sealed at 70; the classic records 70 to 99 become unreadable")
+	require.Contains(t, mustRun(t, append(override, "--dry-run")...),
+		"dry run: ledger-0 is sealed at 70; the classic records 70 to 99 become unreadable")
 	r = cpnode(t, override...) // nobody says yes
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "records 70 to 99 become unreadable. Continue? [y/N]")
@@ -39,7 +40,8 @@ func TestSwitchCommands(t *testing.T) {
 
 	seen := mustRun(t, "switch", "watch", "--from-index=0", "--events=9", endpoint)
 	for _, line := range []string{"broker 0: fenced, epoch 1\n", "broker 2: live, epoch 3\n", "topic ledger: classic, 1 partition\n",
-		"ledger-0: CLASSIC, seal -, leader 0 epoch 0, isr 0,1,2\n", "ledger-0: PREFIX_WAITING_FOR_UPLOAD, seal 70, leader 0 epoch 1, isr 0,1,2\n"} {
+		"ledger-0: CLASSIC, seal -, leader 0 epoch 0, isr 0,1,2\n",
+		"ledger-0: PREFIX_WAITING_FOR_UPLOAD, seal 70, leader 0 epoch 1, isr 0,1,2\n"} {
 		require.Contains(t, seen, line)
 	}
 	lines := strings.Split(strings.TrimSpace(mustRun(t, "switch", "watch", "--from-index=0", "--events=9", "-o=json", endpoint)), "\n")

@@ -69,7 +69,9 @@ func tokenListCommand() *cobra.Command {
 }
 
 func tokenRevokeCommand() *cobra.Command {
-	c := &cobra.Command{Use: "revoke USER ID", Aliases: []string{"delete"}, Short: "Revoke a token", Example: "  cpnode token revoke prometheus k3v7qzma"}
+	c := &cobra.Command{
+		Use: "revoke USER ID", Aliases: []string{"delete"}, Short: "Revoke a token", Example: "  cpnode token revoke prometheus k3v7qzma",
+	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		answer, err := s.DeleteToken(ctx, &ops.DeleteTokenRequest{User: args[0], TokenID: args[1]})
 		if err != nil {

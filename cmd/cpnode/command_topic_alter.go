@@ -50,9 +50,11 @@ records of a key may go to another partition than its old ones.`,
 			return err
 		}
 		if grows && int(*partitions) < len(topic.Logs) {
-			return fmt.Errorf("topic %s has %s, and none can be removed: --partitions is the new total", topic.TopicName, counted(len(topic.Logs), "partition"))
+			return fmt.Errorf("topic %s has %s, and none can be removed: --partitions is the new total",
+				topic.TopicName, counted(len(topic.Logs), "partition"))
 		}
-		return applyAlter(ctx, s, topic, ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, NumPartitions: *partitions, Config: config}, *unset, *yes)
+		return applyAlter(ctx, s, topic,
+			ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, NumPartitions: *partitions, Config: config}, *unset, *yes)
 	})
 }
 
@@ -166,7 +168,9 @@ func topicConfig(written map[string]string) map[string]string {
 }
 
 // beyondRetention is about how many records a topic has that retention deletes, if config changes that of the topic.
-func beyondRetention(ctx context.Context, client *api.Client, t *ops.DescribeTopicResponse, config map[string]string) (records int64, err error) {
+func beyondRetention(
+	ctx context.Context, client *api.Client, t *ops.DescribeTopicResponse, config map[string]string,
+) (records int64, err error) {
 	rule := map[string]string{}
 	maps.Copy(rule, t.Config)
 	maps.Copy(rule, config)

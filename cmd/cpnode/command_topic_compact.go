@@ -41,7 +41,8 @@ To stop compaction, remove compact from the policy.`,
 // markForCompaction returns the topic as it is afterwards.
 func markForCompaction(ctx context.Context, s *session, t *ops.DescribeTopicResponse, yes bool) (*ops.DescribeTopicResponse, error) {
 	if !ops.HasCleanupPolicy(t.Config, "compact") {
-		return nil, fmt.Errorf("topic %s: its cleanup.policy does not include compact; to compact it: %s topic alter %s --config cleanup.policy=compact",
+		return nil, fmt.Errorf(
+			"topic %s: its cleanup.policy does not include compact; to compact it: %s topic alter %s --config cleanup.policy=compact",
 			t.TopicName, program, t.TopicName)
 	}
 	if mayBeMarked(&t.TopicInfo) { // else the control plane says why not
@@ -56,7 +57,8 @@ func markForCompaction(ctx context.Context, s *session, t *ops.DescribeTopicResp
 }
 
 func compactionEffect(t *ops.DescribeTopicResponse) string {
-	return fmt.Sprintf("Compaction permanently deletes all but the last record of each key in topic %s (%s), and records without a key are rejected.",
+	return fmt.Sprintf(
+		"Compaction permanently deletes all but the last record of each key in topic %s (%s), and records without a key are rejected.",
 		t.TopicName, size(byteSize(t)))
 }
 

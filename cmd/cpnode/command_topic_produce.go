@@ -37,11 +37,13 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 	}
 	f, o := addKafkaFlags(c), kafkaclient.ProduceOptions{}
 	c.Flags().StringP("key", "k", "", "key of every record")
-	c.Flags().StringVarP(&o.KeySeparator, "key-separator", "K", "", `split each line into key and value at the first occurrence of this; \t is a tab`)
+	c.Flags().StringVarP(&o.KeySeparator, "key-separator", "K", "",
+		`split each line into key and value at the first occurrence of this; \t is a tab`)
 	c.Flags().StringArrayP("header", "H", nil, "header of every record, key=value; may be repeated")
 	c.Flags().Int32VarP(&o.Partition, "partition", "p", -1, "partition to write to; -1 chooses by key")
 	c.Flags().BoolVarP(&o.Tombstones, "tombstone", "Z", false, "write empty values as null")
-	c.Flags().StringVar(&o.Format, "input-format", kafkaclient.FormatLines, "lines; json, as consume prints it; or raw: all input is one record")
+	c.Flags().StringVar(&o.Format, "input-format", kafkaclient.FormatLines,
+		"lines; json, as consume prints it; or raw: all input is one record")
 	c.Flags().StringVarP(&o.Compression, "compression", "z", "snappy", "none, gzip, snappy, lz4 or zstd")
 	c.Flags().DurationVar(&o.Timeout, "timeout", time.Minute, "give up when no record is acknowledged for this long")
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)

@@ -39,7 +39,8 @@ func topicDeleteRecordsCommand() *cobra.Command {
 			}
 			r.Requests = append(r.Requests, ops.DeleteRecords{TopicID: topic.TopicID, Partition: int32(partition), Offset: (*before)[text]})
 		}
-		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
+		if err := confirmed(s.cmd, *yes,
+			fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
 			return err
 		}
 		answer, err := s.DeleteRecords(ctx, r)

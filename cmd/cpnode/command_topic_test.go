@@ -20,13 +20,15 @@ func TestCreateLeavesAConfigurationAlone(t *testing.T) {
 	topic := func(args ...string) result {
 		return cpnode(t, append([]string{"topic"}, append(args, "--endpoints="+n.URL())...)...)
 	}
-	created := topic("create", "orders", "--config=retention.ms= 86400000", "--config=preallocate=TRUE", `--config="cleanup.policy=compact, delete"`)
+	created := topic("create", "orders", "--config=retention.ms= 86400000",
+		"--config=preallocate=TRUE", `--config="cleanup.policy=compact, delete"`)
 	require.Equal(t, exitOK, created.code, created.stderr)
 	require.Equal(t, exitOK, topic("create", "orders", "--partitions=3", "--config=retention.ms=86400000").code)
 
 	again := topic("create", "orders", "--partitions=4", "--config=retention.ms=5")
 	require.Equal(t, exitFailed, again.code)
-	require.Contains(t, again.stderr, `topic orders already exists, and nothing was changed: retention.ms is "86400000", not "5"; to change it: `)
+	require.Contains(t, again.stderr,
+		`topic orders already exists, and nothing was changed: retention.ms is "86400000", not "5"; to change it: `)
 	require.Contains(t, again.stderr, " topic alter orders --config retention.ms=5\n")
 	shown := topic("describe", "orders").stdout
 	for _, line := range []string{"retention.ms=86400000\n", "preallocate=true\n", "cleanup.policy=compact,delete\n"} {
@@ -50,14 +52,17 @@ func TestAlterSaysWhatRetentionWillDelete(t *testing.T) {
 	for i, age := range []time.Duration{48 * time.Hour, time.Minute} {
 		batch := ops.PlainBatch(topic.TopicID, 0, 10).At(0, 1000)
 		batch.BatchMaxTimestamp = now.Add(-age).UnixMilli()
-		_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: string(rune('a' + i)), FileSize: 1000, Batches: []ops.CommitBatch{batch}})
+		_, err = n.client.CommitFile(t.Context(),
+			&ops.CommitFileRequest{ObjectKey: string(rune('a' + i)), FileSize: 1000, Batches: []ops.CommitBatch{batch}})
 		require.NoError(t, err)
 	}
 
 	week := alter("--config=retention.ms=604800000")
 	require.Equal(t, exitOK, week.code, "nothing is as old: %s", week.stderr)
 	for want, args := range map[string][]string{
-		"permanently deletes about 10 records of topic orders. Continue? [y/N] cpnode: aborted; nothing was changed": {"--config=retention.ms=86400000"},
+		"permanently deletes about 10 records of topic orders. Continue? [y/N] cpnode: aborted; nothing was changed": {
+			"--config=retention.ms=86400000",
+		},
 		"deletes about 20 records":                                     {"--config=retention.ms=5"},
 		"deletes about 15 records":                                     {"--config=retention.bytes=500"},
 		"specify --config KEY=VALUE or --unset KEY":                    {},

@@ -54,7 +54,9 @@ func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*op
 		return nil, err
 	}
 	id, notID := store.ParseTopicID(nameOrID)
-	named := slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.TopicName != nameOrID && (notID != nil || t.TopicID != id) })
+	named := slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool {
+		return t.TopicName != nameOrID && (notID != nil || t.TopicID != id)
+	})
 	switch found := inTrash(named); {
 	case len(found) == 1:
 		return &found[0], nil
@@ -69,7 +71,8 @@ func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*op
 	case len(named) > 0:
 		return nil, fmt.Errorf("topic %s is not deleted", nameOrID)
 	}
-	return nil, fmt.Errorf("topic %s does not exist, or was purged; `%s topic list --deleted` shows those that can be restored", nameOrID, program)
+	return nil, fmt.Errorf("topic %s does not exist, or was purged; `%s topic list --deleted` shows those that can be restored",
+		nameOrID, program)
 }
 
 // inTrash is those of the topics that can be brought back, oldest deletion first.

@@ -63,7 +63,9 @@ func TestUndeleteWhatAKafkaClientDeleted(t *testing.T) {
 		mustRun(t, "worker", "run", worker, e)
 	}
 	require.Regexp(t, `RESTORABLE UNTIL\norders +\S+ +1 +\d\S+ +\d\S+\n`, mustRun(t, "topic", "list", "--deleted", e))
-	for _, line := range []string{`cpnode_logs{state="trash"} 1`, `cpnode_logs{state="deleted"} 0`, "cpnode_topic_purger_work_remains 0", "cpnode_producer_states 1"} {
+	for _, line := range []string{
+		`cpnode_logs{state="trash"} 1`, `cpnode_logs{state="deleted"} 0`, "cpnode_topic_purger_work_remains 0", "cpnode_producer_states 1",
+	} {
 		require.Contains(t, metricsPage(t, n), line+"\n")
 	}
 
@@ -120,8 +122,9 @@ func TestDeletionOfARegisteredTopicIsFinal(t *testing.T) {
 	require.NoError(t, err)
 	_, err = n.client.BrokerHeartbeat(t.Context(), &ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: broker.BrokerEpoch})
 	require.NoError(t, err)
-	_, err = n.client.RegisterPartitions(t.Context(), &ops.RegisterPartitionsRequest{TopicID: demoOrders.id, TopicName: "orders", Diskless: true,
-		Partitions: []ops.RegisterPartition{{Replicas: []int32{1}}}})
+	_, err = n.client.RegisterPartitions(t.Context(),
+		&ops.RegisterPartitionsRequest{TopicID: demoOrders.id, TopicName: "orders", Diskless: true,
+			Partitions: []ops.RegisterPartition{{Replicas: []int32{1}}}})
 	require.NoError(t, err)
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "? This cannot be undone. [y/N]")

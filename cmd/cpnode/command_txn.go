@@ -60,7 +60,8 @@ func txnDescribeCommand() *cobra.Command {
 		}
 		return s.print(d, func(p *printer) {
 			t := &d.Transaction
-			p.linef("transaction %s  %s  producer %d  epoch %d  timeout %s", t.TransactionalID, t.State, t.ProducerID, t.ProducerEpoch, timeoutOf(t))
+			p.linef("transaction %s  %s  producer %d  epoch %d  timeout %s",
+				t.TransactionalID, t.State, t.ProducerID, t.ProducerEpoch, timeoutOf(t))
 			if t.State != ops.TransactionOngoing {
 				p.linef("last used at %s", at(t.UpdatedAt))
 				return
@@ -103,7 +104,9 @@ read past it. Its producer gets an error, and cannot commit it.`,
 			return fmt.Errorf("%s has no open transaction: its state is %s", args[0], t.State)
 		}
 		// Naming it keeps a delayed request from aborting the next one.
-		response, err := s.AbortTransaction(ctx, &ops.AbortTransactionRequest{TransactionalID: args[0], ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, Number: t.Number})
+		response, err := s.AbortTransaction(ctx, &ops.AbortTransactionRequest{
+			TransactionalID: args[0], ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, Number: t.Number,
+		})
 		if err == nil && response.Error != ops.None {
 			err = fmt.Errorf("the transaction of %s has ended meanwhile", args[0])
 		}

@@ -25,7 +25,8 @@ func TestOperatorSeesAndEndsTransactions(t *testing.T) {
 
 	mustRun(t, "topic", "create", "orders", e)
 	begin := func(id string, timeout time.Duration) *kgo.Client {
-		client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout), kgo.DefaultProduceTopic("orders"))
+		client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID(id),
+			kgo.TransactionTimeout(timeout), kgo.DefaultProduceTopic("orders"))
 		require.NoError(t, err)
 		t.Cleanup(client.Close)
 		require.NoError(t, client.BeginTransaction())

@@ -55,7 +55,9 @@ Kafka connections stay valid; deleting the user ends those.`,
 }
 
 func userRoleCommand() *cobra.Command {
-	c := &cobra.Command{Use: "role NAME admin|user", Short: "Grant or revoke the administrator role", Example: "  cpnode user role ada admin"}
+	c := &cobra.Command{
+		Use: "role NAME admin|user", Short: "Grant or revoke the administrator role", Example: "  cpnode user role ada admin",
+	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &ops.PutUserRequest{Name: args[0], MustExist: true, Role: strings.ToLower(args[1])}
 		return s.putUser(ctx, r, false, fmt.Sprintf("%s has the role %s", r.Name, r.Role))

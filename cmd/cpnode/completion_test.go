@@ -25,14 +25,16 @@ func TestCompletion(t *testing.T) { // not in parallel: it changes the patience,
 	broker, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", broker).URL() + " "
-	for _, line := range []string{"topic create orders", "topic create old", "topic create mail", "topic delete old --yes", "user add shop --no-password"} {
+	for _, line := range []string{"topic create orders", "topic create old", "topic create mail",
+		"topic delete old --yes", "user add shop --no-password"} {
 		typing(t, exitOK, "", line+at)
 	}
 	admin := kadm.NewClient(kafkaClient(t, broker))
 	for _, group := range []string{"audit", "bill", "billing", "bill$HOME", "bill\nx"} {
 		offsets := kadm.Offsets{}
 		offsets.AddOffset("orders", 0, 0, -1)
-		require.Eventually(t, func() bool { return admin.CommitAllOffsets(t.Context(), group, offsets) == nil }, time.Minute, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return admin.CommitAllOffsets(t.Context(), group, offsets) == nil },
+			time.Minute, 10*time.Millisecond)
 	}
 	for line, want := range map[string]string{
 		"topic describe" + at:                "mail orders",

@@ -96,9 +96,11 @@ func TestOneClusterSeenFromOutside(t *testing.T) {
 		ID string `json:"topic_id"`
 	}
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "topic", "describe", "orders", "-o=json", endpoints)), &topic))
-	commit := `{"object_key": "wal/1", "uploader_broker_id": 1, "file_size": 1024, "batches": [{"topic_id": "` + topic.ID + `", "partition": 0,
+	commit := `{"object_key": "wal/1", "uploader_broker_id": 1, "file_size": 1024, "batches": [{"topic_id": "` +
+		topic.ID + `", "partition": 0,
 		"byte_offset": 0, "byte_size": 1024, "base_offset": 0, "last_offset": 9, "batch_max_timestamp": 1700000000000}]}`
-	find := `{"requests": [{"topic_id": "` + topic.ID + `", "partition": 0, "starting_offset": 0, "max_partition_fetch_bytes": 1000000}], "fetch_max_bytes": 1000000}`
+	find := `{"requests": [{"topic_id": "` + topic.ID +
+		`", "partition": 0, "starting_offset": 0, "max_partition_fetch_bytes": 1000000}], "fetch_max_bytes": 1000000}`
 
 	status, answer, header := post(t, followers[0], "commit-file", commit)
 	require.Equal(t, http.StatusOK, status, answer)
@@ -109,7 +111,8 @@ func TestOneClusterSeenFromOutside(t *testing.T) {
 		require.Equal(t, http.StatusOK, status, found)
 		require.Contains(t, found, `"object_key":"wal/1"`)
 	}
-	status, refusal, _ := post(t, followers[1], "find-batches", strings.Replace(find, "fetch_max_bytes\": 1000000}", "fetch_max_byte\": 1}", 1))
+	status, refusal, _ := post(t, followers[1], "find-batches",
+		strings.Replace(find, "fetch_max_bytes\": 1000000}", "fetch_max_byte\": 1}", 1))
 	require.Equal(t, http.StatusBadRequest, status)
 	require.Contains(t, refusal, "fetch_max_byte: unknown field (did you mean fetch_max_bytes?)")
 
@@ -142,7 +145,8 @@ func clientVerbs(t *testing.T, endpoints, topicID string) {
 
 	r := cpnode(t, "topic", "delete", "orders", "--now", endpoints) // the answer is empty
 	require.Equal(t, exitFailed, r.code)
-	require.Contains(t, r.stderr, "Delete topic orders ("+topicID+"): 3 partitions, 1.0 KiB? This cannot be undone. [y/N] cpnode: aborted; nothing was changed")
+	require.Contains(t, r.stderr,
+		"Delete topic orders ("+topicID+"): 3 partitions, 1.0 KiB? This cannot be undone. [y/N] cpnode: aborted; nothing was changed")
 	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints), "topic orders deleted (3 logs)")
 	r = cpnode(t, "topic", "delete", "orders", "--yes", endpoints)
 	require.Equal(t, exitFailed, r.code)
@@ -168,7 +172,8 @@ func TestDataDirectoryOfARunningNode(t *testing.T) {
 		require.Equal(t, exitFailed, r.code, args)
 		require.Contains(t, r.stderr, "data directory is in use by another process: "+dir)
 	}
-	_, err := n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
+	_, err := n.client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
 	require.NoError(t, err)
 	require.NoError(t, n.Stop())
 
@@ -206,7 +211,8 @@ func TestDevIsEphemeral(t *testing.T) {
 	t.Setenv("TMPDIR", temp)
 	ctx, stop := context.WithCancel(t.Context())
 	out := &listening{onWrite: stop}
-	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "127.0.0.1:0", "--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
+	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "127.0.0.1:0", "--kafka.listen.addr=", "--log-level", "error"},
+		strings.NewReader(""), out, io.Discard)
 	require.Equal(t, exitOK, code)
 	require.Contains(t, out.text.String(), "node dev")
 	left, err := os.ReadDir(temp)

@@ -17,7 +17,8 @@ type announcer func(out io.Writer, c config.Config, s *server.Server) (ready fun
 // logAddresses is the announcer of serve.
 func logAddresses(_ io.Writer, c config.Config, s *server.Server) (ready func()) {
 	a := s.Addresses()
-	c.Logger.Info("serving", "release", release(), "node", c.Node.NodeID, "http", listenerURL("http", a.HTTP), "raft", s.Node().RaftAddr(), "raft_advertised", s.Node().RaftAdvertised(),
+	c.Logger.Info("serving", "release", release(), "node", c.Node.NodeID, "http", listenerURL("http", a.HTTP),
+		"raft", s.Node().RaftAddr(), "raft_advertised", s.Node().RaftAdvertised(),
 		"kafka", a.Kafka.Listen, "data", c.Node.DataDir, "https", listenerURL("https", a.HTTPS), "kafka_tls", a.KafkaTLS.Advertised)
 	logNamedListeners(c.Logger, s.KafkaListeners())
 	return func() { c.Logger.Info("ready") }
@@ -75,7 +76,9 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 func suggestCommands(out io.Writer, kafka, http string) {
 	fmt.Fprintf(out, "Ready. Try:\n")
 	if kafka != "" {
-		fmt.Fprintf(out, "  echo hello | %s topic produce greetings --endpoints %s\n  %[1]s topic consume greetings --exit --endpoints %[2]s\n", program, http)
+		fmt.Fprintf(out,
+			"  echo hello | %s topic produce greetings --endpoints %s\n  %[1]s topic consume greetings --exit --endpoints %[2]s\n",
+			program, http)
 	}
 	fmt.Fprintf(out, "  %s topic create orders --partitions 3 --endpoints %s\n", program, http)
 	fmt.Fprintf(out, "  %s/ui in a browser\n", http)

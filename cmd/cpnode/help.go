@@ -18,5 +18,6 @@ func init() { // cobra keeps such functions for the whole program
 
 // usageTemplate is cobra's, with flags in groups and within the columns.
 func usageTemplate(root *cobra.Command) string {
-	return strings.NewReplacer(".LocalFlags.FlagUsages", "flagUsages .LocalFlags", ".InheritedFlags.FlagUsages", "flagUsages .InheritedFlags").Replace(root.UsageTemplate())
+	return strings.NewReplacer(".LocalFlags.FlagUsages", "flagUsages .LocalFlags",
+		".InheritedFlags.FlagUsages", "flagUsages .InheritedFlags").Replace(root.UsageTemplate())
 }

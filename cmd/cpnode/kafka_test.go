@@ -45,7 +45,8 @@ func TestDevKeepsTheRecordsOfKafkaClients(t *testing.T) {
 
 	topic, err := n.client.DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "orders"})
 	require.NoError(t, err)
-	_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "theirs", Batches: []ops.CommitBatch{ops.PlainBatch(topic.TopicID, 0, 1).At(0, 1)}})
+	_, err = n.client.CommitFile(t.Context(),
+		&ops.CommitFileRequest{ObjectKey: "theirs", Batches: []ops.CommitBatch{ops.PlainBatch(topic.TopicID, 0, 1).At(0, 1)}})
 	require.NoError(t, err)
 	endpoints := "--endpoints=" + n.URL()
 	mustRun(t, "worker", "run", "gatherer", endpoints)
@@ -87,7 +88,8 @@ func startBrokers(t *testing.T) (c *cluster, addrs []string) {
 
 // keepProducing writes records, one after the other, until the returned function is called.
 func keepProducing(t *testing.T, addrs []string) (stop func()) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic("monitored"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic("monitored"),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	require.NoError(t, err)
 	_, err = kadm.NewClient(c).CreateTopic(t.Context(), 1, -1, nil, "monitored")
 	require.NoError(t, err)
@@ -166,7 +168,9 @@ func TestKilledCoordinatorCausesNoRebalance(t *testing.T) {
 	require.Zero(t, alive.ErrorCode)
 	commit := kmsg.NewPtrOffsetCommitRequest()
 	commit.Group, commit.Generation, commit.MemberID = "readers", joined.Generation, joined.MemberID
-	commit.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 7, LeaderEpoch: -1}}}}
+	commit.Topics = []kmsg.OffsetCommitRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 7, LeaderEpoch: -1}}},
+	}
 	commit.Version = 9 // by the topic's name
 	committed, err := commit.RequestWith(t.Context(), second.Broker(int(next)))
 	require.NoError(t, err)

@@ -94,7 +94,8 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 	g := startGuardedNode(t)
 	for name, test := range map[string]func(*testing.T){
 		"produce": g.testProduce, "large and binary records": g.testBytes, "positions": g.testPositions, "transactions": g.testTransactions,
-		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset, "logins": g.testLogins, "topics and brokers": g.testLists,
+		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset,
+		"logins": g.testLogins, "topics and brokers": g.testLists,
 		"consumer protocol": g.testConsumerProtocol, "added partitions": g.testAddedPartitions,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -108,10 +109,13 @@ func (g *guardedNode) testProduce(t *testing.T) {
 	g.topic(t, "t-keys --partitions 3", "")
 	g.topic(t, "t-compact --config cleanup.policy=compact", "")
 	runSteps(t, []step{
-		{exitOK, "\ufeffa:1:x\r\nb:\n", "topic produce t-keys -K : -Z -p 2 -H h=1,2 -H i:j" + g.writer, "^2 records written to t-keys, partition 2, offsets 0 to 1\n$"},
+		{exitOK, "\ufeffa:1:x\r\nb:\n", "topic produce t-keys -K : -Z -p 2 -H h=1,2 -H i:j" + g.writer,
+			"^2 records written to t-keys, partition 2, offsets 0 to 1\n$"},
 		{exitOK, "\nlast", "topic produce t-keys -k c -p 2 -o json" + g.writer, `"records": 2,\s+"failed": 0,(?s).*"last_offset": 3`},
-		{exitOK, "", "topic consume t-keys -e --print partition,offset,key,headers,value" + g.reader, "^2\t0\ta\th=1,2,i=j\t1:x\n2\t1\tb\th=1,2,i=j\t\n2\t2\tc\t\t\n2\t3\tc\t\tlast\n$"},
-		{exitOK, "", "topic consume t-keys -p 2 --offset 1 -n 2 -o json" + g.reader, `^{"topic":"t-keys","partition":2,"offset":1,"timestamp":\d+,"key":"b","value":null,.*\n.*"value":"","headers":\[\]}\n$`},
+		{exitOK, "", "topic consume t-keys -e --print partition,offset,key,headers,value" + g.reader,
+			"^2\t0\ta\th=1,2,i=j\t1:x\n2\t1\tb\th=1,2,i=j\t\n2\t2\tc\t\t\n2\t3\tc\t\tlast\n$"},
+		{exitOK, "", "topic consume t-keys -p 2 --offset 1 -n 2 -o json" + g.reader,
+			`^{"topic":"t-keys","partition":2,"offset":1,"timestamp":\d+,"key":"b","value":null,.*\n.*"value":"","headers":\[\]}\n$`},
 		{exitOK, "", "topic consume t-keys -p 0,1 -e" + g.reader, "^$"},
 		{exitOK, "x\n", "topic produce t-keys -k 21" + g.writer, "partition 0,"}, // murmur2 is -973932308, as in Java
 		{exitFailed, "a:1\nb\nc:3\n", "topic produce t-keys -K :" + g.writer, `^1 record written.*\n.*line 2: has no key separator ":"`},
@@ -141,7 +145,8 @@ func (g *guardedNode) testBytes(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, lines, "topic produce t-large -z none" + g.writer, "3 records"},
 		{exitOK, string(noise), "topic produce t-large --input-format raw" + g.writer, "1 record"},
-		{exitFailed, string(noise), "topic produce t-small --input-format raw" + g.writer, "line 1: MESSAGE_TOO_LARGE: .*max.message.bytes"},
+		{exitFailed, string(noise), "topic produce t-small --input-format raw" + g.writer,
+			"line 1: MESSAGE_TOO_LARGE: .*max.message.bytes"},
 		{exitOK, strings.Repeat("line\n", 1000), "topic produce t-small -z none" + g.admin, "1000 records"},
 	})
 	exported := typing(t, exitOK, "", "topic consume t-large -e -o json"+g.reader)
@@ -158,10 +163,12 @@ func (g *guardedNode) testPositions(t *testing.T) {
 	}
 	typing(t, exitOK, input, "topic produce t-times --input-format json"+g.writer)
 	for offset, want := range map[string]string{
-		"start": "72 3 2 0", "end": "", "1": "3 2 0", "99": "", "-1": "0", "-99": "72 3 2 0", "-150m": "2 0", "-2d": "3 2 0", "2999-01-01": "",
+		"start": "72 3 2 0", "end": "", "1": "3 2 0", "99": "", "-1": "0",
+		"-99": "72 3 2 0", "-150m": "2 0", "-2d": "3 2 0", "2999-01-01": "",
 		time.Now().Add(-time.Hour).Format(time.RFC3339): "0",
 	} {
-		require.Equal(t, strings.Fields(want), strings.Fields(typing(t, exitOK, "", "topic consume t-times -e --offset "+offset+g.reader)), offset)
+		require.Equal(t, strings.Fields(want),
+			strings.Fields(typing(t, exitOK, "", "topic consume t-times -e --offset "+offset+g.reader)), offset)
 	}
 }
 
@@ -204,7 +211,8 @@ func (g *guardedNode) testCommits(t *testing.T) {
 	require.EqualValues(t, 6, after.Partitions[0].Offset)
 	require.Empty(t, after.Members)
 	require.Empty(t, typing(t, exitOK, "", line+" -e"))
-	require.Regexp(t, "only where group g-late has no commit.*\n6\n$", typing(t, exitOK, "", "topic consume t-commits -g g-late -e --offset -1"+g.reader))
+	require.Regexp(t, "only where group g-late has no commit.*\n6\n$",
+		typing(t, exitOK, "", "topic consume t-commits -g g-late -e --offset -1"+g.reader))
 }
 
 func (g *guardedNode) testAddedPartitions(t *testing.T) {
@@ -231,11 +239,13 @@ func (g *guardedNode) testMembers(t *testing.T) {
 	plan, err := admin.PlanReset(t.Context(), kafkaclient.ResetOptions{Group: "g-members"})
 	require.NoError(t, err)
 
-	member := g.client(t, kgo.ConsumerGroup("g-members"), kgo.ConsumeTopics("t-members"), kgo.DisableAutoCommit(), kgo.FetchMaxWait(100*time.Millisecond), kgo.ClientID("shop\x1b[2J"))
+	member := g.client(t, kgo.ConsumerGroup("g-members"), kgo.ConsumeTopics("t-members"),
+		kgo.DisableAutoCommit(), kgo.FetchMaxWait(100*time.Millisecond), kgo.ClientID("shop\x1b[2J"))
 	require.NoError(t, member.PollFetches(t.Context()).Err())
 	require.ErrorContains(t, admin.ApplyReset(t.Context(), plan), "stop its consumers", "one joined after the question")
 	runSteps(t, []step{
-		{exitOK, "", "group describe g-members" + g.watcher, `Stable, 1 member(?s).*t-members +0 +0 +0 +0 +0s +#1 shop\\x1b.*t-members +1 +- +3 +3 +- +#1 .*127.0.0.1 .* t-members:0,1\n$`},
+		{exitOK, "", "group describe g-members" + g.watcher,
+			`Stable, 1 member(?s).*t-members +0 +0 +0 +0 +0s +#1 shop\\x1b.*t-members +1 +- +3 +3 +- +#1 .*127.0.0.1 .* t-members:0,1\n$`},
 		{exitOK, "", "group list" + g.watcher, `g-members +Stable +1 +3 +- +t-members\n`},
 		{exitFailed, "", "group reset g-members --to start -y" + g.reader, "stop its consumers"},
 		{exitFailed, "", "group delete g-members -y" + g.deleter, "stop its consumers"},
@@ -274,7 +284,8 @@ func (g *guardedNode) testReset(t *testing.T) {
 		{exitOK, "", "group list -o json" + g.admin, `"group_id": "g-reset",[^\]]*"lag_records": 3,\s+"lag_ms": \d`},
 		{exitFailed, "", "group describe g-reset" + g.writer, "requires the permission describe on group g-reset"},
 		{exitOK, "", "group reset g-reset --to end --dry-run" + g.watcher, `t-reset +0 +1 +4 +\+3 +0\ndry run`},
-		{exitFailed, "n\n", "group reset g-reset --to end" + g.reader, `\+3 +0\nReset the offsets of group g-reset in 1 partition\? .*aborted`},
+		{exitFailed, "n\n", "group reset g-reset --to end" + g.reader,
+			`\+3 +0\nReset the offsets of group g-reset in 1 partition\? .*aborted`},
 		{exitFailed, "", "group reset g-reset --to end -y" + g.watcher, "requires the permission read on group g-reset"},
 		{exitOK, "", next, "^2\n$"},
 		{exitOK, "y\n", "group reset g-reset --to -1h" + g.reader, `t-reset +0 +2 +0 +-2 +4\n`},
@@ -298,7 +309,8 @@ func (g *guardedNode) testLogins(t *testing.T) {
 	g.topic(t, "t-logins", "hello\n")
 	file := func(mechanism, password string) string {
 		return " --command-config " + secretFile(t, "security.protocol=SASL_PLAINTEXT\r\nsasl.mechanism="+mechanism+"\r\n"+
-			"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\\r\n username=\"reader\" password=\""+password+"\";\r\n")
+			"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\\r\n username=\"reader\" password=\""+
+			password+"\";\r\n")
 	}
 	token := " --token-file " + secretFile(t, mustRun(t, strings.Fields("token create reader --for 1d"+g.admin)...))
 	read, direct := "topic consume t-logins -e", " -b "+g.kafka
@@ -323,7 +335,8 @@ func (g *guardedNode) testLists(t *testing.T) {
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "3 partitions, previously 1\n"},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "^topic t-list already has 3 partitions\n$"},
 		{exitFailed, "", "topic alter t-list --partitions 2" + g.admin, "has 3 partitions, and none can be removed"},
-		{exitOK, "", "topic alter t-list --config min.insync.replicas=2,retention.ms=7d" + g.admin, "^warning: min.insync.replicas=2 has no effect: [^\n]*\ntopic"},
+		{exitOK, "", "topic alter t-list --config min.insync.replicas=2,retention.ms=7d" + g.admin,
+			"^warning: min.insync.replicas=2 has no effect: [^\n]*\ntopic"},
 		{exitOK, "", "topic describe t-list" + g.admin, `retention.ms=604800000\nno effect: min.insync.replicas\n`},
 		{exitOK, "", "topic alter t-list --unset min.insync.replicas" + g.admin, "^topic"},
 		{exitOK, "", "topic create t-inert --config diskless.enable=false" + g.admin, "diskless.enable=false has no effect"},
@@ -353,7 +366,9 @@ func TestKafkaVerbsCheckFlagsBeforeConnecting(t *testing.T) {
 func TestRecordsCannotControlATerminal(t *testing.T) {
 	t.Parallel()
 	r := &kgo.Record{Value: []byte("é\x1b]0;x\a\u009b\u202e\n")}
-	for output, want := range map[outputFormat]string{outputText: "<null>\t" + `é\x1b]0;x\a\u009b\u202e\n` + "\n", outputJSON: `"é\u001b]0;x\u0007\u009b\u202e\n"`} {
+	for output, want := range map[outputFormat]string{
+		outputText: "<null>\t" + `é\x1b]0;x\a\u009b\u202e\n` + "\n", outputJSON: `"é\u001b]0;x\u0007\u009b\u202e\n"`,
+	} {
 		format, err := recordFormat(output, []string{"key", "value"}, true)
 		require.NoError(t, err)
 		require.Contains(t, string(format(nil, r)), want)
@@ -363,7 +378,8 @@ func TestRecordsCannotControlATerminal(t *testing.T) {
 func TestListenersToTry(t *testing.T) {
 	t.Parallel()
 	brokers := []api.BrokerStatus{{Listeners: []ops.Listener{
-		{Name: "A", Protocol: ops.ProtocolSASLPlaintext}, {Name: "B", Protocol: ops.ProtocolSSL}, {Name: "C", Protocol: ops.ProtocolPlaintext},
+		{Name: "A", Protocol: ops.ProtocolSASLPlaintext},
+		{Name: "B", Protocol: ops.ProtocolSSL}, {Name: "C", Protocol: ops.ProtocolPlaintext},
 	}}}
 	order := func(secure, logsIn bool) string {
 		return strings.Join(nameEach(listenersToTry(brokers, secure, logsIn), func(r route) string { return r.Name }), "")
@@ -398,7 +414,8 @@ func TestGroupDescribeOutlastsADeadBroker(t *testing.T) {
 	c, err := newCluster(t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	c.Flags = append(c.Flags, "--kafka.listen.addr=127.0.0.1:0", "--object.store.url=file://"+t.TempDir(), "--broker.session.timeout.ms=4000")
+	c.Flags = append(c.Flags, "--kafka.listen.addr=127.0.0.1:0",
+		"--object.store.url=file://"+t.TempDir(), "--broker.session.timeout.ms=4000")
 	require.NoError(t, c.Start(t.Context()))
 	leader, err := c.leader(t.Context())
 	require.NoError(t, err)

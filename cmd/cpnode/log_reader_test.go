@@ -58,7 +58,8 @@ func TestReaderOfTheLogStandsStill(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	began := time.Now()
-	_, err = client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
+	_, err = client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
 	require.NoError(t, err)
 	t.Logf("a write took %s", time.Since(began))
 
@@ -96,7 +97,8 @@ func TestServeOutlivesItsReader(t *testing.T) {
 	client, err := newClient(0, n.URL())
 	require.NoError(t, err)
 	defer client.Close()
-	_, err = client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
+	_, err = client.CreateTopics(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 3}}})
 	require.NoError(t, err)
 	require.NoError(t, n.Stop(), "it says that it stops, and closes its files")
 }

@@ -54,7 +54,8 @@ func TestBadCommandLines(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
 	busy := l.Addr().String()
 	serve := func(args ...string) []string {
-		return append([]string{"serve", "--node-id", "a", "--data-dir", filepath.Join(t.TempDir(), "data"), "--http-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0"}, args...)
+		return append([]string{"serve", "--node-id", "a", "--data-dir", filepath.Join(t.TempDir(), "data"),
+			"--http-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0"}, args...)
 	}
 	other := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(other, "photo.jpg"), nil, 0o600))
@@ -99,7 +100,8 @@ func TestBadCommandLines(t *testing.T) {
 		{[]string{"replay"}, exitUsage, "requires at least one argument"},
 		{[]string{"replay", filepath.Join(other, "none")}, exitFailed, "no such file"},
 		{[]string{"replay", filepath.Join(other, "photo.jpg"), "--data-dir", other}, exitFailed, "not a cpnode data directory"},
-		{[]string{"topic", "list", "--endpoints", "localhost"}, exitUsage, `--endpoints or CPNODE_ENDPOINTS: "localhost" is not http://host:port`},
+		{[]string{"topic", "list", "--endpoints", "localhost"}, exitUsage,
+			`--endpoints or CPNODE_ENDPOINTS: "localhost" is not http://host:port`},
 		{[]string{"topic", "create", "x", "--id", "y"}, exitUsage, "--id: "},
 		{[]string{"files", "list", "--limit", "-1"}, exitUsage, "--limit: must be >= 0"},
 		{[]string{"purge", "run", "--max-batches", "-1"}, exitUsage, "--max-batches: must be >= 0"},
@@ -156,7 +158,8 @@ func TestNothingListens(t *testing.T) {
 	r := cpnode(t, "topic", "list", "--endpoints", "http://"+addr)
 	require.Equal(t, exitFailed, r.code)
 	require.Equal(t, "cpnode: nothing is listening at "+addr+": is the node running? (use --endpoints for other nodes)\n", r.stderr)
-	require.Contains(t, cpnode(t, "topic", "list", "--endpoints", "http://none.invalid:1").stderr, "no node is reachable: lookup none.invalid")
+	require.Contains(t, cpnode(t, "topic", "list", "--endpoints", "http://none.invalid:1").stderr,
+		"no node is reachable: lookup none.invalid")
 }
 
 // What is printed to be pasted begins as this program was called.
@@ -180,7 +183,8 @@ func TestConfigCommands(t *testing.T) {
 	t.Setenv("CPNODE_LOG_LEVEL", "warn")
 	require.Equal(t, "the configuration is valid\n", mustRun(t, "config", "validate", "--config", file))
 	out := mustRun(t, "config", "print", "--config", file, "--log-format=json")
-	for _, line := range []string{`log\.level +warn +CPNODE_LOG_LEVEL\n`, `log\.format +json +--log-format\n`, `raft\.trailing\.logs +10000 +.*cpnode\.yaml:2\n`, `state\.sync +interval +default\n`} {
+	for _, line := range []string{`log\.level +warn +CPNODE_LOG_LEVEL\n`, `log\.format +json +--log-format\n`,
+		`raft\.trailing\.logs +10000 +.*cpnode\.yaml:2\n`, `state\.sync +interval +default\n`} {
 		require.Regexp(t, line, out)
 	}
 	r := cpnode(t, "config", "validate")
@@ -191,7 +195,8 @@ func TestConfigCommands(t *testing.T) {
 func TestReplayVerify(t *testing.T) {
 	t.Parallel()
 	const golden = "../../testdata/golden/maintenance-21.jsonl"
-	require.Contains(t, mustRun(t, "replay", "--verify", "--feature-level", "2", golden), "maintenance-21.jsonl: 514 operations, no difference")
+	require.Contains(t, mustRun(t, "replay", "--verify", "--feature-level", "2", golden),
+		"maintenance-21.jsonl: 514 operations, no difference")
 
 	trace, err := os.ReadFile(golden)
 	require.NoError(t, err)

@@ -38,17 +38,22 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 		require.Equal(t, want, mustRun(t, append(args, endpoint)...), args)
 	}
 	mustRun(t, "topic", "create", "orders", endpoint)
-	require.Equal(t, "topic orders has no registered partitions: there is nothing to switch\n", mustRun(t, "switch", "status", "orders", endpoint))
+	require.Equal(t, "topic orders has no registered partitions: there is nothing to switch\n",
+		mustRun(t, "switch", "status", "orders", endpoint))
 	require.NoError(t, demo.RegisterBrokers(t.Context(), n.client))
 	require.NoError(t, demo.RegisterLedger(t.Context(), n.client))
-	require.Contains(t, mustRun(t, "topic", "describe", "ledger", endpoint), "no diskless logs yet; `cpnode switch status ledger` shows its classic partitions\n")
+	require.Contains(t, mustRun(t, "topic", "describe", "ledger", endpoint),
+		"no diskless logs yet; `cpnode switch status ledger` shows its classic partitions\n")
 
 	for want, args := range map[string][]string{
-		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters":                                      {"a/b"},
-		"topic orders: TOPIC_ALREADY_EXISTS: the name is already used by topic ":                             {"orders", "--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
-		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000":                                {"orders", "--partitions=10001"},
-		"topic orders already exists, and nothing was changed: diskless.enable is \"false\", not \"true\"\n": {"orders", "--config=diskless.enable=true"},
-		"topic ledger: INVALID_REQUEST: the topic":                                                           {"ledger", "--partitions=3"},
+		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters": {"a/b"},
+		"topic orders: TOPIC_ALREADY_EXISTS: the name is already used by topic ": {"orders",
+			"--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
+		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000": {"orders",
+			"--partitions=10001"},
+		"topic orders already exists, and nothing was changed: diskless.enable is \"false\", not \"true\"\n": {"orders",
+			"--config=diskless.enable=true"},
+		"topic ledger: INVALID_REQUEST: the topic": {"ledger", "--partitions=3"},
 	} {
 		r := cpnode(t, append([]string{"topic", "create", endpoint}, args...)...)
 		require.Equal(t, exitFailed, r.code, args)
@@ -63,7 +68,8 @@ func TestNoNodeAnswers(t *testing.T) {
 	defer other.Close()
 	r := cpnode(t, "cluster", "status", "--endpoints", other.URL)
 	require.Equal(t, exitFailed, r.code)
-	require.Equal(t, "cpnode: no response: status 404 from "+strings.TrimPrefix(other.URL, "http://")+", which is not a cpnode server (use --endpoints for other nodes)\n", r.stderr)
+	require.Equal(t, "cpnode: no response: status 404 from "+strings.TrimPrefix(other.URL, "http://")+
+		", which is not a cpnode server (use --endpoints for other nodes)\n", r.stderr)
 	r = cpnode(t, "purge", "run", "--endpoints", other.URL)
 	require.Contains(t, r.stderr, "OUTCOME_UNKNOWN: ", "what may have been done stays said")
 }
@@ -111,7 +117,8 @@ func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 	var log []byte
 	require.NoError(t, nodes.Eventually(t.Context(), "the log to say where it is", func() (bool, error) {
 		log, err = os.ReadFile(first.Log)
-		return strings.Contains(string(log), fmt.Sprintf(`"msg":"serving","release":%q,"node":"a","http":%q,"raft":%q`, release(), first.URL(), first.RaftAddr)), err
+		return strings.Contains(string(log),
+			fmt.Sprintf(`"msg":"serving","release":%q,"node":"a","http":%q,"raft":%q`, release(), first.URL(), first.RaftAddr)), err
 	}))
 
 	require.NoError(t, c.Start(t.Context()))
@@ -131,7 +138,8 @@ func TestGreetingNamesTheAdvertisedRaftAddress(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	out := &listening{onWrite: stop}
-	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "127.0.0.1:0", "--raft-advertise", "127.0.0.1:9", "--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
+	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "127.0.0.1:0", "--raft-advertise", "127.0.0.1:9",
+		"--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
 	require.Equal(t, exitOK, code)
 	require.Regexp(t, `\n  raft  127\.0\.0\.1:\d+, advertised as 127\.0\.0\.1:9\n`, out.text.String())
 }
@@ -141,7 +149,8 @@ func TestWildcardIsNotAdvertised(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	out := &listening{onWrite: stop}
-	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "0.0.0.0:0", "--insecure", "--raft-advertise", "localhost:9", "--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
+	code := run(ctx, []string{"dev", "--ephemeral", "--http-addr", "0.0.0.0:0", "--insecure", "--raft-advertise", "localhost:9",
+		"--kafka.listen.addr=", "--log-level", "error"}, strings.NewReader(""), out, io.Discard)
 	require.Equal(t, exitOK, code)
 	require.Regexp(t, `\n  http  http://localhost:\d+\n`, out.text.String())
 }
@@ -151,7 +160,8 @@ func TestStatusNamesEveryEndpointThatDoesNotAnswer(t *testing.T) {
 	a, b := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
 	defer a.Close()
 	defer b.Close()
-	require.Regexp(t, "none of the 2 endpoints is reachable\n  "+a.URL+": .*\n  "+b.URL+": ", refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
+	require.Regexp(t, "none of the 2 endpoints is reachable\n  "+a.URL+": .*\n  "+b.URL+": ",
+		refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
 }
 
 func TestGuessedVerbsLeadToTheRightOne(t *testing.T) {

@@ -39,22 +39,32 @@ type section struct {
 }
 
 var sections = []section{
-	{"Requests", "Counted on the node that receives them, over HTTP or in process; a forwarded request is counted by the node that forwarded it.", []string{"request"}},
+	{
+		"Requests", "Counted on the node that receives them, over HTTP or in process; " +
+			"a forwarded request is counted by the node that forwarded it.", []string{"request"},
+	},
 	{"Clients and the log", "", []string{"client_connections", "tls", "access", "log_lines"}},
 	{"Entries and reads", "", []string{"proposals", "entry", "apply", "applied", "reads", "leader_confirmation"}},
 	{"Raft and members", "", []string{"raft", "members", "failures", "peer", "leader_yields", "staleness", "clock"}},
 	{"Files and snapshots", "", []string{"store", "disk", "storage", "state", "snapshot", "restore", "node"}},
 	{"Consumer lag", "See [Consumer groups](consumer-groups.md#lag).", []string{"consumer_group_lag", "consumer_group_members"}},
-	{"State contents", "Read from running totals in the state, at the cost of one row.", []string{"topics", "logs", "batches", "files", "commit_replays", "producer_states", "object_fences", "brokers", "consumer_group"}},
-	{"Brokers without disks", "Only on [`cpnode broker`](scaling.md), which also has the metrics of Kafka clients, listeners, merger, compactor and object store.", []string{"broker_ready", "remote"}},
+	{"State contents", "Read from running totals in the state, at the cost of one row.",
+		[]string{"topics", "logs", "batches", "files", "commit_replays", "producer_states", "object_fences", "brokers", "consumer_group"}},
+	{
+		"Brokers without disks",
+		"Only on [`cpnode broker`](scaling.md), which also has the metrics of Kafka clients, listeners, merger, " +
+			"compactor and object store.", []string{"broker_ready", "remote"},
+	},
 	{"Watches and sessions", "See [watch.md](watch.md).", []string{"watch", "broker"}},
 	{"Kafka clients", "On brokers, and on nodes with `kafka.listen.addr`.", []string{"kafka"}},
 	{"Topic purger", "", []string{"topic_purger"}},
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},
 	{"Orphan scanner", "Only with an object store (`object.store.type`).", []string{"orphan_scanner"}},
-	{"Merger", "On every broker, and every node with a Kafka listener (`kafka.listen.addr`), whether or not it is the leader.", []string{"merger"}},
+	{"Merger", "On every broker, and every node with a Kafka listener (`kafka.listen.addr`), whether or not it is the leader.",
+		[]string{"merger"}},
 	{"Compactor", "On the same nodes, unless `compaction.enable` is false.", []string{"compactor"}},
-	{"Small writes", "Inline records, and the gatherer, which flushes them to the object store if there is one.", []string{"inline", "gatherer"}},
+	{"Small writes",
+		"Inline records, and the gatherer, which flushes them to the object store if there is one.", []string{"inline", "gatherer"}},
 	{"Retention enforcer", "", []string{"retention_enforcer"}},
 	{"Expirers", "Kinds: producers, offsets, fences and replays.", []string{"expirer"}},
 	{"Consolidation pruner", onlyEmbedders, []string{"consolidation_pruner"}},
@@ -62,7 +72,11 @@ var sections = []section{
 		[]string{"cross_tier_reporter"}},
 	{"Switch", onlyEmbedders + " The per-broker partition and deletion metrics come from the gate that such a broker embeds, " +
 		"not from `cpnode serve`.", []string{"switch"}},
-	{"hashicorp/raft", "The raft library's own metrics, for the whole process (package `raftnode/raftmetrics`). They are meant for debugging and may change between versions.", []string{"hashicorp_raft"}},
+	{
+		"hashicorp/raft",
+		"The raft library's own metrics, for the whole process (package `raftnode/raftmetrics`). " +
+			"They are meant for debugging and may change between versions.", []string{"hashicorp_raft"},
+	},
 	{"Others", "", []string{""}},
 }
 
@@ -79,7 +93,8 @@ func testReference(t *testing.T, exported families) {
 		require.Contains(t, exported, name, "in the table of Inkless's names")
 	}
 	for name := range inklessQueries {
-		require.True(t, slices.ContainsFunc(ops.All(), func(o *ops.Operation) bool { return o.Name == name }), "%s in the table of Inkless's queries", name)
+		require.True(t, slices.ContainsFunc(ops.All(), func(o *ops.Operation) bool { return o.Name == name }),
+			"%s in the table of Inkless's queries", name)
 	}
 }
 
@@ -128,7 +143,8 @@ func writeMetrics(page *strings.Builder, title string, names []string, exported 
 		f := exported[name]
 		explained := slices.ContainsFunc(slices.Collect(maps.Keys(exported)), func(other string) bool {
 			ending, ok := strings.CutPrefix(other, "cpnode_topic_purger")
-			return ok && strings.HasSuffix(name, ending) && exported[other].GetHelp() == f.GetHelp() && labelsOf(exported[other]) == labelsOf(f)
+			return ok && strings.HasSuffix(name, ending) &&
+				exported[other].GetHelp() == f.GetHelp() && labelsOf(exported[other]) == labelsOf(f)
 		})
 		if explained && title != "Topic purger" {
 			common = append(common, "`"+name+"`")
@@ -217,7 +233,8 @@ var inklessNames = map[string]string{
 // inklessQueries are what Inkless calls the operations in the names above.
 var inklessQueries = map[string]string{
 	"advance-cross-tier-log-start": "AdvanceCrossTierLogStart", "commit-file": "CommitFile", "create-topics": "TopicCreate",
-	"delete-files": "FilesDelete", "delete-records": "DeleteRecords", "delete-topics": "TopicDelete", "enforce-retention": "EnforceRetention",
+	"delete-files": "FilesDelete", "delete-records": "DeleteRecords",
+	"delete-topics": "TopicDelete", "enforce-retention": "EnforceRetention",
 	"find-batches": "FindBatches", "get-cross-tier-log-start": "GetCrossTierLogStart", "get-files-to-delete": "GetFilesToDelete",
 	"get-log-info": "GetLogInfo", "get-producer-state": "GetProducerState", "init-diskless-log": "InitDisklessLog",
 	"is-safe-to-delete-file": "SafeDeleteFileCheck", "list-offsets": "ListOffsets", "prune-diskless-logs": "PruneDisklessLogs",

@@ -56,7 +56,8 @@ func fallBehind(t *testing.T, addrs []string) {
 		member := kafkaClient(t, addrs[0], kgo.ConsumerGroup(group), kgo.ConsumeTopics("unread"), kgo.DisableAutoCommit(), protocol)
 		first := member.PollRecords(t.Context(), 1).Records()
 		require.Len(t, first, 1)
-		require.Eventually(t, func() bool { return member.CommitRecords(t.Context(), first...) == nil }, monitorTimeout, 50*time.Millisecond)
+		require.Eventually(t, func() bool { return member.CommitRecords(t.Context(), first...) == nil },
+			monitorTimeout, 50*time.Millisecond)
 	}
 }
 
@@ -107,7 +108,8 @@ func awaitMetrics(t *testing.T, c *cluster) (all families) {
 				all[name] = f
 			}
 		}
-		return !slices.ContainsFunc(lateMetrics, func(name string) bool { return all[name] == nil }) && len(byGroup(all[lagRecords])) == len(behindGroups)
+		return !slices.ContainsFunc(lateMetrics, func(name string) bool { return all[name] == nil }) &&
+			len(byGroup(all[lagRecords])) == len(behindGroups)
 	}, monitorTimeout, 50*time.Millisecond, "all of %v to be exported", lateMetrics)
 	maps.DeleteFunc(all, func(name string, _ *dto.MetricFamily) bool { return !strings.HasPrefix(name, "cpnode_") })
 	embedded := prometheus.NewRegistry()

@@ -21,7 +21,8 @@ func TestFilesListShowsWhatIsAlive(t *testing.T) {
 	require.NoError(t, err)
 	w.commit("whole")
 	mustRun(t, "topic", "delete-records", "orders", "--before=0=1", "--yes", e)
-	require.Regexp(t, `shared .* 100 B \(25%\)\n.*whole .* 512 B \(100%\)\nalive: 612 B \(67%\) of 912 B\n`, mustRun(t, "files", "list", "--alive", e))
+	require.Regexp(t, `shared .* 100 B \(25%\)\n.*whole .* 512 B \(100%\)\nalive: 612 B \(67%\) of 912 B\n`,
+		mustRun(t, "files", "list", "--alive", e))
 	require.Regexp(t, `"batch_count": ?1,\s*"alive_bytes": ?100\b`, mustRun(t, "files", "list", "--alive", "--limit=1", "-o=json", e))
 }
 

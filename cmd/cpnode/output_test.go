@@ -30,10 +30,12 @@ func TestUsersTextStaysText(t *testing.T) {
 	const text, shown = "a\x1b[2J\nb", `a\x1b[2J\nb`
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	created, err := n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
-		{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"leader.replication.throttled.replicas": text}}}})
+		{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1,
+			Config: map[string]string{"leader.replication.throttled.replicas": text}}}})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, created.Topics[0].Error)
-	_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: text, FileSize: 9, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 1).At(0, 9)}})
+	_, err = n.client.CommitFile(t.Context(),
+		&ops.CommitFileRequest{ObjectKey: text, FileSize: 9, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 1).At(0, 9)}})
 	require.NoError(t, err)
 	require.Contains(t, mustRun(t, "topic", "describe", "orders", "--endpoints", n.URL()), shown)
 	require.Contains(t, mustRun(t, "files", "list", "--endpoints", n.URL()), shown)

@@ -39,7 +39,8 @@ func testPrometheus(t *testing.T, c *cluster, kafka []string) {
 	text, err := os.ReadFile(rulesFile)
 	require.NoError(t, err)
 	want := strings.Count(string(text), "- alert: ")
-	require.Eventually(t, func() bool { return p.healthyRules(t.Context()) == want }, monitorTimeout, 100*time.Millisecond, "all %d rules to be evaluated", want)
+	require.Eventually(t, func() bool { return p.healthyRules(t.Context()) == want },
+		monitorTimeout, 100*time.Millisecond, "all %d rules to be evaluated", want)
 }
 
 // fallback is what a query returns when there was nothing to measure.
@@ -70,7 +71,8 @@ func startPrometheus(t *testing.T, c *cluster) prometheusServer {
 	addr, err := loopback.FreeAddr()
 	require.NoError(t, err)
 
-	cmd := exec.Command(binary, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+addr, "--log.level=warn")
+	cmd := exec.Command(binary, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"),
+		"--web.listen-address="+addr, "--log.level=warn")
 	var log bytes.Buffer // of one goroutine, which Wait waits for
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &log, &log, nodes.DiesWithUs()
 	require.NoError(t, cmd.Start())

@@ -43,7 +43,9 @@ func moveToTLS(t *testing.T, before ...string) {
 
 	old, next := certs.New(t), certs.New(t)
 	f := old.Issue(t.TempDir(), certs.Named("node"))
-	secure := []string{"--raft.tls.cert.file=" + f.CertFile, "--raft.tls.key.file=" + f.KeyFile, "--raft.tls.ca.file=" + f.CAFile, "--raft.tls.names=node"}
+	secure := []string{
+		"--raft.tls.cert.file=" + f.CertFile, "--raft.tls.key.file=" + f.KeyFile, "--raft.tls.ca.file=" + f.CAFile, "--raft.tls.names=node",
+	}
 	for _, flags := range [][]string{
 		slices.Concat(secure, before, []string{"--raft.tls.mode=accept"}),
 		slices.Concat(secure, before, []string{"--raft.tls.mode=dial"}),

@@ -90,7 +90,8 @@ func commandsOf(t *testing.T, path string) map[string]bool {
 func recordLevel(t *testing.T) {
 	name := fmt.Sprintf("level-%d.jsonl", ops.FeatureLevel)
 	nodes, clock := openThree(t)
-	for _, trace := range []string{"../../testdata/golden/switch-1.jsonl", "../../api/examples.jsonl", "../../testdata/golden/maintenance-21.jsonl", "../../testdata/golden/datapath-11.jsonl"} {
+	for _, trace := range []string{"../../testdata/golden/switch-1.jsonl", "../../api/examples.jsonl",
+		"../../testdata/golden/maintenance-21.jsonl", "../../testdata/golden/datapath-11.jsonl"} {
 		proposeTrace(t, nodes, clock, trace)
 		propose(t, nodes, &ops.CheckpointDigest{})
 	}
@@ -109,7 +110,10 @@ func recordLevel(t *testing.T) {
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them
 		last := nodes[0].Status().LastIndex
-		return !slices.ContainsFunc(nodes, func(n embeddedNode) bool { s := n.Status(); return s.LastIndex != last || s.CommitIndex != last })
+		return !slices.ContainsFunc(nodes, func(n embeddedNode) bool {
+			s := n.Status()
+			return s.LastIndex != last || s.CommitIndex != last
+		})
 	}, 30*time.Second, time.Millisecond)
 	for _, n := range nodes {
 		require.NoError(t, n.Close())
@@ -147,15 +151,17 @@ func proposeInline(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 	id := store.TopicID{0xcc, 15: 1}
 	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "small", NumPartitions: 1}}})
 	for i := range 3 {
-		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("inline/", i), FileSize: 1200, Bytes: ops.Bytes(strings.Repeat("record", 200)),
-			Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
+		propose(t, nodes,
+			&ops.CommitFileRequest{ObjectKey: fmt.Sprint("inline/", i), FileSize: 1200, Bytes: ops.Bytes(strings.Repeat("record", 200)),
+				Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
 	}
 	compressed, _ := new(compression.Compressor).Compress([]byte(strings.Repeat("record", 200)))
 	propose(t, nodes, &ops.CommitFileRequest{ObjectKey: "compressed", FileSize: 1200, Bytes: compressed, Compression: compression.Name,
 		Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 1200)}})
 	first := firstBatch(t, nodes[0], ops.LogRef{TopicID: id})
 	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "gathered", FileSize: 2400, Gathers: true, Batches: []ops.MergeBatch{
-		{TopicID: id, FirstBatchID: first, Replaced: 1, ByteSize: 1200}, {TopicID: id, FirstBatchID: first + 1, Replaced: 1, ByteOffset: 1200, ByteSize: 1200}}})
+		{TopicID: id, FirstBatchID: first, Replaced: 1, ByteSize: 1200},
+		{TopicID: id, FirstBatchID: first + 1, Replaced: 1, ByteOffset: 1200, ByteSize: 1200}}})
 	clock.Add(ops.DefaultSettings().ForgottenKeyRetentionMs + 1)
 	propose(t, nodes, &ops.ExpireGatheredRequest{})
 }
@@ -165,35 +171,47 @@ func proposeRetention(t *testing.T, nodes []embeddedNode) {
 	id := store.TopicID{0xbb, 15: 1}
 	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", NumPartitions: 1,
 		ReplicationFactor: 2, Config: map[string]string{"retention.bytes": "150"}}}})
-	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", Unset: []string{"retention.bytes"}}}})
+	propose(t, nodes,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "sized", Unset: []string{"retention.bytes"}}}})
 	for i := range 3 {
-		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("sized/", i), FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)}})
+		propose(t, nodes, &ops.CommitFileRequest{
+			ObjectKey: fmt.Sprint("sized/", i), FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 1).At(0, 100)},
+		})
 	}
-	propose(t, nodes, &ops.EnforceRetentionRequest{KeepAtLeast: true, Requests: []ops.EnforceRetention{{TopicID: id, RetentionBytes: 150, RetentionMs: -1}}})
+	propose(t, nodes, &ops.EnforceRetentionRequest{
+		KeepAtLeast: true, Requests: []ops.EnforceRetention{{TopicID: id, RetentionBytes: 150, RetentionMs: -1}},
+	})
 }
 
 // proposeTransactions ends transactions with records and offsets in every way, and leaves the last one open.
 func proposeTransactions(t *testing.T, nodes []embeddedNode) {
 	const id = "recorded"
 	ref := ops.LogRef{TopicID: store.TopicID{0xaa, 15: 1}}
-	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ref.TopicID, TopicName: "transactional", NumPartitions: 1}}})
-	broker := propose(t, nodes, &ops.RegisterNodeBrokerRequest{NodeID: "n2", IncarnationID: id, Endpoints: []string{"n2:9092"}}).(*ops.RegisterNodeBrokerResponse)
+	propose(t, nodes,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ref.TopicID, TopicName: "transactional", NumPartitions: 1}}})
+	broker := propose(t, nodes,
+		&ops.RegisterNodeBrokerRequest{NodeID: "n2", IncarnationID: id, Endpoints: []string{"n2:9092"}}).(*ops.RegisterNodeBrokerResponse)
 	propose(t, nodes, &ops.BrokerHeartbeatRequest{BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch})
 	claim := &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: id, BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}}}
 	epoch := propose(t, nodes, claim).(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch
 	for i := range int64(5) {
-		p := propose(t, nodes, &ops.InitProducerRequest{TransactionalID: id, TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse)
+		p := propose(t, nodes,
+			&ops.InitProducerRequest{TransactionalID: id, TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1}).(*ops.InitProducerResponse)
 		batch := ops.PlainBatch(ref.TopicID, 0, 2).At(0, 100).From(p.ProducerID, p.ProducerEpoch, 0)
 		batch.TransactionalID, batch.AddsPartition, batch.ChecksNumber = id, true, true
 		late := batch.From(p.ProducerID, p.ProducerEpoch, 2)
 		late.TransactionNumber = 1
-		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: fmt.Sprint("transactional/", i), FileSize: 100, Batches: []ops.CommitBatch{batch, late}})
-		propose(t, nodes, &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{GroupID: id, GroupEpoch: epoch, Sequence: i, TransactionalID: id,
-			ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, AddsGroup: true, ChecksNumber: true, TransactionNumber: i / 4,
-			Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: i}}}}})
+		propose(t, nodes,
+			&ops.CommitFileRequest{ObjectKey: fmt.Sprint("transactional/", i), FileSize: 100, Batches: []ops.CommitBatch{batch, late}})
+		propose(t, nodes,
+			&ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{GroupID: id, GroupEpoch: epoch, Sequence: i, TransactionalID: id,
+				ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, AddsGroup: true, ChecksNumber: true, TransactionNumber: i / 4,
+				Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: i}}}}})
 		switch i {
 		case 0, 1:
-			propose(t, nodes, &ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: i == 1, BumpEpoch: i == 1})
+			propose(t, nodes, &ops.EndTransactionRequest{
+				TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: i == 1, BumpEpoch: i == 1,
+			})
 		case 2:
 			propose(t, nodes, &ops.AbortTransactionRequest{TransactionalID: id, ProducerID: -1, TimedOut: true})
 		}
@@ -205,10 +223,12 @@ func proposeTransactions(t *testing.T, nodes []embeddedNode) {
 // proposeCompaction has one pass cut a merged batch and end, and leaves the next one, in which a tombstone expires, running.
 func proposeCompaction(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) {
 	id := store.TopicID{0x99, 15: 1}
-	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "compacted", NumPartitions: 1, Compact: true,
-		Config: map[string]string{"cleanup.policy": "compact", "segment.bytes": "14", "delete.retention.ms": "1000"}}}})
+	propose(t, nodes,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: "compacted", NumPartitions: 1, Compact: true,
+			Config: map[string]string{"cleanup.policy": "compact", "segment.bytes": "14", "delete.retention.ms": "1000"}}}})
 	commit := func(key string) {
-		propose(t, nodes, &ops.CommitFileRequest{ObjectKey: key, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 10).At(0, 100)}})
+		propose(t, nodes,
+			&ops.CommitFileRequest{ObjectKey: key, FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(id, 0, 10).At(0, 100)}})
 	}
 	begin := func() int64 {
 		r := &ops.BeginCompactionRequest{Logs: []ops.BeginCompaction{{TopicID: id}}}
@@ -223,7 +243,9 @@ func proposeCompaction(t *testing.T, nodes []embeddedNode, clock *atomic.Int64) 
 	pass := begin()
 	commit("dirty/1")
 	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "dirty/merged", FileSize: 200,
-		Batches: []ops.MergeBatch{{TopicID: id, FirstBatchID: firstBatch(t, nodes[0], ops.LogRef{TopicID: id}), Replaced: 2, ByteSize: 200}}})
+		Batches: []ops.MergeBatch{
+			{TopicID: id, FirstBatchID: firstBatch(t, nodes[0], ops.LogRef{TopicID: id}), Replaced: 2, ByteSize: 200},
+		}})
 	swap("clean/0", ops.CompactBatch{Pass: pass, ReplacedBytes: 100, TombstonesEnd: 4, Last: true})
 	clock.Add(1000)
 	swap("clean/1", ops.CompactBatch{Pass: begin(), ReplacedBytes: 70, ByteOffset: -1})
@@ -295,7 +317,8 @@ func proposeTrace(t *testing.T, nodes []embeddedNode, clock *atomic.Int64, path 
 		op, ok := ops.Lookup(tr.Op)
 		require.True(t, ok)
 		request := op.NewRequest()
-		if !op.IsWrite() || wire.Decode(wire.JSON, tr.Request, request, wire.Limits{}) != nil || request.Validate(ops.DefaultLimits()) != nil {
+		if !op.IsWrite() || wire.Decode(wire.JSON, tr.Request, request, wire.Limits{}) != nil ||
+			request.Validate(ops.DefaultLimits()) != nil {
 			continue
 		}
 		clock.Store(tr.NowMs)
@@ -306,7 +329,8 @@ func proposeTrace(t *testing.T, nodes []embeddedNode, clock *atomic.Int64, path 
 // proposeGroups has a node's broker coordinate groups, and the state forget them again; on the
 // way it merges a batch. Ids and epochs are those of answers, since other traces came before.
 func proposeGroups(t *testing.T, nodes []embeddedNode) {
-	broker := propose(t, nodes, &ops.RegisterNodeBrokerRequest{NodeID: "n1", IncarnationID: "recorded", Endpoints: []string{"n1:9092"}}).(*ops.RegisterNodeBrokerResponse)
+	broker := propose(t, nodes, &ops.RegisterNodeBrokerRequest{NodeID: "n1",
+		IncarnationID: "recorded", Endpoints: []string{"n1:9092"}}).(*ops.RegisterNodeBrokerResponse)
 	propose(t, nodes, &ops.BrokerHeartbeatRequest{BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch})
 	ref := ops.LogRef{TopicID: store.TopicID{0xee, 15: 1}}
 	propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ref.TopicID, TopicName: "recorded", NumPartitions: 1}}})
@@ -316,9 +340,12 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 	propose(t, nodes, &ops.MergeBatchesRequest{ObjectKey: "merged", FileSize: 100,
 		Batches: []ops.MergeBatch{{TopicID: ref.TopicID, FirstBatchID: firstBatch(t, nodes[0], ref), Replaced: 1, ByteSize: 100}}})
 	for _, id := range []string{"left", "deleted"} {
-		claim := &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{{GroupID: id, BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}}}
+		claim := &ops.ClaimGroupsRequest{
+			Groups: []ops.ClaimGroup{{GroupID: id, BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}},
+		}
 		epoch := propose(t, nodes, claim).(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch
-		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 1, ProtocolType: "consumer", State: ops.Bytes("state")})
+		propose(t, nodes,
+			&ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 1, ProtocolType: "consumer", State: ops.Bytes("state")})
 		for sequence := range int64(2) {
 			propose(t, nodes, &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{GroupID: id, GroupEpoch: epoch, Sequence: sequence,
 				Offsets: []ops.CommittedOffset{{TopicID: ref.TopicID, Offset: 5 + sequence, LeaderEpoch: -1}}}}})
@@ -327,8 +354,10 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 			}
 		}
 		propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: id, Config: map[string]string{ops.GroupSessionTimeout: "50000"}})
-		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Sequence: 1, MembersOnly: true, MemberStates: []ops.GroupMember{{MemberID: "m", State: ops.Bytes("row")}}})
-		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 2, Sequence: 2, Follows: 1, Type: ops.ConsumerGroupType})
+		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Sequence: 1,
+			MembersOnly: true, MemberStates: []ops.GroupMember{{MemberID: "m", State: ops.Bytes("row")}}})
+		propose(t, nodes,
+			&ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Generation: 2, Sequence: 2, Follows: 1, Type: ops.ConsumerGroupType})
 		propose(t, nodes, &ops.ClaimGroupsRequest{Groups: []ops.ClaimGroup{
 			{GroupID: "absent", BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch, IfExists: true},
 			{GroupID: id + " too", BrokerID: broker.BrokerID, BrokerEpoch: broker.BrokerEpoch}}})

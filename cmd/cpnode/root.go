@@ -33,11 +33,13 @@ cluster and manages it, with no ZooKeeper, no database and no partitions to move
 	root.SetUsageTemplate(usageTemplate(root))
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), txnCommand())
-	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), benchCommand(), configCommand())
+	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(),
+		devCommand(), demoCommand(), benchCommand(), configCommand())
 	addCommands(root, "Manage a cluster:", clusterCommand(), costCommand(),
 		switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
-	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(), restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
+	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(),
+		restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())
 	return root
 }
@@ -58,7 +60,9 @@ func addCommands(parent *cobra.Command, title string, commands ...*cobra.Command
 
 // family is a command that only holds others.
 func family(use, short string, commands ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: unknownCommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	c := &cobra.Command{
+		Use: use, Short: short, Args: unknownCommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
 	addCommands(c, "", commands...)
 	return c
 }

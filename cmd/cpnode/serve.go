@@ -60,7 +60,9 @@ type service struct {
 }
 
 // runService sets up what belongs to the process, and runs what start returns.
-func runService(cmd *cobra.Command, c config.Config, readerGone func(), start func(context.Context, config.Config) (service, error)) (err error) {
+func runService(
+	cmd *cobra.Command, c config.Config, readerGone func(), start func(context.Context, config.Config) (service, error),
+) (err error) {
 	defer runtime.KeepAlive(make([]byte, heapFloor))
 	log := sayThrough(cmd, linesMissing(c), readerGone)
 	c.Logger, c.Version = newLogger(log, c), release()

@@ -25,7 +25,8 @@ func TestInlineRecordsAndTheTools(t *testing.T) {
 	e := "--endpoints=" + n.URL()
 	mustRun(t, "topic", "create", "slow", "--config=diskless.latency=bucket", e)
 	producer := kafkaClient(t, addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
-	require.NoError(t, producer.ProduceSync(t.Context(), kgo.StringRecord(value), &kgo.Record{Topic: "slow", Value: []byte("kept out")}).FirstErr())
+	require.NoError(t,
+		producer.ProduceSync(t.Context(), kgo.StringRecord(value), &kgo.Record{Topic: "slow", Value: []byte("kept out")}).FirstErr())
 	for _, state := range []string{"inline", "uploaded"} {
 		files, err := n.client.ListFiles(t.Context(), &ops.ListFilesRequest{State: state})
 		require.NoError(t, err)
@@ -42,7 +43,8 @@ func TestInlineRecordsAndTheTools(t *testing.T) {
 	require.NotContains(t, mustRun(t, "dump", dir, "--log")+mustRun(t, "dump", dir, "--state"), encoded)
 
 	restored := filepath.Join(t.TempDir(), "restored")
-	require.Contains(t, mustRun(t, append([]string{"restore", backup, "--data-dir", restored, "--node-id=dev"}, objects...)...), "1 needed, none missing")
+	require.Contains(t, mustRun(t, append([]string{"restore", backup, "--data-dir", restored, "--node-id=dev"}, objects...)...),
+		"1 needed, none missing")
 	state, err := os.ReadFile(filepath.Join(restored, "state.db"))
 	require.NoError(t, err)
 	require.True(t, strings.Contains(string(state), value) && !strings.Contains(string(state), "kept out"))
@@ -56,7 +58,8 @@ func TestProducerThatIsHeldBackIsNamed(t *testing.T) {
 	addr, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr="+addr, "--produce.commit.interval.ms=250")
-	producer := kafkaClient(t, addr, kgo.ClientID("\xff"+strings.Repeat("é", 100)), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+	producer := kafkaClient(t, addr, kgo.ClientID("\xff"+strings.Repeat("é", 100)),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
 	go func() {
 		for value := make([]byte, 1000); t.Context().Err() == nil; {
 			producer.Produce(t.Context(), &kgo.Record{Value: value}, nil)

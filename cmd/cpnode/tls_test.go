@@ -36,10 +36,13 @@ func startTLSNode(t *testing.T) *tlsNode {
 	kafka, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	ca := certs.New(t)
-	n := &tlsNode{https: "https://" + https, kafka: kafka, ca: ca, own: ca.Issue(t.TempDir()), user: ca.Issue(t.TempDir(), certs.Named("app"))}
+	n := &tlsNode{
+		https: "https://" + https, kafka: kafka, ca: ca, own: ca.Issue(t.TempDir()), user: ca.Issue(t.TempDir(), certs.Named("app")),
+	}
 	t.Setenv(config.CAFileEnv, ca.File) // which the node must put up with
 	n.child = startDev(t, filepath.Join(t.TempDir(), "data"), "--https-addr="+https, "--kafka.tls.listen.addr="+kafka,
-		"--tls.cert.file="+n.own.CertFile, "--tls.key.file="+n.own.KeyFile, "--tls.client.ca.file="+ca.File, "--tls.client.auth=required", "--super.users=User:CN=app")
+		"--tls.cert.file="+n.own.CertFile, "--tls.key.file="+n.own.KeyFile,
+		"--tls.client.ca.file="+ca.File, "--tls.client.auth=required", "--super.users=User:CN=app")
 	return n
 }
 
@@ -61,7 +64,8 @@ func (n *tlsNode) refusals(t *testing.T, reason string) (sum float64) {
 func TestTLSPorts(t *testing.T) {
 	n := startTLSNode(t)
 	mustRun(t, append([]string{"topic", "create", "orders"}, n.flags(n.user)...)...)
-	require.Contains(t, mustRun(t, append([]string{"cluster", "status", "-o=json"}, n.flags(n.user)...)...), strings.TrimPrefix(n.https, "https://"))
+	require.Contains(t, mustRun(t, append([]string{"cluster", "status", "-o=json"}, n.flags(n.user)...)...),
+		strings.TrimPrefix(n.https, "https://"))
 	t.Run("kafka", n.testKafka)
 	t.Run("Kafka verbs", n.testKafkaVerbs)
 	t.Run("command line", n.testCommandLine)
@@ -77,7 +81,8 @@ func (n *tlsNode) testKafkaVerbs(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "hello\n", "topic produce secure" + own, "1 record written"},
 		{exitOK, "", "topic consume secure -e --command-config " + secretFile(t, trusting+"\nssl.keystore.location="+store), "^hello\n$"},
-		{exitFailed, "", "topic consume secure -e --command-config " + secretFile(t, "security.protocol=SSL\nbootstrap.servers="+n.kafka), "specify its CA"},
+		{exitFailed, "", "topic consume secure -e --command-config " + secretFile(t, "security.protocol=SSL\nbootstrap.servers="+n.kafka),
+			"specify its CA"},
 	})
 }
 
@@ -157,10 +162,12 @@ func TestStatusWithoutALeaderUsesTheCertificates(t *testing.T) {
 	require.NoError(t, err)
 	ca, a := certs.New(t), c.Nodes[0]
 	own := ca.Issue(t.TempDir())
-	require.NoError(t, a.Run("serve", "--node-id=a", "--data-dir="+filepath.Join(t.TempDir(), "data"), "--http-addr="+a.HTTPAddr, "--raft-addr="+a.RaftAddr,
+	require.NoError(t, a.Run("serve", "--node-id=a", "--data-dir="+filepath.Join(t.TempDir(), "data"),
+		"--http-addr="+a.HTTPAddr, "--raft-addr="+a.RaftAddr,
 		"--peers=a="+a.RaftAddr+",b="+c.Nodes[1].RaftAddr+",c="+c.Nodes[2].RaftAddr,
 		"--https-addr="+https, "--tls.cert.file="+own.CertFile, "--tls.key.file="+own.KeyFile))
 	require.Eventually(t, func() bool {
-		return strings.Contains(cpnode(t, "cluster", "status", "-o=json", "--endpoints=https://"+https, "--ca-file="+ca.File).stdout, `"status"`)
+		return strings.Contains(cpnode(t, "cluster", "status", "-o=json", "--endpoints=https://"+https, "--ca-file="+ca.File).stdout,
+			`"status"`)
 	}, time.Minute, 10*time.Millisecond)
 }

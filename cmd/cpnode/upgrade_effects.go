@@ -35,7 +35,8 @@ func upgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if level < ops.InlineLevel {
 		effects += recordsOnDisks
 	}
-	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction + level8, err
+	return effects + retentionKeepsAtLeast + heldBackUseTheLog + archiveBegins + transactionsBegin + featuresBegin + compaction + level8,
+		err
 }
 
 const archiveBegins = `Unless archive.enable is false, the leader will archive the state below cpnode-archive/ in the object
@@ -91,7 +92,8 @@ func compactionBegins(ctx context.Context, client *api.Client) (string, error) {
 	names, err := unmarkedTopicNames(ctx, client, "")
 	slices.Sort(names)
 	if len(names) > 0 {
-		effects += fmt.Sprintf("These topics have that policy already, and keep every record until `%s topic compact NAME`: %s.\n", program, firstNames(names))
+		effects += fmt.Sprintf("These topics have that policy already, and keep every record until `%s topic compact NAME`: %s.\n",
+			program, firstNames(names))
 	}
 	return effects, err
 }
@@ -124,7 +126,8 @@ func hasClassicPrefix(ctx context.Context, client *api.Client, l *ops.LogInfo) (
 	if l.RemoteLogStartOffset >= 0 || l.LogStartOffset >= l.DisklessStartOffset {
 		return false, nil
 	}
-	answer, err := client.DescribePartitions(ctx, &ops.DescribePartitionsRequest{Requests: []ops.LogRef{{TopicID: l.TopicID, Partition: l.Partition}}})
+	answer, err := client.DescribePartitions(ctx,
+		&ops.DescribePartitionsRequest{Requests: []ops.LogRef{{TopicID: l.TopicID, Partition: l.Partition}}})
 	return err == nil && l.LogStartOffset < answer.Responses[0].ClassicToDisklessStartOffset, err
 }
 

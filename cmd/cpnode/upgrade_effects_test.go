@@ -24,15 +24,18 @@ func TestUpgradeNamesTopicsLeftToLeaders(t *testing.T) {
 			config["retention.ms"] = topic.retention
 		}
 		id := store.TopicID{15: byte(i + 1)}
-		_, err := n.client.CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: topic.name, NumPartitions: 1, Config: config}}})
+		_, err := n.client.CreateTopics(t.Context(),
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: topic.name, NumPartitions: 1, Config: config}}})
 		require.NoError(t, err)
-		_, err = n.client.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: topic.name, Format: 1, FileSize: 9, Batches: []ops.CommitBatch{
-			ops.PlainBatch(id, 0, 10).At(0, 9), ops.PlainBatch(id, 0, 10).At(10, 9)}})
+		_, err = n.client.CommitFile(t.Context(),
+			&ops.CommitFileRequest{ObjectKey: topic.name, Format: 1, FileSize: 9, Batches: []ops.CommitBatch{
+				ops.PlainBatch(id, 0, 10).At(0, 9), ops.PlainBatch(id, 0, 10).At(10, 9)}})
 		require.NoError(t, err)
 		if topic.name == "whole" {
 			continue
 		}
-		_, err = n.client.PruneDisklessLogs(t.Context(), &ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: id, HighestRemoteOffset: 9}}})
+		_, err = n.client.PruneDisklessLogs(t.Context(),
+			&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: id, HighestRemoteOffset: 9}}})
 		require.NoError(t, err)
 	}
 	said, err = leftToLeaders(t.Context(), n.client, ops.TiersLevel-1)
@@ -74,11 +77,13 @@ func sealedAt100(t *testing.T, client *api.Client, id store.TopicID) {
 	_, err = client.BrokerHeartbeat(ctx, &ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: broker.BrokerEpoch})
 	require.NoError(t, err)
 	_, err = client.RegisterPartitions(ctx, &ops.RegisterPartitionsRequest{TopicID: id, TopicName: "switched",
-		Partitions: []ops.RegisterPartition{{Replicas: []int32{1}}}, Config: map[string]string{"remote.storage.enable": "true", "retention.ms": "1000"}})
+		Partitions: []ops.RegisterPartition{{Replicas: []int32{1}}},
+		Config:     map[string]string{"remote.storage.enable": "true", "retention.ms": "1000"}})
 	require.NoError(t, err)
 	_, err = client.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: id})
 	require.NoError(t, err)
-	sealed, err := client.CommitSeal(ctx, &ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: id, BrokerID: 1, LeaderEpoch: 1, DisklessStartOffset: 100}}})
+	sealed, err := client.CommitSeal(ctx,
+		&ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: id, BrokerID: 1, LeaderEpoch: 1, DisklessStartOffset: 100}}})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, sealed.Responses[0].Error)
 }

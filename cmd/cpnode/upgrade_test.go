@@ -40,7 +40,8 @@ func nextOverlay(t *testing.T, dir string) string {
 	present := fmt.Sprintf("const FeatureLevel = %d\n", ops.FeatureLevel)
 	require.Contains(t, string(source), present)
 	raised := filepath.Join(dir, "feature_level.go")
-	require.NoError(t, os.WriteFile(raised, []byte(strings.Replace(string(source), present, fmt.Sprintf("const FeatureLevel = %d\n", ops.FeatureLevel+1), 1)), 0o600))
+	require.NoError(t, os.WriteFile(raised,
+		[]byte(strings.Replace(string(source), present, fmt.Sprintf("const FeatureLevel = %d\n", ops.FeatureLevel+1), 1)), 0o600))
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
 		levelFile: raised,
 		filepath.Join(root, "ops", "fence_object.go"): filepath.Join(root, "cmd", "cpnode", "testdata", "next_release", "fence_object.go"),
@@ -130,7 +131,8 @@ func refusedUpgrade(t *testing.T, binary string, c *cluster, old []*child) {
 	require.Error(t, err, "it was raised: %s", out)
 	require.Contains(t, string(out), "UNSUPPORTED_FEATURE_LEVEL")
 	for _, n := range old {
-		require.Contains(t, string(out), fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", n.ID, ops.FeatureLevel))
+		require.Contains(t, string(out),
+			fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", n.ID, ops.FeatureLevel))
 	}
 }
 

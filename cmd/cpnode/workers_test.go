@@ -28,7 +28,8 @@ func TestWorkersRunByThemselves(t *testing.T) {
 	require.NoError(t, os.WriteFile(object, make([]byte, 1024), 0o600))
 	n := startDev(t, filepath.Join(t.TempDir(), "data"),
 		"--topic.purger.interval.ms=50", "--file.cleaner.interval.ms=50", "--file.cleaner.retention.period.ms=0",
-		"--retention.enforcement.interval.ms=50", "--object.store.type=directory", "--object.store.directory="+objects, "--object.store.prefix=in/")
+		"--retention.enforcement.interval.ms=50", "--object.store.type=directory",
+		"--object.store.directory="+objects, "--object.store.prefix=in/")
 	ctx := t.Context()
 	_, err := n.client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
 		{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"retention.ms": "604800000"}},
@@ -59,7 +60,8 @@ func TestWorkersRunByThemselves(t *testing.T) {
 	metrics, err := io.ReadAll(r.Body)
 	require.NoError(t, err)
 	for _, line := range []string{
-		"cpnode_topic_purger_logs_total 1", "cpnode_file_cleaner_objects_deleted_total 1", "cpnode_retention_enforcer_deleted_batches_total 1",
+		"cpnode_topic_purger_logs_total 1", "cpnode_file_cleaner_objects_deleted_total 1",
+		"cpnode_retention_enforcer_deleted_batches_total 1",
 		`cpnode_expirer_errors_total{kind="fences"} 0`,
 	} {
 		require.Contains(t, string(metrics), line+"\n")
@@ -73,7 +75,8 @@ func TestObjectStoreComesLate(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--topic.purger.interval.ms=50", "--file.cleaner.interval.ms=50",
 		"--file.cleaner.retention.period.ms=0", "--object.store.type=directory", "--object.store.directory="+objects)
 	ctx := t.Context()
-	_, err := n.client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoAudit.id, TopicName: "audit", NumPartitions: 1}}})
+	_, err := n.client.CreateTopics(ctx,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoAudit.id, TopicName: "audit", NumPartitions: 1}}})
 	require.NoError(t, err)
 	batch := ops.PlainBatch(demoAudit.id, 0, 1).At(0, 512)
 	_, err = n.client.CommitFile(ctx, &ops.CommitFileRequest{ObjectKey: "wal-1", FileSize: 512, Batches: []ops.CommitBatch{batch}})
@@ -81,7 +84,8 @@ func TestObjectStoreComesLate(t *testing.T) {
 	_, err = n.client.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{demoAudit.id}})
 	require.NoError(t, err)
 	require.NoError(t, nodes.Eventually(ctx, "the cleaner to back off", func() (bool, error) {
-		return metricValue(t, n, "cpnode_file_cleaner_backoff_seconds") > 0 && metricValue(t, n, "cpnode_file_cleaner_objects_failed_total") > 0, nil
+		return metricValue(t, n, "cpnode_file_cleaner_backoff_seconds") > 0 &&
+			metricValue(t, n, "cpnode_file_cleaner_objects_failed_total") > 0, nil
 	}))
 	r := cpnode(t, "worker", "run", "file-cleaner", "--endpoints", n.URL())
 	require.Equal(t, exitFailed, r.code)
@@ -118,12 +122,16 @@ func TestLogStartsAreReported(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--cross.tier.log.start.report.interval.ms=20")
 	ctx := t.Context()
-	_, err := n.client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
+	_, err := n.client.CreateTopics(ctx,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
-	_, err = n.client.CommitFile(ctx, &ops.CommitFileRequest{ObjectKey: "wal-1", FileSize: 512, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 10).At(0, 512)}})
+	_, err = n.client.CommitFile(ctx, &ops.CommitFileRequest{
+		ObjectKey: "wal-1", FileSize: 512, Batches: []ops.CommitBatch{ops.PlainBatch(demoOrders.id, 0, 10).At(0, 512)},
+	})
 	require.NoError(t, err)
 	log := ops.LogRef{TopicID: demoOrders.id}
-	reported, err := n.client.ReportRemoteOffsets(ctx, &api.ReportRemoteOffsetsRequest{LogStarts: []ops.AdvanceLogStart{{TopicID: log.TopicID, RemoteLogStartOffset: 7}}})
+	reported, err := n.client.ReportRemoteOffsets(ctx,
+		&api.ReportRemoteOffsetsRequest{LogStarts: []ops.AdvanceLogStart{{TopicID: log.TopicID, RemoteLogStartOffset: 7}}})
 	require.NoError(t, err)
 	require.True(t, reported.Complete)
 	require.NoError(t, nodes.Eventually(ctx, "the log start to be written down", func() (bool, error) {
@@ -137,7 +145,8 @@ func TestWorkersRunOnRequest(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--consolidation.cleanup.interval.ms=86400000")
 	ctx := t.Context()
-	_, err := n.client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
+	_, err := n.client.CreateTopics(ctx,
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: demoOrders.id, TopicName: "orders", NumPartitions: 1}}})
 	require.NoError(t, err)
 	batch := ops.PlainBatch(demoOrders.id, 0, 10).At(0, 512).Stamped(time.Now().UnixMilli())
 	_, err = n.client.CommitFile(ctx, &ops.CommitFileRequest{ObjectKey: "wal-1", FileSize: 512, Batches: []ops.CommitBatch{batch}})
@@ -152,12 +161,14 @@ func TestWorkersRunOnRequest(t *testing.T) {
 		return totals
 	}
 	require.Zero(t, prune()["partitions"], "nothing was reported yet")
-	reported, err := n.client.ReportRemoteOffsets(ctx, &api.ReportRemoteOffsetsRequest{Offsets: []ops.PruneLog{{TopicID: demoOrders.id, HighestRemoteOffset: 9}}})
+	reported, err := n.client.ReportRemoteOffsets(ctx,
+		&api.ReportRemoteOffsetsRequest{Offsets: []ops.PruneLog{{TopicID: demoOrders.id, HighestRemoteOffset: 9}}})
 	require.NoError(t, err)
 	require.True(t, reported.Complete)
 	require.Equal(t, map[string]int64{"partitions": 1, "batches_deleted": 1, "bytes_deleted": 512, "more_remain": 0}, prune())
 
-	for _, name := range []string{"topic-purger", "retention-enforcer", "cross-tier-reporter", "producer-expirer", "offset-expirer", "fence-expirer", "replay-expirer",
+	for _, name := range []string{"topic-purger", "retention-enforcer", "cross-tier-reporter",
+		"producer-expirer", "offset-expirer", "fence-expirer", "replay-expirer",
 		"transaction-aborter", "transaction-expirer"} {
 		require.Contains(t, mustRun(t, "worker", "run", name, "--endpoints", n.URL()), "TOTAL")
 	}
@@ -170,21 +181,26 @@ func TestWorkersKeepSmallLimits(t *testing.T) {
 	t.Parallel()
 	objects := t.TempDir()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--request.max.items=2", "--list.max.rows=1", "--answer.max.rows=4",
-		"--topic.purger.interval.ms=50", "--file.cleaner.interval.ms=50", "--file.cleaner.retention.period.ms=0", "--retention.enforcement.interval.ms=50",
+		"--topic.purger.interval.ms=50", "--file.cleaner.interval.ms=50",
+		"--file.cleaner.retention.period.ms=0", "--retention.enforcement.interval.ms=50",
 		"--cross.tier.log.start.report.interval.ms=20", "--object.store.type=directory", "--object.store.directory="+objects)
 	ctx, topics := t.Context(), []loadTopic{demoOrders, demoAudit}
 	for _, topic := range topics {
-		_, err := n.client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic.id, TopicName: topic.name, NumPartitions: 3,
-			Config: map[string]string{"retention.ms": "604800000"}}}})
+		_, err := n.client.CreateTopics(ctx,
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic.id, TopicName: topic.name, NumPartitions: 3,
+				Config: map[string]string{"retention.ms": "604800000"}}}})
 		require.NoError(t, err)
 		for p := range int32(3) {
 			batch := ops.PlainBatch(topic.id, p, 1).At(0, 512).Stamped(time.Now().AddDate(0, 0, -8).UnixMilli())
-			_, err := n.client.CommitFile(ctx, &ops.CommitFileRequest{ObjectKey: fmt.Sprintf("%s-%d", topic.name, p), FileSize: 512, Batches: []ops.CommitBatch{batch}})
+			_, err := n.client.CommitFile(ctx,
+				&ops.CommitFileRequest{ObjectKey: fmt.Sprintf("%s-%d", topic.name, p), FileSize: 512, Batches: []ops.CommitBatch{batch}})
 			require.NoError(t, err)
 		}
 	}
 	for p := range int32(3) {
-		_, err := n.client.ReportRemoteOffsets(ctx, &api.ReportRemoteOffsetsRequest{LogStarts: []ops.AdvanceLogStart{{TopicID: demoOrders.id, Partition: p, RemoteLogStartOffset: 1}}})
+		_, err := n.client.ReportRemoteOffsets(ctx, &api.ReportRemoteOffsetsRequest{
+			LogStarts: []ops.AdvanceLogStart{{TopicID: demoOrders.id, Partition: p, RemoteLogStartOffset: 1}},
+		})
 		require.NoError(t, err)
 	}
 	require.NoError(t, nodes.Eventually(ctx, "all batches to go, and their files", func() (bool, error) {
@@ -193,7 +209,9 @@ func TestWorkersKeepSmallLimits(t *testing.T) {
 	}))
 	require.NoError(t, nodes.Eventually(ctx, "all log starts to be written down", func() (bool, error) {
 		for p := range int32(3) {
-			answer, err := n.client.GetCrossTierLogStart(ctx, &ops.GetCrossTierLogStartRequest{Requests: []ops.LogRef{{TopicID: demoOrders.id, Partition: p}}})
+			answer, err := n.client.GetCrossTierLogStart(ctx, &ops.GetCrossTierLogStartRequest{
+				Requests: []ops.LogRef{{TopicID: demoOrders.id, Partition: p}},
+			})
 			if err != nil || answer.Responses[0].RemoteLogStartOffset != 1 {
 				return false, err
 			}

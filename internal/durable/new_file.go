@@ -42,7 +42,8 @@ func (f *NewFile) Keep() error {
 	}
 	if f.name == "" {
 		name := f.path + "." + rand.Text() + ".tmp" // a link replaces nothing, a rename does
-		if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", f.Fd()), unix.AT_FDCWD, name, unix.AT_SYMLINK_FOLLOW); err != nil {
+		if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", f.Fd()),
+			unix.AT_FDCWD, name, unix.AT_SYMLINK_FOLLOW); err != nil {
 			return &os.LinkError{Op: "link", Old: f.path, New: name, Err: err}
 		}
 		f.name = name

@@ -98,7 +98,8 @@ func (c *Cluster) Add(id string, flags ...string) (*Node, error) {
 // AddBroker creates a `cpnode broker` with free addresses, without starting it. It gets flags, and not those of the
 // cluster. Of the cluster-wide methods only Close concerns it.
 func (c *Cluster) AddBroker(id string, flags ...string) (b *Node, err error) {
-	b = &Node{ID: id, Log: filepath.Join(c.dir, id+".log"), Endpoints: c.URLs(), Flags: flags, Env: map[string]string{}, Binary: c.binary, cluster: c}
+	b = &Node{ID: id, Log: filepath.Join(c.dir, id+".log"), Endpoints: c.URLs(),
+		Flags: flags, Env: map[string]string{}, Binary: c.binary, cluster: c}
 	if b.HTTPAddr, err = loopback.FreeAddr(); err != nil {
 		return nil, err
 	}

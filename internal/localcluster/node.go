@@ -46,7 +46,9 @@ func (n *Node) URL() string { return "http://" + n.HTTPAddr }
 // Start starts the node unless it runs; AwaitReady waits for it.
 func (n *Node) Start() error {
 	if len(n.Endpoints) > 0 {
-		args := []string{"broker", "--endpoints", strings.Join(n.Endpoints, ","), "--http-addr", n.HTTPAddr, "--kafka.listen.addr", n.KafkaAddr}
+		args := []string{
+			"broker", "--endpoints", strings.Join(n.Endpoints, ","), "--http-addr", n.HTTPAddr, "--kafka.listen.addr", n.KafkaAddr,
+		}
 		return n.Run(append(args, n.Flags...)...)
 	}
 	args := []string{"serve", "--node-id", n.ID, "--data-dir", n.Dir, "--http-addr", n.HTTPAddr, "--raft-addr", n.RaftAddr}

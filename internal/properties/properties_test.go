@@ -47,7 +47,9 @@ func TestEncodings(t *testing.T) {
 }
 
 func TestErrorsQuoteNothing(t *testing.T) {
-	for text, says := range map[string]string{"a=1\nb=C:\\users\\secret": "line 2: ", `b=secret\u12`: "line 1: ", "secret\x00\x01": "is not text"} {
+	for text, says := range map[string]string{
+		"a=1\nb=C:\\users\\secret": "line 2: ", `b=secret\u12`: "line 1: ", "secret\x00\x01": "is not text",
+	} {
 		_, err := Parse([]byte(text))
 		require.ErrorContains(t, err, says)
 		require.NotContains(t, err.Error(), "secret")

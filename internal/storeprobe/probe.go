@@ -35,7 +35,8 @@ func Probe(ctx context.Context, objects objectstore.Store) (results []Result) {
 	for _, step := range []struct {
 		request objectstore.Request
 		run     func(context.Context) error
-	}{{objectstore.RequestPut, p.put}, {objectstore.RequestGet, p.get}, {objectstore.RequestList, p.list}, {objectstore.RequestDelete, p.delete}} {
+	}{{objectstore.RequestPut, p.put}, {objectstore.RequestGet, p.get},
+		{objectstore.RequestList, p.list}, {objectstore.RequestDelete, p.delete}} {
 		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
 		began := time.Now()
 		err := step.run(bounded)
@@ -101,7 +102,8 @@ func (p *probe) list(ctx context.Context) error {
 func (p *probe) delete(ctx context.Context) error { return p.objects.Delete(ctx, []string{p.key})[0] }
 
 func inconsistent(what string) error {
-	return &objectstore.Error{Cause: objectstore.CauseUnknown, Err: errors.New(what), Check: "that the store has read-after-write consistency, and that no cache is in front of it"}
+	return &objectstore.Error{Cause: objectstore.CauseUnknown, Err: errors.New(what),
+		Check: "that the store has read-after-write consistency, and that no cache is in front of it"}
 }
 
 // Read returns the start of a probe or a marker.

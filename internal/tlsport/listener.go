@@ -104,7 +104,8 @@ func (l *listener) shake(raw net.Conn) {
 	}})
 	var conn net.Conn = secure
 	err := secure.HandshakeContext(l.ctx)
-	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil && string(header.RecordHeader[:]) == l.config.Preface {
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok &&
+		header.Conn != nil && string(header.RecordHeader[:]) == l.config.Preface {
 		conn = &prefacedConn{raw, io.MultiReader(strings.NewReader(l.config.Preface), raw)}
 	} else if err != nil {
 		if l.ctx.Err() == nil && (greeted || !gone(err)) { // probes of load balancers come and go without a word

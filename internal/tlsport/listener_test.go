@@ -36,7 +36,8 @@ func openPort(t *testing.T, places int) *testPort {
 	require.NoError(t, err)
 	p.refusals = NewRefusals("test", logger, prometheus.NewRegistry())
 	p.refusals.lines.For = time.Hour
-	p.Listener = Listen(connlimit.New(tcp, places, func() {}), Config{Keys: keys, ClientAuth: tls.VerifyClientCertIfGiven, Refusals: p.refusals})
+	p.Listener = Listen(connlimit.New(tcp, places, func() {}),
+		Config{Keys: keys, ClientAuth: tls.VerifyClientCertIfGiven, Refusals: p.refusals})
 	t.Cleanup(func() { p.Close() })
 	return p
 }

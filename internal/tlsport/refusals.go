@@ -67,8 +67,9 @@ type Refusals struct {
 
 // NewRefusals registers the metric of a port.
 func NewRefusals(port string, logger *slog.Logger, r prometheus.Registerer) *Refusals {
-	counted := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_tls_refusals_total", ConstLabels: prometheus.Labels{"port": port},
-		Help: "Failed client TLS handshakes, including those attempted on a plaintext listener."}, []string{"reason"})
+	counted := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_tls_refusals_total",
+		ConstLabels: prometheus.Labels{"port": port},
+		Help:        "Failed client TLS handshakes, including those attempted on a plaintext listener."}, []string{"reason"})
 	for _, why := range reasons {
 		counted.WithLabelValues(why.label)
 	}

@@ -45,7 +45,8 @@ func (r *running) equipFleet(flags []string) {
 	r.fleet = f
 	r.mixNodes()
 	for i := range mostBrokers {
-		b := must.Get(r.Cluster.AddBroker(fmt.Sprint("broker-", i), append(slices.Clip(config), "--broker.rack", zoneOf(i), "--name", "")...))
+		b := must.Get(r.Cluster.AddBroker(fmt.Sprint("broker-", i),
+			append(slices.Clip(config), "--broker.rack", zoneOf(i), "--name", "")...))
 		for j, n := range r.Nodes { // in turns, so that each node is some broker's first
 			b.Endpoints[(i+j)%len(b.Endpoints)] = "http://" + must.Get(f.links.Between(b.ID, n.ID, n.HTTPAddr))
 		}

@@ -121,7 +121,9 @@ func (f *foreign) begin(id string, at int64, said string) error {
 	if len(what) != 3 {
 		return fmt.Errorf("an operation without a partition or a request")
 	}
-	f.underWay[id] = &history.Record{Group: history.GroupKafka, Client: f.number, Op: what[0], Logs: []string{what[1]}, Invoke: at, Request: json.RawMessage(what[2])}
+	f.underWay[id] = &history.Record{
+		Group: history.GroupKafka, Client: f.number, Op: what[0], Logs: []string{what[1]}, Invoke: at, Request: json.RawMessage(what[2]),
+	}
 	if what[0] == history.KafkaOwn {
 		f.changes++
 	}

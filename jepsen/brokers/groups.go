@@ -49,7 +49,8 @@ func (g *groups) joinFranzGo(i int) *kafka.Member {
 }
 
 func (g *groups) joinStatic() *foreign {
-	return g.run.startForeign(staticMember, g.run.runtimes.Java("Member", g.run.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
+	return g.run.startForeign(staticMember,
+		g.run.runtimes.Java("Member", g.run.KafkaAddrs()[0], readTopic, javaGroup, staticMember, "static"))
 }
 
 // awaitShared waits until each member of Java's group has its share for a while.

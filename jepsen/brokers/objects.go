@@ -92,7 +92,9 @@ type reader struct {
 // follow starts a reader of each client that is installed.
 func (r *running) follow() (readers []reader) {
 	zones := localcluster.IDs(r.Nodes)
-	f := r.clients.Follow(kafka.Following{Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays})
+	f := r.clients.Follow(kafka.Following{
+		Name: "franz-go", Topics: followedTopics, Partitions: followedPartitions, Zones: zones, Stays: followerStays,
+	})
 	readers = append(readers, reader{"franz-go", f.Next, func(context.Context) error { f.Stop(); return nil }})
 	if r.runtimes.HasJava() {
 		args := append([]string{r.bootstrapList(), strings.Join(followedTopics, ","), fmt.Sprint(followedPartitions)}, zones...)
@@ -126,7 +128,9 @@ func (f *followed) fallBehind(ctx context.Context) {
 
 // readAfresh reads everything at one broker, whose state names objects that are gone.
 func (r *running) readAfresh(ctx context.Context, at *localcluster.Node) {
-	f := r.clients.Follow(kafka.Following{Name: "new reader", Topics: followedTopics, Partitions: followedPartitions, Zones: []string{at.ID}, Stays: time.Hour})
+	f := r.clients.Follow(kafka.Following{
+		Name: "new reader", Topics: followedTopics, Partitions: followedPartitions, Zones: []string{at.ID}, Stays: time.Hour,
+	})
 	defer f.Stop()
 	r.awaitEnd(ctx, reader{name: f.Name, next: f.Next})
 }

@@ -83,7 +83,8 @@ func (b *rebirths) read(ctx context.Context, zone string) {
 		must.Do(ctx.Err())
 		for _, r := range fetches.Records() {
 			if r.Offset != int64(next) || string(r.Value) != b.value(next) {
-				b.run.clients.Failed(rebornTopic, fmt.Sprintf("broker %s gives %q at offset %d, and %q comes at %d", zone, r.Value, r.Offset, b.value(next), next))
+				b.run.clients.Failed(rebornTopic,
+					fmt.Sprintf("broker %s gives %q at offset %d, and %q comes at %d", zone, r.Value, r.Offset, b.value(next), next))
 				return
 			}
 			next++

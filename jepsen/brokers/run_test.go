@@ -65,7 +65,8 @@ read end`, now, now+5)))
 		said = append(said, strings.TrimSpace(fmt.Sprintln(r.Op, r.Logs, r.Outcome, r.Message)))
 	}
 	require.ElementsMatch(t, []string{
-		"produce [orders/1] ok", "failed [] unknown it is fenced", "failed [] unknown not a line that is understood here: ok 4 " + fmt.Sprint(now) + " {}",
+		"produce [orders/1] ok", "failed [] unknown it is fenced",
+		"failed [] unknown not a line that is understood here: ok 4 " + fmt.Sprint(now) + " {}",
 		"own [orders/0] ok", "produce [orders/1] unknown the client has ended", "failed [] unknown exit status 1",
 	}, said)
 	require.EqualValues(t, 5, records[0].Return-records[0].Invoke)

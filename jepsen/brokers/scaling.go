@@ -17,7 +17,8 @@ import (
 // scalingFlags let a light load go every way, and be merged and cleaned up within a round.
 var scalingFlags = []string{
 	"--produce.inline.max.bytes", fmt.Sprint(kafka.LargeBytes), "--inline.gather.max.age.ms", "1000", "--broker.session.timeout.ms", "3000",
-	"--merge.interval.ms", "1000", "--merge.min.age.ms", "2000", "--retention.enforcement.interval.ms", "1000", "--topic.purger.interval.ms", "1000",
+	"--merge.interval.ms", "1000", "--merge.min.age.ms", "2000",
+	"--retention.enforcement.interval.ms", "1000", "--topic.purger.interval.ms", "1000",
 	"--file.cleaner.interval.ms", "1000", "--file.cleaner.retention.period.ms", "10000", "--topic.undelete.window.ms", "2000",
 	"--fetch.cache.max.bytes", "131072", "--group.initial.rebalance.delay.ms", "500",
 }
@@ -68,10 +69,13 @@ func (r *running) loadLatencies(ctx context.Context) (stop func() error) {
 	for i, topic := range append([]string{changingTopic}, latencies...) {
 		r.createTopic(ctx, history.Topic{Name: topic, Partitions: writtenPartitions})
 		r.setLatency(ctx, topic, latencies[max(i-1, 0)])
-		for _, w := range []kafka.Writing{{Name: "anywhere", Every: 50 * time.Millisecond}, {Name: "zonal", Every: 100 * time.Millisecond, Zone: zoneOf(i)}} {
+		for _, w := range []kafka.Writing{
+			{Name: "anywhere", Every: 50 * time.Millisecond}, {Name: "zonal", Every: 100 * time.Millisecond, Zone: zoneOf(i)},
+		} {
 			w.Name, w.Topic, w.Mixed = w.Name+"-of-"+topic, topic, true
 			writers = append(writers, must.Get(r.clients.Write(w)))
-			members = append(members, must.Get(r.clients.Join(kafka.Membership{Group: topic, Name: w.Name, Topic: topic, Zone: w.Zone, Session: franzGoSession})))
+			members = append(members,
+				must.Get(r.clients.Join(kafka.Membership{Group: topic, Name: w.Name, Topic: topic, Zone: w.Zone, Session: franzGoSession})))
 		}
 	}
 	return func() (err error) {
@@ -143,7 +147,9 @@ func (r *running) startMovers(ctx context.Context) (stop func()) {
 // checkScaled checks that the run has met what it is for, and that brokers leave nothing behind.
 func (r *running) checkScaled(ctx context.Context) {
 	for _, kind := range []string{"gathered", "merged"} {
-		must.Await(ctx, "an object that was "+kind, func() bool { return len(must.Get(filepath.Glob(r.Path("records/*/"+kind+"/*/*")))) > 0 })
+		must.Await(ctx, "an object that was "+kind, func() bool {
+			return len(must.Get(filepath.Glob(r.Path("records/*/"+kind+"/*/*")))) > 0
+		})
 	}
 	r.fleet.checkRows(ctx)
 }

@@ -25,7 +25,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
 	flags.DurationVar(&config.Budget, "budget", config.Budget, "longest search of one partition")
 	flags.IntVar(&config.Parallel, "parallel", config.Parallel, "partitions searched at a time")
-	flags.StringVar(&config.Doctor, "doctor", "", "make the history wrong first, in memory, to see that it is noticed: "+strings.Join(checker.Doctors(), ", "))
+	flags.StringVar(&config.Doctor, "doctor", "",
+		"make the history wrong first, in memory, to see that it is noticed: "+strings.Join(checker.Doctors(), ", "))
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

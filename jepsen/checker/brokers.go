@@ -23,7 +23,8 @@ func checkBrokerEpochs(v *Verdict, records []*history.Record) error {
 			}
 			before, known := last[q.BrokerID]
 			if known && a.BrokerEpoch <= before.epoch {
-				v.fail(CheckLeaders, []int{before.line, line}, "broker %d: its epoch goes from %d to %d", q.BrokerID, before.epoch, a.BrokerEpoch)
+				v.fail(CheckLeaders, []int{before.line, line}, "broker %d: its epoch goes from %d to %d",
+					q.BrokerID, before.epoch, a.BrokerEpoch)
 			}
 			last[q.BrokerID] = registration{line, a.BrokerEpoch}
 		})

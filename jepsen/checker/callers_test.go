@@ -22,7 +22,8 @@ func answered() (records []*history.Record) {
 }
 
 func calls(op string, at, took int64) *history.Record {
-	return &history.Record{Group: history.GroupCallers, Op: op, Invoke: at, Return: at + took, Outcome: history.OK, Request: encode(struct{}{}), Response: encode(struct{}{})}
+	return &history.Record{Group: history.GroupCallers, Op: op, Invoke: at, Return: at + took,
+		Outcome: history.OK, Request: encode(struct{}{}), Response: encode(struct{}{})}
 }
 
 func fenced200(at int64, node string) *history.Record {
@@ -50,15 +51,22 @@ func TestCallers(t *testing.T) {
 		"one of a hundred later":  {change: func(r []*history.Record) []*history.Record { fail(r, 50, 51); return r }},
 		"two of a hundred later":  {change: func(r []*history.Record) []*history.Record { fail(r, 50, 54); return r }, want: CheckServed},
 		"a fault that takes them all": {
-			change: func(r []*history.Record) []*history.Record { fail(r, 10, 200); return r }, fault: func(f *nemesis.Fault) { f.Whole = false },
+			change: func(r []*history.Record) []*history.Record { fail(r, 10, 200); return r },
+			fault:  func(f *nemesis.Fault) { f.Whole = false },
 		},
 		"a machine that is held up": {change: func(r []*history.Record) []*history.Record {
 			fail(r, 50, 70)
 			return append(r, calls(history.HeldUp, 5*second, second))
 		}},
-		"a call that ends late":       {change: func(r []*history.Record) []*history.Record { return append(r, calls("commit-file", 0, 4*second)) }, want: CheckInTime},
-		"a live broker is fenced":     {change: func(r []*history.Record) []*history.Record { return append(r, fenced200(9*second, "b")) }, want: CheckSessions},
-		"a program's is fenced":       {change: func(r []*history.Record) []*history.Record { return append(r, fenced200(9*second, "")) }, want: CheckSessions},
+		"a call that ends late": {
+			change: func(r []*history.Record) []*history.Record { return append(r, calls("commit-file", 0, 4*second)) }, want: CheckInTime,
+		},
+		"a live broker is fenced": {
+			change: func(r []*history.Record) []*history.Record { return append(r, fenced200(9*second, "b")) }, want: CheckSessions,
+		},
+		"a program's is fenced": {
+			change: func(r []*history.Record) []*history.Record { return append(r, fenced200(9*second, "")) }, want: CheckSessions,
+		},
 		"the frozen node's is fenced": {change: func(r []*history.Record) []*history.Record { return append(r, fenced200(9*second, "a")) }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -61,7 +61,8 @@ func (l *log) checkCommits(v *Verdict) {
 		first, key := places[0], ""
 		for _, p := range places {
 			if p.base != first.base || p.last != first.last {
-				v.fail(CheckRetries, []int{first.line, p.line}, "%s: %s is at offsets %d to %d and at %d to %d", l.name, c.id, first.base, first.last, p.base, p.last)
+				v.fail(CheckRetries, []int{first.line, p.line}, "%s: %s is at offsets %d to %d and at %d to %d",
+					l.name, c.id, first.base, first.last, p.base, p.last)
 				break
 			}
 			key = cmp.Or(key, p.key)
@@ -72,7 +73,8 @@ func (l *log) checkCommits(v *Verdict) {
 		}
 		for _, s := range c.sightings {
 			if s.batch.ByteSize != c.size || s.batch.LastOffset-s.batch.BaseOffset+1 != c.records {
-				v.fail(CheckRetries, append(c.lines(), s.line), "%s: %s was sent with %d records and %d bytes, found with offsets %d to %d and %d bytes",
+				v.fail(CheckRetries, append(c.lines(), s.line),
+					"%s: %s was sent with %d records and %d bytes, found with offsets %d to %d and %d bytes",
 					l.name, c.id, c.records, c.size, s.batch.BaseOffset, s.batch.LastOffset, s.batch.ByteSize)
 				break
 			}
@@ -85,7 +87,8 @@ func (l *log) checkCommits(v *Verdict) {
 func (l *log) checkRefused(v *Verdict, c *commit) {
 	for _, s := range c.sightings {
 		if lines, refused := c.refusedBefore(s.record, func(a *attempt) bool { return a.key == s.batch.ObjectKey }); refused {
-			v.fail(CheckRefused, append(lines, s.line), "%s: %s was refused, yet it is at offset %d", l.name, s.batch.ObjectKey, s.batch.BaseOffset)
+			v.fail(CheckRefused, append(lines, s.line), "%s: %s was refused, yet it is at offset %d",
+				l.name, s.batch.ObjectKey, s.batch.BaseOffset)
 			return
 		}
 	}
@@ -94,8 +97,10 @@ func (l *log) checkRefused(v *Verdict, c *commit) {
 			continue
 		}
 		// A repeated answer is that of the same object, a duplicate one of another.
-		if lines, refused := c.refusedBefore(again.record, func(a *attempt) bool { return (a.key == again.key) != again.answer.Duplicate }); refused {
-			v.fail(CheckRefused, append(lines, again.line), "%s: %s was refused, yet the next attempt finds it at offset %d", l.name, c.id, again.answer.AssignedBaseOffset)
+		if lines, refused := c.refusedBefore(again.record,
+			func(a *attempt) bool { return (a.key == again.key) != again.answer.Duplicate }); refused {
+			v.fail(CheckRefused, append(lines, again.line), "%s: %s was refused, yet the next attempt finds it at offset %d",
+				l.name, c.id, again.answer.AssignedBaseOffset)
 			return
 		}
 	}

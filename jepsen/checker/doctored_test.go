@@ -60,7 +60,9 @@ func (s *script) commit(key string, records int64) *history.Record {
 }
 
 func (s *script) commitSequence(key string, records int64, sequence int32) *history.Record {
-	answer := &ops.CommitFileResponse{Batches: []ops.CommittedBatch{{TopicID: topic, Error: ops.None, AssignedBaseOffset: s.end, LogStartOffset: s.start}}}
+	answer := &ops.CommitFileResponse{
+		Batches: []ops.CommittedBatch{{TopicID: topic, Error: ops.None, AssignedBaseOffset: s.end, LogStartOffset: s.start}},
+	}
 	s.append(key, records)
 	r := s.add("commit-file", request(key, records, sequence), answer)
 	s.index++
@@ -69,7 +71,8 @@ func (s *script) commitSequence(key string, records int64, sequence int32) *hist
 }
 
 func (s *script) append(key string, records int64) {
-	s.batches = append(s.batches, ops.FoundBatch{ObjectKey: key, TopicID: topic, BaseOffset: s.end, LastOffset: s.end + records - 1, ByteSize: batchSize})
+	s.batches = append(s.batches,
+		ops.FoundBatch{ObjectKey: key, TopicID: topic, BaseOffset: s.end, LastOffset: s.end + records - 1, ByteSize: batchSize})
 	s.end += records
 }
 
@@ -97,8 +100,11 @@ func (s *script) find() *history.Record {
 }
 
 func (s *script) info() *history.Record {
-	answer := ops.LogInfo{TopicID: topic, Error: ops.None, LogStartOffset: s.start, HighWatermark: s.end, ByteSize: int64(len(s.batches)) * batchSize}
-	r := s.add("get-log-info", &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: topic}}}, &ops.GetLogInfoResponse{Responses: []ops.LogInfo{answer}})
+	answer := ops.LogInfo{
+		TopicID: topic, Error: ops.None, LogStartOffset: s.start, HighWatermark: s.end, ByteSize: int64(len(s.batches)) * batchSize,
+	}
+	r := s.add("get-log-info", &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: topic}}},
+		&ops.GetLogInfoResponse{Responses: []ops.LogInfo{answer}})
 	r.AppliedIndex = s.index
 	return r
 }
@@ -151,7 +157,9 @@ func (s *script) retry(key string, records int64) {
 
 // duplicate is the answer to the latest sequence, sent again in another object.
 func (s *script) duplicate(key string, records int64, sequence int32) {
-	answer := ops.CommittedBatch{TopicID: topic, Error: ops.None, AssignedBaseOffset: s.end - records, LogStartOffset: s.start, Duplicate: true}
+	answer := ops.CommittedBatch{
+		TopicID: topic, Error: ops.None, AssignedBaseOffset: s.end - records, LogStartOffset: s.start, Duplicate: true,
+	}
 	s.add("commit-file", request(key, records, sequence), &ops.CommitFileResponse{Batches: []ops.CommittedBatch{answer}})
 }
 
@@ -207,9 +215,15 @@ func TestDoctoredHistory(t *testing.T) {
 				a.Responses[0].Batches[i].ObjectKey = "p2-again"
 			})
 		}, CheckRetries, []int{10, 15}},
-		"refused commit is there":              {func(s *script) { outcome(s.records[11], history.Refused, ops.NoLeader) }, CheckRefused, []int{12, 14}},
-		"refused attempt of a repeated answer": {func(s *script) { outcome(s.records[6], history.Refused, ops.NoLeader) }, CheckRefused, []int{7, 8}},
-		"refused attempt in another object":    {func(s *script) { outcome(s.records[8], history.Refused, ops.NoLeader) }, CheckRefused, []int{9, 14}},
+		"refused commit is there": {
+			func(s *script) { outcome(s.records[11], history.Refused, ops.NoLeader) }, CheckRefused, []int{12, 14},
+		},
+		"refused attempt of a repeated answer": {
+			func(s *script) { outcome(s.records[6], history.Refused, ops.NoLeader) }, CheckRefused, []int{7, 8},
+		},
+		"refused attempt in another object": {
+			func(s *script) { outcome(s.records[8], history.Refused, ops.NoLeader) }, CheckRefused, []int{9, 14},
+		},
 		"repeated answer of what was never sent": {func(s *script) {
 			change(s.records[11], func(a *ops.CommitFileResponse) { a.Replayed = true })
 		}, CheckRefused, []int{12}},
@@ -238,7 +252,9 @@ func TestDoctoredHistory(t *testing.T) {
 		"error that no fault excuses": {func(s *script) {
 			change(s.records[11], func(a *ops.CommitFileResponse) { a.Batches[0].Error = ops.OutOfOrderSequence })
 		}, CheckAnswers, []int{12}},
-		"object that nobody sent": {func(s *script) { final(s, func(a *ops.FoundBatches) { a.Batches[0].ObjectKey = "other" }) }, CheckOffsets, []int{14}},
+		"object that nobody sent": {
+			func(s *script) { final(s, func(a *ops.FoundBatches) { a.Batches[0].ObjectKey = "other" }) }, CheckOffsets, []int{14},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := usual()
@@ -310,7 +326,8 @@ func TestSearchFindsWhatHasNoOrder(t *testing.T) {
 	late.Invoke = 0
 	change(first, func(a *ops.FindBatchesResponse) {
 		a.Responses[0].HighWatermark = 2
-		a.Responses[0].Batches = append(a.Responses[0].Batches, ops.FoundBatch{ObjectKey: "late", TopicID: topic, BaseOffset: 1, LastOffset: 1, ByteSize: batchSize})
+		a.Responses[0].Batches = append(a.Responses[0].Batches,
+			ops.FoundBatch{ObjectKey: "late", TopicID: topic, BaseOffset: 1, LastOffset: 1, ByteSize: batchSize})
 	})
 	// The second read begins before the first has ended, so only the size tells.
 	second.Invoke, second.Return = first.Invoke, first.Return
@@ -318,7 +335,8 @@ func TestSearchFindsWhatHasNoOrder(t *testing.T) {
 	for _, r := range s.records[4:] {
 		change(r, func(a *ops.FindBatchesResponse) {
 			a.Responses[0].HighWatermark = 2
-			a.Responses[0].Batches = append(a.Responses[0].Batches, ops.FoundBatch{ObjectKey: "late", TopicID: topic, BaseOffset: 1, LastOffset: 1, ByteSize: batchSize})
+			a.Responses[0].Batches = append(a.Responses[0].Batches,
+				ops.FoundBatch{ObjectKey: "late", TopicID: topic, BaseOffset: 1, LastOffset: 1, ByteSize: batchSize})
 		})
 	}
 	v := judge(t, s.records)

@@ -51,7 +51,8 @@ func (p *parsed) checkHeld(v *Verdict) {
 			l.checkLogStart(v, node, h)
 			first = cmp.Or(first, h)
 			if h.start != first.start || h.end != first.end || !slices.Equal(h.batches, first.batches) {
-				v.fail(CheckReplicas, []int{first.line, h.line}, "%s: node %s holds %d batches, offsets %d to %d; node %s %d, offsets %d to %d, or others",
+				v.fail(CheckReplicas, []int{first.line, h.line},
+					"%s: node %s holds %d batches, offsets %d to %d; node %s %d, offsets %d to %d, or others",
 					l.name, p.nodes[0], len(first.batches), first.start, first.end, node, len(h.batches), h.start, h.end)
 			}
 		}
@@ -91,7 +92,8 @@ func (l *log) checkAcknowledged(v *Verdict, node string, h *held) {
 		}
 		b, ok := at[base]
 		if !ok || !slices.Contains(c.keys, b.ObjectKey) {
-			v.fail(CheckAcknowledged, []int{a.line, h.line}, "%s: %s was acknowledged at offset %d, and is not there on node %s", l.name, c.id, base, node)
+			v.fail(CheckAcknowledged, []int{a.line, h.line}, "%s: %s was acknowledged at offset %d, and is not there on node %s",
+				l.name, c.id, base, node)
 		}
 	}
 }
@@ -103,7 +105,8 @@ func (l *log) checkLogStart(v *Verdict, node string, h *held) {
 	for _, d := range l.deletes {
 		switch {
 		case d.answer != nil && d.answer.LogStartOffset > h.start:
-			v.fail(CheckLogStart, []int{d.line, h.line}, "%s: records before %d were deleted, and node %s begins at %d", l.name, d.answer.LogStartOffset, node, h.start)
+			v.fail(CheckLogStart, []int{d.line, h.line}, "%s: records before %d were deleted, and node %s begins at %d",
+				l.name, d.answer.LogStartOffset, node, h.start)
 		case d.record.Outcome == history.Refused:
 		case d.answer != nil:
 			bound = max(bound, d.answer.LogStartOffset)

@@ -100,7 +100,9 @@ func checkKafka(v *Verdict, records []*history.Record) error {
 	}
 	for _, l := range byName(k.logs) {
 		k.checkReadEverywhere(l)
-		for _, check := range []func(*Verdict){l.checkFinals, l.checkAcknowledged, l.checkPolled, l.checkPlaces, l.checkGaps, l.checkStarts} {
+		for _, check := range []func(*Verdict){
+			l.checkFinals, l.checkAcknowledged, l.checkPolled, l.checkPlaces, l.checkGaps, l.checkStarts,
+		} {
 			check(v)
 		}
 		for _, group := range slices.Sorted(maps.Keys(l.groups)) {
@@ -112,7 +114,8 @@ func checkKafka(v *Verdict, records []*history.Record) error {
 
 // violations are the operations that clients record only when a check has failed.
 var violations = map[string]string{
-	history.KafkaStalled: CheckDelivered, history.KafkaGarbled: CheckPolled, history.KafkaUnmerged: CheckMerging, history.KafkaHurt: CheckIsolated,
+	history.KafkaStalled: CheckDelivered, history.KafkaGarbled: CheckPolled,
+	history.KafkaUnmerged: CheckMerging, history.KafkaHurt: CheckIsolated,
 }
 
 func (k *kafka) add(line int, r *history.Record) error {

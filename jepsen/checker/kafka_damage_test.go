@@ -25,11 +25,16 @@ func TestDamagedRecords(t *testing.T) {
 		a, b, polled []history.KafkaRecord
 		check        string
 	}{
-		"unreadable":           {a: []history.KafkaRecord{first, last}, b: []history.KafkaRecord{first, last}},
-		"in one cache":         {a: []history.KafkaRecord{first, damaged, last}, b: []history.KafkaRecord{first, last}},
-		"its neighbour too":    {a: []history.KafkaRecord{first}, b: []history.KafkaRecord{first}, check: CheckKept},
-		"with another content": {a: []history.KafkaRecord{first, record(1, 3), last}, b: []history.KafkaRecord{first, last}, check: CheckKept},
-		"skipped in silence":   {a: []history.KafkaRecord{first, last}, b: []history.KafkaRecord{first, last}, polled: []history.KafkaRecord{first, last}, check: CheckGaps},
+		"unreadable":        {a: []history.KafkaRecord{first, last}, b: []history.KafkaRecord{first, last}},
+		"in one cache":      {a: []history.KafkaRecord{first, damaged, last}, b: []history.KafkaRecord{first, last}},
+		"its neighbour too": {a: []history.KafkaRecord{first}, b: []history.KafkaRecord{first}, check: CheckKept},
+		"with another content": {
+			a: []history.KafkaRecord{first, record(1, 3), last}, b: []history.KafkaRecord{first, last}, check: CheckKept,
+		},
+		"skipped in silence": {
+			a: []history.KafkaRecord{first, last}, b: []history.KafkaRecord{first, last},
+			polled: []history.KafkaRecord{first, last}, check: CheckGaps,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &script{}

@@ -91,7 +91,9 @@ func (g *groupLog) checkOwners(v *Verdict, name string) {
 	var longest owner
 	for i, o := range g.owners {
 		if both := time.Duration(min(longest.end, o.end) - o.begin); i > 0 && both > longest.session {
-			v.fail(CheckOwners, []int{longest.line, o.line}, "%s: %s and %s both had the partition for %s, and the session of the first is %s", name, longest.member, o.member, round(both), longest.session)
+			v.fail(CheckOwners, []int{longest.line, o.line},
+				"%s: %s and %s both had the partition for %s, and the session of the first is %s",
+				name, longest.member, o.member, round(both), longest.session)
 		}
 		if i == 0 || o.end-int64(o.session) > longest.end-int64(longest.session) {
 			longest = o
@@ -127,7 +129,8 @@ func (g *groupLog) checkOffsets(v *Verdict, name string) {
 		case !committed && o.offset >= 0:
 			v.fail(CheckResumed, []int{o.line}, "%s: the offset is %d, which nobody committed", name, o.offset)
 		case !committed || end < newest.begin:
-			v.fail(CheckResumed, []int{newest.line, o.line}, "%s: the offset is %d, after %d had been committed", name, o.offset, newest.offset)
+			v.fail(CheckResumed, []int{newest.line, o.line}, "%s: the offset is %d, after %d had been committed",
+				name, o.offset, newest.offset)
 		}
 	})
 }

@@ -45,7 +45,8 @@ func (l *kafkaLog) checkFinals(v *Verdict) {
 		}
 		start := max(f.from, first.from)
 		if !slices.Equal(l.sound(f.since(start)), l.sound(first.since(start))) {
-			v.fail(CheckReplicas, []int{first.line, f.line}, "%s: broker %s gives other records than broker %s from offset %d on", l.name, f.node, first.node, start)
+			v.fail(CheckReplicas, []int{first.line, f.line}, "%s: broker %s gives other records than broker %s from offset %d on",
+				l.name, f.node, first.node, start)
 		}
 	}
 }
@@ -74,13 +75,15 @@ func (l *kafkaLog) checkAcknowledged(v *Verdict) {
 			continue
 		}
 		if other, same := l.places.put(a.offset, a.id, a.line); !same {
-			v.fail(CheckKept, []int{a.line, other.line}, "%s: %s was acknowledged at offset %d, where %s is", l.name, a.id, a.offset, other.id)
+			v.fail(CheckKept, []int{a.line, other.line}, "%s: %s was acknowledged at offset %d, where %s is",
+				l.name, a.id, a.offset, other.id)
 			continue
 		}
 		for i := range l.finals {
 			f := &l.finals[i]
 			if rest := f.since(a.offset); a.offset >= f.from && (len(rest) == 0 || rest[0].Offset != a.offset) && !l.isDamaged(a.offset) {
-				v.fail(CheckKept, []int{a.line, f.line}, "%s: %s was acknowledged at offset %d, and is not there on broker %s", l.name, a.id, a.offset, f.node)
+				v.fail(CheckKept, []int{a.line, f.line}, "%s: %s was acknowledged at offset %d, and is not there on broker %s",
+					l.name, a.id, a.offset, f.node)
 				break
 			}
 		}
@@ -103,7 +106,8 @@ func (l *kafkaLog) checkPolled(v *Verdict) {
 	for _, p := range l.polls {
 		for _, r := range p.records {
 			if other, same := l.places.put(r.Offset, idOf(r), p.line); !same {
-				v.fail(CheckPolled, []int{other.line, p.line}, "%s: a consumer was given %s at offset %d, where %s is", l.name, idOf(r), r.Offset, other.id)
+				v.fail(CheckPolled, []int{other.line, p.line}, "%s: a consumer was given %s at offset %d, where %s is",
+					l.name, idOf(r), r.Offset, other.id)
 			}
 		}
 	}
@@ -124,11 +128,13 @@ func (l *kafkaLog) checkPlaces(v *Verdict) {
 			continue
 		}
 		if s.found++; s.found > s.most {
-			v.fail(CheckOnce, []int{s.line, p.line}, "%s: %s is there %d times, the last at offset %d, and may be %d times", l.name, p.id, s.found, p.offset, s.most)
+			v.fail(CheckOnce, []int{s.line, p.line}, "%s: %s is there %d times, the last at offset %d, and may be %d times",
+				l.name, p.id, s.found, p.offset, s.most)
 			continue
 		}
 		if before := last[p.id.writer]; s.idempotent && before.id.number > p.id.number {
-			v.fail(CheckOrder, []int{before.line, p.line}, "%s: %s at offset %d comes after record %d", l.name, p.id, p.offset, before.id.number)
+			v.fail(CheckOrder, []int{before.line, p.line}, "%s: %s at offset %d comes after record %d",
+				l.name, p.id, p.offset, before.id.number)
 		}
 		last[p.id.writer] = p
 	}
@@ -140,11 +146,13 @@ func (l *kafkaLog) checkGaps(v *Verdict) {
 		next := p.from
 		for _, r := range p.records {
 			if r.Offset < next {
-				v.fail(CheckGaps, []int{p.line}, "%s: a consumer was given offset %d again, and had read all below %d", l.name, r.Offset, next)
+				v.fail(CheckGaps, []int{p.line}, "%s: a consumer was given offset %d again, and had read all below %d",
+					l.name, r.Offset, next)
 			}
 			if r.Offset > next {
 				if skipped, missing := l.missing(next, r.Offset, p.at); missing {
-					v.fail(CheckGaps, []int{skipped.line, p.line}, "%s: a consumer was given offset %d when %d was next, without %s at %d", l.name, r.Offset, next, skipped.id, skipped.offset)
+					v.fail(CheckGaps, []int{skipped.line, p.line}, "%s: a consumer was given offset %d when %d was next, without %s at %d",
+						l.name, r.Offset, next, skipped.id, skipped.offset)
 				}
 			}
 			next = r.Offset + 1

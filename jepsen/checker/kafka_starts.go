@@ -52,7 +52,8 @@ func (l *kafkaLog) checkStarts(v *Verdict) {
 	for i := range l.finals {
 		f := &l.finals[i]
 		if gone, missing := l.missing(0, f.from, f.at); missing {
-			v.fail(CheckKept, []int{gone.line, f.line}, "%s: broker %s begins at %d, and nothing explains that %s at offset %d is gone", l.name, f.node, f.from, gone.id, gone.offset)
+			v.fail(CheckKept, []int{gone.line, f.line}, "%s: broker %s begins at %d, and nothing explains that %s at offset %d is gone",
+				l.name, f.node, f.from, gone.id, gone.offset)
 		}
 	}
 }

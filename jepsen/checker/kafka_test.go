@@ -22,10 +22,12 @@ func (s *script) kafka(client int, op string, request, response any) *history.Re
 func kafkaHistory() *script {
 	s := &script{}
 	produce := func(writer string, number, offset int64) *history.Record {
-		return s.kafka(1, history.KafkaProduce, &history.Produce{Writer: writer, Number: number, Idempotent: writer == "w", Requests: 1}, &history.Produced{Offset: offset})
+		return s.kafka(1, history.KafkaProduce,
+			&history.Produce{Writer: writer, Number: number, Idempotent: writer == "w", Requests: 1}, &history.Produced{Offset: offset})
 	}
 	begin := func(client int, offset int64) int64 {
-		return s.kafka(client, history.KafkaCommitted, &history.GroupRef{Group: "g"}, &history.CommittedOffset{Group: "g", Offset: offset}).Invoke
+		return s.kafka(client, history.KafkaCommitted, &history.GroupRef{Group: "g"},
+			&history.CommittedOffset{Group: "g", Offset: offset}).Invoke
 	}
 	poll := func(client int, from int64, records ...history.KafkaRecord) {
 		s.kafka(client, history.KafkaPoll, &history.Poll{Group: "g", From: from}, &history.Polled{Records: records})
@@ -36,7 +38,8 @@ func kafkaHistory() *script {
 	own := func(client int, member string, since int64) {
 		s.kafka(client, history.KafkaOwn, &history.Own{Group: "g", Member: member, SessionMs: 0}, &struct{}{}).Invoke = since
 	}
-	log := []history.KafkaRecord{{Offset: 0, Writer: "w"}, {Offset: 1, Writer: "w", Number: 1}, {Offset: 2, Writer: "p"}, {Offset: 3, Writer: "p"}, {Offset: 4, Writer: "w", Number: 2}}
+	log := []history.KafkaRecord{{Offset: 0, Writer: "w"}, {Offset: 1, Writer: "w", Number: 1},
+		{Offset: 2, Writer: "p"}, {Offset: 3, Writer: "p"}, {Offset: 4, Writer: "w", Number: 2}}
 
 	s.kafka(0, history.KafkaCreateTopic, &history.Topic{Name: "orders"}, &struct{}{})               // 1
 	produce("w", 0, 0)                                                                              // 2
@@ -115,7 +118,9 @@ func TestDoctoredKafkaHistory(t *testing.T) {
 		"an offset given twice": {func(s *script) {
 			change(s.records[2], func(a *history.Produced) { a.Offset = 0 })
 		}, CheckKept, []int{2, 3}},
-		"log begins later than anybody asked": {both(func(p *history.Polled) { *p = history.Polled{LogStart: 3, Records: p.Records[1:]} }), CheckKept, []int{11, 21}},
+		"log begins later than anybody asked": {
+			both(func(p *history.Polled) { *p = history.Polled{LogStart: 3, Records: p.Records[1:]} }), CheckKept, []int{11, 21},
+		},
 		"refused record is there": {both(func(p *history.Polled) {
 			p.Records = append(p.Records, history.KafkaRecord{Offset: 5, Writer: "p", Number: 1})
 		}), CheckSent, []int{7, 21}},
@@ -174,7 +179,9 @@ func TestDoctoredKafkaHistory(t *testing.T) {
 			s := kafkaHistory()
 			test.doctor(s)
 			v := judgeKafka(t, s)
-			require.True(t, slices.ContainsFunc(v.Violations, func(f Violation) bool { return f.Check == test.check && slices.Equal(f.Lines, test.lines) }),
+			require.True(t, slices.ContainsFunc(v.Violations, func(f Violation) bool {
+				return f.Check == test.check && slices.Equal(f.Lines, test.lines)
+			}),
 				"want %s %v, got %v", test.check, test.lines, v.Violations)
 		})
 	}

@@ -34,7 +34,9 @@ func (o *owned) advance(line int, r *history.Record, at ops.LogRef, start int64)
 	for ; l.expired < len(l.batches) && l.batches[l.expired].last < l.start; l.expired++ {
 		b := &l.batches[l.expired]
 		if age := time.Duration(r.Return - b.sent); age < keep-o.config.ClocksDiffer {
-			o.v.fail(CheckRetention, []int{b.line, line}, "the batch at offset %d of partition %d is gone after %s, and was to be kept for %s", b.base, at.Partition, round(age), keep)
+			o.v.fail(CheckRetention, []int{b.line, line},
+				"the batch at offset %d of partition %d is gone after %s, and was to be kept for %s",
+				b.base, at.Partition, round(age), keep)
 		}
 		o.v.Expired++
 	}

@@ -172,7 +172,8 @@ func (p *parsed) addCommit(line int, r *history.Record, v *Verdict) error {
 			a := attempt{line: line, record: r, key: q.ObjectKey, replayed: answer.Replayed}
 			if r.Outcome == history.OK {
 				if a.answer = &answer.Batches[i]; a.answer.Error != ops.None {
-					v.fail(CheckAnswers, []int{line}, "the batch of %s in %s: %s", q.ObjectKey, history.Log(b.TopicID, b.Partition), a.answer.Error)
+					v.fail(CheckAnswers, []int{line}, "the batch of %s in %s: %s",
+						q.ObjectKey, history.Log(b.TopicID, b.Partition), a.answer.Error)
 					a.answer = nil // nothing is known of where it is
 				}
 			}

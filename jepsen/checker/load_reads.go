@@ -61,7 +61,8 @@ func (l *log) link(v *Verdict) {
 		for _, b := range r.find.batches {
 			c := l.byKey[b.ObjectKey]
 			if c == nil {
-				v.fail(CheckOffsets, []int{r.line}, "%s: offsets %d to %d hold %s, which nobody sent there", l.name, b.BaseOffset, b.LastOffset, b.ObjectKey)
+				v.fail(CheckOffsets, []int{r.line}, "%s: offsets %d to %d hold %s, which nobody sent there",
+					l.name, b.BaseOffset, b.LastOffset, b.ObjectKey)
 				continue
 			}
 			c.sightings = append(c.sightings, sighting{r.line, r.record, b})

@@ -44,7 +44,8 @@ func addOverride(of func(store.TopicID, int32) *switched, line int, r *history.R
 // to where p saw it: only ever down.
 func (s *switched) sealMoved(after uint64, from int64, p *sighted) bool {
 	to := p.ClassicToDisklessStartOffset
-	return to < from && slices.ContainsFunc(s.overrides, func(o overridden) bool { return !o.cleaned && o.seal == to && o.within(after, p) })
+	return to < from &&
+		slices.ContainsFunc(s.overrides, func(o overridden) bool { return !o.cleaned && o.seal == to && o.within(after, p) })
 }
 
 // checkLineage checks that after an election of a leader from outside the ISR, which may

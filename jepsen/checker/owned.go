@@ -49,7 +49,8 @@ type ownedBatch struct {
 
 // checkOwned checks the operations of the group in order, and returns what it learned.
 func checkOwned(v *Verdict, records []*history.Record, config Config) (*owned, error) {
-	o := &owned{v: v, config: config, topics: map[store.TopicID]*ownedTopic{}, fenced: map[string]int{}, sent: map[string]int64{}, finals: map[string]map[string]bool{}}
+	o := &owned{v: v, config: config, topics: map[store.TopicID]*ownedTopic{},
+		fenced: map[string]int{}, sent: map[string]int64{}, finals: map[string]map[string]bool{}}
 	if err := eachOf(records, history.GroupObjects, o.add); err != nil {
 		return nil, err
 	}
@@ -69,7 +70,8 @@ func (o *owned) add(line int, r *history.Record) error {
 		return decoded(r, func(q *ops.CreateTopicsRequest, a *ops.CreateTopicsResponse) {
 			o.expect(a.Topics[0].Error == ops.None, line, "topic %s was not created: %s", q.Topics[0].TopicID, a.Topics[0].Error)
 			ms, _ := strconv.ParseInt(q.Topics[0].Config["retention.ms"], 10, 64) // 0 without
-			o.topics[q.Topics[0].TopicID] = &ownedTopic{created: line, keep: time.Duration(ms) * time.Millisecond, partitions: int(q.Topics[0].NumPartitions), logs: map[int32]*ownedLog{}}
+			o.topics[q.Topics[0].TopicID] = &ownedTopic{created: line, keep: time.Duration(ms) * time.Millisecond,
+				partitions: int(q.Topics[0].NumPartitions), logs: map[int32]*ownedLog{}}
 		})
 	case "delete-topics":
 		return decoded(r, func(q *ops.DeleteTopicsRequest, _ *ops.DeleteTopicsResponse) { o.topics[q.TopicIDs[0]].deleted = line })
@@ -98,7 +100,8 @@ func (o *owned) add(line int, r *history.Record) error {
 		})
 	case "describe-topic":
 		return decoded(r, func(q *ops.DescribeTopicRequest, a *ops.DescribeTopicResponse) {
-			o.expect(a.Error == ops.None && len(a.Logs) == o.topics[q.TopicID].partitions, line, "topic %s: %s, %d partitions", q.TopicID, a.Error, len(a.Logs))
+			o.expect(a.Error == ops.None && len(a.Logs) == o.topics[q.TopicID].partitions, line, "topic %s: %s, %d partitions",
+				q.TopicID, a.Error, len(a.Logs))
 		})
 	case "advance-cross-tier-log-start":
 		return decoded(r, func(_ *ops.AdvanceCrossTierLogStartRequest, a *ops.AdvanceCrossTierLogStartResponse) {
@@ -156,10 +159,12 @@ func (o *owned) addCommit(line int, q *ops.CommitFileRequest, a *ops.CommitFileR
 	}
 	for i, b := range q.Batches {
 		l, answer := o.log(b.TopicID, b.Partition), a.Batches[i]
-		o.expect(answer.Error == ops.None && answer.AssignedBaseOffset == l.end, line, "the batch of %s in partition %d: %s at offset %d; the log ended at %d",
+		o.expect(answer.Error == ops.None && answer.AssignedBaseOffset == l.end, line,
+			"the batch of %s in partition %d: %s at offset %d; the log ended at %d",
 			q.ObjectKey, b.Partition, answer.Error, answer.AssignedBaseOffset, l.end)
 		records := b.LastOffset - b.BaseOffset + 1
-		l.batches = append(l.batches, ownedBatch{line, q.ObjectKey, l.end, l.end + records - 1, b.ByteOffset, b.ByteSize, o.sent[q.ObjectKey]})
+		l.batches = append(l.batches,
+			ownedBatch{line, q.ObjectKey, l.end, l.end + records - 1, b.ByteOffset, b.ByteSize, o.sent[q.ObjectKey]})
 		l.end += records
 		l.last = b.LastSequence
 	}
@@ -177,7 +182,8 @@ func (o *owned) addObject(line int, b *ops.FoundBatch, a *history.Object) {
 	}
 	switch {
 	case !a.Found:
-		o.v.fail(CheckObjects, []int{line}, "object %s is gone, and offsets %d to %d of partition %d refer to it", b.ObjectKey, b.BaseOffset, b.LastOffset, b.Partition)
+		o.v.fail(CheckObjects, []int{line}, "object %s is gone, and offsets %d to %d of partition %d refer to it",
+			b.ObjectKey, b.BaseOffset, b.LastOffset, b.Partition)
 	case a.Size != want || a.Sum != history.ObjectSum(history.ObjectBytes(b.ObjectKey, want)):
 		o.v.fail(CheckObjects, []int{line}, "object %s has other bytes than were written", b.ObjectKey)
 	}
@@ -188,17 +194,21 @@ func (o *owned) addFind(line int, r *history.Record, q *ops.FindBatchesRequest, 
 	for i, f := range a.Responses {
 		l := o.log(f.TopicID, f.Partition)
 		o.advance(line, r, ops.LogRef{TopicID: f.TopicID, Partition: f.Partition}, f.LogStartOffset)
-		o.expect(f.HighWatermark == l.end && f.LogStartOffset == l.start, line, "partition %d has offsets %d to %d; it began at %d or later and ended at %d",
+		o.expect(f.HighWatermark == l.end && f.LogStartOffset == l.start, line,
+			"partition %d has offsets %d to %d; it began at %d or later and ended at %d",
 			f.Partition, f.LogStartOffset, f.HighWatermark, l.start, l.end)
 		if f.Error == ops.OffsetOutOfRange && q.Requests[i].StartingOffset < f.LogStartOffset {
 			continue
 		}
 		o.expect(f.Error == ops.None, line, "partition %d: %s", f.Partition, f.Error)
-		left := slices.DeleteFunc(slices.Clone(l.batches), func(b ownedBatch) bool { return b.last < max(l.start, q.Requests[i].StartingOffset) })
+		left := slices.DeleteFunc(slices.Clone(l.batches), func(b ownedBatch) bool {
+			return b.last < max(l.start, q.Requests[i].StartingOffset)
+		})
 		same := slices.EqualFunc(left, f.Batches, func(b ownedBatch, f ops.FoundBatch) bool {
 			return b.key == f.ObjectKey && b.base == f.BaseOffset && b.last == f.LastOffset && b.at == f.ByteOffset && b.size == f.ByteSize
 		})
-		o.expect(same, line, "partition %d from offset %d on has other batches than were committed: %d in place of %d", f.Partition, q.Requests[i].StartingOffset, len(f.Batches), len(left))
+		o.expect(same, line, "partition %d from offset %d on has other batches than were committed: %d in place of %d",
+			f.Partition, q.Requests[i].StartingOffset, len(f.Batches), len(left))
 		if r.Final {
 			for _, b := range f.Batches {
 				o.refer(r.Node, b.ObjectKey)
@@ -224,7 +234,8 @@ func (o *owned) refer(node string, keys ...string) {
 func (o *owned) addLogs(line int, r *history.Record) error {
 	check := func(topic store.TopicID, p int32, code ops.Code, start, least int64) {
 		l := o.log(topic, p)
-		o.expect(code == ops.None && start >= max(l.start, least) && start <= l.end, line, "%s of partition %d: %s, the log begins at %d; it began at %d or later, ends at %d, and was to begin at %d or later",
+		o.expect(code == ops.None && start >= max(l.start, least) && start <= l.end, line,
+			"%s of partition %d: %s, the log begins at %d; it began at %d or later, ends at %d, and was to begin at %d or later",
 			r.Op, p, code, start, l.start, l.end, least)
 		o.advance(line, r, ops.LogRef{TopicID: topic, Partition: p}, start)
 	}
@@ -245,12 +256,14 @@ func (o *owned) addLogs(line int, r *history.Record) error {
 		return decoded(r, func(q *ops.GetLogInfoRequest, a *ops.GetLogInfoResponse) {
 			for i, l := range a.Responses {
 				if t := o.topics[q.Requests[i].TopicID]; t != nil && t.deleted > 0 {
-					o.expect(l.Error == ops.UnknownTopicOrPartition, line, "topic %s was deleted by line %d, and is there: %s", q.Requests[i].TopicID, t.deleted, l.Error)
+					o.expect(l.Error == ops.UnknownTopicOrPartition, line, "topic %s was deleted by line %d, and is there: %s",
+						q.Requests[i].TopicID, t.deleted, l.Error)
 					continue
 				}
 				check(q.Requests[i].TopicID, q.Requests[i].Partition, l.Error, l.LogStartOffset, 0)
 				end := o.log(q.Requests[i].TopicID, q.Requests[i].Partition).end
-				o.expect(l.HighWatermark == end, line, "partition %d ends at %d, and ended at %d", q.Requests[i].Partition, l.HighWatermark, end)
+				o.expect(l.HighWatermark == end, line, "partition %d ends at %d, and ended at %d",
+					q.Requests[i].Partition, l.HighWatermark, end)
 			}
 		})
 	}

@@ -20,7 +20,8 @@ func (o *owned) addList(line int, r *history.Record) error {
 	if r.Op == "list-files" {
 		return decoded(r, func(_ *ops.ListFilesRequest, a *ops.ListFilesResponse) {
 			if len(a.Files) > 0 {
-				o.v.fail(CheckLeftovers, []int{line}, "node %s still holds %d files without batches, the first of object %s", r.Node, len(a.Files), a.Files[0].ObjectKey)
+				o.v.fail(CheckLeftovers, []int{line}, "node %s still holds %d files without batches, the first of object %s",
+					r.Node, len(a.Files), a.Files[0].ObjectKey)
 			}
 		})
 	}

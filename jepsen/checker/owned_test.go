@@ -40,17 +40,24 @@ func ownedHistory() *script {
 	}
 	find := func() *history.Record {
 		return own("find-batches", &ops.FindBatchesRequest{Requests: []ops.FindBatches{{TopicID: ownTopic}}},
-			&ops.FindBatchesResponse{Responses: []ops.FoundBatches{{TopicID: ownTopic, Error: ops.None, HighWatermark: 20, Batches: slices.Clone(batches)}}})
+			&ops.FindBatchesResponse{
+				Responses: []ops.FoundBatches{{TopicID: ownTopic, Error: ops.None, HighWatermark: 20, Batches: slices.Clone(batches)}},
+			})
 	}
-	own("create-topics", &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ownTopic}}}, &ops.CreateTopicsResponse{Topics: []ops.CreatedTopic{{TopicID: ownTopic, Error: ops.None}}}) // 1
-	commit("k1", 0)                                                                                                                                                                             // 2
-	commit("k2", 10)                                                                                                                                                                            // 3
-	find()                                                                                                                                                                                      // 4
+	own("create-topics", &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ownTopic}}},
+		&ops.CreateTopicsResponse{Topics: []ops.CreatedTopic{{TopicID: ownTopic, Error: ops.None}}}) // 1
+	commit("k1", 0)  // 2
+	commit("k2", 10) // 3
+	find()           // 4
 	data := history.ObjectBytes("k1", 8)
-	own(history.ReadObject, &batches[0], &history.Object{Found: true, Size: 8, Sum: history.ObjectSum(data)})                                        // 5
-	own("is-safe-to-delete-file", &ops.IsSafeToDeleteFileRequest{ObjectKey: "never", Fence: true}, &ops.IsSafeToDeleteFileResponse{Safe: true})      // 6
-	outcome(own("commit-file", &ops.CommitFileRequest{ObjectKey: "never", Batches: []ops.CommitBatch{}}, nil), history.Refused, ops.ObjectKeyFenced) // 7
-	own("prune-diskless-logs", &ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: ownTopic, HighestRemoteOffset: 9}}, MaxBatches: 1},  // 8
+	own(history.ReadObject, &batches[0],
+		&history.Object{Found: true, Size: 8, Sum: history.ObjectSum(data)}) // 5
+	own("is-safe-to-delete-file", &ops.IsSafeToDeleteFileRequest{ObjectKey: "never", Fence: true},
+		&ops.IsSafeToDeleteFileResponse{Safe: true}) // 6
+	outcome(own("commit-file", &ops.CommitFileRequest{ObjectKey: "never", Batches: []ops.CommitBatch{}}, nil),
+		history.Refused, ops.ObjectKeyFenced) // 7
+	own("prune-diskless-logs",
+		&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: ownTopic, HighestRemoteOffset: 9}}, MaxBatches: 1}, // 8
 		&ops.PruneDisklessLogsResponse{Responses: []ops.PrunedLog{{TopicID: ownTopic, Error: ops.None, LogStartOffset: 10}}})
 	own("get-log-info", &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: ownTopic}}},
 		&ops.GetLogInfoResponse{Responses: []ops.LogInfo{{TopicID: ownTopic, Error: ops.None, LogStartOffset: 10, HighWatermark: 20}}}) // 9
@@ -81,7 +88,9 @@ func TestOwned(t *testing.T) {
 		"acknowledged commit is not found": {func(s *script) {
 			change(s.records[3], func(a *ops.FindBatchesResponse) { a.Responses[0].Batches = a.Responses[0].Batches[:1] })
 		}, CheckOwned, []int{4}},
-		"object is gone": {func(s *script) { change(s.records[4], func(a *history.Object) { *a = history.Object{} }) }, CheckObjects, []int{5}},
+		"object is gone": {
+			func(s *script) { change(s.records[4], func(a *history.Object) { *a = history.Object{} }) }, CheckObjects, []int{5},
+		},
 		"object is another": {func(s *script) {
 			change(s.records[4], func(a *history.Object) { a.Sum = history.ObjectSum(nil) })
 		}, CheckObjects, []int{5}},
@@ -89,8 +98,10 @@ func TestOwned(t *testing.T) {
 			r := s.records[6]
 			r.Outcome, r.Error, r.Response = history.OK, "", encode(&ops.CommitFileResponse{})
 		}, CheckOwned, []int{6, 7}},
-		"fenced, and nobody asked":         {func(s *script) { s.records = slices.Delete(s.records, 5, 6) }, CheckOwned, []int{6}},
-		"request can never be carried out": {func(s *script) { outcome(s.records[6], history.Refused, ops.InvalidRequest) }, CheckAnswers, []int{7}},
+		"fenced, and nobody asked": {func(s *script) { s.records = slices.Delete(s.records, 5, 6) }, CheckOwned, []int{6}},
+		"request can never be carried out": {
+			func(s *script) { outcome(s.records[6], history.Refused, ops.InvalidRequest) }, CheckAnswers, []int{7},
+		},
 		"log ends elsewhere": {func(s *script) {
 			change(s.records[8], func(a *ops.GetLogInfoResponse) { a.Responses[0].HighWatermark = 10 })
 		}, CheckOwned, []int{9}},
@@ -99,7 +110,8 @@ func TestOwned(t *testing.T) {
 				&ops.GetProducerStateResponse{Responses: []ops.ProducerStates{{Entries: []ops.ProducerState{{LastSequence: 9}}}}})
 		}, CheckOwned, []int{16}},
 		"partition is missing": {func(s *script) {
-			s.group(history.GroupObjects, "describe-topic", &ops.DescribeTopicRequest{TopicID: ownTopic}, &ops.DescribeTopicResponse{Error: ops.None, Logs: []ops.LogInfo{{}}})
+			s.group(history.GroupObjects, "describe-topic", &ops.DescribeTopicRequest{TopicID: ownTopic},
+				&ops.DescribeTopicResponse{Error: ops.None, Logs: []ops.LogInfo{{}}})
 		}, CheckOwned, []int{16}},
 		"client says that it must not be": {func(s *script) {
 			outcome(s.group(history.GroupObjects, history.Failed, &history.Client{}, nil), history.Unknown, "")
@@ -127,7 +139,9 @@ func TestOwned(t *testing.T) {
 				require.Empty(t, v.Violations)
 				return
 			}
-			require.True(t, slices.ContainsFunc(v.Violations, func(f Violation) bool { return f.Check == test.check && slices.Equal(f.Lines, test.lines) }),
+			require.True(t, slices.ContainsFunc(v.Violations, func(f Violation) bool {
+				return f.Check == test.check && slices.Equal(f.Lines, test.lines)
+			}),
 				"want %s %v, got %v", test.check, test.lines, v.Violations)
 		})
 	}
@@ -139,7 +153,9 @@ func TestRetention(t *testing.T) {
 	for after, early := range map[time.Duration]bool{7 * time.Second: true, 9 * time.Second: false} {
 		s := ownedHistory()
 		s.records = s.records[:9]
-		request, err := json.Marshal(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: ownTopic, Config: map[string]string{"retention.ms": "15000"}}}})
+		request, err := json.Marshal(&ops.CreateTopicsRequest{
+			Topics: []ops.CreateTopic{{TopicID: ownTopic, Config: map[string]string{"retention.ms": "15000"}}},
+		})
 		require.NoError(t, err)
 		s.records[0].Request = request
 		s.records[7].Op = "purge-deleted-logs"
@@ -148,7 +164,8 @@ func TestRetention(t *testing.T) {
 		_, err = checkOwned(v, s.records, DefaultConfig())
 		require.NoError(t, err)
 		require.Equal(t, 1, v.Expired)
-		require.Equal(t, early, slices.ContainsFunc(v.Violations, func(f Violation) bool { return f.Check == CheckRetention && slices.Equal(f.Lines, []int{2, 9}) }), "%v", v.Violations)
+		require.Equal(t, early, slices.ContainsFunc(v.Violations,
+			func(f Violation) bool { return f.Check == CheckRetention && slices.Equal(f.Lines, []int{2, 9}) }), "%v", v.Violations)
 	}
 }
 

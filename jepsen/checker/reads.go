@@ -56,10 +56,12 @@ func (l *log) checkFresh(v *Verdict) {
 			continue
 		}
 		if s := starts[before-1]; r.start >= 0 && r.start < s.start {
-			v.fail(CheckFresh, []int{s.line, r.line}, "%s: a linearizable %s saw log start %d, which had been %d before it began", l.name, r.record.Op, r.start, s.start)
+			v.fail(CheckFresh, []int{s.line, r.line}, "%s: a linearizable %s saw log start %d, which had been %d before it began",
+				l.name, r.record.Op, r.start, s.start)
 		}
 		if e := ends[before-1]; r.end >= 0 && r.end < e.end {
-			v.fail(CheckFresh, []int{e.line, r.line}, "%s: a linearizable %s saw high watermark %d, which had been %d before it began", l.name, r.record.Op, r.end, e.end)
+			v.fail(CheckFresh, []int{e.line, r.line}, "%s: a linearizable %s saw high watermark %d, which had been %d before it began",
+				l.name, r.record.Op, r.end, e.end)
 		}
 	}
 }
@@ -68,7 +70,8 @@ func (l *log) checkFresh(v *Verdict) {
 func (l *log) checkMinIndex(v *Verdict) {
 	for _, r := range l.reads {
 		if r.record.AppliedIndex < r.record.MinIndex {
-			v.fail(CheckMinIndex, []int{r.line}, "%s: a stale %s asked for index %d, and saw %d", l.name, r.record.Op, r.record.MinIndex, r.record.AppliedIndex)
+			v.fail(CheckMinIndex, []int{r.line}, "%s: a stale %s asked for index %d, and saw %d",
+				l.name, r.record.Op, r.record.MinIndex, r.record.AppliedIndex)
 		}
 	}
 }
@@ -97,7 +100,8 @@ func (l *log) checkEndAt(v *Verdict, r *read) {
 			// The index of a repeated answer is later than the effect.
 			first := !a.replayed && !a.answer.Duplicate
 			if a.record.Index <= index && r.end < base+c.records || first && a.record.Index > index && r.end > base {
-				v.fail(CheckIndex, []int{a.line, r.line}, "%s: %s at index %d has offsets %d to %d; a read at index %d of node %s saw high watermark %d",
+				v.fail(CheckIndex, []int{a.line, r.line},
+					"%s: %s at index %d has offsets %d to %d; a read at index %d of node %s saw high watermark %d",
 					l.name, c.id, a.record.Index, base, base+c.records-1, index, r.record.Node, r.end)
 			}
 		}
@@ -107,7 +111,8 @@ func (l *log) checkEndAt(v *Verdict, r *read) {
 func (l *log) checkStartAt(v *Verdict, r *read) {
 	for _, d := range l.deletes {
 		if d.answer != nil && d.record.Index > 0 && d.record.Index <= r.record.AppliedIndex && r.start < d.answer.LogStartOffset {
-			v.fail(CheckIndex, []int{d.line, r.line}, "%s: records before %d were deleted at index %d; a read at index %d of node %s saw log start %d",
+			v.fail(CheckIndex, []int{d.line, r.line},
+				"%s: records before %d were deleted at index %d; a read at index %d of node %s saw log start %d",
 				l.name, d.answer.LogStartOffset, d.record.Index, r.record.AppliedIndex, r.record.Node, r.start)
 		}
 	}

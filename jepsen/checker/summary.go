@@ -42,7 +42,10 @@ type FaultFigures struct {
 }
 
 func summarize(records []*history.Record, faults []nemesis.Fault, partitions int) Summary {
-	s := Summary{Operations: map[string]map[history.Outcome]int{}, Faults: map[string]FaultFigures{}, Waits: waits(records, faults), Partitions: partitions}
+	s := Summary{
+		Operations: map[string]map[history.Outcome]int{}, Faults: map[string]FaultFigures{},
+		Waits: waits(records, faults), Partitions: partitions,
+	}
 	for _, r := range records {
 		name := nameOf(r)
 		if r.Group != "" {

@@ -140,7 +140,8 @@ func (s *switched) check(v *Verdict) {
 	s.checkLineage(v)
 	for _, f := range s.final[min(1, len(s.final)):] {
 		if !f.same(&s.final[0]) {
-			v.fail(CheckReplicas, []int{s.final[0].line, f.line}, "%s: nodes %s and %s describe it differently at the end", s.name, s.final[0].record.Node, f.record.Node)
+			v.fail(CheckReplicas, []int{s.final[0].line, f.line}, "%s: nodes %s and %s describe it differently at the end",
+				s.name, s.final[0].record.Node, f.record.Node)
 		}
 	}
 }
@@ -155,9 +156,11 @@ func (s *switched) checkOrder(v *Verdict) {
 		case a.PartitionEpoch == b.PartitionEpoch && !b.same(a):
 			v.fail(CheckLeaders, lines, "%s: partition epoch %d is two things: %s, and %s", s.name, a.PartitionEpoch, a, b)
 		case a.PartitionEpoch > b.PartitionEpoch || a.LeaderEpoch > b.LeaderEpoch:
-			v.fail(CheckLeaders, lines, "%s: epochs go back from %s at index %d to %s at %d", s.name, a, a.record.AppliedIndex, b, b.record.AppliedIndex)
+			v.fail(CheckLeaders, lines, "%s: epochs go back from %s at index %d to %s at %d",
+				s.name, a, a.record.AppliedIndex, b, b.record.AppliedIndex)
 		case stages[a.State] > stages[b.State], !s.sealStays(a, b), a.ClassicPrefixInRemoteStorage && !b.ClassicPrefixInRemoteStorage:
-			v.fail(CheckSwitch, lines, "%s: the switch goes back from %s at index %d to %s at %d", s.name, a, a.record.AppliedIndex, b, b.record.AppliedIndex)
+			v.fail(CheckSwitch, lines, "%s: the switch goes back from %s at index %d to %s at %d",
+				s.name, a, a.record.AppliedIndex, b, b.record.AppliedIndex)
 		}
 	}
 }
@@ -166,7 +169,8 @@ func (s *switched) checkOrder(v *Verdict) {
 // before its prefix was in remote storage.
 func (s *switched) sealStays(a, b *sighted) bool {
 	from := a.ClassicToDisklessStartOffset
-	return from < 0 || from == b.ClassicToDisklessStartOffset || !a.ClassicPrefixInRemoteStorage && s.sealMoved(a.record.AppliedIndex, from, b)
+	return from < 0 || from == b.ClassicToDisklessStartOffset ||
+		!a.ClassicPrefixInRemoteStorage && s.sealMoved(a.record.AppliedIndex, from, b)
 }
 
 // after is the first sight of the partition at an index or behind it.
@@ -187,7 +191,8 @@ func (s *switched) checkLeaders(v *Verdict) {
 		if first := led[p.LeaderEpoch]; first == nil {
 			led[p.LeaderEpoch] = p
 		} else if first.Leader != p.Leader {
-			v.fail(CheckLeaders, []int{first.line, p.line}, "%s: two led in leader epoch %d: %d and %d", s.name, p.LeaderEpoch, first.Leader, p.Leader)
+			v.fail(CheckLeaders, []int{first.line, p.line}, "%s: two led in leader epoch %d: %d and %d",
+				s.name, p.LeaderEpoch, first.Leader, p.Leader)
 		}
 	}
 }
@@ -203,10 +208,12 @@ func (s *switched) checkActs(v *Verdict) {
 		if i := s.after(at); i < len(s.seen) {
 			p := &s.seen[i]
 			if stages[p.State] < a.stage || a.seal >= 0 && p.ClassicToDisklessStartOffset != a.seal && !s.sealMoved(at, a.seal, p) {
-				v.fail(CheckSwitch, []int{a.line, p.line}, "%s: %s was carried out at index %d, and at %d it is %s", s.name, a.record.Op, at, p.record.AppliedIndex, p)
+				v.fail(CheckSwitch, []int{a.line, p.line}, "%s: %s was carried out at index %d, and at %d it is %s",
+					s.name, a.record.Op, at, p.record.AppliedIndex, p)
 			}
 			if a.unclean && i > 0 && s.seen[i-1].State.ClassicPrefixOnlyOnLocalDisks() && p.State.ClassicPrefixOnlyOnLocalDisks() {
-				v.fail(CheckUnclean, []int{s.seen[i-1].line, a.line, p.line}, "%s: a leader was chosen from outside the ISR while the prefix was on local disks only: %s", s.name, p)
+				v.fail(CheckUnclean, []int{s.seen[i-1].line, a.line, p.line},
+					"%s: a leader was chosen from outside the ISR while the prefix was on local disks only: %s", s.name, p)
 			}
 		}
 	}
@@ -257,7 +264,8 @@ func (s *switched) checkFresh(v *Verdict) {
 		}
 		for _, a := range s.acts {
 			if a.record.Return < p.record.Invoke && stages[p.State] < a.stage {
-				v.fail(CheckFresh, []int{a.line, p.line}, "%s: a linearizable read saw %s, after %s had been carried out", s.name, p, a.record.Op)
+				v.fail(CheckFresh, []int{a.line, p.line}, "%s: a linearizable read saw %s, after %s had been carried out",
+					s.name, p, a.record.Op)
 			}
 		}
 	}
@@ -266,10 +274,13 @@ func (s *switched) checkFresh(v *Verdict) {
 // same says whether two answers describe the same registration; clients are told of
 // brokers too, which may differ.
 func (p *sighted) same(o *sighted) bool {
-	return p.State == o.State && slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) && p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch &&
-		p.PartitionEpoch == o.PartitionEpoch && p.ClassicToDisklessStartOffset == o.ClassicToDisklessStartOffset && p.DisklessLeaderEpoch == o.DisklessLeaderEpoch
+	return p.State == o.State && slices.Equal(p.Replicas, o.Replicas) &&
+		slices.Equal(p.ISR, o.ISR) && p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch &&
+		p.PartitionEpoch == o.PartitionEpoch && p.ClassicToDisklessStartOffset == o.ClassicToDisklessStartOffset &&
+		p.DisklessLeaderEpoch == o.DisklessLeaderEpoch
 }
 
 func (p *sighted) String() string {
-	return fmt.Sprintf("%s, leader %d in epoch %d, ISR %v, partition epoch %d, seal %d", p.State, p.Leader, p.LeaderEpoch, p.ISR, p.PartitionEpoch, p.ClassicToDisklessStartOffset)
+	return fmt.Sprintf("%s, leader %d in epoch %d, ISR %v, partition epoch %d, seal %d",
+		p.State, p.Leader, p.LeaderEpoch, p.ISR, p.PartitionEpoch, p.ClassicToDisklessStartOffset)
 }

@@ -34,7 +34,8 @@ func TestDelay(t *testing.T) {
 	kafka, err := loopback.FreeAddr()
 	require.NoError(t, err)
 	broker := c.Nodes[0]
-	broker.Flags = append(broker.Flags, "--kafka.listen.addr="+kafka, "--produce.inline.max.bytes=0", "--object.store.type=directory", "--object.store.directory="+t.TempDir())
+	broker.Flags = append(broker.Flags, "--kafka.listen.addr="+kafka, "--produce.inline.max.bytes=0",
+		"--object.store.type=directory", "--object.store.directory="+t.TempDir())
 	require.NoError(t, c.Start(t.Context()))
 	leader, err := c.Leader(t.Context())
 	require.NoError(t, err)

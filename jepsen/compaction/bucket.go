@@ -108,7 +108,8 @@ func (b *bucket) catch(ctx context.Context, matches func(put) bool, start func()
 	t := &trap{matches, make(chan put, 1), released}
 	b.setTrap(t)
 	start()
-	if err := localcluster.Within(ctx, passPatience, "a compactor's put", func() (bool, error) { return len(t.caught) > 0, nil }); err != nil {
+	if err := localcluster.Within(ctx, passPatience, "a compactor's put",
+		func() (bool, error) { return len(t.caught) > 0, nil }); err != nil {
 		release()
 		must.Do(err)
 	}

@@ -146,7 +146,8 @@ func refusals(ctx context.Context, n *localcluster.Node, start func()) bool {
 	const name = "cpnode_compactor_batches_refused_total"
 	before := must.Get(n.Metrics(ctx))[name]
 	start()
-	return localcluster.Within(ctx, 5*time.Second, "a refusal", func() (bool, error) { return must.Get(n.Metrics(ctx))[name] > before, nil }) == nil
+	return localcluster.Within(ctx, 5*time.Second, "a refusal",
+		func() (bool, error) { return must.Get(n.Metrics(ctx))[name] > before, nil }) == nil
 }
 
 // lateSwap pauses a compactor until its lease is over.

@@ -18,7 +18,9 @@ import (
 // checkObjects has `cpnode check --objects` find and delete the orphans, among which must be those that steps have made.
 func (r *round) checkObjects(ctx context.Context) {
 	var found objectcheck.Report
-	args := []string{"check", "--objects", "--older-than", "3s", "--limit", "0", "--delete", "--yes", "--endpoints", strings.Join(r.Cluster.URLs(), ",")}
+	args := []string{
+		"check", "--objects", "--older-than", "3s", "--limit", "0", "--delete", "--yes", "--endpoints", strings.Join(r.Cluster.URLs(), ","),
+	}
 	must.Do(cluster.RunJSON(ctx, &found, r.Binary(), slices.Concat(args, r.StoreFlags)...))
 	for _, f := range found.Findings {
 		switch {

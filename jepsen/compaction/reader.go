@@ -85,7 +85,9 @@ func (s scanner) fetch(ctx context.Context, p partition, read *verify.Read, maxB
 
 // scan reads from an offset to where the log ended at the first response. Under load it gives up at an error.
 func (s scanner) scan(ctx context.Context, p partition, from int64, committed bool, phase verify.Phase) verify.Read {
-	read := verify.Read{Log: p.String(), Reader: "a scan at " + s.node, Committed: committed, From: from, Next: from, Begin: time.Now(), Phase: phase}
+	read := verify.Read{
+		Log: p.String(), Reader: "a scan at " + s.node, Committed: committed, From: from, Next: from, Begin: time.Now(), Phase: phase,
+	}
 	maxBytes, end := []int32{1, 4 << 10, 1 << 20}[rand.N(3)], int64(verify.Unknown)
 	for moved, fetches := time.Now(), 0; (end == verify.Unknown || read.Next < end) && read.Stuck == ""; fetches++ {
 		const smallFetches = 10
@@ -149,7 +151,8 @@ func (r *round) consume(ctx context.Context, p partition, committed bool, end in
 
 func (r *round) keepConsuming(ctx context.Context) {
 	for sleep.For(ctx, readPause) == nil {
-		if read, _ := r.consume(ctx, r.logs[rand.N(len(r.logs))], rand.N(2) == 0, 1<<62, time.Second); read.Next > 0 { // its time always ends
+		// The error is ignored, because this read always ends by its timeout.
+		if read, _ := r.consume(ctx, r.logs[rand.N(len(r.logs))], rand.N(2) == 0, 1<<62, time.Second); read.Next > 0 {
 			r.addRead(read)
 		}
 	}
@@ -162,7 +165,8 @@ func (r *round) readFinal(ctx context.Context) {
 			request := p.rowsFrom(r.describe(ctx, p).HighWatermark)
 			request.LastStable = true
 			found := must.Get(r.Control.FindBatches(ctx, request)).Responses[0]
-			must.Hold(found.LastStableOffset == found.HighWatermark, "it is stable up to %d of %d", found.LastStableOffset, found.HighWatermark)
+			must.Hold(found.LastStableOffset == found.HighWatermark, "it is stable up to %d of %d",
+				found.LastStableOffset, found.HighWatermark)
 		})
 	}
 	r.readEverywhere(ctx, verify.Final)

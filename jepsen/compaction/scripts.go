@@ -23,7 +23,9 @@ func (r *round) cutRow(ctx context.Context) bool {
 	defer w.client.Close()
 	for i := range attempts {
 		taken, rest := p.update("replaced", someValue), p.update(fmt.Sprint("rest-", i), someValue)
-		_, release := r.bucket.catch(ctx, func(put) bool { return true }, func() { must.Do(w.write(ctx, p.update("replaced", someValue), taken)) })
+		_, release := r.bucket.catch(ctx, func(put) bool { return true }, func() {
+			must.Do(w.write(ctx, p.update("replaced", someValue), taken))
+		})
 		defer release()
 		must.Do(w.write(ctx, rest))
 		var rows []ops.FoundBatch
@@ -44,11 +46,13 @@ func (r *round) cutRow(ctx context.Context) bool {
 // transactionScript has passes meet a tombstone, an aborted record and an open one. Then the producer that aborted commits.
 func (r *round) transactionScript(ctx context.Context) {
 	p := r.scriptLog()
-	plain, first, second := r.newWriter("", kgo.NoCompression()), r.newWriter("first", kgo.NoCompression()), r.newWriter("second", kgo.NoCompression())
+	plain, first, second :=
+		r.newWriter("", kgo.NoCompression()), r.newWriter("first", kgo.NoCompression()), r.newWriter("second", kgo.NoCompression())
 	for _, w := range []*writer{plain, first, second} {
 		defer w.client.Close()
 	}
-	must.Do(plain.write(ctx, p.update("aborted", someValue), p.update("open", someValue), p.update("deleted", someValue), p.update("deleted", nil)))
+	must.Do(plain.write(ctx, p.update("aborted", someValue), p.update("open", someValue),
+		p.update("deleted", someValue), p.update("deleted", nil)))
 	must.Do(first.begin(ctx, p.update("aborted", someValue)))
 	must.Do(first.end(ctx, kgo.TryAbort))
 	must.Do(second.begin(ctx, p.update("open", someValue)))

@@ -90,5 +90,8 @@ func (r *round) describe(ctx context.Context, p partition) (info ops.LogInfo) {
 // rowsFrom asks for the rows in objects from an offset on.
 func (p partition) rowsFrom(offset int64) *ops.FindBatchesRequest {
 	const bytes = 64 << 20
-	return &ops.FindBatchesRequest{FetchMaxBytes: bytes, Requests: []ops.FindBatches{{TopicID: p.id, Partition: p.index, StartingOffset: offset, MaxPartitionFetchBytes: bytes}}}
+	return &ops.FindBatchesRequest{
+		FetchMaxBytes: bytes,
+		Requests:      []ops.FindBatches{{TopicID: p.id, Partition: p.index, StartingOffset: offset, MaxPartitionFetchBytes: bytes}},
+	}
 }

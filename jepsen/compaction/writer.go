@@ -49,7 +49,8 @@ func (p partition) update(key string, value []byte) *kgo.Record {
 }
 
 func digest(r *kgo.Record) uint32 {
-	return crc32.ChecksumIEEE(fmt.Append(nil, r.Key, r.Key == nil, r.Value, r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.TimestampType()))
+	return crc32.ChecksumIEEE(fmt.Append(nil, r.Key, r.Key == nil, r.Value,
+		r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.TimestampType()))
 }
 
 // write gives each record its ID in a header, since a tombstone has no value.

@@ -28,14 +28,20 @@ func (r *running) checkArchive(ctx context.Context) {
 	defer client.Close()
 	final, absent := must.Get(cluster.State(ctx, client)), r.absentObjects(ctx, client)
 	// Checkpoints and the archive's own entries are archived only with the next change.
-	must.Get(client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{0xe0, 15: 1}, TopicName: "end", NumPartitions: 1}}}))
+	must.Get(client.CreateTopics(ctx, &ops.CreateTopicsRequest{
+		Topics: []ops.CreateTopic{{TopicID: store.TopicID{0xe0, 15: 1}, TopicName: "end", NumPartitions: 1}},
+	}))
 	must.Retry(ctx, "the archiver", func() { must.Do(cluster.RunWorker(ctx, client, "archiver")) })
 	v := must.Get(cluster.VerifyArchive(ctx, r.Binary(), slices.Concat(r.StoreFlags, []string{"--to", fmt.Sprint(final.AppliedIndex)})...))
 	must.Do(v.State.Err())
-	must.Hold(v.Point.Digest == final.Digest, "the archive replays to digest %s at index %d, and the cluster had %s", v.Point.Digest, final.AppliedIndex, final.Digest)
+	must.Hold(v.Point.Digest == final.Digest, "the archive replays to digest %s at index %d, and the cluster had %s",
+		v.Point.Digest, final.AppliedIndex, final.Digest)
 	must.Hold(v.Objects.Checked && v.Objects.Missing == absent,
-		"archive verify misses %d objects, and %d were never put or were damaged on purpose %s", v.Objects.Missing, absent, v.Objects.Problem)
-	fmt.Fprintf(r.Out, "the archive replays to the final digest at index %d; of its %d objects, %d were never put or were damaged on purpose, and the others exist\n",
+		"archive verify misses %d objects, and %d were never put or were damaged on purpose %s",
+		v.Objects.Missing, absent, v.Objects.Problem)
+	fmt.Fprintf(r.Out,
+		"the archive replays to the final digest at index %d; of its %d objects, %d were never put or were damaged on purpose, "+
+			"and the others exist\n",
 		final.AppliedIndex, v.Objects.Needed, absent)
 }
 

@@ -57,7 +57,8 @@ func (r *running) startKafka(ctx context.Context, plane *api.Client) {
 func (r *running) sweep(ctx context.Context) {
 	client := must.Get(r.Cluster.Client())
 	defer client.Close()
-	totals, err := purger.FindOrphans(ctx, listOnly{r.Objects, r.prefix}, client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
+	totals, err := purger.FindOrphans(ctx, listOnly{r.Objects, r.prefix},
+		client, purger.OrphanOptions{ModifiedBefore: time.Now(), Delete: true})
 	fmt.Fprintf(r.Out, "%d of %d objects of brokers had not been committed\n", totals.Orphans, totals.Objects)
 	must.Do(err)
 }
@@ -78,7 +79,8 @@ func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index u
 	defer client.Close()
 	all, begin := history.Objects{Keys: []string{}}, r.recorder.Now()
 	for after := ""; ; {
-		page := must.Get(client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"}, api.Stale(), api.MinIndex(index)))
+		page := must.Get(client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"},
+			api.Stale(), api.MinIndex(index)))
 		for _, f := range page.Files {
 			if strings.HasPrefix(f.ObjectKey, r.prefix) && !r.clients.Lost(f.ObjectKey) {
 				all.Keys = append(all.Keys, f.ObjectKey)
@@ -89,7 +91,8 @@ func (r *running) listObjects(ctx context.Context, n *localcluster.Node, index u
 		}
 	}
 	r.recorder.Add(&history.Record{
-		Group: history.GroupObjects, Op: history.BrokerObjects, Node: n.ID, Invoke: begin, Return: r.recorder.Now(), Outcome: history.OK, Final: true,
+		Group: history.GroupObjects, Op: history.BrokerObjects, Node: n.ID,
+		Invoke: begin, Return: r.recorder.Now(), Outcome: history.OK, Final: true,
 		Request: history.Encode(struct{}{}), Response: history.Encode(all),
 	})
 }

@@ -82,6 +82,7 @@ func (r *running) recordFigures(m *meter) {
 		}
 	}
 	now := r.recorder.Now()
-	r.recorder.Add(&history.Record{Group: history.GroupCoverage, Op: history.BrokerMetrics, Invoke: now, Return: now, Outcome: history.OK, Final: true,
+	r.recorder.Add(&history.Record{Group: history.GroupCoverage, Op: history.BrokerMetrics,
+		Invoke: now, Return: now, Outcome: history.OK, Final: true,
 		Request: history.Encode(struct{}{}), Response: history.Encode(m.figures)})
 }

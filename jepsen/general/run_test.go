@@ -48,6 +48,7 @@ func TestShortRun(t *testing.T) {
 		report, err := checker.Check(t.Context(), dir, config)
 		require.NoError(t, err)
 		require.Contains(t, report.Doctored, "line ")
-		require.True(t, slices.ContainsFunc(report.Violations, func(v checker.Violation) bool { return v.Check == check }), "%s: %v", way, report.Violations)
+		require.True(t, slices.ContainsFunc(report.Violations, func(v checker.Violation) bool { return v.Check == check }), "%s: %v",
+			way, report.Violations)
 	}
 }

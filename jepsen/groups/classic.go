@@ -51,13 +51,17 @@ func (m *classic) rebalance(ctx context.Context) error {
 		m.hold(nil)
 	}
 	t, held := m.topic(shared), m.held()
-	says := kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{t.name}, Generation: m.epoch, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: t.name}}}
+	says := kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{t.name}, Generation: m.epoch,
+		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: t.name}}}
 	for _, p := range held {
 		says.OwnedPartitions[0].Partitions = append(says.OwnedPartitions[0].Partitions, p.number)
 	}
 	timeout := int32(session.Milliseconds())
-	joined, err := ask(ctx, m.member, &kmsg.JoinGroupRequest{Group: m.round.name, MemberID: m.id, ProtocolType: "consumer", SessionTimeoutMillis: timeout, RebalanceTimeoutMillis: timeout,
-		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "dealt", Metadata: says.AppendTo(nil)}}}, func(r *kmsg.JoinGroupResponse) int16 { return r.ErrorCode })
+	joined, err := ask(ctx, m.member, &kmsg.JoinGroupRequest{Group: m.round.name, MemberID: m.id,
+		ProtocolType: "consumer", SessionTimeoutMillis: timeout, RebalanceTimeoutMillis: timeout,
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "dealt", Metadata: says.AppendTo(nil)}}}, func(r *kmsg.JoinGroupResponse) int16 {
+		return r.ErrorCode
+	})
 	if err == nil || errors.Is(err, kerr.MemberIDRequired) {
 		m.id = joined.MemberID
 	}
@@ -71,7 +75,8 @@ func (m *classic) rebalance(ctx context.Context) error {
 // sync takes its assignment. It gives up what that lacks, and then joins again.
 func (m *classic) sync(ctx context.Context, t *topic, dealt []kmsg.SyncGroupRequestGroupAssignment) error {
 	sent := m.Now()
-	synced, err := ask(ctx, m.member, &kmsg.SyncGroupRequest{Group: m.round.name, MemberID: m.id, Generation: m.epoch, ProtocolType: new("consumer"), Protocol: new("dealt"),
+	synced, err := ask(ctx, m.member, &kmsg.SyncGroupRequest{Group: m.round.name, MemberID: m.id,
+		Generation: m.epoch, ProtocolType: new("consumer"), Protocol: new("dealt"),
 		GroupAssignment: dealt}, func(r *kmsg.SyncGroupResponse) int16 { return r.ErrorCode })
 	if err != nil {
 		return err
@@ -119,7 +124,8 @@ func deal(topic string, partitions int32, members []kmsg.JoinGroupResponseMember
 }
 
 func (m *classic) leave(ctx context.Context, _ bool) {
-	_, _ = ask(ctx, m.member, &kmsg.LeaveGroupRequest{Group: m.round.name, Members: []kmsg.LeaveGroupRequestMember{{MemberID: m.id}}}, // or else its session ends
+	// If the request fails, the session times out instead.
+	_, _ = ask(ctx, m.member, &kmsg.LeaveGroupRequest{Group: m.round.name, Members: []kmsg.LeaveGroupRequestMember{{MemberID: m.id}}},
 		func(r *kmsg.LeaveGroupResponse) int16 { return r.ErrorCode })
 	m.id, m.rejoin = "", true
 }

@@ -70,7 +70,8 @@ type member struct {
 
 // join starts a member.
 func (r *round) join(ctx context.Context, k kind) *member {
-	m := &member{round: r, kind: k, orders: make(chan order, 1), done: make(chan struct{}), holds: map[partition]*verify.Holding{}, of: map[string]partition{}}
+	m := &member{round: r, kind: k, orders: make(chan order, 1), done: make(chan struct{}),
+		holds: map[partition]*verify.Holding{}, of: map[string]partition{}}
 	r.locked(func() {
 		r.started++
 		m.name, r.members = fmt.Sprint(k, "-", r.started), append(r.members, m)
@@ -219,13 +220,17 @@ func (m *member) commit(ctx context.Context) {
 		p, epoch = m.of[h.Partition], h.Epoch
 	}
 	request := &kmsg.OffsetCommitRequest{Group: m.round.name, MemberID: m.id, Generation: epoch, Topics: []kmsg.OffsetCommitRequestTopic{
-		{Topic: p.topic.name, TopicID: p.topic.id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, LeaderEpoch: -1}}}}}
+		{
+			Topic: p.topic.name, TopicID: p.topic.id,
+			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, LeaderEpoch: -1}},
+		}}}
 	begin := m.Now()
 	_, err := ask(ctx, m, request, func(r *kmsg.OffsetCommitResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
 	m.locked(func() {
 		if err == nil {
 			m.counts[taken]++
-			m.history.Commits = append(m.history.Commits, verify.Commit{Member: m.name, Partition: p.String(), Epoch: epoch, Begin: begin, End: m.Now()})
+			m.history.Commits = append(m.history.Commits,
+				verify.Commit{Member: m.name, Partition: p.String(), Epoch: epoch, Begin: begin, End: m.Now()})
 		} else if errors.Is(err, kerr.StaleMemberEpoch) {
 			m.counts[refused]++
 		}

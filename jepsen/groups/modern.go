@@ -40,7 +40,9 @@ func (m *modern) beat(ctx context.Context) time.Duration {
 	}
 	switch m.full = err != nil; {
 	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.FencedMemberEpoch):
-		m.note(verify.Answer{Asked: asked, Epoch: asked, Forgotten: !m.doubt && (m.Now() < m.lease || errors.Is(err, kerr.FencedMemberEpoch))})
+		m.note(verify.Answer{
+			Asked: asked, Epoch: asked, Forgotten: !m.doubt && (m.Now() < m.lease || errors.Is(err, kerr.FencedMemberEpoch)),
+		})
 		m.count(removals, 1)
 		m.reset()
 	case err == nil:

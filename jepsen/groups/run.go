@@ -46,7 +46,8 @@ const (
 
 // pace has members and brokers time out within seconds.
 var pace = []string{
-	"--group.consumer.session.timeout.ms", fmt.Sprint(session.Milliseconds()), "--group.consumer.heartbeat.interval.ms", fmt.Sprint(interval.Milliseconds()),
+	"--group.consumer.session.timeout.ms", fmt.Sprint(session.Milliseconds()),
+	"--group.consumer.heartbeat.interval.ms", fmt.Sprint(interval.Milliseconds()),
 	"--group.consumer.assignment.interval.ms", "100", "--group.initial.rebalance.delay.ms", "0", "--group.min.session.timeout.ms", "1000",
 	"--broker.session.timeout.ms", fmt.Sprint(brokerSession.Milliseconds()), "--topic.undelete.window.ms", "60000",
 }

@@ -55,7 +55,9 @@ func (r *round) create(ctx context.Context, name string) {
 
 func (r *round) grow(ctx context.Context, t *topic, by int32) {
 	must.Retry(ctx, "topic "+t.name, func() {
-		made := must.Get(r.Control.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: t.id, TopicName: t.name, NumPartitions: t.partitions + by}}}))
+		made := must.Get(r.Control.CreateTopics(ctx, &ops.CreateTopicsRequest{
+			Topics: []ops.CreateTopic{{TopicID: t.id, TopicName: t.name, NumPartitions: t.partitions + by}},
+		}))
 		must.Hold(made.Topics[0].Error == ops.None, "%s", made.Topics[0].Error)
 	})
 	r.locked(func() { t.partitions += by })
@@ -79,7 +81,9 @@ func (r *round) topic(name string) *topic {
 }
 
 func (r *round) trash(ctx context.Context, t *topic) {
-	must.Retry(ctx, "topic "+t.name+" to be deleted", func() { must.Get(r.Control.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{t.id}})) })
+	must.Retry(ctx, "topic "+t.name+" to be deleted", func() {
+		must.Get(r.Control.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{t.id}}))
+	})
 	r.locked(func() { t.lives = false })
 }
 
@@ -90,7 +94,9 @@ func (r *round) changeTopics(ctx context.Context) {
 	r.grow(ctx, r.topic(shared), 1+r.Random.Int32N(3))
 	r.trash(ctx, t)
 	pause()
-	must.Retry(ctx, "topic "+t.name+" to be undeleted", func() { must.Get(r.Control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: t.id})) })
+	must.Retry(ctx, "topic "+t.name+" to be undeleted", func() {
+		must.Get(r.Control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: t.id}))
+	})
 	r.locked(func() { t.lives = true })
 	r.grow(ctx, t, 2)
 	pause()

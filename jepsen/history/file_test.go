@@ -20,7 +20,8 @@ func TestRoundTrip(t *testing.T) {
 		clients.Go(func() {
 			for range 100 {
 				begin := r.Now()
-				r.Add(&Record{Client: client, Op: "list-topics", Invoke: begin, Return: r.Now(), Outcome: OK, Request: []byte(`{"limit":7}`), Response: []byte(`{"next":"n"}`)})
+				r.Add(&Record{Client: client, Op: "list-topics", Invoke: begin, Return: r.Now(),
+					Outcome: OK, Request: []byte(`{"limit":7}`), Response: []byte(`{"next":"n"}`)})
 			}
 		})
 	}

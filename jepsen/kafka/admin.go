@@ -122,14 +122,17 @@ func (a *Admin) Ends(ctx context.Context, topic string) (starts, ends map[int32]
 		return nil, nil, err
 	}
 	for p, start := range starts {
-		a.clients.done(&history.Record{Client: a.id, Op: history.KafkaStart, Logs: at(topic, p), Invoke: begin}, none{}, &history.LogStart{Offset: start}, nil)
+		a.clients.done(&history.Record{Client: a.id, Op: history.KafkaStart, Logs: at(topic, p), Invoke: begin},
+			none{}, &history.LogStart{Offset: start}, nil)
 	}
 	ends, err = offsets(ctx, topic, a.client.ListEndOffsets)
 	return starts, ends, err
 }
 
 // offsets is one offset of each partition.
-func offsets(ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (map[int32]int64, error) {
+func offsets(
+	ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error),
+) (map[int32]int64, error) {
 	listed, err := list(ctx, topic)
 	if err = cmp.Or(err, listed.Error()); err != nil {
 		return nil, err
@@ -158,7 +161,8 @@ func (a *Admin) Committed(ctx context.Context, group, topic string) error {
 		return err
 	}
 	for p, o := range committed[topic] {
-		a.clients.done(&history.Record{Client: a.id, Op: history.KafkaCommitted, Logs: at(topic, p), Invoke: begin}, &history.GroupRef{Group: group}, &history.CommittedOffset{Group: group, Offset: o.At}, nil)
+		a.clients.done(&history.Record{Client: a.id, Op: history.KafkaCommitted, Logs: at(topic, p), Invoke: begin},
+			&history.GroupRef{Group: group}, &history.CommittedOffset{Group: group, Offset: o.At}, nil)
 	}
 	return nil
 }

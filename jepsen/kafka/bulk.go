@@ -37,7 +37,8 @@ func (l *Load) startBulk(ctx context.Context) error {
 	// With the library's pauses of seconds after an error, few objects would be written between one fault and the next.
 	eager := l.clients.with(kgo.MetadataMinAge(retryAfter), kgo.RetryBackoffFn(func(int) time.Duration { return retryAfter }))
 	for _, zone := range Zones[:2] {
-		if err := l.write(eager, Writing{Name: bulk + "-" + zone, Topic: bulk, Every: 120 * time.Millisecond, Large: true, Zone: zone}); err != nil {
+		if err := l.write(eager,
+			Writing{Name: bulk + "-" + zone, Topic: bulk, Every: 120 * time.Millisecond, Large: true, Zone: zone}); err != nil {
 			return err
 		}
 	}
@@ -79,7 +80,8 @@ func (l *Load) probeSessions(ctx context.Context) error {
 		results := client.ProduceSync(ctx, probes[:size]...)
 		for _, r := range results {
 			l.clients.done(&history.Record{Client: id, Op: history.KafkaProduce, Logs: at(bulk, r.Record.Partition), Invoke: begin},
-				&history.Produce{Writer: writer, Number: recordOf(r.Record).Number, Idempotent: true}, &history.Produced{Offset: r.Record.Offset}, r.Err)
+				&history.Produce{Writer: writer, Number: recordOf(r.Record).Number, Idempotent: true},
+				&history.Produced{Offset: r.Record.Offset}, r.Err)
 			ends[r.Record.Partition] = r.Record.Offset + 1
 		}
 		if stalled, err = l.awaitSessions(ctx, ends); err != nil || results.FirstErr() != nil {
@@ -92,10 +94,11 @@ func (l *Load) probeSessions(ctx context.Context) error {
 // awaitSessions ends early at a stall, which is in the history.
 func (l *Load) awaitSessions(ctx context.Context, ends map[int32]int64) (stalled bool, err error) {
 	for _, t := range l.tailers {
-		err := until(ctx, fmt.Sprintf("the session at broker %s to reach the end of %s", t.session.Node, bulk), func() (reached bool, _ error) {
-			reached, stalled = t.progress(ends)
-			return reached || stalled, nil
-		})
+		err := until(ctx, fmt.Sprintf("the session at broker %s to reach the end of %s", t.session.Node, bulk),
+			func() (reached bool, _ error) {
+				reached, stalled = t.progress(ends)
+				return reached || stalled, nil
+			})
 		if err != nil || stalled {
 			return stalled, err
 		}

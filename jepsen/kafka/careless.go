@@ -63,7 +63,8 @@ type careless struct {
 // AddCareless starts a client that makes mistakes, which must cost no other client anything.
 func (l *Load) AddCareless(ctx context.Context) (err error) {
 	c := &careless{clients: l.clients, id: l.clients.Number()}
-	if c.bystanders, err = l.admin.ensureRef(ctx, history.Topic{Name: bystanders, Partitions: 2, RetentionMs: (24 * time.Hour).Milliseconds()}); err != nil {
+	if c.bystanders, err = l.admin.ensureRef(ctx,
+		history.Topic{Name: bystanders, Partitions: 2, RetentionMs: (24 * time.Hour).Milliseconds()}); err != nil {
 		return err
 	}
 	if c.rejected, err = l.admin.ensureRef(ctx, history.Topic{Name: rejected, Partitions: 1}); err != nil {
@@ -93,7 +94,8 @@ func (c *careless) make(ctx context.Context, d *direct, m *mistake) {
 			return
 		}
 	}
-	d.violated(history.KafkaHurt, bystanders, 0, "%d times a valid request failed beside %s, and succeeded alone: %v", hurtTimes, m.name, err)
+	d.violated(history.KafkaHurt, bystanders, 0, "%d times a valid request failed beside %s, and succeeded alone: %v",
+		hurtTimes, m.name, err)
 }
 
 // made writes down a mistake, and the broker's answer to it.
@@ -130,7 +132,9 @@ func (c *careless) sendMisdated(ctx context.Context, d *direct, m *mistake, alon
 }
 
 // send produces a record with so much ballast, and writes it down. change and beside may be nil.
-func (c *careless) send(ctx context.Context, d *direct, partition int32, ballast int, change func(*kmsg.RecordBatch), beside *kmsg.RecordBatch) (err, besideErr error) {
+func (c *careless) send(
+	ctx context.Context, d *direct, partition int32, ballast int, change func(*kmsg.RecordBatch), beside *kmsg.RecordBatch,
+) (err, besideErr error) {
 	const writer = "bystander"
 	sent := &history.Produce{Writer: writer, Number: c.next, Requests: 1}
 	c.next++
@@ -151,12 +155,15 @@ func (c *careless) send(ctx context.Context, d *direct, partition int32, ballast
 		offset, err = c.bystanders.produced(response)
 		_, besideErr = c.rejected.produced(response)
 	}
-	c.clients.done(&history.Record{Client: c.id, Node: d.Node, Op: history.KafkaProduce, Logs: at(bystanders, partition), Invoke: begin}, sent, &history.Produced{Offset: offset}, err)
+	c.clients.done(&history.Record{Client: c.id, Node: d.Node, Op: history.KafkaProduce, Logs: at(bystanders, partition), Invoke: begin},
+		sent, &history.Produced{Offset: offset}, err)
 	return err, besideErr
 }
 
 func (t topicRef) produce(partition int32, b *kmsg.RecordBatch) kmsg.ProduceRequestTopic {
-	return kmsg.ProduceRequestTopic{Topic: t.name, TopicID: t.id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: encode(b)}}}
+	return kmsg.ProduceRequestTopic{
+		Topic: t.name, TopicID: t.id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: encode(b)}},
+	}
 }
 
 // produced is the result of the one batch that was sent to a topic.
@@ -198,7 +205,9 @@ func (c *careless) commit(ctx context.Context, to kmsg.Requestor, group, metadat
 	p.Offset, p.Metadata = c.next, &metadata
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group = group
-	request.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: bystanders, TopicID: c.bystanders.id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
+	request.Topics = []kmsg.OffsetCommitRequestTopic{
+		{Topic: bystanders, TopicID: c.bystanders.id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}},
+	}
 	response, err := request.RequestWith(ctx, to)
 	return errorOf(response, 0, err)
 }

@@ -53,7 +53,9 @@ func TestClientsWriteAHistory(t *testing.T) {
 	}
 	var members []*Member
 	for i := range 2 {
-		m, err := clients.Join(Membership{Group: "readers", Name: fmt.Sprint("m", i), Topic: "orders", Static: i == 1, Session: 10 * time.Second})
+		m, err := clients.Join(Membership{
+			Group: "readers", Name: fmt.Sprint("m", i), Topic: "orders", Static: i == 1, Session: 10 * time.Second,
+		})
 		require.NoError(t, err)
 		members = append(members, m)
 		recorded(history.KafkaCommit, 2*(i+1)) // the first member must own a partition before the second joins

@@ -163,7 +163,8 @@ func (d *damager) write(ctx context.Context) error {
 	d.sound[o.key], d.lost[o.key] = sound, o.content == nil
 	for _, b := range o.batches {
 		for ; b.log.end < b.offset+b.records; b.log.end, first = b.log.end+1, first+1 {
-			d.clients.done(b.log.op(d.id, history.KafkaProduce, begin), &history.Produce{Writer: fragileWriter, Number: first, Idempotent: true}, &history.Produced{Offset: b.log.end}, err)
+			d.clients.done(b.log.op(d.id, history.KafkaProduce, begin),
+				&history.Produce{Writer: fragileWriter, Number: first, Idempotent: true}, &history.Produced{Offset: b.log.end}, err)
 		}
 	}
 	return err
@@ -230,7 +231,8 @@ func (d *damager) damageMerged(ctx context.Context) {
 	defer cancel()
 	l := d.logs[rand.IntN(len(d.logs))]
 	found, err := d.Plane.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: partitionBytes, Objects: true,
-		Requests: []ops.FindBatches{{TopicID: l.topic.id, Partition: l.partition, StartingOffset: max(0, l.end-2*replayRecent), MaxPartitionFetchBytes: partitionBytes}}})
+		Requests: []ops.FindBatches{{TopicID: l.topic.id, Partition: l.partition,
+			StartingOffset: max(0, l.end-2*replayRecent), MaxPartitionFetchBytes: partitionBytes}}})
 	if err != nil {
 		return
 	}
@@ -240,7 +242,8 @@ func (d *damager) damageMerged(ctx context.Context) {
 		}
 		if o := d.readRow(ctx, l, &row); o != nil {
 			o.batches = o.batches[rand.IntN(len(o.batches)):][:1]
-			d.note(o, "a flipped bit after merging", flip(func(size int) int { return []int{atLength + 3, atLastDelta + 3, rand.IntN(size)}[rand.IntN(3)] })(o))
+			d.note(o, "a flipped bit after merging",
+				flip(func(size int) int { return []int{atLength + 3, atLastDelta + 3, rand.IntN(size)}[rand.IntN(3)] })(o))
 			_ = o.putInto(d.Objects)(ctx)
 		}
 		return

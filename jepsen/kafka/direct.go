@@ -105,7 +105,9 @@ func (t topicRef) fetchRequest(offsets map[int32]int64, maxWait time.Duration) *
 }
 
 // fetch sends a request for one topic, whose partitions are at these offsets. Records that cannot be decoded are a violation.
-func (d *direct) fetch(ctx context.Context, t topicRef, r *kmsg.FetchRequest, offsets map[int32]int64) (session int32, partitions []kgo.FetchTopicPartition, err error) {
+func (d *direct) fetch(
+	ctx context.Context, t topicRef, r *kmsg.FetchRequest, offsets map[int32]int64,
+) (session int32, partitions []kgo.FetchTopicPartition, err error) {
 	response, err := r.RequestWith(ctx, d)
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)

@@ -61,7 +61,8 @@ func (f *Follower) run() {
 func (f *Follower) visit(zone string) error {
 	ctx, cancel := context.WithTimeout(f.working, f.Stays)
 	defer cancel()
-	client, err := kgo.NewClient(append(append([]kgo.Opt{}, f.clients.options...), kgo.ClientID("diskless_az="+zone), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
+	client, err := kgo.NewClient(append(append([]kgo.Opt{}, f.clients.options...),
+		kgo.ClientID("diskless_az="+zone), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,8 @@ func (f *Follower) skipDeleted(ctx context.Context, client *kgo.Client, topic st
 	}
 	next := f.Next(topic, partition)
 	if starts[partition] <= next {
-		return fmt.Errorf("%s/%d: offset %d is said to be out of range, and the log begins at %d", topic, partition, next, starts[partition])
+		return fmt.Errorf("%s/%d: offset %d is said to be out of range, and the log begins at %d",
+			topic, partition, next, starts[partition])
 	}
 	client.RemoveConsumePartitions(map[string][]int32{topic: {partition}})
 	from(client, topic, partition, starts[partition])

@@ -194,7 +194,9 @@ func (l *Load) pass() {
 		l.wait(passFor)
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		l.failed(w.Stop(ctx))
-		l.failed(insist(ctx, topic.Name+" to be deleted", kerr.UnknownTopicOrPartition, func(ctx context.Context) error { return l.admin.DeleteTopic(ctx, topic.Name) }))
+		l.failed(insist(ctx, topic.Name+" to be deleted", kerr.UnknownTopicOrPartition, func(ctx context.Context) error {
+			return l.admin.DeleteTopic(ctx, topic.Name)
+		}))
 		cancel()
 	}
 }

@@ -59,8 +59,10 @@ func (c *Clients) Join(what Membership) (*Member, error) {
 	m := &Member{Membership: what, clients: c, owned: map[int32]*ownership{}}
 	m.working, m.end = context.WithCancel(context.Background())
 	options := []kgo.Opt{
-		kgo.ConsumerGroup(what.Group), kgo.ConsumeTopics(what.Topic), kgo.SessionTimeout(what.Session), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
-		kgo.OnPartitionsAssigned(m.assigned), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost), kgo.AdjustFetchOffsetsFn(m.begins),
+		kgo.ConsumerGroup(what.Group), kgo.ConsumeTopics(what.Topic),
+		kgo.SessionTimeout(what.Session), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsAssigned(m.assigned), kgo.OnPartitionsRevoked(m.revoked),
+		kgo.OnPartitionsLost(m.lost), kgo.AdjustFetchOffsetsFn(m.begins),
 	}
 	if what.Static {
 		options = append(options, kgo.InstanceID(what.Name))
@@ -117,7 +119,8 @@ func (m *Member) begins(_ context.Context, offsets map[string]map[int32]kgo.Offs
 		if o := m.owned[p]; o != nil {
 			o.next = max(-1, offset.EpochOffset().Offset) // below 0 is the library's word for the log start
 			o.committed = o.next
-			m.clients.done(m.op(history.KafkaCommitted, p, o.since), &history.GroupRef{Group: m.Group}, &history.CommittedOffset{Group: m.Group, Offset: o.next}, nil)
+			m.clients.done(m.op(history.KafkaCommitted, p, o.since), &history.GroupRef{Group: m.Group},
+				&history.CommittedOffset{Group: m.Group, Offset: o.next}, nil)
 		}
 	}
 	return offsets, nil
@@ -139,11 +142,12 @@ func (m *Member) commit(partitions []int32) {
 	ctx, cancel := context.WithTimeout(context.Background(), commitFor)
 	defer cancel()
 	begin := m.clients.recorder.Now()
-	m.client.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{m.Topic: offsets}, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, answer *kmsg.OffsetCommitResponse, err error) {
-		for p, offset := range offsets {
-			m.committed(begin, p, offset.Offset, errorOf(answer, p, err))
-		}
-	})
+	m.client.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{m.Topic: offsets},
+		func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, answer *kmsg.OffsetCommitResponse, err error) {
+			for p, offset := range offsets {
+				m.committed(begin, p, offset.Offset, errorOf(answer, p, err))
+			}
+		})
 }
 
 // errorOf is what became of the commit of one partition.
@@ -185,7 +189,8 @@ func (m *Member) lost(_ context.Context, _ *kgo.Client, partitions map[string][]
 	defer m.mu.Unlock()
 	for _, p := range partitions[m.Topic] {
 		if o := m.owned[p]; o != nil {
-			m.clients.done(m.op(history.KafkaOwn, p, o.since), &history.Own{Group: m.Group, Member: m.Name, SessionMs: m.Session.Milliseconds()}, none{}, nil)
+			m.clients.done(m.op(history.KafkaOwn, p, o.since),
+				&history.Own{Group: m.Group, Member: m.Name, SessionMs: m.Session.Milliseconds()}, none{}, nil)
 			delete(m.owned, p)
 		}
 	}

@@ -85,7 +85,9 @@ func (m *mover) produce() error {
 	for i, p := range first.Topics[0].Partitions {
 		redirected := p.ErrorCode == kerr.NotLeaderForPartition.Code && p.CurrentLeader.LeaderID >= 0
 		if redirected && second.Topics[0].Partitions[i].ErrorCode == 0 {
-			broken := &history.Record{Node: m.Node, Op: history.KafkaBroken, Logs: at(moving, p.Partition), Invoke: m.clients.recorder.Now()}
+			broken := &history.Record{
+				Node: m.Node, Op: history.KafkaBroken, Logs: at(moving, p.Partition), Invoke: m.clients.recorder.Now(),
+			}
 			m.clients.done(broken, &history.Producer{Writer: fmt.Sprint("mover-", producer.ProducerID)}, none{}, nil)
 		}
 	}

@@ -44,12 +44,15 @@ func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 				answer.Records = append(answer.Records, r)
 			}
 		}
-		c.done(&history.Record{Client: id, Node: node, Op: history.KafkaReadAll, Logs: at(topic, p), Invoke: begin, Final: true}, none{}, answer, nil)
+		c.done(&history.Record{Client: id, Node: node, Op: history.KafkaReadAll, Logs: at(topic, p), Invoke: begin, Final: true},
+			none{}, answer, nil)
 	}
 }
 
 // awaitOffsets outlasts an election, which a busy machine causes without any fault.
-func awaitOffsets(ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (all map[int32]int64, err error) {
+func awaitOffsets(
+	ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error),
+) (all map[int32]int64, err error) {
 	err = insist(ctx, "the offsets of "+topic, nil, func(ctx context.Context) (err error) {
 		all, err = offsets(ctx, topic, list)
 		return err

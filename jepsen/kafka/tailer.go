@@ -120,7 +120,8 @@ func (t *tailer) watch(ctx context.Context) {
 			}
 			if now[at] = before[at] + 1; now[at] == stallLooks {
 				t.control.violated(history.KafkaStalled, t.topic.name, at.partition,
-					"a session with a max.wait of %s waits for offset %d, which %d other fetches were given meanwhile", tailWait, at.offset, stallLooks)
+					"a session with a max.wait of %s waits for offset %d, which %d other fetches were given meanwhile",
+					tailWait, at.offset, stallLooks)
 				t.mu.Lock()
 				t.stalled = true
 				t.mu.Unlock()

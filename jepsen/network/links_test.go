@@ -61,8 +61,10 @@ func TestCutOneDirection(t *testing.T) {
 		from, to  string
 		cut, open func(ends) (from, to net.Conn)
 	}{
-		"as it was made":     {"a", "b", func(e ends) (net.Conn, net.Conn) { return e.near, e.far }, func(e ends) (net.Conn, net.Conn) { return e.far, e.near }},
-		"against its making": {"b", "a", func(e ends) (net.Conn, net.Conn) { return e.far, e.near }, func(e ends) (net.Conn, net.Conn) { return e.near, e.far }},
+		"as it was made": {"a", "b", func(e ends) (net.Conn, net.Conn) { return e.near, e.far },
+			func(e ends) (net.Conn, net.Conn) { return e.far, e.near }},
+		"against its making": {"b", "a", func(e ends) (net.Conn, net.Conn) { return e.far, e.near },
+			func(e ends) (net.Conn, net.Conn) { return e.near, e.far }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := New()

@@ -99,8 +99,10 @@ func newDocument(seed uint64, r *checker.Report) *document {
 	s := &r.Summary
 	d := &document{
 		OK: r.OK(), Verdict: r.Word(), Seed: seed, Length: s.Length.Milliseconds(), Partitions: s.Partitions, Total: len(r.Records),
-		Operations: map[string]outcomes{}, FaultsTotal: len(r.Faults), Faults: map[string]faultFigures{}, WriteGap: s.WriteGap.Milliseconds(), GapAt: s.GapAt.Milliseconds(),
-		Available: s.Available, Recovery: s.Recovery.Milliseconds(), LongestRecovery: s.LongestRecovery.Milliseconds(), Expired: r.Expired, Metrics: s.Metrics,
+		Operations: map[string]outcomes{}, FaultsTotal: len(r.Faults), Faults: map[string]faultFigures{},
+		WriteGap: s.WriteGap.Milliseconds(), GapAt: s.GapAt.Milliseconds(),
+		Available: s.Available, Recovery: s.Recovery.Milliseconds(),
+		LongestRecovery: s.LongestRecovery.Milliseconds(), Expired: r.Expired, Metrics: s.Metrics,
 		Violations: append([]checker.Violation{}, r.Violations...), Unknown: append([]string{}, r.Unknown...),
 	}
 	for name, o := range s.Operations {

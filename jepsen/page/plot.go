@@ -59,7 +59,8 @@ func (p *plot) x(at int64) float64 {
 // shades of faults, by the first word of their kind.
 var shades = map[string]string{
 	"kill": "#d9534f", "pause": "#f0ad4e", "cut": "#5b7fc7", "one": "#5b7fc7", "partial": "#5b7fc7", "all": "#5b7fc7", "slow": "#9db4e0",
-	"mix": "#7b4fa6", "rolling": "#4f9a5b", "members:": "#3f9aa6", "leader": "#8a8a3a", "clock": "#b0609a", "disk": "#806040", "corrupt": "#404040",
+	"mix": "#7b4fa6", "rolling": "#4f9a5b", "members:": "#3f9aa6", "leader": "#8a8a3a",
+	"clock": "#b0609a", "disk": "#806040", "corrupt": "#404040",
 }
 
 func (p *plot) faults(all []nemesis.Fault) {
@@ -68,8 +69,10 @@ func (p *plot) faults(all []nemesis.Fault) {
 		color := cmp.Or(shades[word], "#888")
 		from, to := p.x(f.Begin), p.x(f.Ready)
 		for _, top := range []int{rateTop, latencyTop} {
-			fmt.Fprintf(p, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s" fill-opacity="0.25"><title>%s (%s), %s from %s on. %s</title></rect>`,
-				from, top, max(1, to-from), panelHeight, color, html.EscapeString(f.Kind), html.EscapeString(strings.Join(f.Nodes, ", ")), ms(f.Ready-f.Begin), ms(f.Begin), html.EscapeString(f.Note))
+			fmt.Fprintf(p, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s" fill-opacity="0.25"><title>%s (%s), %s from %s on. `+
+				`%s</title></rect>`,
+				from, top, max(1, to-from), panelHeight, color, html.EscapeString(f.Kind),
+				html.EscapeString(strings.Join(f.Nodes, ", ")), ms(f.Ready-f.Begin), ms(f.Begin), html.EscapeString(f.Note))
 		}
 	}
 }

@@ -61,7 +61,8 @@ func (s *scenario) checkWindow(ctx context.Context, killed time.Time) {
 		if slices.ContainsFunc(listed.Ranges, func(r archive.Range) bool { return r.First <= index && index <= r.Last }) {
 			points = append(points, p)
 		} else if !g.disturbed && index <= listed.Tail { // an entry is stamped before it is committed, hence the margin
-			must.Hold(killed.Sub(p.at) > window/2, "%s: index %d was %s old, and the archive has %v", shortWindow, index, killed.Sub(p.at), listed.Ranges)
+			must.Hold(killed.Sub(p.at) > window/2, "%s: index %d was %s old, and the archive has %v",
+				shortWindow, index, killed.Sub(p.at), listed.Ranges)
 		}
 	}
 	s.verifyPoint(ctx, listed.Ranges[0].First)
@@ -72,7 +73,8 @@ func (s *scenario) checkWindow(ctx context.Context, killed time.Time) {
 		got := s.verifyPoint(ctx, want.AppliedIndex)
 		must.Hold(got == want.Digest, "%s: index %d has digest %s, and had %s", wrongReplay, want.AppliedIndex, got, want.Digest)
 	}
-	s.Say("  floor %d, newest entry %d: both ends have their objects, and %d points between also their digests", listed.Floor, listed.Tail, len(chosen))
+	s.Say("  floor %d, newest entry %d: both ends have their objects, and %d points between also their digests",
+		listed.Floor, listed.Tail, len(chosen))
 }
 
 // checkOwner demands that, of all clusters that were started or restored, only the newest has not been ended.
@@ -92,7 +94,8 @@ func (s *scenario) checkLosses(ctx context.Context, next *generation, lostAt tim
 	var age time.Duration
 	if lost.count > 0 {
 		for _, p := range s.current.load.sampled() {
-			must.Hold(p.index > next.from.Index || p.at.Before(lost.ackedAt), "%s: %s was acknowledged by index %d, and is missing at %d", notAPrefix, lost.oldest, p.index, next.from.Index)
+			must.Hold(p.index > next.from.Index || p.at.Before(lost.ackedAt), "%s: %s was acknowledged by index %d, and is missing at %d",
+				notAPrefix, lost.oldest, p.index, next.from.Index)
 		}
 		age = max(0, lostAt.Sub(lost.ackedAt))
 		must.Hold(age <= objective, "%s: %s was acknowledged %s before the disks were lost", lossTooLarge, lost.oldest, age)
@@ -104,7 +107,8 @@ func (s *scenario) checkLosses(ctx context.Context, next *generation, lostAt tim
 	must.Hold(len(kept) == 5, "records, updates, transactions, group offsets or users were never acknowledged: %v", kept)
 	s.Say("  restored index %d with %d records, %d updates, %d committed records, %d group offsets and %d users; "+
 		"%d later ones are lost, from %s before the loss on",
-		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindCommitted], kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
+		next.from.Index, kept[kindRecord], kept[kindUpdate], kept[kindCommitted],
+		kept[kindOffset], kept[kindUser], lost.count, report.Short(age))
 }
 
 // checkEnd waits for a cluster that outlived its restore to notice, and then destroys it.
@@ -116,7 +120,8 @@ func (s *scenario) checkEnd(ctx context.Context, next *generation) {
 		must.Await(ctx, "node "+n.ID+" to name the new owner", func() bool { return strings.Contains(must.Get(n.NotReady(ctx)), next.id) })
 	}
 	floor := old.floor(ctx)
-	must.Hold(floor <= next.from.Index, "%s: the old cluster committed floor %d, and index %d was restored", floorTooHigh, floor, next.from.Index)
+	must.Hold(floor <= next.from.Index, "%s: the old cluster committed floor %d, and index %d was restored",
+		floorTooHigh, floor, next.from.Index)
 	old.destroy()
 	v := must.Get(s.verify(ctx))
 	must.Hold(v.Objects.Complete(), "%s: after the old cluster's end: %+v", objectGone, v.Objects)
@@ -127,7 +132,8 @@ func unmerged(ctx context.Context, g *generation) (n int) {
 	for after := ""; ; {
 		page := must.Get(g.client.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: 1000, State: "uploaded"}))
 		for _, f := range page.Files {
-			if !strings.HasPrefix(f.ObjectKey, g.id) && !strings.Contains(f.ObjectKey, "/merged/") && !strings.Contains(f.ObjectKey, "/compacted/") {
+			if !strings.HasPrefix(f.ObjectKey, g.id) && !strings.Contains(f.ObjectKey, "/merged/") &&
+				!strings.Contains(f.ObjectKey, "/compacted/") {
 				n++
 			}
 		}
@@ -138,6 +144,8 @@ func unmerged(ctx context.Context, g *generation) (n int) {
 }
 
 func (s *scenario) checkMerged(ctx context.Context) {
-	err := localcluster.Within(ctx, localcluster.Patience/2, "the merger", func() (bool, error) { return unmerged(ctx, s.current) == 0, nil })
+	err := localcluster.Within(ctx, localcluster.Patience/2, "the merger", func() (bool, error) {
+		return unmerged(ctx, s.current) == 0, nil
+	})
 	must.Hold(err == nil, "%s: %w", notMerged, err)
 }

@@ -69,7 +69,9 @@ func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) 
 		Objects   restore.Objects `json:"objects"`
 		From      archive.Point   `json:"from"`
 	}
-	args := []string{"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr}
+	args := []string{
+		"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
+	}
 	if err := cluster.RunJSON(ctx, &result, s.Binary(), slices.Concat(args, s.StoreFlags, flags)...); err != nil {
 		return err
 	}

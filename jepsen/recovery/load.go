@@ -105,7 +105,9 @@ func uniqueRecords(clusterID, topic string, size int) func(number int64) *kgo.Re
 	var partition int32
 	return func(number int64) *kgo.Record {
 		partition = (partition + 1) % partitions
-		return &kgo.Record{Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "%s-%d", clusterID, number), Value: kafka.Ballast(size)}
+		return &kgo.Record{
+			Topic: topic, Partition: partition, Key: fmt.Appendf(nil, "%s-%d", clusterID, number), Value: kafka.Ballast(size),
+		}
 	}
 }
 
@@ -142,7 +144,8 @@ func (l *load) addUsers(acks *ledger, client *api.Client) {
 	credentials := must.Get(access.Credentials("the password of every user"))
 	l.every(400*time.Millisecond, func() {
 		name, sent := fmt.Sprint("user-", acks.number()), time.Now()
-		if answer, err := client.PutUser(l.ctx, &ops.PutUserRequest{Name: name, Credentials: credentials}); err == nil && answer.Error == ops.None {
+		if answer, err := client.PutUser(l.ctx,
+			&ops.PutUserRequest{Name: name, Credentials: credentials}); err == nil && answer.Error == ops.None {
 			acks.add(item{kind: kindUser, name: name}, sent)
 		}
 	})

@@ -40,7 +40,8 @@ func (s *scenario) restoreBesideOwner(ctx context.Context) {
 		claim.release(granted)
 		must.Do(<-done)
 	}
-	must.Hold(next.from.Index >= archived, "%s: index %d was archived before the claim, and %d was restored", lossTooLarge, archived, next.from.Index)
+	must.Hold(next.from.Index >= archived, "%s: index %d was archived before the claim, and %d was restored",
+		lossTooLarge, archived, next.from.Index)
 	s.replaceRunning(ctx, next, began)
 }
 
@@ -92,7 +93,8 @@ func (s *scenario) raceRestores(ctx context.Context) {
 	errs := []error{<-done[0], <-done[1]}
 	var owners []*generation
 	for i, err := range errs {
-		must.Hold(err == nil || strings.Contains(err.Error(), archive.ErrOwned.Error()), "a restore failed for another reason than its rival: %w", err)
+		must.Hold(err == nil || strings.Contains(err.Error(), archive.ErrOwned.Error()),
+			"a restore failed for another reason than its rival: %w", err)
 		if err == nil && !s.bucket.archiveOf(ctx, rivals[i].id).Ended {
 			owners = append(owners, rivals[i])
 		}
@@ -123,7 +125,8 @@ func (s *scenario) recoverStaleDisk(ctx context.Context) {
 	must.Do(survivor.Start())
 	must.Do(survivor.AwaitReady(ctx))
 	listed := s.bucket.archiveOf(ctx, old.id)
-	must.Hold(recovered.LastIndex < listed.Tail, "the disk is not stale: it has index %d, and the archive %d", recovered.LastIndex, listed.Tail)
+	must.Hold(recovered.LastIndex < listed.Tail, "the disk is not stale: it has index %d, and the archive %d",
+		recovered.LastIndex, listed.Tail)
 	must.Hold(!listed.Ended, "%s: it has index %d, and the archive %d", archiveEnded, recovered.LastIndex, listed.Tail)
 	must.Sleep(ctx, window+time.Second) // an owner would begin to delete now
 	old.destroy()

@@ -97,7 +97,8 @@ func readCommitted(ctx context.Context, g *generation, acks *ledger, held map[it
 	var start, end int64
 	must.Retry(ctx, "the offsets of "+transactionalTopic, func() {
 		admin := kadm.NewClient(client)
-		starts, ends := must.Get(admin.ListStartOffsets(ctx, transactionalTopic)), must.Get(admin.ListCommittedOffsets(ctx, transactionalTopic))
+		starts, ends := must.Get(admin.ListStartOffsets(ctx, transactionalTopic)),
+			must.Get(admin.ListCommittedOffsets(ctx, transactionalTopic))
 		must.Do(starts.Error())
 		must.Do(ends.Error())
 		start, end = starts[transactionalTopic][0].Offset, ends[transactionalTopic][0].Offset

@@ -57,7 +57,8 @@ func parse(table []Workload, args []string) (o Options, plans []plan, dir string
 }
 
 func faultsUsage(table []Workload) string {
-	usage := "all, quick, or a list; by default a workload's own faults and some shared ones\nshared: " + strings.Join(nemesis.Names(), ", ")
+	usage := "all, quick, or a list; by default a workload's own faults and some shared ones\nshared: " +
+		strings.Join(nemesis.Names(), ", ")
 	for _, w := range table {
 		if len(w.Faults) > 0 {
 			usage += "\n" + w.Name + ": " + strings.Join(names(w.Faults), ", ")

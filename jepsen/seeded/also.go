@@ -32,7 +32,11 @@ func (a also) Catch(ctx context.Context, dir, below string) (caught bool, said s
 
 // withoutWritersCheck lets a batch into a shared commit although the control plane will refuse it.
 func withoutWritersCheck(by tool) mutation.Catcher {
-	return also{overlay.Change{File: "broker/internal/write/writer.go", Old: "validateForCommit(b) != nil", New: "validateForCommit(b) != nil && b == nil"}, by}
+	return also{
+		overlay.Change{
+			File: "broker/internal/write/writer.go", Old: "validateForCommit(b) != nil", New: "validateForCommit(b) != nil && b == nil",
+		}, by,
+	}
 }
 
 // withoutReadersFilter lets a response list aborted transactions whose marker is below the fetch offset.

@@ -37,7 +37,8 @@ func leftBehind() string {
 	var left []string
 	for i, stack := range strings.Split(string(buf), "\n\n") {
 		head, _, _ := strings.Cut(stack, "\n")
-		ours := i > 0 && strings.Contains(head, "synctest bubble") && !strings.Contains(head, "synctest.Run") && !strings.Contains(stack, "testing/synctest.testingSynctestTest")
+		ours := i > 0 && strings.Contains(head, "synctest bubble") && !strings.Contains(head, "synctest.Run") &&
+			!strings.Contains(stack, "testing/synctest.testingSynctestTest")
 		if ours && !strings.Contains(stack, raftLeavesBehind) {
 			left = append(left, stack)
 		}

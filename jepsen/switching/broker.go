@@ -84,7 +84,8 @@ func serve(ctx context.Context, dir string, id int32, output io.Writer) (err err
 
 func newBroker(dir string, id int32, logger *slog.Logger) (b *broker, err error) {
 	b = &broker{
-		id: id, points: points{pointsDir(dir), id}, logger: logger, known: newRegistry(), incarnation: rand.Text(), failure: make(chan error, 1),
+		id: id, points: points{pointsDir(dir), id}, logger: logger,
+		known: newRegistry(), incarnation: rand.Text(), failure: make(chan error, 1),
 		expired: map[expiredSegment]time.Time{},
 	}
 	defer func() {

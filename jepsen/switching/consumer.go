@@ -33,7 +33,8 @@ func (c *cluster) readBetween(ctx context.Context, broker int32, ref ops.LogRef,
 		answer := c.consume(ctx, broker, ref, offset)
 		for i, record := range answer.Records {
 			want := value(offset + int64(i))
-			must.Hold(record == want, "broker %d, offset %d: %q from %s storage, not %q", broker, offset+int64(i), record, answer.Tier, want)
+			must.Hold(record == want, "broker %d, offset %d: %q from %s storage, not %q",
+				broker, offset+int64(i), record, answer.Tier, want)
 		}
 		offset += int64(len(answer.Records))
 		tiers[answer.Tier] += len(answer.Records)
@@ -57,7 +58,8 @@ func (c *cluster) consume(ctx context.Context, broker int32, ref ops.LogRef, off
 			return answer
 		}
 		c.checkAlive()
-		must.Hold(sleep.For(ctx, retryPause) == nil, "broker %d, offset %d: no record: %w", broker, offset, errors.Join(context.Cause(ctx), err))
+		must.Hold(sleep.For(ctx, retryPause) == nil, "broker %d, offset %d: no record: %w",
+			broker, offset, errors.Join(context.Cause(ctx), err))
 	}
 }
 

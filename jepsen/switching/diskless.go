@@ -55,7 +55,9 @@ var errPruned = errors.New("pruned")
 // Read implements switchover.DisklessLog.
 func (w *wal) Read(ctx context.Context, ref ops.LogRef, offset int64, maxBytes int) ([]switchover.Batch, int64, error) {
 	answer, err := w.plane.FindBatches(ctx, &ops.FindBatchesRequest{
-		Requests:      []ops.FindBatches{{TopicID: ref.TopicID, Partition: ref.Partition, StartingOffset: offset, MaxPartitionFetchBytes: int32(maxBytes)}},
+		Requests: []ops.FindBatches{
+			{TopicID: ref.TopicID, Partition: ref.Partition, StartingOffset: offset, MaxPartitionFetchBytes: int32(maxBytes)},
+		},
 		FetchMaxBytes: int32(maxBytes),
 	})
 	if err != nil {

@@ -77,7 +77,9 @@ type loggedEvent struct {
 
 // registrationsAt returns a partition's registration before and after an entry, and the brokers that were unfenced
 // then.
-func registrationsAt(ctx context.Context, dir string, ref ops.LogRef, index uint64) (before, after loggedRegistration, live map[int32]bool) {
+func registrationsAt(
+	ctx context.Context, dir string, ref ops.LogRef, index uint64,
+) (before, after loggedRegistration, live map[int32]bool) {
 	live = map[int32]bool{}
 	found := false
 	must.Do(raftnode.DumpState(ctx, store.Child{}, dir, func(raftnode.StateDump) error { return nil }, func(r store.Row) error {

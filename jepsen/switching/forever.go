@@ -51,6 +51,8 @@ func (c *cluster) rows(ctx context.Context, ref ops.LogRef) int {
 
 func (c *cluster) earliest(ctx context.Context, ref ops.LogRef) int64 {
 	const earliest = -2
-	answer := must.Get(c.client.ListOffsets(ctx, &ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: ref.TopicID, Partition: ref.Partition, Timestamp: earliest}}}))
+	answer := must.Get(c.client.ListOffsets(ctx, &ops.ListOffsetsRequest{
+		Requests: []ops.ListOffset{{TopicID: ref.TopicID, Partition: ref.Partition, Timestamp: earliest}},
+	}))
 	return answer.Responses[0].Offset
 }

@@ -46,7 +46,9 @@ func (c *cluster) deleteTopic(ctx context.Context, ref ops.LogRef) {
 // switchAndSeal begins the switch and waits for the seal, and for 500 records after it.
 func (c *cluster) switchAndSeal(ctx context.Context, p *producer) (seal int64) {
 	c.beginSwitch(ctx, p.ref)
-	d := c.described(ctx, p.ref, "the seal is committed", func(d *ops.DescribedPartition) bool { return d.ClassicToDisklessStartOffset >= 0 })
+	d := c.described(ctx, p.ref, "the seal is committed", func(d *ops.DescribedPartition) bool {
+		return d.ClassicToDisklessStartOffset >= 0
+	})
 	seal = d.ClassicToDisklessStartOffset
 	c.say("sealed at offset %d", seal)
 	c.until(ctx, "diskless records are written", func() { must.Hold(p.next.Load() >= seal+500, "too few are") })

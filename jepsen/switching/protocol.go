@@ -96,7 +96,8 @@ func (s *statusAnswer) String() string {
 	if s.Offline != "" {
 		text += ", offline: " + s.Offline
 	}
-	return fmt.Sprintf("%s, offsets %d to %d (local from %d), high watermark %d, in remote storage up to %d, %d local segments of the prefix", text,
+	return fmt.Sprintf(
+		"%s, offsets %d to %d (local from %d), high watermark %d, in remote storage up to %d, %d local segments of the prefix", text,
 		s.LogStart, s.End, s.LocalLogStart, s.HighWatermark, s.HighestRemote, s.PrefixSegments)
 }
 

@@ -27,7 +27,8 @@ func (b *broker) openPruner() {
 		ReportLogStarts: func(all []ops.AdvanceLogStart) (complete bool) {
 			complete = true
 			for _, s := range all {
-				complete = starts.AdvanceRemoteLogStart(ops.LogRef{TopicID: s.TopicID, Partition: s.Partition}, s.RemoteLogStartOffset) && complete
+				complete = starts.AdvanceRemoteLogStart(ops.LogRef{TopicID: s.TopicID, Partition: s.Partition}, s.RemoteLogStartOffset) &&
+					complete
 			}
 			return complete
 		},

@@ -77,7 +77,9 @@ type steppedPlane struct{ broker *broker }
 var _ switchover.ControlPlane = steppedPlane{}
 
 // CommitSeal implements switchover.ControlPlane.
-func (s steppedPlane) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, opts ...api.Option) (answer *ops.CommitSealResponse, err error) {
+func (s steppedPlane) CommitSeal(
+	ctx context.Context, r *ops.CommitSealRequest, opts ...api.Option,
+) (answer *ops.CommitSealResponse, err error) {
 	ref := ops.LogRef{TopicID: r.Requests[0].TopicID, Partition: r.Requests[0].Partition}
 	err = s.step(ctx, ref, pointBeforeSeal, pointAfterSeal, func() (bool, error) {
 		answer, err = s.broker.plane.CommitSeal(ctx, r, opts...)
@@ -87,7 +89,9 @@ func (s steppedPlane) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, 
 }
 
 // CommitPrefixInRemoteStorage implements switchover.ControlPlane.
-func (s steppedPlane) CommitPrefixInRemoteStorage(ctx context.Context, r *ops.CommitPrefixInRemoteStorageRequest, opts ...api.Option) (answer *ops.CommitPrefixInRemoteStorageResponse, err error) {
+func (s steppedPlane) CommitPrefixInRemoteStorage(
+	ctx context.Context, r *ops.CommitPrefixInRemoteStorageRequest, opts ...api.Option,
+) (answer *ops.CommitPrefixInRemoteStorageResponse, err error) {
 	ref := ops.LogRef{TopicID: r.Requests[0].TopicID, Partition: r.Requests[0].Partition}
 	err = s.step(ctx, ref, pointBeforeFlag, pointAfterFlag, func() (bool, error) {
 		answer, err = s.broker.plane.CommitPrefixInRemoteStorage(ctx, r, opts...)
@@ -97,7 +101,9 @@ func (s steppedPlane) CommitPrefixInRemoteStorage(ctx context.Context, r *ops.Co
 }
 
 // AlterPartition implements switchover.ControlPlane.
-func (s steppedPlane) AlterPartition(ctx context.Context, r *ops.AlterPartitionRequest, opts ...api.Option) (*ops.AlterPartitionResponse, error) {
+func (s steppedPlane) AlterPartition(
+	ctx context.Context, r *ops.AlterPartitionRequest, opts ...api.Option,
+) (*ops.AlterPartitionResponse, error) {
 	return s.broker.plane.AlterPartition(ctx, r, opts...)
 }
 

@@ -69,7 +69,8 @@ func statusOf(err error) int {
 
 // consume reads the available batches from an offset on.
 func (b *broker) consume(ctx context.Context, r consumeRequest) (a consumeAnswer, err error) {
-	result, err := b.gate.Read(ctx, switchover.ReadRequest{Ref: r.Ref, Offset: r.Offset, MaxBytes: fetchBytes, Replica: switchover.Consumer})
+	result, err := b.gate.Read(ctx,
+		switchover.ReadRequest{Ref: r.Ref, Offset: r.Offset, MaxBytes: fetchBytes, Replica: switchover.Consumer})
 	if status, _ := b.gate.Status(r.Ref); errors.Is(err, switchover.ErrOffsetOutOfRange) && r.Offset < status.LogStart {
 		return a, fmt.Errorf("%w: the log starts at offset %d", errExpired, status.LogStart)
 	}

@@ -12,7 +12,8 @@ import (
 // newTopic registers a topic with one partition and all brokers as replicas. leader is the index of the broker that
 // leads it.
 func (c *cluster) newTopic(ctx context.Context, name string, leader int) *producer {
-	return c.registerTopic(ctx, &ops.RegisterPartitionsRequest{TopicName: name, Config: map[string]string{"remote.storage.enable": "true"}}, leader)
+	return c.registerTopic(ctx, &ops.RegisterPartitionsRequest{TopicName: name, Config: map[string]string{"remote.storage.enable": "true"}},
+		leader)
 }
 
 // registerTopic is newTopic with more options.
@@ -46,7 +47,9 @@ func (c *cluster) allServing(ctx context.Context, what string) {
 }
 
 // described waits until a partition's description satisfies a condition.
-func (c *cluster) described(ctx context.Context, ref ops.LogRef, what string, wanted func(*ops.DescribedPartition) bool) (d ops.DescribedPartition) {
+func (c *cluster) described(
+	ctx context.Context, ref ops.LogRef, what string, wanted func(*ops.DescribedPartition) bool,
+) (d ops.DescribedPartition) {
 	c.until(ctx, what, func() {
 		d = c.describe(ctx, ref)
 		must.Hold(wanted(&d), "%s, leader %d, ISR %v", d.State, d.Leader, d.ISR)

@@ -53,7 +53,9 @@ func (c *cluster) wipeAndKill(ctx context.Context, name string, n int) (p *produ
 		c.hold(pointClassicFetch, id)
 		c.wipe(ctx, id)
 	}
-	d = c.described(ctx, p.ref, "the others are in sync", func(d *ops.DescribedPartition) bool { return len(d.ISR) == len(d.Replicas)-n && d.Leader >= 0 })
+	d = c.described(ctx, p.ref, "the others are in sync", func(d *ops.DescribedPartition) bool {
+		return len(d.ISR) == len(d.Replicas)-n && d.Leader >= 0
+	})
 	c.kill(d.Leader)
 	c.releaseAll(pointBeforeSeal)
 	c.say("broker %d, which leads, was killed", d.Leader)
@@ -90,7 +92,9 @@ func (c *cluster) staysOffline(ctx context.Context, p *producer) {
 		must.Hold(c.describe(ctx, p.ref).Leader == -1, "somebody leads without the prefix")
 		must.Sleep(ctx, retryPause)
 	}
-	answer := must.Get(c.client.ElectLeader(ctx, &ops.ElectLeaderRequest{TopicID: p.ref.TopicID, Partition: p.ref.Partition, Election: "unclean"}))
+	answer := must.Get(c.client.ElectLeader(ctx, &ops.ElectLeaderRequest{
+		TopicID: p.ref.TopicID, Partition: p.ref.Partition, Election: "unclean",
+	}))
 	must.Hold(answer.Error == ops.EligibleLeadersNotAvailable, "unclean election answers %s", answer.Error)
 }
 

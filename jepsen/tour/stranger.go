@@ -54,7 +54,8 @@ func (t *tour) visit(ctx context.Context) {
 func (t *tour) refusesJoin(ctx context.Context, n *localcluster.Node) {
 	err := must.Try(func() { t.verb(ctx, "cluster", "join", n.ID+"="+n.RaftAddr) })
 	must.Hold(err != nil, "node %s of another cluster may join", n.ID)
-	must.Hold(strings.Contains(err.Error(), "belongs to cluster"), "node %s of another cluster may not join, for another reason: %w", n.ID, err)
+	must.Hold(strings.Contains(err.Error(), "belongs to cluster"),
+		"node %s of another cluster may not join, for another reason: %w", n.ID, err)
 	t.say("     %v", err)
 	t.await(ctx, "only members to be members", func(s api.ClusterStatusResponse) bool {
 		return len(s.Members) == len(t.cluster.Nodes)

@@ -18,7 +18,8 @@ const requestTimeout = 10 * time.Second
 // requestVersions are what a conn sends, by transaction version. Those of 2 are the first that belong to it.
 var requestVersions = map[int]map[kmsg.Key]int16{
 	1: {
-		kmsg.Produce: 9, kmsg.EndTxn: 3, kmsg.TxnOffsetCommit: 3, kmsg.AddPartitionsToTxn: 3, kmsg.AddOffsetsToTxn: 3, kmsg.InitProducerID: 4,
+		kmsg.Produce: 9, kmsg.EndTxn: 3, kmsg.TxnOffsetCommit: 3,
+		kmsg.AddPartitionsToTxn: 3, kmsg.AddOffsetsToTxn: 3, kmsg.InitProducerID: 4,
 		kmsg.FindCoordinator: 3, kmsg.OffsetFetch: 7, kmsg.Fetch: 12, kmsg.ListOffsets: 7,
 	},
 	2: {kmsg.Produce: 12, kmsg.EndTxn: 5, kmsg.TxnOffsetCommit: 5, kmsg.InitProducerID: 5},

@@ -71,7 +71,8 @@ func (r *round) startFranzGo(ctx context.Context, id string, options ...kgo.Opt)
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.RequestTimeoutOverhead(copierRequestTimeout),
 		kgo.TransactionalID(id), kgo.TransactionTimeout(copierTimeout), kgo.ProduceRequestTimeout(copierRequestTimeout),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
-		kgo.ConsumerGroup(r.name), kgo.Balancers(kgo.RangeBalancer()), kgo.SessionTimeout(copierSession), kgo.RebalanceTimeout(copierTimeout),
+		kgo.ConsumerGroup(r.name), kgo.Balancers(kgo.RangeBalancer()),
+		kgo.SessionTimeout(copierSession), kgo.RebalanceTimeout(copierTimeout),
 		kgo.HeartbeatInterval(300*time.Millisecond), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxPartitionBytes(fetchBytes),
 	)}
 	r.startCopier(ctx, id, &f.frozen, f.copyAll)

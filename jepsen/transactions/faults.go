@@ -114,7 +114,8 @@ func (r *round) awaitArchive(ctx context.Context) {
 	must.Retry(ctx, "the applied index", func() { index = must.Get(r.Nodes[0].Ask(ctx)).AppliedIndex })
 	must.Retry(ctx, "the archive to catch up", func() {
 		archive := must.Get(r.Control.ClusterStatus(ctx, &api.ClusterStatusRequest{})).Archive
-		must.Hold(archive.Problem == "" && archive.ArchivedIndex >= int64(index), "it is at %d of %d: %s", archive.ArchivedIndex, index, archive.Problem)
+		must.Hold(archive.Problem == "" && archive.ArchivedIndex >= int64(index), "it is at %d of %d: %s",
+			archive.ArchivedIndex, index, archive.Problem)
 	})
 }
 

@@ -109,7 +109,9 @@ func (p *producer) batch(partition int32, ballast int) *kmsg.ProduceRequest {
 	p.sequences[partition]++
 	p.records, p.next = p.records+1, p.next+1
 	return &kmsg.ProduceRequest{TransactionID: &p.id, Acks: -1, TimeoutMillis: int32(requestTimeout.Milliseconds()),
-		Topics: []kmsg.ProduceRequestTopic{{Topic: p.out.name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}}}}
+		Topics: []kmsg.ProduceRequestTopic{
+			{Topic: p.out.name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: records}}},
+		}}
 }
 
 // insist repeats a request until it succeeds or the broker refuses it for good.
@@ -129,7 +131,8 @@ func (p *producer) sendOffsets(ctx context.Context) error {
 }
 
 func (p *producer) txnOffsetCommit(ctx context.Context) error {
-	request := &kmsg.TxnOffsetCommitRequest{TransactionalID: p.id, Group: p.group, ProducerID: p.pid, ProducerEpoch: p.epoch, Generation: -1,
+	request := &kmsg.TxnOffsetCommitRequest{TransactionalID: p.id,
+		Group: p.group, ProducerID: p.pid, ProducerEpoch: p.epoch, Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: p.round.source.name,
 			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: p.next, LeaderEpoch: -1}}}}}
 	finder := connect(p.conn.addr)

@@ -49,7 +49,8 @@ func decode(records []*kgo.Record) (all []verify.Record) {
 func (c *conn) fetch(ctx context.Context, t topic, partition int32, from int64, isolation int8, maxBytes int32) (verify.Read, error) {
 	request, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, from, maxBytes
-	request.IsolationLevel, request.Topics = isolation, []kmsg.FetchRequestTopic{{Topic: t.name, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	request.IsolationLevel, request.Topics =
+		isolation, []kmsg.FetchRequestTopic{{Topic: t.name, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	response, err := request.RequestWith(ctx, c)
 	if err != nil || len(response.Topics) == 0 {
 		return verify.Read{}, errors.Join(errors.New("no response for the partition"), err)
@@ -59,14 +60,16 @@ func (c *conn) fetch(ctx context.Context, t topic, partition int32, from int64, 
 		options.IsolationLevel = kgo.ReadCommitted()
 	}
 	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	return verify.Read{Log: logName(t.name, partition), Reader: "a fetch at " + c.addr, From: from, Next: next, Records: decode(fetched.Records), At: now()}, fetched.Err
+	return verify.Read{Log: logName(t.name, partition), Reader: "a fetch at " + c.addr,
+		From: from, Next: next, Records: decode(fetched.Records), At: now()}, fetched.Err
 }
 
 // latest is the high watermark, or with readCommitted the last stable offset.
 func (c *conn) latest(ctx context.Context, t topic, partition int32, isolation int8) (int64, error) {
 	request, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.Timestamp = partition, -1
-	request.IsolationLevel, request.Topics = isolation, []kmsg.ListOffsetsRequestTopic{{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	request.IsolationLevel, request.Topics =
+		isolation, []kmsg.ListOffsetsRequestTopic{{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	response, err := request.RequestWith(ctx, c)
 	if err != nil {
 		return 0, err
@@ -158,7 +161,8 @@ func (r *round) stableOffsets(ctx context.Context, group string) (map[int32]int6
 	for partition := range r.source.partitions {
 		asked.Partitions = append(asked.Partitions, partition)
 	}
-	response, err := (&kmsg.OffsetFetchRequest{Group: group, Topics: []kmsg.OffsetFetchRequestTopic{asked}, RequireStable: true}).RequestWith(ctx, c)
+	response, err := (&kmsg.OffsetFetchRequest{Group: group,
+		Topics: []kmsg.OffsetFetchRequestTopic{asked}, RequireStable: true}).RequestWith(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +177,8 @@ func (r *round) stableOffsets(ctx context.Context, group string) (map[int32]int6
 
 // startReaders reads the sink with read_committed while it is written. The result stops that, and is idempotent.
 func (r *round) startReaders(ctx context.Context) (stop func()) {
-	consumer := must.Get(kgo.NewClient(kgo.SeedBrokers(r.bootstrap...), kgo.ConsumeTopics(r.sink.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	consumer := must.Get(kgo.NewClient(kgo.SeedBrokers(r.bootstrap...),
+		kgo.ConsumeTopics(r.sink.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.MetadataMinAge(250*time.Millisecond), kgo.FetchMaxWait(time.Second)))
 	ctx, cancel := context.WithCancel(ctx)
 	var readers sync.WaitGroup
@@ -199,7 +204,8 @@ func (r *round) follow(ctx context.Context, consumer *kgo.Client) {
 			}
 			from := next[p.Partition]
 			next[p.Partition] = p.Records[len(p.Records)-1].Offset + 1
-			r.read(verify.Read{Log: logName(p.Topic, p.Partition), Reader: "the consumer", From: from, Next: next[p.Partition], Records: decode(p.Records), At: now()})
+			r.read(verify.Read{Log: logName(p.Topic, p.Partition), Reader: "the consumer",
+				From: from, Next: next[p.Partition], Records: decode(p.Records), At: now()})
 			r.count(liveReads)
 		})
 	}

@@ -24,7 +24,8 @@ func TestOneRound(t *testing.T) {
 
 func TestVacuous(t *testing.T) {
 	copiers := []copier{{id: "java"}}
-	enough := counts{"java commits": 10, "java aborts": 2, liveReads: 10, randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1,
+	enough := counts{"java commits": 10, "java aborts": 2, liveReads: 10,
+		randomReads: 10, heldEndV1: 1, heldEndV2: 1, heldProduce: 1, heldOffsets: 1,
 		outlivedBatches: 2}
 	require.NoError(t, vacuous(enough, copiers))
 	for what := range enough {

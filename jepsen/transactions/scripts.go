@@ -219,7 +219,9 @@ func (s *scene) merge(ctx context.Context) {
 
 // awaitGathering waits until partition 0 has no inline rows, and returns how many rows it has from an offset on.
 func (s *scene) awaitGathering(ctx context.Context, from int64) (rows int) {
-	request := &ops.FindBatchesRequest{FetchMaxBytes: 1 << 20, Requests: []ops.FindBatches{{TopicID: s.out.id, StartingOffset: from, MaxPartitionFetchBytes: 1 << 20}}}
+	request := &ops.FindBatchesRequest{
+		FetchMaxBytes: 1 << 20, Requests: []ops.FindBatches{{TopicID: s.out.id, StartingOffset: from, MaxPartitionFetchBytes: 1 << 20}},
+	}
 	must.Retry(ctx, "the batches to be gathered", func() {
 		found := must.Get(s.Control.FindBatches(ctx, request)).Responses[0]
 		rows = len(found.Batches)

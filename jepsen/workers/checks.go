@@ -33,7 +33,8 @@ func (h *harness) reportWatch(before int64) {
 	must.Hold(o.judged != 0, "no object was seen to go whose mark was known: nothing is said of the grace")
 	h.out.Fact("grace", "none of %d objects went within %s of its mark", o.judged, h.grace)
 	target, met := grown(before, h.drained)
-	h.out.Judged("state file", fmt.Sprintf("%s before, at most %s while it was drained", megabytes(before), megabytes(h.drained)), target, met)
+	h.out.Judged("state file",
+		fmt.Sprintf("%s before, at most %s while it was drained", megabytes(before), megabytes(h.drained)), target, met)
 	h.out.Fact("after the nodes were started", "at most %s", megabytes(o.largest()))
 }
 
@@ -54,7 +55,8 @@ func (h *harness) refill(ctx context.Context) {
 	must.Get(h.cluster.Settle(ctx))
 	after := h.stateBytes()
 	target, met := grown(before, after)
-	h.out.Judged("as many batches stored again", fmt.Sprintf("%s before, %s after: free pages are used", megabytes(before), megabytes(after)), target, met)
+	h.out.Judged("as many batches stored again",
+		fmt.Sprintf("%s before, %s after: free pages are used", megabytes(before), megabytes(after)), target, met)
 }
 
 // verify reads all that is to be there.
@@ -82,7 +84,8 @@ func (h *harness) orphans(ctx context.Context) {
 }
 
 func (h *harness) checkObjects(ctx context.Context, more ...string) (string, error) {
-	args := append([]string{"check", "--objects", "--older-than", "0s", "--endpoints", strings.Join(h.cluster.URLs(), ",")}, h.load.objects.flags...)
+	args := append([]string{"check", "--objects", "--older-than", "0s", "--endpoints", strings.Join(h.cluster.URLs(), ",")},
+		h.load.objects.flags...)
 	out, err := exec.CommandContext(ctx, h.binary, append(args, more...)...).CombinedOutput()
 	return string(out), err
 }

@@ -160,7 +160,8 @@ func (l *load) verifyPartition(ctx context.Context, partition int32) {
 		a := answer.Responses[0]
 		for _, b := range a.Batches {
 			at, ok := l.expected[partition][b.BaseOffset]
-			must.Hold(ok && b.BaseOffset == next && b.ObjectKey == key(at.file) && b.ByteOffset == int64(at.batch)*batchBytes && b.ByteSize == batchBytes,
+			must.Hold(ok && b.BaseOffset == next && b.ObjectKey == key(at.file) &&
+				b.ByteOffset == int64(at.batch)*batchBytes && b.ByteSize == batchBytes,
 				"at offset %d there is %+v", next, b)
 			next = b.LastOffset + 1
 			found++

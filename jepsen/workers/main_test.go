@@ -21,8 +21,9 @@ func TestBothStores(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			var out strings.Builder
-			err := start(t.Context(), []string{"--cpnode", binary, "--store", kind, "--batches", "8400", "--interval", "800ms", "--grace", "2s", "--report",
-				filepath.Join(t.TempDir(), "run")}, &out)
+			err := start(t.Context(),
+				[]string{"--cpnode", binary, "--store", kind, "--batches", "8400", "--interval", "800ms", "--grace", "2s", "--report",
+					filepath.Join(t.TempDir(), "run")}, &out)
 			require.NoError(t, err, out.String())
 			t.Log(out.String())
 			require.Contains(t, out.String(), "one object put beside: found, deleted")

@@ -81,7 +81,8 @@ func (h *harness) fill(ctx context.Context) {
 	began := time.Now()
 	h.load.fill(ctx, h.batches/perFile, mixed)
 	h.out.Title("Two topics share objects in a store of type %s", h.store)
-	h.out.Fact("stored", "%d batches in %d objects of %d bytes, in %s", h.batches, h.batches/perFile, perFile*batchBytes, report.Short(time.Since(began)))
+	h.out.Fact("stored", "%d batches in %d objects of %d bytes, in %s",
+		h.batches, h.batches/perFile, perFile*batchBytes, report.Short(time.Since(began)))
 }
 
 // clean deletes the one topic and waits until nothing is left of it, with a leader
@@ -97,7 +98,8 @@ func (h *harness) clean(ctx context.Context) {
 	remains := goneIsListed(ctx, h.client)
 	must.Hold(remains, "the topic was gone when its deletion was answered")
 	h.out.Title("The topic is deleted, the leader killed while it is purged, and the next while objects are deleted")
-	h.out.Judged("delete-topics", fmt.Sprintf("%s, batches remain; a commit took %s", report.Short(took), report.Short(commit)), "one entry: at most 5 commits and 50 ms", took < 5*commit+50*time.Millisecond)
+	h.out.Judged("delete-topics", fmt.Sprintf("%s, batches remain; a commit took %s", report.Short(took), report.Short(commit)),
+		"one entry: at most 5 commits and 50 ms", took < 5*commit+50*time.Millisecond)
 	h.killInTheMiddle(ctx)
 	await(ctx, "nothing to be left of the topic", func() bool { return h.nothingIsLeft(ctx) })
 	h.out.Fact("all gone", "after %s", report.Short(time.Since(began)))

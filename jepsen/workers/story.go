@@ -34,8 +34,10 @@ func (s sample) cells() []string {
 	}
 	return []string{
 		report.Short(s.at), cmp.Or(s.leader, "-"),
-		value("topic_purger_batches_total"), value("topic_purger_files_marked_total"), value("topic_purger_oldest_waiting_age_seconds") + " s",
-		value("file_cleaner_objects_deleted_total"), value("file_cleaner_files_total"), value("file_cleaner_oldest_waiting_age_seconds") + " s",
+		value("topic_purger_batches_total"), value("topic_purger_files_marked_total"),
+		value("topic_purger_oldest_waiting_age_seconds") + " s",
+		value("file_cleaner_objects_deleted_total"), value("file_cleaner_files_total"),
+		value("file_cleaner_oldest_waiting_age_seconds") + " s",
 		strconv.Itoa(s.marked), strconv.Itoa(s.objects), megabytes(s.stateBytes),
 	}
 }

@@ -165,7 +165,8 @@ func (b *broker) register(ctx context.Context) {
 	send(ctx, &b.client, api.ControlPlane.FenceBroker, &ops.FenceBrokerRequest{BrokerID: b.broker})
 	b.incarnation++
 	answer := send(ctx, &b.client, api.ControlPlane.RegisterBroker, &ops.RegisterBrokerRequest{
-		BrokerID: b.broker, IncarnationID: fmt.Sprintf("%d-%d", b.broker, b.incarnation), Endpoints: []string{}, CleanShutdown: b.ensemble.tiers != nil || b.chance(cleanChance),
+		BrokerID: b.broker, IncarnationID: fmt.Sprintf("%d-%d", b.broker, b.incarnation),
+		Endpoints: []string{}, CleanShutdown: b.ensemble.tiers != nil || b.chance(cleanChance),
 	})
 	if answer != nil && answer.Error == ops.None {
 		b.set(answer.BrokerEpoch, false)
@@ -214,7 +215,8 @@ func (b *broker) work(ctx context.Context) {
 // seal ends the classic log somewhere.
 func (b *broker) seal(ctx context.Context, p *ops.DescribedPartition) {
 	send(ctx, &b.client, api.ControlPlane.CommitSeal, &ops.CommitSealRequest{Requests: []ops.CommitSeal{{
-		TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch, DisklessStartOffset: between(b.random, lowestSeal, highestSeal), ProducerStates: []ops.ProducerState{},
+		TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch,
+		DisklessStartOffset: between(b.random, lowestSeal, highestSeal), ProducerStates: []ops.ProducerState{},
 	}}})
 }
 
@@ -230,14 +232,17 @@ func (b *broker) flag(ctx context.Context, p *ops.DescribedPartition) {
 	} else if b.chance(earlyChance) {
 		highest--
 	}
-	send(ctx, &b.client, api.ControlPlane.CommitPrefixInRemoteStorage, &ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{
-		TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch, HighestRemoteOffset: highest,
-	}}})
+	send(ctx, &b.client, api.ControlPlane.CommitPrefixInRemoteStorage,
+		&ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{
+			TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch, HighestRemoteOffset: highest,
+		}}})
 }
 
 // widen takes all replicas that live into the ISR.
 func (b *broker) widen(ctx context.Context, p *ops.DescribedPartition) {
-	q := &ops.AlterPartitionRequest{TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
+	q := &ops.AlterPartitionRequest{
+		TopicID: p.TopicID, Partition: p.Partition, BrokerID: b.broker, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
+	}
 	for _, other := range b.ensemble.brokers {
 		if epoch, lives := other.state(); lives {
 			q.NewISR = append(q.NewISR, ops.ISRMember{BrokerID: other.broker, BrokerEpoch: epoch})

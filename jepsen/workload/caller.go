@@ -38,12 +38,14 @@ type caller struct {
 
 // calls are what each caller does.
 var calls = []func(*caller, context.Context){
-	(*caller).write, (*caller).write, (*caller).readFresh, (*caller).readStale, (*caller).beat, (*caller).beat, (*caller).status, (*caller).watch, (*caller).feel,
+	(*caller).write, (*caller).write, (*caller).readFresh, (*caller).readStale,
+	(*caller).beat, (*caller).beat, (*caller).status, (*caller).watch, (*caller).feel,
 }
 
 func (w *Workload) newCaller(i int) (*caller, error) {
 	nodes, err := api.NewClient(api.DefaultClientConfig(w.urls()...))
-	return &caller{client: w.client(firstCaller+i, history.GroupCallers), nodes: target{client: nodes}, log: ops.LogRef{TopicID: calledTopic, Partition: int32(i)}}, err
+	return &caller{client: w.client(firstCaller+i, history.GroupCallers),
+		nodes: target{client: nodes}, log: ops.LogRef{TopicID: calledTopic, Partition: int32(i)}}, err
 }
 
 func (w *Workload) urls() (all []string) {
@@ -68,7 +70,8 @@ func (c *caller) write(ctx context.Context) {
 		c.files++
 		batch := ops.PlainBatch(c.log.TopicID, c.log.Partition, 1).At(0, 1).Stamped(time.Now().UnixMilli())
 		call(ctx, c, &history.Record{}, api.ControlPlane.CommitFile, &ops.CommitFileRequest{
-			ObjectKey: fmt.Sprintf("called/%d/%06d/%s", c.id, c.files, padding), Format: 1, UploaderBrokerID: int32(c.id), FileSize: 1, Batches: []ops.CommitBatch{batch},
+			ObjectKey: fmt.Sprintf("called/%d/%06d/%s", c.id, c.files, padding), Format: 1,
+			UploaderBrokerID: int32(c.id), FileSize: 1, Batches: []ops.CommitBatch{batch},
 		})
 	}
 }
@@ -87,7 +90,8 @@ func (c *caller) read(ctx context.Context, stale bool) {
 func (c *caller) beat(ctx context.Context) {
 	epoch, id := int64(-1), int32(firstSession+c.id-firstCaller)
 	for epoch < 0 && c.rests(ctx) {
-		answer := call(ctx, c, &history.Record{}, api.ControlPlane.RegisterBroker, &ops.RegisterBrokerRequest{BrokerID: id, IncarnationID: "once", Endpoints: []string{}})
+		answer := call(ctx, c, &history.Record{}, api.ControlPlane.RegisterBroker,
+			&ops.RegisterBrokerRequest{BrokerID: id, IncarnationID: "once", Endpoints: []string{}})
 		if answer != nil && answer.Error == ops.None {
 			epoch = answer.BrokerEpoch
 		}
@@ -119,7 +123,8 @@ func (c *caller) feel(ctx context.Context) {
 			return
 		}
 		if end := c.load.recorder.Now(); end-begin > int64(feelEvery+heldUp) {
-			c.load.recorder.Add(&history.Record{Group: c.group, Client: c.id, Op: history.HeldUp, Invoke: begin, Return: end, Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(struct{}{})})
+			c.load.recorder.Add(&history.Record{Group: c.group, Client: c.id, Op: history.HeldUp, Invoke: begin,
+				Return: end, Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(struct{}{})})
 		}
 	}
 }
@@ -134,8 +139,10 @@ func (c *caller) status(ctx context.Context) {
 func (c *caller) runStatus(ctx context.Context) {
 	ctx, end := c.begin(ctx, history.CallFor)
 	defer end()
-	r := &history.Record{Group: c.group, Client: c.id, Op: history.CommandLine, Outcome: history.OK, Request: history.Encode(struct{}{}), Invoke: c.load.recorder.Now()}
-	said, err := exec.CommandContext(ctx, c.load.config.Command, "cluster", "status", "--endpoints", strings.Join(c.load.urls(), ",")).CombinedOutput()
+	r := &history.Record{Group: c.group, Client: c.id, Op: history.CommandLine,
+		Outcome: history.OK, Request: history.Encode(struct{}{}), Invoke: c.load.recorder.Now()}
+	said, err := exec.CommandContext(ctx, c.load.config.Command, "cluster", "status", "--endpoints", strings.Join(c.load.urls(), ",")).
+		CombinedOutput()
 	r.Return = c.load.recorder.Now()
 	if err != nil {
 		r.Outcome, r.Message = history.Refused, fmt.Sprintf("%s: %s", err, said)
@@ -180,7 +187,8 @@ func (c *caller) watched(b *ops.WatchedBroker, lived map[int32]int64) {
 	if epoch, ok := lived[b.BrokerID]; ok && epoch == b.BrokerEpoch {
 		now := c.load.recorder.Now()
 		c.load.recorder.Add(&history.Record{
-			Group: c.group, Client: c.id, Op: history.BrokerFenced, Invoke: now, Return: now, Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(b),
+			Group: c.group, Client: c.id, Op: history.BrokerFenced, Invoke: now, Return: now,
+			Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(b),
 		})
 	}
 	delete(lived, b.BrokerID)

@@ -156,7 +156,8 @@ func (c *client) mayDelete() bool { return time.Since(c.strayCreate) > strayFor 
 
 // passing are errors after which a request is repeated.
 var passing = map[ops.Code]bool{
-	"": true, ops.NoLeader: true, ops.ShuttingDown: true, ops.OutcomeUnknown: true, ops.NotCaughtUp: true, ops.Overloaded: true, ops.StorageFull: true, ops.NodeCorrupt: true, ops.Internal: true,
+	"": true, ops.NoLeader: true, ops.ShuttingDown: true, ops.OutcomeUnknown: true, ops.NotCaughtUp: true,
+	ops.Overloaded: true, ops.StorageFull: true, ops.NodeCorrupt: true, ops.Internal: true,
 }
 
 // fail writes down what must not happen to a client.

@@ -49,7 +49,8 @@ func (w *Workload) readAll(ctx context.Context, node target, kind history.Record
 // always, so that they are those of all nodes.
 func readLog(ctx context.Context, c *client, node target, p int32, kind history.Record) {
 	log := ops.LogRef{TopicID: topic, Partition: p}
-	info := ask(ctx, c, node, &history.Record{Logs: logsOf(p), Final: kind.Final}, api.ControlPlane.GetLogInfo, &ops.GetLogInfoRequest{Requests: []ops.LogRef{log}})
+	info := ask(ctx, c, node, &history.Record{Logs: logsOf(p), Final: kind.Final},
+		api.ControlPlane.GetLogInfo, &ops.GetLogInfoRequest{Requests: []ops.LogRef{log}})
 	must.Hold(info != nil, "node %s does not answer a read of partition %d", node.ID, p)
 	offset := info.Responses[0].LogStartOffset
 	for {

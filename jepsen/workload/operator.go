@@ -60,11 +60,13 @@ func (e *ensemble) look(ctx context.Context, c *client) (seen []ops.DescribedPar
 	if answer == nil {
 		return nil, false
 	}
-	return answer.Responses, !slices.ContainsFunc(answer.Responses, func(p ops.DescribedPartition) bool { return p.State != ops.StatePrefixInRemoteStorage })
+	return answer.Responses,
+		!slices.ContainsFunc(answer.Responses, func(p ops.DescribedPartition) bool { return p.State != ops.StatePrefixInRemoteStorage })
 }
 
 func (e *ensemble) elect(ctx context.Context, topic store.TopicID, partition int32, election string) *ops.ElectLeaderResponse {
-	return send(ctx, &e.operator, api.ControlPlane.ElectLeader, &ops.ElectLeaderRequest{TopicID: topic, Partition: partition, Election: election})
+	return send(ctx, &e.operator, api.ControlPlane.ElectLeader,
+		&ops.ElectLeaderRequest{TopicID: topic, Partition: partition, Election: election})
 }
 
 // fence says whether the broker is fenced now.
@@ -99,7 +101,9 @@ func (e *ensemble) replaceLeaders(ctx context.Context, topic store.TopicID) {
 	}
 	e.alone.Store(everybody)
 	answer := send(ctx, c, api.ControlPlane.RegisterPartitions,
-		&ops.RegisterPartitionsRequest{TopicID: topic, TopicName: e.name, Partitions: []ops.RegisterPartition{}, Config: map[string]string{uncleanElection: "false"}})
+		&ops.RegisterPartitionsRequest{
+			TopicID: topic, TopicName: e.name, Partitions: []ops.RegisterPartition{}, Config: map[string]string{uncleanElection: "false"},
+		})
 	e.unclean = answer == nil || answer.Error != ops.None
 }
 
@@ -155,7 +159,9 @@ func (e *ensemble) override(ctx context.Context, seen []ops.DescribedPartition) 
 	if e.tiers != nil { // whose log is soon longer than what remote storage lists
 		least = max(least, end-10)
 	}
-	q := &ops.OverrideSwitchRequest{TopicID: p.TopicID, Partition: p.Partition, SealOffset: between(c.random, least, end), LogEndOffset: end}
+	q := &ops.OverrideSwitchRequest{
+		TopicID: p.TopicID, Partition: p.Partition, SealOffset: between(c.random, least, end), LogEndOffset: end,
+	}
 	answer := send(ctx, c, api.ControlPlane.OverrideSwitch, q)
 	if e.tiers != nil && answer != nil {
 		e.tiers.sealed(q, answer)
@@ -182,7 +188,8 @@ func (e *ensemble) register(ctx context.Context) {
 		Config: map[string]string{"remote.storage.enable": "true", uncleanElection: fmt.Sprint(unclean)},
 	}
 	for p := range int32(switchedLogs) {
-		q.Partitions = append(q.Partitions, ops.RegisterPartition{Partition: p, Replicas: []int32{first + p%brokers, first + (p+1)%brokers, first + (p+2)%brokers}})
+		q.Partitions = append(q.Partitions,
+			ops.RegisterPartition{Partition: p, Replicas: []int32{first + p%brokers, first + (p+1)%brokers, first + (p+2)%brokers}})
 	}
 	answer := send(ctx, &e.operator, api.ControlPlane.RegisterPartitions, q)
 	if answer == nil {

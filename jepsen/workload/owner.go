@@ -143,7 +143,8 @@ func (o *owner) commit(ctx context.Context) {
 		q.Batches = append(q.Batches, b)
 		q.FileSize += b.ByteSize
 	}
-	if err := o.load.config.Objects.Put(ctx, q.ObjectKey, bytes.NewReader(history.ObjectBytes(q.ObjectKey, q.FileSize)), q.FileSize); err != nil {
+	if err := o.load.config.Objects.Put(ctx, q.ObjectKey,
+		bytes.NewReader(history.ObjectBytes(q.ObjectKey, q.FileSize)), q.FileSize); err != nil {
 		return // the run ends
 	}
 	answer := send(ctx, &o.client, api.ControlPlane.CommitFile, q)
@@ -177,7 +178,8 @@ func findAll(log ops.LogRef, from int64) *ops.FindBatchesRequest {
 }
 
 func (o *owner) readObject(ctx context.Context, b *ops.FoundBatch) {
-	r := &history.Record{Group: o.group, Client: o.id, Op: history.ReadObject, Request: history.Encode(b), Invoke: o.load.recorder.Now(), Outcome: history.OK}
+	r := &history.Record{Group: o.group, Client: o.id, Op: history.ReadObject,
+		Request: history.Encode(b), Invoke: o.load.recorder.Now(), Outcome: history.OK}
 	answer := history.Object{}
 	if body, err := o.load.config.Objects.Get(ctx, b.ObjectKey); err == nil {
 		data, err := io.ReadAll(body)
@@ -203,7 +205,8 @@ func (o *owner) look(ctx context.Context) {
 func (o *owner) deleteRecords(ctx context.Context) {
 	p, l := o.anyLog()
 	to := l.start + o.random.Int64N(l.end-l.start+1)
-	answer := send(ctx, &o.client, api.ControlPlane.DeleteRecords, &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: o.topic, Partition: p, Offset: to}}})
+	answer := send(ctx, &o.client, api.ControlPlane.DeleteRecords,
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: o.topic, Partition: p, Offset: to}}})
 	if answer != nil {
 		l.start = max(l.start, answer.Responses[0].LogStartOffset)
 	}
@@ -228,7 +231,8 @@ func (o *owner) prune(ctx context.Context) {
 
 func (o *owner) retain(ctx context.Context) {
 	answer := send(ctx, &o.client, api.ControlPlane.EnforceRetention, &ops.EnforceRetentionRequest{
-		Requests: []ops.EnforceRetention{{TopicID: o.topic, Partition: 1, RetentionBytes: 10 * maxSize, RetentionMs: -1}}, MaxBatchesPerRequest: 5,
+		Requests:             []ops.EnforceRetention{{TopicID: o.topic, Partition: 1, RetentionBytes: 10 * maxSize, RetentionMs: -1}},
+		MaxBatchesPerRequest: 5,
 	})
 	if answer != nil {
 		o.logs[1].start = max(o.logs[1].start, answer.Responses[0].LogStartOffset)
@@ -252,7 +256,8 @@ func (o *owner) fence(ctx context.Context) {
 	key := o.key()
 	send(ctx, &o.client, api.ControlPlane.IsSafeToDeleteFile, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
 	late := ops.PlainBatch(o.topic, 1, 1).At(0, 100)
-	send(ctx, &o.client, api.ControlPlane.CommitFile, &ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: 100, Batches: []ops.CommitBatch{late}})
+	send(ctx, &o.client, api.ControlPlane.CommitFile,
+		&ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: 100, Batches: []ops.CommitBatch{late}})
 }
 
 // delete deletes the topic, whose name is free then.

@@ -39,7 +39,8 @@ func (w *Workload) AwaitQuiet(ctx context.Context) error {
 func (w *Workload) quiet(ctx context.Context, p api.ControlPlane) (err error) {
 	defer must.Catch(&err)
 	topics := must.Get(p.ListTopics(ctx, &ops.ListTopicsRequest{Limit: listed}))
-	must.Hold(topics.Next == "" && !slices.ContainsFunc(topics.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 }), "topics are left")
+	must.Hold(topics.Next == "" && !slices.ContainsFunc(topics.Topics, func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 }),
+		"topics are left")
 	files := must.Get(p.ListFiles(ctx, &ops.ListFilesRequest{Limit: listed, State: "deleting"}))
 	must.Hold(len(files.Files) == 0 && files.Next == "", "files are left")
 	for _, o := range w.owners {

@@ -122,7 +122,8 @@ func (t *tiers) use(ctx context.Context) {
 		t.topic = p.TopicID
 		t.expect(p.Error == ops.None, "partition %d: %s", p.Partition, p.Error)
 		t.expect(!p.ClassicPrefixInRemoteStorage || l.copied >= p.ClassicToDisklessStartOffset,
-			"partition %d: its prefix below %d may leave the local disks, and remote storage has the log's own records below %d only", p.Partition, p.ClassicToDisklessStartOffset, l.copied)
+			"partition %d: its prefix below %d may leave the local disks, and remote storage has the log's own records below %d only",
+			p.Partition, p.ClassicToDisklessStartOffset, l.copied)
 		if p.ClassicToDisklessStartOffset >= 0 {
 			sealed = append(sealed, p)
 		}
@@ -155,7 +156,8 @@ func (t *tiers) produce(ctx context.Context, sealed []ops.DescribedPartition) {
 		if l.end == 0 {
 			l.end = sealed[i].ClassicToDisklessStartOffset
 		}
-		t.expect(a.Error == ops.None && a.AssignedBaseOffset == l.end, "partition %d: %s at offset %d, the log ended at %d", a.Partition, a.Error, a.AssignedBaseOffset, l.end)
+		t.expect(a.Error == ops.None && a.AssignedBaseOffset == l.end, "partition %d: %s at offset %d, the log ended at %d",
+			a.Partition, a.Error, a.AssignedBaseOffset, l.end)
 		next := l.end + q.Batches[i].LastOffset + 1
 		l.left, l.end = append(l.left, kept{l.end, next}), next
 	}
@@ -176,7 +178,8 @@ func (t *tiers) copy(sealed []ops.DescribedPartition) {
 func (t *tiers) prune(ctx context.Context, sealed []ops.DescribedPartition) {
 	q := &ops.PruneDisklessLogsRequest{}
 	for _, p := range sealed {
-		q.Requests = append(q.Requests, ops.PruneLog{TopicID: t.topic, Partition: p.Partition, HighestRemoteOffset: t.logs[p.Partition].highest()})
+		q.Requests = append(q.Requests,
+			ops.PruneLog{TopicID: t.topic, Partition: p.Partition, HighestRemoteOffset: t.logs[p.Partition].highest()})
 	}
 	answer := send(ctx, &t.operator, api.ControlPlane.PruneDisklessLogs, q)
 	if answer == nil {
@@ -184,7 +187,8 @@ func (t *tiers) prune(ctx context.Context, sealed []ops.DescribedPartition) {
 	}
 	for _, a := range answer.Responses {
 		l := &t.logs[a.Partition]
-		t.expect(a.Error == ops.None || a.Error == ops.OffsetOutOfRange && l.highest() >= l.end, "prune partition %d: %s", a.Partition, a.Error)
+		t.expect(a.Error == ops.None || a.Error == ops.OffsetOutOfRange && l.highest() >= l.end, "prune partition %d: %s",
+			a.Partition, a.Error)
 		if a.Blocked && t.operator.chance(0.3) {
 			t.ensemble.clean(ctx, t.topic, a.Partition)
 		}
@@ -210,12 +214,15 @@ func (t *tiers) count(ctx context.Context, sealed []ops.DescribedPartition) {
 	}
 	for _, f := range found.Responses {
 		l := &t.logs[f.Partition]
-		t.expect(f.Error == ops.None && f.HighWatermark == l.end, "partition %d: %s, it ends at %d, and ended at %d", f.Partition, f.Error, f.HighWatermark, l.end)
+		t.expect(f.Error == ops.None && f.HighWatermark == l.end, "partition %d: %s, it ends at %d, and ended at %d",
+			f.Partition, f.Error, f.HighWatermark, l.end)
 		l.left = slices.DeleteFunc(l.left, func(k kept) bool {
 			if slices.ContainsFunc(f.Batches, func(b ops.FoundBatch) bool { return b.BaseOffset == k.base }) {
 				return false
 			}
-			t.expect(k.end <= l.copied, "partition %d: the batch at offset %d is gone, and remote storage has the log's own records below %d only", f.Partition, k.base, l.copied)
+			t.expect(k.end <= l.copied,
+				"partition %d: the batch at offset %d is gone, and remote storage has the log's own records below %d only",
+				f.Partition, k.base, l.copied)
 			t.pruned++
 			return true
 		})

@@ -137,7 +137,8 @@ func (w *writer) readBack(ctx context.Context, p int32, index uint64) {
 	if w.chance(0.5) {
 		r.Stale, r.MinIndex = true, index
 	}
-	ask(ctx, &w.client, w.anyNode(), r, api.ControlPlane.GetLogInfo, &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: topic, Partition: p}}})
+	ask(ctx, &w.client, w.anyNode(), r, api.ControlPlane.GetLogInfo,
+		&ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: topic, Partition: p}}})
 }
 
 // deleteRecords cuts a partition somewhere, now and then at its end.

@@ -147,7 +147,8 @@ func Read(dir string) (id Identity, err error) {
 	case id.Format > identityFormat:
 		return id, fmt.Errorf("%w: %s has format %d, this version supports %d", ErrNewerRelease, path, id.Format, identityFormat)
 	case id.Format != identityFormat:
-		return id, fmt.Errorf("%w: %s is not in format %d; restore it or start with an empty directory", ErrNotDataDir, path, identityFormat)
+		return id, fmt.Errorf("%w: %s is not in format %d; restore it or start with an empty directory",
+			ErrNotDataDir, path, identityFormat)
 	}
 	return id, nil
 }
@@ -160,7 +161,8 @@ func newIdentity(dir, nodeID string) (Identity, error) {
 	for _, e := range entries {
 		// A fresh file system holds lost+found; a crash can leave the temporary file.
 		if e.Name() != "lost+found" && e.Name() != IdentityFile+".tmp" {
-			return Identity{}, fmt.Errorf("%w: %s contains %s but no %s; specify an empty or new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
+			return Identity{},
+				fmt.Errorf("%w: %s contains %s but no %s; specify an empty or new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
 		}
 	}
 	id := Identity{Format: identityFormat, NodeID: nodeID}

@@ -32,7 +32,9 @@ func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store
 			tx.PutTopic(orders, store.Topic{Name: "orders", Origin: store.OriginDiskless}))
 		for i := range rows {
 			epoch := tx.NextGroupEpoch()
-			g := store.Group{ID: uint64(epoch), Epoch: epoch, BrokerID: 1_000_001, BrokerEpoch: node.Epoch, Members: 1, EmptySince: store.Absent}
+			g := store.Group{
+				ID: uint64(epoch), Epoch: epoch, BrokerID: 1_000_001, BrokerEpoch: node.Epoch, Members: 1, EmptySince: store.Absent,
+			}
 			err = errors.Join(err, tx.CreateLog(store.LogKey{Topic: orders, Partition: int32(i)}, store.NewLog(0, int64(i))),
 				tx.PutGroup(fmt.Sprint(i), g), tx.PutGroupState(g.ID, []byte("members")), tx.PutGroupMember(g.ID, "m", []byte("epoch")))
 		}

@@ -189,7 +189,8 @@ func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identi
 		if p.ID == id.NodeID {
 			servers = append(servers, raft.Server{Suffrage: raft.Voter, ID: next.ServerID(), Address: raft.ServerAddress(p.Addr)})
 		} else { // no directory has this instance: the peer's own replaces it, as it would a lost one
-			servers = append(servers, raft.Server{Suffrage: raft.Nonvoter, ID: peer.ServerID(p.ID, peer.InstanceID{}), Address: raft.ServerAddress(p.Addr)})
+			servers = append(servers,
+				raft.Server{Suffrage: raft.Nonvoter, ID: peer.ServerID(p.ID, peer.InstanceID{}), Address: raft.ServerAddress(p.Addr)})
 		}
 	}
 	return next, servers, nil
@@ -198,7 +199,9 @@ func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identi
 // rewriteMembers applies the whole log to the state and makes a snapshot of it with
 // other members, after which the log is empty. An entry that changes nothing makes the
 // snapshot later than any before: an earlier one would stay.
-func rewriteMembers(child store.Child, dir string, r *RecoverReport, cluster peer.ClusterID, servers []raft.Server) (doubt *store.TierDoubt, err error) {
+func rewriteMembers(
+	child store.Child, dir string, r *RecoverReport, cluster peer.ClusterID, servers []raft.Server,
+) (doubt *store.TierDoubt, err error) {
 	state, err := store.Open(filepath.Join(dir, StateFile), store.Options{Child: child, Sync: store.SyncInterval})
 	if err != nil {
 		return nil, err
@@ -242,9 +245,12 @@ func rewriteMembers(child store.Child, dir string, r *RecoverReport, cluster pee
 	return doubt, err
 }
 
-func (r *RecoverReport) goOn(config *raft.Config, machine *fsm.FSM, log *raftlog.Store, snapshots *Snapshots, members raft.Configuration) error {
+func (r *RecoverReport) goOn(
+	config *raft.Config, machine *fsm.FSM, log *raftlog.Store, snapshots *Snapshots, members raft.Configuration,
+) error {
 	if r.ahead {
-		if err := leaveLog(machine, log, snapshots, fsm.Position{Index: r.LastIndex, Term: r.LastTerm, Configuration: members, ConfigurationIndex: 1}); err != nil {
+		if err := leaveLog(machine, log, snapshots,
+			fsm.Position{Index: r.LastIndex, Term: r.LastTerm, Configuration: members, ConfigurationIndex: 1}); err != nil {
 			return err
 		}
 	}

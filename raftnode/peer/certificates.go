@@ -14,7 +14,8 @@ import (
 )
 
 // stepByStep is the cure where two nodes differ in TLS.
-const stepByStep = "to migrate a running cluster to TLS, set raft.tls.mode to accept, dial and then require, each on all nodes before the next"
+const stepByStep = "to migrate a running cluster to TLS, set raft.tls.mode to accept, dial and then require, " +
+	"each on all nodes before the next"
 
 var (
 	errOtherIsPlain = errors.New("TLS: this node uses it, the other side does not; " + stepByStep)
@@ -52,10 +53,13 @@ func (s *Security) verify(chain []*x509.Certificate, authorities *x509.CertPool,
 	if len(chain) == 0 {
 		return errors.New("the other side has no certificate")
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: keyfiles.PoolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
+	_, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: authorities, Intermediates: keyfiles.PoolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage},
+	})
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		// Its own text has the time of day, so the log would not know that it repeats itself.
-		return fmt.Errorf("the certificate has expired or is not valid yet: it is valid from %s until %s", invalid.Cert.NotBefore, invalid.Cert.NotAfter)
+		return fmt.Errorf("the certificate has expired or is not valid yet: it is valid from %s until %s",
+			invalid.Cert.NotBefore, invalid.Cert.NotAfter)
 	}
 	if err != nil {
 		return err
@@ -120,5 +124,6 @@ func (c SecurityConfig) CheckAuthorities() error {
 
 // related says whether a certificate can be from both authorities.
 func related(a, b *x509.Certificate) bool {
-	return bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) || a.CheckSignatureFrom(b) == nil || b.CheckSignatureFrom(a) == nil
+	return bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) ||
+		a.CheckSignatureFrom(b) == nil || b.CheckSignatureFrom(a) == nil
 }

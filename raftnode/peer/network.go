@@ -104,7 +104,8 @@ func (nw *Network) accept() {
 		default:
 			conn.Close()
 			nw.refused.Say("greetings", func() {
-				nw.options.Logger.Warn("rejected a connection on the raft port: too many pending handshakes", "from", conn.RemoteAddr().String())
+				nw.options.Logger.Warn("rejected a connection on the raft port: too many pending handshakes",
+					"from", conn.RemoteAddr().String())
 			})
 			continue
 		}
@@ -179,7 +180,8 @@ func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
 		return fail(err)
 	}
 	if said.Verdict != Accepted {
-		return fail(fmt.Errorf("%w: node %q of cluster %s: %s", ErrRefused, from.NodeID, from.Cluster, refusal(said.Verdict, &said.Party, from)))
+		return fail(fmt.Errorf("%w: node %q of cluster %s: %s",
+			ErrRefused, from.NodeID, from.Cluster, refusal(said.Verdict, &said.Party, from)))
 	}
 	return conn, kind, from.Party, conn.SetDeadline(time.Time{})
 }

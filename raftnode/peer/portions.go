@@ -53,7 +53,9 @@ func inPortions(request *raft.AppendEntriesRequest, send func(*raft.AppendEntrie
 }
 
 // AppendEntries implements raft.Transport.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
+) error {
 	first := true
 	return inPortions(request, func(part *raft.AppendEntriesRequest) (bool, error) {
 		var said raft.AppendEntriesResponse

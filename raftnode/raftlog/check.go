@@ -200,7 +200,8 @@ func (c *logChecker) checkTerms() error {
 	}
 	c.report.CurrentTerm = terms[0]
 	if terms[0] < c.lastEntryTerm || terms[0] < terms[1] {
-		return fmt.Errorf("%w: the current term is %d, that of the last vote %d, that of the last entry %d", ErrDamaged, terms[0], terms[1], c.lastEntryTerm)
+		return fmt.Errorf("%w: the current term is %d, that of the last vote %d, that of the last entry %d",
+			ErrDamaged, terms[0], terms[1], c.lastEntryTerm)
 	}
 	return nil
 }

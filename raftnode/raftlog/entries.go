@@ -29,9 +29,9 @@ type entryLog interface {
 	Close() error
 }
 
-// Disk keeps raft's entries and promises as they are given to it, in place of files. What it has stored is durable, all of it or, with an error, nothing.
-// Want of space is an *fs.PathError with ENOSPC; after any other error of a write the
-// node stops. A delete goes from the end inwards, so that a crash leaves no hole.
+// Disk keeps raft's entries and promises as they are given to it, in place of files. What it has stored is durable,
+// all of it or, with an error, nothing. Want of space is an *fs.PathError with ENOSPC; after any other error of a write
+// the node stops. A delete goes from the end inwards, so that a crash leaves no hole.
 type Disk interface {
 	FirstIndex() (uint64, error) // 0 when there are no entries
 	LastIndex() (uint64, error)

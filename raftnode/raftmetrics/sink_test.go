@@ -82,7 +82,8 @@ func TestRaftOfTwoNodes(t *testing.T) {
 	second := nodeConfig(t, "omega")
 	second.RaftAddr = freeAddr(t)
 	second.Peers = []raftnode.Peer{{ID: "alpha", Addr: first.RaftAddr()}, {ID: "omega", Addr: second.RaftAddr}}
-	_, err = first.Propose(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1}}})
+	_, err = first.Propose(t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1}}})
 	require.NoError(t, err)
 	other, err := raftnode.Open(second)
 	require.NoError(t, err)

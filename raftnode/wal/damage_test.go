@@ -151,7 +151,9 @@ func TestMissingAndCutFiles(t *testing.T) {
 	}
 	_, err := Open(dir, &memory{}, Options{})
 	require.ErrorIs(t, err, ErrListLost)
-	for _, bad := range []string{"{", "{}", `{"format":1,"segments":[{"last":0},{"last":0}]}`, `{"format":1,"segments":[{"last":5},{"first":7}]}`} {
+	for _, bad := range []string{
+		"{", "{}", `{"format":1,"segments":[{"last":0},{"last":0}]}`, `{"format":1,"segments":[{"last":5},{"first":7}]}`,
+	} {
 		_, err := reopen(t, dir, &memory{data: []byte(bad)})
 		require.ErrorIs(t, err, ErrDamaged)
 	}

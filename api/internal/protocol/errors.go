@@ -22,25 +22,44 @@ type ErrorKind struct {
 
 // Errors is every code that answers a whole request.
 var Errors = map[ops.Code]ErrorKind{
-	ops.InvalidRequest:          {Status: http.StatusBadRequest, Meaning: "The request is malformed; the message names the field."},
-	ops.Unauthenticated:         {Status: http.StatusUnauthorized, Meaning: "The credentials are missing or invalid."},
-	ops.Unauthorized:            {Status: http.StatusForbidden, Meaning: "The credentials do not allow this operation."},
-	ops.UnknownOperation:        {Status: http.StatusNotFound, Meaning: "There is no such operation or route."},
-	ops.MethodNotAllowed:        {Status: http.StatusMethodNotAllowed, Meaning: "The path does not support this method; see the Allow header."},
-	ops.ObjectKeyConflict:       {Status: http.StatusConflict, Meaning: "The object key was committed before, with different content or too long ago."},
-	ops.ObjectKeyFenced:         {Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or its file was deleted."},
-	ops.InlineRefused:           {Status: http.StatusConflict, Meaning: "Inline bytes are not accepted for this commit: upload them as an object."},
-	ops.ClusterReadOnly:         {Status: http.StatusConflict, Meaning: "Another cluster owns the object store prefix; nothing was proposed."},
-	ops.RequestTooLarge:         {Status: http.StatusRequestEntityTooLarge, Meaning: "The body, its items or its log entry exceed a limit."},
-	ops.UnsupportedMediaType:    {Status: http.StatusUnsupportedMediaType, Meaning: "The body must be application/json or application/msgpack."},
-	ops.Overloaded:              {Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too many requests are in flight; nothing was proposed."},
+	ops.InvalidRequest:   {Status: http.StatusBadRequest, Meaning: "The request is malformed; the message names the field."},
+	ops.Unauthenticated:  {Status: http.StatusUnauthorized, Meaning: "The credentials are missing or invalid."},
+	ops.Unauthorized:     {Status: http.StatusForbidden, Meaning: "The credentials do not allow this operation."},
+	ops.UnknownOperation: {Status: http.StatusNotFound, Meaning: "There is no such operation or route."},
+	ops.MethodNotAllowed: {
+		Status: http.StatusMethodNotAllowed, Meaning: "The path does not support this method; see the Allow header.",
+	},
+	ops.ObjectKeyConflict: {
+		Status: http.StatusConflict, Meaning: "The object key was committed before, with different content or too long ago.",
+	},
+	ops.ObjectKeyFenced: {
+		Status: http.StatusConflict, Meaning: "The object key was declared safe to delete, or its file was deleted.",
+	},
+	ops.InlineRefused: {
+		Status: http.StatusConflict, Meaning: "Inline bytes are not accepted for this commit: upload them as an object.",
+	},
+	ops.ClusterReadOnly: {
+		Status: http.StatusConflict, Meaning: "Another cluster owns the object store prefix; nothing was proposed.",
+	},
+	ops.RequestTooLarge: {
+		Status: http.StatusRequestEntityTooLarge, Meaning: "The body, its items or its log entry exceed a limit.",
+	},
+	ops.UnsupportedMediaType: {
+		Status: http.StatusUnsupportedMediaType, Meaning: "The body must be application/json or application/msgpack.",
+	},
+	ops.Overloaded: {
+		Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too many requests are in flight; nothing was proposed.",
+	},
 	ops.Internal:                {Status: http.StatusInternalServerError, Meaning: "Internal error; see the node's log."},
 	ops.UnsupportedFeatureLevel: {Status: http.StatusNotImplemented, Meaning: "The cluster's feature level does not support this yet."},
-	ops.NoLeader:                {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "No leader was reachable; nothing was proposed."},
-	ops.ShuttingDown:            {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node is shutting down; nothing was proposed."},
-	ops.StorageFull:             {Status: http.StatusServiceUnavailable, Meaning: "The disk or the state file is full; nothing was proposed."},
-	ops.NodeCorrupt: {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node has stopped after a fatal error; nothing " +
-		"was proposed."},
+	ops.NoLeader: {
+		Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "No leader was reachable; nothing was proposed.",
+	},
+	ops.ShuttingDown: {Status: http.StatusServiceUnavailable, Elsewhere: true, Meaning: "The node is shutting down; nothing was proposed."},
+	ops.StorageFull:  {Status: http.StatusServiceUnavailable, Meaning: "The disk or the state file is full; nothing was proposed."},
+	ops.NodeCorrupt: {Status: http.StatusServiceUnavailable, Elsewhere: true,
+		Meaning: "The node has stopped after a fatal error; nothing " +
+			"was proposed."},
 	ops.OutcomeUnknown: {Status: http.StatusGatewayTimeout, Meaning: "Proposed, but timed out: it may or may not take " +
 		"effect, or took effect in part."},
 	ops.NotCaughtUp: {Status: http.StatusGatewayTimeout, Meaning: "The node's state did not reach the requested freshness in time."},

@@ -11,7 +11,9 @@ import (
 )
 
 // MediaTypes are the names of the formats in Content-Type and Accept.
-var MediaTypes = [...]string{wire.JSON: "application/json", wire.Msgpack: "application/msgpack", wire.MsgpackRaw: "application/vnd.cpnode.raw+msgpack"}
+var MediaTypes = [...]string{
+	wire.JSON: "application/json", wire.Msgpack: "application/msgpack", wire.MsgpackRaw: "application/vnd.cpnode.raw+msgpack",
+}
 
 // FormatOf is the format of that media type, which has no parameters.
 func FormatOf(mediaType string) (wire.Format, bool) {
@@ -39,7 +41,8 @@ func BodyFormat(h http.Header) (wire.Format, *ops.Error) {
 	f, ok := FormatOf(mediaType)
 	charset, given := params["charset"]
 	if err != nil || !ok || given && !strings.EqualFold(charset, "utf-8") {
-		return wire.JSON, ops.Errorf(ops.UnsupportedMediaType, "Content-Type: %q is neither %s nor %s", contentType, MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
+		return wire.JSON, ops.Errorf(ops.UnsupportedMediaType, "Content-Type: %q is neither %s nor %s",
+			contentType, MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
 	}
 	return f, encodingRefused(h)
 }

@@ -36,14 +36,17 @@ func Document(operations []Operation, pages []Page, examples map[string]Example)
 	}
 	document := object{
 		"openapi": "3.1.0",
-		"info": object{"title": "cpnode", "version": strconv.Itoa(ops.FeatureLevel), "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
-			"description": "Control plane of a diskless Kafka. Bodies are JSON or msgpack with the same keys; integers are exact, of up to 64 bits. " +
+		"info": object{"title": "cpnode", "version": strconv.Itoa(ops.FeatureLevel),
+			"license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
+			"description": "Control plane of a diskless Kafka. Bodies are JSON or msgpack with the same keys; " +
+				"integers are exact, of up to 64 bits. " +
 				"The version is the highest feature level of this release."},
 		"paths":    paths,
 		"security": []object{{}, {"password": []string{}}, {"token": []string{}}, {"certificate": []string{}}},
 		"components": object{"schemas": components.Schemas, "parameters": queryParameters(), "headers": answerHeaders(),
 			"responses": errorResponses(components), "securitySchemes": object{
-				"password": object{"type": "http", "scheme": "basic"}, "token": object{"type": "http", "scheme": "bearer"}, "certificate": object{"type": "mutualTLS"},
+				"password": object{"type": "http", "scheme": "basic"},
+				"token":    object{"type": "http", "scheme": "bearer"}, "certificate": object{"type": "mutualTLS"},
 			}},
 	}
 	out, err := json.Marshal(document)
@@ -60,7 +63,8 @@ func ref(kind, name string) object { return object{"$ref": "#/components/" + kin
 
 func (o *Operation) describe(components *wire.Components, recorded Example) object {
 	request, response := components.Request(o.Request), components.Answer(o.Answer)
-	kind, headers, options := "read", []string{protocol.HeaderAppliedIndex, protocol.HeaderStaleness}, []string{protocol.ParamConsistency, protocol.ParamMaxStaleness, protocol.ParamMinIndex}
+	kind, headers, options := "read", []string{protocol.HeaderAppliedIndex, protocol.HeaderStaleness},
+		[]string{protocol.ParamConsistency, protocol.ParamMaxStaleness, protocol.ParamMinIndex}
 	if o.Write {
 		kind, headers, options = "write", []string{protocol.HeaderIndex}, nil
 	}
@@ -105,13 +109,16 @@ func queryParameters() object {
 			"schema":      object{"type": "integer", "minimum": 0}},
 		protocol.ParamConsistency: object{"name": protocol.ParamConsistency, "in": "query",
 			"description": "stale reads the local state of the node, without contacting other nodes.",
-			"schema":      object{"type": "string", "enum": []string{protocol.Linearizable, protocol.Stale}, "default": protocol.Linearizable}},
+			"schema": object{
+				"type": "string", "enum": []string{protocol.Linearizable, protocol.Stale}, "default": protocol.Linearizable,
+			}},
 		protocol.ParamMaxStaleness: object{"name": protocol.ParamMaxStaleness, "in": "query",
 			"description": "Makes a stale read wait, up to 5 s, until the state is no older than this many milliseconds.",
 			"schema":      object{"type": "integer", "format": "int64", "minimum": 1, "maximum": int64(protocol.MaxStalenessMs)}},
 		protocol.ParamMinIndex: object{"name": protocol.ParamMinIndex, "in": "query",
-			"description": "Makes a stale read wait, up to 5 s, until the state has applied the entry at this index, such as a write's " + protocol.HeaderIndex + ".",
-			"schema":      object{"type": "integer", "minimum": 0}},
+			"description": "Makes a stale read wait, up to 5 s, until the state has applied the entry at this index, such as a write's " +
+				protocol.HeaderIndex + ".",
+			"schema": object{"type": "integer", "minimum": 0}},
 	}
 }
 
@@ -168,7 +175,9 @@ func errorResponses(components *wire.Components) object {
 	for status, meanings := range byStatus {
 		slices.Sort(meanings)
 		responses[ResponseName(status)] = object{"description": strings.Join(meanings, " "), "headers": headerRefs(),
-			"content": object{protocol.MediaTypes[wire.JSON]: object{"schema": schema}, protocol.MediaTypes[wire.Msgpack]: object{"schema": schema}}}
+			"content": object{
+				protocol.MediaTypes[wire.JSON]: object{"schema": schema}, protocol.MediaTypes[wire.Msgpack]: object{"schema": schema},
+			}}
 	}
 	return responses
 }

@@ -18,7 +18,8 @@ var brokerKeyNames = []string{
 
 func (k Key) ofBroker() bool {
 	same := func(other Key) bool { return other.Name == k.Name }
-	return slices.Contains(brokerKeyNames, k.Name) || slices.ContainsFunc(slices.Concat(kafkaKeys, consumerGroupKeys, tlsKeys, objectStoreKeys), same)
+	return slices.Contains(brokerKeyNames, k.Name) ||
+		slices.ContainsFunc(slices.Concat(kafkaKeys, consumerGroupKeys, tlsKeys, objectStoreKeys), same)
 }
 
 // DefaultBroker returns the default of every key for `cpnode broker`.
@@ -44,5 +45,6 @@ func brokerReference() string {
 		"Object store, and `" +
 		strings.Join(brokerKeyNames, "`, `") + "`.\n" +
 		"It ignores the other keys in a file or the environment, so it can share them with the nodes, and rejects them as flags.\n" +
-		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" + server.DefaultKafkaAddr + "`, or a free port if that is in use.\n"
+		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" +
+		server.DefaultKafkaAddr + "`, or a free port if that is in use.\n"
 }

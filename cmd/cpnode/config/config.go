@@ -61,7 +61,8 @@ func (c *Config) Validate() error { return c.ValidateWith(c.Config.Validate) }
 // ValidateWith is Validate for a process whose server is checked by validate.
 func (c *Config) ValidateWith(validate func() error) error {
 	if c.PprofAddr != "" && !hostport.Loopback(c.PprofAddr) {
-		return fmt.Errorf("pprof.addr: %s is not a loopback address, and profiles expose memory contents; use 127.0.0.1 and a tunnel", c.PprofAddr)
+		return fmt.Errorf("pprof.addr: %s is not a loopback address, and profiles expose memory contents; use 127.0.0.1 and a tunnel",
+			c.PprofAddr)
 	}
 	err := validate()
 	if err != nil && len(c.InputWarnings) > 0 {

@@ -51,7 +51,8 @@ func TestSourcesCoverEachOther(t *testing.T) {
 func TestEveryKeyIsItsOwn(t *testing.T) {
 	defaults := config.Default()
 	samples := map[string]string{
-		"int": "77", "bytes": "7777", "ms": "777", "min": "777", "hours": "777", "string": "sample", "address": "127.0.0.1:77", "list": "x=127.0.0.1:78",
+		"int": "77", "bytes": "7777", "ms": "777", "min": "777", "hours": "777",
+		"string": "sample", "address": "127.0.0.1:77", "list": "x=127.0.0.1:78",
 	}
 	implied := map[string]map[string]string{
 		"produce.inline.rate.bytes": {"produce.inline.budget.bytes": "0"}, // a rate that is set stays the bound
@@ -111,7 +112,8 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 		args    []string
 		want    string
 	}{
-		{name: "unknown key in file", file: "raft.traling.logs: 1", want: "line 1: raft.traling.logs: unknown key (did you mean raft.trailing.logs?)"},
+		{name: "unknown key in file", file: "raft.traling.logs: 1",
+			want: "line 1: raft.traling.logs: unknown key (did you mean raft.trailing.logs?)"},
 		{name: "key twice", file: "node.id: a\nnode.id: b", want: "line 2: node.id: is already set on line 1"},
 		{name: "not a mapping", file: "- a", want: "key: value"},
 		{name: "nested", file: "node:\n  id: a\n  dir: x", want: "line 3: node.dir: unknown key"},
@@ -123,16 +125,21 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 		{name: "no-break space", file: "node.id:\u00a0a\ndata.dir: d", want: "line 1: has a no-break space"},
 		{name: "fence", file: "```yaml\nnode.id: a\n```", want: "line 1: is a Markdown code fence"},
 		{name: "null", file: "node.id:", want: "node.id: must have a single scalar value"},
-		{name: "bad value in file", file: "entry.max.bytes: 1k", want: `cpnode.yaml:1: entry.max.bytes: "1k" is not an integer from 1024 to 66060288`},
+		{
+			name: "bad value in file", file: "entry.max.bytes: 1k",
+			want: `cpnode.yaml:1: entry.max.bytes: "1k" is not an integer from 1024 to 66060288`,
+		},
 		{name: "not yaml", file: "a: b: c", want: "yaml"},
 		{name: "unknown variable", environ: []string{"CPNODE_ENTRY_MAX_BYTE=1"}, want: "did you mean CPNODE_ENTRY_MAX_BYTES?"},
-		{name: "bad variable", environ: []string{"CPNODE_LOG_LEVEL=loud"}, want: `CPNODE_LOG_LEVEL: log.level: "loud" is not debug, info, warn or error`},
+		{name: "bad variable", environ: []string{"CPNODE_LOG_LEVEL=loud"},
+			want: `CPNODE_LOG_LEVEL: log.level: "loud" is not debug, info, warn or error`},
 		{name: "out of range", args: []string{"--raft.max.append.entries=1025"}, want: "from 1 to 1024"},
 		{name: "bad address", args: []string{"--http-addr=7480"}, want: `"7480" is not host:port`},
 		{name: "bad peers", args: []string{"--peers=a"}, want: `"a" is not id=host:port`},
 		{name: "bad word", args: []string{"--log-format=xml"}, want: "text or json"},
 		{name: "bad bool", args: []string{"--insecure=maybe"}, want: "true or false"},
-		{name: "groups of digits", args: []string{"--request.max.bytes=8,388,608"}, want: "not an integer from 1024 to 1073741824 bytes, or the equivalent in KiB"},
+		{name: "groups of digits", args: []string{"--request.max.bytes=8,388,608"},
+			want: "not an integer from 1024 to 1073741824 bytes, or the equivalent in KiB"},
 		{name: "part of a unit", args: []string{"--raft.commit.timeout.ms=1.5ms"}, want: "not an integer from 1 to 60000 milliseconds"},
 		{name: "years", args: []string{"--offsets.retention.minutes=11y"}, want: "minutes, or the equivalent in m, h or d"},
 		{name: "port", environ: []string{"CPNODE_HTTP_PORT=7480"}, want: "CPNODE_HTTP_PORT: unknown key"},
@@ -149,8 +156,10 @@ func TestBadSourcesNameTheKey(t *testing.T) {
 func TestForeignVariablesAreLeftAlone(t *testing.T) {
 	environ := []string{"CPNODE_ENDPOINTS=http://a"}
 	for _, service := range []string{"CPNODE", "CPNODE_HTTP", "CPNODE_0", "CPNODE_RAFT_HEADLESS"} {
-		environ = append(environ, service+"_PORT=tcp://10.0.0.1:7480", service+"_PORT_7480_TCP=tcp://10.0.0.1:7480", service+"_PORT_7480_TCP_PROTO=tcp", service+"_PORT_7480_TCP_PORT=7480",
-			service+"_PORT_7480_TCP_ADDR=10.0.0.1", service+"_SERVICE_HOST=10.0.0.1", service+"_SERVICE_PORT=7480", service+"_SERVICE_PORT_KAFKA=9092")
+		environ = append(environ, service+"_PORT=tcp://10.0.0.1:7480", service+"_PORT_7480_TCP=tcp://10.0.0.1:7480",
+			service+"_PORT_7480_TCP_PROTO=tcp", service+"_PORT_7480_TCP_PORT=7480",
+			service+"_PORT_7480_TCP_ADDR=10.0.0.1", service+"_SERVICE_HOST=10.0.0.1",
+			service+"_SERVICE_PORT=7480", service+"_SERVICE_PORT_KAFKA=9092")
 	}
 	_, err := load(t, "", environ)
 	require.NoError(t, err)
@@ -202,11 +211,14 @@ func TestQuantitiesOfTopics(t *testing.T) {
 
 func TestFilesAsPeopleWriteThem(t *testing.T) {
 	for name, file := range map[string]string{
-		"flat":       "node.id: a\nraft.tls.key.file: k\npeers: a=h:1,b=h:2\nstate.sync: always\nstate.sync.interval.ms: 5",
-		"nested":     "node:\n  id: a\nraft:\n  tls: {key.file: k}\npeers: [a=h:1, b=h:2]\nstate:\n  sync: always\n  sync.interval.ms: 5",
-		"maps":       "---\nnode: {id: a}\nraft.tls.key: {file: k}\npeers:\n  a: h:1\n  b: h:2\nstate.sync: always\nstate: {sync: {interval.ms: 5}}\n---\n",
-		"list":       "node.id: a\nraft: {tls.key.file: k}\npeers:\n  - a: h:1\n  - b=h:2\nstate: {sync: always, sync.interval.ms: 5}\n...\n",
-		"of Windows": "\ufeffnode.id: a\r\nraft.tls.key.file: k\r\npeers: a=h:1, b=h:2\r\nstate.sync: always\r\nstate.sync.interval.ms: 5\r\n",
+		"flat":   "node.id: a\nraft.tls.key.file: k\npeers: a=h:1,b=h:2\nstate.sync: always\nstate.sync.interval.ms: 5",
+		"nested": "node:\n  id: a\nraft:\n  tls: {key.file: k}\npeers: [a=h:1, b=h:2]\nstate:\n  sync: always\n  sync.interval.ms: 5",
+		"maps": "---\nnode: {id: a}\nraft.tls.key: {file: k}\npeers:\n  a: h:1\n  b: h:2\nstate.sync: always\n" +
+			"state: {sync: {interval.ms: 5}}\n---\n",
+		"list": "node.id: a\nraft: {tls.key.file: k}\npeers:\n  - a: h:1\n  - b=h:2\n" +
+			"state: {sync: always, sync.interval.ms: 5}\n...\n",
+		"of Windows": "\ufeffnode.id: a\r\nraft.tls.key.file: k\r\npeers: a=h:1, b=h:2\r\nstate.sync: always\r\n" +
+			"state.sync.interval.ms: 5\r\n",
 	} {
 		l, err := load(t, file, nil)
 		require.NoError(t, err, name)
@@ -235,7 +247,8 @@ func TestTildeIsHome(t *testing.T) {
 }
 
 func TestInsecurePorts(t *testing.T) {
-	open := []string{"--node-id=a", "--http-addr=0.0.0.0:1", "--raft-addr=0.0.0.0:2", "--raft-advertise=h:2", "--kafka.listen.addr=0.0.0.0:3", "--object.store.type=memory"}
+	open := []string{"--node-id=a", "--http-addr=0.0.0.0:1", "--raft-addr=0.0.0.0:2",
+		"--raft-advertise=h:2", "--kafka.listen.addr=0.0.0.0:3", "--object.store.type=memory"}
 	for _, c := range []struct {
 		allowed []string
 		want    string
@@ -264,29 +277,38 @@ func TestValidateNamesTheKey(t *testing.T) {
 	}{
 		{nil, "node.id: is required"},
 		{[]string{"--node-id=a/b"}, "node.id: "},
-		{[]string{"--node-id=a", "--raft.heartbeat.timeout.ms=501"}, "raft.election.timeout.ms: must be at least raft.heartbeat.timeout.ms, 501"},
-		{[]string{"--node-id=a", "--raft.leader.lease.timeout.ms=501"}, "raft.leader.lease.timeout.ms: must be at most raft.heartbeat.timeout.ms, 500"},
+		{[]string{"--node-id=a", "--raft.heartbeat.timeout.ms=501"},
+			"raft.election.timeout.ms: must be at least raft.heartbeat.timeout.ms, 501"},
+		{[]string{"--node-id=a", "--raft.leader.lease.timeout.ms=501"},
+			"raft.leader.lease.timeout.ms: must be at most raft.heartbeat.timeout.ms, 500"},
 		{[]string{"--node-id=a", "--peers=b=127.0.0.1:1"}, "peers: this node (a) is missing"},
 		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1,a=127.0.0.1:2"}, "peers: a=127.0.0.1:2 is listed twice"},
-		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1", "--raft-advertise=127.0.0.1:2"}, "peers: a=127.0.0.1:1 is this node, and raft.advertise is 127.0.0.1:2"},
+		{[]string{"--node-id=a", "--peers=a=127.0.0.1:1", "--raft-advertise=127.0.0.1:2"},
+			"peers: a=127.0.0.1:1 is this node, and raft.advertise is 127.0.0.1:2"},
 		{[]string{"--node-id=a", "--raft-addr=0.0.0.0:7490"}, "raft.addr: 0.0.0.0:7490 is not a loopback address"},
 		{[]string{"--node-id=a", "--raft-addr=0.0.0.0:7490", "--insecure"}, "raft.advertise: is required: raft.addr 0.0.0.0:7490"},
 		{[]string{"--node-id=a", "--raft.tls.cert.file=c"}, "raft.tls.*: certificate, key and CA must be set together"},
-		{[]string{"--node-id=a", "--raft.tls.cert.file=c", "--raft.tls.key.file=k", "--raft.tls.ca.file=a", "--raft.secret.file=s"}, "raft.secret.file: cannot be combined with raft.tls.*"},
+		{[]string{"--node-id=a", "--raft.tls.cert.file=c", "--raft.tls.key.file=k", "--raft.tls.ca.file=a", "--raft.secret.file=s"},
+			"raft.secret.file: cannot be combined with raft.tls.*"},
 		{[]string{"--node-id=a", "--http-addr=:7480"}, "http.addr: :7480 is not a loopback address"},
 		{[]string{"--node-id=a", "--http-addr=example.org:7480"}, "http.addr: example.org:7480 is not a loopback address"},
 		{[]string{"--node-id=a", "--insecure", "--pprof.addr=0.0.0.0:6060"}, "pprof.addr: 0.0.0.0:6060 is not a loopback address"},
 		{[]string{"--node-id=a", "--proposals.max.bytes=2000"}, "proposals.max.bytes: "},
 		{[]string{"--node-id=a", "--object.store.type=directory"}, "object.store.directory: is required"},
-		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.bucket=s3://records"}, `object.store.bucket: "s3://records" is a URL, not a name: set object.store.url to it`},
+		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.bucket=s3://records"},
+			`object.store.bucket: "s3://records" is a URL, not a name: set object.store.url to it`},
 		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x"}, "object.store.bucket: is required"},
-		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=x:9000", "--object.store.bucket=b"}, `object.store.endpoint: "x:9000" must be a URL`},
-		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x", "--object.store.bucket=b", "--object.store.access.key=k"}, "object.store.access.key, object.store.secret.key.file: set both or neither"},
-		{[]string{"--node-id=a", "--object.store.type=memory", "--kafka.listen.addr=127.0.0.1:9092", "--group.max.session.timeout.ms=5s"}, "group.max.session.timeout.ms: must be at least"},
+		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=x:9000", "--object.store.bucket=b"},
+			`object.store.endpoint: "x:9000" must be a URL`},
+		{[]string{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x", "--object.store.bucket=b",
+			"--object.store.access.key=k"}, "object.store.access.key, object.store.secret.key.file: set both or neither"},
+		{[]string{"--node-id=a", "--object.store.type=memory", "--kafka.listen.addr=127.0.0.1:9092", "--group.max.session.timeout.ms=5s"},
+			"group.max.session.timeout.ms: must be at least"},
 		{[]string{"--node-id=a", "--merge.max.object.bytes=4194303"}, "merge.max.object.bytes: must be at least 4194304"},
 		{[]string{"--node-id=a", "--object.store.url=file:///objects", "--reclaim.max.dead.age.ms=3600000"},
 			"reclaim.max.dead.age.ms: must be 0 or at least 14920000"},
-		{[]string{"--node-id=a", "--object.store.type=memory", "--forgotten.key.retention.ms=359999"}, "forgotten.key.retention.ms: must be at least 360000"},
+		{[]string{"--node-id=a", "--object.store.type=memory", "--forgotten.key.retention.ms=359999"},
+			"forgotten.key.retention.ms: must be at least 360000"},
 	} {
 		l, err := load(t, "", nil, c.args...)
 		require.NoError(t, err)
@@ -296,7 +318,8 @@ func TestValidateNamesTheKey(t *testing.T) {
 		{"--node-id=a"},
 		{"--node-id=a", "--object.store.type=memory", "--forgotten.key.retention.ms=360000"},
 		{"--node-id=a", "--forgotten.key.retention.ms=0"},
-		{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x", "--object.store.bucket=b", "--object.store.access.key=k", "--object.store.secret.key.file=f"},
+		{"--node-id=a", "--object.store.type=s3", "--object.store.endpoint=http://x",
+			"--object.store.bucket=b", "--object.store.access.key=k", "--object.store.secret.key.file=f"},
 		{"--node-id=a", "--http-addr=localhost:1", "--raft-addr=[::1]:1"},
 		{"--node-id=a", "--http-addr=:7480", "--raft-addr=0.0.0.0:7490", "--raft-advertise=a.example:7490", "--insecure"},
 		{"--node-id=a", "--raft-addr=0.0.0.0:7490", "--raft-advertise=a.example:7490", "--raft.secret.file=s"},
@@ -309,7 +332,8 @@ func TestValidateNamesTheKey(t *testing.T) {
 
 func TestUnreachableRaftAddressIsDoubted(t *testing.T) {
 	for args, doubted := range map[string]int{
-		"--peers=a=10.0.0.1:7000": 1, "--peers=a=127.0.0.1:7000": 0, "--peers=a=10.0.0.1:7000 --raft-addr=:7000": 0, "--peers=b=10.0.0.1:7000": 0,
+		"--peers=a=10.0.0.1:7000": 1, "--peers=a=127.0.0.1:7000": 0,
+		"--peers=a=10.0.0.1:7000 --raft-addr=:7000": 0, "--peers=b=10.0.0.1:7000": 0,
 	} {
 		l, err := load(t, "", nil, append(strings.Fields(args), "--node-id=a")...)
 		require.NoError(t, err)

@@ -27,12 +27,14 @@ func (m *importer) importListeners() error {
 		return err
 	}
 	for _, a := range advertised {
-		if !slices.Contains(m.controllerListeners(), a.Name) && !slices.ContainsFunc(all, func(l ops.Listener) bool { return l.Name == a.Name }) {
+		if !slices.Contains(m.controllerListeners(), a.Name) &&
+			!slices.ContainsFunc(all, func(l ops.Listener) bool { return l.Name == a.Name }) {
 			m.todo("%s is advertised but not among the listeners, and is left out.", a.Name)
 		}
 	}
 	all = m.withOneTrustStore(all)
-	if secure := slices.DeleteFunc(slices.Clone(all), func(l ops.Listener) bool { return !l.UsesTLS() }); len(secure) > 0 && !m.importTLS(secure) {
+	if secure := slices.DeleteFunc(slices.Clone(all),
+		func(l ops.Listener) bool { return !l.UsesTLS() }); len(secure) > 0 && !m.importTLS(secure) {
 		all = slices.DeleteFunc(all, ops.Listener.UsesTLS)
 	}
 	for _, l := range all {
@@ -50,7 +52,8 @@ func (m *importer) importListeners() error {
 			m.todo("Add the host name by which clients reach the listener %s to advertised.listeners.", l.Name)
 		}
 		if !m.authenticates(l) && !hostport.Loopback(l.Addr) {
-			m.todo("Unlike Kafka's, the listener %s requires a login, as it is not on loopback. To let anyone in, set kafka.insecure: true.", l.Name)
+			m.todo("Unlike Kafka's, the listener %s requires a login, as it is not on loopback. "+
+				"To let anyone in, set kafka.insecure: true.", l.Name)
 		}
 	}
 	m.handled["listeners"], m.handled["advertised.listeners"], m.handled[protocolMapKey] = "", "", ""
@@ -162,7 +165,8 @@ func (m *importer) importTLS(secure []ops.Listener) bool {
 		}
 	}
 	storeKey, trustKey := m.sslKey(secure[0], "ssl.keystore.location"), m.sslKey(asker, "ssl.truststore.location")
-	files := keyfiles.Files{CertFile: cmp.Or(m.Settings["tls.cert.file"], m.from.Get(storeKey)), KeyFile: cmp.Or(m.Settings["tls.key.file"], m.from.Get(storeKey))}
+	files := keyfiles.Files{CertFile: cmp.Or(m.Settings["tls.cert.file"], m.from.Get(storeKey)),
+		KeyFile: cmp.Or(m.Settings["tls.key.file"], m.from.Get(storeKey))}
 	flags := "--tls.cert.file and --tls.key.file"
 	if auth != "none" {
 		files.CAFile, flags = cmp.Or(m.Settings["tls.client.ca.file"], m.from.Get(trustKey)), "--tls.client.ca.file, "+flags

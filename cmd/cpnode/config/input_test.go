@@ -12,7 +12,8 @@ import (
 )
 
 func TestEnvironmentIsTrimmed(t *testing.T) {
-	l, err := load(t, "", []string{"\ufeffCPNODE_NODE_ID=a\r", "CPNODE_HTTP_ADDR = 127.0.0.1:1 \r\n", "CPNODE_DATA_DIR=data\r", "CPNODE_CONFIG=\r"})
+	l, err := load(t, "",
+		[]string{"\ufeffCPNODE_NODE_ID=a\r", "CPNODE_HTTP_ADDR = 127.0.0.1:1 \r\n", "CPNODE_DATA_DIR=data\r", "CPNODE_CONFIG=\r"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "127.0.0.1:1", "data"}, []string{l.Node.NodeID, l.HTTPAddr, l.Node.DataDir})
 	require.Empty(t, l.InputWarnings)
@@ -80,7 +81,8 @@ func TestObjectStoreURL(t *testing.T) {
 			return err.Error()
 		}
 		s := l.ObjectStore
-		return strings.Join(strings.Fields(strings.Join([]string{"=", s.Type, s.Directory, s.S3.Bucket, s.Prefix, s.S3.Endpoint, s.S3.Region, s.S3.AccessKey, "."}, " ")), " ")
+		return strings.Join(strings.Fields(strings.Join([]string{"=", s.Type, s.Directory,
+			s.S3.Bucket, s.Prefix, s.S3.Endpoint, s.S3.Region, s.S3.AccessKey, "."}, " ")), " ")
 	}
 	for _, c := range [][]string{
 		{"= s3 records .", "s3://records"},

@@ -37,7 +37,8 @@ const (
 var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv, UserEnv, PasswordFileEnv, TokenFileEnv}
 
 // foreign are variables that Kubernetes sets in every container beside a service that is called cpnode or cpnode-NAME.
-var foreign = regexp.MustCompile(`^CPNODE(_[0-9A-Z_]+)?_(SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$|^CPNODE_(SERVICE_|PORT)`)
+var foreign = regexp.MustCompile(
+	`^CPNODE(_[0-9A-Z_]+)?_(SERVICE_(HOST|PORT.*)|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$|^CPNODE_(SERVICE_|PORT)`)
 
 // Loaded is a configuration, and where each of its values came from.
 type Loaded struct {

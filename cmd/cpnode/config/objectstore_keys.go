@@ -15,9 +15,11 @@ const (
 
 var objectStoreKeys = []Key{
 	{urlKey, false, func(c *Config) value { return text(&c.ObjectStore.URL, "URL") },
-		"The object store: s3://bucket/prefix, gs://bucket/prefix, azblob://container/prefix or file:///directory. It sets type, bucket, prefix and directory."},
+		"The object store: s3://bucket/prefix, gs://bucket/prefix, azblob://container/prefix or file:///directory. " +
+			"It sets type, bucket, prefix and directory."},
 	{"object.store.type", false, func(c *Config) value {
-		return oneOf(&c.ObjectStore.Type, server.NoObjectStore, objectstore.TypeDirectory, objectstore.TypeS3, objectstore.TypeGCS, objectstore.TypeAzure, objectstore.TypeMemory)
+		return oneOf(&c.ObjectStore.Type, server.NoObjectStore, objectstore.TypeDirectory,
+			objectstore.TypeS3, objectstore.TypeGCS, objectstore.TypeAzure, objectstore.TypeMemory)
 	},
 		"Type of the object store. none: objects are deleted by another system. memory: not persisted, for tests."},
 	{"object.store.directory", false, func(c *Config) value { return path(&c.ObjectStore.Directory) },

@@ -38,5 +38,6 @@ func (l *Loaded) warnIfRepeated(k Key, f *pflag.Flag) {
 	if cure == "" {
 		cure = fmt.Sprintf("to use all, write --%s %s", f.Name, strings.Join(v.given, ","))
 	}
-	l.InputWarnings = append(l.InputWarnings, fmt.Sprintf("--%s is given %d times, and only the last value, %q, applies; %s", f.Name, len(v.given), v.String(), cure))
+	l.InputWarnings = append(l.InputWarnings,
+		fmt.Sprintf("--%s is given %d times, and only the last value, %q, applies; %s", f.Name, len(v.given), v.String(), cure))
 }

@@ -20,7 +20,8 @@ func raftKeys(f certs.Files) string {
 
 func TestTLSIsChecked(t *testing.T) {
 	ca := certs.New(t)
-	good, expired, foreign := ca.Issue(t.TempDir(), certs.Named("node")), ca.Issue(t.TempDir(), certs.Expired), certs.New(t).Issue(t.TempDir())
+	good, expired, foreign :=
+		ca.Issue(t.TempDir(), certs.Named("node")), ca.Issue(t.TempDir(), certs.Expired), certs.New(t).Issue(t.TempDir())
 	for _, c := range []struct{ file, says string }{
 		{"https.addr: 127.0.0.1:1", "tls.key.file: are required"},
 		{"tls.cert.file: c", "both or neither"},

@@ -20,7 +20,9 @@ func TestRetentionHasKafkasPrecedence(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, l.Server().Node.Settings.NewTopics.RetentionMs, file)
 	}
-	for _, file := range []string{"log.retention.ms: 0", "log.retention.bytes: -2", "log.retention.hours: 90m", "log.retention.hours: 9223372036854775807"} {
+	for _, file := range []string{
+		"log.retention.ms: 0", "log.retention.bytes: -2", "log.retention.hours: 90m", "log.retention.hours: 9223372036854775807",
+	} {
 		_, err := load(t, file, nil)
 		require.ErrorContains(t, err, "is not -1 (no limit)", file)
 	}
@@ -33,7 +35,8 @@ func TestMessageMaxBytesIsUnderstood(t *testing.T) {
 }
 
 func TestRepeatedListenerFlagWinsWithAWarning(t *testing.T) {
-	l, err := load(t, "", nil, "--kafka.listen.addr=:1", "--kafka.listen.addr=:2", "--listeners=A://:3", "--listeners=B://:4", "--node-id=a", "--node-id=b")
+	l, err := load(t, "", nil, "--kafka.listen.addr=:1", "--kafka.listen.addr=:2",
+		"--listeners=A://:3", "--listeners=B://:4", "--node-id=a", "--node-id=b")
 	require.NoError(t, err)
 	require.Equal(t, ":2", l.KafkaAddr)
 	require.Len(t, l.InputWarnings, 2)

@@ -128,7 +128,9 @@ func oneOf(to *string, words ...string) value {
 	return bind(to, "word", strings.Join(words, ", "), asWritten, byWord(meanings, strings.Join(words, " or ")))
 }
 
-var levels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError}
+var levels = map[string]slog.Level{
+	"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError,
+}
 
 func level(to *slog.Level) value {
 	format := func(l slog.Level) string { return strings.ToLower(l.String()) }

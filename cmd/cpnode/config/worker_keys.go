@@ -29,7 +29,8 @@ var workerKeys = []Key{
 	{"orphan.scanner.interval.ms", false, func(c *Config) value { return millis(&c.OrphanScanner.Interval, 0, year) },
 		"How often the leader scans for orphaned objects; a tenth of this before the first cycle and after one that reached " +
 			"its limit. 0 disables the scan."},
-	{"orphan.scanner.max.objects.per.cycle", false, func(c *Config) value { return count(&c.OrphanScanner.MaxObjectsPerCycle, 0, unbounded) },
+	{"orphan.scanner.max.objects.per.cycle", false,
+		func(c *Config) value { return count(&c.OrphanScanner.MaxObjectsPerCycle, 0, unbounded) },
 		"Maximum objects examined per cycle; 0 means no limit."},
 	{"merge.interval.ms", false, func(c *Config) value { return millis(&c.Merge.Interval, 1, year) },
 		"How often brokers look for small batches from Kafka clients to merge; sooner while there is a backlog. Use the same " +
@@ -68,7 +69,8 @@ var workerKeys = []Key{
 		"Maximum age of an inline record before it is flushed to an object."},
 	{"retention.enforcement.interval.ms", false, func(c *Config) value { return millis(&c.Pruner.RetentionInterval, 1, year) },
 		"Average interval between retention checks of a partition; each interval is random, between 0 and twice this value."},
-	{"retention.enforcement.max.batches.per.request", false, func(c *Config) value { return count(&c.Pruner.RetentionMaxBatches, 0, unbounded) },
+	{"retention.enforcement.max.batches.per.request", false,
+		func(c *Config) value { return count(&c.Pruner.RetentionMaxBatches, 0, unbounded) },
 		"Maximum batches removed from a partition per retention check; 0 means no limit."},
 	{"producer.id.expiration.ms", false, func(c *Config) value { return millis(&c.Pruner.ProducerExpiration, 0, 10*year) },
 		"How long an idempotent producer may be idle before its state expires; 0 means never."},

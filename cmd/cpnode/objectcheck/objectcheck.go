@@ -23,7 +23,8 @@ var (
 	// ErrEmptyCluster: the cluster has no files.
 	ErrEmptyCluster = errors.New("this cluster has no files, so every object would be deleted: check --endpoints")
 	// ErrOtherStore: the store has none of the cluster's objects.
-	ErrOtherStore = errors.New("none of this cluster's objects is in this store: check the store (object.store.*, --config) and the cluster (--endpoints)")
+	ErrOtherStore = errors.New(
+		"none of this cluster's objects is in this store: check the store (object.store.*, --config) and the cluster (--endpoints)")
 )
 
 const (

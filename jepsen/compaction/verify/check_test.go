@@ -90,8 +90,10 @@ func TestCheck(t *testing.T) {
 			underLoad(h, 12, last, unacknowledged)
 			h.Skews = []Skew{{at(4), at(5), time.Second}}
 		}, ""},
-		"replaced by a young record": {func(h *History) { h.Logs["new"] = lagged; underLoad(h, 22, last, tombstone, unacknowledged) }, EarlyRecord},
-		"replaced by an old record":  {func(h *History) { h.Logs["new"] = lagged; underLoad(h, 23, last, tombstone, unacknowledged) }, ""},
+		"replaced by a young record": {
+			func(h *History) { h.Logs["new"] = lagged; underLoad(h, 22, last, tombstone, unacknowledged) }, EarlyRecord,
+		},
+		"replaced by an old record": {func(h *History) { h.Logs["new"] = lagged; underLoad(h, 23, last, tombstone, unacknowledged) }, ""},
 
 		"changed":      {func(h *History) { h.Reads[0].Records[0].Digest++ }, Changed},
 		"moved":        {func(h *History) { h.Reads[0].Records[0].Offset++ }, Moved},

@@ -6,7 +6,8 @@ import (
 )
 
 func (r *Read) String() string {
-	return fmt.Sprintf("%s of %s (committed: %t), offsets %d to %d, at %s", r.Reader, r.Log, r.Committed, r.From, r.Next, r.End.Format(time.StampMilli))
+	return fmt.Sprintf("%s of %s (committed: %t), offsets %d to %d, at %s",
+		r.Reader, r.Log, r.Committed, r.From, r.Next, r.End.Format(time.StampMilli))
 }
 
 func (w *write) String() string {

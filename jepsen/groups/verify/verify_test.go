@@ -24,6 +24,7 @@ func TestEachViolationIsFound(t *testing.T) {
 			Read:     map[string][]int64{"t/0": {0, 1, 1, 2}}, Ends: map[string]int64{"t/0": 3},
 		}
 		spoil(h)
-		require.ElementsMatch(t, slices.DeleteFunc([]string{want}, func(s string) bool { return s == "" }), slices.Collect(maps.Keys(Check(h))))
+		require.ElementsMatch(t, slices.DeleteFunc([]string{want}, func(s string) bool { return s == "" }),
+			slices.Collect(maps.Keys(Check(h))))
 	}
 }

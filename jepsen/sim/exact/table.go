@@ -43,7 +43,8 @@ func bubbleRand() uint64 {
 		File: "time.go", Old: "t.rand = cheaprand()", New: "t.rand = rand32()",
 	},
 	{ // how long a mutex was waited for: real time, after a millisecond of which it is handed over in another way
-		File: "sema.go", Old: "func internal_sync_nanotime() int64 {\n	return nanotime()", New: "func internal_sync_nanotime() int64 {\n	return 1",
+		File: "sema.go", Old: "func internal_sync_nanotime() int64 {\n	return nanotime()",
+		New: "func internal_sync_nanotime() int64 {\n	return 1",
 	},
 	{ // no thread that takes the processor from a goroutine in a system call, interrupts long ones and polls files;
 		// with it goes the precedence of a goroutine that was just woken, which could keep all others from running

@@ -58,7 +58,8 @@ func TestCommand(t *testing.T) {
 func TestLimit(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir()) // of the stacks
 	var out bytes.Buffer
-	require.ErrorContains(t, start(t.Context(), []string{"--seed", "7", "--limit", "500ms", "--tries", "0"}, &out), "1 of 1 runs do not hold")
+	require.ErrorContains(t, start(t.Context(), []string{"--seed", "7", "--limit", "500ms", "--tries", "0"}, &out),
+		"1 of 1 runs do not hold")
 	require.Contains(t, out.String(), "SIGQUIT")
 	require.Contains(t, out.String(), "goroutine ")
 }

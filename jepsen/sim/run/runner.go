@@ -158,8 +158,10 @@ func (r *runner) summarize(took time.Duration) {
 		faults += n
 	}
 	_ = w.Flush() // as little can be done as about the lines before
-	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d operations, %d faults\n", r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, operations, faults)
-	fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n", r.total.Expired, r.total.Pruned, r.total.Blocked)
+	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d operations, %d faults\n",
+		r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, operations, faults)
+	fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n",
+		r.total.Expired, r.total.Pruned, r.total.Blocked)
 	fmt.Fprintf(r.out, "%.2f cluster-hours (%.2f node-hours) in %s: %.2f cluster-hours a minute\n",
 		r.total.Simulated.Hours(), r.nodes.Hours(), took.Round(time.Second), r.total.Simulated.Hours()/took.Minutes())
 	if r.exact {

@@ -50,7 +50,9 @@ type checker struct {
 
 // Check returns all violations of a history. Transactions may interleave in any way.
 func Check(h *History) Violations {
-	c := &checker{History: h, found: Violations{}, commits: map[string]Commit{}, logs: map[string][]decided{}, copies: map[string][]Source{}}
+	c := &checker{
+		History: h, found: Violations{}, commits: map[string]Commit{}, logs: map[string][]decided{}, copies: map[string][]Source{},
+	}
 	for _, commit := range h.Commits {
 		c.commits[commit.Txn] = commit
 	}
@@ -214,7 +216,8 @@ func (c *checker) checkRead(read Read) {
 	}
 	for _, r := range log[from(read.From):from(max(read.From, read.Next))] {
 		if r.outcome == Committed && !given[r.Offset] {
-			c.report(LostWrite, "%s: %s read from %d to %d, and did not get offset %d of %s", read.Log, read.Reader, read.From, read.Next, r.Offset, r.Txn)
+			c.report(LostWrite, "%s: %s read from %d to %d, and did not get offset %d of %s",
+				read.Log, read.Reader, read.From, read.Next, r.Offset, r.Txn)
 		}
 	}
 }

@@ -69,5 +69,6 @@ func (t *Trace) Breakdown(index uint64, began time.Time) (queue, disk, majority,
 	if stored.last == 0 || applied.last == 0 || stored.began.Before(began) {
 		return 0, 0, 0, 0, false
 	}
-	return stored.began.Sub(began), stored.ended.Sub(stored.began), max(0, applied.began.Sub(stored.ended)), applied.ended.Sub(applied.began), true
+	return stored.began.Sub(began), stored.ended.Sub(stored.began),
+		max(0, applied.began.Sub(stored.ended)), applied.ended.Sub(applied.began), true
 }

@@ -46,12 +46,16 @@ type BrokerStore struct {
 
 var (
 	errVerifying  = errors.New("this broker is checking that its object store is the cluster's")
-	errOtherStore = errors.New("this broker's object store is not that of its cluster: give it the object.store.* settings of the nodes, the prefix included, and restart it")
-	errNoMarker   = errors.New("no node reports an object store that brokers can share: check the nodes' object.store.* settings with cpnode store check")
+	errOtherStore = errors.New("this broker's object store is not that of its cluster: " +
+		"give it the object.store.* settings of the nodes, the prefix included, and restart it")
+	errNoMarker = errors.New(
+		"no node reports an object store that brokers can share: check the nodes' object.store.* settings with cpnode store check")
 )
 
 // NewBrokerStore returns a monitor that does nothing until it runs.
-func NewBrokerStore(cluster Cluster, nodes StatusReader, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *BrokerStore {
+func NewBrokerStore(
+	cluster Cluster, nodes StatusReader, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer,
+) *BrokerStore {
 	b := &BrokerStore{cluster: cluster, nodes: nodes}
 	b.verdict.Store(&errVerifying)
 	b.Monitor = newMonitor(b, raftnode.StoreReport{}, objects, interval, logger, r)

@@ -61,7 +61,8 @@ func (c *comparison) run(ctx context.Context) {
 		}
 		c.update(func() {
 			if c.report.Mismatch = outrankedBy != ""; c.report.Mismatch {
-				c.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
+				c.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: "+
+					"give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
 			}
 		})
 		done()

@@ -71,21 +71,28 @@ type failures struct {
 }
 
 // NewMonitor returns a monitor that does nothing until it runs.
-func NewMonitor(node *raftnode.Node, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *Monitor {
+func NewMonitor(
+	node *raftnode.Node, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer,
+) *Monitor {
 	m := newMonitor(node, raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, objects, interval, logger, r)
 	m.marker = func() string { return markerPrefix + node.Instance() }
 	m.compare = (&comparison{Monitor: m, node: node}).run
 	return m
 }
 
-func newMonitor(member Member, first raftnode.StoreReport, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer) *Monitor {
+func newMonitor(
+	member Member, first raftnode.StoreReport, objects objectstore.Store,
+	interval time.Duration, logger *slog.Logger, r prometheus.Registerer,
+) *Monitor {
 	m := &Monitor{
 		member: member, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
 		report: first, failures: map[objectstore.Request]*failures{},
 	}
 	m.errors = promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
 		Help: "Failed requests to the object store, by kind: put, get, list or delete. Probes are not counted."}, []string{"request"})
-	for _, kind := range []objectstore.Request{objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete} {
+	for _, kind := range []objectstore.Request{
+		objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete,
+	} {
 		m.errors.WithLabelValues(string(kind))
 		m.failures[kind] = &failures{}
 	}

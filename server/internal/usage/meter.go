@@ -34,7 +34,9 @@ type Meter struct {
 
 // NewMeter begins to count.
 func NewMeter(clock clockwork.Clock) *Meter {
-	return &Meter{clock: clock, began: clock.Now(), samples: []console.Counts{{}}, traffic: func() broker.Traffic { return broker.Traffic{} }}
+	return &Meter{
+		clock: clock, began: clock.Now(), samples: []console.Counts{{}}, traffic: func() broker.Traffic { return broker.Traffic{} },
+	}
 }
 
 // SetTraffic names the process's broker.
@@ -122,7 +124,8 @@ func (m *Meter) within(window time.Duration) console.Counts {
 		return console.Requests{Count: a.Count - b.Count, Failed: a.Failed - b.Failed, Micros: a.Micros - b.Micros}
 	}
 	return console.Counts{
-		Ms: now.Ms - was.Ms, ProducedBytes: now.ProducedBytes - was.ProducedBytes, InlineBytes: now.InlineBytes - was.InlineBytes, FetchedBytes: now.FetchedBytes - was.FetchedBytes,
+		Ms: now.Ms - was.Ms, ProducedBytes: now.ProducedBytes - was.ProducedBytes,
+		InlineBytes: now.InlineBytes - was.InlineBytes, FetchedBytes: now.FetchedBytes - was.FetchedBytes,
 		Put: minus(now.Put, was.Put), Get: minus(now.Get, was.Get), List: minus(now.List, was.List), Delete: minus(now.Delete, was.Delete),
 	}
 }

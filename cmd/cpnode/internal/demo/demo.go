@@ -98,7 +98,8 @@ func (s *runner) underLoad(ctx context.Context) error {
 	if err := errors.Join(s.killLeader(ctx, l), l.Finish()); err != nil {
 		return err
 	}
-	s.logf("%d files acknowledged; longest time without an acknowledgement %d ms; %d retries were deduplicated", l.files, l.gap.Milliseconds(), l.replayed)
+	s.logf("%d files acknowledged; longest time without an acknowledgement %d ms; %d retries were deduplicated",
+		l.files, l.gap.Milliseconds(), l.replayed)
 	found, err := l.Verify(ctx)
 	if err != nil {
 		return err
@@ -155,7 +156,8 @@ func (s *runner) drain(ctx context.Context) error {
 	if purged.MoreRemain || purged.LogsPurged != deleted.LogsDeleted {
 		return fmt.Errorf("%d logs were deleted, %d purged", deleted.LogsDeleted, purged.LogsPurged)
 	}
-	s.logf("topic %s deleted and purged: %d logs, %d batches, %d unreferenced files", auditTopic.Name, purged.LogsPurged, purged.BatchesDeleted, purged.FilesMarked)
+	s.logf("topic %s deleted and purged: %d logs, %d batches, %d unreferenced files",
+		auditTopic.Name, purged.LogsPurged, purged.BatchesDeleted, purged.FilesMarked)
 	forgotten, err := s.forgetFiles(ctx)
 	if err != nil {
 		return err
@@ -188,7 +190,8 @@ func (s *runner) purge(ctx context.Context) (total ops.PurgeDeletedLogsResponse,
 // forgetFiles reports all deletable files as deleted, as the file cleaner does after deleting their objects.
 func (s *runner) forgetFiles(ctx context.Context) (forgotten int, err error) {
 	for {
-		deletable, err := s.cluster.all.GetFilesToDelete(ctx, &ops.GetFilesToDeleteRequest{MarkedBefore: time.Now().UnixMilli() + 1, Limit: pageFiles})
+		deletable, err := s.cluster.all.GetFilesToDelete(ctx,
+			&ops.GetFilesToDeleteRequest{MarkedBefore: time.Now().UnixMilli() + 1, Limit: pageFiles})
 		if err != nil || len(deletable.Files) == 0 {
 			return forgotten, err
 		}

@@ -72,7 +72,9 @@ func (s *runner) awaitArchive(ctx context.Context) error {
 // restore follows docs/disaster-recovery.md.
 func (s *runner) restore(ctx context.Context) error {
 	first := s.cluster.nodes[0]
-	args := []string{"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr}
+	args := []string{
+		"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
+	}
 	if out, err := exec.CommandContext(ctx, first.Binary, slices.Concat(args, s.storeFlags())...).CombinedOutput(); err != nil {
 		return fmt.Errorf("restore: %w: %s", err, out)
 	}
@@ -114,7 +116,8 @@ func (s *runner) producePayments(ctx context.Context, from, to int) error {
 func (s *runner) verifyPayments(ctx context.Context, count int) error {
 	ctx, cancel := context.WithTimeout(ctx, retryFor)
 	defer cancel()
-	c, err := kgo.NewClient(kgo.SeedBrokers(s.brokers...), kgo.ConsumeTopics(paymentsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(s.brokers...),
+		kgo.ConsumeTopics(paymentsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,8 @@ func (s *runner) throughKafka(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.logf("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s", s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
+	s.logf("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s",
+		s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
 		found.Topic, found.Partition, found.Offset, found.Value)
 	return nil
 }

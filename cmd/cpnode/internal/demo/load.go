@@ -58,7 +58,8 @@ func StartLoad(ctx context.Context, processes *localcluster.Cluster, writers int
 	}
 	l := &Load{cluster: c, topics: topics, acked: map[ackedBatch]string{}, lastAck: time.Now()}
 	for _, t := range topics {
-		created, err := c.all.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: t.ID, TopicName: t.Name, NumPartitions: t.Partitions}}})
+		created, err := c.all.CreateTopics(ctx,
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: t.ID, TopicName: t.Name, NumPartitions: t.Partitions}}})
 		if err == nil {
 			err = refused("topic "+t.Name, created.Topics[0].Error)
 		}

@@ -26,7 +26,9 @@ func (s *runner) turnDiskless(ctx context.Context) error {
 	if _, err := all.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&before)); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context, *api.Client) error{RegisterBrokers, RegisterLedger, beginDemoSwitch, sealDemoLedger, fenceDemoBrokers} {
+	for _, step := range []func(context.Context, *api.Client) error{
+		RegisterBrokers, RegisterLedger, beginDemoSwitch, sealDemoLedger, fenceDemoBrokers,
+	} {
 		if err := step(ctx, all); err != nil {
 			return err
 		}
@@ -77,16 +79,18 @@ func sealDemoLedger(ctx context.Context, all *api.Client) error {
 	if err != nil {
 		return err
 	}
-	r, err := all.CommitSeal(ctx, &ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: ledgerTopic.ID, BrokerID: p.Leader, LeaderEpoch: p.LeaderEpoch,
-		DisklessStartOffset: demoSeal}}})
+	r, err := all.CommitSeal(ctx,
+		&ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: ledgerTopic.ID, BrokerID: p.Leader, LeaderEpoch: p.LeaderEpoch,
+			DisklessStartOffset: demoSeal}}})
 	if err != nil {
 		return err
 	}
 	if err := refused("commit-seal", r.Responses[0].Error); err != nil {
 		return err
 	}
-	flagged, err := all.CommitPrefixInRemoteStorage(ctx, &ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{TopicID: ledgerTopic.ID, BrokerID: p.Leader,
-		LeaderEpoch: p.LeaderEpoch, HighestRemoteOffset: demoSeal - 1}}})
+	flagged, err := all.CommitPrefixInRemoteStorage(ctx,
+		&ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{TopicID: ledgerTopic.ID, BrokerID: p.Leader,
+			LeaderEpoch: p.LeaderEpoch, HighestRemoteOffset: demoSeal - 1}}})
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,9 @@ func (l *Load) findAll(ctx context.Context, n *member, options []api.Option) (fo
 func (l *Load) findLog(ctx context.Context, n *member, log store.LogKey, options []api.Option) (found int, err error) {
 	for offset := int64(0); ; {
 		response, err := n.client.FindBatches(ctx, &ops.FindBatchesRequest{
-			Requests:      []ops.FindBatches{{TopicID: log.Topic, Partition: log.Partition, StartingOffset: offset, MaxPartitionFetchBytes: math.MaxInt32}},
+			Requests: []ops.FindBatches{
+				{TopicID: log.Topic, Partition: log.Partition, StartingOffset: offset, MaxPartitionFetchBytes: math.MaxInt32},
+			},
 			FetchMaxBytes: math.MaxInt32, MaxBatchesPerPartition: pageBatches,
 		}, options...)
 		if err != nil {
@@ -65,7 +67,8 @@ func (l *Load) findLog(ctx context.Context, n *member, log store.LogKey, options
 		}
 		for _, b := range page.Batches {
 			if key := l.acked[ackedBatch{log, b.BaseOffset}]; b.BaseOffset != offset || key != b.ObjectKey {
-				return found, fmt.Errorf("partition %d: at offset %d there is a batch of %s at %d; acknowledged was %q", log.Partition, offset, b.ObjectKey, b.BaseOffset, key)
+				return found, fmt.Errorf("partition %d: at offset %d there is a batch of %s at %d; acknowledged was %q",
+					log.Partition, offset, b.ObjectKey, b.BaseOffset, key)
 			}
 			found++
 			offset = b.LastOffset + 1
@@ -74,7 +77,8 @@ func (l *Load) findLog(ctx context.Context, n *member, log store.LogKey, options
 			return found, nil
 		}
 		if len(page.Batches) == 0 {
-			return found, fmt.Errorf("partition %d: nothing at offset %d, below the high watermark %d", log.Partition, offset, page.HighWatermark)
+			return found, fmt.Errorf("partition %d: nothing at offset %d, below the high watermark %d",
+				log.Partition, offset, page.HighWatermark)
 		}
 	}
 }

@@ -299,12 +299,16 @@ func (r *consumer) skipGaps(ctx context.Context, t *kmsg.MetadataResponseTopic) 
 }
 
 // firstVisible is the offset of the first record from next on that a consumer gets, as far as it can be told.
-func (r *consumer) firstVisible(ctx context.Context, t *kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, next, end int64) int64 {
+func (r *consumer) firstVisible(
+	ctx context.Context, t *kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, next, end int64,
+) int64 {
 	for next < end {
 		asked := kmsg.NewFetchRequestTopicPartition()
 		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, next, batchBytes
 		request := kmsg.NewPtrFetchRequest()
-		request.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+		request.Topics = []kmsg.FetchRequestTopic{
+			{Topic: r.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}},
+		}
 		request.MaxBytes = batchBytes
 		if r.ReadCommitted {
 			request.IsolationLevel = 1
@@ -314,7 +318,8 @@ func (r *consumer) firstVisible(ctx context.Context, t *kmsg.MetadataResponseTop
 			break
 		}
 		answer := &response.Topics[0].Partitions[0]
-		found, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: r.isolation(), Topic: r.Topic, Partition: p.Partition},
+		found, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next,
+			IsolationLevel: r.isolation(), Topic: r.Topic, Partition: p.Partition},
 			answer, kgo.DefaultDecompressor(), nil)
 		if len(found.Records) > 0 {
 			return found.Records[0].Offset

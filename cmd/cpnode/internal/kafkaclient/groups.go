@@ -178,7 +178,8 @@ func firstCause(err error) error {
 }
 
 func classicGroup(d kadm.DescribedGroup) *Group {
-	g := &Group{ID: d.Group, Type: "classic", State: d.State, ProtocolType: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+	g := &Group{ID: d.Group, Type: "classic", State: d.State, ProtocolType: d.ProtocolType,
+		Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
 	for _, m := range d.Members {
 		var assigned kadm.TopicsSet
 		if a, ok := m.Assigned.AsConsumer(); ok {
@@ -193,7 +194,8 @@ func classicGroup(d kadm.DescribedGroup) *Group {
 
 func (c *Client) describeConsumerGroups(ctx context.Context, ids []string) (groups []*Group, err error) {
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
-	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.ConsumerGroupDescribe.Int16() }) {
+	if err != nil || !slices.ContainsFunc(versions.ApiKeys,
+		func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.ConsumerGroupDescribe.Int16() }) {
 		return nil, err
 	}
 	described, err := c.admin.DescribeConsumerGroups(ctx, ids...)
@@ -204,7 +206,8 @@ func (c *Client) describeConsumerGroups(ctx context.Context, ids []string) (grou
 		if d.Err != nil {
 			return nil, fmt.Errorf("group %s: %w", safetext.Name(id), d.Err)
 		}
-		g := &Group{ID: id, Type: "consumer", State: d.State, ProtocolType: "consumer", Assignor: d.AssignorName, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+		g := &Group{ID: id, Type: "consumer", State: d.State, ProtocolType: "consumer",
+			Assignor: d.AssignorName, Coordinator: d.Coordinator.NodeID, Members: []Member{}}
 		for _, m := range d.Members {
 			g.Members = append(g.Members, member(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, m.Assignment))
 		}

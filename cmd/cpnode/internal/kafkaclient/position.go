@@ -107,7 +107,9 @@ func (c *Client) spans(ctx context.Context, committed bool, topics ...string) (m
 }
 
 // listOffsets fails if any partition does.
-func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string) (kadm.ListedOffsets, error) {
+func listOffsets(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string,
+) (kadm.ListedOffsets, error) {
 	listed, err := acrossFailover(ctx, func() (kadm.ListedOffsets, error) {
 		listed, err := list(ctx, topics...)
 		return listed, cmp.Or(err, listed.Error())

@@ -32,7 +32,8 @@ const (
 
 // Codecs are the compression types by Kafka's names.
 var Codecs = map[string]kgo.CompressionCodec{
-	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
 // ProduceOptions say what to write, and where.
@@ -108,7 +109,8 @@ type producer struct {
 }
 
 func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, error) {
-	options := []kgo.Opt{kgo.DefaultProduceTopic(o.Topic), kgo.ProducerBatchCompression(Codecs[o.Compression]), kgo.MaxBufferedRecords(bufferedRecords),
+	options := []kgo.Opt{kgo.DefaultProduceTopic(o.Topic),
+		kgo.ProducerBatchCompression(Codecs[o.Compression]), kgo.MaxBufferedRecords(bufferedRecords),
 		kgo.AllowIdempotentProduceCancellation(), kgo.StopProducerOnDataLossDetected()}
 	var named []int32
 	if o.Partition >= 0 {
@@ -119,10 +121,12 @@ func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, 
 		return nil, err
 	}
 	p := &producer{ProduceOptions: o, batchBytes: c.batchLimit(ctx, t), partitions: map[int32]ProducedPartition{}}
-	if p.batched, err = c.another(append(options, kgo.ProducerBatchMaxBytes(int32(p.batchBytes)), kgo.MaxBufferedBytes(bufferedBytes))...); err != nil {
+	if p.batched, err = c.another(append(options, kgo.ProducerBatchMaxBytes(int32(p.batchBytes)),
+		kgo.MaxBufferedBytes(bufferedBytes))...); err != nil {
 		return nil, err
 	}
-	if p.single, err = c.another(append(options, kgo.ProducerBatchMaxBytes(maxRecordBytes+batchBytes), kgo.ProducerLinger(0))...); err != nil {
+	if p.single, err = c.another(append(options,
+		kgo.ProducerBatchMaxBytes(maxRecordBytes+batchBytes), kgo.ProducerLinger(0))...); err != nil {
 		p.batched.Close()
 		return nil, err
 	}

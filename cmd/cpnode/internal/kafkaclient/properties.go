@@ -35,7 +35,8 @@ func FromProperties(f properties.File) (c Config, err error) {
 func (c *Config) setLogin(f properties.File) (err error) {
 	c.Mechanism = strings.ToUpper(f.Get("sasl.mechanism", "sasl.mechanisms"))
 	if !slices.Contains([]string{plainMechanism, scram256, scram512}, c.Mechanism) {
-		return errors.New("sasl.mechanism: must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; Kerberos (GSSAPI, the default) and OAuth are not supported")
+		return errors.New(
+			"sasl.mechanism: must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; Kerberos (GSSAPI, the default) and OAuth are not supported")
 	}
 	c.User, c.Password = f.Get("sasl.username"), f.Get("sasl.password")
 	if jaas := f.Get("sasl.jaas.config"); jaas != "" {
@@ -70,7 +71,8 @@ func parseJAAS(text string) (user, password string, err error) {
 	}
 	switch {
 	case strings.TrimSpace(rest) != ";" && strings.TrimSpace(rest) != "", strings.ContainsAny(options["username"], "“”"):
-		return "", "", errors.New(`must end with username="NAME" password="SECRET"; in straight quotes, and a line that continues with a backslash`)
+		return "", "", errors.New(
+			`must end with username="NAME" password="SECRET"; in straight quotes, and a line that continues with a backslash`)
 	case options["tokenauth"] == "true":
 		return "", "", errors.New("delegation tokens are not supported")
 	}

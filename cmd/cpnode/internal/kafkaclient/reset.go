@@ -75,7 +75,9 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 	return plan, nil
 }
 
-func (c *Client) planTopic(ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64) (changes []OffsetChange, err error) {
+func (c *Client) planTopic(
+	ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64,
+) (changes []OffsetChange, err error) {
 	named := o.Topics[topic]
 	if _, err := c.topic(ctx, topic, "read", false, named...); err != nil {
 		return nil, err
@@ -116,9 +118,11 @@ func (c *Client) ApplyReset(ctx context.Context, plan *Reset) error {
 	if plan.Applied = len(failed) == 0; plan.Applied {
 		return nil
 	}
-	if err = failed[0].Err; errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) {
+	if err = failed[0].Err; errors.Is(err, kerr.UnknownMemberID) ||
+		errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) {
 		return errActive(plan.Group)
 	}
-	return fmt.Errorf("%d of %d offsets were not changed, the first in %s-%d: %w", len(failed), len(plan.Partitions), failed[0].Topic, failed[0].Partition,
+	return fmt.Errorf("%d of %d offsets were not changed, the first in %s-%d: %w",
+		len(failed), len(plan.Partitions), failed[0].Topic, failed[0].Partition,
 		denied(err, "read", failed[0].Topic, plan.Group))
 }

@@ -100,9 +100,11 @@ func (r *LogOptions) checkStart(header LogHeader, applied uint64) error {
 	case header.FirstIndex <= applied+1:
 		return nil
 	case r.From == "":
-		return fmt.Errorf("the log begins at %d, and earlier entries are in a snapshot: pass a state that contains them with --from", header.FirstIndex)
+		return fmt.Errorf("the log begins at %d, and earlier entries are in a snapshot: pass a state that contains them with --from",
+			header.FirstIndex)
 	default:
-		return fmt.Errorf("the log begins at %d, the state of %s ends at %d: entries between them are missing", header.FirstIndex, r.From, applied)
+		return fmt.Errorf("the log begins at %d, the state of %s ends at %d: entries between them are missing",
+			header.FirstIndex, r.From, applied)
 	}
 }
 
@@ -149,7 +151,8 @@ func (r *LogOptions) apply(ctx context.Context, machine *fsm.FSM, header LogHead
 // report prints the result, and fails if the digest is not the expected one.
 func (r *LogOptions) report(file string, result logResult, w io.Writer) error {
 	got := result.Digest.String()
-	if _, err := fmt.Fprintf(w, "%s: %d entries, index %d (term %d), digest %s\n", file, result.entries, result.AppliedIndex, result.AppliedTerm, got); err != nil {
+	if _, err := fmt.Fprintf(w, "%s: %d entries, index %d (term %d), digest %s\n",
+		file, result.entries, result.AppliedIndex, result.AppliedTerm, got); err != nil {
 		return err
 	}
 	if result.secretsHidden {

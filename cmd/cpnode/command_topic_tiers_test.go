@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/demo"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -41,11 +41,12 @@ type Catcher interface {
 func Main(table []Row, jobs int) {
 	only := flag.String("only", "", "try those whose name contains this")
 	share := flag.String("share", "0/1", "try only every so many of them: 1/3 is the second and each third after it")
+	skip := flag.Int("skip", 0, "leave out the first so many of those, to go on with an interrupted run")
 	flag.IntVar(&jobs, "j", jobs, "how many at a time")
 	flag.Parse()
 	chosen, err := choose(table, *only, *share)
 	if err == nil {
-		err = Try(context.Background(), chosen, jobs)
+		err = Try(context.Background(), chosen[min(max(*skip, 0), len(chosen)):], jobs)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -147,10 +148,13 @@ func Check(table []Row) error {
 	return errors.Join(wrong...)
 }
 
+// quickCompile leaves out inlining and debug information: each mutation compiles all packages that import its own.
+const quickCompile = "-gcflags=github.com/cpnode/cpnode/...=-l -dwarf=false"
+
 // Build compiles a package into a binary. A mutation that does not compile is an error, not a catch.
 func Build(ctx context.Context, binary, pkg string, args ...string) error {
 	// Linking is most of a row's time, and debug information is most of linking.
-	args = append(args, "-ldflags=-s -w", "-o", binary, pkg)
+	args = append(args, quickCompile, "-ldflags=-s -w", "-o", binary, pkg)
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s does not build: %w\n%s", pkg, err, out)
 	}

@@ -25,21 +25,18 @@ func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 		return false, "", err
 	}
 	wrong := filepath.Join(dir, "wrong.test")
-	if err := Build(ctx, wrong, t.Package, "test", "-c", "-vet=off", quickCompile, "-overlay", overlay); err != nil {
+	if err := Build(ctx, wrong, t.Package, "test", "-c", "-vet=off", "-overlay", overlay); err != nil {
 		return false, "", err
 	}
 	return t.run(ctx, wrong)
 }
-
-// quickCompile leaves out inlining and debug information: each mutation compiles all packages that import its own.
-const quickCompile = "-gcflags=github.com/cpnode/cpnode/...=-l -dwarf=false"
 
 // passed holds, by Test, the function that runs it once on the unchanged code.
 var passed sync.Map
 
 func (t Test) passUnchanged(ctx context.Context, dir string) error {
 	binary := filepath.Join(dir, strings.ReplaceAll(t.Package, "/", "-")+".test")
-	if err := BuildOnce(ctx, binary, t.Package, "test", "-c", "-vet=off", quickCompile); err != nil {
+	if err := BuildOnce(ctx, binary, t.Package, "test", "-c", "-vet=off"); err != nil {
 		return err
 	}
 	failed, out, err := t.run(ctx, binary)

@@ -92,9 +92,12 @@ function partitions({ topic_name: topic, compacted_since: marked, logs }, skip, 
 /** @param {[string, string]} config @returns {[string, Child]} */
 const setting = ([key, value]) => [key, withUnit(key, value) ? [withUnit(key, value), ' ', h('small', `(${value})`)] : value];
 
+/** Only brokers that embed cpnode have topics of another origin. @param {Described} t @returns {[string, Child][]} */
+const origin = t => (t.origin === 'diskless' ? [] : [['Origin', t.origin]]);
+
 /** @param {Described} t */
 const settings = t => section('Configuration', 'Other configs have their defaults',
-  h('div.card.pairs', facts([['Topic ID', t.topic_id], ['Origin', t.origin], ...Object.entries(t.config).map(setting)])));
+  h('div.card.pairs', facts([['Topic ID', t.topic_id], ...origin(t), ...Object.entries(t.config).map(setting)])));
 
 const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', config: 'Configuration' };
 

@@ -123,7 +123,7 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 3
           resources:
-            requests: {cpu: "1", memory: 2Gi}
+            requests: {cpu: "1", memory: 3Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

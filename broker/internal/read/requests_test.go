@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
-// These tests assert what reads cost in requests and bytes: the counts of BENCHMARKS.md, at a smaller size.
+// These tests assert what reads cost in object store requests and bytes.
 
 const defaultCache = 256 << 20
 

@@ -227,9 +227,9 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"archive: objects of earlier clusters not merged", "ops/find_batches_to_merge.go",
 		" || IsBrokerKey(key)", "", recovery("loss", "objects of earlier clusters are not merged")},
 	{"reclaim: an object with a live row is deleted", "broker/merge/reclaim_copy.go",
-		"	return r.keepPace(ctx, j.bytes, began)\n",
+		"	return r.throttle(ctx, j.bytes, began)\n",
 		"	for _, o := range objects {\n		m.transfer.Objects.Delete(ctx, []string{o.request.ObjectKey})\n	}\n" +
-			"	return r.keepPace(ctx, j.bytes, began)\n",
+			"	return r.throttle(ctx, j.bytes, began)\n",
 		recovery("loss", "a needed object is gone")},
 	{"txn: a batch's epoch is checked only on arrival", "ops/commit_transactional.go",
 		"	case code == ProducerFenced:\n		return m, outcomeInvalidEpoch, nil\n	case code != None:",

@@ -23,9 +23,9 @@ type passwords struct {
 	mu    sync.RWMutex
 	right map[string]bool
 
-	seed    maphash.Seed
-	lanes   [64]*semaphore.Weighted // by address: whoever guesses waits behind their own guesses
-	hashing *semaphore.Weighted
+	seed       maphash.Seed
+	perAddress [64]*semaphore.Weighted // by address: whoever guesses waits behind their own guesses
+	hashing    *semaphore.Weighted
 }
 
 // maxRemembered is more than there can be users: it only clears away replaced passwords.
@@ -36,8 +36,8 @@ func newPasswords() *passwords {
 		key: []byte(rand.Text()), right: map[string]bool{},
 		seed: maphash.MakeSeed(), hashing: semaphore.NewWeighted(int64(max(1, runtime.GOMAXPROCS(0)/2))),
 	}
-	for i := range p.lanes {
-		p.lanes[i] = semaphore.NewWeighted(1)
+	for i := range p.perAddress {
+		p.perAddress[i] = semaphore.NewWeighted(1)
 	}
 	return p
 }
@@ -47,8 +47,8 @@ func (p *passwords) match(ctx context.Context, from netip.Addr, c *store.Credent
 	if p.remembers(pair) {
 		return true
 	}
-	lane := p.lanes[maphash.Comparable(p.seed, from)%uint64(len(p.lanes))]
-	for _, turn := range []*semaphore.Weighted{lane, p.hashing} {
+	ofAddress := p.perAddress[maphash.Comparable(p.seed, from)%uint64(len(p.perAddress))]
+	for _, turn := range []*semaphore.Weighted{ofAddress, p.hashing} {
 		if turn.Acquire(ctx, 1) != nil {
 			return false
 		}

@@ -93,7 +93,7 @@ type Client struct {
 	route      *router
 	pin        *pin          // nil but for a Remote
 	rack       string        // of a Remote
-	gatherings []gathering   // by endpoint
+	coalescers []coalescer   // by endpoint
 	silence    time.Duration // tests lengthen it
 	// doubled calls ask more than one node at this moment.
 	doubled atomic.Int32
@@ -129,7 +129,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 
 func clientOver(config ClientConfig, http *http.Client) *Client {
 	c := &Client{config: config, http: http, route: newRouter(config.Endpoints),
-		gatherings: make([]gathering, len(config.Endpoints)), silence: defaultSilence}
+		coalescers: make([]coalescer, len(config.Endpoints)), silence: defaultSilence}
 	c.Operations = Operations{c}
 	return c
 }

@@ -19,10 +19,10 @@ import (
 
 func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 	t.Parallel()
-	const riders = 10
+	const queued = 10
 	for name, c := range map[string]struct {
 		format   wire.Format
-		spoil    func(*ops.CommitFileRequest) // the first rider's
+		spoil    func(*ops.CommitFileRequest) // the first queued commit's
 		together func(node http.Handler, w http.ResponseWriter, r *http.Request)
 	}{
 		"msgpack":        {format: wire.Msgpack},
@@ -56,26 +56,26 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 			config.Format = c.format
 			client := newClient(t, config)
 			var calls sync.WaitGroup
-			for i := range gatherBeyond + riders {
+			for i := range coalesceAbove + queued {
 				calls.Go(func() { commitsOnce(t, client, i, c.spoil) })
-				awaitGathered(t, client, i+1)
+				awaitCoalesced(t, client, i+1)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
-			go func() { awaitGathered(t, client, gatherBeyond+riders+1); cancel() }()
+			go func() { awaitCoalesced(t, client, coalesceAbove+queued+1); cancel() }()
 			_, err = client.CommitFile(ctx, commitOf("withdrawn", 1))
 			assert.NotErrorIs(t, err, &ops.Error{Code: ops.OutcomeUnknown}, "it was never sent")
 			close(open)
 			calls.Wait()
 			require.Positive(t, shared.Load())
 			require.NotContains(t, string(s.post(t, "list-files", `{}`).body), "withdrawn")
-			awaitGathered(t, client, 0)
+			awaitCoalesced(t, client, 0)
 		})
 	}
 }
 
 // commitsOnce has a partition to itself, so that an answer for another caller shows.
 func commitsOnce(t *testing.T, client *Client, i int, spoil func(*ops.CommitFileRequest)) {
-	r, spoilt := commitOf(fmt.Sprint(i), 1), i == gatherBeyond && spoil != nil
+	r, spoilt := commitOf(fmt.Sprint(i), 1), i == coalesceAbove && spoil != nil
 	r.Batches[0].Partition = int32(i)
 	if spoilt {
 		spoil(r)
@@ -91,11 +91,11 @@ func commitsOnce(t *testing.T, client *Client, i int, spoil func(*ops.CommitFile
 	}
 }
 
-func awaitGathered(t *testing.T, client *Client, commits int) {
-	g := &client.gatherings[0]
+func awaitCoalesced(t *testing.T, client *Client, commits int) {
+	g := &client.coalescers[0]
 	eventually(t, "so many commits are under way", func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		return g.lanes+len(g.waiting) == commits
+		return g.requests+len(g.waiting) == commits
 	})
 }

@@ -102,7 +102,7 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, o.err)))
 			}
 		case <-next.C:
-			if r.overslept() {
+			if r.wasSuspended() {
 				return nil, Info{}, r.giveUp(unansweredError(r.call, errors.New("the clock has jumped past the time for retries")))
 			}
 			next.Reset(r.another(ctx))
@@ -189,9 +189,9 @@ func (r *retries) inTime(pause time.Duration) bool {
 	return time.Since(r.began)+pause <= r.client.config.RetryFor
 }
 
-// overslept reports whether the machine has slept for long during the call, which the monotonic clock does not count. A
+// wasSuspended reports whether the machine has slept for long during the call, which the monotonic clock does not count. A
 // commit that is repeated after its key was forgotten would count twice.
-func (r *retries) overslept() bool {
+func (r *retries) wasSuspended() bool {
 	return time.Since(r.began.Round(0))-time.Since(r.began) > time.Minute
 }
 

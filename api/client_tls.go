@@ -97,7 +97,7 @@ func handshake(ctx context.Context, raw net.Conn, addr string, given *tls.Config
 	if err := conn.HandshakeContext(ctx); err != nil || !asked {
 		return conn, err
 	}
-	return conn, awaitVerdict(conn, addr)
+	return conn, confirmCertificateAccepted(conn, addr)
 }
 
 // certificateFor shows a certificate even where none fits. crypto/tls would show none then, and a node that does not
@@ -115,9 +115,9 @@ func certificateFor(request *tls.CertificateRequestInfo, config *tls.Config) (*t
 	return chosen, nil
 }
 
-// awaitVerdict asks something harmless. In TLS 1.3 a client learns only with the first answer that its certificate was
+// confirmCertificateAccepted asks something harmless. In TLS 1.3 a client learns only with the first answer that its certificate was
 // refused, and a write that was under way by then could end with an unknown outcome.
-func awaitVerdict(conn *tls.Conn, addr string) error {
+func confirmCertificateAccepted(conn *tls.Conn, addr string) error {
 	if _, err := fmt.Fprintf(conn, "HEAD /livez HTTP/1.1\r\nHost: %s\r\n\r\n", addr); err != nil {
 		return err
 	}

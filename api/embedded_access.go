@@ -150,8 +150,8 @@ func (e *Embedded) audit(by *access.Identity, verb string, req ops.Request, answ
 	e.guard.Audit(by, verb, string(request), outcome)
 }
 
-// unsure turns a refusal into advice to ask elsewhere while this node may lack the newest users and rights.
-func (e *Embedded) unsure(err error) error {
+// retriableIfStale turns a refusal into advice to ask elsewhere while this node may lack the newest users and rights.
+func (e *Embedded) retriableIfStale(err error) error {
 	if e.node.Ready() != nil {
 		return errUnsure
 	}

@@ -17,10 +17,10 @@ import (
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
 var adminVerbs = []*verb{
 	direct("cluster-status", "Get the status of the cluster members.", false, clusterStatus),
-	looking("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.", clusterHealth),
-	looking("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
-	looking("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.", getCost),
-	looking("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
+	nodeQuery("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.", clusterHealth),
+	nodeQuery("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
+	nodeQuery("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.", getCost),
+	nodeQuery("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
 	direct("cluster-join", "Add a node to the cluster.", true,
 		func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 			instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
@@ -40,7 +40,7 @@ var adminVerbs = []*verb{
 			from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 			return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 		}),
-	looking("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
+	nodeQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
 	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true, archiveClaim),
 	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
 	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),

@@ -52,7 +52,7 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireAnswer, error)
 	if e.node.FeatureLevel() < ops.AccessLevel { // the leader may be of a release without users
 		version = forwardVersion
 		if err := e.demand(c.by, c.op.need); err != nil {
-			return wireAnswer{}, e.unsure(err)
+			return wireAnswer{}, e.retriableIfStale(err)
 		}
 	}
 	if c.op.name == findBatchesName && e.node.FeatureLevel() >= ops.InlineCompressionLevel {
@@ -101,7 +101,7 @@ func (e *Embedded) answerForwarded(ctx context.Context, frame []byte) []byte {
 	if err := memory.Take(int64(len(frame))); err != nil {
 		return appendAnswer(failed(c.out, nil, ops.Errorf(ops.Overloaded, "on the leader, %s: %v", e.id, err)))
 	}
-	a := e.carry(ctx, &c, nil)
+	a := e.executeCall(ctx, &c, nil)
 	if a.moved {
 		return nil
 	}

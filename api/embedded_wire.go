@@ -33,9 +33,9 @@ type wireAnswer struct {
 	moved bool
 }
 
-// carry carries out a call on this node, and appends its answer to dst.
-func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAnswer) {
-	defer e.survive(c.op, func(fault *ops.Error) { a = failed(c.out, dst, fault) })
+// executeCall runs a call on this node, and appends its answer to dst.
+func (e *Embedded) executeCall(ctx context.Context, c *wireCall, dst []byte) (a wireAnswer) {
+	defer e.recoverPanic(c.op, func(fault *ops.Error) { a = failed(c.out, dst, fault) })
 	req := c.op.newRequest()
 	if err := wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}); err != nil {
 		return failed(c.out, dst, protocol.RefusedField(err))
@@ -52,8 +52,8 @@ func (e *Embedded) carry(ctx context.Context, c *wireCall, dst []byte) (a wireAn
 	return a
 }
 
-// survive is deferred. It makes an answer of a panic.
-func (e *Embedded) survive(op *operation, answer func(*ops.Error)) {
+// recoverPanic is deferred. It makes an answer of a panic.
+func (e *Embedded) recoverPanic(op *operation, answer func(*ops.Error)) {
 	if fault := recover(); fault != nil {
 		e.logger.Error("an operation panicked", "operation", op.name, "panic", fault, "stack", string(debug.Stack()))
 		answer(ops.Errorf(ops.Internal, "internal error; see this node's log"))

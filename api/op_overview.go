@@ -71,8 +71,8 @@ func checkRows(limit int64) error {
 	return nil
 }
 
-// looking is a read that needs more than the state, such as the time.
-func looking[Req, Resp any, R interface {
+// nodeQuery is a read that needs more than the state, such as the time.
+func nodeQuery[Req, Resp any, R interface {
 	*Req
 	ops.Request
 }](name, summary string, call func(context.Context, *Embedded, R, raftnode.ReadOptions) (*Resp, raftnode.ReadInfo, error)) *verb {

@@ -86,7 +86,7 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	r.config.Logger.Info("following the control plane", "node", resp.Header.Get(protocol.HeaderNode), "cluster", o.ClusterID)
 	r.change(func() { r.problem, r.fed = nil, true })
 	defer r.change(func() { r.fed = false })
-	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitBetter(ctx, o) }} {
+	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitCheaperNode(ctx, o) }} {
 		helpers.Go(func() {
 			defer cancel()
 			help()
@@ -99,8 +99,8 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	return nil
 }
 
-// awaitBetter returns when a node with a lower cost than the present one would feed this Remote, or when ctx ends.
-func (r *Remote) awaitBetter(ctx context.Context, present offer) {
+// awaitCheaperNode returns when a node with a lower cost than the present one would feed this Remote, or when ctx ends.
+func (r *Remote) awaitCheaperNode(ctx context.Context, present offer) {
 	for sleep.For(ctx, backoff.Jitter(chooseAgainEvery)) == nil {
 		present.Leads = r.facts.Load().Leads
 		if r.costOf(present) == 0 || len(r.client.config.Endpoints) == 1 {

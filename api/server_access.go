@@ -65,7 +65,7 @@ func logInAt(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Id
 func (s *Server) identify(r *http.Request) (*access.Identity, error) {
 	by, err := s.logIn(r)
 	if err != nil && hasCredentials(r) && !fromScript(r) {
-		err = s.embedded.unsure(err)
+		err = s.embedded.retriableIfStale(err)
 	}
 	return by, err
 }

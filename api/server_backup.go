@@ -71,7 +71,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", backupMediaType)
 	h.Set("Content-Length", strconv.FormatInt(b.Size(), 10))
 	h.Set(protocol.HeaderAppliedIndex, strconv.FormatUint(b.Index(), 10))
-	if _, err := b.WriteTo(&patientWriter{w, http.NewResponseController(w), protocol.BackupStall}); err != nil {
+	if _, err := b.WriteTo(&deadlineWriter{w, http.NewResponseController(w), protocol.BackupStall}); err != nil {
 		s.embedded.logger.Warn("a backup was interrupted", "error", err)
 		s.embedded.backups.done(started, ops.OutcomeUnknown)
 		panic(http.ErrAbortHandler) // the connection too, so that the reader knows
@@ -79,14 +79,14 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	s.embedded.backups.done(started, "")
 }
 
-// patientWriter gives each part of an answer its own time.
-type patientWriter struct {
+// deadlineWriter gives each part of an answer its own time.
+type deadlineWriter struct {
 	to       io.Writer
 	control  *http.ResponseController
 	patience time.Duration // for one part, and until the next
 }
 
-func (p *patientWriter) Write(b []byte) (n int, err error) {
+func (p *deadlineWriter) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
 		if err = p.control.SetWriteDeadline(time.Now().Add(p.patience)); err != nil {
 			return n, err

@@ -63,7 +63,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, c *wireCall, b *
 		return failed(c.out, b.out[:0], refused)
 	}
 	if !s.embedded.elsewhere(c.op, c.read) {
-		a := s.embedded.carry(r.Context(), c, b.out[:0])
+		a := s.embedded.executeCall(r.Context(), c, b.out[:0])
 		b.out = a.body
 		if !a.moved {
 			return a

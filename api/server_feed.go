@@ -33,7 +33,7 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 	}
 	err := s.embedded.demand(by, forAdministrators)
 	if err == nil {
-		err = s.fitToFeed()
+		err = s.checkCanFeed()
 	}
 	switch {
 	case err != nil:
@@ -47,12 +47,12 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) fitToFeed() error {
+func (s *Server) checkCanFeed() error {
 	if node, ok := s.embedded.node.(interface{ Staleness() time.Duration }); ok &&
 		node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
 	}
-	return s.fitToWatch()
+	return s.checkCanWatch()
 }
 
 func (s *Server) offerFeed(w http.ResponseWriter, r *http.Request) error {
@@ -75,7 +75,7 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Id
 	defer context.AfterFunc(s.closing, cancel)()
 	e, control := s.embedded, http.NewResponseController(w)
 	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame),
-		out:     patientWriter{w, control, protocol.WatchStall},
+		out:     deadlineWriter{w, control, protocol.WatchStall},
 		allowed: func() bool { return e.meets(by, forBrokers) && e.meets(by, forAdministrators) }}
 	first, err := stream.feed.next(ctx, read.MinIndex)
 	if err == nil { // by the state that was waited for
@@ -106,7 +106,7 @@ type feedStream struct {
 	feed     *feed
 	allowed  func() bool
 	requests chan *brokerFrame
-	out      patientWriter
+	out      deadlineWriter
 	buf      []byte
 	unfit    int // beats in a row
 }
@@ -174,7 +174,7 @@ func (s *feedStream) wait(ctx context.Context, moved <-chan struct{}, beats <-ch
 	case <-ctx.Done():
 		return false, ctx.Err()
 	case <-beats:
-		if err = s.server.fitToFeed(); err == nil {
+		if err = s.server.checkCanFeed(); err == nil {
 			s.unfit = 0
 		} else if s.unfit++; s.unfit >= unfitBeats {
 			return false, err

@@ -33,9 +33,9 @@ func serveUI(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	case at == "/":
 		w.Header().Add("Vary", "Accept")
-		return strings.Contains(r.Header.Get("Accept"), "text/html") && leadTo(w, "ui")
+		return strings.Contains(r.Header.Get("Accept"), "text/html") && redirectTo(w, "ui")
 	case at == "/ui/" || at == "/ui/index.html":
-		return leadTo(w, "../ui")
+		return redirectTo(w, "../ui")
 	case at == "/ui":
 		return sendUIFile(w, r, "ui/index.html")
 	default:
@@ -43,8 +43,8 @@ func serveUI(w http.ResponseWriter, r *http.Request) bool {
 	}
 }
 
-// leadTo keeps the address relative, as all of the page's are: a proxy may serve it below a prefix.
-func leadTo(w http.ResponseWriter, address string) bool {
+// redirectTo keeps the address relative, as all of the page's are: a proxy may serve it below a prefix.
+func redirectTo(w http.ResponseWriter, address string) bool {
 	w.Header().Set("Location", address)
 	w.WriteHeader(http.StatusFound)
 	return true

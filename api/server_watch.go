@@ -37,7 +37,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	defer s.embedded.guard.Watch(allowed, cancel)()
 	from, err := watchFrom(r)
 	if err == nil {
-		err = s.fitToWatch()
+		err = s.checkCanWatch()
 	}
 	var events []ops.WatchEvent
 	watcher := s.embedded.newWatcher(from)
@@ -87,14 +87,14 @@ func (s *Server) awaitEvents(ctx context.Context, stream *eventStream, watcher *
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return err
 		}
-		if err := errors.Join(s.fitToWatch(), stream.comment("")); err != nil {
+		if err := errors.Join(s.checkCanWatch(), stream.comment("")); err != nil {
 			return err
 		}
 	}
 }
 
-// fitToWatch refuses watches on a node that may not hear of changes.
-func (s *Server) fitToWatch() error {
+// checkCanWatch refuses watches on a node that may not hear of changes.
+func (s *Server) checkCanWatch() error {
 	if why := s.embedded.node.Ready(); why != nil {
 		return ops.Errorf(ops.NoLeader, "this node is not ready: %v", why)
 	}
@@ -127,14 +127,14 @@ func watchFrom(r *http.Request) (from uint64, err error) {
 
 // eventStream writes server-sent events.
 type eventStream struct {
-	patientWriter
+	deadlineWriter
 	buf []byte
 }
 
 // openEventStream begins the answer. Each write has a time of its own, in place of that
 // for a whole answer.
 func (s *Server) openEventStream(w http.ResponseWriter) (*eventStream, error) {
-	stream := &eventStream{patientWriter: patientWriter{w, http.NewResponseController(w), s.heartbeat + protocol.WatchStall}}
+	stream := &eventStream{deadlineWriter: deadlineWriter{w, http.NewResponseController(w), s.heartbeat + protocol.WatchStall}}
 	h := w.Header()
 	h.Set("Content-Type", watchMediaType)
 	h.Set("Cache-Control", "no-store")

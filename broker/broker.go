@@ -224,7 +224,7 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 		b.advertised = l.Addr().String()
 	}
 	b.adopting.Do(func() {
-		b.running.Go(func() { b.adopt(b.ctx) })
+		b.running.Go(func() { b.adoptOrphanedGroups(b.ctx) })
 		b.running.Go(func() { b.balanceGroups(b.ctx) })
 	})
 	b.mu.Unlock()

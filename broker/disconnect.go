@@ -67,6 +67,6 @@ func (c *connection) wakeLibrdkafka(after kmsg.Key) {
 		c.sendsOffsets = false
 	}
 	if c.sendsOffsets && c.software().isLibrdkafka() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
-		c.disconnectUnlessUsed(quietAfter)
+		c.disconnectUnlessUsed(idleDisconnectAfter)
 	}
 }

@@ -12,18 +12,19 @@ import (
 const (
 	// drainPoll is how often a draining broker checks whether it still has a reason to wait.
 	drainPoll = 50 * time.Millisecond
-	// quietAfter without a request, a connection is closed so that its client asks for metadata.
-	quietAfter = time.Second
-	// drainThrottle holds a producer back, so that it has no request in flight when its connection is closed, which is
-	// throttledAfter its last response.
-	drainThrottle, throttledAfter = 500 * time.Millisecond, 100 * time.Millisecond
+	// idleDisconnectAfter is how long a connection may be idle before it is closed, which makes its client refresh metadata.
+	idleDisconnectAfter = time.Second
+	// drainThrottle is the throttle time sent to a producer, so that it has no request in flight when it is disconnected.
+	drainThrottle = 500 * time.Millisecond
+	// throttledDisconnectAfter is the time between the last response to a throttled producer and its disconnection.
+	throttledDisconnectAfter = 100 * time.Millisecond
 	// drainFetchWait bounds the wait of a fetch, so that a consumer that is kept moves as soon as its metadata says so.
 	drainFetchWait = 250 * time.Millisecond
-	// acceptsUntil is the part of the drain for which producers that may not retry are served.
-	acceptsUntil = 0.5
-	// keepsUntil is the part for which clients are left alone that an error would harm. By default it is a little more than
-	// the five seconds for which some of them keep their metadata.
-	keepsUntil = 0.85
+	// acceptProduceFraction is the fraction of the drain time during which producers that may not retry are served.
+	acceptProduceFraction = 0.5
+	// keepClientsFraction is the fraction during which clients that an error would harm are still served. By default that
+	// is a little more than the five seconds for which some of them cache metadata.
+	keepClientsFraction = 0.85
 )
 
 // Drain withdraws this broker from the cluster, which frees its groups and partitions for the others, and directs its
@@ -32,16 +33,16 @@ const (
 //
 // Clients learn of other brokers only from one that they know, and some never return to their bootstrap address.
 func (b *Broker) Drain(ctx context.Context) {
-	if b.config.DrainTime == 0 || !b.brokers.InService() || !b.hasOthers(ctx) || len(b.openConnections()) == 0 {
+	if b.config.DrainTime == 0 || !b.brokers.InService() || !b.hasOtherBrokers(ctx) || len(b.openConnections()) == 0 {
 		return
 	}
 	b.logger.Info("kafka: directing clients to the other brokers", "duration", b.config.DrainTime)
 	b.drainBegan.Store(new(time.Now()))
 	b.withdraw()
 	for _, c := range b.openConnections() { // those in use learn it from their responses
-		c.disconnectUnlessUsed(min(quietAfter, b.config.DrainTime/4))
+		c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
 	}
-	b.awaitDrained(ctx, keepsUntil)
+	b.awaitDrained(ctx, keepClientsFraction)
 	for _, c := range b.openConnections() {
 		if c.kept.Load() { // some then ask for metadata, while this broker can still name the others
 			c.disconnectAfterResponse()
@@ -50,37 +51,38 @@ func (b *Broker) Drain(ctx context.Context) {
 	b.awaitDrained(ctx, 1)
 }
 
-func (b *Broker) awaitDrained(ctx context.Context, part float64) {
-	for !b.hasDrained(part) && ctx.Err() == nil && b.hasOthers(ctx) && !b.isClosing() {
+func (b *Broker) awaitDrained(ctx context.Context, fraction float64) {
+	for !b.drainElapsed(fraction) && ctx.Err() == nil && b.hasOtherBrokers(ctx) && !b.isClosing() {
 		sleep.For(ctx, drainPoll)
 	}
 }
 
-// leaveTimeout bounds telling the others that this broker goes: they notice by themselves too.
+// leaveTimeout bounds the announcement that this broker leaves. Without it, the others still notice, only later.
 const leaveTimeout = 2 * time.Second
 
-// withdraw takes this broker out of service for good.
+// withdraw takes this broker out of service permanently.
 func (b *Broker) withdraw() {
 	ctx, cancel := context.WithTimeout(b.ctx, leaveTimeout)
 	defer cancel()
 	b.brokers.Leave(ctx)
 }
 
-// draining is true from the beginning of Drain on.
+// draining reports whether Drain has begun.
 func (b *Broker) draining() bool { return b.drainBegan.Load() != nil }
 
-// hasDrained reports whether that part of the drain's time is over. The broker must be draining.
-func (b *Broker) hasDrained(part float64) bool {
-	return time.Since(*b.drainBegan.Load()).Seconds() >= part*b.config.DrainTime.Seconds()
+// drainElapsed reports whether that fraction of the drain time has passed. The broker must be draining.
+func (b *Broker) drainElapsed(fraction float64) bool {
+	return time.Since(*b.drainBegan.Load()).Seconds() >= fraction*b.config.DrainTime.Seconds()
 }
 
-// behindBalancer reports whether the client reaches other brokers at this one's address. It then takes the connection for
-// one to any of them, so an error would only bring it back. It moves when the connection ends.
+// behindBalancer reports whether the client reaches other brokers at this one's address. The client may then use this
+// connection for any of them, so an error would only bring it back. It moves when the connection ends.
 func (b *Broker) behindBalancer(c *call) bool { return b.brokers.SharesAddress(c.conn.listener) }
 
 // keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
 func (b *Broker) keepsConsumer(c *call) bool {
-	return b.draining() && (b.behindBalancer(c) || c.conn.software().mayFailOnRedirect(c.GetVersion()) && !b.hasDrained(keepsUntil))
+	return b.draining() &&
+		(b.behindBalancer(c) || c.conn.software().mayFailOnRedirect(c.GetVersion()) && !b.drainElapsed(keepClientsFraction))
 }
 
 // keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
@@ -89,16 +91,16 @@ func (b *Broker) keepsTransactions(c *call) bool {
 	return b.draining() && (b.behindBalancer(c) || !c.conn.software().isRelocatable())
 }
 
-func (b *Broker) hasOthers(ctx context.Context) bool {
+func (b *Broker) hasOtherBrokers(ctx context.Context) bool {
 	self, _ := b.brokers.Self()
 	all := b.brokers.List(ctx)
 	return len(all) > 1 || len(all) == 1 && all[0].ID != self
 }
 
-// belongsElsewhere reports whether a batch is rejected so that its producer goes to another broker. A draining broker
-// still accepts the batches of producers that may not retry, and moves those with sendAway. If that has not worked after half
-// of its time, an error is the better end, because the producer then knows what was stored.
-func (p *produceCall) belongsElsewhere(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
+// shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
+// still accepts the batches of producers that may not retry, and moves those with moveByDisconnect. If that has not worked
+// after half of the drain time, it returns an error, because the producer then at least knows what was stored.
+func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
 	b, conn := p.broker, p.call.conn
 	switch {
 	case p.request.Acks == 0:
@@ -111,15 +113,15 @@ func (p *produceCall) belongsElsewhere(topic *ops.TopicInfo, partition int32, re
 		conn.kept.Store(true)
 		return false
 	case records.ProducerID() < 0:
-		return b.hasDrained(acceptsUntil) && !conn.software().isFranzGo() // which asks for metadata when it cannot connect
+		return b.drainElapsed(acceptProduceFraction) && !conn.software().isFranzGo() // franz-go refreshes metadata when it cannot connect
 	case conn.software().isFranzGo():
 		return conn.redirects.rejects(topic, partition, records)
 	}
 	return true
 }
 
-// sendAway moves a producer without an error: the end of its connection makes it ask for metadata.
-func (p *produceCall) sendAway() {
+// moveByDisconnect moves a producer without an error: the end of its connection makes it ask for metadata.
+func (p *produceCall) moveByDisconnect() {
 	if p.request.Acks == 0 { // it waits for no response
 		p.call.conn.disconnect()
 		return
@@ -128,5 +130,5 @@ func (p *produceCall) sendAway() {
 		return
 	}
 	p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(drainThrottle.Milliseconds()))
-	p.call.conn.disconnectUnlessUsed(throttledAfter)
+	p.call.conn.disconnectUnlessUsed(throttledDisconnectAfter)
 }

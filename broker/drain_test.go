@@ -138,7 +138,7 @@ func TestDrainLosesNothingOfProducersThatDoNotRetry(t *testing.T) {
 	unacknowledged.send(request) // it was on its way
 	until(t, "both are stored", func() bool { return other.highWatermark(1) == 2 })
 
-	b.skipDrainTo(acceptsUntil)
+	b.skipDrainTo(acceptProduceFraction)
 	require.Equal(t, kerr.NotLeaderForPartition, dialLine(t, b.addr).errorOf(sequenced(0, -1, 0)), "it has had its time")
 }
 
@@ -147,7 +147,7 @@ func TestDrainNeverRejectsKafkajs(t *testing.T) {
 	b := startDrainable(t)
 	other, _ := b.addBroker(t)
 	b.startDrain(t, other)
-	b.skipDrainTo(acceptsUntil)
+	b.skipDrainTo(acceptProduceFraction)
 	l := dialLine(t, b.addr)
 	for _, producerID := range []int64{7, -1} {
 		response := l.ask(inVersion(kafkajsProduce, sequenced(0, producerID, 0))).(*kmsg.ProduceResponse)
@@ -157,7 +157,7 @@ func TestDrainNeverRejectsKafkajs(t *testing.T) {
 	require.NoError(t, l.errorOf(l.initTransactor("tx", firstProtocol).addGroupRequest()), "it would not retry")
 	require.Equal(t, kerr.CoordinatorNotAvailable, dialWith(t, b.addr, "librdkafka").errorOf(initRequest("other")))
 
-	b.skipDrainTo(keepsUntil)
+	b.skipDrainTo(keepClientsFraction)
 	until(t, "it is disconnected after a response", func() bool {
 		l.send(&kmsg.MetadataRequest{})
 		_, err := l.frame()
@@ -199,7 +199,7 @@ func TestDrainLetsPlatformaticMoveByItself(t *testing.T) {
 	}
 	require.NoError(t, fetch(dialLine(t, b.addr)))
 	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialWith(t, b.addr, "kgo")))
-	b.skipDrainTo(keepsUntil)
+	b.skipDrainTo(keepClientsFraction)
 	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialLine(t, b.addr)))
 }
 

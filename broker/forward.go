@@ -66,7 +66,7 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	if b.brokers.InService() || !b.behindBalancer(c) {
 		return false
 	}
-	return !b.draining() || b.hasDrained(balancerNoticesAfter)
+	return !b.draining() || b.drainElapsed(balancerNoticesAfter)
 }
 
 // hasOwnAddress reports whether the client knows a broker, which may be nil, by this one's address. That holds during a

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// handOverAfter is how long the brokers must have been the same, so that none gets groups while it keeps restarting.
+	// handOverAfter is how long the set of brokers must be unchanged, so that a broker in a restart loop gets no groups.
 	handOverAfter = 5 * time.Second
-	// handOverInterval is how often groups are checked without a change of the brokers, for those that were rebalancing.
+	// handOverInterval is how often the handover is repeated for the same brokers, to move groups that were rebalancing.
 	handOverInterval = time.Minute
-	// adoptAfter a change of the brokers, live members have found their new coordinator, and the other groups are adopted.
+	// adoptAfter is how long live members get to find their new coordinator after the set of brokers has changed. Groups
+	// that are still without one are orphaned.
 	adoptAfter = 4 * time.Second
-	// adoptInterval is the longest time between two searches for such groups.
+	// adoptInterval is the longest time between two searches for orphaned groups.
 	adoptInterval = time.Minute
 )
 
@@ -34,15 +35,16 @@ func (b *Broker) balanceGroups(ctx context.Context) {
 	}
 }
 
-// adopt loads the groups that no request loads because their members have all died, so that their sessions end and their
-// offsets expire. The intervals double after a change of the brokers: during a rollout, a group moves on within a minute.
-func (b *Broker) adopt(ctx context.Context) {
+// adoptOrphanedGroups loads the groups that no request loads because all their members have died, so that their sessions
+// end and their offsets expire. After the set of brokers changes, the interval starts short and doubles, because during a
+// rollout a group changes its coordinator again within a minute.
+func (b *Broker) adoptOrphanedGroups(ctx context.Context) {
 	checked, hadOthers := time.Now(), false
 	for sleep.For(ctx, time.Second) == nil {
 		if !b.brokers.InService() {
 			continue
 		}
-		hadOthers = hadOthers || b.hasOthers(ctx)
+		hadOthers = hadOthers || b.hasOtherBrokers(ctx)
 		interval := adoptInterval
 		if unchanged := time.Since(b.brokers.Membership().Since); hadOthers && unchanged >= adoptAfter {
 			interval = min(unchanged/2, adoptInterval)
@@ -57,9 +59,9 @@ func (b *Broker) adopt(ctx context.Context) {
 	}
 }
 
-// handOverGroups makes one pass, which moves nothing more once the brokers change.
+// handOverGroups makes one pass over this broker's groups. It stops moving them if the set of brokers changes.
 func (b *Broker) handOverGroups(ctx context.Context) error {
-	if !b.hasOthers(ctx) {
+	if !b.hasOtherBrokers(ctx) {
 		return nil
 	}
 	version, successorOf := b.brokers.Membership().Version, b.brokers.Successors(ctx)

@@ -134,7 +134,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if problem != nil {
 		return nil, problem
 	}
-	if p.belongsElsewhere(info, sent.Partition, checked.Batch) {
+	if p.shouldRedirect(info, sent.Partition, checked.Batch) {
 		b.metrics.produceRedirects.Inc()
 		p.nameLeader(ctx, info, result)
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
@@ -250,7 +250,7 @@ func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 func (p *produceCall) respond() kmsg.Response {
 	p.pending.Wait()
 	if p.mayNotRetry && p.broker.draining() {
-		p.sendAway()
+		p.moveByDisconnect()
 	}
 	if p.request.Acks != 0 {
 		return p.response

@@ -94,7 +94,7 @@ func (p *commitPlan) decide(tx *store.WriteTx, i int, answer *CommittedBatch) er
 		member, outcome, err = admit(&tx.ReadTx, &part.log, b)
 	}
 	if err == nil && outcome == outcomeAccepted {
-		outcome, duplicate, err = p.judge(tx, part, b)
+		outcome, duplicate, err = p.checkBatch(tx, part, b)
 	}
 	if err == nil && outcome == outcomeAccepted {
 		err = member.join(tx, part, b, p.nowMs)
@@ -148,12 +148,12 @@ func (p *commitPlan) part(tx *store.WriteTx, key store.LogKey) (int, error) {
 	return len(p.parts) - 1, nil
 }
 
-// judge decides one batch on the state of its producer and, when accepted,
+// checkBatch decides one batch on the state of its producer and, when accepted,
 // remembers it there. The rules are Kafka's (ProducerAppendInfo), but a producer
 // without state must begin at 0: without a partition leader a later batch can
 // arrive first, and accepting it would refuse the earlier one for ever. Who knows that none
 // is under way says BeginsProducer.
-func (p *commitPlan) judge(tx *store.WriteTx, part *commitPart, b *CommitBatch) (byte, *store.ProducerEntry, error) {
+func (p *commitPlan) checkBatch(tx *store.WriteTx, part *commitPart, b *CommitBatch) (byte, *store.ProducerEntry, error) {
 	if b.ProducerID < 0 || b.ProducerEpoch < 0 {
 		return part.room(b), nil, nil
 	}

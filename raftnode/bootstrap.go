@@ -18,8 +18,8 @@ import (
 
 const formRetry = 200 * time.Millisecond
 
-// takePart makes this node part of its cluster, unless it is.
-func (m *members) takePart() error {
+// joinOrBootstrap makes this node part of its cluster, unless it is.
+func (m *members) joinOrBootstrap() error {
 	id := *m.identity.Load()
 	switch {
 	case id.Joined:
@@ -37,7 +37,7 @@ func (m *members) takePart() error {
 // It decides on the members when, in one round, all peers have answered with empty
 // directories and with the same list. All who decide come to the same members,
 // since an instance never changes. Once one has, the others adopt what its raft
-// configuration says: see adopt and askBack. A directory that is emptied between its
+// configuration says: see adopt and requestRejoin. A directory that is emptied between its
 // answers to two peers has them form two clusters; at most one of these has a majority.
 func (m *members) form(ctx context.Context) error {
 	for {
@@ -75,7 +75,7 @@ func (r *reply) silence() string {
 // askPeers asks every other peer for its report.
 func (m *members) askPeers(ctx context.Context) []reply {
 	others := slices.DeleteFunc(slices.Clone(m.config.Peers), func(p Peer) bool { return p.ID == m.config.NodeID })
-	return atOnce(others, func(p Peer) reply {
+	return inParallel(others, func(p Peer) reply {
 		said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
 		return reply{p, said.Report, err}
 	})

@@ -36,7 +36,7 @@ func (m *members) adopt(ctx context.Context, replies []reply, silent []string) (
 		return false, []string{fmt.Sprintf("%s: %s is not a member yet: run cpnode cluster join %s=%s",
 			names(formed), m.config.NodeID, m.config.NodeID, m.advertised)}, nil
 	}
-	return false, slices.Concat(m.lost(replies), m.askBack(ctx, formed), silent), nil
+	return false, slices.Concat(m.lost(replies), m.requestRejoin(ctx, formed), silent), nil
 }
 
 // adoptCluster makes the node part of a cluster that others formed. Its log begins
@@ -60,9 +60,9 @@ func latestDoubt(cluster peer.ClusterID, replies []reply) (latest *store.TierDou
 	return latest
 }
 
-// askBack asks the leader to take this node back in place of the directory that it
+// requestRejoin asks the leader to take this node back in place of the directory that it
 // had before. It need not be one of the peers that this node was started with.
-func (m *members) askBack(ctx context.Context, formed []reply) (waiting []string) {
+func (m *members) requestRejoin(ctx context.Context, formed []reply) (waiting []string) {
 	var all []Peer
 	for _, r := range formed {
 		all = append(all, r.peer)

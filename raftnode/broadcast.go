@@ -49,7 +49,7 @@ func (n *Node) Notes(ctx context.Context) map[string]json.RawMessage {
 	defer cancel()
 	notes := map[string]json.RawMessage{n.config.NodeID: n.ownNote()}
 	others := n.others(n.servers())
-	answers := atOnce(others, func(s raft.Server) json.RawMessage {
+	answers := inParallel(others, func(s raft.Server) json.RawMessage {
 		said, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // without an answer there is no note
 		return said.Note
 	})

@@ -20,7 +20,7 @@ func (n *Node) keepClock(ctx context.Context) {
 	var since time.Time // that the state's clock has been ahead of a majority's
 	for sleep.For(ctx, watchInterval) == nil {
 		n.clocks.watch()
-		said = n.clocks.sayAges(said)
+		said = n.clocks.logAgeProblem(said)
 		switch {
 		case !n.clocks.aheadOfMajority():
 			since = time.Time{}
@@ -65,8 +65,8 @@ func (k *clocks) noteClock() {
 	}
 }
 
-// sayAges logs each reason to wait once, and its end.
-func (k *clocks) sayAges(said ageProblem) ageProblem {
+// logAgeProblem logs each reason to wait once, and its end.
+func (k *clocks) logAgeProblem(said ageProblem) ageProblem {
 	u := k.ages()
 	switch {
 	case u.kind == said:

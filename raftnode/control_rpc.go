@@ -72,7 +72,7 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 	case verbReadmit:
 		return controlAnswer{Error: errorObject(n.members.readmit(ctx, from))}
 	case verbRemove, verbNote:
-		if n.members.strange(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
+		if n.members.isNonMember(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
 			return controlAnswer{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
 		}
 		if request.Verb == verbNote {

@@ -104,10 +104,10 @@ func (s *space) low() string {
 // waits says whether this node is held up for want of space.
 func (s *space) waits() bool { return s.log.Load() || s.apply.Load() }
 
-// starve returns a function for writers that cannot continue without space. Called with an error,
+// retryOnNoSpace returns a function for writers that cannot continue without space. Called with an error,
 // it waits a moment and says whether to try again: always, until the node stops. Called with
 // nil, it notes that there is space again.
-func (h *health) starve(what string, waits *atomic.Bool) func(error) (again bool) {
+func (h *health) retryOnNoSpace(what string, waits *atomic.Bool) func(error) (again bool) {
 	return func(err error) bool {
 		if waits.Swap(err != nil) != (err != nil) {
 			h.logger.Warn("waits for space on the disk", "what", what, "waits", err != nil, "error", err)

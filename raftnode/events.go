@@ -37,7 +37,7 @@ func (n *Node) AwaitEvents(ctx context.Context, seq uint64) error {
 	}
 	wait, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(n.leadership.duties.over, cancel)()
+	defer context.AfterFunc(n.leadership.tasks.over, cancel)()
 	if err := n.fsm.AwaitEvents(wait, seq); err != nil {
 		if stopped := n.serving(); stopped != nil {
 			return stopped

@@ -201,7 +201,7 @@ func (f *forwarding) answerForwarded(conn net.Conn, payload []byte) error {
 	}
 	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
-	stop := giveSigns(patient, cancel)
+	stop := startKeepAlives(patient, cancel)
 	answer := (*handler)(ctx, payload)
 	if err := stop(); err != nil {
 		return err
@@ -213,9 +213,9 @@ func (f *forwarding) answerForwarded(conn net.Conn, payload []byte) error {
 	return peer.WriteFrameBehind(patient, []byte{answeredByLeader}, answer)
 }
 
-// giveSigns says that this node is at work until stop returns, and calls gone if that cannot be sent. Most requests
+// startKeepAlives says that this node is at work until stop returns, and calls gone if that cannot be sent. Most requests
 // are answered before it needs a goroutine.
-func giveSigns(conn io.Writer, gone func()) (stop func() error) {
+func startKeepAlives(conn io.Writer, gone func()) (stop func() error) {
 	answered, ended := make(chan struct{}), make(chan error, 1)
 	first := time.AfterFunc(workSign, func() {
 		for signs := time.Tick(workSign); ; {

@@ -42,7 +42,7 @@ func (n *Node) takeOver(ctx context.Context) {
 			n.run(func() { n.keepHistory(ctx) })
 			n.run(func() { n.keepClock(ctx) })
 			n.run(func() { n.noteDoubt(ctx) })
-			n.leadership.beginDuties(t)
+			n.leadership.startTasks(t)
 			n.members.manage(ctx)
 			return
 		}

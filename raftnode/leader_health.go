@@ -55,12 +55,12 @@ func (h *health) watch() {
 		h.wall.Read()
 		h.space.look(now)
 		h.certificate.Look(now)
-		h.judgeLeader(&w, now)
+		h.checkLeader(&w, now)
 	}
 }
 
-// judgeLeader looks at a node that leads.
-func (h *health) judgeLeader(w *watcher, now time.Time) {
+// checkLeader looks at a node that leads.
+func (h *health) checkLeader(w *watcher, now time.Time) {
 	leads := h.raft.State() == raft.Leader
 	if leads != w.led {
 		w.led, w.tried = leads, time.Time{}

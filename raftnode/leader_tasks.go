@@ -5,23 +5,23 @@ import (
 	"sync"
 )
 
-// duties are the functions that run while this node leads.
-type duties struct {
+// leaderTasks are the functions that run while this node leads.
+type leaderTasks struct {
 	mu   sync.Mutex
-	all  []*duty
+	all  []*leaderTask
 	over context.Context // ends when the node is being closed
 	end  context.CancelFunc
 }
 
-type duty struct {
+type leaderTask struct {
 	fn    func(context.Context)
 	begun *tenure    // the last it was begun for
 	turn  sync.Mutex // held while fn runs
 }
 
-func newDuties(ctx context.Context) *duties {
+func newLeaderTasks(ctx context.Context) *leaderTasks {
 	over, end := context.WithCancel(ctx)
-	return &duties{over: over, end: end}
+	return &leaderTasks{over: over, end: end}
 }
 
 // WhileLeading calls fn each time this node has become the leader and its state holds
@@ -33,35 +33,35 @@ func newDuties(ctx context.Context) *duties {
 func (n *Node) WhileLeading(fn func(ctx context.Context)) { n.leadership.whileLeading(fn) }
 
 func (l *leadership) whileLeading(fn func(ctx context.Context)) {
-	l.duties.mu.Lock()
-	defer l.duties.mu.Unlock()
-	d := &duty{fn: fn}
-	l.duties.all = append(l.duties.all, d)
+	l.tasks.mu.Lock()
+	defer l.tasks.mu.Unlock()
+	d := &leaderTask{fn: fn}
+	l.tasks.all = append(l.tasks.all, d)
 	if t := l.leads.Load(); t != nil {
-		l.beginDuty(d, t)
+		l.startTask(d, t)
 	}
 }
 
-// beginDuties begins what is to be done in a leadership.
-func (l *leadership) beginDuties(t *tenure) {
-	l.duties.mu.Lock()
-	defer l.duties.mu.Unlock()
-	for _, d := range l.duties.all {
-		l.beginDuty(d, t)
+// startTasks begins what is to be done in a leadership.
+func (l *leadership) startTasks(t *tenure) {
+	l.tasks.mu.Lock()
+	defer l.tasks.mu.Unlock()
+	for _, d := range l.tasks.all {
+		l.startTask(d, t)
 	}
 }
 
-// beginDuty begins one, once in a leadership. The caller holds the lock, so that
-// nothing is begun after endDuties.
-func (l *leadership) beginDuty(d *duty, t *tenure) {
-	if d.begun == t || l.duties.over.Err() != nil {
+// startTask begins one, once in a leadership. The caller holds the lock, so that
+// nothing is begun after stopTasks.
+func (l *leadership) startTask(d *leaderTask, t *tenure) {
+	if d.begun == t || l.tasks.over.Err() != nil {
 		return
 	}
 	d.begun = t
-	l.run(func() { l.duties.carryOut(d, t.ctx) })
+	l.run(func() { l.tasks.runTask(d, t.ctx) })
 }
 
-func (s *duties) carryOut(d *duty, ctx context.Context) {
+func (s *leaderTasks) runTask(d *leaderTask, ctx context.Context) {
 	d.turn.Lock()
 	defer d.turn.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
@@ -72,9 +72,9 @@ func (s *duties) carryOut(d *duty, ctx context.Context) {
 	}
 }
 
-// endDuties lets all end, and none begin any more.
-func (l *leadership) endDuties() {
-	l.duties.mu.Lock()
-	defer l.duties.mu.Unlock()
-	l.duties.end()
+// stopTasks lets all end, and none begin any more.
+func (l *leadership) stopTasks() {
+	l.tasks.mu.Lock()
+	defer l.tasks.mu.Unlock()
+	l.tasks.end()
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// watched is a duty that ends with its context, and no sooner than it may.
+// watched is a task that ends with its context, and no sooner than it may.
 type watched struct {
 	begun, running, most atomic.Int32
 	linger               atomic.Pointer[chan struct{}] // when set, what it waits for at its end
@@ -25,39 +25,39 @@ func (w *watched) do(ctx context.Context) {
 	}
 }
 
-// Duties run on the leader alone, move with leadership, and never twice at once.
+// Tasks run on the leader alone, move with leadership, and never twice at once.
 func TestWhileLeading(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, steady)
-	duties := make([]watched, len(c.nodes))
+	tasks := make([]watched, len(c.nodes))
 	for i, n := range c.nodes {
-		n.WhileLeading(duties[i].do) // one of them leads already
+		n.WhileLeading(tasks[i].do) // one of them leads already
 	}
 	a, b := c.leader(), c.followers()[0]
 	to := func(from, at int) {
 		require.NoError(t, c.nodes[from].Transfer(t.Context(), c.configs[at].NodeID))
 		eventually(t, func() bool { return c.nodes[at].leadership.leading() != nil }, "moved")
 	}
-	eventually(t, func() bool { return duties[a].running.Load() == 1 }, "begun")
+	eventually(t, func() bool { return tasks[a].running.Load() == 1 }, "begun")
 	linger := make(chan struct{})
 	release := sync.OnceFunc(func() { close(linger) })
 	defer release() // Close waits
-	duties[a].linger.Store(&linger)
+	tasks[a].linger.Store(&linger)
 	to(a, b)
-	eventually(t, func() bool { return duties[b].running.Load() == 1 }, "begun on the next leader")
+	eventually(t, func() bool { return tasks[b].running.Load() == 1 }, "begun on the next leader")
 	to(b, a)
-	eventually(t, func() bool { return duties[b].running.Load() == 0 }, "ended with its leadership")
-	createTopic(t, c.nodes[a]) // which takes longer than to begin a duty
-	require.EqualValues(t, 1, duties[a].begun.Load(), "the one of the first leadership has not returned")
+	eventually(t, func() bool { return tasks[b].running.Load() == 0 }, "ended with its leadership")
+	createTopic(t, c.nodes[a]) // which takes longer than to begin a task
+	require.EqualValues(t, 1, tasks[a].begun.Load(), "the one of the first leadership has not returned")
 	release()
-	eventually(t, func() bool { return duties[a].begun.Load() == 2 && duties[a].running.Load() == 1 }, "begun for the next leadership")
-	require.EqualValues(t, 1, duties[a].most.Load())
-	for i := range duties {
-		require.EqualValues(t, map[int]int32{a: 2, b: 1}[i], duties[i].begun.Load(), "once a leadership")
+	eventually(t, func() bool { return tasks[a].begun.Load() == 2 && tasks[a].running.Load() == 1 }, "begun for the next leadership")
+	require.EqualValues(t, 1, tasks[a].most.Load())
+	for i := range tasks {
+		require.EqualValues(t, map[int]int32{a: 2, b: 1}[i], tasks[i].begun.Load(), "once a leadership")
 	}
 }
 
-// A duty begins when the state holds what earlier leaderships committed.
+// A task begins when the state holds what earlier leaderships committed.
 func TestWhileLeadingAfterTheBarrier(t *testing.T) {
 	t.Parallel()
 	config := testConfig(t, "n1")
@@ -80,7 +80,7 @@ func TestWhileLeadingAfterTheBarrier(t *testing.T) {
 	require.Positive(t, <-found)
 }
 
-// Close ends duties before the node refuses anything, and waits for them.
+// Close ends tasks before the node refuses anything, and waits for them.
 func TestCloseWaitsForDuties(t *testing.T) {
 	t.Parallel()
 	n, err := Open(testConfig(t, "n1"))

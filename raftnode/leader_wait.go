@@ -52,7 +52,7 @@ func (l *leadership) awaitLeader(ctx context.Context, until time.Time, refused e
 		case <-moved:
 		case <-late.C:
 			return elected{}, ErrNotLeader
-		case <-l.duties.over.Done():
+		case <-l.tasks.over.Done():
 			return elected{}, errShuttingDown
 		case <-ctx.Done():
 			return elected{}, ctx.Err()

@@ -14,13 +14,13 @@ import (
 // leadership is whether this node leads, since when, and what it does meanwhile.
 type leadership struct {
 	*core
-	leads  atomic.Pointer[tenure]
-	duties *duties
+	leads atomic.Pointer[tenure]
+	tasks *leaderTasks
 	held
 	elections wake.All // when another node leads, or none, or this one is open
 }
 
-func newLeadership(c *core) *leadership { return &leadership{core: c, duties: newDuties(c.ctx)} }
+func newLeadership(c *core) *leadership { return &leadership{core: c, tasks: newLeaderTasks(c.ctx)} }
 
 // tenure is one term of this node as leader, from its barrier on: the state
 // holds everything that earlier terms committed.

@@ -52,7 +52,8 @@ func (n *Node) openLog(dir string) (err error) {
 	o := raftlog.Options{
 		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, Timed: n.metrics.logTimed,
 		Appended: n.trace.Stored, SlowWrite: n.config.LeaderSlowDisk / slowFraction,
-		Starved: n.health.starve("the raft log", &n.health.space.log), BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
+		Starved:      n.health.retryOnNoSpace("the raft log", &n.health.space.log),
+		BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
 	}
 	if open := n.config.Surroundings.Log; open != nil {
 		disk, err := open()

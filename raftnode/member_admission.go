@@ -6,8 +6,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// judge says whether a connection of another node is taken. See DESIGN.md, Members.
-func (m *members) judge(kind peer.Kind, from *peer.Hello) peer.Verdict {
+// admitConnection says whether a connection of another node is taken. See DESIGN.md, Members.
+func (m *members) admitConnection(kind peer.Kind, from *peer.Hello) peer.Verdict {
 	self := m.identity.Load()
 	switch {
 	case from.Want != "" && from.Want != self.ServerID():
@@ -22,15 +22,15 @@ func (m *members) judge(kind peer.Kind, from *peer.Hello) peer.Verdict {
 		return peer.RefusedCluster
 	case from.Want == "":
 		return peer.RefusedWant
-	case m.strange(from.ServerID()):
+	case m.isNonMember(from.ServerID()):
 		return peer.RefusedMember
 	}
 	return peer.Accepted
 }
 
-// strange says whether this node knows that another is not a member. That takes a
+// isNonMember says whether this node knows that another is not a member. That takes a
 // leader: without one, its configuration may be older than the other's membership.
-func (m *members) strange(id raft.ServerID) bool {
+func (m *members) isNonMember(id raft.ServerID) bool {
 	servers := m.servers()
 	if _, member := findServer(servers, id); member || len(servers) == 0 {
 		return false

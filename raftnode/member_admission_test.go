@@ -15,7 +15,7 @@ func helloOf(from peer.Party, want raft.ServerID) *peer.Hello {
 
 // The rules of DESIGN.md, for a node that leads, or hears a leader, and one that
 // cannot know who its members are.
-func TestJudge(t *testing.T) {
+func TestAdmitConnection(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, steady)
 	leader, follower := c.nodes[c.leader()], c.nodes[c.followers()[0]]
@@ -29,18 +29,20 @@ func TestJudge(t *testing.T) {
 	for _, n := range []*Node{leader, follower} {
 		member := c.nodes[c.followers()[1]].self()
 		for _, kind := range []peer.Kind{peer.KindRaft, peer.KindTerm, peer.KindForward} {
-			require.Equal(t, peer.Accepted, n.members.judge(kind, helloOf(member, n.id())))
-			require.Equal(t, peer.RefusedWant, n.members.judge(kind, helloOf(member, peer.ServerID(n.config.NodeID, peer.InstanceID{7}))))
-			require.Equal(t, peer.RefusedWant, n.members.judge(kind, helloOf(member, "")))
-			require.Equal(t, peer.RefusedMember, n.members.judge(kind, helloOf(stranger, n.id())))
-			require.Equal(t, peer.RefusedMember, n.members.judge(kind, helloOf(lostIts, n.id())))
-			require.Equal(t, peer.RefusedCluster, n.members.judge(kind, helloOf(foreign, n.id())))
-			require.Equal(t, peer.RefusedCluster, n.members.judge(kind, helloOf(empty, n.id())))
+			require.Equal(t, peer.Accepted, n.members.admitConnection(kind, helloOf(member, n.id())))
+			require.Equal(t, peer.RefusedWant,
+				n.members.admitConnection(kind, helloOf(member, peer.ServerID(n.config.NodeID, peer.InstanceID{7}))))
+			require.Equal(t, peer.RefusedWant, n.members.admitConnection(kind, helloOf(member, "")))
+			require.Equal(t, peer.RefusedMember, n.members.admitConnection(kind, helloOf(stranger, n.id())))
+			require.Equal(t, peer.RefusedMember, n.members.admitConnection(kind, helloOf(lostIts, n.id())))
+			require.Equal(t, peer.RefusedCluster, n.members.admitConnection(kind, helloOf(foreign, n.id())))
+			require.Equal(t, peer.RefusedCluster, n.members.admitConnection(kind, helloOf(empty, n.id())))
 		}
-		require.Equal(t, peer.Accepted, n.members.judge(peer.KindControl, helloOf(stranger, "")))
-		require.Equal(t, peer.Accepted, n.members.judge(peer.KindControl, helloOf(empty, "")))
-		require.Equal(t, peer.RefusedCluster, n.members.judge(peer.KindControl, helloOf(foreign, "")))
-		require.Equal(t, peer.RefusedWant, n.members.judge(peer.KindControl, helloOf(member, peer.ServerID("n9", peer.InstanceID{}))))
+		require.Equal(t, peer.Accepted, n.members.admitConnection(peer.KindControl, helloOf(stranger, "")))
+		require.Equal(t, peer.Accepted, n.members.admitConnection(peer.KindControl, helloOf(empty, "")))
+		require.Equal(t, peer.RefusedCluster, n.members.admitConnection(peer.KindControl, helloOf(foreign, "")))
+		require.Equal(t, peer.RefusedWant,
+			n.members.admitConnection(peer.KindControl, helloOf(member, peer.ServerID("n9", peer.InstanceID{}))))
 	}
 
 	// Its leader may be one that joined while it was away.
@@ -51,13 +53,15 @@ func TestJudge(t *testing.T) {
 		}
 	}
 	n := c.nodes[followerAt]
-	eventually(t, func() bool { return n.members.judge(peer.KindRaft, helloOf(stranger, n.id())) == peer.Accepted },
+	eventually(t, func() bool {
+		return n.members.admitConnection(peer.KindRaft, helloOf(stranger, n.id())) == peer.Accepted
+	},
 		"any node of the cluster may be its leader")
-	require.Equal(t, peer.RefusedCluster, n.members.judge(peer.KindRaft, helloOf(foreign, n.id())))
+	require.Equal(t, peer.RefusedCluster, n.members.admitConnection(peer.KindRaft, helloOf(foreign, n.id())))
 
 	config := testConfig(t, "n9")
 	config.Peers = []Peer{{ID: "n8", Addr: freeAddr(t)}, {ID: "n9", Addr: freeAddr(t)}}
 	alone := openNode(t, config)
-	require.Equal(t, peer.RefusedForming, alone.members.judge(peer.KindRaft, helloOf(stranger, alone.id())))
-	require.Equal(t, peer.Accepted, alone.members.judge(peer.KindControl, helloOf(stranger, "")))
+	require.Equal(t, peer.RefusedForming, alone.members.admitConnection(peer.KindRaft, helloOf(stranger, alone.id())))
+	require.Equal(t, peer.Accepted, alone.members.admitConnection(peer.KindControl, helloOf(stranger, "")))
 }

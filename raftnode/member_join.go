@@ -42,9 +42,9 @@ func (m *members) readmitAlone(ctx context.Context, from peer.Party) error {
 		return invalid("without %s, the reachable voters are not a quorum; start the others first", from.NodeID)
 	}
 	if len(others) > 1 { // the one that was to replace the first is gone as well
-		return m.carryOut(ctx, removeServer(others[1].ID, ""))
+		return m.applyChange(ctx, removeServer(others[1].ID, ""))
 	}
-	return m.carryOut(ctx, m.newLearner(from))
+	return m.applyChange(ctx, m.newLearner(from))
 }
 
 // answersAt is where a member answers, at this moment.
@@ -109,7 +109,7 @@ func (m *members) joinAlone(ctx context.Context, r *nodeReport) error {
 	if len(called(m.servers(), r.NodeID)) > 0 { // its directory was lost
 		return m.readmitAlone(ctx, r.Party)
 	}
-	return m.carryOut(ctx, m.newLearner(r.Party))
+	return m.applyChange(ctx, m.newLearner(r.Party))
 }
 
 // mayJoin says what is wrong with a node that is to be added.

@@ -2,16 +2,16 @@ package raftnode
 
 import "time"
 
-// keeping is how well a member's log keeps up with the leader's. One that only answers
+// replicationLag is how well a member's log keeps up with the leader's. One that only answers
 // carries no entry to a majority.
-type keeping struct {
+type replicationLag struct {
 	goal  uint64    // was committed
 	since time.Time // at this time; zero before the first answer
 	has   uint64    // what the member last knew to be committed, which its log then has
 }
 
 // heard notes what the member has, and what was committed when it was asked.
-func (k *keeping) heard(has, committed uint64, now time.Time) {
+func (k *replicationLag) heard(has, committed uint64, now time.Time) {
 	k.has = has
 	if k.since.IsZero() || has >= k.goal {
 		k.goal, k.since = committed, now
@@ -20,7 +20,7 @@ func (k *keeping) heard(has, committed uint64, now time.Time) {
 
 // lag is for how long the member has lacked something that was committed, as far as it has
 // said.
-func (k *keeping) lag(now time.Time) time.Duration {
+func (k *replicationLag) lag(now time.Time) time.Duration {
 	if k.has >= k.goal {
 		return 0
 	}

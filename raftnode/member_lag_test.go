@@ -10,7 +10,7 @@ import (
 // Who always lacks a little of what was just committed keeps up.
 func TestKeeping(t *testing.T) {
 	t.Parallel()
-	var k keeping
+	var k replicationLag
 	at := func(s int) time.Time { return time.Unix(int64(1000+s), 0) }
 	require.Zero(t, k.lag(at(0)), "nothing is known")
 	for s := 1; s < 20; s++ {

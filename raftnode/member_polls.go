@@ -23,16 +23,16 @@ type poll struct {
 	busy  bool      // being asked
 	asked time.Time // when the last attempt began that has ended
 
-	report   *nodeReport // the last one, nil before any
-	at       time.Time
-	addr     string        // where it answered
-	commit   uint64        // what its state was to hold at that moment
-	offset   time.Duration // its clock less this node's
-	clock    int64         // this node's at that moment, in milliseconds
-	caughtUp int           // answers in a row that were near the commit index
-	keeping  keeping       // up with what is committed
-	problem  string        // of the last attempt, empty when it was answered
-	absence  absence
+	report      *nodeReport // the last one, nil before any
+	at          time.Time
+	addr        string         // where it answered
+	commit      uint64         // what its state was to hold at that moment
+	offset      time.Duration  // its clock less this node's
+	clock       int64          // this node's at that moment, in milliseconds
+	caughtUp    int            // answers in a row that were near the commit index
+	replication replicationLag // behind the commit index
+	problem     string         // of the last attempt, empty when it was answered
+	absence     absence
 
 	conn *peer.Dialed // kept between polls, used by who asks
 }
@@ -154,7 +154,7 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, line *poll) {
 		middle := m.config.Now().Add(-now.Sub(sent) / 2)
 		p.offset = time.UnixMilli(r.ClockMs).Sub(middle)
 		p.clock = m.clock()
-		p.keeping.heard(r.CommitIndex, committed, now)
+		p.replication.heard(r.CommitIndex, committed, now)
 		if r.AppliedIndex+readyLag >= commit {
 			p.caughtUp++
 		} else {

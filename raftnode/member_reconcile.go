@@ -36,7 +36,7 @@ func (m *members) takeStep(ctx context.Context) {
 		if !ok {
 			return nil
 		}
-		err := m.carryOut(ctx, c)
+		err := m.applyChange(ctx, c)
 		if err == nil {
 			m.logger.Info("changed the cluster membership", "node", peer.NameOf(c.id),
 				"instance", peer.InstanceOf(c.id), "reason", c.reason)
@@ -177,9 +177,9 @@ func (m *members) changeAlone(ctx context.Context, fn func(context.Context) erro
 	return fn(ctx)
 }
 
-// carryOut makes one change of the configuration, and waits until it is committed.
+// applyChange makes one change of the configuration, and waits until it is committed.
 // It is called within changeAlone.
-func (m *members) carryOut(ctx context.Context, c change) error {
+func (m *members) applyChange(ctx context.Context, c change) error {
 	err := await(ctx, func() error { return applyError(c.apply(m.raft).Error()) })
 	if err != nil && ctx.Err() != nil {
 		return unknown("the configuration may have been changed: %v", err)

@@ -28,7 +28,7 @@ func (m *members) remove(ctx context.Context, id string, force bool) error {
 		targets, err := m.removable(id, force)
 		for i := len(targets) - 1; i >= 0 && err == nil; i-- {
 			if self = targets[i].ID == m.id(); !self {
-				err = m.carryOut(ctx, removeServer(targets[i].ID, ""))
+				err = m.applyChange(ctx, removeServer(targets[i].ID, ""))
 			}
 		}
 		return err

@@ -11,13 +11,13 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// lookOut asks the other members whether this node still is one, as long as it hears from no
+// watchForRemoval asks the other members whether this node still is one, as long as it hears from no
 // leader. That also tells them its present address. It returns when ctx ends or the node was
 // removed.
-func (m *members) lookOut(ctx context.Context) {
+func (m *members) watchForRemoval(ctx context.Context) {
 	for !m.identity.Load().Removed {
 		m.electAlone()
-		if m.raft.State() != raft.Leader && !m.leadership.hearsLeader() && m.outOf(ctx) {
+		if m.raft.State() != raft.Leader && !m.leadership.hearsLeader() && m.wasRemoved(ctx) {
 			if err := m.note(func(id *datadir.Identity) { id.Removed = true }); err != nil {
 				m.fail(err)
 				return
@@ -40,8 +40,8 @@ func (m *members) electAlone() {
 	}
 }
 
-// outOf says whether a leader of this node's cluster counts it among the removed.
-func (m *members) outOf(ctx context.Context) bool {
+// wasRemoved says whether a leader of this node's cluster counts it among the removed.
+func (m *members) wasRemoved(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	asked := map[string]bool{m.config.NodeID: true}
@@ -55,7 +55,7 @@ func (m *members) outOf(ctx context.Context) bool {
 			questions = append(questions, func() (controlAnswer, error) { return m.askAddr(ctx, p, controlRequest{Verb: verbReport}) })
 		}
 	}
-	replies := atOnce(questions, func(ask func() (controlAnswer, error)) reply {
+	replies := inParallel(questions, func(ask func() (controlAnswer, error)) reply {
 		said, err := ask()
 		return reply{nodeReport: said.Report, err: err}
 	})

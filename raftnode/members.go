@@ -52,7 +52,7 @@ func (m *members) takesEntries(s raft.Server) bool {
 // lag is for how long the log of another member has lacked something that was committed.
 func (m *members) lag(id raft.ServerID) time.Duration {
 	p := m.polls.of(id)
-	return p.keeping.lag(time.Now())
+	return p.replication.lag(time.Now())
 }
 
 // silentAfter leaves room for one attempt that times out.

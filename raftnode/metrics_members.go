@@ -77,7 +77,7 @@ func (p *poll) lagSeconds() float64 {
 	if p.report == nil {
 		return -1
 	}
-	return p.keeping.lag(time.Now()).Seconds()
+	return p.replication.lag(time.Now()).Seconds()
 }
 
 // lag is what the member's state lacked when it was asked: of one that answers, the

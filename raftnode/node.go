@@ -37,7 +37,7 @@ type Node struct {
 	forwarding *forwarding
 
 	lock        *datadir.Lock
-	drains      drains
+	throttle    writeThrottle
 	trace       writetrace.Trace
 	confirmer   *confirmer
 	backups     atomic.Int32 // that are being read
@@ -134,7 +134,7 @@ func (n *Node) openFiles(dir string) (err error) {
 		return err
 	}
 	n.fsm, err = fsm.New(n.store, fsm.Owner{
-		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.starve("entries", &n.health.space.apply),
+		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.retryOnNoSpace("entries", &n.health.space.apply),
 		Held: n.held(), Committed: n.committed,
 		Cluster: func() [16]byte { return n.identity.Load().Cluster },
 	})
@@ -168,7 +168,7 @@ func (n *Node) openNetwork() error {
 	}
 	n.health.certificate = keyfiles.Expiry{Ends: security.Ends, For: "the raft port", Peer: "other node", Logger: n.logger}
 	if n.network, err = peer.Listen(n.config.RaftAddr, peer.Options{
-		Security: security, Logger: n.logger, Self: n.self, Judge: n.members.judge,
+		Security: security, Logger: n.logger, Self: n.self, Judge: n.members.admitConnection,
 		Listen: n.config.Surroundings.Listen, Dial: n.config.Surroundings.Dial,
 	}); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (n *Node) openRaft() (err error) {
 	n.health.fresh.applied = n.health.caughtUp
 	n.forwarding.forwards = peer.NewPool(n.members.dialKind(peer.KindForward))
 	n.transport = peer.NewTransport(n.advertised, n.members.dialKind(peer.KindRaft), logger, func(rpc *raft.RPC) {
-		n.judgeByLog(rpc)
+		n.maskCandidateID(rpc)
 		n.health.fresh.observe(rpc, n.raft.CurrentTerm())
 	}, n.moves)
 	notices := make(chan bool, 1)
@@ -256,15 +256,15 @@ func (n *Node) start() {
 	n.run(n.boundLog)
 	n.run(n.health.watch)
 	n.run(n.flushState)
-	n.run(n.divergence.judgeSelf)
+	n.run(n.divergence.verifyCheckpoints)
 	n.run(n.clocks.noteClock)
 	n.run(n.repair.refetch)
 	n.run(func() {
-		if err := n.members.takePart(); err != nil && n.ctx.Err() == nil {
+		if err := n.members.joinOrBootstrap(); err != nil && n.ctx.Err() == nil {
 			n.fail(fmt.Errorf("form the cluster: %w", err))
 			return
 		}
-		n.members.lookOut(n.ctx)
+		n.members.watchForRemoval(n.ctx)
 	})
 }
 
@@ -282,7 +282,7 @@ const drainTimeout = 5 * time.Second
 func (n *Node) Close() error {
 	n.closing.Store(true)
 	n.closed.Do(func() {
-		n.leadership.endDuties()
+		n.leadership.stopTasks()
 		n.drain()
 		n.handOver()
 		n.closeError = n.release()

@@ -76,24 +76,24 @@ func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 	settings, frequent := p.node.settings(), p.frequent
 	p.aged = ops.GoesByAge(w)
 	if !p.aged {
-		return p.carryOut(w, settings, frequent)
+		return p.execute(w, settings, frequent)
 	}
 	if p.node.clocks.ages().kind == agesKnown {
 		//nolint:errorlint // of later parts it is not the whole answer
-		if out, err := p.carryOut(w, settings, frequent); err != errClockSet {
+		if out, err := p.execute(w, settings, frequent); err != errClockSet {
 			return out, err
 		}
 	}
 	p.aged = false
 	w, settings = ops.KeepAges(w, settings)
 	// A fence from before the clock was set may be among what readers do not see yet.
-	return p.carryOut(w, settings, frequent && !p.node.wall.JustSet())
+	return p.execute(w, settings, frequent && !p.node.wall.JustSet())
 }
 
-// carryOut runs w. A frequent one first reads the state without its open transaction. Only
+// execute runs w. A frequent one first reads the state without its open transaction. Only
 // what it finds settled there is read again, in a state that has all that was answered; and
 // what there was no space to log, which may have been answered before.
-func (p *proposer) carryOut(w ops.Write, settings ops.Settings, frequent bool) (ops.Outcome, error) {
+func (p *proposer) execute(w ops.Write, settings ops.Settings, frequent bool) (ops.Outcome, error) {
 	n := p.node
 	if frequent {
 		out, err := ops.Run(w, settings, n.view, n.clock, p.propose)
@@ -138,7 +138,7 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 	}
 	drain := op.Background || p.index > 0
 	if drain {
-		p.giveWay()
+		p.throttle()
 	}
 	entry, err := n.encode(op, cmd, p.index > 0)
 	if err == nil && p.aged && n.clocks.ages().kind != agesKnown {
@@ -160,7 +160,7 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 	}()
 	o := p.wait(answered)
 	if drain {
-		n.drains.answered(number, began, time.Now())
+		n.throttle.answered(number, began, time.Now())
 	}
 	n.metrics.proposed(o.err)
 	n.noteSlow(op.Name, o.result.Index, began, o.err)

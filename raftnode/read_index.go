@@ -82,11 +82,11 @@ func (c *confirmer) begin() *round {
 // run carries out rounds until ctx ends.
 func (c *confirmer) run(ctx context.Context) {
 	for wake.Wait(ctx, c.wake) == nil {
-		c.carryOut(c.begin())
+		c.runRound(c.begin())
 	}
 }
 
-func (c *confirmer) carryOut(r *round) {
+func (c *confirmer) runRound(r *round) {
 	defer close(r.done)
 	start := time.Now()
 	if r.leads = c.node.leadership.leading(); r.leads == nil {

@@ -36,7 +36,7 @@ type checkpoints struct {
 const (
 	// keptCheckpoints lets a node that is behind be compared as well.
 	keptCheckpoints = 16
-	judgeRetry      = 100 * time.Millisecond
+	compareRetry    = 100 * time.Millisecond
 	// dividedGrace is for the others to ask as well before all of them stop.
 	dividedGrace = 2 * time.Second
 )
@@ -92,8 +92,8 @@ func (n *Node) proposeCheckpoints(ctx context.Context) {
 	}
 }
 
-// judgeSelf compares each checkpoint with those of the voters.
-func (d *divergence) judgeSelf() {
+// verifyCheckpoints compares each checkpoint with those of the voters.
+func (d *divergence) verifyCheckpoints() {
 	for wake.Wait(d.ctx, d.checkpoints.wake) == nil {
 		d.compare(d.checkpoints.last())
 	}
@@ -106,7 +106,7 @@ func (d *divergence) compare(mine checkpoint) {
 	for d.checkpoints.last() == mine && d.ctx.Err() == nil {
 		all := voters(d.servers())
 		d.askDigests(all, mine, said)
-		switch v := judge(all, said, mine.Digest); v.verdict {
+		switch v := compareDigests(all, said, mine.Digest); v.verdict {
 		case sameAsMajority:
 			return
 		case inMinority:
@@ -121,7 +121,7 @@ func (d *divergence) compare(mine checkpoint) {
 				ErrDiverged, mine.Index, mine.Digest))
 			return
 		}
-		sleep.For(d.ctx, judgeRetry)
+		sleep.For(d.ctx, compareRetry)
 	}
 }
 
@@ -129,7 +129,7 @@ func (d *divergence) compare(mine checkpoint) {
 func (d *divergence) askDigests(all []raft.Server, mine checkpoint, said map[raft.ServerID]store.Digest) {
 	ctx, cancel := context.WithTimeout(d.ctx, controlTimeout)
 	defer cancel()
-	answers := atOnce(all, func(s raft.Server) []checkpoint {
+	answers := inParallel(all, func(s raft.Server) []checkpoint {
 		if s.ID == d.id() {
 			return []checkpoint{mine}
 		}
@@ -149,24 +149,24 @@ func (d *divergence) askDigests(all []raft.Server, mine checkpoint, said map[raf
 	}
 }
 
-type verdictOnState int
+type digestVerdict int
 
 const (
-	undecided verdictOnState = iota
+	undecided digestVerdict = iota
 	sameAsMajority
 	inMinority
 	divided
 )
 
-// judgement is where a node stands; digest is the majority's, where there is one.
-type judgement struct {
-	verdict verdictOnState
+// digestComparison is where a node stands; digest is the majority's, where there is one.
+type digestComparison struct {
+	verdict digestVerdict
 	digest  store.Digest
 }
 
-// judge compares the node's digest with what the voters said, who may not all have
+// compareDigests compares the node's digest with what the voters said, who may not all have
 // answered.
-func judge(all []raft.Server, said map[raft.ServerID]store.Digest, mine store.Digest) judgement {
+func compareDigests(all []raft.Server, said map[raft.ServerID]store.Digest, mine store.Digest) digestComparison {
 	votes, best := map[store.Digest]int{}, 0
 	answered := 0
 	for _, s := range all {
@@ -181,12 +181,12 @@ func judge(all []raft.Server, said map[raft.ServerID]store.Digest, mine store.Di
 			continue
 		}
 		if digest == mine {
-			return judgement{sameAsMajority, digest}
+			return digestComparison{sameAsMajority, digest}
 		}
-		return judgement{inMinority, digest}
+		return digestComparison{inMinority, digest}
 	}
 	if best+len(all)-answered <= len(all)/2 {
-		return judgement{verdict: divided}
+		return digestComparison{verdict: divided}
 	}
-	return judgement{}
+	return digestComparison{}
 }

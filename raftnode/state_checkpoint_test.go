@@ -97,7 +97,7 @@ func TestIdleClusterLogsNothing(t *testing.T) {
 	eventually(t, func() bool { return leader.raft.LastIndex() == last+2 }, "compared again")
 }
 
-func TestJudgeDigests(t *testing.T) {
+func TestCompareDigests(t *testing.T) {
 	t.Parallel()
 	digests := make([]store.Digest, 3)
 	for i := range digests {
@@ -107,7 +107,7 @@ func TestJudgeDigests(t *testing.T) {
 	for _, c := range []struct {
 		said []int // digest of each voter
 		mine int
-		want verdictOnState
+		want digestVerdict
 	}{
 		{[]int{0}, 0, sameAsMajority},
 		{[]int{0, 0, silent}, 0, sameAsMajority},
@@ -134,6 +134,6 @@ func TestJudgeDigests(t *testing.T) {
 				said[id] = digests[d]
 			}
 		}
-		require.Equal(t, c.want, judge(all, said, digests[c.mine]).verdict, "%v", c)
+		require.Equal(t, c.want, compareDigests(all, said, digests[c.mine]).verdict, "%v", c)
 	}
 }

@@ -35,7 +35,7 @@ func (f flusher) hold(urgent bool) {
 // flushState runs until raft has ended, which is later than the node's context: what
 // raft waits for when it ends can itself wait for the open transaction.
 func (n *Node) flushState() {
-	wait := n.health.starve("entries", &n.health.space.apply)
+	wait := n.health.retryOnNoSpace("entries", &n.health.space.apply)
 	for {
 		select {
 		case <-n.flusher.urgent:

@@ -52,7 +52,7 @@ func (r *repair) openState(dir string) (err error) {
 	}
 	r.logger.Error("replacing the state", "because", id.Corrupt)
 	r.metrics.replacedAt.Set(unixSeconds(time.Now()))
-	if err := r.putAside(dir, &id); err != nil {
+	if err := r.moveStateAside(dir, &id); err != nil {
 		return fmt.Errorf("replace the state: %w", err)
 	}
 	at, err := fsm.DecodePosition(id.Replacing.Position)
@@ -64,9 +64,9 @@ func (r *repair) openState(dir string) (err error) {
 	return err
 }
 
-// putAside takes the state file and its records away, after node.json says so. What
+// moveStateAside takes the state file and its records away, after node.json says so. What
 // is there when node.json says so already is an earlier attempt.
-func (r *repair) putAside(dir string, id *datadir.Identity) error {
+func (r *repair) moveStateAside(dir string, id *datadir.Identity) error {
 	path := filepath.Join(dir, datadir.StateFile)
 	away := func() error { return os.Remove(path) }
 	if id.Replacing == nil {

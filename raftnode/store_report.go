@@ -48,7 +48,7 @@ func (n *Node) Instance() string { return n.identity.Load().Instance.String() }
 func (n *Node) MemberStores(ctx context.Context) []MemberStore {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
-	members := atOnce(n.others(n.servers()), func(s raft.Server) MemberStore {
+	members := inParallel(n.others(n.servers()), func(s raft.Server) MemberStore {
 		response, err := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport})
 		if err != nil {
 			return MemberStore{}

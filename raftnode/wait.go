@@ -18,8 +18,8 @@ func await(ctx context.Context, fn func() error) error {
 	}
 }
 
-// atOnce calls ask for all items at the same time, and returns the answers in their order.
-func atOnce[T, A any](items []T, ask func(T) A) []A {
+// inParallel calls ask for all items at the same time, and returns the answers in their order.
+func inParallel[T, A any](items []T, ask func(T) A) []A {
 	answers := make([]A, len(items))
 	var asking sync.WaitGroup
 	for i, item := range items {

@@ -8,11 +8,11 @@ import (
 // longestPause bounds how long an entry of a drain is held back.
 const longestPause = 20 * time.Millisecond
 
-// drains leaves time to others between the entries of drains: as much as the last of
+// writeThrottle leaves time to others between the entries of drains: as much as the last of
 // them took, while others propose too. So drains take half of the time at most, and
 // what they change in each transaction of the state, whose end stalls all, is half as
 // much.
-type drains struct {
+type writeThrottle struct {
 	mu     sync.Mutex
 	number uint64 // of all that was proposed, which the last entry of a drain was; 0: none
 	took   time.Duration
@@ -21,7 +21,7 @@ type drains struct {
 
 // pause is how long to hold back an entry of a drain now, if the latest entry of all
 // has that number.
-func (p *drains) pause(now time.Time, latest uint64) time.Duration {
+func (p *writeThrottle) pause(now time.Time, latest uint64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.number == latest {
@@ -31,15 +31,15 @@ func (p *drains) pause(now time.Time, latest uint64) time.Duration {
 }
 
 // answered notes that an entry of a drain was answered.
-func (p *drains) answered(number uint64, began, now time.Time) {
+func (p *writeThrottle) answered(number uint64, began, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.number, p.took, p.ended = number, now.Sub(began), now
 }
 
-// giveWay holds back an entry of a drain.
-func (p *proposer) giveWay() {
-	d := p.node.drains.pause(time.Now(), p.node.inFlight.latest())
+// throttle holds back an entry of a drain.
+func (p *proposer) throttle() {
+	d := p.node.throttle.pause(time.Now(), p.node.inFlight.latest())
 	if d == 0 {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestDrainLeavesAsMuchTimeAsItTakes(t *testing.T) {
 	t.Parallel()
-	var p drains
+	var p writeThrottle
 	began := time.Now()
 	require.Zero(t, p.pause(began, 0), "nothing was proposed")
 	require.Zero(t, p.pause(began, 9), "no drain was")
@@ -33,7 +33,7 @@ func TestDrainsGiveWay(t *testing.T) {
 	for i := range 6 {
 		mustCommit(t, n, fmt.Sprint(i), 0)
 	}
-	numbers := func() (drain, latest uint64) { return n.drains.number, n.inFlight.latest() }
+	numbers := func() (drain, latest uint64) { return n.throttle.number, n.inFlight.latest() }
 	drain, _ := numbers()
 	require.Zero(t, drain, "a commit is no drain")
 	for _, w := range []ops.Write{
@@ -45,10 +45,10 @@ func TestDrainsGiveWay(t *testing.T) {
 		drain, latest := numbers()
 		require.Equal(t, latest, drain, "%T", w)
 	}
-	n.drains.took, n.drains.ended = time.Hour, time.Now()
+	n.throttle.took, n.throttle.ended = time.Hour, time.Now()
 	mustCommit(t, n, "other", 1)
 	mustCommit(t, n, "another", 2)
-	n.drains.ended = time.Now()
+	n.throttle.ended = time.Now()
 	began := time.Now()
 	_, err := n.Propose(t.Context(),
 		&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: testTopic, Partition: 1, HighestRemoteOffset: 9}}})

@@ -41,8 +41,8 @@ type WaitingItem struct {
 // slack covers a change of leader, and the wait for clocks after a start.
 const slack = 10 * time.Minute
 
-// judge adds when an item is due that is the worker's from a time on.
-func (p Pace) judge(item WaitingItem, fromMs, nowMs int64) WaitingItem {
+// withDueTime sets when an item is due, given the time from which the worker may process it.
+func (p Pace) withDueTime(item WaitingItem, fromMs, nowMs int64) WaitingItem {
 	item.DueAt = unknown
 	if p.Interval > 0 {
 		item.DueAt = fromMs + p.Grace.Milliseconds()
@@ -75,7 +75,7 @@ func (b *Backlog) as(kind string) Backlog {
 func (w *walk) addWaiting(t *store.Topic, sum *topicSum) {
 	if t.Deleted {
 		item := WaitingItem{Name: t.Name, Partitions: t.Logs, Bytes: sum.Bytes, Since: t.DeletedAt}
-		w.purge.add(w.schedule.Purge.judge(item, max(t.PurgeAt, sum.purgeFrom), w.now()))
+		w.purge.add(w.schedule.Purge.withDueTime(item, max(t.PurgeAt, sum.purgeFrom), w.now()))
 		return
 	}
 	if sum.prune.Partitions > 0 {
@@ -113,7 +113,7 @@ func (w *walk) files() error {
 	return w.read(func(tx *store.ReadTx) error {
 		err := tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
 			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
-			w.clean.add(w.schedule.Clean.judge(item, item.Since, w.now()))
+			w.clean.add(w.schedule.Clean.withDueTime(item, item.Since, w.now()))
 			return w.clean.Count < MaxRows
 		})
 		w.clean.Count = tx.Meta().Totals.FilesDeleting
@@ -126,7 +126,8 @@ func (w *walk) transactions() error {
 	return w.read(func(tx *store.ReadTx) error {
 		err := tx.OpenTransactions(func(id string, t *store.Transaction) bool {
 			item := WaitingItem{Name: id, Partitions: t.Partitions, Bytes: unknown, Since: t.StartedAt}
-			w.open.add(Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}.judge(item, item.Since, w.now()))
+			w.open.add(Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}.withDueTime(item,
+				item.Since, w.now()))
 			return w.open.Count < MaxRows
 		})
 		w.open.Count = tx.Meta().Totals.OpenTransactions

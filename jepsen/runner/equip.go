@@ -20,8 +20,8 @@ func (t *Testbed) needs(what nemesis.Needs) bool {
 	return slices.ContainsFunc(t.plan.faults, func(f Fault) bool { return nemesis.NeedsOf(f.Name)&what != 0 })
 }
 
-// leaveOut drops the faults that need something, and says why.
-func (t *Testbed) leaveOut(what nemesis.Needs, why string) {
+// skipFaults drops the faults that need something, and says why.
+func (t *Testbed) skipFaults(what nemesis.Needs, why string) {
 	t.plan.faults = slices.DeleteFunc(t.plan.faults, func(f Fault) bool {
 		lacking := nemesis.NeedsOf(f.Name)&what != 0
 		if lacking {
@@ -36,10 +36,10 @@ func (t *Testbed) leaveOut(what nemesis.Needs, why string) {
 func (t *Testbed) provideBinaries(ctx context.Context) {
 	must.Do(localcluster.Provide(ctx, t.Options.Binary, t.Binary(), "-tags", cluster.FaultsTag))
 	if !must.Get(cluster.HasFaults(t.Binary())) {
-		t.leaveOut(nemesis.Hooks, "the binary was built without the tag "+cluster.FaultsTag)
+		t.skipFaults(nemesis.Hooks, "the binary was built without the tag "+cluster.FaultsTag)
 	}
 	if t.Options.Binary != "" {
-		t.leaveOut(nemesis.NextRelease, "nothing is known of the release after --cpnode")
+		t.skipFaults(nemesis.NextRelease, "nothing is known of the release after --cpnode")
 	}
 	if t.needs(nemesis.NextRelease) {
 		t.nemesis.Next = t.Path("next")
@@ -60,8 +60,8 @@ func buildNextRelease(ctx context.Context, target string) {
 	must.Do(localcluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
 }
 
-// equip gives a cluster that has not run yet what the faults need.
-func (t *Testbed) equip(c *localcluster.Cluster, dir string) {
+// prepareForFaults gives a cluster that has not run yet what the faults need.
+func (t *Testbed) prepareForFaults(c *localcluster.Cluster, dir string) {
 	if t.needs(nemesis.LogPipes) {
 		cluster.ReadLogs(c)
 	}
@@ -73,7 +73,7 @@ func (t *Testbed) equip(c *localcluster.Cluster, dir string) {
 	}
 	disk, err := nemesis.NewSmallDisk(t.Path(filepath.Join(dir, "small-disk")), c.Nodes[len(c.Nodes)-1])
 	if err != nil {
-		t.leaveOut(nemesis.OwnDisk, err.Error())
+		t.skipFaults(nemesis.OwnDisk, err.Error())
 		return
 	}
 	t.disks[c] = disk

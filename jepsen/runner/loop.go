@@ -23,8 +23,8 @@ func (t *Testbed) Count() int {
 	return cmp.Or(t.plan.Count, len(t.plan.faults))
 }
 
-// more reports whether another fault is to begin. A run that has a length has at least one.
-func (t *Testbed) more() bool {
+// hasNextFault reports whether another fault is to begin. A run that has a length has at least one.
+func (t *Testbed) hasNextFault() bool {
 	if t.Options.Length > 0 {
 		return t.done == 0 || time.Duration(t.Now()) < t.Options.Length
 	}
@@ -43,7 +43,7 @@ func (t *Testbed) InjectRound(ctx context.Context, target Target) {
 		}
 	}
 	for i, f := range slices.Concat(order, last) {
-		if i > 0 && !f.Last && !t.more() {
+		if i > 0 && !f.Last && !t.hasNextFault() {
 			continue
 		}
 		t.Say("%s", f.Name)
@@ -55,7 +55,7 @@ func (t *Testbed) InjectRound(ctx context.Context, target Target) {
 
 // InjectAll repeats InjectRound until the run is over.
 func (t *Testbed) InjectAll(ctx context.Context, target Target) {
-	for t.more() {
+	for t.hasNextFault() {
 		t.InjectRound(ctx, target)
 	}
 }

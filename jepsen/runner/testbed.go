@@ -125,7 +125,7 @@ func (t *Testbed) NewCluster(dir string, flags ...[]string) *localcluster.Cluste
 	ids := strings.Split("abcdefg", "")[:t.nodeCount()]
 	c := must.Get(localcluster.New(t.Binary(), t.Path(dir), ids...))
 	c.Flags = slices.Concat(t.StoreFlags, slices.Concat(flags...))
-	t.equip(c, dir)
+	t.prepareForFaults(c, dir)
 	t.Defer(func() error {
 		c.Close()
 		return nil

@@ -22,7 +22,7 @@ import (
 // Rounds calls round until the run is over. That calls InjectRound once, and returns how much it has exercised.
 func (t *Testbed) Rounds(ctx context.Context, round func(number int) report.Counts) {
 	total := report.Counts{}
-	for number := 1; number == 1 || t.more(); number++ {
+	for number := 1; number == 1 || t.hasNextFault(); number++ {
 		must.Do(ctx.Err())
 		must.In(fmt.Sprint("round ", number), func() {
 			counts := round(number)

@@ -8,11 +8,11 @@ import (
 )
 
 // The side that dials believes no one else's yes.
-func TestJudgeAnswer(t *testing.T) {
+func TestCheckAnswer(t *testing.T) {
 	t.Parallel()
 	wanted := Party{Cluster: ClusterID{1}, NodeID: "n2", Instance: InstanceID{2}}
 	mine := &Hello{Party: Party{Cluster: ClusterID{1}, NodeID: "n1"}, Want: wanted.ServerID()}
-	require.NoError(t, judgeAnswer(KindRaft, mine, &answer{wanted, Accepted}))
+	require.NoError(t, checkAnswer(KindRaft, mine, &answer{wanted, Accepted}))
 	for _, change := range []func(*answer){
 		func(a *answer) { a.Instance[0]++ },
 		func(a *answer) { a.NodeID = "n3" },
@@ -21,7 +21,7 @@ func TestJudgeAnswer(t *testing.T) {
 	} {
 		a := answer{wanted, Accepted}
 		change(&a)
-		require.ErrorIs(t, judgeAnswer(KindRaft, mine, &a), ErrRefused)
+		require.ErrorIs(t, checkAnswer(KindRaft, mine, &a), ErrRefused)
 	}
 }
 

@@ -249,7 +249,7 @@ func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.S
 	return conn, other, nil
 }
 
-// greet says hello and judges the answer.
+// greet says hello and checks the answer.
 func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn, Party, error) {
 	fail := func(err error) (net.Conn, Party, error) { return nil, Party{}, err }
 	conn, err := nw.options.Security.client(raw)
@@ -281,7 +281,7 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 			return fail(err)
 		}
 	}
-	return conn, other.Party, judgeAnswer(kind, mine, &other)
+	return conn, other.Party, checkAnswer(kind, mine, &other)
 }
 
 func readAnswer(conn net.Conn, other *answer) ([]byte, error) {
@@ -303,9 +303,9 @@ func refusePlainly(conn net.Conn) {
 	}
 }
 
-// judgeAnswer is the dialer's side of Judge: what was accepted must also be
+// checkAnswer is the dialer's side of Judge: what was accepted must also be
 // what was wanted.
-func judgeAnswer(kind Kind, mine *Hello, other *answer) error {
+func checkAnswer(kind Kind, mine *Hello, other *answer) error {
 	v := other.Verdict
 	switch {
 	case v != Accepted:

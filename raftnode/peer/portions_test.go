@@ -194,8 +194,8 @@ func overLink(t *testing.T, bytesPerSecond int) (*Transport, *taker) {
 // linkBuffer is what a link takes at once, as the buffers of sockets do.
 const linkBuffer = 4 << 20
 
-// lane is one direction of a link.
-type lane struct {
+// direction is one half of a duplex link.
+type direction struct {
 	mu     sync.Mutex
 	rate   int
 	data   []byte
@@ -206,13 +206,13 @@ type lane struct {
 
 // linkEnd is one end of a link on simulated time.
 type linkEnd struct {
-	in, out             *lane
+	in, out             *direction
 	mu                  sync.Mutex
 	readUntil, writeEnd time.Time
 }
 
 func newLink(bytesPerSecond int) (near, far net.Conn) {
-	there, back := &lane{rate: bytesPerSecond}, &lane{rate: bytesPerSecond}
+	there, back := &direction{rate: bytesPerSecond}, &direction{rate: bytesPerSecond}
 	return &linkEnd{in: back, out: there}, &linkEnd{in: there, out: back}
 }
 
@@ -230,7 +230,7 @@ func (e *linkEnd) try(deadline *time.Time, fn func() (done bool)) error {
 	return nil
 }
 
-func (l *lane) move() {
+func (l *direction) move() {
 	now := time.Now()
 	if n := int(now.Sub(l.moved).Seconds() * float64(l.rate)); n > 0 || len(l.data) == l.here {
 		l.here, l.moved = min(len(l.data), l.here+n), now
@@ -278,7 +278,7 @@ func (e *linkEnd) Write(p []byte) (n int, err error) {
 }
 
 func (e *linkEnd) Close() error {
-	for _, l := range []*lane{e.in, e.out} {
+	for _, l := range []*direction{e.in, e.out} {
 		l.mu.Lock()
 		l.closed = true
 		l.mu.Unlock()

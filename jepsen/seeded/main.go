@@ -118,10 +118,10 @@ func (t tool) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 		if *exact {
 			args = append(args, "--exact", "--overlay", overlay)
 		}
-		err = mutation.Build(ctx, binary, t.pkg, "build", "-overlay", overlay)
+		err = mutation.BuildProgram(ctx, binary, t.pkg, "", overlay)
 	} else {
 		wrong := filepath.Join(dir, "cpnode")
-		if err := mutation.Build(ctx, wrong, "./cmd/cpnode", "build", "-tags", cluster.FaultsTag, "-overlay", overlay); err != nil {
+		if err := mutation.BuildProgram(ctx, wrong, "./cmd/cpnode", cluster.FaultsTag, overlay); err != nil {
 			return false, "", err
 		}
 		args = append(args, "--cpnode", wrong, filepath.Join(dir, "run"))

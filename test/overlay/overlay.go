@@ -25,10 +25,11 @@ type replacement struct {
 func Write(dir, below string, changes ...Change) (string, error) {
 	all := replacement{Replace: map[string]string{}}
 	if below != "" {
-		data, err := os.ReadFile(below)
-		if err := errors.Join(err, json.Unmarshal(data, &all)); err != nil {
+		kept, err := Read(below)
+		if err != nil {
 			return "", err
 		}
+		all.Replace = kept
 	}
 	for i, c := range changes {
 		right, err := filepath.Abs(c.File)
@@ -45,6 +46,13 @@ func Write(dir, below string, changes ...Change) (string, error) {
 	data, err := json.Marshal(all)
 	path := filepath.Join(dir, "overlay.json")
 	return path, errors.Join(err, os.WriteFile(path, data, 0o600))
+}
+
+// Read returns the replacement files of an overlay file, by original.
+func Read(path string) (map[string]string, error) {
+	all := replacement{Replace: map[string]string{}}
+	data, err := os.ReadFile(path)
+	return all.Replace, errors.Join(err, json.Unmarshal(data, &all))
 }
 
 // Apply returns the changed file. It fails unless the old text occurs exactly once.

@@ -123,7 +123,9 @@ func (s *scenario) outage(ctx context.Context) {
 	g := s.current
 	g.disturbed = true
 	g.Flags = append(g.Flags, "--raft.trailing.logs", "64", "--raft.snapshot.threshold", "16", "--raft.snapshot.interval.ms", "200")
-	g.Close()
+	for _, n := range g.Nodes { // Close would also end the network between them
+		n.Kill()
+	}
 	must.Do(g.Start(ctx))
 	s.bucket.s3.SetHook(func(s3sim.Request) s3sim.Fault { return refused })
 	g.load.advance(ctx, 3*trailing)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,23 +49,26 @@ func (t *tour) awaitVoters(ctx context.Context) {
 // awaitNew waits until nodes are voters with other directories than before, by which
 // the cluster knew them. Before they vote, they learn.
 func (t *tour) awaitNew(ctx context.Context, before map[string]string) {
-	learned := map[string]bool{} // instances
 	t.await(ctx, "new nodes to learn and then to vote", func(s api.ClusterStatusResponse) bool {
 		voting := 0
 		for id, instance := range before {
 			m, ok := member(s, id)
-			switch {
-			case !ok || m.Instance == instance:
-			case m.Role == "learner":
-				learned[m.Instance] = true
-			default:
-				must.Hold(learned[m.Instance], "node %s knew nothing, and votes without having been a learner", id)
+			if ok && m.Instance != instance && m.Role != "learner" {
+				must.Hold(t.wasLearner(id, m.Instance), "node %s knew nothing, and votes without having been a learner", id)
 				voting++
 			}
 		}
 		return voting == len(before) && len(s.Members) == len(t.cluster.Nodes)
 	})
 	t.awaitVoters(ctx)
+}
+
+// wasLearner reads the leaders' logs: a node learns so briefly that a poll of the status can miss it.
+func (t *tour) wasLearner(id, instance string) bool {
+	return slices.ContainsFunc(t.cluster.Nodes, func(n *localcluster.Node) bool {
+		log, _ := os.ReadFile(n.Log) // a node that never ran has none
+		return strings.Contains(string(log), "command=AddNonvoter server-id="+id+"/"+instance)
+	})
 }
 
 // awaitReason waits until a node says why it is not ready, in these words.

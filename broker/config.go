@@ -102,6 +102,11 @@ type Config struct {
 	// (transaction.max.timeout.ms).
 	MaxTransactionTimeout time.Duration
 
+	// MigrationSourceFile is the client.properties of the Kafka cluster that topics are migrated from; empty: there is none
+	// (migration.source.file). MigrationBytesPerSecond bounds what this broker copies; 0 is no bound (migration.max.bytes.per.second).
+	MigrationSourceFile     string
+	MigrationBytesPerSecond int64
+
 	// Logger and Registerer may be nil.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -130,6 +135,8 @@ func DefaultConfig() Config {
 		MaxGroupMembers:       10_000,
 		ConsumerGroups:        group.DefaultConsumerConfig(),
 		MaxTransactionTimeout: defaultMaxTransactionTimeout,
+
+		MigrationBytesPerSecond: 64 << 20,
 	}
 }
 
@@ -209,6 +216,7 @@ func (c *Config) Validate() error {
 		{"InlineMaxBytes", int64(c.InlineMaxBytes), 0},
 		{"InlineRateBytes", c.InlineRateBytes, 0},
 		{"MaxTransactionTimeout", int64(c.MaxTransactionTimeout), 0},
+		{"MigrationBytesPerSecond", c.MigrationBytesPerSecond, 0},
 		{"DrainTime", int64(c.DrainTime), 0},
 	} {
 		if f.value < f.least {

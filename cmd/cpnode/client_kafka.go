@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/clientconfig"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/properties"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -99,14 +99,11 @@ func (f *kafkaFlags) kafkaConfig() (c kafkaclient.Config, err error) {
 		c.Brokers = nil
 	}
 	for i, broker := range c.Brokers {
-		scheme, addr, named := strings.Cut(strings.TrimSpace(broker), "://") // Java takes PLAINTEXT://host:port
-		c.Brokers[i] = addr
-		if !named {
-			c.Brokers[i] = scheme
-		}
-		if _, _, bad := net.SplitHostPort(c.Brokers[i]); bad != nil || named && strings.HasPrefix(scheme, "http") {
+		addr, ok := clientconfig.BrokerAddr(broker)
+		if !ok {
 			return c, usagef("--bootstrap-server: %q is not the host:port of a Kafka listener; URLs of nodes go to --endpoints", broker)
 		}
+		c.Brokers[i] = addr
 	}
 	return c, err
 }
@@ -116,7 +113,7 @@ func (f *kafkaFlags) readProperties() (c kafkaclient.Config, err error) {
 	if err != nil {
 		return c, usagef("--command-config: %w", err)
 	}
-	if c, err = kafkaclient.FromProperties(file); err != nil {
+	if c, err = clientconfig.FromProperties(file); err != nil {
 		return c, usagef("--command-config: %s: %w", f.properties, err)
 	}
 	for key, flag := range map[string]string{

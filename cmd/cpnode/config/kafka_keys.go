@@ -76,4 +76,9 @@ var kafkaKeys = []Key{
 	{"transaction.max.timeout.ms", false, func(c *Config) value { return millis(&c.Kafka.MaxTransactionTimeout, 1, math.MaxInt32) },
 		"Maximum transaction timeout that a producer may request. An open transaction holds back read_committed consumers " +
 			"for up to this long. Flink requests one hour by default."},
+	{"migration.source.file", false, func(c *Config) value { return path(&c.Kafka.MigrationSourceFile) },
+		"A client.properties file for the Kafka cluster that cpnode migrate copies from. Every node and broker needs it. " +
+			"It is reloaded when it changes."},
+	{"migration.max.bytes.per.second", false, func(c *Config) value { return bytes(&c.Kafka.MigrationBytesPerSecond, 0, 1024*gib) },
+		"Maximum rate at which this broker copies from that cluster; 0 is unlimited."},
 }

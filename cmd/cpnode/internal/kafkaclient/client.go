@@ -7,7 +7,6 @@ package kafkaclient
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -22,22 +21,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/cpnode/cpnode/internal/clientconfig"
 	"github.com/cpnode/cpnode/internal/safetext"
 )
 
-// The SASL mechanisms.
 const (
-	plainMechanism = "PLAIN"
-	scram256       = "SCRAM-SHA-256"
-	scram512       = "SCRAM-SHA-512"
-)
-
-const (
-	dialTimeout = 3 * time.Second
 	// connectTimeout covers the dial, TLS, the login and a first request.
 	connectTimeout = 10 * time.Second
 	// closeTimeout is how long a command that is interrupted may take to finish what it has begun.
@@ -51,14 +40,8 @@ var (
 	ErrLogin       = errors.New("the user name or the password is wrong")
 )
 
-// Config says where the brokers are, and who connects.
-type Config struct {
-	Brokers        []string    // host:port
-	TLS            *tls.Config // nil for plaintext
-	User, Password string
-	Mechanism      string // empty: either SCRAM mechanism, so that the password never crosses the network
-	ClientID       string
-}
+// Config says where the brokers are, and who connects. Without a mechanism, Connect tries both of SCRAM.
+type Config = clientconfig.Config
 
 // Client is connected to a cluster.
 type Client struct {
@@ -72,17 +55,17 @@ func Connect(ctx context.Context, c Config) (*Client, error) {
 	if c.User == "" || c.Mechanism != "" {
 		return connect(ctx, c)
 	}
-	c.Mechanism = scram512
+	c.Mechanism = clientconfig.SCRAM512
 	client, err := connect(ctx, c)
 	if errors.Is(err, ErrLogin) { // Kafka's tools give a user one mechanism at a time
-		c.Mechanism = scram256
+		c.Mechanism = clientconfig.SCRAM256
 		return connect(ctx, c)
 	}
 	return client, err
 }
 
 func connect(ctx context.Context, c Config) (*Client, error) {
-	options := c.options()
+	options := c.Options()
 	kafka, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
@@ -91,35 +74,13 @@ func connect(ctx context.Context, c Config) (*Client, error) {
 	defer cancel()
 	if err := kafka.Ping(limited); err != nil {
 		kafka.Close()
-		return nil, cmp.Or(ctx.Err(), c.explain(err))
+		return nil, cmp.Or(ctx.Err(), explain(c, err))
 	}
 	return &Client{kafka, kadm.NewClient(kafka), options}, nil
 }
 
-func (c *Config) options() []kgo.Opt {
-	options := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.ClientID(cmp.Or(c.ClientID, "cpnode")), kgo.DialTimeout(dialTimeout),
-		kgo.DisableClientMetrics(), kgo.MetadataMinAge(250 * time.Millisecond)}
-	if c.TLS != nil {
-		options = append(options, kgo.DialTLSConfig(c.TLS))
-	}
-	if c.User != "" {
-		options = append(options, kgo.SASL(c.mechanism()))
-	}
-	return options
-}
-
-func (c *Config) mechanism() sasl.Mechanism {
-	switch c.Mechanism {
-	case plainMechanism:
-		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism()
-	case scram256:
-		return scram.Auth{User: c.User, Pass: c.Password}.AsSha256Mechanism()
-	}
-	return scram.Auth{User: c.User, Pass: c.Password}.AsSha512Mechanism()
-}
-
 // explain names the cause of a first request that failed.
-func (c *Config) explain(err error) error {
+func explain(c Config, err error) error {
 	at := strings.Join(c.Brokers, ",")
 	dial, _ := errors.AsType[*net.OpError](err)
 	switch {

@@ -1,4 +1,4 @@
-package kafkaclient
+package clientconfig
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,7 +33,7 @@ func FromProperties(f properties.File) (c Config, err error) {
 
 func (c *Config) setLogin(f properties.File) (err error) {
 	c.Mechanism = strings.ToUpper(f.Get("sasl.mechanism", "sasl.mechanisms"))
-	if !slices.Contains([]string{plainMechanism, scram256, scram512}, c.Mechanism) {
+	if !slices.Contains([]string{Plain, SCRAM256, SCRAM512}, c.Mechanism) {
 		return errors.New(
 			"sasl.mechanism: must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; Kerberos (GSSAPI, the default) and OAuth are not supported")
 	}
@@ -81,13 +80,13 @@ func parseJAAS(text string) (user, password string, err error) {
 
 func tlsConfig(f properties.File) (*tls.Config, error) {
 	c := &tls.Config{}
-	trusted, err := pemOf(f, "ssl.truststore.certificates", "ssl.truststore.location", "ssl.ca.location")
+	trusted, err := pemOf(f, "ssl.truststore.certificates", trustStoreKey, "ssl.ca.location")
 	if err != nil {
 		return nil, err
 	}
 	if trusted != nil {
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(trusted) {
-			return nil, errors.New("the trust store contains no valid PEM certificate")
+			return nil, errors.New("the trust store contains no valid certificate")
 		}
 	}
 	if algorithm, set := f.Lookup("ssl.endpoint.identification.algorithm"); set && (algorithm == "" || algorithm == "none") {
@@ -110,20 +109,20 @@ func chainVerifier(roots *x509.CertPool) func(tls.ConnectionState) error {
 }
 
 func clientCertificate(f properties.File) ([]tls.Certificate, error) {
-	chain, err := pemOf(f, "ssl.keystore.certificate.chain", "ssl.keystore.location", "ssl.certificate.location")
+	chain, err := pemOf(f, "ssl.keystore.certificate.chain", keyStoreKey, "ssl.certificate.location")
 	if err != nil || chain == nil {
 		return nil, err
 	}
-	key, err := pemOf(f, "ssl.keystore.key", "ssl.keystore.location", "ssl.key.location")
+	key, err := pemOf(f, "ssl.keystore.key", keyStoreKey, "ssl.key.location")
 	if err != nil {
 		return nil, err
 	}
 	if strings.Contains(string(key), "ENCRYPTED") {
-		return nil, errors.New("ssl.key.password: encrypted keys are not supported; decrypt the key with `openssl pkey`")
+		return nil, errors.New("ssl.key.password: encrypted PEM keys are not supported; decrypt the key with `openssl pkey`")
 	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return nil, fmt.Errorf("the key store must contain a PEM certificate and its private key: %w", err)
+		return nil, fmt.Errorf("the key store must contain a certificate and its private key: %w", err)
 	}
 	return []tls.Certificate{pair}, nil
 }
@@ -147,13 +146,9 @@ func pemOf(f properties.File, inline string, files ...string) ([]byte, error) {
 	if i < 0 {
 		return nil, nil
 	}
-	data, err := os.ReadFile(f.Get(files[i]))
-	switch {
-	case err != nil:
+	data, err := readStore(f, files[i])
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", files[i], err)
-	case !strings.Contains(string(data), "-----BEGIN "):
-		return nil, fmt.Errorf("%s: %s is not PEM, and JKS and PKCS12 stores are not supported: export it with `keytool -list -rfc` "+
-			"(certificates) or `openssl pkcs12 -nodes` (keys)", files[i], f.Get(files[i]))
 	}
-	return []byte(strings.TrimPrefix(string(data), "\ufeff")), nil
+	return data, nil
 }

@@ -19,6 +19,7 @@ var repeatable = map[string]bool{
 	"create-topics":                true,
 	"commit-file":                  true, // answered as the first time, by its object key
 	"commit-files":                 true,
+	"commit-copy":                  true,
 	"delete-topics":                true,
 	"delete-files":                 true,
 	"is-safe-to-delete-file":       true,

@@ -148,6 +148,12 @@ func (o Operations) ClaimGroups(ctx context.Context, r *ops.ClaimGroupsRequest, 
 	return do[ops.ClaimGroupsResponse](ctx, o.by, "claim-groups", r, opts)
 }
 
+// CommitCopy commits an object with records that were copied from the source of a migration, at their own offsets.
+// A partition's rows must begin at its high watermark, so two brokers cannot both commit them, and a repeat changes nothing.
+func (o Operations) CommitCopy(ctx context.Context, r *ops.CommitCopyRequest, opts ...Option) (*ops.CommitCopyResponse, error) {
+	return do[ops.CommitCopyResponse](ctx, o.by, "commit-copy", r, opts)
+}
+
 // CommitFile commits one uploaded object: its batches get their offsets. The same
 // request again gets the same answer, with Replayed set.
 func (o Operations) CommitFile(ctx context.Context, r *ops.CommitFileRequest, opts ...Option) (*ops.CommitFileResponse, error) {
@@ -175,6 +181,12 @@ func (o Operations) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, op
 // CompactBatches commits one object with what compaction passes have left of older batches.
 func (o Operations) CompactBatches(ctx context.Context, r *ops.CompactBatchesRequest, opts ...Option) (*ops.CompactBatchesResponse, error) {
 	return do[ops.CompactBatchesResponse](ctx, o.by, "compact-batches", r, opts)
+}
+
+// CopyOffsets stores the offsets that consumer groups have committed at the source of a migration. A group that
+// has moved here only gets those that it lacks.
+func (o Operations) CopyOffsets(ctx context.Context, r *ops.CopyOffsetsRequest, opts ...Option) (*ops.CopyOffsetsResponse, error) {
+	return do[ops.CopyOffsetsResponse](ctx, o.by, "copy-offsets", r, opts)
 }
 
 // CreateAcls adds ACLs, all or none. One that exists is no error.
@@ -536,6 +548,11 @@ func (o Operations) UndeleteTopic(ctx context.Context, r *ops.UndeleteTopicReque
 // UnfenceBroker puts a broker back into service.
 func (o Operations) UnfenceBroker(ctx context.Context, r *ops.UnfenceBrokerRequest, opts ...Option) (*ops.UnfenceBrokerResponse, error) {
 	return do[ops.UnfenceBrokerResponse](ctx, o.by, "unfence-broker", r, opts)
+}
+
+// UpdateMigration takes a step of a migration for which the switch has no operation.
+func (o Operations) UpdateMigration(ctx context.Context, r *ops.UpdateMigrationRequest, opts ...Option) (*ops.UpdateMigrationResponse, error) {
+	return do[ops.UpdateMigrationResponse](ctx, o.by, "update-migration", r, opts)
 }
 
 // AccessStatus asks whether access is on, and whom it would shut out.

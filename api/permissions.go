@@ -37,7 +37,7 @@ var needs = []struct {
 		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
 		"expire-producers", "expire-fences", "expire-replays", "expire-gathered", "expire-offsets",
 		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",
-		"commit-seal", "commit-prefix-in-remote-storage",
+		"commit-seal", "commit-prefix-in-remote-storage", "commit-copy", "copy-offsets", "update-migration",
 		"claim-groups", "put-group", "commit-offsets",
 		"init-producer", "add-to-transaction", "end-transaction", "expire-transactions", "expire-aborts",
 	}},
@@ -83,12 +83,18 @@ type topicRight struct {
 func topicRights(req ops.Request) []topicRight {
 	switch r := req.(type) {
 	case *ops.CreateTopicsRequest:
+		if slices.ContainsFunc(r.Topics, func(t ops.CreateTopic) bool { return t.SourceClusterID != "" }) {
+			return nil // a copy reads the source with the cluster's credentials
+		}
 		return each(r.Topics, func(t ops.CreateTopic) topicRight { return topicRight{access.Create, t.TopicID, t.TopicName} })
 	case *ops.DeleteTopicsRequest:
 		return each(r.TopicIDs, func(id store.TopicID) topicRight { return topicRight{operation: access.Delete, id: id} })
 	case *ops.TrashTopicsRequest:
 		return topicRights(&ops.DeleteTopicsRequest{TopicIDs: r.TopicIDs})
 	case *ops.DeleteRecordsRequest:
+		if slices.ContainsFunc(r.Requests, func(d ops.DeleteRecords) bool { return d.FollowsSource }) {
+			return nil
+		}
 		return each(r.Requests, func(d ops.DeleteRecords) topicRight { return topicRight{operation: access.Delete, id: d.TopicID} })
 	case *ops.DescribeTopicRequest:
 		return []topicRight{{access.Describe, r.TopicID, r.TopicName}}

@@ -84,6 +84,10 @@ func logsChangedBy(req ops.Request) []ops.LogRef {
 		for i := range r.Batches {
 			logs = append(logs, ops.LogRef{TopicID: r.Batches[i].TopicID, Partition: r.Batches[i].Partition})
 		}
+	case *ops.CommitCopyRequest:
+		for i := range r.Partitions {
+			logs = append(logs, ops.LogRef{TopicID: r.Partitions[i].TopicID, Partition: r.Partitions[i].Partition})
+		}
 	case *ops.DeleteRecordsRequest:
 		for _, d := range r.Requests {
 			logs = append(logs, ops.LogRef{TopicID: d.TopicID, Partition: d.Partition})

@@ -43,6 +43,7 @@ type Broker struct {
 	audits        lograte.Lines
 
 	topics  *cluster.Topics
+	copies  *cluster.Copies
 	brokers *cluster.Registry
 	groups  *group.Coordinator
 	writer  *write.Writer
@@ -82,6 +83,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b := &Broker{
 		config: config, logger: config.Logger, memory: memory.NewPool(config.MemoryBytes), advertised: config.AdvertisedAddr,
 		apis:      newAPITable(),
+		copies:    new(cluster.Copies),
 		audits:    lograte.Lines{Burst: auditBurst, For: auditInterval},
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
@@ -188,6 +190,7 @@ func (b *Broker) follow(ctx context.Context) {
 				break
 			}
 			b.brokers.Apply(&event)
+			b.copies.Apply(&event)
 			b.topics.Apply(&event)
 			b.groups.Apply(&event)
 		}

@@ -45,6 +45,7 @@ type fullPlane interface {
 	Trash
 	quorumPlane
 	groupConfigPlane
+	migrationPlane
 	LeaderEpoch() int32
 	ReadOnly() error
 }
@@ -58,6 +59,14 @@ type InlinePlane interface {
 	FeatureLevel() uint64
 	Settings() ops.Settings
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+}
+
+// migrationPlane is what a broker needs to copy topics from another cluster, and to forward their writes.
+type migrationPlane interface {
+	CommitCopy(context.Context, *ops.CommitCopyRequest, ...api.Option) (*ops.CommitCopyResponse, error)
+	CopyOffsets(context.Context, *ops.CopyOffsetsRequest, ...api.Option) (*ops.CopyOffsetsResponse, error)
+	UpdateMigration(context.Context, *ops.UpdateMigrationRequest, ...api.Option) (*ops.UpdateMigrationResponse, error)
+	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
 }
 
 // readsInline reports whether every node understands requests for inline records.

@@ -19,7 +19,8 @@ type AddToTransactionRequest struct {
 }
 
 // AddToTransactionResponse is NONE, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, POLICY_VIOLATION for too many
-// partitions, INVALID_COMMIT_OFFSET_SIZE for too many groups, or OPERATION_NOT_ATTEMPTED if a partition is unknown.
+// partitions, INVALID_COMMIT_OFFSET_SIZE for too many groups, or OPERATION_NOT_ATTEMPTED if a partition is unknown or
+// being migrated.
 type AddToTransactionResponse struct {
 	Error  Code   `json:"error"`
 	Errors []Code `json:"errors,omitzero" doc:"Only with OPERATION_NOT_ATTEMPTED: the error of each partition."`
@@ -80,11 +81,18 @@ func (r *AddToTransactionRequest) newLogs(tx *store.ReadTx) (logs []store.Transa
 		if err != nil {
 			return nil, nil, err
 		}
-		if !ok {
+		open, err := acceptsWrites(tx, p.key(), &l) // or its marker would take an offset of the source
+		if err != nil {
+			return nil, nil, err
+		}
+		if !ok || !open {
 			if failures == nil {
 				failures = slices.Repeat([]Code{OperationNotAttempted}, len(r.Partitions))
 			}
 			failures[i] = UnknownTopicOrPartition
+			if !open {
+				failures[i] = CoordinatorLoadInProgress
+			}
 			continue
 		}
 		if _, has, err := tx.TransactionLog(r.ProducerID, l.ID); err != nil {

@@ -85,7 +85,7 @@ func WriteRefusal(l store.Lineage, op *Operation) error {
 
 var changesObjects = map[string]bool{
 	"commit-file": true, "merge-batches": true, "begin-compaction": true, "compact-batches": true,
-	"move-batches": true, "delete-files": true, "is-safe-to-delete-file": true,
+	"commit-copy": true, "move-batches": true, "delete-files": true, "is-safe-to-delete-file": true,
 }
 
 // NotOwner explains why a cluster must not change its object store. It is nil if the cluster may.

@@ -35,6 +35,8 @@ func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*BeginSwi
 		return change[*BeginSwitchResponse]{}, err
 	case !ok || t.Deleted:
 		return notBegun(UnknownTopicID, "there is no such topic")
+	case t.Migration != nil:
+		return (&migratingTopic{*t.Migration, r.TopicID, t}).beginSwitch()
 	case t.Origin != store.OriginClassic:
 		return notBegun(InvalidRequest, "the topic was born diskless")
 	case t.Registrations == 0:

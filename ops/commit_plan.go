@@ -26,6 +26,7 @@ type commitPart struct {
 	key    store.LogKey
 	log    store.Log
 	exists bool
+	closed bool  // to clients, by a migration
 	first  int64 // high watermark before the commit
 	next   int64 // offset to assign
 	bytes  int64
@@ -90,7 +91,9 @@ func (p *commitPlan) decide(tx *store.WriteTx, i int, answer *CommittedBatch) er
 	}
 	part, outcome, duplicate := &p.parts[at], outcomeUnknownPartition, (*store.ProducerEntry)(nil)
 	var member membership
-	if part.exists {
+	if part.closed {
+		outcome = outcomeInvalid
+	} else if part.exists {
 		member, outcome, err = admit(&tx.ReadTx, &part.log, b)
 	}
 	if err == nil && outcome == outcomeAccepted {
@@ -143,8 +146,14 @@ func (p *commitPlan) part(tx *store.WriteTx, key store.LogKey) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	open, err := acceptsWrites(&tx.ReadTx, key, &l)
+	if err != nil {
+		return 0, err
+	}
 	p.partOf[key] = len(p.parts)
-	p.parts = append(p.parts, commitPart{key: key, log: l, exists: ok, first: l.HighWatermark, next: l.HighWatermark, bytes: l.ByteSize})
+	p.parts = append(p.parts, commitPart{
+		key: key, log: l, exists: ok, closed: !open, first: l.HighWatermark, next: l.HighWatermark, bytes: l.ByteSize,
+	})
 	return len(p.parts) - 1, nil
 }
 

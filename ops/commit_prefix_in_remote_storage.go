@@ -43,6 +43,12 @@ func (r *CommitPrefixInRemoteStorageRequest) Begin(s Settings) Steps {
 }
 
 func (r *CommitPrefix) decide(tx *store.ReadTx, _ int64) (change[CommittedPrefix], error) {
+	switch t, err := findMigrating(tx, r.TopicID); {
+	case err != nil:
+		return change[CommittedPrefix]{}, err
+	case t != nil:
+		return t.commitPrefix(r), nil
+	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	answer := CommittedPrefix{r.TopicID, r.Partition, p.problem}
 	if err != nil || p.problem != None || p.reg.ClassicPrefixInRemoteStorage {

@@ -53,6 +53,12 @@ func (r *CommitSealRequest) Begin(s Settings) Steps {
 }
 
 func (r *CommitSeal) decide(tx *store.ReadTx, nowMs int64) (change[CommittedSeal], error) {
+	switch t, err := findMigrating(tx, r.TopicID); {
+	case err != nil:
+		return change[CommittedSeal]{}, err
+	case t != nil:
+		return t.commitSeal(tx, r)
+	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	answer := CommittedSeal{r.TopicID, r.Partition, p.problem}
 	if err != nil || p.problem != None || r.is(&p.reg) {

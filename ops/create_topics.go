@@ -25,7 +25,13 @@ type CreateTopic struct {
 	Compact        bool              `json:"compact,omitzero" default:"false" doc:"Mark a topic for compaction whose cleanup.policy had compact before feature level 7. Requires that level."`
 
 	ReplicationFactor int16 `json:"replication_factor,omitzero" default:"0" min:"0" doc:"How many replicas Kafka's clients are told of, if the topic is new; 0 = one in each zone. Requires feature level 8."`
+
+	SourceClusterID string `json:"source_cluster_id,omitzero" default:"" maxlen:"256" doc:"Makes it a copy. Requires feature level 8."`
+
+	SourceTopicID store.TopicID `json:"source_topic_id,omitzero" default:"" doc:"The topic's id in the source cluster."`
 }
+
+func (t CreateTopic) isCopy() bool { return t.SourceClusterID != "" }
 
 // CreateTopicsResponse answers each topic in the order of the request.
 type CreateTopicsResponse struct {
@@ -53,6 +59,9 @@ func (r *CreateTopicsResponse) WithoutMessage() any {
 // Validate bounds the request and checks the config.
 func (r *CreateTopicsRequest) Validate(lim Limits) error {
 	for i := range r.Topics {
+		if t := &r.Topics[i]; !t.isCopy() && !t.SourceTopicID.IsZero() || t.isCopy() && t.FirstPartition != 0 {
+			return invalid(fmt.Sprintf("topics[%d]", i), "a copy needs source_cluster_id, and first_partition 0")
+		}
 		if err := checkConfig(fmt.Sprintf("topics[%d].config", i), r.Topics[i].Config); err != nil {
 			return err
 		}
@@ -74,7 +83,7 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 			}
 			return &once[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
 				command.marks = s.Compaction && tx.Meta().FeatureLevel >= CompactionLevel && (t.Compact || HasCleanupPolicy(t.Config, "compact"))
-				if tx.Meta().FeatureLevel >= TopicDefaultsLevel {
+				if tx.Meta().FeatureLevel >= TopicDefaultsLevel && !t.isCopy() {
 					command.defaults = s.NewTopics.Config()
 				}
 				return nil
@@ -82,6 +91,9 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 		},
 		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
 	}, KafkaLevel, r.laterField())
+	if i := slices.IndexFunc(r.Topics, CreateTopic.isCopy); i >= 0 {
+		return gate(steps, MigrationLevel, fmt.Sprintf("topics[%d].source_cluster_id", i))
+	}
 	if i := slices.IndexFunc(r.Topics, func(t CreateTopic) bool { return t.ReplicationFactor != 0 }); i >= 0 {
 		return gate(steps, ReplicationFactorLevel, fmt.Sprintf("topics[%d].replication_factor", i))
 	}
@@ -117,7 +129,8 @@ func (*createTopic) Op() string { return "create-topics" }
 func (c *createTopic) fields() []any {
 	t := &c.topic
 	return []any{&t.TopicID, &t.TopicName, &t.FirstPartition, &t.NumPartitions, &t.Config, &c.maxPartitions, later{&t.Unset},
-		later{&c.marks}, later{&t.Compact}, later{&c.defaults}, later{&t.ReplicationFactor}}
+		later{&c.marks}, later{&t.Compact}, later{&c.defaults}, later{&t.ReplicationFactor},
+		later{&t.SourceClusterID}, later{&t.SourceTopicID}}
 }
 
 // Apply creates the partitions that are missing, at most maxPartitions.
@@ -142,8 +155,7 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 	}
 	answer := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
 	if !known {
-		t = newTopic(c.topic.TopicName, nil, nowMs)
-		t.ReplicationFactor = c.topic.ReplicationFactor
+		t = c.topic.newRow(nowMs)
 	}
 	configured, refused := c.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
 	if refused != nil {
@@ -153,6 +165,16 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic
 		return change[CreatedTopic]{answer: answer}, nil
 	}
 	return change[CreatedTopic]{answer, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
+}
+
+func (t CreateTopic) newRow(nowMs int64) store.Topic {
+	row := newTopic(t.TopicName, nil, nowMs)
+	row.ReplicationFactor = t.ReplicationFactor
+	if t.isCopy() {
+		row.Origin = store.OriginCopy
+		row.Migration = &store.Migration{SourceClusterID: t.SourceClusterID, SourceTopicID: t.SourceTopicID, Version: 1}
+	}
+	return row
 }
 
 func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
@@ -204,6 +226,13 @@ func (c *createTopic) check(tx *store.ReadTx, t *store.Topic, known bool) (*Erro
 		return Errorf(InvalidRequest, "num_partitions must be at most %d", c.maxPartitions), nil
 	case !known:
 		return checkNewTopic(tx, r.TopicID, r.TopicName)
+	case r.isCopy() && !(t.FollowsSource() && t.Migration.SourceClusterID == r.SourceClusterID &&
+		t.Migration.SourceTopicID == r.SourceTopicID):
+		return Errorf(InvalidRequest, "the topic does not follow that source"), nil
+	case !r.isCopy() && !t.AcceptsWrites():
+		return Errorf(InvalidRequest, MigratingMessage), nil
+	case t.Origin == store.OriginCopy:
+		return checkKnownTopic(t, r.TopicName, store.OriginCopy, r.Config), nil
 	}
 	return checkKnownTopic(t, r.TopicName, store.OriginDiskless, r.Config), nil
 }
@@ -245,6 +274,6 @@ func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32) e
 		return err
 	}
 	return each(missing, func(p int32) error {
-		return tx.CreateLog(store.LogKey{Topic: c.topic.TopicID, Partition: p}, store.NewLog(0, 0))
+		return tx.CreateLog(store.LogKey{Topic: c.topic.TopicID, Partition: p}, newLogOf(&t))
 	})
 }

@@ -16,6 +16,8 @@ type DeleteRecords struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
 	Offset    int64         `json:"offset" doc:"First offset to keep; -1 = the high watermark."`
+
+	FollowsSource bool `json:"follows_source,omitzero" default:"false" doc:"Offset is the log start at the source of this copy."`
 }
 
 // DeleteRecordsResponse answers each partition in the order of the request.
@@ -49,6 +51,10 @@ type deleteRecordsSteps struct {
 }
 
 func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
+	follows := slices.ContainsFunc(s.items, func(d DeleteRecords) bool { return d.FollowsSource })
+	if err := needsLevel(tx, MigrationLevel, "follows_source", follows); err != nil {
+		return nil, err
+	}
 	for len(s.items) > 0 {
 		d, err := decideDeleteRecords(tx, &s.items[0])
 		if err != nil {
@@ -138,10 +144,18 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 	if err != nil || !ok {
 		return d, err
 	}
+	allowed, highest := acceptsWrites, l.HighWatermark
+	if r.FollowsSource { // retention there may have overtaken the copy
+		allowed, highest = followsSource, maxCopiedOffset
+	}
+	if ok, err := allowed(tx, d.key, &l); err != nil || !ok {
+		d.answer.Error = InvalidRequest
+		return d, err
+	}
 	if d.target == -1 {
 		d.target = l.HighWatermark
 	}
-	if d.target < 0 || d.target > l.HighWatermark {
+	if d.target < 0 || d.target > highest {
 		d.answer.Error = OffsetOutOfRange
 		return d, nil
 	}
@@ -176,6 +190,11 @@ func (d *recordsDecision) apply(tx *store.WriteTx, nowMs, limit int64) (taken in
 	}
 	if ok && start > max(first.BaseOffset, d.log.LogStartOffset) {
 		if err := tx.NoteDeletedRecords(&first, nowMs); err != nil {
+			return 0, false, err
+		}
+	}
+	if start > d.log.HighWatermark {
+		if err := skipTo(tx, &d.log, start); err != nil {
 			return 0, false, err
 		}
 	}

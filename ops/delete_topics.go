@@ -22,6 +22,7 @@ func (r *DeleteTopicsRequest) Validate(lim Limits) error {
 func (r *DeleteTopicsRequest) Begin(Settings) Steps {
 	return &inTurn[store.TopicID, int64]{
 		items: r.TopicIDs,
+		guard: refuseMigrating,
 		begin: func(id *store.TopicID) Steps { return &once[int64]{command: &deleteTopic{id: *id}} },
 		respond: func(deleted []int64) any {
 			answer := &DeleteTopicsResponse{}
@@ -47,7 +48,7 @@ func (c *deleteTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 
 func (c *deleteTopic) decide(tx *store.ReadTx, nowMs int64) (change[int64], error) {
 	t, ok, err := tx.Topic(c.id)
-	if err != nil || !ok || t.Deleted {
+	if err != nil || !ok || t.Deleted || !t.AcceptsWrites() {
 		return change[int64]{}, err
 	}
 	return change[int64]{t.Logs, func(tx *store.WriteTx) error {

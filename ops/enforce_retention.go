@@ -154,10 +154,13 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: more}, tx.PutLog(c.log, l)
 }
 
-// find reads the log. leaves says that it is its leader's to expire.
+// find reads the log. leaves says that it is its leader's to expire, or that a migration needs its records.
 func (c *retainLog) find(tx *store.ReadTx) (l store.Log, ok, leaves bool, err error) {
 	if l, ok, err = tieredLog(tx, c.log); err != nil || !ok {
 		return l, ok, false, err
+	}
+	if open, err := acceptsWrites(tx, c.log, &l); err != nil || !open {
+		return l, true, true, err
 	}
 	prefix, err := hasClassicPrefix(tx, c.log, &l)
 	return l, true, prefix || knowsTiers(tx) && olderElsewhere(&l), err

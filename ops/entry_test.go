@@ -34,7 +34,7 @@ func sampleCommands() []Command {
 			{TopicID: idB, Partition: 2, Magic: 2, ByteOffset: 30, ByteSize: 270, BaseOffset: 0, LastOffset: 0, TimestampType: -1, BatchMaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0}}}},
 		&createTopic{topic: CreateTopic{TopicID: idA, TopicName: "a", FirstPartition: 1, NumPartitions: 4, Config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete"}}, maxPartitions: 10_000},
 		&deleteFiles{keys: []string{"wal/1", "wal/2"}, fenceMs: 600_000},
-		&deleteRecords{items: []DeleteRecords{{idA, 1, -1}, {idB, 2, 300}}, rows: 500},
+		&deleteRecords{items: []DeleteRecords{{idA, 1, -1}, {idB, 2, 300, false}}, rows: 500},
 		&deleteTopic{id: idA},
 		&trashTopic{id: idA, windowMs: 86_400_000, now: true},
 		&undeleteTopic{id: idA, name: "b"},
@@ -102,6 +102,12 @@ func sampleCommands() []Command {
 		&moveBatches{MoveBatchesRequest{"merged/2", 4, 300, []MoveBatch{{idA, 1, 5, 10, 19, 20, 280, 12, true}}},
 			swapProgress{"000102030405060708090a0b0c0d0e0f", "\x00\x02"}},
 		&wholeCommand[IndexFilesRequest, *IndexFilesResponse, *IndexFilesRequest]{IndexFilesRequest{2000}},
+		&commitCopy{CommitCopyRequest{"copy/1", 4, 300, []CopiedPartition{{idA, 1, 10, 7, true, true, []CopiedRow{{0, 300, 19, 5000}},
+			[]CopiedTransaction{{CopiedBegin, 3, 10}}, []ProducerState{{MinProducerID, 1, 0, 4, 15, 5000}}}}}},
+		&someItems[CopiedGroup, GroupLocation, *CopiedGroup]{[]CopiedGroup{{"g", []CopiedOffset{{idA, 1, 12, "m"}}, true}}},
+		&updateMigration{UpdateMigrationRequest{idA, MigrationControl, 3, StopGap, "why", []RevertProgress{{1, "a", "b"}},
+			store.MigrationControl{SwitchID: "s", QuietMs: 1, TimeoutMs: 2, Force: true, Failure: "f", Fenced: true,
+				Original: map[string]string{"compression.type": "lz4"}}}, 86_400_000, 500},
 	}
 }
 

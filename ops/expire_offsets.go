@@ -166,6 +166,9 @@ func (f *expiredSearch) group(id string, g *store.Group) (bool, error) {
 // has had no members, and it was not committed, since a time.
 func offsetExpired(tx *store.ReadTx, topics *liveTopics, g *store.Group, k store.LogKey, o *store.GroupOffset, emptyBefore int64) (bool, error) {
 	known, _, err := topics.read(tx, k.Topic)
+	if o.Copied() && topics.migration.Active() { // its group may be at work at the source
+		return false, err
+	}
 	return err == nil && (!known || groupExpired(g, emptyBefore) && o.CommittedAt < emptyBefore), err
 }
 

@@ -19,7 +19,7 @@ import (
 // compaction; client quotas; defaults for new topics;
 // level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
 // use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers;
-// the live bytes of objects, and batches that move.
+// the live bytes of objects, and batches that move; migration.
 const FeatureLevel = 8
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
@@ -119,6 +119,9 @@ const RecompressionLevel = 8
 
 // ReclaimLevel is the level from which on the state knows the live bytes of each object, and batches can be moved.
 const ReclaimLevel = store.UsageLevel
+
+// MigrationLevel is the level that brings copies of the topics of another Kafka cluster.
+const MigrationLevel = 8
 
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.

@@ -36,6 +36,8 @@ type LogInfo struct {
 
 	CompactedAt int64 `json:"compacted_at,omitzero" doc:"Only from describe-topic, for a topic that is marked for compaction: Unix ms at which the last pass ended; absent = none has."`
 	DirtyBytes  int64 `json:"dirty_bytes,omitzero" doc:"Likewise: the part of byte_size that no pass has taken; absent = 0."`
+
+	Copy LogCopy `json:"copy,omitzero" doc:"Only for a log that is or was part of a migration."`
 }
 
 // OlderElsewhere says whether another tier has records that are older than all that
@@ -60,11 +62,11 @@ func (r *GetLogInfoRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 
 func logInfo(ref LogRef, l *store.Log, exists bool) LogInfo {
 	if !exists {
-		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0}
+		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0, LogCopy{}}
 	}
 	return LogInfo{
 		TopicID: ref.TopicID, Partition: ref.Partition, Error: None,
 		LogStartOffset: l.LogStartOffset, HighWatermark: l.HighWatermark, DisklessStartOffset: l.DisklessStartOffset,
-		ByteSize: l.ByteSize, RemoteLogStartOffset: l.RemoteLogStartOffset,
+		ByteSize: l.ByteSize, RemoteLogStartOffset: l.RemoteLogStartOffset, Copy: copyOf(l),
 	}
 }

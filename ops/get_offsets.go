@@ -11,6 +11,7 @@ type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
 	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
 	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld. Requires feature level 8."`
+	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location. Requires feature level 8."`
 }
 
 // GroupPartitions names partitions of one group. Neither partitions nor topic names mean each that it has committed.
@@ -31,7 +32,14 @@ type GroupOffsets struct {
 	Offsets  []GroupOffset `json:"offsets"`
 	Pending  []LogRef      `json:"pending,omitzero" doc:"Only with pending."`
 	Withheld []string      `json:"withheld,omitzero" doc:"Only with trashed: the topics asked for that have offsets which are left out."`
+	Location string        `json:"location,omitzero" doc:"Only with locate: source until it moves in a migration, here once it is in use."`
 }
+
+// The values of GroupOffsets.Location. It is empty for a group that has neither members nor offsets.
+const (
+	LocationSource = "source"
+	LocationHere   = "here"
+)
 
 // GroupOffset is one partition.
 type GroupOffset struct {
@@ -66,6 +74,9 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, GroupLifetimeLevel, "trashed", r.Trashed); err != nil {
 		return nil, err
 	}
+	if err := needsLevel(tx, MigrationLevel, "locate", r.Locate); err != nil {
+		return nil, err
+	}
 	q := offsetsQuery{tx: tx, left: lim.AnswerRows}
 	answer := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
 	for i := range r.Groups {
@@ -74,6 +85,11 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 			return nil, err
 		}
 		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: offsets}
+		if r.Locate {
+			if answer.Groups[i].Location, err = q.location(r.Groups[i].GroupID); err != nil {
+				return nil, err
+			}
+		}
 		if r.Trashed {
 			if answer.Groups[i].Withheld, err = q.withheld(&r.Groups[i]); err != nil {
 				return nil, err
@@ -92,6 +108,21 @@ var errTooManyOffsets = Errorf(RequestTooLarge, "groups: too many committed part
 
 // onlyNames reports whether no partition is asked for.
 func (p *GroupPartitions) onlyNames() bool { return len(p.Partitions) == 0 && len(p.TopicNames) > 0 }
+
+func (q *offsetsQuery) location(group string) (string, error) {
+	g, _, err := q.tx.Group(group)
+	if err != nil {
+		return "", err
+	}
+	place, err := locateGroup(q.tx, &g)
+	switch {
+	case place.here:
+		return LocationHere, err
+	case place.atSource():
+		return LocationSource, err
+	}
+	return "", err
+}
 
 func (q *offsetsQuery) pending(asked *GroupPartitions) ([]LogRef, error) {
 	g, ok, err := q.tx.Group(asked.GroupID)
@@ -127,8 +158,9 @@ func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
 		if q.left--; q.left < 0 {
 			return false, errTooManyOffsets
 		}
-		offsets = append(offsets, GroupOffset{k.Topic, k.Partition, o.Offset, o.LeaderEpoch, o.Metadata, o.CommittedAt})
-		return true, nil
+		offset, err := readableOffset(q.tx, k, o)
+		offsets = append(offsets, GroupOffset{k.Topic, k.Partition, offset, o.LeaderEpoch, o.Metadata, o.CommittedAt})
+		return true, err
 	}
 	if len(asked.Partitions) == 0 {
 		err = q.tx.GroupOffsets(g.ID, store.LogKey{}, take)

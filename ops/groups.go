@@ -64,6 +64,7 @@ func dropMembers(tx *store.WriteTx, group uint64) (more bool, err error) {
 type liveTopics struct {
 	latest       store.TopicID
 	known, lives bool
+	migration    Migration // of the latest
 }
 
 func (l *liveTopics) read(tx *store.ReadTx, id store.TopicID) (known, lives bool, err error) {
@@ -73,6 +74,7 @@ func (l *liveTopics) read(tx *store.ReadTx, id store.TopicID) (known, lives bool
 			return false, false, err
 		}
 		l.latest, l.known, l.lives = id, ok, ok && !t.Deleted
+		l.migration = migrationOf(&t)
 	}
 	return l.known, l.lives, nil
 }

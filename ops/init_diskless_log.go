@@ -132,7 +132,7 @@ func (r *InitLog) check(tx *store.ReadTx, t *store.Topic, l *store.Log, exists b
 	}
 	_, registered, err := tx.Registration(r.key())
 	switch {
-	case err != nil || registered || t.Name != r.TopicName || t.Origin == store.OriginClassic:
+	case err != nil || registered || t.Name != r.TopicName || t.Origin == store.OriginClassic || t.Origin == store.OriginCopy:
 		return InvalidRequest, err
 	case !exists:
 		return None, nil

@@ -22,7 +22,7 @@ type ListTopicsResponse struct {
 type TopicInfo struct {
 	TopicID    store.TopicID     `json:"topic_id"`
 	TopicName  string            `json:"topic_name"`
-	Origin     string            `json:"origin" doc:"classic or diskless: how the topic was created."`
+	Origin     string            `json:"origin" doc:"classic, diskless or copy: how the topic was created."`
 	Partitions int64             `json:"partitions" doc:"Partitions with a log or, for a classic topic, registered partitions."`
 	DeletedAt  int64             `json:"deleted_at" doc:"Unix ms of the soft delete, -1 = live."`
 	Config     map[string]string `json:"config"`
@@ -34,6 +34,8 @@ type TopicInfo struct {
 	Inherited []string          `json:"inherited,omitzero" default:"[]" doc:"The keys of config whose values are from defaults."`
 
 	ReplicationFactor int16 `json:"replication_factor,omitzero" doc:"Only if the topic was created with one."`
+
+	Migration Migration `json:"migration,omitzero" doc:"Only for a copy, until its migration is finished."`
 }
 
 // Validate bounds the page and reads the position.
@@ -101,6 +103,7 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
 	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config,
 		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited, ReplicationFactor: t.ReplicationFactor}
+	info.Migration = migrationOf(t)
 	if t.Deleted {
 		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
 	}

@@ -60,6 +60,14 @@ func init() {
 	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse]("override-switch", "Override the switch state of a partition, as an operator.").since(2)
 	read[DescribePartitionsRequest, DescribePartitionsResponse]("describe-partitions", "Read the registrations of partitions.").since(2)
 
+	// Migration from another Kafka cluster. Its fence must be lifted also when the disk is full.
+	write[CommitCopyRequest, CommitCopyResponse, commitCopy]("commit-copy",
+		"Append records that were copied from another cluster.").since(MigrationLevel)
+	write[CopyOffsetsRequest, CopyOffsetsResponse, someItems[CopiedGroup, GroupLocation, *CopiedGroup]]("copy-offsets",
+		"Store offsets that consumer groups have committed in another cluster.").since(MigrationLevel)
+	write[UpdateMigrationRequest, UpdateMigrationResponse, updateMigration]("update-migration",
+		"Stop, revert or finish the migration of a topic.").since(MigrationLevel).whenFull()
+
 	// Consumer groups. Coordinators go on without space, as far as their groups do not grow: see GrowthOf.
 	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]]("claim-groups", "Find the coordinators of consumer groups, "+
 		"assigning one where there is none.").since(GroupsLevel).whenFull()

@@ -56,6 +56,12 @@ func (r *OverrideSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*Overr
 	if r.RemoteCleaned {
 		return r.decideCleaned(tx)
 	}
+	switch t, err := findMigrating(tx, r.TopicID); {
+	case err != nil:
+		return change[*OverrideSwitchResponse]{}, err
+	case t != nil:
+		return t.overrideSwitch(r), nil
+	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
 		return change[*OverrideSwitchResponse]{}, err

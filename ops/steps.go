@@ -64,6 +64,7 @@ func (s *once[A]) Answer() any { return s.answer }
 // each by entries of its own.
 type inTurn[R, A any] struct {
 	items   []R
+	guard   func(*store.ReadTx, []R) error // may refuse the request before its first item; nil for none
 	begin   func(*R) Steps
 	respond func([]A) any
 
@@ -72,6 +73,11 @@ type inTurn[R, A any] struct {
 }
 
 func (s *inTurn[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if s.guard != nil && len(s.answers) == 0 {
+		if err := s.guard(tx, s.items); err != nil {
+			return nil, err
+		}
+	}
 	for len(s.items) > 0 {
 		if s.present == nil {
 			s.present = s.begin(&s.items[0])

@@ -32,6 +32,7 @@ func (r *TrashTopicsRequest) Validate(lim Limits) error {
 func (r *TrashTopicsRequest) Begin(s Settings) Steps {
 	return &inTurn[store.TopicID, TrashedTopic]{
 		items: r.TopicIDs,
+		guard: refuseMigrating,
 		begin: func(id *store.TopicID) Steps {
 			cmd := &trashTopic{id: *id, windowMs: s.UndeleteWindowMs, now: r.Now}
 			if r.DryRun {
@@ -63,7 +64,7 @@ func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (change[TrashedTopic]
 	t, ok, err := tx.Topic(c.id)
 	purgeAt := nowMs + c.windowMs
 	switch {
-	case err != nil || !ok:
+	case err != nil || !ok || !t.AcceptsWrites():
 		return change[TrashedTopic]{answer: TrashedTopic{TopicID: c.id}}, err
 	case t.InTrash() && c.now:
 		return change[TrashedTopic]{TrashedTopic{TopicID: c.id}, func(tx *store.WriteTx) error {

@@ -145,7 +145,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"init-producer": false, "add-to-transaction": false, "end-transaction": true,
 		"abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
 		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
-		"move-batches": true, "index-files": false,
+		"move-batches": true, "index-files": false, "commit-copy": false, "copy-offsets": false, "update-migration": true,
 	}, runs)
 	for _, name := range []string{"checkpoint-digest", "raise-feature-level"} {
 		op, ok := ops.Lookup(name)

@@ -30,7 +30,8 @@ func (c *checker) checkGroups() {
 	})
 	scanDecoded(c, bucketGroupOffsets, groupOffsetKeySize, decodeGroupOffset, func(key []byte, o GroupOffset) {
 		c.totals.GroupOffsets++
-		if k := decodeGroupOffsetKey(key); !groups[k.group] || uint64(o.GroupEpoch) > c.meta.LastEpoch || o.GroupEpoch < int64(k.group) {
+		k := decodeGroupOffsetKey(key)
+		if !groups[k.group] || !o.Copied() && (uint64(o.GroupEpoch) > c.meta.LastEpoch || o.GroupEpoch < int64(k.group)) {
 			c.problem("offset of group %d in %s-%d: there is no such group, or its epoch %d was never the group's", k.group, k.log.Topic, k.log.Partition, o.GroupEpoch)
 		}
 	})

@@ -76,6 +76,7 @@ func (c *checker) checkLogOfTopic(k LogKey, l *Log) {
 		return
 	}
 	t.counted++
+	c.checkCopy(k, l, t.Migration)
 	if t.Deleted != l.Deleted {
 		c.problem("log %s-%d: deleted %t, its topic %t", k.Topic, k.Partition, l.Deleted, t.Deleted)
 	}

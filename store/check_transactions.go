@@ -23,6 +23,10 @@ func (c *checker) checkTransactions() {
 		return open[producerID]
 	}
 	scanDecoded(c, bucketTransactionLogs, transactionLogKeySize, decodeTransactionLog, func(key []byte, p TransactionLog) {
+		if id := int64(decodeID(key)); id < 0 {
+			c.checkCopiedTransaction(^id, p)
+			return
+		}
 		of(bucketTransactionLogs, int64(decodeID(key))).partitions++
 		c.checkTransactionLog(key[:8], p)
 	})

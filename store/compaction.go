@@ -206,7 +206,11 @@ func (l *Log) EndPass() {
 	l.setLevel(levelPass, &clean)
 }
 
+// appendCompaction writes nil as a negative size, for a row that has later fields.
 func appendCompaction(b []byte, c *Compaction) []byte {
+	if c == nil {
+		return appendInts(b, Absent)
+	}
 	b = appendInts(b, c.CleanBytes, c.CompactedAt, c.DirtySince, c.AbortsFrom, AllRead-c.Unread)
 	b = binary.AppendUvarint(b, uint64(len(c.Horizons)))
 	for _, h := range c.Horizons {
@@ -220,7 +224,11 @@ func appendCompaction(b []byte, c *Compaction) []byte {
 }
 
 func readCompaction(r *rowReader) *Compaction {
-	c := &Compaction{CleanBytes: r.int(), CompactedAt: r.int(), DirtySince: r.int(), AbortsFrom: r.int(), Unread: AllRead - r.int()}
+	cleanBytes := r.int()
+	if cleanBytes == Absent {
+		return nil
+	}
+	c := &Compaction{CleanBytes: cleanBytes, CompactedAt: r.int(), DirtySince: r.int(), AbortsFrom: r.int(), Unread: AllRead - r.int()}
 	for range r.count() {
 		c.Horizons = append(c.Horizons, Horizon{r.int(), r.int()})
 	}

@@ -202,6 +202,9 @@ func topicValues(key, payload []byte) (values, error) {
 	if t.ReplicationFactor != 0 {
 		v["replication_factor"] = t.ReplicationFactor
 	}
+	if t.Migration != nil {
+		v["migration"] = t.Migration
+	}
 	if len(t.Defaults) > 0 {
 		defaults := values{}
 		for name, value := range t.Defaults {
@@ -232,6 +235,9 @@ func logValues(key, payload []byte) (values, error) {
 	}
 	if l.transactions != (logTransactions{}) {
 		v["open_transactions"], v["last_stable_offset"], v["aborts"] = l.transactions.open, l.LastStableOffset(), l.transactions.aborts
+	}
+	if l.copy != nil {
+		v["copy"] = l.copy
 	}
 	if l.compaction != nil {
 		v["compaction"] = l.compaction

@@ -23,6 +23,9 @@ func transactionGroupOfKey(k []byte) values {
 }
 
 func transactionLogOfKey(k []byte) values {
+	if id := int64(decodeID(k)); id < 0 {
+		return values{"source_producer_id": ^id, "log_id": decodeID(k[8:])}
+	}
 	return values{"producer_id": decodeID(k), "log_id": decodeID(k[8:])}
 }
 

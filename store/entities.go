@@ -15,11 +15,15 @@ type Origin uint8
 const (
 	OriginDiskless Origin = 1
 	OriginClassic  Origin = 2
+	OriginCopy     Origin = 3 // migrated from another Kafka cluster
 )
 
 func (o Origin) String() string {
-	if o == OriginClassic {
+	switch o {
+	case OriginClassic:
 		return "classic"
+	case OriginCopy:
+		return "copy"
 	}
 	return "diskless"
 }
@@ -46,6 +50,8 @@ type Topic struct {
 	Inherited []string
 	// ReplicationFactor is only reported to clients; 0 if none was asked for.
 	ReplicationFactor int16
+	// Migration is nil unless the topic is a copy that still knows its source. It is never changed in place.
+	Migration *Migration
 }
 
 // LogKey names one partition of one topic.
@@ -89,6 +95,8 @@ type Log struct {
 	epochs *LeaderEpochs
 	// compaction is nil unless the topic is or was compacted. Never changed in place.
 	compaction *Compaction
+	// copy is nil unless the log was part of a migration. Never changed in place.
+	copy *LogCopy
 
 	transactions logTransactions
 }

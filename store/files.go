@@ -140,7 +140,7 @@ func (tx *WriteTx) markFile(f *File, nowMs int64) error {
 		return err
 	}
 	if lineage.Archive == ArchiveOwned {
-		f.MarkedAtIndex = tx.entryIndex()
+		f.MarkedAtIndex = tx.EntryIndex()
 	}
 	f.State, f.MarkedForDeletionAt = FileDeleting, nowMs
 	tx.meta.Totals.FilesUploaded--

@@ -62,7 +62,8 @@ func (tx *WriteTx) SetLineage(l Lineage) error {
 // after the applied one.
 func (tx *WriteTx) BeginEntry(index uint64) { tx.entry = index }
 
-func (tx *WriteTx) entryIndex() uint64 { return max(tx.entry, tx.meta.AppliedIndex+1) }
+// EntryIndex is the index of the log entry that is being applied.
+func (tx *WriteTx) EntryIndex() uint64 { return max(tx.entry, tx.meta.AppliedIndex+1) }
 
 func appendLineage(b []byte, l *Lineage) []byte {
 	b = binary.AppendVarint(b, int64(l.LeaderEpoch))

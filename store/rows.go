@@ -109,7 +109,8 @@ func appendTopic(b []byte, t *Topic) []byte {
 	b = binary.AppendVarint(b, t.DeletedAt)
 	b = binary.AppendVarint(b, t.Logs)
 	b = appendConfig(b, t.Config)
-	hasDefaults := len(t.Defaults) > 0 || t.ReplicationFactor != 0 // the field, which may be empty
+	hasFactor := t.ReplicationFactor != 0 || t.Migration != nil
+	hasDefaults := len(t.Defaults) > 0 || hasFactor // the field, which may be empty
 	extended := t.CompactedSince != 0 || hasDefaults
 	if t.Registrations != 0 || t.InTrash() || extended { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, t.Registrations)
@@ -126,8 +127,11 @@ func appendTopic(b []byte, t *Topic) []byte {
 			b = appendString(b, k)
 		}
 	}
-	if t.ReplicationFactor != 0 {
+	if hasFactor {
 		b = binary.AppendVarint(b, int64(t.ReplicationFactor))
+	}
+	if t.Migration != nil {
+		b = appendMigration(b, t.Migration)
 	}
 	return b
 }
@@ -176,6 +180,9 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 	if len(r.buf) > 0 {
 		t.ReplicationFactor = int16(r.int())
 	}
+	if len(r.buf) > 0 {
+		t.Migration = readMigration(&r)
+	}
 	return t, r.done(bucketTopics, key)
 }
 
@@ -195,7 +202,8 @@ func appendLog(b []byte, l *Log) []byte {
 		b = appendTimeGroup(b, g)
 	}
 	// Trailing parts that are empty are left out: such a row is what earlier releases wrote.
-	transactions := l.compaction != nil || l.transactions != logTransactions{}
+	compaction := l.copy != nil || l.compaction != nil
+	transactions := compaction || l.transactions != logTransactions{}
 	epochs := transactions || l.epochs != nil
 	merged := epochs || l.merged != nil
 	if merged || l.RemoteCleaned != 0 {
@@ -210,8 +218,11 @@ func appendLog(b []byte, l *Log) []byte {
 	if transactions {
 		b = appendInts(b, l.transactions.open, l.transactions.firstOpen, l.transactions.aborts)
 	}
-	if l.compaction != nil {
+	if compaction {
 		b = appendCompaction(b, l.compaction)
+	}
+	if l.copy != nil {
+		b = appendLogCopy(b, l.copy)
 	}
 	return b
 }
@@ -240,6 +251,9 @@ func decodeLog(key, payload []byte) (Log, error) {
 	}
 	if len(r.buf) > 0 {
 		l.compaction = readCompaction(&r)
+	}
+	if len(r.buf) > 0 {
+		l.copy = readLogCopy(&r)
 	}
 	return l, r.done(bucketLogs, key)
 }

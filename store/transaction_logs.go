@@ -87,12 +87,16 @@ func (tx *WriteTx) AddTransactionLog(producerID int64, k LogKey, logID uint64) {
 
 // BeginTransactionLog notes the first batch of a transaction in a log, added or not. l is changed; the caller puts it.
 func (tx *WriteTx) BeginTransactionLog(producerID int64, k LogKey, l *Log, firstOffset int64) error {
+	return tx.beginTransactionLog(producerID, producerID, k, l, firstOffset)
+}
+
+func (tx *WriteTx) beginTransactionLog(keyID, producerID int64, k LogKey, l *Log, firstOffset int64) error {
 	tx.changes++
 	if l.transactions.open++; l.transactions.open == 1 {
 		l.transactions.firstOpen = firstOffset
 	}
 	tx.putRaw(bucketUnstableOffsets, appendUnstableKey(tx.arena.Buf(unstableKeySize), l.ID, firstOffset), appendID(tx.arena.Buf(8), uint64(producerID)))
-	return tx.put(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, l.ID),
+	return tx.put(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), keyID, l.ID),
 		appendTransactionLog(tx.arena.Buf(32), k, firstOffset))
 }
 

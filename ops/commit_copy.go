@@ -1,0 +1,260 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// CommitCopyRequest commits an object with records that were copied from the source of a migration, at their own offsets.
+// A partition's rows must begin at its high watermark, so two brokers cannot both commit them, and a repeat changes nothing.
+type CommitCopyRequest struct {
+	ObjectKey        string            `json:"object_key" default:"" doc:"Empty only if no partition has rows."`
+	UploaderBrokerID int32             `json:"uploader_broker_id"`
+	FileSize         int64             `json:"file_size" default:"0" min:"0"`
+	Partitions       []CopiedPartition `json:"partitions" doc:"Each is stored whole or not at all."`
+}
+
+// CopiedPartition is a run of record batches without a gap.
+type CopiedPartition struct {
+	TopicID   store.TopicID `json:"topic_id"`
+	Partition int32         `json:"partition" min:"0"`
+
+	BaseOffset        int64 `json:"base_offset" min:"0" doc:"The high watermark; lower only for a first batch that spans the log start."`
+	SourceLeaderEpoch int32 `json:"source_leader_epoch" default:"-1" min:"-1" doc:"That of the last batch; -1 = unchanged."`
+	CaughtUp          bool  `json:"caught_up" default:"false" doc:"The rows, if any, reach the source's high watermark."`
+	DirectWrite       bool  `json:"direct_write" default:"false" doc:"A batch has a producer id that the source issued."`
+
+	Rows           []CopiedRow         `json:"rows" default:"[]"`
+	Transactions   []CopiedTransaction `json:"transactions" default:"[]" doc:"In order of offset."`
+	ProducerStates []ProducerState     `json:"producer_states" default:"[]" doc:"The last batches of forwarded producers, oldest first."`
+}
+
+// CopiedRow is whole record batches that follow those of the row before.
+type CopiedRow struct {
+	ByteOffset   int64 `json:"byte_offset" min:"0"`
+	ByteSize     int64 `json:"byte_size" min:"1"`
+	LastOffset   int64 `json:"last_offset" min:"0"`
+	MaxTimestamp int64 `json:"max_timestamp"`
+}
+
+// CommitCopyResponse answers each partition in the order of the request.
+type CommitCopyResponse struct {
+	Partitions []CommittedCopy `json:"partitions"`
+}
+
+// CommittedCopy is OFFSET_OUT_OF_RANGE if the rows do not continue the log, as in a repeat; INVALID_REQUEST if the log
+// does not follow a source; POLICY_VIOLATION if it has too many transactions open.
+type CommittedCopy struct {
+	Error         Code  `json:"error"`
+	HighWatermark int64 `json:"high_watermark" doc:"Where the copy continues; -1 for an unknown partition."`
+}
+
+// maxCopiedOffset leaves room for the markers of a forced switch.
+const maxCopiedOffset = math.MaxInt64 / 2
+
+// Validate refuses what would make the request wrong as a whole.
+func (r *CommitCopyRequest) Validate(lim Limits) error {
+	rows, states := 0, 0
+	for i := range r.Partitions {
+		p := &r.Partitions[i]
+		if field, problem := p.problem(r.FileSize); problem != "" {
+			return invalid(fmt.Sprintf("partitions[%d].%s", i, field), "%s", problem)
+		}
+		rows, states = rows+len(p.Rows), states+len(p.Transactions)+len(p.ProducerStates)
+	}
+	if rows > 0 || r.ObjectKey != "" {
+		if err := checkNewObjectKey(r.ObjectKey, lim); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(atMost("partitions", len(r.Partitions), lim.Batches), atMost("partitions[].rows", rows, lim.Batches),
+		atMost("partitions[].transactions and producer_states", states, lim.Batches))
+}
+
+func (p *CopiedPartition) problem(fileSize int64) (field, problem string) {
+	end := p.BaseOffset
+	for _, row := range p.Rows {
+		switch {
+		case row.LastOffset < end || row.LastOffset > maxCopiedOffset:
+			return "rows", "last_offset must rise from base_offset on, and stay below 2^62"
+		case row.ByteOffset < 0 || row.ByteSize < 1 || row.ByteSize > min(math.MaxInt32, fileSize-row.ByteOffset):
+			return "rows", "each must lie within file_size, and be smaller than 2 GiB"
+		}
+		end = row.LastOffset + 1
+	}
+	if len(p.Transactions) > MaxCopiedTransactions {
+		return "transactions", fmt.Sprintf("must be at most %d", MaxCopiedTransactions)
+	}
+	next := p.BaseOffset
+	for _, t := range p.Transactions {
+		switch {
+		case t.Kind != CopiedBegin && t.Kind != CopiedCommit && t.Kind != CopiedAbort:
+			return "transactions", "kind must be begin, commit or abort"
+		case t.ProducerID < 0 || t.Offset < next || t.Offset >= end:
+			return "transactions", "each needs a producer id, and offsets must rise within the rows"
+		}
+		next = t.Offset + 1
+	}
+	for _, s := range p.ProducerStates {
+		if s.AssignedOffset < p.BaseOffset || s.AssignedOffset >= end {
+			return "producer_states", "assigned_offset must lie within the rows"
+		}
+	}
+	return "", ""
+}
+
+// Begin logs the commit whole.
+func (r *CommitCopyRequest) Begin(Settings) Steps { return &copySteps{command: commitCopy{*r}} }
+
+// copySteps always logs: an object whose rows are all refused needs a file too, so that it is deleted.
+type copySteps struct {
+	command commitCopy
+	answer  any
+}
+
+func (s *copySteps) Next(*store.ReadTx, int64) (Command, error) { return &s.command, nil }
+
+func (s *copySteps) Took(result any) bool {
+	s.answer = result
+	return true
+}
+
+func (s *copySteps) Answer() any { return s.answer }
+
+// commitCopy is the logged command.
+type commitCopy struct{ request CommitCopyRequest }
+
+func (*commitCopy) Op() string { return "commit-copy" }
+
+func (c *commitCopy) fields() []any { return []any{&c.request} }
+
+// Apply decides each partition on what those before it left. A fence counts for as long as it is stored: records can
+// be copied again, so no clock need be trusted.
+func (c *commitCopy) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	r := &c.request
+	w := copyWriter{tx: tx, nowMs: nowMs}
+	if r.ObjectKey != "" {
+		if refusal, err := w.openFile(r); err != nil || refusal != nil {
+			return refusal, err
+		}
+	}
+	answers, err := answerEach(r.Partitions, w.commit)
+	if err == nil && w.file.ID != 0 {
+		err = w.closeFile()
+	}
+	return &CommitCopyResponse{Partitions: answers}, err
+}
+
+// copyWriter writes one commit.
+type copyWriter struct {
+	tx       *store.WriteTx
+	nowMs    int64
+	repeated bool       // the object was committed before
+	file     store.File // without an id unless the object is new
+	added    store.NewBatches
+}
+
+func (w *copyWriter) openFile(r *CommitCopyRequest) (refusal *Error, err error) {
+	if _, w.repeated, err = w.tx.FileByKey(r.ObjectKey); err != nil || w.repeated {
+		return nil, err
+	}
+	if _, fenced, err := w.tx.Fence(r.ObjectKey); err != nil || fenced {
+		return keyFenced(r.ObjectKey), err
+	}
+	w.file = store.File{
+		ID: w.tx.NextFileID(), ObjectKey: r.ObjectKey, Format: 1, Reason: store.FileReasonProduce,
+		UploaderBrokerID: r.UploaderBrokerID, CommittedAt: w.nowMs, Size: r.FileSize,
+	}
+	return nil, nil
+}
+
+func (w *copyWriter) closeFile() error {
+	if err := w.tx.CreateFile(w.file, store.Replay{ClockMs: w.nowMs}); err != nil {
+		return err
+	}
+	return w.tx.TrackFile(&w.file, &w.added)
+}
+
+func (w *copyWriter) commit(p *CopiedPartition) (CommittedCopy, error) {
+	key := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
+	row, ok, err := w.tx.LiveLog(key)
+	if err != nil || !ok {
+		return CommittedCopy{UnknownTopicOrPartition, -1}, err
+	}
+	follows, err := followsSource(&w.tx.ReadTx, key, &row)
+	switch {
+	case err != nil || !follows:
+		return CommittedCopy{InvalidRequest, row.HighWatermark}, err
+	case w.repeated || !p.continues(&row):
+		return CommittedCopy{OffsetOutOfRange, row.HighWatermark}, nil
+	case row.OpenTransactions() > MaxCopiedTransactions:
+		return CommittedCopy{PolicyViolation, row.HighWatermark}, nil
+	}
+	l := &keyedLog{key, row}
+	err = w.write(l, p)
+	return CommittedCopy{None, l.HighWatermark}, err
+}
+
+// continues reports whether the rows follow the log's last. Kafka's log start may lie inside a batch, so the first
+// row after a skip may begin below it.
+func (p *CopiedPartition) continues(l *store.Log) bool {
+	if p.BaseOffset >= l.HighWatermark || len(p.Rows) == 0 {
+		return p.BaseOffset == l.HighWatermark
+	}
+	skipped := l.Batches() == 0 && copyOf(l).CaughtUpAt == 0
+	return skipped && p.Rows[0].LastOffset >= l.HighWatermark
+}
+
+func (w *copyWriter) write(l *keyedLog, p *CopiedPartition) error {
+	l.HighWatermark = p.BaseOffset
+	if err := each(p.Rows, func(row CopiedRow) error { return w.append(l, row) }); err != nil {
+		return err
+	}
+	if err := each(p.Transactions, func(t CopiedTransaction) error { return t.apply(w.tx, l) }); err != nil {
+		return err
+	}
+	if err := each(p.ProducerStates, func(s ProducerState) error { return w.remember(l.ID, s) }); err != nil {
+		return err
+	}
+	return l.changeCopy(w.tx, func(c *store.LogCopy) {
+		if p.SourceLeaderEpoch >= 0 {
+			c.SourceLeaderEpoch = p.SourceLeaderEpoch
+		}
+		if p.CaughtUp || c.CaughtUpAt == 0 {
+			c.CaughtUpAt = w.nowMs
+		}
+		if p.DirectWrite {
+			c.DirectWriteAt = w.nowMs
+		}
+	})
+}
+
+// append gives every row the type CreateTime: with LogAppendTime, a fetch would stamp its batches again.
+func (w *copyWriter) append(l *keyedLog, row CopiedRow) error {
+	w.file.BatchCount++
+	w.added.Add(l.key, row.LastOffset, row.ByteSize)
+	return w.tx.AppendBatch(&l.Log, store.Batch{
+		FileID: w.file.ID, ByteOffset: row.ByteOffset, ByteSize: row.ByteSize, Magic: 2,
+		LogAppendTimestamp: w.nowMs, BatchMaxTimestamp: row.MaxTimestamp,
+	}, row.LastOffset+1-l.HighWatermark)
+}
+
+// remember checks no sequence, since the source has accepted the batch.
+func (w *copyWriter) remember(logID uint64, s ProducerState) error {
+	p, known, err := w.tx.Producer(logID, s.ProducerID)
+	if err != nil {
+		return err
+	}
+	if !known || p.Epoch != s.ProducerEpoch {
+		p = store.Producer{Epoch: s.ProducerEpoch}
+	}
+	p.Remember(store.ProducerEntry{
+		BaseSequence: s.BaseSequence, LastSequence: s.LastSequence,
+		AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp,
+	})
+	p.UpdatedAt = w.nowMs
+	return w.tx.PutProducer(logID, s.ProducerID, p)
+}

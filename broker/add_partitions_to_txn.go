@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,6 +39,9 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 	}
 	if code == 0 && len(results) > 0 {
 		code, each = b.addToTransaction(ctx, c, add)
+	}
+	if slices.Contains(each, ops.CoordinatorLoadInProgress) { // a topic is being migrated, and the producer retries all
+		code, each = kerr.CoordinatorLoadInProgress.Code, nil
 	}
 	for i, result := range results {
 		*result = code

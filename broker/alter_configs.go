@@ -118,6 +118,9 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 		return missing
 	}
 	info = cmp.Or(info, &ops.TopicInfo{}) // as in Kafka, an invalid config is reported before a missing topic
+	if !info.Migration.AcceptsWrites() {
+		return rejectMigrating()
+	}
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
 	var v itemStatus
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)

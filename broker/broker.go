@@ -13,15 +13,19 @@ import (
 	"time"
 
 	"github.com/jonboulle/clockwork"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/internal/loglimit"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/quota"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
+	"github.com/cpnode/cpnode/broker/internal/upstream"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
 	"github.com/cpnode/cpnode/internal/lograte"
@@ -55,6 +59,11 @@ type Broker struct {
 	zones   clientZones
 
 	produceQuotas, fetchQuotas *quota.Limiter
+
+	source      *source.Source // of migrations; nil without Config.MigrationSourceFile
+	upstream    *upstream.Forwarder
+	groupCopier *groupcopy.Copier
+	groupMoves  singleflight.Group
 
 	ctx     context.Context // of all work for clients
 	stop    context.CancelFunc
@@ -151,6 +160,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	})
 	b.brokers.ShareBudget(b.writer)
 	b.topics = cluster.NewTopics(b.plane, b.planeHas.stateless, b.planeHas.topicFinder)
+	b.openSource()
 	b.running.Go(func() { b.follow(b.ctx) })
 	if b.planeHas.quotas {
 		b.running.Go(func() { b.followQuotas(b.ctx) })
@@ -183,6 +193,9 @@ func (b *Broker) serviceChanged(self cluster.Broker, in bool) {
 func (b *Broker) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		for event, err := range b.plane.Watch(ctx, 0) {
+			if err == nil {
+				err = b.followCopies(ctx, &event)
+			}
 			if err != nil {
 				if ctx.Err() == nil {
 					b.logger.Warn("kafka: cannot watch metadata changes; retrying", "error", err)
@@ -190,7 +203,6 @@ func (b *Broker) follow(ctx context.Context) {
 				break
 			}
 			b.brokers.Apply(&event)
-			b.copies.Apply(&event)
 			b.topics.Apply(&event)
 			b.groups.Apply(&event)
 		}
@@ -331,8 +343,12 @@ func (b *Broker) Close() error {
 	}
 	b.mu.Unlock()
 	b.writer.Close(ctx)
+	b.upstream.Flush(ctx)
 	b.stop()
 	b.running.Wait()
 	b.reader.Close()
+	if b.source != nil {
+		b.source.Close()
+	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/upstream"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
@@ -58,7 +59,8 @@ type connection struct {
 	redirects    producerRedirects
 	forwarder    forwarder
 	sender       write.Sender
-	mutedUntil   time.Time // the next request is not read before
+	upstream     *upstream.Producer // nil until a batch is forwarded to the source of a migration
+	mutedUntil   time.Time          // the next request is not read before
 
 	named        atomic.Pointer[software] // nil before ApiVersions
 	disconnected atomic.Bool              // no more responses are sent
@@ -139,6 +141,9 @@ func (c *connection) serve(ctx context.Context) {
 	c.unmute()
 	close(c.responses)
 	writing.Wait()
+	if c.upstream != nil {
+		c.upstream.Close()
+	}
 	if c.consumer != nil {
 		c.consumer.Close()
 	}

@@ -29,6 +29,8 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 			case info == nil:
 			case info.Config["cleanup.policy"] == "compact": // as in Kafka: such a topic keeps the last record of each key
 				p.ErrorCode = kerr.PolicyViolation.Code
+			case !info.Migration.AcceptsWrites():
+				p.ErrorCode = rejectMigrating().code
 			default:
 				batch.add(ops.DeleteRecords{TopicID: info.TopicID, Partition: from.Partition, Offset: from.Offset}, p)
 			}

@@ -64,6 +64,9 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 		t.ErrorCode = topicDenied
 	case !c.mayTopic(known.TopicName):
 		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicDenied, c.denialMessage()
+	case !known.Migration.AcceptsWrites():
+		status := rejectMigrating()
+		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, status.code, status.message
 	default:
 		t.Topic, t.TopicID = &known.TopicName, known.TopicID
 		var done api.Info

@@ -19,6 +19,9 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if !c.mayGroup(r.Group) {
 		return &kmsg.JoinGroupResponse{ErrorCode: groupDenied, Generation: -1}
 	}
+	if b.awaitsMove(ctx, r.Group) {
+		return &kmsg.JoinGroupResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, Generation: -1, MemberID: r.MemberID}
+	}
 	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
 	// counts against the coordinator's own bound, and nothing else may keep the frame alive.
 	r.Protocols = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name }))

@@ -31,7 +31,7 @@ func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProduc
 	}
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // it never fails
-	response.ProducerID, response.ProducerEpoch = int64(binary.BigEndian.Uint64(id[:])>>2), 0
+	response.ProducerID, response.ProducerEpoch = ops.MinProducerID+int64(binary.BigEndian.Uint64(id[:])>>2), 0
 	return response
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -23,6 +22,7 @@ var specialTimestamps = map[int64]int16{-1: 0, -2: 0, read.MaxTimestamp: 7, -4: 
 func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	response := kmsg.NewPtrListOffsetsResponse()
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
+	pending := offsetLookups{broker: b}
 	var lookups []*read.Lookup
 	var answers []*kmsg.ListOffsetsResponseTopicPartition
 	repeated, epoch := repeatedPartitions(r), b.leaderEpoch()
@@ -56,12 +56,12 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 			case read.Fence(p.CurrentLeaderEpoch, epoch) != 0:
 				answer.ErrorCode = read.Fence(p.CurrentLeaderEpoch, epoch)
 			case p.Timestamp != earliestPendingUpload:
-				lookups = append(lookups, &read.Lookup{Log: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}, Time: p.Timestamp})
+				lookups = append(lookups, pending.add(info, p.Partition, p.Timestamp))
 				answers = append(answers, answer)
 			}
 		}
 	}
-	b.reader.Offsets(ctx, lookups, r.IsolationLevel)
+	pending.resolve(ctx, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
 		answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code

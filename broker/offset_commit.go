@@ -49,7 +49,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	if len(commit.Offsets) == 0 {
 		return readyResponse(response)
 	}
-	wait := b.groups.Commit(commit)
+	wait := b.commitOffsets(ctx, commit)
 	return func() kmsg.Response {
 		code, each := wait()
 		for i, to := range answers {
@@ -63,6 +63,14 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 		}
 		return response
 	}
+}
+
+// commitOffsets queues a commit. One of no member may be the first sign of a group that is migrated.
+func (b *Broker) commitOffsets(ctx context.Context, commit group.Commit) (wait func() (code int16, each []int16)) {
+	if commit.Generation < 0 && b.awaitsMove(ctx, commit.Group) {
+		return func() (int16, []int16) { return kerr.CoordinatorLoadInProgress.Code, nil }
+	}
+	return b.groups.Commit(commit)
 }
 
 // commitsByEpoch is the version from which on a member of the consumer protocol may commit.

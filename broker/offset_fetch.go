@@ -59,7 +59,10 @@ type groupOffsets struct {
 	// missing has the names of the topics that do not exist, and withheld those that have offsets all the same.
 	missing, withheld []string
 	// names has the name of each topic of the response, if the request names topics.
-	names  []string
+	names []string
+	// copies are the named topics that are being migrated, and copied their partitions.
+	copies []ops.TopicInfo
+	copied []ops.LogRef
 	failed error
 }
 
@@ -129,7 +132,7 @@ func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) e
 			g.name(asked, info)
 		}
 	}
-	return nil
+	return b.refreshOffsets(ctx, g)
 }
 
 func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.TopicInfo) {
@@ -142,6 +145,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 		partitions = append(partitions, fetchedOffset(p, nil))
 		if p >= 0 && int64(p) < info.Partitions {
 			g.named[log] = &partitions[len(partitions)-1]
+			g.noteCopy(info, log)
 		}
 	}
 	g.response.Topics = append(g.response.Topics,

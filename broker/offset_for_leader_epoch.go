@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/upstream"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -21,6 +22,8 @@ func (b *Broker) offsetForLeaderEpoch(
 	response.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(r.Topics))
 	var lookups []read.EpochLookup
 	var results []*epochEnd
+	// The current epoch of an unsealed copy ends where its source does.
+	pending, sourceEnds := offsetLookups{broker: b}, map[ops.LogRef]*read.Lookup{}
 	for i := range r.Topics {
 		asked, topic := &r.Topics[i], &response.Topics[i]
 		topic.Topic, topic.Partitions = asked.Topic, make([]epochEnd, len(asked.Partitions))
@@ -31,11 +34,18 @@ func (b *Broker) offsetForLeaderEpoch(
 				log := ops.LogRef{TopicID: info.TopicID, Partition: from.Partition}
 				lookups = append(lookups, read.EpochLookup{Log: log, Current: from.CurrentLeaderEpoch, Asked: from.LeaderEpoch})
 				results = append(results, &topic.Partitions[j])
+				if info.Migration.Unsealed() && from.LeaderEpoch == b.leaderEpoch() && sourceEnds[log] == nil {
+					sourceEnds[log] = pending.add(info, from.Partition, upstream.Latest)
+				}
 			}
 		}
 	}
 	b.reader.EpochEnds(ctx, lookups)
+	pending.resolve(ctx, 0)
 	for i, l := range lookups {
+		if end := sourceEnds[l.Log]; end != nil && l.Code == 0 && l.Asked == b.leaderEpoch() {
+			l.Code, l.End = end.Code, max(l.End, end.Offset)
+		}
 		results[i].ErrorCode, results[i].LeaderEpoch, results[i].EndOffset = l.Code, l.Epoch, l.End
 	}
 	return response

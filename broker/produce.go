@@ -39,6 +39,7 @@ type produceCall struct {
 	rejection *batchError // of all batches
 
 	batches      []*write.Batch
+	forwarded    []*write.Batch // to the source of a migration
 	pending      sync.WaitGroup // batches without a result
 	mayNotRetry  bool           // a batch was accepted from a producer that is not idempotent
 	explained    int
@@ -71,6 +72,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			}
 		}
 	}
+	p.forward(ctx)
 	p.bindToTransaction(ctx)
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
@@ -139,21 +141,24 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		p.nameLeader(ctx, info, result)
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
-	records, rejection := p.recompress(ctx, checked, info.Config, limits.maxBytes)
-	if rejection != nil {
-		return nil, rejection
-	}
 	batch := &write.Batch{
 		Log:        ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition},
-		Records:    records,
+		Records:    checked.Batch,
 		SentBytes:  len(checked.Batch),
 		ClientID:   p.call.clientID,
 		Topic:      info.TopicName,
 		AppendTime: limits.appendTime,
 		Latency:    ops.LatencyOf(info.Config),
 		Deadline:   p.deadline,
+		Forwarded:  !info.Migration.AcceptsWrites(),
 	}
-	if records.OfTransaction() {
+	if batch.Forwarded {
+		return batch, checkForwardable(&info.Migration, batch)
+	}
+	if batch.Records, problem = p.recompress(ctx, checked, info.Config, limits.maxBytes); problem != nil {
+		return nil, problem
+	}
+	if batch.Records.OfTransaction() {
 		return p.inTransaction(batch)
 	}
 	return batch, nil
@@ -232,7 +237,11 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 		result.LogAppendTime = r.LogAppendTime
 		p.pending.Done()
 	}
-	p.batches = append(p.batches, batch)
+	if batch.Forwarded {
+		p.forwarded = append(p.forwarded, batch)
+	} else {
+		p.batches = append(p.batches, batch)
+	}
 }
 
 func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
@@ -249,6 +258,9 @@ func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 // after which it asks for metadata.
 func (p *produceCall) respond() kmsg.Response {
 	p.pending.Wait()
+	if len(p.forwarded) > 0 {
+		p.response.ThrottleMillis = max(p.response.ThrottleMillis, p.call.conn.upstream.TakeThrottle())
+	}
 	if p.mayNotRetry && p.broker.draining() {
 		p.moveByDisconnect()
 	}

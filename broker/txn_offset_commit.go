@@ -93,7 +93,7 @@ func (b *Broker) commitInTransaction(ctx context.Context, c *call, commit group.
 	case !b.bindOffsets(ctx, c, t):
 		rejection = kerr.CoordinatorNotAvailable
 	default:
-		return b.groups.Commit(commit)
+		return b.commitOffsets(ctx, commit)
 	}
 	return func() (int16, []int16) { return rejection.Code, nil }
 }

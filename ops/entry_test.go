@@ -34,7 +34,7 @@ func sampleCommands() []Command {
 			{TopicID: idB, Partition: 2, Magic: 2, ByteOffset: 30, ByteSize: 270, BaseOffset: 0, LastOffset: 0, TimestampType: -1, BatchMaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LastSequence: -1, BeginsProducer: false, TransactionalID: "", AddsPartition: false, ChecksNumber: false, TransactionNumber: 0}}}},
 		&createTopic{topic: CreateTopic{TopicID: idA, TopicName: "a", FirstPartition: 1, NumPartitions: 4, Config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete"}}, maxPartitions: 10_000},
 		&deleteFiles{keys: []string{"wal/1", "wal/2"}, fenceMs: 600_000},
-		&deleteRecords{items: []DeleteRecords{{idA, 1, -1}, {idB, 2, 300, false}}, rows: 500},
+		&deleteRecords{items: []DeleteRecords{{idA, 1, -1, false}, {idB, 2, 300, false}}, rows: 500},
 		&deleteTopic{id: idA},
 		&trashTopic{id: idA, windowMs: 86_400_000, now: true},
 		&undeleteTopic{id: idA, name: "b"},

@@ -32,6 +32,8 @@ type MigrationControl struct {
 	Failure   string            `json:"failure" default:"" maxlen:"2048" doc:"Why the last switch or revert failed."`
 	Fenced    bool              `json:"fenced" default:"false" doc:"True from before the source is fenced until the fence is lifted."`
 	Original  map[string]string `json:"original" default:"{}" doc:"The source topic's own values of the configs that the fence sets."`
+
+	FenceEpoch int32 `json:"fence_epoch" default:"0" doc:"The cluster's leader epoch when the fence was last recorded."`
 }
 
 // Sealed reports whether the copy has replaced its source.
@@ -92,7 +94,8 @@ func appendMigration(b []byte, m *Migration) []byte {
 	c := &m.Control
 	b = appendInts(appendString(b, c.SwitchID), c.QuietMs, c.TimeoutMs)
 	b = appendString(appendBool(b, c.Force), c.Failure)
-	return appendConfig(appendBool(b, c.Fenced), c.Original)
+	b = appendConfig(appendBool(b, c.Fenced), c.Original)
+	return appendInts(b, c.FenceEpoch)
 }
 
 func readMigration(r *rowReader) *Migration {
@@ -105,7 +108,7 @@ func readMigration(r *rowReader) *Migration {
 	m.RevertEpoch, m.Version = int32(r.int()), r.int()
 	m.Control = MigrationControl{
 		SwitchID: r.string(), QuietMs: r.int(), TimeoutMs: r.int(), Force: r.byte() == 1, Failure: r.string(),
-		Fenced: r.byte() == 1, Original: r.config(),
+		Fenced: r.byte() == 1, Original: r.config(), FenceEpoch: int32(r.int()),
 	}
 	if m.Stage < StageClassic || m.Stage > StagePrefixInRemoteStorage {
 		r.bad = true

@@ -88,6 +88,7 @@ func (p *partition) checkEpochs(known int32) {
 	switch epoch, end := p.epochEnd(p.lastFetchedEpoch, current); {
 	case epoch < 0 || p.offset < p.logStart:
 		p.code, p.rows = kerr.OffsetOutOfRange.Code, nil
+	case epoch == current && p.awaitsCopy():
 	case epoch < p.lastFetchedEpoch || end < p.fetchOffset:
 		p.code, p.rows, p.diverging = 0, nil, &kmsg.FetchResponseTopicPartitionDivergingEpoch{Epoch: epoch, EndOffset: end}
 	}

@@ -216,6 +216,7 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 		} else {
 			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
 			p.skipGap(f.epoch)
+			p.unsealed = info.Migration.Unsealed()
 			p.isolation, cursors = f.isolation, append(cursors, &p.cursor)
 		}
 	}

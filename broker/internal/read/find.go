@@ -31,6 +31,7 @@ type cursor struct {
 	offset    int64
 	maxBytes  int // the most that a response takes from it
 	isolation isolation
+	unsealed  bool // the log is a copy, whose source may have records beyond its end
 
 	code                    int16
 	highWatermark, logStart int64
@@ -48,6 +49,9 @@ type row struct {
 func (c *cursor) fail(code int16) {
 	c.code, c.highWatermark, c.logStart, c.rows, c.transactions = code, -1, -1, nil, transactions{lastStable: -1}
 }
+
+// awaitsCopy reports whether the offset is valid, but not copied yet.
+func (c *cursor) awaitsCopy() bool { return c.unsealed && c.offset > c.highWatermark }
 
 // hasMore reports whether there are readable records after the rows.
 func (c *cursor) hasMore() bool {
@@ -152,6 +156,9 @@ func (r *Reader) findBatches(ctx context.Context, request *ops.FindBatchesReques
 
 func (c *cursor) set(found *ops.FoundBatches, withTransactions bool) {
 	c.code, c.highWatermark, c.logStart = errcode.Of(found.Error), found.HighWatermark, found.LogStartOffset
+	if found.Error == ops.OffsetOutOfRange && c.awaitsCopy() {
+		c.code = 0
+	}
 	c.transactions = transactionsOf(found, withTransactions)
 	c.epochs, c.rows = found.LeaderEpochs, make([]row, len(found.Batches))
 	for i := range c.rows {

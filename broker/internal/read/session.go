@@ -240,6 +240,8 @@ func (s *session) rotate() {
 		switch {
 		case p.size > 0 || p.code != 0 || p.diverging != nil || p.preferred != nil:
 			p.waiting, served = time.Time{}, append(served, p)
+		case p.awaitsCopy(): // a seal below it would not wake it
+			kept = append(kept, p)
 		case p.fetchOffset >= p.end():
 			p.waiting, p.active = time.Time{}, false
 		default:

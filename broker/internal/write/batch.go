@@ -64,6 +64,8 @@ type Batch struct {
 	AppendTime bool
 	// Latency is the topic's diskless.latency.
 	Latency ops.Latency
+	// Forwarded batches go to the source of a migration, and never to a Writer.
+	Forwarded bool
 	// Deadline is when the producer gives up, and sends the batch again.
 	Deadline time.Time
 	// Done is called once, with the result.

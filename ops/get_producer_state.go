@@ -64,12 +64,14 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 			return left > 0
 		})
 		var open []OpenTransaction
+		most := len(entries) + left // each has an entry, unless it was copied or the limit was reached
 		err = errors.Join(err, tx.UnstableOffsets(&l, func(id, first int64) bool {
-			if len(open) < len(entries) { // each has an entry, unless the limit was reached
+			if len(open) < most {
 				open = append(open, OpenTransaction{id, first})
 			}
-			return len(open) < len(entries)
+			return len(open) < most
 		}))
+		left -= max(0, len(open)-len(entries))
 		return ProducerStates{ref.TopicID, ref.Partition, None, entries, open}, err
 	})
 	return &GetProducerStateResponse{Responses: answers}, err

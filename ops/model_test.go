@@ -2,6 +2,7 @@ package ops_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 )
 
 var modelOps = flag.Int("model.ops", 3000, "operations that the model test runs, about")
+var modelLevel = flag.Uint64("model.level", 0, "the only feature level of the model test; 0 = all")
 
 // TestModel drives a store and the model with the same random operations and
 // compares every answer. The seeds of the operations are drawn from rapid, which
@@ -58,6 +60,7 @@ func newRun(rt *rapid.T, path string) *modelRun {
 	settings.UndeleteWindowMs = rapid.SampledFrom([]int64{60_000, 3000, 86_400_000, 0}).Draw(rt, "undelete window")
 	cfg.Coalesce, cfg.UndeleteWindowMs = settings.Coalesce, settings.UndeleteWindowMs
 	level := rapid.SampledFrom([]uint64{0, ops.TiersLevel, ops.GroupsLevel, ops.UndeleteLevel, ops.InlineLevel, ops.RetentionLevel, ops.CompactionLevel, ops.FeatureLevel}).Draw(rt, "feature level")
+	level = cmp.Or(*modelLevel, level)
 	settings.InlineBytes = rapid.SampledFrom([]int64{1 << 20, 10_000}).Draw(rt, "inline bytes")
 	cfg.FeatureLevel, cfg.InlineBytes = int(level), settings.InlineBytes
 	r := &modelRun{
@@ -153,6 +156,9 @@ func dropMessages(value any) {
 	switch v := value.(type) {
 	case map[string]any:
 		delete(v, "message")
+		if v["sealed_at_index"] != nil { // the model has no log
+			v["sealed_at_index"] = 0
+		}
 		for _, inner := range v {
 			dropMessages(inner)
 		}
@@ -172,6 +178,7 @@ func (r *modelRun) checkEntries(op string, request []byte, before store.Meta, en
 	}
 	// A request can name one log twice, and set it there and back.
 	thereAndBack := op == "repair-diskless-log" || op == "create-topics" || op == "commit-offsets" && bytes.Contains(request, []byte("transactional_id"))
+	thereAndBack = thereAndBack || op == "commit-copy" || op == "copy-offsets"         // a repeat is logged, too
 	thereAndBack = thereAndBack || op == "begin-compaction" || op == "compact-batches" // a lease is renewed twice in a millisecond
 	whole := op == "init-diskless-log" || op == "override-switch"                      // these drop at once the producers that one entry brought
 	whole = whole || op == "undelete-topic"                                            // its logs are no longer counted as deleted, and none is removed

@@ -69,8 +69,11 @@ func (r *UpdateMigrationRequest) Validate(lim Limits) error {
 
 // Begin logs one entry, or none if the step was taken before.
 func (r *UpdateMigrationRequest) Begin(s Settings) Steps {
-	return &once[*UpdateMigrationResponse]{command: &updateMigration{*r, s.UndeleteWindowMs, max(1, s.ItemRows)}}
+	return &once[*UpdateMigrationResponse]{command: &updateMigration{*r, s.UndeleteWindowMs, abortsPerEntry}}
 }
+
+// abortsPerEntry bounds the markers of one abandon-source.
+const abortsPerEntry = 1000
 
 // updateMigration is the logged command.
 type updateMigration struct {

@@ -121,6 +121,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= reclaimLevel && g.one(10) {
 		chosen, plain = generator{op: "move-batches", make: (*Gen).moveBatches}, false
 	}
+	if m.cfg.FeatureLevel >= migrationLevel && g.one(4) {
+		chosen, plain = pick(g, migrationGenerators...), true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -105,7 +105,7 @@ func (g *Gen) describeTopic(*Model) any {
 func (g *Gen) deleteRecords(m *Model) any {
 	return requests[deleteRecords]{some(g, func() deleteRecords {
 		at := g.target(m)
-		return deleteRecords{at, g.offset(m, at)}
+		return deleteRecords{target: at, Offset: g.offset(m, at)}
 	})}
 }
 

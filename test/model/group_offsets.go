@@ -99,6 +99,7 @@ type groupOffsets struct {
 	Offsets  []groupOffsetAt `json:"offsets"`
 	Pending  []target        `json:"pending,omitempty"`
 	Withheld []string        `json:"withheld,omitempty"`
+	Location string          `json:"location,omitempty"`
 }
 
 type groupOffsetAt struct {
@@ -110,6 +111,7 @@ type getOffsets struct {
 	Groups  []groupPartitions `json:"groups"`
 	Pending bool              `json:"pending"`
 	Trashed bool              `json:"trashed,omitempty"`
+	Locate  bool              `json:"locate,omitempty"`
 }
 
 func (m *Model) getOffsets(r getOffsets) (any, string) {
@@ -118,8 +120,11 @@ func (m *Model) getOffsets(r getOffsets) (any, string) {
 	}
 	answer := groupsOf[groupOffsets]{[]groupOffsets{}}
 	for _, q := range r.Groups {
-		a := groupOffsets{q.ID, []groupOffsetAt{}, nil, nil}
+		a := groupOffsets{q.ID, []groupOffsetAt{}, nil, nil, ""}
 		g := m.groups[q.ID]
+		if g != nil && r.Locate {
+			a.Location, _ = m.locate(g)
+		}
 		if g != nil && r.Trashed {
 			a.Withheld = m.withheld(g, q)
 		}
@@ -134,7 +139,7 @@ func (m *Model) getOffsets(r getOffsets) (any, string) {
 			for _, at := range asked {
 				o, known := g.offsets[at]
 				if t := m.topics[at.TopicID]; known && t != nil && t.deletedAt == live {
-					a.Offsets = append(a.Offsets, groupOffsetAt{at, o})
+					a.Offsets = append(a.Offsets, groupOffsetAt{at, m.lowered(at, o)})
 				}
 			}
 		}
@@ -243,7 +248,8 @@ func (m *Model) expireOffsets(r expireOffsets) (any, string) {
 		left := g.Members == 0 && g.EmptySince < r.EmptyBefore
 		before := len(g.offsets)
 		maps.DeleteFunc(g.offsets, func(at target, o groupOffset) bool {
-			return m.topics[at.TopicID] == nil || left && o.CommittedAt < r.EmptyBefore
+			t := m.topics[at.TopicID]
+			return t == nil || left && o.CommittedAt < r.EmptyBefore && (o.epoch > 0 || t.migration.State == "")
 		})
 		answer.Offsets += before - len(g.offsets)
 		if left && len(g.offsets) == 0 {

@@ -67,7 +67,7 @@ func (m *Model) checkInit(q initLog) string {
 	if t.deletedAt != live {
 		return unknownPartition
 	}
-	if t.name != q.Name || t.origin == classic || t.parts[q.Partition] != nil {
+	if t.name != q.Name || t.origin != diskless || t.parts[q.Partition] != nil {
 		return invalidRequest
 	}
 	l := t.logs[q.Partition]

@@ -81,6 +81,7 @@ type topic struct {
 	config    map[string]string
 	logs      map[partition]*log
 	parts     map[partition]*registration
+	migration migration
 }
 
 type log struct {
@@ -91,6 +92,7 @@ type log struct {
 	producers                           map[int64]*producer
 	open, aborted                       []span
 	compacted                           *compaction // never changed in place
+	copied                              logCopy
 }
 
 type batch struct {
@@ -242,6 +244,9 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"begin-compaction":                decoded((*Model).beginCompaction),
 	"compact-batches":                 decoded((*Model).compactBatches),
 	"move-batches":                    decoded((*Model).moveBatches),
+	"commit-copy":                     decoded((*Model).commitCopy),
+	"copy-offsets":                    decoded((*Model).copyOffsets),
+	"update-migration":                decoded((*Model).updateMigration),
 }
 
 func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any, string) {

@@ -192,14 +192,15 @@ func (l *log) newest() (timestamp, offset int64) {
 
 type logInfo struct {
 	target
-	Error         string `json:"error"`
-	LogStart      int64  `json:"log_start_offset"`
-	HighWatermark int64  `json:"high_watermark"`
-	DisklessStart int64  `json:"diskless_start_offset"`
-	ByteSize      int64  `json:"byte_size"`
-	RemoteStart   int64  `json:"remote_log_start_offset"`
-	CompactedAt   int64  `json:"compacted_at,omitempty"`
-	DirtyBytes    int64  `json:"dirty_bytes,omitempty"`
+	Error         string  `json:"error"`
+	LogStart      int64   `json:"log_start_offset"`
+	HighWatermark int64   `json:"high_watermark"`
+	DisklessStart int64   `json:"diskless_start_offset"`
+	ByteSize      int64   `json:"byte_size"`
+	RemoteStart   int64   `json:"remote_log_start_offset"`
+	CompactedAt   int64   `json:"compacted_at,omitempty"`
+	DirtyBytes    int64   `json:"dirty_bytes,omitempty"`
+	Copy          logCopy `json:"copy,omitzero"`
 }
 
 func (m *Model) getLogInfo(r requests[target]) (any, string) {
@@ -209,9 +210,9 @@ func (m *Model) getLogInfo(r requests[target]) (any, string) {
 func (m *Model) logInfo(at target) logInfo {
 	l := m.log(at)
 	if l == nil {
-		return logInfo{at, unknownPartition, none, none, none, none, none, 0, 0}
+		return logInfo{at, unknownPartition, none, none, none, none, none, 0, 0, logCopy{}}
 	}
-	return logInfo{at, noError, l.start, l.highWatermark, l.disklessStart, l.byteSize(), l.remoteStart, 0, 0}
+	return logInfo{at, noError, l.start, l.highWatermark, l.disklessStart, l.byteSize(), l.remoteStart, 0, 0, l.copyInfo()}
 }
 
 type producerAnswer struct {

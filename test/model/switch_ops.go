@@ -204,6 +204,9 @@ func (m *Model) beginSwitch(q target) (any, string) {
 	if t == nil || t.deletedAt != live {
 		return plainAnswer{"UNKNOWN_TOPIC_ID"}, ""
 	}
+	if m.migrating(t.id) != nil {
+		return plainAnswer{m.beginCopySwitch(t)}, ""
+	}
 	var begun []*registration
 	ready := t.config["unclean.leader.election.enable"] != "true" && t.config["remote.storage.enable"] == "true"
 	for _, r := range t.parts {
@@ -233,6 +236,9 @@ type commitSeal struct {
 
 func (m *Model) commitSeal(r requests[commitSeal]) (any, string) {
 	return each(r.Requests, func(q commitSeal) itemAnswer {
+		if t := m.migrating(q.TopicID); t != nil {
+			return itemAnswer{q.target, m.sealCopy(t, q)}
+		}
 		t, p, problem := m.registered(q.target)
 		if problem != noError || p.seal >= 0 && p.seal == q.Offset && p.sealedBy == q.Broker && q.Broker != nobody && p.sealEpoch == q.LeaderEpoch {
 			return itemAnswer{q.target, problem}
@@ -262,6 +268,9 @@ type commitPrefix struct {
 
 func (m *Model) commitPrefix(r requests[commitPrefix]) (any, string) {
 	return each(r.Requests, func(q commitPrefix) itemAnswer {
+		if t := m.migrating(q.TopicID); t != nil {
+			return itemAnswer{q.target, m.flagCopy(t)}
+		}
 		t, p, problem := m.registered(q.target)
 		if problem != noError || p.flag {
 			return itemAnswer{q.target, problem}
@@ -304,6 +313,9 @@ type offsetRange struct {
 func (m *Model) overrideSwitch(q override) (any, string) {
 	if q.Clean {
 		return m.vouch(q)
+	}
+	if t := m.migrating(q.TopicID); t != nil {
+		return overrideAnswer{Error: m.abortCopySwitch(t, q)}, ""
 	}
 	t, p, problem := m.registered(q.target)
 	if problem == noError {

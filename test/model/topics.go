@@ -26,6 +26,7 @@ type createTopic struct {
 	Config         map[string]string `json:"config"`
 	Unset          []string          `json:"unset,omitempty"`
 	Compact        bool              `json:"compact,omitempty"`
+	Source         string            `json:"source_cluster_id,omitempty"`
 }
 
 type createTopicAnswer struct {
@@ -66,6 +67,9 @@ func (m *Model) checkCreate(r createTopic) string {
 	t := m.topics[r.TopicID]
 	if t == nil {
 		return m.checkName(r.TopicID, r.Name)
+	}
+	if c := t.migration; r.Source == "" && c.closed() || r.Source != "" && (!c.follows() || c.Cluster != r.Source) {
+		return invalidRequest
 	}
 	if t.deletedAt != live || t.name != r.Name || t.origin == classic || t.changesFixed(r.Config) {
 		return invalidRequest
@@ -121,6 +125,9 @@ func (m *Model) createTopic(r createTopic) (created int) {
 			return 0
 		}
 		t = m.addTopic(r.TopicID, r.Name)
+		if r.Source != "" {
+			t.origin, t.migration = originCopy, migration{Cluster: r.Source, Topic: zeroTopicID, State: copyClassic, Version: 1}
+		}
 	}
 	hadPolicy := hasPolicy(t.config, "compact")
 	m.mergeConfig(t, r.Config)
@@ -135,7 +142,7 @@ func (m *Model) createTopic(r createTopic) (created int) {
 	}
 	for p := r.FirstPartition; p < r.NumPartitions; p++ {
 		if t.logs[p] == nil {
-			t.logs[p] = &log{remoteStart: none, producers: map[int64]*producer{}}
+			t.logs[p] = &log{remoteStart: none, producers: map[int64]*producer{}, copied: t.migration.newLog()}
 			created++
 			m.changed = true
 		}
@@ -171,6 +178,9 @@ type deleteTopicsAnswer struct {
 }
 
 func (m *Model) deleteTopics(r deleteTopicsRequest) (any, string) {
+	if slices.ContainsFunc(r.TopicIDs, m.closed) {
+		return nil, invalidRequest
+	}
 	var answer deleteTopicsAnswer
 	for _, id := range r.TopicIDs {
 		if t := m.topics[id]; t != nil && t.deletedAt == live {
@@ -218,6 +228,7 @@ type topicRow struct {
 	Config     map[string]string `json:"config"`
 	PurgeAt    int64             `json:"purge_at,omitempty"`
 	MarkedAt   int64             `json:"compacted_since,omitempty"`
+	Migration  migration         `json:"migration,omitzero"`
 }
 
 type listTopicsAnswer struct {
@@ -269,7 +280,8 @@ func (m *Model) findTopics(r findTopics) (any, string) {
 }
 
 func (t *topic) row() topicRow {
-	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config), t.purgeAt, t.markedAt}
+	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config),
+		t.purgeAt, t.markedAt, t.migration}
 }
 
 type topicRef struct {

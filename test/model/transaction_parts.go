@@ -47,6 +47,9 @@ func (l *log) abortedBetween(from, end int64) []span {
 
 // admit checks a batch against transactions.
 func (m *Model) admit(l *log, b *commitBatch) string {
+	if m.closed(b.TopicID) {
+		return invalidRequest
+	}
 	part := l.spanOf(b.ProducerID)
 	if b.Transaction == "" {
 		if part != nil && part.First != none {

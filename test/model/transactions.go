@@ -118,7 +118,7 @@ func (m *Model) finish(t *transaction, state string, bump bool) {
 	if bump {
 		marked.Epoch++
 	}
-	m.writeMarkers(marked, state == completeCommit)
+	m.writeMarkers(m.allLogs(), marked, state == completeCommit)
 	m.settleOffsets(t.ProducerID, state == completeCommit)
 	t.State, t.StartedAt, t.UpdatedAt, t.Partitions, t.groups, m.changed = state, none, m.now, 0, nil, true
 	t.ender, t.revoked = noPair, false
@@ -132,10 +132,10 @@ func (m *Model) finish(t *transaction, state string, bump bool) {
 
 func (t *topic) kept() bool { return t != nil && (t.deletedAt == live || t.purgeAt != 0) }
 
-func (m *Model) writeMarkers(by pair, commit bool) {
+func (m *Model) writeMarkers(logs []target, by pair, commit bool) {
 	f := &file{id: m.nextFileID + 1, format: 1, uploader: none, committedAt: m.now, markedAt: live, reason: "marker", bytes: marker(by, commit, m.now)}
 	size := int64(len(f.bytes))
-	for _, at := range m.allLogs() {
+	for _, at := range logs {
 		l := m.anyLog(at)
 		part := l.spanOf(by.ProducerID)
 		if part == nil {
@@ -231,9 +231,12 @@ func (m *Model) addToTransaction(r addToTransaction) (any, string) {
 		if m.log(at) == nil {
 			return unknownPartition
 		}
+		if m.closed(at.TopicID) {
+			return "COORDINATOR_LOAD_IN_PROGRESS"
+		}
 		return notAttempted
 	})
-	if slices.Contains(problems, unknownPartition) {
+	if slices.ContainsFunc(problems, func(p string) bool { return p != notAttempted }) {
 		return addAnswer{Error: notAttempted, Errors: problems}, ""
 	}
 	t, problem := m.owned(r.owner)

@@ -22,6 +22,9 @@ type trashedTopic struct {
 }
 
 func (m *Model) trashTopics(r trashRequest) (any, string) {
+	if slices.ContainsFunc(r.TopicIDs, m.closed) {
+		return nil, invalidRequest
+	}
 	answer := topicsOf[trashedTopic]{[]trashedTopic{}}
 	for _, id := range r.TopicIDs {
 		on := m

@@ -45,7 +45,8 @@ func (l *log) firstBase() int64 {
 
 type deleteRecords struct {
 	target
-	Offset int64 `json:"offset"`
+	Offset  int64 `json:"offset"`
+	Follows bool  `json:"follows_source,omitempty"`
 }
 
 type deleteRecordsAnswer struct {
@@ -59,6 +60,13 @@ func (m *Model) deleteRecords(r requests[deleteRecords]) (any, string) {
 		l := m.log(q.target)
 		if l == nil {
 			return deleteRecordsAnswer{q.target, unknownPartition, none}
+		}
+		if q.Follows && !m.follows(q.target) || !q.Follows && m.closed(q.TopicID) {
+			return deleteRecordsAnswer{q.target, invalidRequest, none}
+		}
+		if q.Follows && q.Offset > l.highWatermark {
+			l.highWatermark, l.open = q.Offset, nil
+			l.copied.Epoch, l.copied.CaughtUpAt = none, 0
 		}
 		offset := q.Offset
 		if offset == -1 {
@@ -202,7 +210,7 @@ func (m *Model) enforceRetention(r retentionRequest) (any, string) {
 		if l == nil {
 			return retentionAnswer{q.target, unknownPartition, none, none, none}
 		}
-		if m.leftToLeader(q.target) {
+		if m.leftToLeader(q.target) || m.closed(q.TopicID) {
 			return retentionAnswer{q.target, noError, 0, 0, l.start}
 		}
 		n := withinCap(m.expired(l, q, r.KeepAtLeast), r.MaxBatches)

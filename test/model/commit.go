@@ -102,6 +102,9 @@ func (m *Model) wellFormed(r commitRequest) bool {
 		if b.ProducerID >= 0 && b.ProducerEpoch >= 0 && !numbered || b.Begins && !b.idempotent() {
 			return false
 		}
+		if b.Transaction != "" && !b.idempotent() || b.Number < 0 {
+			return false
+		}
 	}
 	return m.legalKey(r.ObjectKey)
 }

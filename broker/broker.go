@@ -161,6 +161,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.brokers.ShareBudget(b.writer)
 	b.topics = cluster.NewTopics(b.plane, b.planeHas.stateless, b.planeHas.topicFinder)
 	b.openSource()
+	b.startCopier()
 	b.running.Go(func() { b.follow(b.ctx) })
 	if b.planeHas.quotas {
 		b.running.Go(func() { b.followQuotas(b.ctx) })

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/copier"
 	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/source"
@@ -32,6 +34,29 @@ func (b *Broker) openSource() {
 		Logger:     b.logger,
 		Registerer: b.config.Registerer,
 	})
+}
+
+func (b *Broker) startCopier() {
+	c := copier.New(b.plane, copier.Config{
+		Source: b.source,
+		Copies: b.copies,
+		Leaders: func(ctx context.Context) cluster.Leaders {
+			if !b.brokers.InService() || !b.usesSource() {
+				return nil
+			}
+			return b.brokers.Leaders(ctx)
+		},
+		Self:           b.brokers.Self,
+		Upload:         b.writer.Upload,
+		CommitInterval: b.config.CommitInterval,
+		BytesPerSecond: b.config.MigrationBytesPerSecond,
+		Limits:         b.planeLimits(),
+		Logger:         b.logger,
+		Registerer:     b.config.Registerer,
+	})
+	if b.source != nil {
+		b.running.Go(func() { c.Run(b.ctx) })
+	}
 }
 
 // usesSource is false in a drill, which must not touch production.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"hash/fnv"
 	"slices"
 
@@ -66,3 +67,6 @@ func (l Leaders) rendezvous(of uint64) int32 {
 	}
 	return leader
 }
+
+// Leaders are those of clients without a zone, if all brokers have their listener.
+func (r *Registry) Leaders(ctx context.Context) Leaders { return interleaved(r.List(ctx)) }

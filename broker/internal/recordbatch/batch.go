@@ -73,6 +73,9 @@ func (b Batch) checksum() uint32     { return crc32.Checksum(b[atAttributes:], c
 // BaseOffset is the producer's value until Place sets it.
 func (b Batch) BaseOffset() int64 { return b.int64At(0) }
 
+// LeaderEpoch is what the serving broker wrote there.
+func (b Batch) LeaderEpoch() int32 { return b.int32At(atLeaderEpoch) }
+
 // LastDelta is the offset of the last record less that of the first.
 func (b Batch) LastDelta() int32 { return b.int32At(atLastDelta) }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 // lookupTimeout bounds a request to the source that writes nothing. It is far below the timeouts of clients.
@@ -116,11 +115,8 @@ func (l *link) findLeaders(ctx context.Context, round []*batch) error {
 }
 
 func (l *link) noteLeaders(topic *ops.TopicInfo, clusterID *string, found *kmsg.MetadataResponseTopic) error {
-	if err := kerr.ErrorForCode(found.ErrorCode); err != nil {
-		return fmt.Errorf("topic %s: %w", topic.TopicName, err)
-	}
-	if m := &topic.Migration; clusterID == nil || *clusterID != m.SourceClusterID || found.TopicID != m.SourceTopicID {
-		return fmt.Errorf("topic %s: it or its cluster has another id than when the migration began", topic.TopicName)
+	if err := source.CheckTopic(topic, clusterID, found); err != nil {
+		return err
 	}
 	for _, p := range found.Partitions {
 		if p.Leader >= 0 {
@@ -136,22 +132,14 @@ type produceRequest struct {
 	throttleMs int32
 }
 
-// sourcePartition has a name or an id, as the version of a response has.
-type sourcePartition struct {
-	name      string
-	id        store.TopicID
-	partition int32
-}
-
 func (r *produceRequest) send(ctx context.Context, leader *kgo.Broker) error {
 	deadline := slices.MinFunc(r.batches, func(a, b *batch) int { return a.Deadline.Compare(b.Deadline) }).Deadline
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	sent := make(map[sourcePartition]*batch, 2*len(r.batches))
+	sent := make(source.ByPartition[*batch], 2*len(r.batches))
 	for _, b := range r.batches {
 		b.result = errorResult(kerr.RequestTimedOut) // unless the source responds
-		sent[sourcePartition{name: b.Topic, partition: b.Log.Partition}] = b
-		sent[sourcePartition{id: b.topic.Migration.SourceTopicID, partition: b.Log.Partition}] = b
+		sent.Add(b.topic, b.Log.Partition, b)
 	}
 	response, err := r.encode(time.Until(deadline)).RequestWith(ctx, leader)
 	if err != nil {
@@ -160,7 +148,7 @@ func (r *produceRequest) send(ctx context.Context, leader *kgo.Broker) error {
 	r.throttleMs = response.ThrottleMillis
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			switch b := sent[sourcePartition{t.Topic, t.TopicID, p.Partition}]; {
+			switch b := sent[source.Partition{Topic: t.Topic, TopicID: t.TopicID, Index: p.Partition}]; {
 			case b == nil:
 			case p.ErrorCode != 0:
 				b.result = errorResult(clientError(p.ErrorCode))

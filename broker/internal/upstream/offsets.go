@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -68,9 +69,9 @@ func (f *Forwarder) listOffsets(ctx context.Context, lookups []Lookup, isolation
 	if err != nil {
 		return err
 	}
-	asked := make(map[sourcePartition]Lookup, len(lookups))
+	asked := make(source.ByPartition[Lookup], len(lookups))
 	for _, l := range lookups {
-		asked[sourcePartition{name: l.Topic, partition: l.Log.Partition}] = l
+		asked[source.Partition{Topic: l.Topic, Index: l.Log.Partition}] = l
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -99,10 +100,10 @@ func listOffsetsRequest(lookups []Lookup, isolation int8) *kmsg.ListOffsetsReque
 	return request
 }
 
-func takeOffsets(response *kmsg.ListOffsetsResponse, asked map[sourcePartition]Lookup) (err error) {
+func takeOffsets(response *kmsg.ListOffsetsResponse, asked source.ByPartition[Lookup]) (err error) {
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			switch l, ok := asked[sourcePartition{name: t.Topic, partition: p.Partition}]; {
+			switch l, ok := asked[source.Partition{Topic: t.Topic, Index: p.Partition}]; {
 			case !ok:
 			case l.Time == read.MaxTimestamp && response.Version < knowsMaxTimestamp:
 				l.Code = kerr.UnsupportedVersion.Code

@@ -43,3 +43,15 @@ func (p *uploader) put(ctx context.Context, key string, body []byte) error {
 		}
 	}
 }
+
+// Upload stores an object that the caller commits, and returns its key. With cache, Config.Uploaded gets it.
+func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string, error) {
+	w.mu.Lock()
+	key := w.nextKey()
+	w.mu.Unlock()
+	err := w.uploader.put(ctx, key, content)
+	if err == nil && cache {
+		w.config.Uploaded(key, content)
+	}
+	return key, err
+}

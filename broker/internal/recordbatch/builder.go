@@ -99,6 +99,14 @@ func (b Batch) MakePlain() {
 	b.seal(b.attributes() &^ transactionalBit)
 }
 
+// SetProducer makes the batch one that an idempotent producer sends in its first epoch. Its records keep their own times.
+func (b Batch) SetProducer(id int64, sequence int32) {
+	binary.BigEndian.PutUint64(b[atProducerID:], uint64(id))
+	binary.BigEndian.PutUint16(b[atProducerEpoch:], 0)
+	binary.BigEndian.PutUint32(b[atSequence:], uint32(sequence))
+	b.seal(b.attributes() & codecBits)
+}
+
 func appendHeader(out []byte, offsets, firstTimestamp, maxTimestamp int64) []byte {
 	out = append(out, make([]byte, HeaderBytes)...)
 	b := Batch(out[len(out)-HeaderBytes:])

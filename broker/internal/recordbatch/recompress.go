@@ -16,6 +16,11 @@ func (c Compression) MaxBatchBytes(recordsBytes int64) int64 {
 	if c.codec == codecNone {
 		return HeaderBytes + recordsBytes
 	}
+	return MaxBytesInAnyCodec(recordsBytes)
+}
+
+// MaxBytesInAnyCodec is MaxBatchBytes where the codec is unknown.
+func MaxBytesInAnyCodec(recordsBytes int64) int64 {
 	return HeaderBytes + recordsBytes + recordsBytes/6 + 64 // the most that any codec adds
 }
 

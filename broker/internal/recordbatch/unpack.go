@@ -23,6 +23,9 @@ func (r *Record) Key() []byte {
 	return r.fields[r.keyFrom:r.keyTo]
 }
 
+// Fields returns the key, the value and the headers, as they are encoded.
+func (r *Record) Fields() []byte { return r.fields }
+
 // Size is about what the record takes in a batch without compression, and not less.
 func (r *Record) Size() int { return len(r.fields) + maxRecordStart }
 

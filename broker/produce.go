@@ -130,6 +130,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if acks := p.request.Acks; acks < -1 || acks > 1 {
 		return nil, rejectBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}
+	info = b.copies.AwaitSwitch(ctx, info)
 	limits := b.config.recordLimits(info.Config)
 	limits.needsKeys = info.CompactedSince != 0
 	checked, problem := limits.checkBatch(sent.Records, p.request.Version, now)

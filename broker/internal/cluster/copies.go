@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -15,8 +15,13 @@ import (
 // Copies holds the topics whose migration is not finished, as the watch has them. The zero value is empty.
 type Copies struct {
 	mu      sync.RWMutex
-	byID    map[store.TopicID]ops.TopicInfo
+	byID    map[store.TopicID]watchedCopy
 	changed wake.All
+}
+
+type watchedCopy struct {
+	ops.TopicInfo
+	since time.Time // when its state was first seen
 }
 
 // Apply follows an event of the watch.
@@ -25,14 +30,15 @@ func (c *Copies) Apply(e *ops.WatchEvent) {
 	defer c.mu.Unlock()
 	before, updated := len(c.byID), false
 	if e.Kind == ops.WatchReset || c.byID == nil {
-		c.byID = map[store.TopicID]ops.TopicInfo{}
+		c.byID = map[store.TopicID]watchedCopy{}
 	}
 	for _, id := range e.DeletedTopics {
 		delete(c.byID, id)
 	}
 	for _, t := range e.Topics {
 		if t.Migration.Active() && t.DeletedAt < 0 {
-			c.byID[t.TopicID], updated = t, true
+			c.put(t)
+			updated = true
 		} else {
 			delete(c.byID, t.TopicID)
 		}
@@ -40,6 +46,14 @@ func (c *Copies) Apply(e *ops.WatchEvent) {
 	if updated || len(c.byID) != before {
 		c.changed.Wake()
 	}
+}
+
+func (c *Copies) put(t ops.TopicInfo) {
+	known := c.byID[t.TopicID]
+	if known.Migration.State != t.Migration.State {
+		known.since = time.Now()
+	}
+	c.byID[t.TopicID] = watchedCopy{t, known.since}
 }
 
 // TopicLister lists topics page by page.
@@ -68,15 +82,41 @@ func (c *Copies) Load(ctx context.Context, plane TopicLister) error {
 func (c *Copies) All() []ops.TopicInfo {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return slices.SortedFunc(maps.Values(c.byID), func(a, b ops.TopicInfo) int { return a.TopicID.Compare(b.TopicID) })
+	all := make([]ops.TopicInfo, 0, len(c.byID))
+	for _, t := range c.byID {
+		all = append(all, t.TopicInfo)
+	}
+	slices.SortFunc(all, func(a, b ops.TopicInfo) int { return a.TopicID.Compare(b.TopicID) })
+	return all
 }
 
-// Find returns one copy.
-func (c *Copies) Find(id store.TopicID) (ops.TopicInfo, bool) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	t, ok := c.byID[id]
-	return t, ok
+// switchPause is how long a switch normally takes at most.
+const switchPause = 5 * time.Second
+
+// AwaitSwitch returns a topic once its switch is no longer pending, so that producers with few retries get no error. A
+// switch that takes longer than switchPause holds up nobody: their other topics wait behind it.
+func (c *Copies) AwaitSwitch(ctx context.Context, topic *ops.TopicInfo) *ops.TopicInfo {
+	for topic.Migration.State == ops.StateSwitchPending {
+		changed := c.Changed()
+		c.mu.RLock()
+		current, known := c.byID[topic.TopicID]
+		c.mu.RUnlock()
+		switch {
+		case !known:
+			return topic
+		case current.Migration.Version > topic.Migration.Version:
+			topic = &current.TopicInfo
+			continue
+		}
+		select {
+		case <-changed:
+		case <-time.After(time.Until(current.since.Add(switchPause))):
+			return topic
+		case <-ctx.Done():
+			return topic
+		}
+	}
+	return topic
 }
 
 // Any reports whether a migration is under way.

@@ -14,6 +14,6 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		copied:  counter("cpnode_migration_copied_bytes_total", "Bytes of record batches that this broker has copied from the source."),
 		skipped: counter("cpnode_migration_skipped_offsets_total", "Offsets that the source deleted before this broker had copied them."),
-		errors:  counter("cpnode_migration_copy_errors_total", "Fetches from the source, uploads and commits that failed, and are retried."),
+		errors:  counter("cpnode_migration_copy_errors_total", "Fetches, uploads and commits of a copy that failed, and are retried."),
 	}
 }

@@ -1,0 +1,86 @@
+package copier
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/ops"
+)
+
+var now = time.UnixMilli(1_700_000_000_000)
+
+// at is a batch of two records.
+func at(offset int64, changes ...func(*kmsg.RecordBatch)) []byte {
+	return batchtest.Of(2, func(b *kmsg.RecordBatch) {
+		b.FirstOffset, b.PartitionLeaderEpoch = offset, 3
+		for _, change := range changes {
+			change(b)
+		}
+	})
+}
+
+// objectOf has a response for a partition that is copied up to offset 10, and has lagged for some time.
+func objectOf(lag time.Duration, batches ...[]byte) *object {
+	p := &partition{position: position{next: 10, caughtUpAt: now.Add(-lag)}}
+	p.topic.Store(&ops.TopicInfo{Config: map[string]string{"delete.retention.ms": "60000"}})
+	o := newObject()
+	for c := range p.cut(&kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(batches...), HighWatermark: 1 << 40}, 3, now) {
+		o.add(c)
+	}
+	return o
+}
+
+func TestGapsAreFilled(t *testing.T) {
+	const far = 5 << 30
+	endsInGap := func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 4 }
+	o := objectOf(time.Second, at(8), at(13), at(far, endsInGap), at(far + 5)[:70])
+	content, _ := o.build()
+	require.NoError(t, recordbatch.CheckRow(content, far+5-10))
+	require.Equal(t, []ops.CopiedPartition{
+		{BaseOffset: 10, SourceLeaderEpoch: 3, Rows: []ops.CopiedRow{{ByteSize: int64(len(content)), LastOffset: far + 4}}},
+	}, o.request.Partitions)
+}
+
+func TestCopyStopsAfterTheLastGoodBatch(t *testing.T) {
+	damaged := at(12)
+	damaged[len(damaged)-2]++
+	for cause, batch := range map[string][]byte{
+		ops.StopChecksum:  damaged,
+		ops.StopFormat:    at(12, func(b *kmsg.RecordBatch) { b.Magic = 1 })[:35],
+		ops.StopGap:       at(13),
+		ops.StopTruncated: at(11),
+	} {
+		c := objectOf(time.Hour, at(10), batch, at(14)).chunks[0]
+		require.Equal(t, cause, c.stop.Cause)
+		require.Len(t, c.batches, 1, cause)
+	}
+}
+
+func TestProducersOfBothSides(t *testing.T) {
+	const transactional = 1 << 4
+	from := func(id int64, attributes int16) func(*kmsg.RecordBatch) {
+		return func(b *kmsg.RecordBatch) {
+			b.ProducerID, b.ProducerEpoch, b.FirstSequence, b.Attributes = id, 0, int32(b.FirstOffset), attributes
+		}
+	}
+	emptied := func(b *kmsg.RecordBatch) { b.NumRecords, b.Records = 0, nil }
+	batches := [][]byte{at(10, from(1, transactional), emptied), at(12, from(2, transactional)), at(14, from(2, transactional))}
+	for offset := int64(16); offset < 30; offset += 2 {
+		batches = append(batches, at(offset, from(ops.MinProducerID, 0)))
+	}
+	o := objectOf(time.Second, batches...)
+	o.build()
+	commit := o.request.Partitions[0]
+	require.True(t, commit.DirectWrite)
+	require.Len(t, commit.Rows, 1)
+	require.Equal(t, []ops.CopiedTransaction{{Kind: ops.CopiedBegin, ProducerID: 2, Offset: 12}}, commit.Transactions)
+	require.Len(t, commit.ProducerStates, 5)
+	last := ops.ProducerState{ProducerID: ops.MinProducerID, BaseSequence: 28, LastSequence: 29, AssignedOffset: 28}
+	require.Equal(t, last, commit.ProducerStates[4])
+}

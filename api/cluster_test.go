@@ -124,7 +124,7 @@ func TestStatusOfOneNode(t *testing.T) {
 func TestExamplesOfTheCluster(t *testing.T) {
 	t.Parallel()
 	examples, validate := readExamples(), answerValidator(t)
-	for _, v := range adminVerbs {
+	for _, v := range append(migrationVerbs, adminVerbs...) {
 		e, ok := examples[v.name]
 		require.True(t, ok, v.name)
 		validate(v.name,

@@ -165,6 +165,8 @@ type Workers struct {
 	MergeLag func() time.Duration
 	// Archive is the node's archiver.
 	Archive ArchiveHooks
+	// Migrator is the controller of migrations; nil rejects their verbs.
+	Migrator Migrator
 }
 
 // SetWorkers makes the node's workers known, whose calls this is for. Before, and

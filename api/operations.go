@@ -611,6 +611,11 @@ func (o Operations) CommitFiles(ctx context.Context, r *CommitFilesRequest, opts
 	return do[CommitFilesResponse](ctx, o.by, "commit-files", r, opts)
 }
 
+// FinishMigration reads the group offsets of switched topics a last time, and forgets their source.
+func (o Operations) FinishMigration(ctx context.Context, r *FinishMigrationRequest, opts ...Option) (*FinishMigrationResponse, error) {
+	return do[FinishMigrationResponse](ctx, o.by, "finish-migration", r, opts)
+}
+
 // GetCost asks what the next 30 days cost, by cause and by topic. Prices are decimal numbers in any one currency;
 // an empty one is that of AWS in dollars.
 func (o Operations) GetCost(ctx context.Context, r *GetCostRequest, opts ...Option) (*GetCostResponse, error) {
@@ -630,6 +635,16 @@ func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts
 	return do[GetOverviewResponse](ctx, o.by, "get-overview", r, opts)
 }
 
+// MigrationStatus describes the migrations that are not finished.
+func (o Operations) MigrationStatus(ctx context.Context, r *MigrationStatusRequest, opts ...Option) (*MigrationStatusResponse, error) {
+	return do[MigrationStatusResponse](ctx, o.by, "migration-status", r, opts)
+}
+
+// PlanMigration reports what migrating some topics from the source cluster involves. It changes nothing.
+func (o Operations) PlanMigration(ctx context.Context, r *PlanMigrationRequest, opts ...Option) (*PlanMigrationResponse, error) {
+	return do[PlanMigrationResponse](ctx, o.by, "plan-migration", r, opts)
+}
+
 // ReportRemoteOffsets says what tiered storage holds, for the consolidation
 // pruner and the cross-tier reporter. The leader keeps it in memory: report again and
 // again.
@@ -637,7 +652,29 @@ func (o Operations) ReportRemoteOffsets(ctx context.Context, r *ReportRemoteOffs
 	return do[ReportRemoteOffsetsResponse](ctx, o.by, "report-remote-offsets", r, opts)
 }
 
+// RevertMigration has the leader give a topic back to the source and move it to the trash. It returns before that:
+// the topic leaves MigrationStatus at the end.
+func (o Operations) RevertMigration(ctx context.Context, r *RevertMigrationRequest, opts ...Option) (*RevertMigrationResponse, error) {
+	return do[RevertMigrationResponse](ctx, o.by, "revert-migration", r, opts)
+}
+
 // RunWorker asks for one cycle of a worker now, after one that is under way.
 func (o Operations) RunWorker(ctx context.Context, r *RunWorkerRequest, opts ...Option) (*RunWorkerResponse, error) {
 	return do[RunWorkerResponse](ctx, o.by, "run-worker", r, opts)
+}
+
+// StartMigration creates a copy of each matching topic of the source cluster, or of none if one cannot be copied.
+func (o Operations) StartMigration(ctx context.Context, r *StartMigrationRequest, opts ...Option) (*StartMigrationResponse, error) {
+	return do[StartMigrationResponse](ctx, o.by, "start-migration", r, opts)
+}
+
+// SwitchMigration has the leader fence topics at the source and seal their copies, together. It returns before that:
+// MigrationStatus shows the outcome.
+func (o Operations) SwitchMigration(ctx context.Context, r *SwitchMigrationRequest, opts ...Option) (*SwitchMigrationResponse, error) {
+	return do[SwitchMigrationResponse](ctx, o.by, "switch-migration", r, opts)
+}
+
+// VerifyMigration compares the records of one partition with the source's, for a few seconds.
+func (o Operations) VerifyMigration(ctx context.Context, r *VerifyMigrationRequest, opts ...Option) (*VerifyMigrationResponse, error) {
+	return do[VerifyMigrationResponse](ctx, o.by, "verify-migration", r, opts)
 }

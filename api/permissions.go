@@ -48,7 +48,7 @@ var needs = []struct {
 		"cluster-status", "list-topics", "find-topics", "describe-topic", "describe-partitions", "list-offsets", "get-log-info",
 		"get-producer-state", "get-cross-tier-log-start", "list-groups", "describe-groups", "get-offsets",
 		"list-users", "list-quotas", "describe-acls", "access-status", "cluster-health", "get-overview", "get-cost", "get-group-lag",
-		"describe-transactions", "list-transactions", "list-group-members", "list-group-configs",
+		"describe-transactions", "list-transactions", "list-group-members", "list-group-configs", "migration-status",
 	}},
 	{forOperators, false, []string{"purge-deleted-logs"}},
 	{forOperators, true, []string{"fence-broker", "unfence-broker", "elect-leader", "begin-switch",
@@ -56,7 +56,9 @@ var needs = []struct {
 	{forAdministrators, true, []string{
 		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",
+		"start-migration", "switch-migration", "revert-migration", "finish-migration",
 	}},
+	{forAdministrators, false, []string{"plan-migration", "verify-migration"}},
 }
 
 // setNeeds completes the verbs. One that nobody has thought about is for administrators.

@@ -55,6 +55,7 @@ func (s *Server) describeGroup(id string) (*console.Group, error) {
 // measureUsage starts the meter, and returns the source of this process's reports.
 func (h *host) measureUsage(member storehealth.Member) func() console.Usage {
 	h.background(h.meter.Run)
+	source := h.probeSource(member)
 	kind := h.config.ObjectStore.Type
 	if h.config.Objects != nil {
 		kind = "embedded"
@@ -62,6 +63,7 @@ func (h *host) measureUsage(member storehealth.Member) func() console.Usage {
 	return func() console.Usage {
 		usage, problem := h.meter.Report(), member.StoreReport().Problem
 		usage.Store, usage.StoreProblem = kind, strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
+		usage.Source = source()
 		if kafka := h.kafka.Load(); kafka != nil {
 			usage.Flows = kafka.Flows()
 		}

@@ -75,6 +75,7 @@ func (s *Server) startWorkers() error {
 	w.startObjectWorkers()
 	w.startMerger()
 	w.startCompactor()
+	w.startMigrator()
 	for _, name := range c.DisabledWorkers {
 		w.unavailable(name, "is disabled by the program that embeds this node")
 	}

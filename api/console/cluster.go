@@ -72,6 +72,14 @@ type Usage struct {
 	Long   Counts `json:"long"`
 	// Flows is nil for a process without a broker, and for one of release 0.3.0.
 	Flows *Flows `json:"flows,omitempty"`
+	// Source is nil for a process without migration.source.file.
+	Source *Source `json:"source,omitempty"`
+}
+
+// Source is the cluster that a process migrates from, or why it cannot reach it. It is empty before the first attempt.
+type Source struct {
+	ClusterID string `json:"cluster_id,omitempty"`
+	Problem   string `json:"problem,omitempty"`
 }
 
 // Counts are what was counted within Ms.

@@ -57,7 +57,7 @@ export let stalenessMs = 0;
  */
 export async function read(verb, body = {}) {
   const { text, headers } = await request('POST', `v1/${verb}?consistency=stale`, json, JSON.stringify(body));
-  if (verb !== 'cluster-health') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
+  if (verb !== 'cluster-health' && verb !== 'migration-status') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
   return JSON.parse(text);
 }
 

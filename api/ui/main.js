@@ -12,6 +12,7 @@ import { groupsSection, groupsView, groupView } from './groups.js';
 import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
 import { askForLogin } from './login.js';
 import { metrics } from './metrics.js';
+import { hasSource, migrationView } from './migration.js';
 import { from, link, name, tag, to } from './parts.js';
 import { surveyFeed } from './survey.js';
 import { topicsSection, topicsView, topicView } from './topics.js';
@@ -32,7 +33,7 @@ function homeView() {
 /** @type {Map<string, [tab: string, open: (query: URLSearchParams) => View]>} */
 const views = new Map([
   ['brokers', ['brokers', brokersView]], ['node', ['brokers', nodeView]], ['traffic', ['brokers', trafficView]],
-  ['bucket', ['bucket', bucketView]], ['waiting', ['waiting', waitingView]],
+  ['bucket', ['bucket', bucketView]], ['waiting', ['waiting', waitingView]], ['migration', ['migration', migrationView]],
   ['groups', ['groups', groupsView]], ['group', ['groups', groupView]],
   ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
 ]);
@@ -52,9 +53,10 @@ const brand = () => set(h('a.brand', set(h('img'), { src: 'ui/icon.svg', alt: ''
 
 function bar() {
   const v = verdict();
+  const offered = hasSource() || shown.tab === 'migration' ? [...tabs, ['migration', 'Migration']] : tabs;
   return [
     brand(),
-    h('nav', tabs.map(([tab, label]) => set(link(to(tab), label), { 'aria-current': tab === shown.tab && 'page' }))),
+    h('nav', offered.map(([tab, label]) => set(link(to(tab), label), { 'aria-current': tab === shown.tab && 'page' }))),
     set(h(shown.home ? 'p.unseen' : 'p.state', v && tag(v.tone, v.words)), { role: 'status' }),
     h('div.tools',
       user.value && user.value !== 'User:ANONYMOUS' && h('span.note.wide', name(user.value.replace(/^User:/, ''))),
@@ -83,8 +85,9 @@ function draw() {
 
 function refresh() {
   if (document.hidden || loggingIn || paused) return;
+  const once = cluster.value || cluster.error ? [] : [cluster]; // the tabs depend on it
   // Who is asking comes first, so that a stranger is refused once and not by every feed.
-  for (const feed of user.value || user.error ? [user, health, metrics, ...shown.feeds] : [user]) {
+  for (const feed of user.value || user.error ? [user, health, metrics, ...once, ...shown.feeds] : [user]) {
     if (!feed.due) continue;
     feed.refresh().then(() => {
       if (feed.error?.status === 401) showLogin();

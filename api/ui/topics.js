@@ -65,7 +65,7 @@ const lastCompacted = (ms, now) => (ms ? set(h('span', `${span(Math.max(now - ms
 function compaction(t, now) {
   if (!t.config['cleanup.policy']?.includes('compact')) return false;
   if (!t.compacted_since) {
-    return section('Compaction', false, empty(prose(t.origin === 'diskless' && t.config['remote.storage.enable'] !== 'true'
+    return section('Compaction', false, empty(prose(t.origin !== 'classic' && t.config['remote.storage.enable'] !== 'true'
       ? `Not marked for compaction, so it keeps every record. \`cpnode topic compact ${t.topic_name}\` marks it.`
       : 'Not compacted: it has `remote.storage.enable`, or partitions of other brokers.')));
   }

@@ -48,7 +48,7 @@
  * @typedef {{count: number, failed: number, micros: number}} Requests
  * @typedef {{ms: number, produced_bytes: number, inline_bytes: number, fetched_bytes: number, put: Requests, get: Requests,
  *   list: Requests, delete: Requests}} Counts
- * @typedef {{store: string, store_problem?: string, connections: number, recent: Counts, long: Counts}} Usage
+ * @typedef {{store: string, store_problem?: string, connections: number, recent: Counts, long: Counts, source?: object}} Usage
  * @typedef {{id: number, name: string, diskless: boolean, zone: string, fenced: boolean,
  *   listeners: {name: string, protocol: string, addr: string}[] | null,
  *   usage: Usage | null}} Broker
@@ -59,6 +59,11 @@
  *   clients: {client_id: string, zone: string, produce_bytes_per_second: number, fetch_bytes_per_second: number, cents: number,
  *   cure: string}[]}} Estimate
  * @typedef {{brokers: Broker[], nodes: {id: string, zone: string, usage: Usage | null}[]}} Cluster
+ * @typedef {{topic_name: string, partitions: number, phase: string, switching: boolean, reverting: boolean, waiting: string,
+ *   failure: string, problem: string, bytes: number, lag_records: number, lag_ms: number, direct_write_at: number,
+ *   stray_writes: boolean}} MigratingTopic
+ * @typedef {{group_id: string, members: number, moved: boolean, denied: boolean, topics: string[], other_topics: string[]}} MigratingGroup
+ * @typedef {{topics: MigratingTopic[], groups: MigratingGroup[], problem: string}} Migration
  */
 
 /**

@@ -26,7 +26,7 @@ func configImportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "import FILE",
 
-		SuggestFor: []string{"import", "migrate"},
+		SuggestFor: []string{"import"},
 		Short:      "Convert a Kafka broker's server.properties",
 		Long: `Prints a cpnode configuration with the listeners, limits and topic defaults of a
 Kafka broker. Standard error lists each key that has no meaning here, without its

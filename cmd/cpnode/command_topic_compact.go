@@ -72,7 +72,7 @@ func byteSize(t *ops.DescribeTopicResponse) (bytes int64) {
 // mayBeMarked reports whether a topic has the policy and lacks the mark, and its records are cpnode's to rewrite.
 func mayBeMarked(t *ops.TopicInfo) bool {
 	return t.CompactedSince == 0 && t.DeletedAt < 0 && ops.HasCleanupPolicy(t.Config, "compact") &&
-		t.Config["remote.storage.enable"] != "true" && t.Origin == store.OriginDiskless.String()
+		t.Config["remote.storage.enable"] != "true" && t.Origin != store.OriginClassic.String()
 }
 
 // compactionStatus is empty for a topic without the policy.

@@ -25,6 +25,8 @@ var firstArguments = map[string]nameSource{
 	"topic describe": liveTopicNames, "topic alter": liveTopicNames, "topic delete": liveTopicNames,
 	"topic delete-records": liveTopicNames, "topic undelete": trashedTopicNames, "topic compact": unmarkedTopicNames,
 	"switch begin": liveTopicNames, "switch status": liveTopicNames, "switch override": liveTopicNames,
+	"migrate status": migratingTopicNames, "migrate verify": migratingTopicNames, "migrate switch": migratingTopicNames,
+	"migrate revert": migratingTopicNames, "migrate finish": migratingTopicNames,
 	"txn describe": transactionalIDs, "txn abort": transactionalIDs,
 	"cluster remove": nodeNames, "cluster transfer": nodeNames,
 	"user password": userNames, "user role": userNames, "user delete": userNames,

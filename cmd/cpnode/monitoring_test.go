@@ -37,7 +37,8 @@ func TestMonitoring(t *testing.T) {
 	c, addrs := startBrokers(t)
 	fallBehind(t, addrs)
 	exported := awaitMetrics(t, c)
-	addBrokerMetrics(t, exported)
+	addMetrics(t, exported, startDiskless(t, "a").readyBroker().URL())
+	addMetrics(t, exported, startMigratingNode(t, addrs[0]))
 	t.Run("lag", func(t *testing.T) { testLag(t, exported) })
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
 	t.Run("names", func(t *testing.T) { testNames(t, exported) })
@@ -122,9 +123,15 @@ func awaitMetrics(t *testing.T, c *cluster) (all families) {
 	return all
 }
 
-// addBrokerMetrics adds those that only a broker without a disk exports.
-func addBrokerMetrics(t *testing.T, all families) {
-	found, err := scrape(startDiskless(t, "a").readyBroker().URL())
+// startMigratingNode returns the URL of a node that has a source.
+func startMigratingNode(t *testing.T, source string) string {
+	file := secretFile(t, "bootstrap.servers="+source)
+	return startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", "127.0.0.1:0", "--migration.source.file", file).URL()
+}
+
+// addMetrics adds those that only the process at url exports.
+func addMetrics(t *testing.T, all families, url string) {
+	found, err := scrape(url)
 	require.NoError(t, err)
 	for name, f := range found {
 		if all[name] == nil && strings.HasPrefix(name, "cpnode_") {

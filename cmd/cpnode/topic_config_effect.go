@@ -7,20 +7,14 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-)
 
-// effectiveConfigs are the keys of a topic that cpnode's brokers or workers go by. Kafka's others are only stored.
-var effectiveConfigs = []string{
-	"cleanup.policy", "retention.ms", "retention.bytes", "diskless.latency", "max.message.bytes", "max.decompressed.message.bytes",
-	"message.timestamp.type", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms",
-	"delete.retention.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "max.compaction.lag.ms", "segment.ms", "segment.bytes",
-	"compression.type", "compression.gzip.level", "compression.lz4.level", "compression.zstd.level",
-}
+	"github.com/cpnode/cpnode/internal/configeffect"
+)
 
 // inert says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
 func inert(key, value string) string {
 	switch {
-	case slices.Contains(effectiveConfigs, key), key == "diskless.enable" && value == "true":
+	case slices.Contains(configeffect.Keys, key), key == "diskless.enable" && value == "true":
 		return ""
 	case key == "diskless.enable":
 		return "every topic of cpnode's brokers is diskless"

@@ -379,3 +379,52 @@ groups:
           action: >-
             The node logs give the address and reason. An application has an outdated password or token or lacks a permission (cpnode
             acl list USER), or someone is guessing passwords.
+
+  - name: cpnode-migration
+    rules:
+      - alert: CpnodeMigrationStopped
+        expr: max by (job) (cpnode_migration_topics{phase="stopped"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} copies no longer follow their source"
+          action: >-
+            "cpnode migrate status" gives the cause. Consumers here get no new records. docs/migrating.md has the remedy for each cause.
+
+      - alert: CpnodeMigrationStrayWrites
+        expr: max by (job) (cpnode_migration_stray_write_topics) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the source has records above the seal of {{ $value }} topics"
+          action: >-
+            They are never copied. The leader's log has the partition and the seal. Move the producer, repeat "cpnode migrate switch" to
+            restore the fence, and produce those records again here.
+
+      - alert: CpnodeMigrationSourceUnreachable
+        expr: cpnode_migration_source_up == 0 and on (job) sum by (job) (cpnode_migration_topics) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach every broker of the source"
+          action: >-
+            "cpnode migrate plan" gives the reason. Check the network, and the login in migration.source.file. Copying and forwarded
+            writes may be waiting.
+
+      - alert: CpnodeMigrationBehind
+        expr: max by (job) (cpnode_migration_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a copy has been behind its source for {{ $value | humanizeDuration }}"
+          action: >-
+            This is expected during a large first copy. If the lag in "cpnode migrate status" does not shrink, raise
+            migration.max.bytes.per.second or add brokers.
+
+      - alert: CpnodeMigrationStuck
+        expr: max by (job) (cpnode_migration_problems or cpnode_migration_topics{phase=~"switching|reverting"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a migration needs attention"
+          action: >-
+            See the notes of "cpnode migrate status": configs or groups cannot be read, a fence is missing or cannot be lifted, or a
+            revert does not complete.

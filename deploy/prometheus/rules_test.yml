@@ -391,3 +391,50 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeClientsRefused", alertstate="firing", job="bad", port="kafka", reason="unauthorized", severity="warning"}', value: 1}]}
+
+  - name: a copy stops
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_topics{job="bad", instance="a", phase="stopped"}', values: '0x10 1x30'}
+      - {series: 'cpnode_migration_topics{job="good", instance="a", phase="stopped"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationStopped", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
+
+  - name: the source is written to after a switch
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_stray_write_topics{job="bad", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_migration_stray_write_topics{job="good", instance="a"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationStrayWrites", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
+
+  - name: the source is unreachable; that is no matter without a migration
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_source_up{job="bad", instance="a"}', values: '1x10 0x30'}
+      - {series: 'cpnode_migration_topics{job="bad", instance="b", phase="copying"}', values: '1x40'}
+      - {series: 'cpnode_migration_source_up{job="good", instance="a"}', values: '0x40'}
+      - {series: 'cpnode_migration_topics{job="good", instance="b", phase="copying"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationSourceUnreachable", alertstate="firing", instance="a", job="bad", severity="warning"}', value: 1}]}
+
+  - name: a copy stays behind
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_lag_seconds{job="bad", instance="a"}', values: '0+60x40'}
+      - {series: 'cpnode_migration_lag_seconds{job="good", instance="a"}', values: '2x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: a fence cannot be lifted
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_topics{job="bad", instance="a", phase="switching"}', values: '0x10 1x30'}
+      - {series: 'cpnode_migration_topics{job="good", instance="a", phase="switching"}', values: '0x18 1 0x20'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationStuck", alertstate="firing", job="bad", severity="warning"}', value: 1}]}

@@ -1,0 +1,106 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+// Migrator carries out the verbs of a migration on the leader. Package broker/migrate implements it.
+type Migrator interface {
+	Plan(context.Context, *PlanMigrationRequest) (*PlanMigrationResponse, error)
+	Start(context.Context, *StartMigrationRequest) (*StartMigrationResponse, error)
+	Status(context.Context, *MigrationStatusRequest) (*MigrationStatusResponse, error)
+	Verify(context.Context, *VerifyMigrationRequest) (*VerifyMigrationResponse, error)
+	Switch(context.Context, *SwitchMigrationRequest) (*SwitchMigrationResponse, error)
+	Revert(context.Context, *RevertMigrationRequest) (*RevertMigrationResponse, error)
+	Finish(context.Context, *FinishMigrationRequest) (*FinishMigrationResponse, error)
+}
+
+// migrationTimeout is below a client's default AttemptTimeout, so that it learns why the source was slow.
+const migrationTimeout = 12 * time.Second
+
+// migrationVerbs count as writes if they contact the source: a client sends a slow read to other nodes as well.
+var migrationVerbs = []*verb{
+	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true, planMigration),
+	direct("start-migration", "Start copying topics from the source cluster.", true, byMigrator(Migrator.Start)),
+	nodeQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.", migrationStatus),
+	direct("verify-migration", "Compare the records of a copied partition with the source's.", true, byMigrator(Migrator.Verify)),
+	direct("switch-migration", "Fence topics at the source cluster, and seal their copies.", true, byMigrator(Migrator.Switch)),
+	direct("revert-migration", "Give a topic back to the source cluster.", true, byMigrator(Migrator.Revert)),
+	direct("finish-migration", "Forget the source of switched topics.", true, byMigrator(Migrator.Finish)),
+}
+
+func byMigrator[Req, Resp any](
+	method func(Migrator, context.Context, *Req) (*Resp, error),
+) func(context.Context, *Embedded, *Req) (*Resp, error) {
+	return func(ctx context.Context, e *Embedded, r *Req) (*Resp, error) {
+		w, err := e.ownWorkers()
+		if err != nil {
+			return nil, err
+		}
+		if w.Migrator == nil {
+			return nil, ops.Errorf(ops.InvalidRequest, "the leader, %s, runs no migration controller", e.id)
+		}
+		ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
+		defer cancel()
+		response, err := method(w.Migrator, ctx, r)
+		if err != nil && !errors.As(err, new(*ops.Error)) { // a failure of the source, which the operator must see
+			return nil, ops.Errorf(ops.InvalidRequest, "%v", err)
+		}
+		return response, err
+	}
+}
+
+// migrationStatus asks the leader even for a stale read, since no other node follows the source.
+func migrationStatus(
+	ctx context.Context, e *Embedded, r *MigrationStatusRequest, read raftnode.ReadOptions,
+) (status *MigrationStatusResponse, saw raftnode.ReadInfo, err error) {
+	if read.Level == raftnode.Stale {
+		status, err = e.MigrationStatus(ctx, r)
+	} else {
+		status, err = byMigrator(Migrator.Status)(ctx, e, r)
+	}
+	return status, raftnode.ReadInfo{AppliedIndex: e.node.Status().AppliedIndex}, err
+}
+
+// planMigration adds what the nodes and brokers report of their own connections to the source.
+func planMigration(ctx context.Context, e *Embedded, r *PlanMigrationRequest) (*PlanMigrationResponse, error) {
+	plan, err := byMigrator(Migrator.Plan)(ctx, e, r)
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := e.describeCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, node := range cluster.Nodes {
+		if node.ID != e.id {
+			plan.addReport("node "+node.ID, node.Usage)
+		}
+	}
+	for _, broker := range cluster.Brokers {
+		if broker.Diskless && !broker.Fenced {
+			plan.addReport("broker "+broker.Name, broker.Usage)
+		}
+	}
+	return plan, nil
+}
+
+func (p *PlanMigrationResponse) addReport(process string, usage *console.Usage) {
+	switch {
+	case usage == nil || usage.Source != nil && *usage.Source == console.Source{}:
+		p.Unknown = append(p.Unknown, "whether "+process+" reaches the source: it has not reported yet")
+	case usage.Source == nil:
+		p.Problems = append(p.Problems, process+" has no migration.source.file")
+	case usage.Source.Problem != "":
+		p.Problems = append(p.Problems, fmt.Sprintf("%s cannot reach the source: %s", process, usage.Source.Problem))
+	case usage.Source.ClusterID != p.SourceClusterID:
+		p.Problems = append(p.Problems, fmt.Sprintf("%s has another source, the cluster %s", process, usage.Source.ClusterID))
+	}
+}

@@ -1,0 +1,183 @@
+package api
+
+import "github.com/cpnode/cpnode/ops"
+
+// PlanMigrationRequest reports what migrating some topics from the source cluster involves. It changes nothing.
+type PlanMigrationRequest struct {
+	Patterns []string `json:"patterns" maxlen:"1024" doc:"Topic names, in which * stands for any characters and ? for one."`
+}
+
+// PlanMigrationResponse describes the source.
+type PlanMigrationResponse struct {
+	SourceClusterID string           `json:"source_cluster_id"`
+	Topics          []PlannedTopic   `json:"topics"`
+	Groups          []MigratingGroup `json:"groups" doc:"Those that have offsets of the topics."`
+	Problems        []string         `json:"problems" doc:"What would make the migration fail."`
+	Unknown         []string         `json:"unknown" doc:"What could not be checked or listed."`
+	Users           []string         `json:"users" doc:"The source's SCRAM users, which are not copied."`
+	Quotas          []string         `json:"quotas" doc:"The source's quotas, which are not copied."`
+	ACLs            []ops.ACL        `json:"acls" doc:"The source's ACLs, which are not copied."`
+}
+
+// PlannedTopic is a topic at the source.
+type PlannedTopic struct {
+	TopicName      string            `json:"topic_name"`
+	Partitions     int64             `json:"partitions"`
+	Records        int64             `json:"records" doc:"Offsets between the log starts and ends; -1 = unknown."`
+	Bytes          int64             `json:"bytes" doc:"Of one replica, without tiered storage; -1 = unknown."`
+	Config         map[string]string `json:"config" doc:"What the copy gets."`
+	SkippedConfigs []string          `json:"skipped_configs" doc:"Keys that the topic sets, and that would have no effect here."`
+}
+
+// MigratingGroup is a consumer group of the source.
+type MigratingGroup struct {
+	GroupID     string   `json:"group_id"`
+	Members     int64    `json:"members" doc:"At the source."`
+	Moved       bool     `json:"moved" doc:"It commits its offsets here."`
+	Denied      bool     `json:"denied" doc:"The source does not let its offsets be read."`
+	Topics      []string `json:"topics" doc:"The topics of this response that it has offsets of."`
+	OtherTopics []string `json:"other_topics" doc:"The rest of its topics."`
+}
+
+// StartMigrationRequest creates a copy of each matching topic of the source cluster, or of none if one cannot be copied.
+type StartMigrationRequest struct {
+	Patterns []string `json:"patterns" maxlen:"1024" doc:"Topic names, in which * stands for any characters and ? for one."`
+}
+
+// StartMigrationResponse names the topics that match, including those that were started before.
+type StartMigrationResponse struct {
+	Topics []string `json:"topics"`
+}
+
+// MigrationStatusRequest describes the migrations that are not finished.
+type MigrationStatusRequest struct {
+	Topics []string `json:"topics" default:"[]" maxlen:"1024" doc:"Empty = all."`
+}
+
+// MigrationStatusResponse has the leader's latest view of the source, which it renews every 5 s.
+type MigrationStatusResponse struct {
+	Topics  []MigratingTopic `json:"topics"`
+	Groups  []MigratingGroup `json:"groups"`
+	Problem string           `json:"problem" doc:"Why the source is not being followed; empty if it is."`
+}
+
+// MigratingTopic is a copy.
+type MigratingTopic struct {
+	TopicName     string             `json:"topic_name"`
+	Partitions    int64              `json:"partitions"`
+	State         ops.PartitionState `json:"state"`
+	Phase         string             `json:"phase" doc:"copying, stopped, switching, switched or reverting."`
+	Switching     bool               `json:"switching" doc:"A switch is requested, or its abort is not complete."`
+	Reverting     bool               `json:"reverting"`
+	Fenced        bool               `json:"fenced" doc:"The source topic may have a fence of this cluster."`
+	Waiting       string             `json:"waiting" doc:"What holds up the switch or revert."`
+	Failure       string             `json:"failure" doc:"Why the last switch or revert failed."`
+	StopCause     string             `json:"stop_cause" doc:"Empty unless copying has stopped."`
+	Problem       string             `json:"problem" doc:"What needs an operator, such as the reason of a stop."`
+	Bytes         int64              `json:"bytes" doc:"Stored here."`
+	LagRecords    int64              `json:"lag_records" doc:"Offsets that are not copied yet; -1 = unknown."`
+	LagMs         int64              `json:"lag_ms" doc:"For how long a partition has been behind; -1 = unknown."`
+	DirectWriteAt int64              `json:"direct_write_at" doc:"Unix ms when a batch of a producer of the source was last copied; 0 = never."`
+	StrayWrites   bool               `json:"stray_writes" doc:"The source has records above the seal, which are never copied."`
+	Expired       bool               `json:"expired" doc:"Records above the seal were deleted here, so a revert cannot return them."`
+}
+
+// Sealed reports whether the copy has replaced its source.
+func (t *MigratingTopic) Sealed() bool {
+	return t.State != ops.StateClassic && t.State != ops.StateSwitchPending
+}
+
+// VerifyMigrationRequest compares the records of one partition with the source's, for a few seconds.
+type VerifyMigrationRequest struct {
+	Topic     string `json:"topic" maxlen:"1024"`
+	Partition int32  `json:"partition" min:"0"`
+	Offset    int64  `json:"offset" default:"0" min:"0" doc:"The next_offset of the previous response."`
+}
+
+// VerifyMigrationResponse ends at the first difference.
+type VerifyMigrationResponse struct {
+	Equal      int64  `json:"equal" doc:"Records that are the same on both sides."`
+	Explained  int64  `json:"explained" doc:"Records that compaction has removed on one side."`
+	Difference string `json:"difference" doc:"Empty if there is none."`
+	NextOffset int64  `json:"next_offset" doc:"Where to continue; -1 = nowhere."`
+}
+
+// SwitchMigrationRequest has the leader fence topics at the source and seal their copies, together. It returns before that:
+// MigrationStatus shows the outcome.
+type SwitchMigrationRequest struct {
+	Topics    []string `json:"topics" maxlen:"1024"`
+	QuietMs   int64    `json:"quiet_ms" default:"5000" min:"0" doc:"For how long no producer may have written to the source directly."`
+	TimeoutMs int64    `json:"timeout_ms" default:"60000" min:"1" doc:"After this time the switch is aborted."`
+	Force     bool     `json:"force" default:"false" doc:"Seal without the source. Records that are not copied are lost."`
+}
+
+// SwitchMigrationResponse means that the request is in the state.
+type SwitchMigrationResponse struct{}
+
+// RevertMigrationRequest has the leader give a topic back to the source and move it to the trash. It returns before that:
+// the topic leaves MigrationStatus at the end.
+type RevertMigrationRequest struct {
+	Topic      string `json:"topic" maxlen:"1024"`
+	AcceptLoss bool   `json:"accept_loss" default:"false" doc:"Proceed although records above the seal were deleted here."`
+	Force      bool   `json:"force" default:"false" doc:"Give an unsealed copy up without contacting the source."`
+	Cancel     bool   `json:"cancel" default:"false" doc:"End a revert that cannot complete, and keep the topic here."`
+}
+
+// RevertMigrationResponse means that the request is in the state.
+type RevertMigrationResponse struct{}
+
+// FinishMigrationRequest reads the group offsets of switched topics a last time, and forgets their source.
+type FinishMigrationRequest struct {
+	Topics []string `json:"topics" maxlen:"1024"`
+	Force  bool     `json:"force" default:"false" doc:"Do not contact the source."`
+}
+
+// FinishMigrationResponse means that the topics are ordinary ones.
+type FinishMigrationResponse struct{}
+
+// maxSwitchMs is a day.
+const maxSwitchMs = 24 * 60 * 60 * 1000
+
+// Validate requires a pattern.
+func (r *PlanMigrationRequest) Validate(lim ops.Limits) error {
+	return requireSome("patterns", r.Patterns, lim)
+}
+
+// Validate requires a pattern.
+func (r *StartMigrationRequest) Validate(lim ops.Limits) error {
+	return requireSome("patterns", r.Patterns, lim)
+}
+
+// Validate has nothing to check.
+func (*MigrationStatusRequest) Validate(ops.Limits) error { return nil }
+
+// Validate has nothing to check.
+func (*VerifyMigrationRequest) Validate(ops.Limits) error { return nil }
+
+// Validate requires a topic, and bounds the times.
+func (r *SwitchMigrationRequest) Validate(lim ops.Limits) error {
+	if max(r.QuietMs, r.TimeoutMs) > maxSwitchMs {
+		return ops.Errorf(ops.InvalidRequest, "quiet_ms, timeout_ms: must be at most a day")
+	}
+	return requireSome("topics", r.Topics, lim)
+}
+
+// Validate rejects options that contradict each other.
+func (r *RevertMigrationRequest) Validate(ops.Limits) error {
+	if r.Cancel && (r.Force || r.AcceptLoss) {
+		return ops.Errorf(ops.InvalidRequest, "cancel: cannot be combined with force or accept_loss")
+	}
+	return nil
+}
+
+// Validate requires a topic.
+func (r *FinishMigrationRequest) Validate(lim ops.Limits) error {
+	return requireSome("topics", r.Topics, lim)
+}
+
+func requireSome(field string, items []string, lim ops.Limits) error {
+	if len(items) == 0 || len(items) > lim.Items {
+		return ops.Errorf(ops.InvalidRequest, "%s: must have 1 to %d items", field, lim.Items)
+	}
+	return nil
+}

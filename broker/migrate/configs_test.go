@@ -1,0 +1,43 @@
+package migrate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+)
+
+func TestCopiedConfig(t *testing.T) {
+	type config = map[string]string
+	for name, c := range map[string]struct{ values, own, present, want config }{
+		"defaults that differ": {
+			values: config{"retention.ms": "604800000", "retention.bytes": "-1"},
+			want:   config{"retention.ms": "604800000"},
+		},
+		"own values": {
+			values: config{"retention.ms": "-1", "remote.storage.enable": "true"},
+			own:    config{"retention.ms": "-1", "remote.storage.enable": "true"},
+			want:   config{"retention.ms": "-1"},
+		},
+		"the fence": {
+			values: admin.Fence, own: admin.Fence, present: config{"max.message.bytes": "5000"},
+			want: config{"max.message.bytes": "5000"},
+		},
+		"before Kafka 3.6": {
+			values: config{keyTimestampDifference: "9"},
+			want:   config{keyTimestampAfter: "9", keyTimestampBefore: "9"},
+		},
+	} {
+		require.Equal(t, c.want, copiedConfig(admin.Config{Values: c.values, Own: c.own}, c.present), name)
+	}
+}
+
+func TestInternalTopicsNeverMatch(t *testing.T) {
+	topics := map[string]*admin.Topic{"__consumer_offsets": {Internal: true}, "_schemas": {}}
+	names, err := match(topics, []string{"*", "_schemas"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"_schemas"}, names)
+	_, err = match(topics, []string{"__consumer_offsets"})
+	require.ErrorContains(t, err, "matches no topic")
+}

@@ -1,0 +1,83 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	latestTimestamp   = -1
+	earliestTimestamp = -2
+	// debuggingReplica makes ListOffsets return the log end, with the acks=1 records above the high watermark. A follower would
+	// respond to it too, which the leader epoch in the request rules out.
+	debuggingReplica = -2
+
+	peekBytes = 64 << 10
+)
+
+// ReadStarts sets the Start of each partition.
+func (c *Cluster) ReadStarts(ctx context.Context) {
+	c.listOffsets(ctx, earliestTimestamp, func(p *Partition) *int64 { return &p.Start })
+}
+
+// ReadEnds sets the End of each partition to its log end offset.
+func (c *Cluster) ReadEnds(ctx context.Context) {
+	c.listOffsets(ctx, latestTimestamp, func(p *Partition) *int64 { return &p.End })
+}
+
+func (c *Cluster) listOffsets(ctx context.Context, timestamp int64, field func(*Partition) *int64) {
+	build := func(s share) kmsg.Request { return listOffsets(s, timestamp) }
+	askLeaders(ctx, c, build, func(_ share, response *kmsg.ListOffsetsResponse) {
+		for _, listed := range response.Topics {
+			t := c.Topics[listed.Topic]
+			for _, p := range listed.Partitions {
+				if t != nil && p.Partition >= 0 && int(p.Partition) < len(t.Partitions) {
+					t.fail("list its offsets", kerr.ErrorForCode(p.ErrorCode))
+					*field(&t.Partitions[p.Partition]) = p.Offset
+				}
+			}
+		}
+	})
+	for _, t := range c.usableTopics() {
+		for i := range t.Partitions {
+			if *field(&t.Partitions[i]) < 0 {
+				t.fail(fmt.Sprintf("list the offset of partition %d", i), errOmitted)
+			}
+		}
+	}
+}
+
+func listOffsets(s share, timestamp int64) kmsg.Request {
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.ReplicaID = debuggingReplica
+	for t, partitions := range s {
+		topic := kmsg.ListOffsetsRequestTopic{Topic: t.Name}
+		for _, i := range partitions {
+			topic.Partitions = append(topic.Partitions,
+				kmsg.ListOffsetsRequestTopicPartition{Partition: i, CurrentLeaderEpoch: t.Partitions[i].leaderEpoch, Timestamp: timestamp})
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	return request
+}
+
+// SkipMarkers fetches once from an offset. It reports whether it found a record that is not a transaction marker, and else
+// where to continue.
+func (c *Cluster) SkipMarkers(ctx context.Context, t *Topic, partition int32, offset int64) (next int64, record bool, err error) {
+	wanted := kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, peekBytes
+	request := kmsg.NewPtrFetchRequest()
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: t.Name, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	response, err := send[*kmsg.FetchResponse](ctx, c.client.Broker(int(t.Partitions[partition].leader)), request)
+	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return offset, false, cmp.Or(err, errOmitted)
+	}
+	options := kgo.ProcessFetchPartitionOpts{Topic: t.Name, Partition: partition, Offset: offset}
+	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	return next, len(fetched.Records) > 0, fetched.Err
+}

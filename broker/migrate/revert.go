@@ -1,0 +1,244 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Revert records the request, or cancels one.
+func (c *Controller) Revert(ctx context.Context, r *api.RevertMigrationRequest) (*api.RevertMigrationResponse, error) {
+	if err := c.enabled(); err != nil {
+		return nil, err
+	}
+	return &api.RevertMigrationResponse{}, retryConflicts(func() error {
+		found, err := c.find(ctx, []string{r.Topic})
+		switch t := found[r.Topic]; {
+		case err != nil:
+			return err
+		case t == nil && !r.Cancel:
+			return c.checkReverted(ctx, r.Topic)
+		case t == nil || !isCopy(t):
+			return notMigrating(r.Topic)
+		case !isActive(t):
+			return invalid("the migration of topic %s is finished", r.Topic)
+		case r.Cancel:
+			return c.cancelRevert(ctx, t)
+		default:
+			return c.requestRevert(ctx, t, r)
+		}
+	})
+}
+
+// checkReverted lets a repeated command succeed while the copy is in the trash.
+func (c *Controller) checkReverted(ctx context.Context, name string) error {
+	deleted, err := c.listTopics(ctx, func(t *ops.TopicInfo) bool { return t.TopicName == name && isCopy(t) })
+	if err != nil {
+		return err
+	}
+	if len(deleted) == 0 {
+		return notMigrating(name)
+	}
+	// A copy that was deleted after its switch looks the same here, but has left its fence.
+	cluster, err := admin.Describe(ctx, c.source, name)
+	if err != nil {
+		return nil // a forced revert needs no source
+	}
+	cluster.ReadConfigs(ctx, followedKeys)
+	if cluster.Topics[name].Config.Fenced() {
+		return invalid("topic %s is deleted here and fenced at the source: run cpnode topic undelete first", name)
+	}
+	return nil
+}
+
+func (c *Controller) requestRevert(ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest) error {
+	logs, err := c.logsOf(ctx, t)
+	switch m := &t.Migration; {
+	case err != nil:
+		return err
+	case m.Reverting && !r.Force:
+		return nil
+	case m.Control.SwitchID != "" || m.State == ops.StateSwitchPending && !m.Reverting:
+		return invalid("topic %s is being switched: wait for the outcome", t.TopicName)
+	case r.Force && !m.Unsealed():
+		return invalid("topic %s is switched, so its newest records are only here: revert it without --force", t.TopicName)
+	case !m.Unsealed() && !r.AcceptLoss && slices.ContainsFunc(logs[t.TopicName], hasExpired):
+		return invalid("topic %s: records written since the switch were deleted here; accept_loss reverts without them", t.TopicName)
+	case !r.Force:
+		if err := c.checkRevert(ctx, t); err != nil {
+			return err
+		}
+	}
+	err = c.setControl(ctx, t, func(control *store.MigrationControl) { control.Force, control.Failure = r.Force, "" })
+	if err != nil {
+		return err
+	}
+	return c.act(ctx, t, ops.MigrationBeginRevert)
+}
+
+// checkRevert rejects what would only fail after writes had been stopped.
+func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) error {
+	cluster, err := c.sourceOf(ctx, t)
+	if err != nil || hasNothingToReturn(t, cluster.Err()) {
+		return err
+	}
+	source := cluster.Topics[t.TopicName]
+	if t.Migration.Control.Fenced {
+		if err := cluster.CheckFence(ctx); err != nil {
+			return err
+		}
+	}
+	switch {
+	case source.Err != nil:
+		return source.Err
+	case t.Partitions > int64(len(source.Partitions)):
+		return invalid("topic %s has %d partitions here: add the missing ones at the source", t.TopicName, t.Partitions)
+	}
+	_, err = c.idleGroups(ctx, t)
+	return err
+}
+
+// hasNothingToReturn reports whether t is an unsealed copy of a topic that no longer exists.
+func hasNothingToReturn(t *ops.TopicInfo, ofSource error) bool {
+	confirmed := t.Migration.StopCause == ops.StopSourceChanged
+	return isUnsealed(t) && confirmed && errors.Is(ofSource, errTopicGone)
+}
+
+func (c *Controller) cancelRevert(ctx context.Context, t *ops.TopicInfo) error {
+	if isUnsealed(t) && t.Migration.Abandoned {
+		return invalid("the revert of topic %s is almost complete", t.TopicName)
+	}
+	err := c.act(ctx, t, ops.MigrationCancelRevert)
+	if err != nil || isUnsealed(t) || !hasSource(t) {
+		return err
+	}
+	if err := c.fenceAgain(ctx, t); err != nil {
+		return fmt.Errorf("the topic accepts writes again, but repeat the command to fence its source: %w", err)
+	}
+	return nil
+}
+
+// revert is the step of one topic. Each part of it can be repeated.
+func (c *Controller) revert(ctx context.Context, topics []*ops.TopicInfo) error {
+	t := topics[0]
+	if t.Migration.RevertEpoch != c.plane.LeaderEpoch() {
+		return c.dropRestoredRevert(ctx, t)
+	}
+	if !t.Migration.Control.Force {
+		if err := c.returnToSource(ctx, t); err != nil {
+			return err
+		}
+	}
+	if isUnsealed(t) { // the markers of its open transactions will never be copied
+		if err := c.act(ctx, t, ops.MigrationAbandonSource); err != nil {
+			return err
+		}
+	}
+	c.logger.Info("reverted; moving the topic to the trash", "topic", t.TopicName)
+	return c.act(ctx, t, ops.MigrationEndRevert)
+}
+
+// dropRestoredRevert leaves the source alone: the revert may have completed, and applications may be back there.
+func (c *Controller) dropRestoredRevert(ctx context.Context, t *ops.TopicInfo) error {
+	err := c.setControl(ctx, t, func(control *store.MigrationControl) {
+		control.Failure = "a restore interrupted the revert; another one may append some records to the source twice"
+	})
+	if err != nil {
+		return err
+	}
+	return c.act(ctx, t, ops.MigrationCancelRevert)
+}
+
+func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error {
+	logs, err := c.logsOf(ctx, t)
+	if err != nil {
+		return err
+	}
+	for _, l := range logs[t.TopicName] {
+		if l.Copy.OpenTransactions > 0 && !isUnsealed(t) {
+			return waitingf("a transaction is open in %s-%d", t.TopicName, l.Partition)
+		}
+	}
+	if t.Migration.Attempt > 0 && c.view.fenceMayArrive() { // nobody would lift it once the topic is gone
+		return waiting("an earlier request to fence the source may still be on its way")
+	}
+	cluster, err := c.sourceWithConfigs(ctx, t)
+	switch {
+	case hasNothingToReturn(t, err):
+		return nil
+	case err != nil:
+		return err
+	}
+	if config := cluster.Topics[t.TopicName].Config; config.Fenced() || t.Migration.Control.Fenced {
+		if err := c.recordFence(ctx, t, config); err != nil {
+			return err
+		}
+		return cmp.Or(c.lift(ctx, []*ops.TopicInfo{t}), error(waiting("appending records to the source")))
+	}
+	groups, err := c.idleGroups(ctx, t)
+	if err != nil {
+		return err
+	}
+	return c.giveBack(ctx, t, groups)
+}
+
+// idleGroups returns the topic's offsets of the groups that commit here. It fails if one has members on either side, or if a
+// sealed topic has any consumers at the source.
+func (c *Controller) idleGroups(ctx context.Context, t *ops.TopicInfo) (map[string][]ops.GroupOffset, error) {
+	moved, err := c.movedGroups(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	atSource, err := c.groups.Read(ctx, []string{t.TopicName})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the source's groups: %w", err)
+	}
+	for _, g := range atSource {
+		if g.Members > 0 && (moved[g.ID] != nil || !isUnsealed(t)) {
+			return nil, invalid("group %s has members at the source: stop them first", safetext.Name(g.ID))
+		}
+	}
+	return moved, nil
+}
+
+func (c *Controller) movedGroups(ctx context.Context, t *ops.TopicInfo) (map[string][]ops.GroupOffset, error) {
+	moved := map[string][]ops.GroupOffset{}
+	for request := (&ops.ListGroupsRequest{BrokerID: -1, Limit: 1000}); ; {
+		page, err := c.plane.ListGroups(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range page.Groups {
+			offsets, err := c.movedOffsets(ctx, t, g.GroupID)
+			switch {
+			case err != nil:
+				return nil, err
+			case len(offsets) > 0 && g.Members > 0:
+				return nil, invalid("group %s has members here: stop them first", safetext.Name(g.GroupID))
+			case len(offsets) > 0:
+				moved[g.GroupID] = offsets
+			}
+			request.After = g.GroupID
+		}
+		if !page.More {
+			return moved, nil
+		}
+	}
+}
+
+func (c *Controller) movedOffsets(ctx context.Context, t *ops.TopicInfo, group string) ([]ops.GroupOffset, error) {
+	request := &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: group}}, Locate: true}
+	response, err := c.plane.GetOffsets(ctx, request, api.Stale())
+	if err != nil || response.Groups[0].Location != ops.LocationHere {
+		return nil, err
+	}
+	return filter(response.Groups[0].Offsets, func(o ops.GroupOffset) bool { return o.TopicID == t.TopicID }), nil
+}

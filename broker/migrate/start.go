@@ -1,0 +1,170 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// selection is the topics of the source that some patterns match.
+type selection struct {
+	*admin.Cluster
+	names    []string                  // sorted
+	existing map[string]*ops.TopicInfo // the topics of those names in this cluster
+	problems []string                  // why they cannot be copied
+}
+
+func (c *Controller) selectTopics(ctx context.Context, patterns []string) (*selection, error) {
+	if err := c.enabled(); err != nil {
+		return nil, err
+	}
+	if c.plane.FeatureLevel() < ops.MigrationLevel {
+		return nil, ops.Errorf(ops.UnsupportedFeatureLevel,
+			"migration requires feature level %d; run cpnode cluster upgrade first", ops.MigrationLevel)
+	}
+	all, err := admin.DescribeAll(ctx, c.source)
+	if err != nil {
+		return nil, err
+	}
+	if all.ID == c.config.ClusterID() {
+		return nil, invalid("migration.source.file: bootstrap.servers leads to this cluster")
+	}
+	names, err := match(all.Topics, patterns)
+	if err != nil {
+		return nil, err
+	}
+	if len(names) > c.limits().Items {
+		return nil, invalid("patterns: match %d topics; name at most %d at a time", len(names), c.limits().Items)
+	}
+	s := &selection{Cluster: all.Only(names), names: names}
+	s.existing, err = c.find(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	s.ReadConfigs(ctx, nil)
+	for _, name := range names {
+		if err := c.checkCopyable(s, name); err != nil {
+			s.problems = append(s.problems, err.Error())
+		}
+	}
+	return s, nil
+}
+
+// match requires every pattern to match, since one that does not is probably misspelled.
+func match(topics map[string]*admin.Topic, patterns []string) ([]string, error) {
+	matched := map[string]bool{}
+	for _, pattern := range patterns {
+		if t := topics[pattern]; t != nil && !t.Internal {
+			matched[pattern] = true
+			continue
+		}
+		found := false
+		for name, t := range topics {
+			if ok, _ := path.Match(pattern, name); ok && !t.Internal { // a malformed pattern matches nothing
+				matched[name], found = true, true
+			}
+		}
+		if !found {
+			return nil, invalid("%q matches no topic that the source lets this login describe; "+
+				"* stands for any characters, and Kafka's internal topics never match", pattern)
+		}
+	}
+	return slices.Sorted(maps.Keys(matched)), nil
+}
+
+func (c *Controller) checkCopyable(s *selection, name string) error {
+	source, existing := s.Topics[name], s.existing[name]
+	switch {
+	case source.Err != nil:
+		return source.Err
+	case existing != nil && isActive(existing) && checkIdentity(existing, s.Cluster) != nil:
+		return fmt.Errorf("topic %s is the copy of another topic of that name: revert it first", name)
+	case existing != nil && (isActive(existing) || isCopy(existing) && source.Config.Fenced()):
+		return nil // the command is repeated
+	case existing != nil:
+		return fmt.Errorf("topic %s already exists in this cluster: delete it, or leave it out", name)
+	case len(source.Partitions) > c.limits().Partitions:
+		return fmt.Errorf("topic %s has %d partitions, and the limit is %d", name, len(source.Partitions), c.limits().Partitions)
+	case !source.Allows(kmsg.ACLOperationRead):
+		return fmt.Errorf("topic %s: copying requires the permission read at the source", name)
+	case source.Config.Fenced():
+		return fmt.Errorf("topic %s has the fence of an earlier switch: reset max.message.bytes and compression.type at the source", name)
+	}
+	config := copiedConfig(source.Config, nil)
+	if err := cmp.Or(ops.CheckTopicConfig(config, ops.MigrationLevel), ops.CheckCompactionLags(config)); err != nil {
+		return fmt.Errorf("topic %s: %s", name, err.Message)
+	}
+	return nil
+}
+
+// Start creates the copies, with their groups' offsets. Brokers begin to copy when they see them.
+func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*api.StartMigrationResponse, error) {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	s, err := c.selectTopics(ctx, r.Patterns)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.problems) > 0 {
+		return nil, invalid("nothing was started: %s", enumerate(s.problems, "; "))
+	}
+	if err := c.createCopies(ctx, s); err != nil {
+		return nil, err
+	}
+	if err := c.followAtOnce(ctx, s.names); err != nil {
+		return nil, fmt.Errorf("the copies were created, but repeat the command: %w", err)
+	}
+	c.logger.Info("copying", "topics", enumerate(s.names, ", "), "source", s.ID)
+	return &api.StartMigrationResponse{Topics: s.names}, nil
+}
+
+// resumableCauses can pass without damage to the copy: a wrong file is corrected, or a sound replica takes over.
+var resumableCauses = []string{ops.StopSourceChanged, ops.StopChecksum}
+
+func (c *Controller) createCopies(ctx context.Context, s *selection) error {
+	var missing, stopped []*ops.TopicInfo
+	for _, name := range s.names {
+		switch t := s.existing[name]; {
+		case t == nil:
+			migration := ops.Migration{SourceClusterID: s.ID, SourceTopicID: s.Topics[name].ID}
+			missing = append(missing, &ops.TopicInfo{TopicID: newTopicID(), TopicName: name, Migration: migration})
+		case slices.Contains(resumableCauses, t.Migration.StopCause):
+			stopped = append(stopped, t)
+		}
+	}
+	err := forEach(missing, func(t *ops.TopicInfo) error { return c.mirror(ctx, t, s.Topics[t.TopicName]) })
+	if err != nil {
+		return err
+	}
+	return forEach(stopped, func(t *ops.TopicInfo) error { return c.act(ctx, t, ops.MigrationResume) })
+}
+
+func newTopicID() (id store.TopicID) {
+	rand.Read(id[:]) // never fails
+	return id
+}
+
+// followAtOnce lets applications move as soon as start has returned.
+func (c *Controller) followAtOnce(ctx context.Context, names []string) error {
+	topics, err := c.namedCopies(ctx, names)
+	if err != nil {
+		return err
+	}
+	topics = filter(topics, hasSource)
+	if err := c.follow(ctx, topics); err != nil {
+		return err
+	}
+	_, err = c.copyGroups(ctx, topics)
+	return err
+}

@@ -1,0 +1,174 @@
+package migrate
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Switch records the request. It rejects what would only fail after producers had begun to wait.
+func (c *Controller) Switch(ctx context.Context, r *api.SwitchMigrationRequest) (*api.SwitchMigrationResponse, error) {
+	if err := c.enabled(); err != nil {
+		return nil, err
+	}
+	return &api.SwitchMigrationResponse{}, retryConflicts(func() error { return c.requestSwitch(ctx, r) })
+}
+
+func (c *Controller) requestSwitch(ctx context.Context, r *api.SwitchMigrationRequest) error {
+	named, err := c.namedCopies(ctx, r.Topics)
+	if err != nil {
+		return err
+	}
+	topics := filter(named, isUnsealed)
+	if err := checkSwitch(named, r.Force); err != nil {
+		return err
+	}
+	if !r.Force {
+		if err := c.prepareSource(ctx, named); err != nil {
+			return err
+		}
+	}
+	id := switchID(topics)
+	return forEach(topics, func(t *ops.TopicInfo) error {
+		return c.setControl(ctx, t, func(control *store.MigrationControl) {
+			control.SwitchID, control.Failure = id, ""
+			control.QuietMs, control.TimeoutMs, control.Force = r.QuietMs, r.TimeoutMs, r.Force
+		})
+	})
+}
+
+// switchID depends on the topics alone. So a repeated request joins the first, and a leader can tell whether all topics have it.
+func switchID(topics []*ops.TopicInfo) string {
+	hash := sha256.New()
+	for _, name := range slices.Sorted(slices.Values(namesOf(topics))) {
+		fmt.Fprintln(hash, name)
+	}
+	return hex.EncodeToString(hash.Sum(nil)[:16])
+}
+
+func checkSwitch(named []*ops.TopicInfo, force bool) error {
+	requested := filter(named, func(t *ops.TopicInfo) bool { return t.Migration.Control.SwitchID != "" })
+	replaceable := []string{"", switchID(requested), switchID(filter(named, isUnsealed))}
+	for _, t := range named {
+		switch m := &t.Migration; {
+		case m.Reverting:
+			return invalid("topic %s is being reverted", t.TopicName)
+		case force || !m.Unsealed():
+		case m.Abandoned:
+			return invalid("topic %s has left its source: use --force", t.TopicName)
+		case m.StopCause != "" && m.StopCause != ops.StopFence:
+			return invalid("topic %s: the copy has stopped: %s; revert and start it again, or use --force", t.TopicName, m.StopMessage)
+		case !slices.Contains(replaceable, m.Control.SwitchID):
+			return invalid("topic %s is being switched together with other topics: wait for the outcome", t.TopicName)
+		}
+	}
+	return nil
+}
+
+// prepareSource checks that the unsealed topics can be fenced, and restores the fences that sealed ones have lost.
+func (c *Controller) prepareSource(ctx context.Context, named []*ops.TopicInfo) error {
+	if topics := filter(named, isUnsealed); len(topics) > 0 {
+		cluster, err := c.sourceOf(ctx, topics...)
+		if err != nil {
+			return err
+		}
+		if err := cluster.CheckFence(ctx); err != nil {
+			return err
+		}
+	}
+	unfenced := filter(named, func(t *ops.TopicInfo) bool {
+		return !isUnsealed(t) && hasSource(t) && errors.Is(c.view.observation(t.TopicID).err, errFenceLifted)
+	})
+	if len(unfenced) == 0 {
+		return nil
+	}
+	return c.fenceAgain(ctx, unfenced...)
+}
+
+func (c *Controller) begin(ctx context.Context, topics []*ops.TopicInfo) error {
+	return forEach(filter(topics, isClassic), func(t *ops.TopicInfo) error {
+		response, err := c.plane.BeginSwitch(ctx, &ops.BeginSwitchRequest{TopicID: t.TopicID})
+		if err != nil {
+			return err
+		}
+		return rejected(t, response.Error, response.Message)
+	})
+}
+
+// seal commits the high watermarks in logs as the seals. The state rejects those of an aborted attempt.
+func (c *Controller) seal(ctx context.Context, topics []*ops.TopicInfo, logs map[string][]ops.LogInfo) error {
+	var seals []ops.CommitSeal
+	for _, t := range topics {
+		for _, l := range logs[t.TopicName] {
+			seals = append(seals, ops.CommitSeal{
+				TopicID: t.TopicID, Partition: l.Partition, LeaderEpoch: t.Migration.Attempt,
+				LogStartOffset: l.LogStartOffset, DisklessStartOffset: l.HighWatermark,
+			})
+		}
+	}
+	for some := range slices.Chunk(seals, c.limits().Items) {
+		response, err := c.plane.CommitSeal(ctx, &ops.CommitSealRequest{Requests: some})
+		if err != nil {
+			return err
+		}
+		for _, sealed := range response.Responses {
+			if sealed.Error != ops.None {
+				return fmt.Errorf("the seal of partition %d of topic %s was rejected: %s", sealed.Partition, sealed.TopicID, sealed.Error)
+			}
+		}
+	}
+	return nil
+}
+
+// sealWithoutSource aborts the open transactions of pending copies, and seals them at their ends. That also moves their groups.
+func (c *Controller) sealWithoutSource(ctx context.Context, topics ...*ops.TopicInfo) error {
+	err := forEach(topics, func(t *ops.TopicInfo) error { return c.act(ctx, t, ops.MigrationAbandonSource) })
+	if err != nil {
+		return err
+	}
+	logs, err := c.logsOf(ctx, topics...)
+	if err != nil {
+		return err
+	}
+	return c.seal(ctx, topics, logs)
+}
+
+// abort ends the pending switches that are no longer requested. Their fences are lifted afterwards, when no seal can follow.
+func (c *Controller) abort(ctx context.Context, topics []*ops.TopicInfo) error {
+	return forEach(topics, func(t *ops.TopicInfo) error {
+		if t.Migration.Abandoned { // it has markers that the source lacks, so it can only go forward
+			return c.sealWithoutSource(ctx, t)
+		}
+		response, err := c.plane.OverrideSwitch(ctx, &ops.OverrideSwitchRequest{TopicID: t.TopicID, SealOffset: store.NoSwitch})
+		if err != nil {
+			return err
+		}
+		return rejected(t, response.Error, response.Message)
+	})
+}
+
+// flag sets the phase flag of the copies whose seal would survive a restore.
+func (c *Controller) flag(ctx context.Context, topics []*ops.TopicInfo) error {
+	var flags []ops.CommitPrefix
+	for _, t := range topics {
+		if c.config.Archived(uint64(t.Migration.SealedAtIndex)) {
+			flags = append(flags, ops.CommitPrefix{TopicID: t.TopicID})
+		}
+	}
+	for some := range slices.Chunk(flags, c.limits().Items) {
+		if _, err := c.plane.CommitPrefixInRemoteStorage(ctx, &ops.CommitPrefixInRemoteStorageRequest{Requests: some}); err != nil {
+			return err
+		}
+	}
+	if len(flags) < len(topics) {
+		return waiting("the seal is not archived yet")
+	}
+	return nil
+}

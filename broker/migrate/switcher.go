@@ -1,0 +1,229 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxLag is how far a copy may be behind when producers begin to wait.
+	maxLag = 5 * time.Second
+	// settleTime is how long the source's ends must stay where they are: a write may have passed the size check before the fence.
+	settleTime = time.Second
+)
+
+// switcher carries out one requested switch. Its own fields only make it wait, so a new leader starts without them.
+type switcher struct {
+	*Controller
+	began    time.Time
+	obstacle error // of the last step that the time-out did not interrupt
+
+	target   *admin.Cluster // ends of the source that the copies must reach within maxLag
+	targetAt time.Time
+
+	drained   map[ops.LogRef]position // while the copies are at the ends of a fenced source
+	drainedAt time.Time
+}
+
+type position struct {
+	attempt int32
+	end     int64
+}
+
+func (s *switcher) step(ctx context.Context, members []*ops.TopicInfo) error {
+	topics := filter(members, isUnsealed)
+	if len(topics) == 0 {
+		return s.end(ctx, members, nil)
+	}
+	s.began = cmp.Or(s.began, time.Now())
+	request := topics[0].Migration.Control
+	timeout := time.Duration(request.TimeoutMs) * time.Millisecond
+	if time.Since(s.began) >= timeout {
+		obstacle := cmp.Or(s.obstacle, error(waiting("the source has not responded")))
+		return s.end(ctx, members, fmt.Errorf("the switch timed out after %s: %w", timeout, obstacle))
+	}
+	if i := slices.IndexFunc(topics, hasFailed); i >= 0 && !request.Force {
+		return s.end(ctx, members, fmt.Errorf("the copy of %s stopped: %s", topics[i].TopicName, topics[i].Migration.StopMessage))
+	}
+
+	ctx, cancel := context.WithDeadline(ctx, s.began.Add(timeout))
+	defer cancel()
+	var err error
+	switch begun := !slices.ContainsFunc(topics, isClassic); {
+	case switchID(members) != request.SwitchID:
+		err = waiting("the request has not reached all of its topics")
+	case request.Force && !begun:
+		err = s.begin(ctx, topics)
+	case request.Force:
+		err = s.sealWithoutSource(ctx, topics...)
+	case !begun:
+		err = s.beginWhenReady(ctx, topics, time.Duration(request.QuietMs)*time.Millisecond)
+	default:
+		err = s.sealWhenDrained(ctx, topics)
+	}
+	if ctx.Err() == nil && err != nil {
+		s.obstacle = err
+	}
+	return err
+}
+
+func hasFailed(t *ops.TopicInfo) bool {
+	return t.Migration.StopCause != "" && t.Migration.StopCause != ops.StopFence
+}
+
+// end withdraws the request. Other jobs then set the flag, or abort and lift the fence.
+func (s *switcher) end(ctx context.Context, members []*ops.TopicInfo, failure error) error {
+	if names := enumerate(namesOf(members), ", "); failure == nil {
+		s.logger.Info("switched", "topics", names)
+	} else {
+		s.logger.Warn("aborting a switch", "topics", names, "reason", failure)
+	}
+	err := forEach(members, func(t *ops.TopicInfo) error {
+		return s.setControl(ctx, t, func(control *store.MigrationControl) {
+			control.SwitchID, control.QuietMs, control.TimeoutMs, control.Force = "", 0, 0, false
+			if isUnsealed(t) {
+				control.Failure = messageOf(failure, maxFailureBytes)
+			}
+		})
+	})
+	if err == nil {
+		*s = switcher{Controller: s.Controller} // the same topics may be requested again before this job is stopped
+	}
+	return err
+}
+
+// beginWhenReady does all that it can before producers wait.
+func (s *switcher) beginWhenReady(ctx context.Context, topics []*ops.TopicInfo, quiet time.Duration) error {
+	if lost := filter(topics, func(t *ops.TopicInfo) bool { return t.Migration.StopCause == ops.StopFence }); len(lost) > 0 {
+		if _, err := s.claimSource(ctx, lost); err != nil {
+			return err
+		}
+	}
+	if err := s.checkReady(ctx, topics, quiet); err != nil {
+		return err
+	}
+	if _, err := s.claimSource(ctx, topics); err != nil {
+		return err
+	}
+	return s.begin(ctx, topics)
+}
+
+// claimSource records the fences, and gives the copies the source's latest partitions and configs.
+func (s *switcher) claimSource(ctx context.Context, topics []*ops.TopicInfo) (*admin.Cluster, error) {
+	cluster, err := s.sourceWithConfigs(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	return cluster, forEach(topics, func(t *ops.TopicInfo) error {
+		source := cluster.Topics[t.TopicName]
+		err := s.recordFence(ctx, t, source.Config)
+		if err == nil && t.Migration.StopCause == ops.StopFence {
+			err = s.act(ctx, t, ops.MigrationResume)
+		}
+		if err != nil {
+			return err
+		}
+		return s.mirror(ctx, t, source)
+	})
+}
+
+func (s *switcher) checkReady(ctx context.Context, topics []*ops.TopicInfo, quiet time.Duration) error {
+	if time.Since(s.targetAt) > maxLag {
+		cluster, err := s.sourceOf(ctx, topics...)
+		if err != nil {
+			return err
+		}
+		cluster.ReadEnds(ctx)
+		if err := cluster.Err(); err != nil {
+			return err
+		}
+		s.target, s.targetAt = cluster, time.Now()
+	}
+	logs, err := s.logsOf(ctx, topics...)
+	if err != nil {
+		return err
+	}
+	quietSince := s.config.Now().Add(-quiet).UnixMilli()
+	for _, name := range namesOf(topics) {
+		if records, _ := lagOf(logs[name], s.target.Topics[name].Partitions); records > 0 {
+			return waitingf("the copy of %s is behind: its lag is %d", name, records)
+		}
+		if quiet > 0 && lastDirectWrite(logs[name]) > quietSince {
+			return waitingf("a producer has written to %s at the source within the last %s", name, quiet)
+		}
+	}
+	return nil
+}
+
+// sealWhenDrained seals once two looks, settleTime apart, have found the same ends behind a fence.
+func (s *switcher) sealWhenDrained(ctx context.Context, topics []*ops.TopicInfo) error {
+	const settling = waiting("the source is fenced, and its last writes may be in flight")
+	if s.drained != nil && time.Since(s.drainedAt) < settleTime {
+		return settling
+	}
+	before := s.drained
+	s.drained = nil
+	logs, err := s.drain(ctx, topics)
+	if err != nil {
+		return err
+	}
+	s.drained, s.drainedAt = map[ops.LogRef]position{}, time.Now()
+	for _, t := range topics {
+		for _, l := range logs[t.TopicName] {
+			s.drained[ops.LogRef{TopicID: t.TopicID, Partition: l.Partition}] = position{t.Migration.Attempt, l.HighWatermark}
+		}
+	}
+	if !maps.Equal(before, s.drained) {
+		return settling
+	}
+	return s.seal(context.WithoutCancel(ctx), topics, logs) // the time-out must not separate the topics
+}
+
+// drain fences the source. It returns the copies' logs once they have all of its records.
+func (s *switcher) drain(ctx context.Context, topics []*ops.TopicInfo) (map[string][]ops.LogInfo, error) {
+	cluster, err := s.claimSource(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	fenced, err := cluster.LeadersFenced(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !fenced {
+		return nil, cmp.Or(s.fence(ctx, topics, cluster), error(waiting("not every partition leader shows the fence yet")))
+	}
+	cluster.ReadEnds(ctx)
+	logs, err := s.logsOf(ctx, topics...)
+	if err := cmp.Or(cluster.Err(), err); err != nil {
+		return nil, err
+	}
+	for _, name := range namesOf(topics) {
+		if err := checkDrained(cluster.Topics[name], logs[name]); err != nil {
+			return nil, err
+		}
+	}
+	return logs, nil
+}
+
+func checkDrained(source *admin.Topic, logs []ops.LogInfo) error {
+	if len(logs) != len(source.Partitions) {
+		return waitingf("%s has %d partitions here, and %d at the source", source.Name, len(logs), len(source.Partitions))
+	}
+	for i, l := range logs {
+		if end := source.Partitions[i].End; l.HighWatermark != end {
+			return waitingf("%s-%d ends at offset %d here, and at %d at the source", source.Name, i, l.HighWatermark, end)
+		}
+		if l.Copy.OpenTransactions > 0 {
+			return waitingf("a transaction is open in %s-%d at the source", source.Name, i)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package migrate
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/store"
+)
+
+// observationLifetime is how long an observation is kept that nothing renews.
+const observationLifetime = 10 * time.Minute
+
+// observation is what the leader last saw of a topic at the source. Its slice and map are replaced, never changed.
+type observation struct {
+	at         time.Time
+	partitions []admin.Partition
+	err        error
+	stray      bool          // there is a record above the seal
+	checked    map[int]int64 // by partition: there are only markers between the seal and this offset
+}
+
+// view is what the leader knows beyond the state. The next leader finds it out again.
+type view struct {
+	mu           sync.Mutex
+	observations map[store.TopicID]observation
+	groups       []groupcopy.Group
+	outcomes     map[job]error // of the latest steps that did not succeed
+	fenceDoubtAt time.Time     // a request to set a fence that was sent before may still arrive
+}
+
+// begin forgets an earlier term. The leaders in between may have sent fences.
+func (v *view) begin() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.observations, v.groups, v.fenceDoubtAt = nil, nil, time.Now()
+}
+
+func (v *view) observation(id store.TopicID) observation {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.observations[id]
+}
+
+func (v *view) setObservation(id store.TopicID, o observation) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.observations == nil {
+		v.observations = map[store.TopicID]observation{}
+	}
+	v.observations[id] = o
+}
+
+func (v *view) forgetOld() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	maps.DeleteFunc(v.observations, func(_ store.TopicID, o observation) bool { return time.Since(o.at) > observationLifetime })
+}
+
+func (v *view) allGroups() []groupcopy.Group {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.groups
+}
+
+func (v *view) setGroups(groups []groupcopy.Group) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.groups = groups
+}
+
+func (v *view) outcome(j job) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.outcomes[j]
+}
+
+func (v *view) setOutcome(j job, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case err == nil:
+		delete(v.outcomes, j)
+	case v.outcomes == nil:
+		v.outcomes = map[job]error{j: err}
+	default:
+		v.outcomes[j] = err
+	}
+}
+
+func (v *view) doubtFence() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.fenceDoubtAt = time.Now()
+}
+
+// fenceMayArrive reports whether a request to set a fence may still be on its way.
+func (v *view) fenceMayArrive() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return time.Since(v.fenceDoubtAt) < 2*admin.RequestTimeout
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func migrateSwitchCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "switch TOPIC...",
+		Short: "Fence topics at the source, and store their writes here",
+		Long: `Waits until the copies have caught up and no producer writes to the source directly. Then
+it fences the topics there, copies the rest, and seals them together. Producers wait for a
+few seconds; those that were left at the source fail from then on. After --timeout the
+switch is aborted and the fence is lifted.`,
+		Example: "  cpnode migrate switch orders payments",
+	}
+	quiet := c.Flags().Duration("quiet", 5*time.Second, "for how long no producer may have written to the source directly")
+	timeout := c.Flags().Duration("timeout", time.Minute, "abort the switch after this long")
+	force := c.Flags().Bool("force", false, "seal without the source; records that are not copied are lost")
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		if *quiet < 0 || *timeout < time.Second {
+			return usagef("--quiet must not be negative, and --timeout must be at least 1s")
+		}
+		question := "Switch " + namesCell(args) + " without fencing the source, and lose the records that are not copied?"
+		if err := confirmed(s.cmd, *yes || !*force, question); err != nil {
+			return err
+		}
+		return switchCopies(ctx, s,
+			&api.SwitchMigrationRequest{Topics: args, QuietMs: quiet.Milliseconds(), TimeoutMs: timeout.Milliseconds(), Force: *force})
+	})
+}
+
+func switchCopies(ctx context.Context, s *session, request *api.SwitchMigrationRequest) error {
+	if _, err := s.SwitchMigration(ctx, request); err != nil {
+		return err
+	}
+	status, err := awaitMigration(ctx, s, request.Topics, pendingSwitch)
+	if err != nil {
+		return err
+	}
+	if err := switchFailure(status); err != nil {
+		return err
+	}
+	return s.print(status, func(p *printer) { p.linef("switched %s: writes are now stored here", namesCell(request.Topics)) })
+}
+
+func pendingSwitch(status *api.MigrationStatusResponse) string {
+	for _, t := range status.Topics {
+		switch {
+		case !t.Switching:
+		case t.State == ops.StateSwitchPending:
+			return "producers wait: " + cmp.Or(t.Waiting, status.Problem, "fencing the source")
+		case t.Failure == "":
+			return cmp.Or(t.Waiting, status.Problem, "switching")
+		case t.Waiting == "": // else the source does not let the fence be lifted, which may last
+			return "lifting the fence"
+		}
+	}
+	return ""
+}
+
+func switchFailure(status *api.MigrationStatusResponse) error {
+	var unsealed []string
+	reason, fence := "the switch was aborted", "the source is not fenced"
+	for _, t := range status.Topics {
+		if t.Sealed() {
+			continue
+		}
+		unsealed, reason = append(unsealed, t.TopicName), cmp.Or(t.Failure, reason)
+		if t.Fenced {
+			fence = "the source may still be fenced, and the leader keeps trying to lift that: " + t.Waiting
+		}
+	}
+	if len(unsealed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s\nnot switched: %s; %s", printable(reason), namesCell(unsealed), printable(fence))
+}
+
+func migrateRevertCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "revert TOPIC",
+		Short: "Give a topic back to the source",
+		Long: `Rejects writes, lifts the fence, and appends the records that were written here since the
+switch to the source. Their offsets may change, so the offsets of groups are translated.
+Then the topic is deleted here. Before a switch, this gives the copy up. Stop the topic's
+consumers first.`,
+		Example: "  cpnode migrate revert orders",
+	}
+	request := &api.RevertMigrationRequest{}
+	c.Flags().BoolVar(&request.Force, "force", false, "give up a copy that is not switched, without contacting the source")
+	c.Flags().BoolVar(&request.Cancel, "cancel", false, "end a revert that cannot complete, and keep the topic here")
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		request.Topic = args[0]
+		if request.Cancel {
+			response, err := s.RevertMigration(ctx, request)
+			return s.report(response, err, func(p *printer) { p.linef("topic %s stays here", request.Topic) })
+		}
+		if err := confirmRevert(ctx, s, request, *yes); err != nil {
+			return err
+		}
+		return revertCopy(ctx, s, request)
+	})
+}
+
+// confirmRevert asks only if something would be lost.
+func confirmRevert(ctx context.Context, s *session, request *api.RevertMigrationRequest, yes bool) error {
+	status, err := s.MigrationStatus(ctx, &api.MigrationStatusRequest{Topics: []string{request.Topic}})
+	switch {
+	case err != nil || len(status.Topics) == 0:
+		return err
+	case request.Force:
+		return confirmed(s.cmd, yes, "Delete the copy "+request.Topic+" without lifting a fence or returning the offsets of its groups?")
+	case status.Topics[0].Expired:
+		request.AcceptLoss = true
+		return confirmed(s.cmd, yes, "Some records written to "+request.Topic+" since the switch were deleted. Revert without them?")
+	}
+	return nil
+}
+
+func revertCopy(ctx context.Context, s *session, request *api.RevertMigrationRequest) error {
+	response, err := s.RevertMigration(ctx, request)
+	if err != nil {
+		return err
+	}
+	status, err := awaitMigration(ctx, s, []string{request.Topic}, func(status *api.MigrationStatusResponse) string {
+		if len(status.Topics) == 0 || !status.Topics[0].Reverting {
+			return ""
+		}
+		return cmp.Or(status.Topics[0].Waiting, status.Problem, "appending records to the source")
+	})
+	if err == nil && len(status.Topics) > 0 {
+		err = errors.New(cmp.Or(status.Topics[0].Failure, "the revert was canceled"))
+	}
+	return s.report(response, err, func(p *printer) { p.linef("reverted %s: it is deleted here, so use the source", request.Topic) })
+}
+
+func migrateFinishCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "finish TOPIC...",
+		Short: "Forget the source of switched topics",
+		Long: `Copies the offsets of the topics' groups a last time, which must have no members at the
+source. Afterwards the topics cannot be reverted. They stay fenced at the source.`,
+		Example: "  cpnode migrate finish orders payments",
+	}
+	force := c.Flags().Bool("force", false, "do not contact the source; keep the group offsets that are copied so far")
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		response, err := s.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: args, Force: *force})
+		return s.report(response, err, func(p *printer) { p.linef("finished %s: the source is no longer needed", namesCell(args)) })
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -187,7 +188,7 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 	if err != nil {
 		return err
 	}
-	return c.giveBack(ctx, t, groups)
+	return giveback.Run(ctx, giveback.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}, t, logs[t.TopicName], groups)
 }
 
 // idleGroups returns the topic's offsets of the groups that commit here. It fails if one has members on either side, or if a

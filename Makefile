@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling clients stores page docs rules release release-check manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests package-test deploy-test clean"
 
 all: build lint test
 
@@ -141,6 +141,10 @@ jepsen-groups:
 # Brokers without disks go from 1 to 8 to 2 under load and faults, for a quarter of an hour. OLD=BINARY mixes in an earlier release.
 jepsen-scaling:
 	go run ./jepsen --workloads scaling --for 15m $(if $(OLD),--old "$(OLD)") $(RUN)
+
+# Topics move from Apache Kafka and back, once under each fault.
+jepsen-migration:
+	go run ./jepsen --workloads migration $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
 # Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/compaction"
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/groups"
+	"github.com/cpnode/cpnode/jepsen/migration"
 	"github.com/cpnode/cpnode/jepsen/recovery"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/transactions"
@@ -34,6 +35,7 @@ var workloads = []runner.Workload{
 	brokers.Scaling,
 	brokers.ScalingQuick,
 	recovery.Workload,
+	migration.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

@@ -28,6 +28,8 @@ type Options struct {
 	Kafka      bool // nodes serve Kafka's clients, and there are some
 	Damage     bool // of their stored records, some are damaged
 	Careless   bool // one of them sends what it should not
+
+	SourceBrokers int
 }
 
 func (o *Options) define(flags *flag.FlagSet) {
@@ -40,6 +42,7 @@ func (o *Options) define(flags *flag.FlagSet) {
 	flags.StringVar(&o.Old, "old", "", "binary of an earlier release, which some nodes and brokers run")
 	flags.StringVar(&o.Store, "store", objectstore.TypeS3, "s3 for a simulated S3 endpoint, or directory")
 	flags.IntVar(&o.Nodes, "nodes", 3, "nodes of the cluster")
+	flags.IntVar(&o.SourceBrokers, "source-brokers", 3, "brokers of the Apache Kafka that topics are migrated from")
 	flags.IntVar(&o.Operations, "ops", 0, "operations to record at least; 0: in proportion to the run's length")
 	flags.BoolVar(&o.Objects, "objects", true, "with clients that have topics and objects of their own, which the nodes delete")
 	flags.BoolVar(&o.Brokers, "brokers", true, "with brokers that switch topics over")
@@ -51,6 +54,7 @@ func (o *Options) define(flags *flag.FlagSet) {
 func (o *Options) validate() {
 	must.Hold(o.Length >= 0 && o.Operations >= 0, "for and ops must be at least 0")
 	must.Hold(o.Count >= -1, "count must be at least 0, or -1")
+	must.Hold(o.SourceBrokers == 1 || o.SourceBrokers == 3, "source-brokers must be 1 or 3")
 	must.Hold(o.Nodes >= 3 && o.Nodes <= 7, "nodes must be 3 to 7")
 	must.Hold(o.Store == objectstore.TypeS3 || o.Store == objectstore.TypeDirectory, "store must be s3 or directory")
 }

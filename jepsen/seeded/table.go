@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/cpnode/cpnode/jepsen/checker"
 	compacted "github.com/cpnode/cpnode/jepsen/compaction/verify"
 	grouped "github.com/cpnode/cpnode/jepsen/groups/verify"
@@ -9,7 +11,9 @@ import (
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
-var bugs = []mutation.Row{
+var bugs = slices.Concat(clusterBugs, migrationBugs)
+
+var clusterBugs = []mutation.Row{
 	{"linearizable read of a node that thinks it leads", "raftnode/view.go",
 		"	r, err := n.confirmer.lead(ctx)\n",
 		"	if n.leadership.leading() != nil {\n		return nil\n	}\n	r, err := n.confirmer.lead(ctx)\n",

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"github.com/cpnode/cpnode/jepsen/migration"
+	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/overlay"
+)
+
+var migrationBugs = []mutation.Row{
+	{"migration: gap not filled", "broker/internal/copier/chunk.go",
+		"AppendGap(nil, b.BaseOffset()-p.next)", "AppendGap(nil, 0)", migrating("source-gaps", migration.SidesDiffer)},
+	{"migration: committed epoch kept", "ops/copy_offsets.go",
+		"LeaderEpoch: -1,", "LeaderEpoch: 3,", migrating("calm", migration.EpochKept)},
+	{"migration: time stamped again", "ops/commit_copy.go",
+		"Magic: 2,", "Magic: 2, TimestampType: store.TimestampTypeLogAppend,", migrating("calm", migration.SidesDiffer)},
+	{"migration: producer state not copied", "broker/internal/copier/object.go",
+		"= latestStates(c.commit.ProducerStates)", "= nil", migrating("lost-responses", migration.Disordered)},
+	{"migration: MESSAGE_TOO_LARGE passed on", "broker/internal/upstream/forwarder.go",
+		"kerr.RecordListTooLarge:", "kerr.MessageTooLarge:", migrating("late-writes", migration.ProducerFailed)},
+	{"migration: acknowledgment without the read", "broker/internal/upstream/confirm.go",
+		"m := s.migrations[b.Log.TopicID]", "m := b.topic.Migration", migrating("stalled-writes", migration.Lost)},
+	{"migration: seal with an open transaction", "ops/migration_switch.go",
+		" || l.HasOpenTransactions():", ":", also{
+			overlay.Change{File: "ops/migration.go", Old: "l.OpenTransactions(),", New: "0,"}, migrating("calm", migration.SealedOpen),
+		}},
+	{"migration: truncation ignored", "broker/internal/copier/fetcher.go",
+		"= p.leaderEpoch, p.epoch", "= p.leaderEpoch, -1", migrating("source-truncation", migration.NotStopped)},
+	{"migration: moved group overwritten", "ops/copy_offsets.go",
+		"exists && (place.here || current && !c.Move)", "exists && current && !c.Move", migrating("calm", migration.Overwritten)},
+}
+
+// migrating finds a bug with one fault of that workload.
+func migrating(fault, says string) tool {
+	return workload("migration", fault, says, "--franz-go", "--source-brokers", "1")
+}

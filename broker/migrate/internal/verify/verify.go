@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -59,7 +58,7 @@ func newComparison(config Config, t *ops.TopicInfo, l *ops.LogInfo) *comparison 
 		here:      records.NewCursor(records.Local{Plane: config.Plane, Objects: read.NewDirect(config.Objects), Log: log}, end),
 		source:    records.NewCursor(records.NewRemote(config.Source, t, l.Partition), end),
 		end:       end,
-		compacted: strings.Contains(t.Config["cleanup.policy"], "compact"),
+		compacted: ops.HasCleanupPolicy(t.Config, "compact"),
 		forced:    t.Migration.Abandoned,
 	}
 }

@@ -56,6 +56,16 @@ type World struct {
 
 // New returns a world whose topic has the given number of partitions. The state file is verified when the test ends.
 func New(t testing.TB, partitions int) *World {
+	return newWorld(t, ops.InlineLevel, ops.CreateTopic{NumPartitions: int32(partitions)})
+}
+
+// NewCopy returns a world whose topic is an unsealed copy with one partition.
+func NewCopy(t testing.TB, config map[string]string) *World {
+	return newWorld(t, ops.MigrationLevel, ops.CreateTopic{NumPartitions: 1, Config: config, SourceClusterID: "c", SourceTopicID: Topic})
+}
+
+func newWorld(t testing.TB, level uint64, topic ops.CreateTopic) *World {
+	topic.TopicID, topic.TopicName = Topic, "t"
 	path := filepath.Join(t.TempDir(), "state.db")
 	s, err := store.Open(path, store.Options{Sync: store.SyncNever})
 	require.NoError(t, err)
@@ -66,9 +76,9 @@ func New(t testing.TB, partitions int) *World {
 		require.NoError(t, report.Err())
 	})
 	w := &World{T: t, State: s, Objects: objectstore.NewMemory(nil), Clock: clockwork.NewFakeClockAt(time.UnixMilli(1_800_000_000_000)),
-		Written: make([]int64, partitions), Injected: map[string][]error{}, producers: map[string]*txnProducer{}}
-	w.SetLevel(ops.InlineLevel)
-	w.Do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: Topic, TopicName: "t", NumPartitions: int32(partitions)}}})
+		Written: make([]int64, topic.NumPartitions), Injected: map[string][]error{}, producers: map[string]*txnProducer{}}
+	w.SetLevel(level)
+	w.Do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
 	w.Bucket = &Bucket{Store: w.Objects, Gets: map[string]int{}}
 	return w
 }

@@ -133,13 +133,27 @@ func (c *chunk) add(b recordbatch.Batch) {
 	for gap := recordbatch.AppendGap(nil, b.BaseOffset()-p.next); len(gap) > 0; gap = gap[recordbatch.HeaderBytes:] {
 		c.batches, c.bytes = append(c.batches, gap[:recordbatch.HeaderBytes]), c.bytes+recordbatch.HeaderBytes
 	}
-	c.batches, c.bytes = append(c.batches, b), c.bytes+len(b)
+	stored := withoutDeleted(b, p.next)
+	c.batches, c.bytes = append(c.batches, stored), c.bytes+len(stored)
 	p.next, p.epoch = b.BaseOffset()+int64(b.LastDelta())+1, max(-1, b.LeaderEpoch())
 	c.commit.SourceLeaderEpoch = p.epoch
 	if b.ProducerID() >= 0 {
 		c.noteProducer(b)
 		c.noteTransaction(b)
 	}
+}
+
+// withoutDeleted keeps the records below the source's log start out of the bucket, where no deletion would ever reach them.
+func withoutDeleted(b recordbatch.Batch, logStart int64) recordbatch.Batch {
+	if b.BaseOffset() >= logStart {
+		return b
+	}
+	erased, err := recordbatch.EraseBelow(b, b.BaseOffset(), logStart)
+	kept, rest, _ := recordbatch.Cut(erased)
+	if err != nil || len(rest) > 0 { // consumers may read what cannot be rewritten here
+		return b
+	}
+	return kept
 }
 
 // noteProducer keeps what makes the retry of a forwarded batch a duplicate after the seal.

@@ -47,6 +47,27 @@ func TestGapsAreFilled(t *testing.T) {
 	}, o.request.Partitions)
 }
 
+func TestDeletedRecordsAreNotStored(t *testing.T) {
+	p := &partition{position: position{next: 11, logStart: 11}}
+	c := p.newChunk()
+	c.addFirst(at(10), now)
+	records, err := new(recordbatch.Unpacker).Unpack(c.batches[0], c.commit.BaseOffset)
+	require.NoError(t, err)
+	require.Len(t, records, 1)
+	require.EqualValues(t, 11, records[0].Offset)
+	require.NoError(t, recordbatch.CheckRow(c.appendRows(nil), 2))
+}
+
+func TestOnlyRecordsGiveARowItsTimestamp(t *testing.T) {
+	emptied := at(12, func(b *kmsg.RecordBatch) { b.NumRecords, b.Records, b.MaxTimestamp = 0, nil, 900 })
+	timed := func(ms int64) []byte { return at(10, func(b *kmsg.RecordBatch) { b.MaxTimestamp = ms }) }
+	for want, first := range map[int64][]byte{0: nil, 500: timed(500), recordbatch.NoTimestamp: timed(recordbatch.NoTimestamp)} {
+		o := objectOf(time.Second, first, emptied)
+		o.build()
+		require.Equal(t, want, o.request.Partitions[0].Rows[0].MaxTimestamp)
+	}
+}
+
 func TestCopyStopsAfterTheLastGoodBatch(t *testing.T) {
 	damaged := at(12)
 	damaged[len(damaged)-2]++

@@ -65,19 +65,24 @@ func (o *object) build() (content []byte, atTail bool) {
 	return content, atTail
 }
 
-// appendRows releases the batches, and with them the responses that they lie in.
+// appendRows releases the batches, and with them the responses that they lie in. A row without records has the
+// timestamp 0, as after compaction: with NoTimestamp, lookups by time would stop there.
 func (c *chunk) appendRows(content []byte) []byte {
 	var row *ops.CopiedRow
+	var latest int64
 	next := c.commit.BaseOffset
 	for _, b := range c.batches {
 		if row == nil || row.ByteSize >= rowBytes {
-			c.commit.Rows = append(c.commit.Rows, ops.CopiedRow{ByteOffset: int64(len(content)), MaxTimestamp: recordbatch.NoTimestamp})
-			row = &c.commit.Rows[len(c.commit.Rows)-1]
+			c.commit.Rows = append(c.commit.Rows, ops.CopiedRow{ByteOffset: int64(len(content))})
+			row, latest = &c.commit.Rows[len(c.commit.Rows)-1], recordbatch.NoTimestamp
 		}
 		next += int64(b.LastDelta()) + 1
 		row.LastOffset = next - 1
 		row.ByteSize += int64(len(b))
-		row.MaxTimestamp = max(row.MaxTimestamp, b.MaxTimestamp())
+		if b.Count() > 0 { // Kafka leaves an emptied batch the time of its records
+			latest = max(latest, b.MaxTimestamp())
+			row.MaxTimestamp = latest
+		}
 		content = append(content, b...)
 	}
 	c.batches = nil

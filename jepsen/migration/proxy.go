@@ -88,8 +88,7 @@ func (p *proxy) serve(client net.Conn, addr string) {
 
 func (p *proxy) exchange(client, broker net.Conn) {
 	request := readFrame(client)
-	found, _ := p.rules.Load(kmsg.Key(binary.BigEndian.Uint16(request[4:])))
-	r, _ := found.(*rule)
+	r := p.ruleFor(request)
 	if r != nil && !r.dropsResponse {
 		r.hits.Add(1)
 		must.Do(wake.Wait(p.ctx, r.released))
@@ -101,6 +100,16 @@ func (p *proxy) exchange(client, broker net.Conn) {
 		must.Fail("the response is dropped")
 	}
 	must.Get(client.Write(response))
+}
+
+// ruleFor lets a check of permissions pass. ValidateOnly is the last field of that request, before its tags.
+func (p *proxy) ruleFor(request []byte) *rule {
+	key := kmsg.Key(binary.BigEndian.Uint16(request[4:]))
+	found, ok := p.rules.Load(key)
+	if !ok || key == kmsg.IncrementalAlterConfigs && request[len(request)-2] == 1 {
+		return nil
+	}
+	return found.(*rule)
 }
 
 func readFrame(from io.Reader) []byte {

@@ -31,10 +31,11 @@ const (
 	UserEnv         = envPrefix + "USER"
 	PasswordFileEnv = envPrefix + "PASSWORD_FILE"
 	TokenFileEnv    = envPrefix + "TOKEN_FILE"
+	ProfileEnv      = envPrefix + "PROFILE"
 )
 
 // clientEnv may be set where a node is started too.
-var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv, UserEnv, PasswordFileEnv, TokenFileEnv}
+var clientEnv = []string{EndpointsEnv, CAFileEnv, CertFileEnv, KeyFileEnv, UserEnv, PasswordFileEnv, TokenFileEnv, ProfileEnv}
 
 // foreign are variables that Kubernetes sets in every container beside a service that is called cpnode or cpnode-NAME.
 var foreign = regexp.MustCompile(

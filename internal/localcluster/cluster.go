@@ -206,8 +206,9 @@ func (c *Cluster) Close() {
 
 // Leader waits for a leader, confirmed by a linearizable read. It fails if a node has exited unexpectedly.
 func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
-	return leader, Eventually(ctx, "a leader", func() (bool, error) {
-		for _, n := range c.Nodes {
+	reasons := make([]error, len(c.Nodes)) // they tell a cluster without a leader from one that is too slow for the probe
+	err = Eventually(ctx, "a leader", func() (bool, error) {
+		for i, n := range c.Nodes {
 			if err := n.endedByItself(); err != nil {
 				return false, err
 			}
@@ -216,9 +217,14 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
 				leader = c.Node(info.Leader)
 				return leader != nil, nil
 			}
+			reasons[i] = fmt.Errorf("node %s: %w", n.ID, err)
 		}
 		return false, nil
 	})
+	if err != nil {
+		return nil, errors.Join(err, errors.Join(reasons...))
+	}
+	return leader, nil
 }
 
 // Release moves binary over the cluster's binary. Each node runs it from its next start.

@@ -19,10 +19,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// State takes a backup of a running cluster, for its index and digest.
-func State(ctx context.Context, client *api.Client) (store.Report, error) {
+// State takes a backup of a running cluster, for its index and digest. The backup holds the entry at minIndex: it comes
+// from any node, and one that has just restarted is seconds behind the cluster.
+func State(ctx context.Context, client *api.Client, minIndex uint64) (store.Report, error) {
 	var stream bytes.Buffer
-	if _, err := client.Backup(ctx, &stream, func(int64, int64) {}); err != nil {
+	if _, err := client.BackupSince(ctx, minIndex, &stream, nil); err != nil {
 		return store.Report{}, err
 	}
 	dir, err := os.MkdirTemp("", "state-")

@@ -26,7 +26,8 @@ func (r *running) checkArchive(ctx context.Context) {
 	}
 	client := must.Get(r.Cluster.Client())
 	defer client.Close()
-	final, absent := must.Get(cluster.State(ctx, client)), r.absentObjects(ctx, client)
+	settled := must.Get(r.Cluster.Settle(ctx))
+	final, absent := must.Get(cluster.State(ctx, client, settled)), r.absentObjects(ctx, client)
 	// Checkpoints and the archive's own entries are archived only with the next change.
 	must.Get(client.CreateTopics(ctx, &ops.CreateTopicsRequest{
 		Topics: []ops.CreateTopic{{TopicID: store.TopicID{0xe0, 15: 1}, TopicName: "end", NumPartitions: 1}},

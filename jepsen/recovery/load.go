@@ -42,7 +42,7 @@ type load struct {
 type sample struct {
 	at    time.Time
 	index uint64       // covers all that was acknowledged before at
-	state store.Report // a little later
+	state store.Report // at index, or a little later
 }
 
 func newKafkaClient(brokers []string, options ...kgo.Opt) *kgo.Client {
@@ -158,7 +158,7 @@ func (l *load) sample(client *api.Client) {
 	if _, err := client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1}, api.Observe(&info)); err != nil {
 		return
 	}
-	if state, err := cluster.State(ctx, client); err == nil {
+	if state, err := cluster.State(ctx, client, info.AppliedIndex); err == nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.samples = append(l.samples, sample{at, info.AppliedIndex, state})

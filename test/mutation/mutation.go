@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -39,7 +41,7 @@ type Catcher interface {
 // Main is a command that tests the rows of a table, with the given parallelism unless a flag overrides it. It exits
 // with status 1 unless all are caught.
 func Main(table []Row, jobs int) {
-	only := flag.String("only", "", "try those whose name contains this")
+	only := flag.String("only", "", "try those whose name contains this, or one of several texts separated by |")
 	share := flag.String("share", "0/1", "try only every so many of them: 1/3 is the second and each third after it")
 	skip := flag.Int("skip", 0, "leave out the first so many of those, to go on with an interrupted run")
 	flag.IntVar(&jobs, "j", jobs, "how many at a time")
@@ -54,14 +56,15 @@ func Main(table []Row, jobs int) {
 	}
 }
 
-// choose returns the rows of a share whose name contains only.
+// choose returns the rows of a share whose name contains one of the texts in only.
 func choose(table []Row, only, share string) (chosen []Row, err error) {
 	var at, of int
 	if _, err := fmt.Sscanf(share, "%d/%d", &at, &of); err != nil || at < 0 || at >= of {
 		return nil, fmt.Errorf("share: %q is not K/N with K below N", share)
 	}
 	for i, r := range table {
-		if i%of == at && strings.Contains(r.Name, only) {
+		inName := func(text string) bool { return strings.Contains(r.Name, text) }
+		if i%of == at && slices.ContainsFunc(strings.Split(only, "|"), inName) {
 			chosen = append(chosen, r)
 		}
 	}
@@ -78,30 +81,31 @@ func Try(ctx context.Context, rows []Row, jobs int) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	caught := make([]bool, len(rows))
+	var caught, timedOut atomic.Int64
 	// A row without a result does not cancel the others: the whole table takes too long to run once for each such row.
 	var g errgroup.Group
 	g.SetLimit(jobs)
 	for i, r := range rows {
-		g.Go(func() (err error) {
-			if caught[i], err = try(ctx, r, filepath.Join(dir, fmt.Sprint(i))); err != nil {
+		g.Go(func() error {
+			ok, err := try(ctx, r, filepath.Join(dir, fmt.Sprint(i)))
+			switch {
+			case errors.Is(err, ErrTimedOut):
+				timedOut.Add(1)
+				fmt.Printf("TIMED OUT %s  %v\n", r.Name, r.By)
+			case err != nil:
 				fmt.Printf("NO RESULT %v\n", err)
+			case ok:
+				caught.Add(1)
 			}
 			return err
 		})
 	}
 	failure := g.Wait()
-	missed := 0
-	for _, ok := range caught {
-		if !ok {
-			missed++
-		}
-	}
-	fmt.Printf("%d of %d mutations caught\n", len(rows)-missed, len(rows))
+	fmt.Printf("%d of %d mutations caught, %d timed out\n", caught.Load(), len(rows), timedOut.Load())
 	if failure != nil {
 		return failure
 	}
-	if missed > 0 {
+	if missed := len(rows) - int(caught.Load()); missed > 0 {
 		return fmt.Errorf("%d %w", missed, ErrMissed)
 	}
 	return nil
@@ -132,13 +136,18 @@ func try(ctx context.Context, r Row, dir string) (caught bool, err error) {
 // Change returns the row's edit.
 func Change(r Row) overlay.Change { return overlay.Change{File: r.File, Old: r.Old, New: r.New} }
 
-// Check reports rows whose original code no longer exists, or whose name is a duplicate.
+// Check reports rows whose original code or test no longer exists, or whose name is a duplicate. It compiles nothing.
 func Check(table []Row) error {
 	var wrong []error
-	names := map[string]bool{}
+	names, tests := map[string]bool{}, testIndex{}
 	for _, r := range table {
 		if _, err := Change(r).Apply(); err != nil {
 			wrong = append(wrong, fmt.Errorf("%s: %w", r.Name, err))
+		}
+		if t, ok := r.By.(Test); ok {
+			if err := tests.check(t); err != nil {
+				wrong = append(wrong, fmt.Errorf("%s: %w", r.Name, err))
+			}
 		}
 		if names[r.Name] {
 			wrong = append(wrong, fmt.Errorf("%s: two have this name", r.Name))

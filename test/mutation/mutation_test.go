@@ -2,6 +2,8 @@ package mutation
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,6 +30,9 @@ func TestShares(t *testing.T) {
 	one, err := choose(table, "row 17", "0/1")
 	require.NoError(t, err)
 	require.Len(t, one, 1)
+	two, err := choose(table, "row 17|row 5", "0/1")
+	require.NoError(t, err)
+	require.Len(t, two, 2)
 }
 
 // A row whose code is gone, or whose name is another's, is found.
@@ -40,4 +45,35 @@ func TestCheck(t *testing.T) {
 	err := Check([]Row{row, gone})
 	require.ErrorContains(t, err, "a: two have this name")
 	require.ErrorContains(t, err, "0 times, not once")
+}
+
+func TestWithSubtest(t *testing.T) { t.Run("two words", func(*testing.T) {}) }
+
+func TestNamesOfTestsAreChecked(t *testing.T) {
+	t.Chdir("../..")
+	check := func(run string) error {
+		return Check([]Row{{File: "test/mutation/mutation.go", Old: "package mutation", By: Test{"./test/mutation", run}}})
+	}
+	require.NoError(t, check("TestShares$|TestWithSub/two_words"))
+	for _, run := range []string{"TestGone", "Shares", "TestShares|TestGone", "TestWithSubtest/three"} {
+		require.ErrorContains(t, check(run), "has no test", run)
+	}
+}
+
+func TestRunSelectsSubtests(t *testing.T) {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	failed, _, err := Test{".", "TestWithSubtest/two_words"}.run(t.Context(), self)
+	require.NoError(t, err)
+	require.False(t, failed)
+	_, _, err = Test{".", "TestWithSubtest/three"}.run(t.Context(), self)
+	require.ErrorContains(t, err, "has no test")
+}
+
+func TestTimeoutIsNoCatch(t *testing.T) {
+	binary := filepath.Join(t.TempDir(), "hung.test")
+	require.NoError(t, os.WriteFile(binary, []byte("#!/bin/sh\necho 'panic: test timed out after 2m0s'\nexit 2\n"), 0o700))
+	failed, _, err := Test{".", "TestHangs"}.run(t.Context(), binary)
+	require.ErrorIs(t, err, ErrTimedOut)
+	require.False(t, failed)
 }

@@ -2,6 +2,7 @@ package mutation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -10,13 +11,20 @@ import (
 	"time"
 )
 
-// Test names, as arguments of go test, the tests that must fail on the mutated code.
+// Test names the tests that must fail on the mutated code. Run lists the beginnings of their names, separated by "|".
+// Each is a regular expression, and may go on with "/" and a subtest.
 type Test struct{ Package, Run string }
 
-// timeout ends a test that a mutation made hang, which counts as caught.
+// timeout ends a test that a mutation made hang.
 const timeout = 2 * time.Minute
 
+// ErrTimedOut means that a test neither passed nor failed in time. That is no catch: a busy machine has the same effect.
+var ErrTimedOut = errors.New("the test timed out")
+
 func (t Test) String() string { return fmt.Sprintf("go test %s -run '%s'", t.Package, t.Run) }
+
+// pattern is the value of -test.run. It has no parentheses, since a slash between them would not select a subtest.
+func (t Test) pattern() string { return "^" + strings.ReplaceAll(t.Run, "|", "|^") }
 
 // Catch implements Catcher.
 func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said string, err error) {
@@ -40,7 +48,7 @@ func (t Test) passUnchanged(ctx context.Context, dir string) error {
 		return err
 	}
 	failed, out, err := t.run(ctx, binary)
-	if failed {
+	if failed || errors.Is(err, ErrTimedOut) {
 		return fmt.Errorf("%v does not pass on the code as it is:\n%s", t, out)
 	}
 	return err
@@ -48,7 +56,7 @@ func (t Test) passUnchanged(ctx context.Context, dir string) error {
 
 // run reports whether the tests fail. A name that matches no test is an error.
 func (t Test) run(ctx context.Context, binary string) (failed bool, said string, err error) {
-	args := []string{"-test.run", "^(" + t.Run + ")", "-test.timeout", timeout.String(), "-test.failfast"}
+	args := []string{"-test.run", t.pattern(), "-test.timeout", timeout.String(), "-test.failfast"}
 	if strings.Contains(t.Run, "TestModel") {
 		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // the failure's output is not needed
 	}
@@ -57,6 +65,9 @@ func (t Test) run(ctx context.Context, binary string) (failed bool, said string,
 	out, err := cmd.CombinedOutput()
 	if strings.Contains(string(out), "no tests to run") {
 		return false, "", fmt.Errorf("%s has no test %s", t.Package, t.Run)
+	}
+	if strings.Contains(string(out), "panic: test timed out") && !strings.Contains(string(out), "--- FAIL") {
+		return false, string(out), ErrTimedOut
 	}
 	failed, err = Failed(ctx, err)
 	return failed, string(out), err

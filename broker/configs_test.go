@@ -82,6 +82,20 @@ func TestDeletedConfigBelowItsFeatureLevelIsTheBrokersValue(t *testing.T) {
 	require.Equal(t, kerr.InvalidConfig.Code, b.checkConfig(map[string]string{"cleanup.policy": ""}).code)
 }
 
+// levelSeven is a control plane at exactly ops.KafkaLevel, which a new cluster is beyond.
+type levelSeven struct{ *api.Embedded }
+
+func (levelSeven) FeatureLevel() uint64 { return ops.KafkaLevel }
+
+func TestDeletedConfigIsUnsetFromItsFeatureLevelOn(t *testing.T) {
+	b := &Broker{plane: levelSeven{}, config: Config{MaxMessageBytes: 5000}}
+	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"},
+		&configChange{ops: []configOp{unsetting("max.message.bytes")}})
+	require.Zero(t, v)
+	require.Empty(t, set)
+	require.Equal(t, []string{"max.message.bytes"}, unset)
+}
+
 func TestDefaultRetentionOutlastsChangesOfOtherKeys(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.NewTopics.RetentionMs = 5000 })

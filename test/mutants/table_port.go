@@ -27,7 +27,8 @@ var portMutations = []mutation.Row{
 	{"port: the log is not limited", "broker/broker.go",
 		"config.Logger = loglimit.Wrap(config.Logger)", "_ = loglimit.Wrap(config.Logger)", test("./broker", "TestClientsCannotFloodTheLog")},
 	{"port: a deleted config stays set", "broker/alter_configs.go",
-		"case b.featureLevel() >= ops.KafkaLevel:", "case b.featureLevel() > ops.KafkaLevel:", test("./broker", "TestConfigsAreSyncedAsMirrorMakerDoes")},
+		"case b.featureLevel() >= ops.KafkaLevel:", "case b.featureLevel() > ops.KafkaLevel:",
+		test("./broker", "TestDeletedConfigIsUnsetFromItsFeatureLevelOn")},
 	{"port: one request creates any number of partitions", "broker/create_topics.go",
 		"c.created += to - from", "c.created = to - from", test("./broker", "TestOneRequestCreatesALimitedNumberOfPartitions")},
 }

@@ -103,8 +103,9 @@ var clusterBugs = []mutation.Row{
 		"if c.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/internal/read/plan.go",
 		"content[r.ByteOffset-r.span.extent.from:][:", "content[:", calm(10, checker.CheckPolled)},
-	{"fetch passes over a batch of one record", "broker/internal/read/row.go",
-		"case b.next() <= from:", "case b.next() <= from+1:", calm(8, checker.CheckGaps)},
+	{"fetch passes over a batch of one record", "broker/internal/read/fetch.go", // not the first: consumers would stall, not skip
+		"case !fits(len(b.Batch)):", "case b.LastDelta() == 0 && p.size > 0 && b.offset%2 == 0:\ncase !fits(len(b.Batch)):",
+		calm(8, checker.CheckGaps)},
 	{"a commit wakes the fetches of only one of its partitions", "broker/internal/read/notifier.go",
 		"range changes.Logs {", "range changes.Logs[:min(1, len(changes.Logs))] {", calm(8, checker.CheckDelivered)},
 	{"a fetch session drops an idle partition", "broker/internal/read/session.go",

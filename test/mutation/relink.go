@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -52,10 +53,18 @@ func relink(ctx context.Context, binary, pkg, tags, overlayFile string) error {
 		}
 		config += line // the last line of a package counts
 	}
-	if err := os.WriteFile(binary+".importcfg", []byte(config), 0o600); err != nil {
+	if err := os.WriteFile(binary+".importcfg", []byte(config+buildInfo(tags)), 0o600); err != nil {
 		return err
 	}
 	return exec.CommandContext(ctx, "go", "tool", "link", "-s", "-w", "-importcfg", binary+".importcfg", "-o", binary, mainArchive).Run()
+}
+
+// buildInfo is the line of the linker's import configuration that records the tags, as go build does. The fault runner
+// reads them from the binary, and leaves out the faults that need a missing one.
+func buildInfo(tags string) string {
+	info := debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "-tags", Value: tags}}}
+	frame := strings.Repeat("-", 16) // readers drop this many bytes at each end
+	return fmt.Sprintf("modinfo %q\n", frame+info.String()+frame)
 }
 
 // archives compiles packages, and returns their lines of the linker's import configuration.

@@ -1,9 +1,14 @@
 package mutation
 
 import (
+	"debug/buildinfo"
+	"path/filepath"
+	"runtime/debug"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/test/overlay"
 )
 
 func TestAChangeKeepsTheLinesAfterIt(t *testing.T) {
@@ -15,4 +20,19 @@ func TestAChangeKeepsTheLinesAfterIt(t *testing.T) {
 	} {
 		require.Equal(t, want, onSameLines(before, after))
 	}
+}
+
+func TestRelinkedProgramKeepsItsTags(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: links a program")
+	}
+	t.Chdir("../..")
+	dir := t.TempDir()
+	changed, err := overlay.Write(dir, "", overlay.Change{File: "test/mutation/mutation.go", Old: "NO RESULT", New: "no result"})
+	require.NoError(t, err)
+	binary := filepath.Join(dir, "program")
+	require.NoError(t, relink(t.Context(), binary, "./test/mutants", "faults", changed))
+	info, err := buildinfo.ReadFile(binary)
+	require.NoError(t, err)
+	require.Contains(t, info.Settings, debug.BuildSetting{Key: "-tags", Value: "faults"})
 }

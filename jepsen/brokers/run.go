@@ -57,6 +57,7 @@ func (r *running) record(ctx context.Context, t test) {
 	}
 	r.recorder = r.NewRecorder()
 	r.clients = kafka.New(r.recorder, r.kafkaAddrs(), t.options...)
+	defer r.clients.Abandon()
 	r.admin = must.Get(r.clients.Admin())
 	defer r.admin.Close()
 	if !t.franzGo && !r.Options.FranzGo {

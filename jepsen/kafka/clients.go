@@ -20,18 +20,20 @@ type Clients struct {
 	recorder *history.Recorder
 	options  []kgo.Opt
 	last     *atomic.Int64 // id of a client
+	closers  *closers
 }
 
 // New is for clients of brokers at these addresses, host:port, with further options for each.
 func New(recorder *history.Recorder, bootstrap []string, options ...kgo.Opt) *Clients {
-	return &Clients{recorder: recorder, options: append([]kgo.Opt{kgo.SeedBrokers(bootstrap...)}, options...), last: &atomic.Int64{}}
+	options = append([]kgo.Opt{kgo.SeedBrokers(bootstrap...)}, options...)
+	return &Clients{recorder: recorder, options: options, last: &atomic.Int64{}, closers: &closers{}}
 }
 
 // At is more clients of the same history, which begin at other addresses.
 func (c *Clients) At(bootstrap ...string) *Clients { return c.with(kgo.SeedBrokers(bootstrap...)) }
 
 func (c *Clients) with(options ...kgo.Opt) *Clients {
-	return &Clients{recorder: c.recorder, options: slices.Concat(c.options, options), last: c.last}
+	return &Clients{recorder: c.recorder, options: slices.Concat(c.options, options), last: c.last, closers: c.closers}
 }
 
 // Number is the number in the history of a client that somebody else runs.

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -84,5 +85,26 @@ func TestClientsWriteAHistory(t *testing.T) {
 	require.Empty(t, v.Unknown)
 	for _, op := range []string{history.KafkaProduce, history.KafkaPoll, history.KafkaOwn, history.KafkaCommitted, history.KafkaDelete} {
 		recorded(op, 1)
+	}
+}
+
+func TestAbandonRecordsWhatIsInFlight(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer silent.Close()
+	recorder, err := history.Create(filepath.Join(t.TempDir(), "history"))
+	require.NoError(t, err)
+	defer recorder.Close()
+	clients := New(recorder, []string{silent.Addr().String()})
+	w, err := clients.Write(Writing{Name: "w", Topic: "orders", Zone: Zones[0], Every: time.Millisecond})
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return w.client.BufferedProduceRecords() >= 10 }, time.Minute, time.Millisecond)
+
+	clients.Abandon()
+	records, err := recorder.SoFar()
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, len(records), 10)
+	for _, r := range records {
+		require.Equal(t, history.Unknown, r.Outcome)
 	}
 }

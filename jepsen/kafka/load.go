@@ -68,6 +68,10 @@ func (c *Clients) Start(ctx context.Context, brokers []Broker) (*Load, error) {
 	}
 	l := &Load{clients: c, admin: admin, brokers: brokers, topics: []string{lasting, brief, bulk, newcomers}}
 	l.working, l.end = context.WithCancel(ctx)
+	c.closers.add(func() {
+		l.end()
+		l.over.Wait()
+	})
 	if err := l.start(ctx); err != nil {
 		l.failed(err)
 		return nil, l.Stop(ctx)

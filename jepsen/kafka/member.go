@@ -41,6 +41,7 @@ type Member struct {
 	working context.Context
 	end     context.CancelFunc
 	over    sync.WaitGroup
+	close   func() // closeClient, once
 
 	mu    sync.Mutex
 	owned map[int32]*ownership
@@ -72,6 +73,7 @@ func (c *Clients) Join(what Membership) (*Member, error) {
 		return nil, err
 	}
 	m.over.Go(m.run)
+	m.close = c.closers.add(m.closeClient)
 	return m, nil
 }
 
@@ -197,7 +199,9 @@ func (m *Member) lost(_ context.Context, _ *kgo.Client, partitions map[string][]
 }
 
 // Leave ends the member. A static one does not tell its group.
-func (m *Member) Leave() {
+func (m *Member) Leave() { m.close() }
+
+func (m *Member) closeClient() {
 	m.end()
 	m.over.Wait()
 	m.client.CloseAllowingRebalance()

@@ -53,6 +53,7 @@ type Writer struct {
 	working context.Context
 	end     context.CancelFunc
 	over    sync.WaitGroup
+	close   func() // closeClient, once
 }
 
 // Write starts a writer.
@@ -72,6 +73,7 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 		return nil, err
 	}
 	w.over.Go(w.run)
+	w.close = c.closers.add(w.closeClient)
 	return w, nil
 }
 
@@ -135,9 +137,18 @@ func (w *Writer) broken(topic string, partition int32) {
 func (w *Writer) Stop(ctx context.Context) error {
 	w.end()
 	err := w.client.Flush(ctx)
+	w.close()
+	return err
+}
+
+// closeClient returns once the records in flight are in the history.
+func (w *Writer) closeClient() {
+	w.end()
 	w.client.Close()
 	w.over.Wait()
-	return err
+	ctx, cancel := context.WithTimeout(context.Background(), askFor)
+	defer cancel()
+	_ = w.client.Flush(ctx) // Close fails them, but does not wait for their callbacks
 }
 
 // requestCounter counts the produce requests that a client has sent.

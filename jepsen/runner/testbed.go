@@ -64,6 +64,8 @@ func newTestbed(p plan, o Options, dir string, out io.Writer) *Testbed {
 // run leaves no process behind.
 func (t *Testbed) run(ctx context.Context) (err error) {
 	defer must.Catch(&err)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // the clients of a workload that has failed must not run beside the next one
 	defer func() { err = t.close() }()
 	t.provideBinaries(ctx)
 	must.Do(os.WriteFile(t.Path(checker.FaultsFile), nil, 0o600))

@@ -77,7 +77,7 @@ type MigratingTopic struct {
 	Bytes         int64              `json:"bytes" doc:"Stored here."`
 	LagRecords    int64              `json:"lag_records" doc:"Offsets that are not copied yet; -1 = unknown."`
 	LagMs         int64              `json:"lag_ms" doc:"For how long a partition has been behind; -1 = unknown."`
-	DirectWriteAt int64              `json:"direct_write_at" doc:"Unix ms when a batch of a producer of the source was last copied; 0 = never."`
+	DirectWriteAt int64              `json:"direct_write_at" doc:"Unix ms when a direct writer's batch was last copied; 0 = never."`
 	StrayWrites   bool               `json:"stray_writes" doc:"The source has records above the seal, which are never copied."`
 	Expired       bool               `json:"expired" doc:"Records above the seal were deleted here, so a revert cannot return them."`
 }

@@ -32,7 +32,7 @@ function topicTable(topics) {
   const ranked = [...topics].sort((a, b) => notes(b).length - notes(a).length || b.lag_records - a.lag_records);
   return table(ranked.slice(0, maxRows), [
     ['Topic', t => name(t.topic_name)],
-    ['State', t => [state(t), notes(t).map(note => h('small.below', capital(note)))]],
+    ['State', t => [state(t), notes(t).map(note => h('small.below.remark', capital(note)))]],
     ['Partitions', t => exact(t.partitions), 'num.wide'],
     ['Size', t => size(t.bytes), 'num.wide'],
     ['Lag', t => [exact(t.lag_records), t.lag_ms > 0 && h('small.below', span(t.lag_ms))], 'num'],
@@ -47,7 +47,7 @@ function place(g) {
 }
 
 /** @param {string[]} topics */
-const names = topics => (topics.length > 0 ? name(topics.join(', ')) : dash);
+const names = topics => (topics.length > 0 ? h('div.remark', topics.join(', ')) : dash);
 
 /** @param {MigratingGroup[]} groups */
 const groupTable = groups => table([...groups].sort((a, b) => Number(a.moved) - Number(b.moved)).slice(0, maxRows), [

@@ -78,5 +78,6 @@ func (c *Controller) copyLastOffsets(ctx context.Context, topics []*ops.TopicInf
 	if len(obstacles) > 0 {
 		return invalid("at the source, %s; --force keeps the offsets that are copied so far", enumerate(obstacles, ", "))
 	}
-	return nil
+	_, err = c.copyGroups(ctx, topics) // a member may have committed and left while the first copy was read
+	return err
 }

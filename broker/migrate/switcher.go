@@ -81,7 +81,8 @@ func hasFailed(t *ops.TopicInfo) bool {
 
 // end withdraws the request. Other jobs then set the flag, or abort and lift the fence.
 func (s *switcher) end(ctx context.Context, members []*ops.TopicInfo, failure error) error {
-	if names := enumerate(namesOf(members), ", "); failure == nil {
+	names := enumerate(namesOf(members), ", ")
+	if failure == nil {
 		s.logger.Info("switched", "topics", names)
 	} else {
 		s.logger.Warn("aborting a switch", "topics", names, "reason", failure)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -165,20 +166,27 @@ func printMigrations(p *printer, status *api.MigrationStatusResponse) {
 	p.tableOr("no topics are being migrated; begin with `"+program+" migrate plan PATTERN`",
 		"TOPIC", "PARTITIONS", "STATE", "SIZE", "LAG", "BEHIND", "DIRECT WRITE")
 	printMigratingGroups(p, status.Groups)
+	printSection(p, "Notes:", migrationNotes(status))
+}
 
-	var notes []string
-	note := func(prefix, text string) {
-		if text != "" {
-			notes = append(notes, prefix+text)
+// migrationNotes has one line for all topics with the same note, as those of one switch have.
+func migrationNotes(status *api.MigrationStatusResponse) (lines []string) {
+	topics := map[string][]string{}
+	for _, t := range status.Topics {
+		for _, note := range []string{t.Problem, t.Failure, t.Waiting} {
+			if note != "" {
+				note = strings.TrimPrefix(note, "topic "+t.TopicName+": ")
+				topics[note] = append(topics[note], t.TopicName)
+			}
 		}
 	}
-	note("", status.Problem)
-	for _, t := range status.Topics {
-		note(t.TopicName+": ", strings.TrimPrefix(t.Problem, "topic "+t.TopicName+": "))
-		note(t.TopicName+": ", t.Failure)
-		note(t.TopicName+": waiting: ", t.Waiting)
+	if status.Problem != "" {
+		lines = append(lines, status.Problem)
 	}
-	printSection(p, "Notes:", notes)
+	for _, note := range slices.Sorted(maps.Keys(topics)) {
+		lines = append(lines, namesCell(slices.Compact(topics[note]))+": "+note)
+	}
+	return lines
 }
 
 func printMigratingGroups(p *printer, groups []api.MigratingGroup) {
@@ -198,14 +206,8 @@ func printMigratingGroups(p *printer, groups []api.MigratingGroup) {
 	p.table("GROUP", "COMMITS", "MEMBERS AT SOURCE", "TOPICS", "OTHER TOPICS")
 }
 
-// namesCell keeps a cell short; --output json has all names.
-func namesCell(names []string) string {
-	const shown = 4
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return cmp.Or(strings.Join(names, ", "), "-")
-}
+// namesCell keeps a line short; --output json has all names.
+func namesCell(names []string) string { return cmp.Or(namesUpTo(4, names), "-") }
 
 func printSection(p *printer, title string, lines []string) {
 	if len(lines) > 0 {

@@ -5,12 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 func migrateSwitchCommand() *cobra.Command {
@@ -21,7 +26,7 @@ func migrateSwitchCommand() *cobra.Command {
 it fences the topics there, copies the rest, and seals them together. Producers wait for a
 few seconds; those that were left at the source fail from then on. After --timeout the
 switch is aborted and the fence is lifted.`,
-		Example: "  cpnode migrate switch orders payments",
+		Example: "  cpnode migrate switch orders 'billing.*'",
 	}
 	quiet := c.Flags().Duration("quiet", 5*time.Second, "for how long no producer may have written to the source directly")
 	timeout := c.Flags().Duration("timeout", time.Minute, "abort the switch after this long")
@@ -31,13 +36,41 @@ switch is aborted and the fence is lifted.`,
 		if *quiet < 0 || *timeout < time.Second {
 			return usagef("--quiet must not be negative, and --timeout must be at least 1s")
 		}
-		question := "Switch " + namesCell(args) + " without fencing the source, and lose the records that are not copied?"
+		topics, err := matchCopies(ctx, s, args)
+		if err != nil {
+			return err
+		}
+		question := "Switch " + firstNames(topics) + " without fencing the source, and lose the records that are not copied?"
 		if err := confirmed(s.cmd, *yes || !*force, question); err != nil {
 			return err
 		}
 		return switchCopies(ctx, s,
-			&api.SwitchMigrationRequest{Topics: args, QuietMs: quiet.Milliseconds(), TimeoutMs: timeout.Milliseconds(), Force: *force})
+			&api.SwitchMigrationRequest{Topics: topics, QuietMs: quiet.Milliseconds(), TimeoutMs: timeout.Milliseconds(), Force: *force})
 	})
+}
+
+// matchCopies replaces each pattern with the copies that it matches. Finished ones count, so that a command can be repeated.
+func matchCopies(ctx context.Context, s *session, patterns []string) (names []string, err error) {
+	if !strings.ContainsAny(strings.Join(patterns, ""), "*?[") {
+		return patterns, nil
+	}
+	all, err := listing.Topics(ctx, s.Client)
+	if err != nil {
+		return nil, err
+	}
+	for _, pattern := range patterns {
+		before := len(names)
+		for _, t := range all.Topics {
+			if ok, _ := path.Match(pattern, t.TopicName); ok && t.DeletedAt < 0 && t.Origin == store.OriginCopy.String() {
+				names = append(names, t.TopicName)
+			}
+		}
+		if len(names) == before {
+			return nil, fmt.Errorf("%q matches no copy: `%s migrate status` lists them", pattern, program)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
 func switchCopies(ctx context.Context, s *session, request *api.SwitchMigrationRequest) error {
@@ -152,11 +185,29 @@ func migrateFinishCommand() *cobra.Command {
 		Short: "Forget the source of switched topics",
 		Long: `Copies the offsets of the topics' groups a last time, which must have no members at the
 source. Afterwards the topics cannot be reverted. They stay fenced at the source.`,
-		Example: "  cpnode migrate finish orders payments",
+		Example: "  cpnode migrate finish orders 'billing.*'",
 	}
 	force := c.Flags().Bool("force", false, "do not contact the source; keep the group offsets that are copied so far")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		response, err := s.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: args, Force: *force})
-		return s.report(response, err, func(p *printer) { p.linef("finished %s: the source is no longer needed", namesCell(args)) })
+		topics, err := matchCopies(ctx, s, args)
+		if err != nil {
+			return err
+		}
+		return finishCopies(ctx, s, &api.FinishMigrationRequest{Topics: topics, Force: *force})
 	})
+}
+
+// finishCopies repeats the topics' problems, since nothing reports them afterwards.
+func finishCopies(ctx context.Context, s *session, request *api.FinishMigrationRequest) error {
+	status, err := s.MigrationStatus(ctx, &api.MigrationStatusRequest{Topics: request.Topics})
+	if err != nil {
+		return err
+	}
+	for _, t := range status.Topics {
+		if t.Problem != "" {
+			warn(s.cmd, t.TopicName+": "+t.Problem)
+		}
+	}
+	response, err := s.FinishMigration(ctx, request)
+	return s.report(response, err, func(p *printer) { p.linef("finished the migration of %s", namesCell(request.Topics)) })
 }

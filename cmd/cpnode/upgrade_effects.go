@@ -113,8 +113,9 @@ codecs, set compression.type=producer first.
 `, firstNames(names)), nil
 }
 
-func firstNames(names []string) string {
-	const shown = 20
+func firstNames(names []string) string { return namesUpTo(20, names) }
+
+func namesUpTo(shown int, names []string) string {
 	if len(names) <= shown {
 		return strings.Join(names, ", ")
 	}

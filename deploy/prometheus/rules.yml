@@ -428,3 +428,12 @@ groups:
           action: >-
             See the notes of "cpnode migrate status": configs or groups cannot be read, a fence is missing or cannot be lifted, or a
             revert does not complete.
+
+      - alert: CpnodeMigrationSkipsRecords
+        expr: sum by (job) (increase(cpnode_migration_skipped_offsets_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the source has deleted records before they were copied"
+          action: >-
+            The copy continues at the new log start. If consumers need such records, lengthen the retention at the source, or raise
+            migration.max.bytes.per.second. It is harmless for the repartition topics of Streams, which deletes what it has processed.

@@ -438,3 +438,12 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationStuck", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: retention overtakes a copy
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_migration_skipped_offsets_total{job="bad", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_migration_skipped_offsets_total{job="good", instance="a"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationSkipsRecords", alertstate="firing", job="bad", severity="warning"}', value: 1}]}

@@ -1,0 +1,114 @@
+package migrate_test
+
+import (
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// holdRevert leaves a revert waiting, until the returned function ends a transaction here.
+func (m *migration) holdRevert() func(kgo.TransactionEndTry) {
+	end := m.here.beginTransaction("held")
+	require.NoError(m.t, m.revert(api.RevertMigrationRequest{}))
+	m.await("the revert waits", func(s topic) bool { return strings.Contains(s.Waiting, "a transaction is open") })
+	require.Equal(m.t, fence, m.source.config())
+	return end
+}
+
+func TestRevert(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	m.here.beginTransaction("aborted")(kgo.TryAbort)
+	m.here.write("c", "d")
+	for _, s := range []*side{m.source, m.here} {
+		member := s.join()
+		require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "group billing has members")
+		member.Close()
+	}
+	require.NoError(t, m.here.CommitAllOffsets(m.ctx, "billing", kadm.OffsetsList{{Topic: "orders", At: 5, LeaderEpoch: -1}}.Offsets()))
+
+	m.holdRevert()(kgo.TryCommit)
+	m.awaitPhase("")
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	require.NotEqual(t, ops.None, m.describe().Error)
+	require.Equal(t, original, m.source.config())
+	m.source.write("e")
+	m.source.requireRecords("0 a", "1 b", "2 c", "3 d", "4 held", "5 e")
+	require.EqualValues(t, 3, m.source.committed())
+}
+
+func TestRevertGivesACopyUp(t *testing.T) {
+	m := copying(t)
+	m.source.join()
+	m.source.beginTransaction("open")
+	m.await("the transaction is copied", func(topic) bool { return m.describe().Logs[0].Copy.OpenTransactions == 1 })
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}), "the source's applications go on")
+	m.awaitPhase("")
+
+	require.NoError(t, m.start("orders"))
+	m.stopSource()
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "the source is unavailable")
+	require.NoError(t, m.revert(api.RevertMigrationRequest{Force: true}))
+	m.awaitPhase("")
+}
+
+func TestRevertOfACopyReturnsItsGroups(t *testing.T) {
+	m := copying(t)
+	m.source.join().Close()
+	m.here.join().Close()
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.awaitPhase("")
+	require.EqualValues(t, 2, m.source.committed())
+}
+
+func TestRevertAsksBeforeLoss(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	m.here.write("c", "d")
+	_, err := m.here.DeleteRecords(m.ctx, kadm.OffsetsList{{Topic: "orders", At: 3}}.Offsets())
+	require.NoError(t, err)
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "accept_loss")
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{Force: true}), "is switched")
+	require.NoError(t, m.revert(api.RevertMigrationRequest{AcceptLoss: true}))
+	m.awaitPhase("")
+	m.source.requireRecords("0 a", "1 b", "2 d")
+}
+
+func TestCanceledRevertFencesAgain(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	m.here.setConfig(nil)
+	large := m.here.connect(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	value := make([]byte, 20_000)
+	rand.Read(value)
+	require.NoError(t, large.ProduceSync(m.ctx, kgo.SliceRecord(value)).FirstErr())
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.await("the source rejects the record", func(s topic) bool { return strings.Contains(s.Waiting, "max.message.bytes") })
+
+	require.NoError(t, m.revert(api.RevertMigrationRequest{Cancel: true}))
+	require.Equal(t, fence, m.source.config())
+	m.here.write("c")
+}
+
+func TestLostSwitchIsReverted(t *testing.T) {
+	m := loseSwitch(t)
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.awaitPhase("")
+	require.Equal(t, original, m.source.config())
+}
+
+func TestRestoredRevertIsNotResumed(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	m.holdRevert()
+	m.restore(m.archive())
+	require.Contains(t, m.awaitPhase("switched").Failure, "restore")
+	m.here.write("c")
+}

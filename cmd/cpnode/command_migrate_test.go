@@ -1,0 +1,76 @@
+package main
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// The source is a second cpnode, whose user gains its permissions step by step.
+func TestMigrateVerbs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a switch")
+	}
+	t.Parallel()
+	source := startGuardedNode(t)
+	source.topic(t, "t-orders", "a\nb\n")
+	source.topic(t, "t-spare", "a\n")
+	file := secretFile(t, "bootstrap.servers="+source.kafka+"\nsecurity.protocol=SASL_PLAINTEXT\n"+
+		"sasl.mechanism=SCRAM-SHA-512\nsasl.username=reader\nsasl.password=open sesame\n")
+	node := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", "127.0.0.1:0", "--migration.source.file", file)
+	here := " --endpoints " + node.URL()
+	allow := func(what string) step {
+		return step{exitOK, "", "acl add reader --allow " + what + source.admin, "added"}
+	}
+	runSteps(t, []step{
+		{exitOK, "", "migrate status" + source.observer, "no topics are being migrated"},
+		{exitFailed, "", "migrate plan *" + source.observer, "(?i)alter"},
+		{exitFailed, "", "migrate plan *" + source.admin, "has no migration.source.file"},
+		{exitFailed, "", "migrate start *" + here, "nothing was started: topic t-orders: cannot describe its configs"},
+		allow("describe_configs --topic t-*"),
+		{exitFailed, "", "migrate plan *" + here, "(?s)Unknown:.*ACLs.*Problems:.*permission alter_configs"},
+		{exitOK, "", "migrate start *" + here, `t-orders +1 +copying +\d+ B +0 `},
+		{exitOK, "", "migrate verify t-orders" + here, "2 records equal"},
+		{exitFailed, "", "migrate switch t-orders" + here, "cannot alter its configs"},
+		{exitOK, "", "migrate status t-orders -o json" + here, `"switching": false`},
+		allow("write,alter_configs --topic t-*"),
+		allow("describe --cluster"),
+		{exitOK, "", "migrate plan *" + here, `acl add writer --allow write --topic 't-\*'`},
+		{exitFailed, "n\n", "migrate switch t-orders --force" + here, "nothing was changed"},
+		{exitFailed, "", "migrate switch x*" + here, "matches no copy"},
+		{exitOK, "", "migrate switch t-o*" + here, "switched t-orders"},
+		{exitOK, "", "migrate revert t-spare --cancel" + here, "stays here"},
+		{exitOK, "", "migrate revert t-spare" + here, "reverted t-spare"},
+		{exitOK, "", "migrate start t-spare --no-wait" + here, "copying"},
+		{exitOK, "y\n", "migrate revert t-spare --force" + here, "reverted t-spare"},
+		{exitOK, "", "migrate finish t-*" + here, "finished the migration of t-orders\n"},
+		{exitFailed, "", "migrate status t-orders" + here, "is not being migrated"},
+		{exitOK, "", "migrate start t-spare" + here, "copying"},
+		{exitOK, "y\n", "migrate switch t-spare --force" + here, "switched t-spare"},
+		{exitOK, "", "migrate finish t-spare --force" + here, "finished"},
+	})
+}
+
+func TestACLCommands(t *testing.T) {
+	acl := func(principal, permission, operation, pattern, kind, name, host string) ops.ACL {
+		return ops.ACL{Principal: principal, Permission: permission, Operation: operation,
+			PatternType: pattern, ResourceType: kind, ResourceName: name, Host: host}
+	}
+	require.ElementsMatch(t, []string{
+		program + ` acl add shop --allow read,write --topic 'orders*'`,
+		program + ` acl add 'CN=a b' --deny all --transactional-id '$x' --host 10.0.0.1`,
+		program + ` acl add User:-x --allow describe --cluster`,
+		`# needs kafka-acls: ALLOW READ for "User:shop" from "*" on LITERAL GROUP "g*"`,
+		`# needs kafka-acls: ALLOW READ for "User:shop" from "*" on LITERAL GROUP "two\nlines"`,
+	}, aclCommands([]ops.ACL{
+		acl("User:shop", "ALLOW", "WRITE", "PREFIXED", "TOPIC", "orders", "*"),
+		acl("User:shop", "ALLOW", "READ", "PREFIXED", "TOPIC", "orders", "*"),
+		acl("User:CN=a b", "DENY", "ALL", "LITERAL", "TRANSACTIONAL_ID", "$x", "10.0.0.1"),
+		acl("User:-x", "ALLOW", "DESCRIBE", "LITERAL", "CLUSTER", "kafka-cluster", "*"),
+		acl("User:shop", "ALLOW", "READ", "LITERAL", "GROUP", "g*", "*"),
+		acl("User:shop", "ALLOW", "READ", "LITERAL", "GROUP", "two\nlines", "*"),
+	}))
+}

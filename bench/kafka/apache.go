@@ -25,7 +25,7 @@ func (r *run) onKafka(ctx context.Context, m measure, env ...string) (err error)
 		if p, err = r.newPeer("Apache Kafka"); err != nil {
 			return err
 		}
-		err = p.startKafka(ctx, env)
+		err = p.startKafka(ctx, len(zones), env)
 	}
 	if p.run = r; err == nil {
 		err = m(ctx, p)
@@ -38,13 +38,13 @@ func (r *run) onKafka(ctx context.Context, m measure, env ...string) (err error)
 	return err
 }
 
-func (p *peer) startKafka(ctx context.Context, env []string) error {
-	port, err := freePorts(2 * len(zones))
+func (p *peer) startKafka(ctx context.Context, brokers int, env []string) error {
+	port, err := freePorts(2 * brokers)
 	if err != nil {
 		return err
 	}
 	p.onClose(p.stopKafka) // also after a start that failed halfway
-	addrs, err := p.run.script(ctx, env, "start", p.dir, strconv.Itoa(port), strconv.Itoa(len(zones)))
+	addrs, err := p.run.script(ctx, env, "start", p.dir, strconv.Itoa(port), strconv.Itoa(brokers))
 	if err != nil {
 		return err
 	}

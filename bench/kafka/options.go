@@ -4,7 +4,7 @@
 // result. A lost or misplaced record is an error.
 //
 // --kafka SCRIPT compares with Apache Kafka.
-// SCRIPT runs Apache Kafka. `SCRIPT start DIR PORT 3` takes six ports from PORT on, prints the
+// SCRIPT runs Apache Kafka. `SCRIPT start DIR PORT 1|3` takes two ports a broker from PORT on, prints the
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
 // It runs `java` with the broker's properties as the last argument.
 // `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs. `start` takes a broker's heap in MiB from PEER_HEAP,
@@ -42,6 +42,8 @@ type Options struct {
 	Keep     bool          // keep the brokers' logs
 	Serve    string        // space-separated extra flags of cpnode serve
 	More     *Works        // offered beside the released workloads; optional, and set before AddFlags
+
+	MirrorMaker string // its Java class path; optional
 }
 
 // AddFlags binds all options but Quick and Baseline to flags.
@@ -54,6 +56,7 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Profiles, "profile", "", "`directory` for CPU and heap profiles of each broker in each measured phase")
 	if o.More != nil {
 		flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
+		flags.StringVar(&o.MirrorMaker, "mirrormaker", "", "Java `classpath` of MirrorMaker 2, which migrate-copy then compares with")
 	}
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
@@ -77,6 +80,7 @@ func (o Options) resolve() (options, error) {
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
+		mirrorMaker: o.MirrorMaker,
 	}, err
 }
 
@@ -93,6 +97,8 @@ type options struct {
 	objects  string        // directory
 	keep     bool
 	flags    []string // of cpnode serve
+
+	mirrorMaker string // class path
 }
 
 // Run measures the selected workloads and logs its progress to stderr. A failed workload does not stop

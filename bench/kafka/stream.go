@@ -77,8 +77,13 @@ func (p *peer) stream(ctx context.Context, config streamConfig) (*stream, error)
 	if err != nil {
 		return nil, err
 	}
+	return p.streamTo(topic.Topic, config)
+}
+
+// streamTo creates the producers of an empty topic.
+func (p *peer) streamTo(topic string, config streamConfig) (*stream, error) {
 	p.run.setting(config.String())
-	s := &stream{streamConfig: config, peer: p, topic: topic.Topic, lastAck: make([]time.Duration, len(config.producers))}
+	s := &stream{streamConfig: config, peer: p, topic: topic, lastAck: make([]time.Duration, len(config.producers))}
 	s.promise = s.acknowledged
 	options := []kgo.Opt{kgo.DefaultProduceTopic(s.topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression())}
 	for _, setting := range config.settings {

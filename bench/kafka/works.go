@@ -30,6 +30,13 @@ func CheckoutWorks() *Works {
 		{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
 		{name: "log-cpu", measure: logCPU, limit: 4 * time.Minute},
 		{name: "reclaim", measure: reclaim, limit: 4 * time.Minute},
+
+		{name: "migrate-copy", measure: fromKafka(firstCopy), limit: 8 * time.Minute, extra: true},
+		{name: "migrate-scale", measure: fromKafka(scaleCopy), limit: 4 * time.Minute, extra: true},
+		{name: "migrate-lag", measure: fromKafka(copyLag), limit: 3 * time.Minute, extra: true},
+		{name: "migrate-forward", measure: fromKafka(forwarding), limit: 4 * time.Minute, extra: true},
+		{name: "migrate-switch", measure: fromKafka(switchPause), limit: 4 * time.Minute, extra: true},
+		{name: "migrate-beside", measure: fromKafka(smallBesideCopy), limit: 4 * time.Minute, extra: true},
 	}}
 }
 

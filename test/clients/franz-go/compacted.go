@@ -9,21 +9,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// readCompacted prints the reads that ../compacted describes.
+var isolationLevels = map[string]kgo.IsolationLevel{"read_committed": kgo.ReadCommitted(), "read_uncommitted": kgo.ReadUncommitted()}
+
+// readCompacted prints the reads that ../reads.sh describes.
 func readCompacted(file string) {
 	reads, err := os.ReadFile(file)
 	must(err)
 	for line := range strings.Lines(string(reads)) {
-		var topic, by string
+		var topic, by, isolation string
 		var from, count int64
-		_, err := fmt.Sscan(line, &step, &topic, &by, &from, &count)
+		_, err := fmt.Sscan(line, &step, &topic, &by, &from, &count, &isolation)
 		must(err)
 		start := kgo.NewOffset().At(from)
 		if by == "time" {
 			start = kgo.NewOffset().AfterMilli(from)
 		}
 		c := client(kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxPartitionBytes(4096))
+			kgo.FetchIsolationLevel(isolationLevels[isolation]), kgo.FetchMaxPartitionBytes(4096))
 		for count > 0 {
 			fetches := c.PollFetches(ctx)
 			must(fetches.Err())

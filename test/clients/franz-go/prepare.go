@@ -16,34 +16,52 @@ import (
 // prepareCompacted makes the topics of ../compacted, and leaves the files reads and expected in a directory. What is
 // expected comes from the records as they were read before compaction.
 func prepareCompacted(dir string) {
-	var reads, expected strings.Builder
+	var plan readPlan
 	for _, topic := range []string{"created", "appended", "open"} {
 		step = "prepare " + topic
 		before := fill(topic)
 		left := lastOfEachKey(before)
 		compact(topic, left)
-		add := func(name, by string, from int64, has func(*kgo.Record) bool) {
-			count, reached := 0, map[int32]bool{}
-			for _, r := range left {
-				if reached[r.Partition] = reached[r.Partition] || has(r); reached[r.Partition] {
-					fmt.Fprintf(&expected, "%s-%s %s\n", topic, name, describe(r))
-					count++
-				}
-			}
-			fmt.Fprintf(&reads, "%s-%s %s %s %d %d\n", topic, name, topic, by, from, count)
-		}
+		all := readable{topic, "read_committed", left}
 		starts := map[string]int64{"start": 0, "gap": wholeRecords + longGap/2, "empty-batch": wholeRecords + longGap + mixedRecords + 5}
 		if topic == "open" {
 			starts = map[string]int64{"start": 0, "last-gap": left[len(left)-1].Offset + 2}
 		}
 		for name, offset := range starts {
-			add(name, "offset", offset, func(r *kgo.Record) bool { return r.Offset >= offset })
+			plan.add(all, name, "offset", offset)
 		}
-		removed := before[wholeRecords+longGap/2].Timestamp
-		add("time", "time", removed.UnixMilli(), func(r *kgo.Record) bool { return !r.Timestamp.Before(removed) })
+		plan.add(all, "time", "time", before[wholeRecords+longGap/2].Timestamp.UnixMilli()) // of a removed record
 	}
-	must(os.WriteFile(filepath.Join(dir, "reads"), []byte(reads.String()), 0o600))
-	must(os.WriteFile(filepath.Join(dir, "expected"), []byte(expected.String()), 0o600))
+	plan.save(dir)
+}
+
+// readable is the records of a topic at an isolation level.
+type readable struct {
+	topic, isolation string
+	records          []*kgo.Record
+}
+
+// readPlan is what each client is to read, and to print.
+type readPlan struct{ reads, expected strings.Builder }
+
+func (p *readPlan) add(of readable, name, by string, from int64) {
+	name = strings.Join([]string{of.topic, of.isolation, name}, "-")
+	count, reached := 0, map[int32]bool{}
+	for _, r := range of.records {
+		if by == "offset" && r.Offset >= from || by == "time" && r.Timestamp.UnixMilli() >= from {
+			reached[r.Partition] = true
+		}
+		if reached[r.Partition] {
+			fmt.Fprintln(&p.expected, name, describe(r))
+			count++
+		}
+	}
+	fmt.Fprintln(&p.reads, name, of.topic, by, from, count, of.isolation)
+}
+
+func (p *readPlan) save(dir string) {
+	must(os.WriteFile(filepath.Join(dir, "reads"), []byte(p.reads.String()), 0o600))
+	must(os.WriteFile(filepath.Join(dir, "expected"), []byte(p.expected.String()), 0o600))
 }
 
 // The records of the first parts of a partition.
@@ -58,10 +76,8 @@ func fill(topic string) []*kgo.Record {
 	_, err := admin.CreateTopic(ctx, int32(len(codecs)), -1, config, topic)
 	must(err)
 	var last int64
-	for partition, codec := range codecs {
-		options := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing()}
-		plain := &writer{client(options...), int32(partition), new(0)}
-		inTransaction := &writer{client(append(options, kgo.TransactionalID(fmt.Sprint(topic, partition)), kgo.TransactionTimeout(15*time.Minute))...), plain.partition, plain.written}
+	for partition := range int32(len(codecs)) {
+		plain, inTransaction := newWriters(topic, partition)
 		last = writeParts(plain, inTransaction)
 		if topic == "open" { // its readers end in a gap, at the last stable offset
 			inTransaction.transact(kgo.TryAbort, 5, "whole", 5)
@@ -92,6 +108,17 @@ type writer struct {
 	*kgo.Client
 	partition int32
 	written   *int
+}
+
+// newWriters returns an idempotent and a transactional producer with the partition's codec, which number their records together.
+func newWriters(topic string, partition int32) (plain, inTransaction *writer) {
+	options := []kgo.Opt{
+		kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codecs[partition]), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ManualFlushing(),
+	}
+	plain = &writer{client(options...), partition, new(0)}
+	options = append(options, kgo.TransactionalID(fmt.Sprint(topic, partition)), kgo.TransactionTimeout(15*time.Minute))
+	return plain, &writer{client(options...), partition, plain.written}
 }
 
 // send writes a batch over so many keys, and returns its last offset. A single key is the prefix itself.

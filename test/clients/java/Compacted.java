@@ -8,14 +8,14 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** Compacted ADDR FILE prints the reads that ../compacted describes. Each lasts until the position is at the end, as in Kafka Streams. */
+/** Compacted ADDR FILE prints the reads that ../reads.sh describes. Each lasts until the position is at the end, as in Kafka Streams. */
 public class Compacted {
     public static void main(String[] args) throws Exception {
-        Map<String, Object> config = Map.of("bootstrap.servers", args[0], "isolation.level", "read_committed", "auto.offset.reset", "none",
-            "max.partition.fetch.bytes", 4096, "fetch.max.wait.ms", 100);
-        try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
-            for (String line : Files.readAllLines(Path.of(args[1]))) {
-                String[] read = line.split(" ");
+        for (String line : Files.readAllLines(Path.of(args[1]))) {
+            String[] read = line.split(" ");
+            Map<String, Object> config = Map.of("bootstrap.servers", args[0], "isolation.level", read[5], "auto.offset.reset", "none",
+                "max.partition.fetch.bytes", 4096, "fetch.max.wait.ms", 100);
+            try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
                 List<TopicPartition> partitions = consumer.partitionsFor(read[1]).stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList();
                 consumer.assign(partitions);
                 long from = Long.parseLong(read[3]);

@@ -1,5 +1,5 @@
 // @ts-check
-// compacted.mjs ADDR FILE prints the reads that ../compacted describes.
+// compacted.mjs ADDR FILE prints the reads that ../reads.sh describes.
 import { readFileSync } from 'node:fs'
 import kafkajs from 'kafkajs'
 import './codecs.mjs'
@@ -14,11 +14,12 @@ function print(name, { partition, message: { offset, timestamp, key, value, head
 }
 
 /** @param {string[]} fields */
-async function read([name, topic, by, from, count]) {
+async function read([name, topic, by, from, count, isolation]) {
   const starts = by === 'time'
     ? await admin.fetchTopicOffsetsByTimestamp(topic, Number(from))
     : (await admin.fetchTopicOffsets(topic)).map(({ partition }) => ({ partition, offset: from }))
-  const consumer = kafka.consumer({ groupId: `kafkajs-${name}`, maxWaitTimeInMs: 100, maxBytesPerPartition: 4096 })
+  const readUncommitted = isolation === 'read_uncommitted'
+  const consumer = kafka.consumer({ groupId: `kafkajs-${name}`, maxWaitTimeInMs: 100, maxBytesPerPartition: 4096, readUncommitted })
   await consumer.connect()
   await consumer.subscribe({ topic })
   let left = Number(count)

@@ -8,22 +8,24 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// readCompacted prints the reads that ../compacted describes.
+var isolationLevels = map[string]sarama.IsolationLevel{"read_committed": sarama.ReadCommitted, "read_uncommitted": sarama.ReadUncommitted}
+
+// readCompacted prints the reads that ../reads.sh describes.
 func readCompacted(file string) {
 	reads, err := os.ReadFile(file)
 	must(err)
 	for line := range strings.Lines(string(reads)) {
-		var topic, by string
+		var topic, by, isolation string
 		var from, count int64
-		_, err := fmt.Sscan(line, &step, &topic, &by, &from, &count)
+		_, err := fmt.Sscan(line, &step, &topic, &by, &from, &count, &isolation)
 		must(err)
-		printRecords(topic, by == "time", from, count)
+		printRecords(topic, by == "time", from, count, isolationLevels[isolation])
 	}
 }
 
-func printRecords(topic string, byTime bool, from, count int64) {
+func printRecords(topic string, byTime bool, from, count int64, isolation sarama.IsolationLevel) {
 	c := config()
-	c.Consumer.IsolationLevel, c.Consumer.Fetch.Default = sarama.ReadCommitted, 4096
+	c.Consumer.IsolationLevel, c.Consumer.Fetch.Default = isolation, 4096
 	client, err := sarama.NewClient(os.Args[1:2], c)
 	must(err)
 	defer client.Close()

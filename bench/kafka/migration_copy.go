@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
@@ -94,12 +95,12 @@ func (p *peer) measureMirrorMaker(ctx context.Context, s *stream) (_ phase, reco
 	if err := cmd.Start(); err != nil {
 		return phase{}, 0, err
 	}
-	exited := make(chan error, 1)
-	go func() {
-		exited <- cmd.Wait()
+	var running sync.WaitGroup
+	running.Go(func() {
+		_ = cmd.Wait() // it is killed, or has printed why it failed
 		stop()
-	}()
-	p.onClose(func() { <-exited })
+	})
+	p.onClose(running.Wait)
 	p.pids = append(slices.Clone(p.pids), cmd.Process.Pid)
 	first, err := p.awaitStored(ctx, s.topic, 1)
 	if err != nil {

@@ -157,6 +157,7 @@ clients: build
 	$(if $(ADDR),,test/clients/zones)
 	$(if $(ADDR),,test/clients/restore)
 	$(if $(ADDR),,test/clients/compacted)
+	$(if $(ADDR),,test/clients/copied)
 	$(if $(ADDR),,test/clients/upgrade)
 	$(if $(ADDR),,test/clients/rolling)
 	$(if $(ADDR),,test/clients/groups)

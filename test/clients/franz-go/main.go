@@ -41,6 +41,8 @@ func main() {
 		steady(args[1])
 	case args[0] == "prepare":
 		prepareCompacted(args[1])
+	case args[0] == "prepare-source":
+		prepareSource(args[1])
 	case args[1] == "lines":
 		writeLines(args[0])
 	default:

@@ -227,9 +227,9 @@ type pacer struct {
 	paidUntil time.Time
 }
 
-// burst lowers the size of a fetch to a second of the rate.
+// burst lowers the size of a fetch to a quarter second of the rate. Larger bursts delay the broker's other writes.
 func (p *pacer) burst(bytes int) int {
-	return int(min(int64(bytes), cmp.Or(p.rate, int64(bytes))))
+	return int(min(int64(bytes), cmp.Or((p.rate+3)/4, int64(bytes))))
 }
 
 // charge returns how long to wait after fetching. The time that the fetch took counts, up to fetchWait.

@@ -79,3 +79,10 @@ func (p *passwords) remember(pair string) {
 	}
 	p.right[pair] = true
 }
+
+// HasPassword reports whether password is the user's. It is not a login: a mismatch is neither delayed nor logged, so a
+// client's input belongs in [Guard.Password].
+func (g *Guard) HasPassword(ctx context.Context, name, password string) bool {
+	u := g.rules().users[name]
+	return u != nil && len(u.Credentials) > 0 && g.passwords.match(ctx, netip.Addr{}, &u.Credentials[len(u.Credentials)-1], password)
+}

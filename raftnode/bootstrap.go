@@ -81,6 +81,19 @@ func (m *members) askPeers(ctx context.Context) []reply {
 	})
 }
 
+// SurveyPeers asks the other configured peers once. allEmpty says that each has responded, belongs to no cluster, and was
+// started with the same peers. withState is the ID of one that belongs to a cluster, if any does.
+func (n *Node) SurveyPeers(ctx context.Context) (allEmpty bool, withState string) {
+	allEmpty = true
+	for _, r := range n.members.askPeers(ctx) {
+		if r.err == nil && r.Cluster != (peer.ClusterID{}) {
+			return false, r.peer.ID
+		}
+		allEmpty = allEmpty && r.err == nil && samePeers(r.Peers, n.config.Peers)
+	}
+	return allEmpty, ""
+}
+
 // formRound says whether this node is part of a cluster now, or why it waits.
 func (m *members) formRound(ctx context.Context, replies []reply) (done bool, waiting []string, err error) {
 	clusters := map[peer.ClusterID][]string{}

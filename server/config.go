@@ -68,6 +68,7 @@ type Config struct {
 	// creates the directory, and files committed through the API are left to whoever committed them.
 	PrivateObjects bool
 	// StoreProbeInterval is the time between two checks of the object store. Each is one GET while the store works.
+	// It also paces the roll call of RestoreClusterID, so the restoring node needs at least that of the lost cluster.
 	StoreProbeInterval time.Duration
 	// InlineBytes is Node.Settings.InlineBytes. It applies only if the gatherer runs.
 	InlineBytes int64
@@ -77,6 +78,12 @@ type Config struct {
 	// ArchiveWindow replaces a shorter FileCleaner.Retention while the cluster has an archive. It is how far back the
 	// cluster can be restored.
 	ArchiveWindow time.Duration
+	// RestoreClusterID names a cluster that has lost all its disks. If the node with the greatest ID is empty, its Start
+	// waits for the peers. It restores from the archive if all are empty, that cluster owns the prefix, and none of its
+	// nodes responds through the object store. The leader then adds the empty peers.
+	RestoreClusterID string
+	// AdminPasswordsDir has a file for each administrator that the leader maintains: the user's name, holding the password.
+	AdminPasswordsDir string
 
 	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge, Gather and Compact configure the background workers.
 	TopicPurger   purger.TopicPurgerConfig

@@ -37,6 +37,7 @@ func (s *Server) watchObjects() error {
 	}
 	if s.config.durableStore() && !s.config.PrivateObjects {
 		s.monitor = storehealth.NewMonitor(s.node, s.objects, s.config.StoreProbeInterval, s.logger, s.registry)
+		s.background(func(ctx context.Context) { s.monitor.RespondToRollCalls(ctx, s.node) })
 	}
 	s.guardObjects(s.node)
 	return nil

@@ -22,7 +22,7 @@ type Server struct {
 	archiver *archive.Archiver // nil without a durable object store
 }
 
-// Start opens the listeners and the data directory, and starts all parts. It does not wait for the other nodes: see
+// Start opens the listeners and the data directory, and starts all parts. Only a restore waits for the other nodes: see
 // WaitReady. ctx bounds the start only; the server runs until Close. After an error nothing is left open.
 func Start(ctx context.Context, config Config) (*Server, error) {
 	if err := cmp.Or(ctx.Err(), config.Validate()); err != nil {
@@ -33,11 +33,18 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	for _, warning := range config.Warnings() {
 		s.logger.Warn(warning)
 	}
+	restore := func() error { return s.restoreIfLost(ctx) }
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
-	if err := s.start(s.listen, s.watchCertificate, s.openObjects, s.openNode,
+	if err := s.start(s.listen, s.watchCertificate, s.openObjects, restore, s.openNode,
 		s.watchObjects, s.startWorkers, s.startHTTP, s.startKafka); err != nil {
 		return nil, err
+	}
+	if config.RestoreClusterID != "" {
+		s.node.WhileLeading(s.joinPeers)
+	}
+	if config.AdminPasswordsDir != "" {
+		s.node.WhileLeading(s.keepAdmins)
 	}
 	return s, nil
 }

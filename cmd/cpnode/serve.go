@@ -32,6 +32,9 @@ func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone f
 		if err := raftmetrics.Register(c.Registry); err != nil {
 			return service{}, err
 		}
+		if c.RestoreClusterID != "" { // a signal must end the wait for the peers
+			ctx = cmd.Context()
+		}
 		node, err := server.Start(ctx, c.Server())
 		if err != nil {
 			return service{}, err

@@ -10,6 +10,8 @@ import (
 var accessKeys = []Key{
 	{"super.users", false, func(c *Config) value { return principals(&c.SuperUsers) },
 		"Users and certificate subjects that have all permissions, regardless of ACLs. Use the same value on all nodes."},
+	{"admin.passwords.dir", false, func(c *Config) value { return path(&c.AdminPasswordsDir) },
+		"Directory of password files, each named after its user. The leader keeps these users administrators with these passwords."},
 	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
 		"Host names accepted by a loopback http.addr, for example behind a proxy; * allows any. IP addresses, localhost and " +
 			"this machine's name are always allowed."},

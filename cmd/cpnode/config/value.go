@@ -183,3 +183,13 @@ func split(text, separator string) (items []string) {
 	}
 	return items
 }
+
+func clusterID(to *string) value {
+	return bind(to, "string", "32 hexadecimal digits", asWritten, func(text string) (string, error) {
+		id := strings.ToLower(text)
+		if id != "" && (len(id) != 32 || strings.Trim(id, "0123456789abcdef") != "") {
+			return "", fmt.Errorf("%q is not a cluster ID of 32 hexadecimal digits; cpnode archive status shows it", text)
+		}
+		return id, nil
+	})
+}

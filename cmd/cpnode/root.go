@@ -35,7 +35,7 @@ cluster and manages it, with no ZooKeeper, no database and no partitions to move
 	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), txnCommand())
 	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(),
 		devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Manage a cluster:", clusterCommand(), costCommand(), migrateCommand(),
+	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(),
 		switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(),

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+)
+
+type declaredACL struct {
+	User             string   `yaml:"user"`
+	Allow            []string `yaml:"allow"`
+	Deny             []string `yaml:"deny"`
+	Topics           []string `yaml:"topics"`
+	Groups           []string `yaml:"groups"`
+	TransactionalIDs []string `yaml:"transactional_ids"`
+	Cluster          bool     `yaml:"cluster"`
+	Host             string   `yaml:"host"`
+	acls             []ops.ACL
+}
+
+func (a *declaredACL) resolve() (err error) {
+	hasResource := a.Cluster || len(a.Topics)+len(a.Groups)+len(a.TransactionalIDs) > 0
+	if a.User == "" || len(a.Allow)+len(a.Deny) == 0 || !hasResource {
+		return errors.New("needs user; allow or deny; and topics, groups, transactional_ids or cluster")
+	}
+	words := aclFlags{
+		allow: a.Allow, deny: a.Deny, topics: a.Topics, groups: a.Groups,
+		transactionalIDs: a.TransactionalIDs, cluster: a.Cluster, host: a.Host,
+	}
+	a.acls, err = words.whole(a.User)
+	for some := range slices.Chunk(a.acls, ops.ACLsPerRequest) {
+		r := &ops.CreateAclsRequest{ACLs: some}
+		err = cmp.Or(err, wire.Check(r), r.Validate(ops.DefaultLimits()))
+	}
+	return err
+}
+
+func (p *applyPlan) planACLs(ctx context.Context) error {
+	if p.want.ACLs == nil && p.deletedUsers == nil {
+		return nil
+	}
+	have, err := p.DescribeAcls(ctx, &ops.DescribeAclsRequest{})
+	if err != nil {
+		return err
+	}
+	missing, extra := diffACLs(p.want.ACLs, have.ACLs)
+	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.
+	slices.SortStableFunc(missing, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
+	slices.SortStableFunc(extra, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
+	for _, acl := range missing {
+		p.add(actionCreate, "acl", acl.Principal, aclDetails(acl), func() error {
+			return accessError(p.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: []ops.ACL{acl}}))
+		})
+	}
+	for _, acl := range extra {
+		if p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal) {
+			p.add(actionDelete, "acl", acl.Principal, aclDetails(acl), func() error {
+				return accessError(p.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: []ops.ACL{acl}}))
+			})
+		}
+	}
+	return nil
+}
+
+func diffACLs(want []declaredACL, have []ops.ACL) (missing, extra []ops.ACL) {
+	present, declared := map[ops.ACL]bool{}, map[ops.ACL]bool{}
+	for _, acl := range have {
+		present[acl] = true
+	}
+	for _, item := range want {
+		for _, acl := range item.acls {
+			if !present[acl] && !declared[acl] {
+				missing = append(missing, acl)
+			}
+			declared[acl] = true
+		}
+	}
+	return missing, slices.DeleteFunc(have, func(acl ops.ACL) bool { return declared[acl] })
+}
+
+func aclDetails(a ops.ACL) []string {
+	text := strings.ToLower(fmt.Sprintf("%s %s on %s ", a.Permission, a.Operation, a.ResourceType)) + a.ResourceName
+	if a.PatternType == ops.PatternPrefixed {
+		text += "*"
+	}
+	if a.Host != ops.Wildcard {
+		text += " from " + a.Host
+	}
+	return []string{text}
+}

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/ops"
+)
+
+type declaredQuota struct {
+	User     string `yaml:"user"`
+	ClientID string `yaml:"client_id"`
+	Produce  string `yaml:"produce"`
+	Consume  string `yaml:"consume"`
+	request  ops.AlterQuotaRequest
+}
+
+func (q *declaredQuota) resolve() (string, error) {
+	if q.User+q.ClientID == "" || q.Produce+q.Consume == "" {
+		return "", errors.New("needs user or client_id, and produce or consume")
+	}
+	entity := ops.QuotaEntity{User: strings.TrimPrefix(q.User, "User:"), ClientID: q.ClientID}
+	if entity.User == ops.Wildcard {
+		entity.User, entity.DefaultUser = "", true
+	}
+	if entity.ClientID == ops.Wildcard {
+		entity.ClientID, entity.DefaultClientID = "", true
+	}
+	produce, produceErr := declaredRate("produce", q.Produce)
+	consume, consumeErr := declaredRate("consume", q.Consume)
+	q.request = ops.AlterQuotaRequest{Entity: entity, ProducerByteRate: produce, ConsumerByteRate: consume}
+	return entityName(entity), cmp.Or(produceErr, consumeErr, wire.Check(&q.request))
+}
+
+func declaredRate(field, text string) (int64, error) {
+	switch text {
+	case "":
+		return 0, nil
+	case "none":
+		return ops.RemoveQuota, nil
+	}
+	rate, err := config.ParseBytes(strings.TrimSuffix(text, "/s"))
+	if err != nil || rate <= 0 {
+		return 0, fmt.Errorf("%s: %q is not a rate above 0, such as 1MiB or 5MB, or none", field, text)
+	}
+	return rate, nil
+}
+
+func entityName(e ops.QuotaEntity) string {
+	var parts []string
+	if e.User != "" || e.DefaultUser {
+		parts = append(parts, "user="+cmp.Or(e.User, ops.Wildcard))
+	}
+	if e.ClientID != "" || e.DefaultClientID {
+		parts = append(parts, "client_id="+cmp.Or(e.ClientID, ops.Wildcard))
+	}
+	return strings.Join(parts, " ")
+}
+
+func rateOrNone(rate int64) string {
+	if rate == 0 {
+		return "none"
+	}
+	return size(rate) + "/s"
+}
+
+func (p *applyPlan) planQuotas(ctx context.Context) error {
+	if p.want.Quotas == nil {
+		return nil
+	}
+	all, err := p.ListQuotas(ctx, &ops.ListQuotasRequest{})
+	if err != nil {
+		return err
+	}
+	remaining := map[ops.QuotaEntity]ops.Quota{}
+	for _, q := range all.Quotas {
+		remaining[q.Entity] = q
+	}
+	for _, want := range p.want.Quotas {
+		have, exists := remaining[want.request.Entity]
+		action := actionCreate
+		if exists {
+			action = actionUpdate
+		}
+		p.planQuota(ctx, action, have, want.request)
+		delete(remaining, want.request.Entity)
+	}
+	for _, q := range all.Quotas {
+		if _, extra := remaining[q.Entity]; extra && p.prunes("quotas") {
+			removal := ops.AlterQuotaRequest{Entity: q.Entity, ProducerByteRate: ops.RemoveQuota, ConsumerByteRate: ops.RemoveQuota}
+			p.planQuota(ctx, actionDelete, q, removal)
+		}
+	}
+	return nil
+}
+
+func (p *applyPlan) planQuota(ctx context.Context, action string, have ops.Quota, r ops.AlterQuotaRequest) {
+	var details []string
+	compare := func(name string, from, asked int64) {
+		if to := max(asked, 0); asked != 0 && to != from {
+			details = append(details, fmt.Sprintf("%s %s -> %s", name, rateOrNone(from), rateOrNone(to)))
+		}
+	}
+	compare("produce", have.ProducerByteRate, r.ProducerByteRate)
+	compare("consume", have.ConsumerByteRate, r.ConsumerByteRate)
+	if len(details) == 0 {
+		return
+	}
+	p.add(action, "quota", entityName(r.Entity), details, func() error {
+		response, err := p.AlterQuota(ctx, &r)
+		if err == nil && response.Error != ops.None {
+			return errors.New(response.Message)
+		}
+		return err
+	})
+}

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/ops"
+)
+
+type declaredTopic struct {
+	Name       string            `yaml:"name"`
+	Partitions string            `yaml:"partitions"` // as text, because YAML reads 010 as 8 and truncates 1.5
+	Config     map[string]string `yaml:"config"`
+	partitions int32             // 0 leaves them as they are
+}
+
+func (t *declaredTopic) resolve() (string, error) {
+	if t.Partitions != "" {
+		n, err := strconv.ParseInt(t.Partitions, 10, 32)
+		if err != nil || n < 1 {
+			return "", fmt.Errorf("partitions: %q is not a whole number above 0", t.Partitions)
+		}
+		t.partitions = int32(n)
+	}
+	t.Config = topicConfig(t.Config)
+	return t.Name, (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t.asNew()}}).Validate(ops.DefaultLimits())
+}
+
+func (t *declaredTopic) asNew() ops.CreateTopic {
+	return ops.CreateTopic{TopicName: t.Name, NumPartitions: max(t.partitions, 1), Config: t.Config}
+}
+
+func (p *applyPlan) planTopics(ctx context.Context) error {
+	for _, want := range p.want.Topics {
+		if err := p.planTopic(ctx, want); err != nil {
+			return fmt.Errorf("topic %s: %w", want.Name, err)
+		}
+	}
+	if p.prunes("topics") {
+		return p.pruneTopics(ctx)
+	}
+	return nil
+}
+
+// planTopic gives a new topic a new ID, so that its config cannot land on one of that name that was created meanwhile.
+func (p *applyPlan) planTopic(ctx context.Context, want declaredTopic) error {
+	topic := want.asNew()
+	have, err := presentTopic(ctx, p.Client, &topic, "")
+	if err != nil {
+		return err
+	}
+	if have != nil {
+		return p.planAlter(ctx, want, &have.TopicInfo)
+	}
+	details := []string{counted(int(topic.NumPartitions), "partition")}
+	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
+		details = append(details, key+"="+want.Config[key])
+	}
+	p.addTopic(ctx, actionCreate, topic, details)
+	return nil
+}
+
+func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops.TopicInfo) error {
+	change := ops.CreateTopic{TopicID: have.TopicID, TopicName: want.Name, Config: map[string]string{}}
+	var details []string
+	switch n := int64(want.partitions); {
+	case n > have.Partitions:
+		change.NumPartitions = want.partitions
+		details = append(details, fmt.Sprintf("partitions %d -> %d", have.Partitions, n))
+	case n > 0 && n < have.Partitions:
+		return fmt.Errorf("has %d partitions, not %d, and none can be removed", have.Partitions, n)
+	}
+	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
+		from, to := topicSetting(have.Config, key), want.Config[key]
+		if _, set := have.Config[key]; from == to && (set || ops.TopicConfigKeys()[key].Fixed) {
+			continue
+		}
+		change.Config[key] = to
+		details = append(details, fmt.Sprintf("%s %s -> %s", key, orDash(from), to))
+		if keepsLess(key, from, to) {
+			p.shortened = append(p.shortened, key+" of "+want.Name)
+		}
+	}
+	if len(details) > 0 {
+		p.addTopic(ctx, actionUpdate, change, details)
+	}
+	return nil
+}
+
+func (p *applyPlan) addTopic(ctx context.Context, action string, topic ops.CreateTopic, details []string) {
+	warnIfInert(p.cmd, topic.Config)
+	p.add(action, "topic", topic.TopicName, details, func() error {
+		_, err := createTopic(ctx, p.Client, topic)
+		return err
+	})
+}
+
+// keepsLess judges the rule and not today's records: a file is applied unattended, and to several clusters.
+func keepsLess(key, from, to string) bool {
+	switch key {
+	case "cleanup.policy":
+		return slices.ContainsFunc(strings.Split(to, ","), func(policy string) bool { return !strings.Contains(from, policy) })
+	case "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms":
+		return retentionLimit(to) < retentionLimit(from)
+	}
+	return false
+}
+
+func retentionLimit(value string) int64 {
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || n < 0 {
+		return math.MaxInt64
+	}
+	return n
+}
+
+func (p *applyPlan) pruneTopics(ctx context.Context) error {
+	all, err := listing.Topics(ctx, p.Client)
+	if err != nil {
+		return err
+	}
+	declared := map[string]bool{}
+	for _, t := range p.want.Topics {
+		declared[t.Name] = true
+	}
+	for _, t := range all.Topics {
+		if declared[t.TopicName] || t.DeletedAt >= 0 || strings.HasPrefix(t.TopicName, "__") || t.Migration.SourceClusterID != "" {
+			continue
+		}
+		outlook, err := deletionOutlook(ctx, p.Client, t.TopicID, false)
+		if err != nil {
+			return err
+		}
+		p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error {
+			_, err := deleteTopic(ctx, p.Client, t.TopicID, false)
+			return err
+		})
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/ops"
+)
+
+type declaredUser struct {
+	Name         string `yaml:"name"`
+	Role         string `yaml:"role"`
+	PasswordFile string `yaml:"password_file"`
+	password     string
+}
+
+func (u *declaredUser) resolve(dir string) error {
+	r := &ops.PutUserRequest{Name: u.Name, Role: u.Role}
+	if err := cmp.Or(wire.Check(r), r.Validate(ops.DefaultLimits())); err != nil || u.PasswordFile == "" {
+		return err
+	}
+	if !filepath.IsAbs(u.PasswordFile) {
+		u.PasswordFile = filepath.Join(dir, u.PasswordFile)
+	}
+	line, err := secretInFile("password_file", u.PasswordFile)
+	u.password = textfile.Value(line)
+	return cmp.Or(err, access.CheckPassword(u.password))
+}
+
+func (p *applyPlan) planUsers(ctx context.Context) error {
+	if p.want.Users == nil {
+		return nil
+	}
+	all, err := p.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil {
+		return err
+	}
+	roles := map[string]string{}
+	for _, u := range all.Users {
+		roles[u.Name] = u.Role
+	}
+	for _, want := range p.want.Users {
+		if err := p.planUser(ctx, want, roles[want.Name]); err != nil {
+			return err
+		}
+		delete(roles, want.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(roles)) {
+		if p.prunes("users") && roles[name] != ops.RoleAdmin && name != p.flags.login.user {
+			p.deletedUsers = append(p.deletedUsers, principalOf(name))
+			p.add(actionDelete, "user", name, nil, func() error {
+				return accessError(p.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name}))
+			})
+		}
+	}
+	return nil
+}
+
+// planUser takes the user's present role, which is empty if there is no such user.
+func (p *applyPlan) planUser(ctx context.Context, want declaredUser, role string) (err error) {
+	r := &ops.PutUserRequest{Name: want.Name, Role: want.Role, MustBeNew: role == ""}
+	var details []string
+	if want.Role != "" && want.Role != role {
+		details = append(details, "role "+want.Role)
+	}
+	if want.password != "" && (r.MustBeNew || !p.canLogIn(ctx, want)) {
+		if r.Credentials, err = access.Credentials(want.password); err != nil {
+			return err
+		}
+		details = append(details, "password")
+	}
+	put := func() error { return accessError(p.PutUser(ctx, r)) }
+	if r.MustBeNew {
+		p.add(actionCreate, "user", want.Name, details, put)
+	} else if len(details) > 0 {
+		p.add(actionUpdate, "user", want.Name, details, put)
+	}
+	return nil
+}
+
+// canLogIn compares a password in the only way that the API allows. In doubt it reports false, and the password is set.
+func (p *applyPlan) canLogIn(ctx context.Context, u declaredUser) bool {
+	if p.flags.login.dataDir != "" { // the owner's socket checks no password
+		return false
+	}
+	c := api.DefaultClientConfig(p.flags.endpoints...)
+	c.User, c.Password, c.RetryFor = u.Name, u.password, patience
+	c.TLS, _ = p.flags.tls.config() // the session was opened with it
+	client, err := api.NewClient(c)
+	if err != nil {
+		return false
+	}
+	defer client.Close()
+	_, err = client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1})
+	return err == nil || ops.HasCode(err, ops.Unauthorized)
+}
+
+func (p *applyPlan) planLogin(ctx context.Context) error {
+	if !p.want.RequireLogin {
+		return nil
+	}
+	status, err := p.AccessStatus(ctx, &api.AccessStatusRequest{})
+	if err == nil && !status.On {
+		p.add(actionUpdate, "access", "on", nil, func() error { return accessError(p.SetAccess(ctx, &ops.SetAccessRequest{On: true})) })
+	}
+	return err
+}
+
+// accessError is the error of a call that changes users or ACLs, or else that of its response.
+func accessError(response interface{ Change() *ops.AccessChange }, err error) error {
+	if err == nil && response.Change().Error != ops.None {
+		return errors.New(response.Change().Message)
+	}
+	return err
+}

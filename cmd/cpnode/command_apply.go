@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// applyFlags are the command line of apply.
+type applyFlags struct {
+	file            string
+	prune           []string
+	dryRun, shorten bool
+	yes             *bool
+}
+
+func applyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "apply --file FILE",
+		Short: "Make topics, users, ACLs and quotas agree with a YAML file",
+		Long: `Shows how the cluster differs from the file, and changes it. It can be repeated.
+What the file leaves out stays as it is, config keys included.
+
+  topics:
+    - name: orders
+      partitions: 6
+      config: {retention.ms: 7d}
+  users:
+    - {name: shop, password_file: shop.password, role: user}
+  acls:
+    - {user: shop, allow: [read], topics: ["orders*"], groups: [shop]}
+  quotas:
+    - {user: shop, produce: 1MiB, consume: none}
+  require_login: true
+
+An ACL also takes deny, transactional_ids, cluster and host, and a quota client_id.
+Password files are relative to the file. require_login is cpnode access on.
+
+Only --prune deletes. It spares administrators, topics that begin with __, and
+topics that are being migrated. If a topic would keep fewer records, nothing is
+changed without --shorten-retention.`,
+		Example: "  cpnode apply -f cluster.yaml --dry-run\n  cpnode apply -f cluster.yaml --prune acls,quotas --yes",
+	}
+	f := applyFlags{yes: addYesFlag(c)}
+	c.Flags().StringVarP(&f.file, "file", "f", "", "the YAML file, or - for standard input")
+	c.Flags().StringSliceVar(&f.prune, "prune", nil, "delete what the file lacks, of these kinds: topics, users, acls, quotas")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the changes")
+	c.Flags().BoolVar(&f.shorten, "shorten-retention", false, "allow changes that make a topic keep fewer records")
+	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		want, err := readDeclaration(f.file, s.cmd.InOrStdin())
+		if err == nil {
+			err = want.checkPrune(f.prune)
+		}
+		if err != nil {
+			return usageError{err}
+		}
+		p := &applyPlan{session: s, applyFlags: f, want: want, changes: []plannedChange{}}
+		// Permissions go last: the caller may be changing its own.
+		for _, plan := range []func(context.Context) error{p.planTopics, p.planQuotas, p.planUsers, p.planACLs, p.planLogin} {
+			if err := plan(ctx); err != nil {
+				return fmt.Errorf("%w; nothing was changed", err)
+			}
+		}
+		return p.execute()
+	})
+}
+
+// The actions of a plannedChange.
+const (
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionDelete = "delete"
+)
+
+// plannedChange is one line of what apply prints.
+type plannedChange struct {
+	Action  string   `json:"action"`
+	Kind    string   `json:"kind"`
+	Name    string   `json:"name"`
+	Details []string `json:"details,omitempty"`
+	run     func() error
+}
+
+func (c plannedChange) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("%s %s %s: %s", c.Action, c.Kind, c.Name, strings.Join(c.Details, ", ")), ": ")
+}
+
+// applyPlan collects all changes before the first is made.
+type applyPlan struct {
+	*session
+	applyFlags
+	want         *declaration
+	changes      []plannedChange
+	ownUser      []plannedChange // made last, because a new password ends the caller's login
+	shortened    []string        // the configs that would keep fewer records
+	deletedUsers []string        // as principals
+}
+
+func (p *applyPlan) add(action, kind, name string, details []string, run func() error) {
+	change := plannedChange{action, kind, name, details, run}
+	if kind == "user" && name == p.flags.login.user {
+		p.ownUser = append(p.ownUser, change)
+		return
+	}
+	p.changes = append(p.changes, change)
+}
+
+func (p *applyPlan) prunes(kind string) bool { return slices.Contains(p.prune, kind) }
+
+func (p *applyPlan) execute() error {
+	p.changes = append(p.changes, p.ownUser...)
+	if err := p.show(); err != nil || len(p.changes) == 0 {
+		return err
+	}
+	if len(p.shortened) > 0 && !p.shorten {
+		return fmt.Errorf("records would be deleted sooner by %s; nothing was changed: use --shorten-retention if that is intended",
+			strings.Join(p.shortened, ", "))
+	}
+	if p.dryRun {
+		fmt.Fprintln(p.cmd.ErrOrStderr(), "dry run: nothing was changed")
+		return nil
+	}
+	deletes := slices.ContainsFunc(p.changes, func(c plannedChange) bool { return c.Action == actionDelete })
+	if err := confirmed(p.cmd, *p.yes || !deletes, "Apply these changes, deletions included?"); err != nil {
+		return err
+	}
+	for i, c := range p.changes {
+		if err := c.run(); err != nil {
+			return fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, i, len(p.changes), err)
+		}
+	}
+	fmt.Fprintln(p.cmd.ErrOrStderr(), "applied "+counted(len(p.changes), "change"))
+	return nil
+}
+
+func (p *applyPlan) show() error {
+	return p.flags.output.print(p.cmd, map[string]any{"changes": p.changes}, func(out *printer) {
+		for _, c := range p.changes {
+			out.line(c.String())
+		}
+		if len(p.changes) == 0 {
+			out.line("no changes")
+		}
+	})
+}

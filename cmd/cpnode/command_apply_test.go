@@ -1,0 +1,58 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestApply(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	whole := `topics:
+  - {name: orders, partitions: 2, config: {retention.ms: 7d}}
+  - {name: __schemas}
+users:
+  - {name: ada, role: admin}
+  - {name: shop, password_file: ` + secretFile(t, "till\n") + `}
+acls:
+  - {user: shop, allow: [read], topics: ["orders*"], groups: [shop]}
+quotas:
+  - {user: shop, produce: 1MiB}
+`
+	orders := func(fields string) string { return "topics: [{name: new}, {name: orders, " + fields + "}]" }
+	const nothing = "{topics: [], users: [], acls: [], quotas: []}"
+	for _, c := range []struct {
+		code              int
+		file, flags, says string
+	}{
+		{exitOK, whole, "--dry-run", "create topic orders: 2 partitions, retention.ms=604800000"},
+		{exitOK, whole, "", "applied 7 changes"},
+		{exitOK, "\ufeff" + strings.ReplaceAll(whole, "\n", "\r\n"), "--prune topics,users,acls,quotas", "no changes"},
+		{exitOK, nothing, "", "no changes"},
+		{exitOK, "topics: [{name: orders}]", "", "no changes"},
+		{exitFailed, orders("config: {retention.ms: 1d}"), "--yes", "--shorten-retention"},
+		{exitFailed, orders("config: {retention.bytes: 1GiB}"), "", "--shorten-retention"},
+		{exitFailed, orders("config: {cleanup.policy: compact}"), "", "--shorten-retention"},
+		{exitFailed, orders("partitions: 1"), "", "none can be removed"},
+		{exitUsage, orders("partitions: 2.5"), "", "whole number"},
+		{exitUsage, orders("config: {retention.ms: }"), "", "retention.ms"},
+		{exitUsage, orders("partition: 3"), "", "partitions"},
+		{exitUsage, "topics: [{name: a}, {name: a}]", "", "declared twice"},
+		{exitUsage, "users: []\ntopics:", "--prune topics --yes", "has no topics"},
+		{exitUsage, "", "", "declares no"},
+		{exitOK, orders("partitions: 3, config: {retention.ms: -1}"), "", "applied 2 changes"},
+		{exitOK, orders("config: {retention.ms: 1d}"), "--shorten-retention", "retention.ms -1 -> 86400000"},
+		{exitOK, "users: [{name: shop, password_file: " + secretFile(t, "other") + "}]", "", "update user shop: password"},
+		{exitFailed, nothing, "--prune topics", "aborted"},
+		{exitOK, nothing, "--prune users --yes", "applied 3 changes"},
+		{exitOK, nothing, "--prune topics,quotas --yes", "applied 3 changes"},
+		{exitOK, "{topics: [{name: __schemas}], users: [{name: ada}]}", "--prune topics,users", "no changes"},
+		{exitOK, "require_login: true", "", "update access on"},
+		{exitFailed, whole, "", "authentication required"},
+	} {
+		require.Contains(t, typing(t, c.code, c.file, "apply -f - --endpoints "+n.URL()+" "+c.flags), c.says, c.file)
+	}
+}

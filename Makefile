@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
 
 all: build lint test
 
@@ -193,15 +193,20 @@ rules:
 	promtool check rules deploy/prometheus/rules.yml
 	promtool test rules deploy/prometheus/rules_test.yml
 
-# Binary, packages, image and manifests in dist/. It takes ARCHS="amd64 arm64" and VERSION=1.2.3.
+# Binary, packages, image, chart and manifests in dist/. It takes ARCHS="amd64 darwin/arm64" and VERSION=1.2.3.
 release:
 	tools/release/build
 
 # What the gate leaves out, to run before a release: an hour or more, or a part of the mutations with SHARE=3/64.
 release-check: lint-proof package-test mutants
 
-# Holds the manifests against the schemas that Kubernetes publishes; needs Python.
+# Installs the chart into an API server, and runs its pods as processes; needs helm, kubectl, kube-apiserver, etcd and Python.
+chart-test: build
+	deploy/test/chart/run
+
+# Renders the manifests from the chart, and holds them against the schemas that Kubernetes publishes; needs helm and Python.
 manifests: bin/venv/bin/kubernetes-validate
+	deploy/helm/render
 	$< --strict deploy/kubernetes/*.yaml
 
 bin/venv/bin/kubernetes-validate:

@@ -1,0 +1,115 @@
+{{- $name := .Release.Name }}
+{{- $brokers := .Values.brokers }}
+{{- if and (not $brokers.replicas) (or (not .Values.nodes.kafka) .Values.external.host $brokers.autoscaling.enabled) }}
+{{- fail "brokers.replicas: must be above 0 with external.host, with autoscaling, or without nodes.kafka" }}
+{{- end -}}
+# Bootstrap service for clients, which also names each pod. A broker is advertised as soon as it is ready, so its name
+# must exist before.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-brokers
+  labels: {app.kubernetes.io/instance: {{ $name }}, role: broker}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: {{ $name }}-broker}
+  ports:
+    - {name: https, port: 7443}
+    - {name: kafka, port: 9093}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-brokers
+spec:
+  maxUnavailable: 25%
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ $name }}-broker}
+{{- range $zone := $brokers.zones | default (list "") }}
+{{- $pool := print $name "-brokers-" $zone | trimSuffix "-" }}
+{{- $labels := dict "app.kubernetes.io/name" (print $name "-broker") "app.kubernetes.io/component" $pool }}
+{{- $machines := deepCopy $brokers.nodeSelector }}
+{{- if $zone }}{{ $_ := set $machines "topology.kubernetes.io/zone" $zone }}{{ end }}
+---
+# A StatefulSet for its stable names only: brokers have no volumes.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $pool }}
+spec:
+  {{- if not $brokers.autoscaling.enabled }}
+  replicas: {{ $brokers.replicas }}
+  {{- end }}
+  serviceName: {{ $name }}-brokers
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{ toJson $labels }}
+  template:
+    metadata:
+      labels: {{ merge (dict) $labels $.Values.podLabels | toJson }}
+      annotations:
+        {{- /* A broker must restart to serve a restored cluster. */}}
+        checksum/config: {{ print (include "cpnode.config" $) $.Values.restoreClusterId | sha256sum }}
+    spec:
+      {{- include "cpnode.pod" $ | nindent 6 }}
+      serviceAccountName: {{ include "cpnode.serviceAccount" $ }}
+      # On SIGTERM a broker directs its clients to the others for broker.drain.ms, and commits for up to 10 s.
+      terminationGracePeriodSeconds: 60
+      nodeSelector: {{ toJson $machines }}
+      tolerations: {{ toJson $brokers.tolerations }}
+      {{- include "cpnode.spread" (print $name "-broker") | nindent 6 }}
+      containers:
+        - name: broker
+          args:
+            - broker
+            - --config=/etc/cpnode/cpnode.yaml
+            - --endpoints={{ include "cpnode.endpoints" $ }}
+            - --ca-file=/etc/cpnode/ca.crt
+            - --user=cpnode-broker
+            - --password-file=/etc/cpnode/broker.password
+            - --name=$(POD)
+            - --broker.rack={{ $zone | default "$(ZONE)" }}
+            {{- $host := printf "$(POD).%s-brokers.$(NAMESPACE).svc" $name }}
+            {{- include "cpnode.listeners" (dict "host" $host "external" $.Values.external) | nindent 12 }}
+          {{- include "cpnode.server" (dict "root" $ "size" $brokers) | nindent 10 }}
+          ports:
+            - {name: https, containerPort: 7443}
+            - {name: kafka, containerPort: 9093}
+          livenessProbe:
+            httpGet: {scheme: HTTPS, port: https, path: /healthz}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          volumeMounts:
+            - {name: config, mountPath: /etc/cpnode, readOnly: true}
+      volumes:
+        - name: config
+          projected:
+            sources:
+              {{- include "cpnode.sharedFiles" $ | nindent 14 }}
+              - secret: {name: {{ $name }}-broker}
+              - secret:
+                  name: {{ include "cpnode.passwords" $ }}
+                  items: [{key: broker, path: broker.password}]
+{{- if $brokers.autoscaling.enabled }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $pool }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ $pool }}}
+  minReplicas: {{ $brokers.replicas }}
+  maxReplicas: {{ $brokers.autoscaling.maxReplicas }}
+  metrics:
+    - type: Resource
+      resource:
+        name: cpu
+        target: {type: Utilization, averageUtilization: {{ $brokers.autoscaling.cpuPercent }}}
+  behavior:
+    scaleDown:
+      policies: [{type: Pods, value: 1, periodSeconds: 60}]
+{{- end }}
+{{- end }}

@@ -1,0 +1,43 @@
+{{- $name := .Release.Name }}
+{{- if .Values.external.host }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-external
+  annotations: {{ toJson .Values.external.annotations }}
+spec:
+  type: LoadBalancer
+  # Keeps the clients' addresses, for ACLs and zones.
+  externalTrafficPolicy: Local
+  loadBalancerSourceRanges: {{ toJson .Values.external.sourceRanges }}
+  selector: {app.kubernetes.io/name: {{ $name }}-broker}
+  ports:
+    - {name: kafka, port: {{ .Values.external.port }}, targetPort: 9094}
+{{- end }}
+{{- if .Values.networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+spec:
+  podSelector:
+    matchExpressions:
+      - {key: app.kubernetes.io/name, operator: In, values: [{{ $name }}, {{ $name }}-broker]}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7490}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: {{ $name }}}
+    - ports: [{port: 7443}, {port: 9093}]
+      from:
+        - podSelector: {}
+        {{- range .Values.networkPolicy.clients }}
+        - {{ toJson . }}
+        {{- end }}
+    {{- if .Values.external.host }}
+    - ports: [{port: 9094}]
+    {{- end }}
+{{- end }}

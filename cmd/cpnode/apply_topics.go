@@ -29,6 +29,11 @@ func (t *declaredTopic) resolve() (string, error) {
 		t.partitions = int32(n)
 	}
 	t.Config = topicConfig(t.Config)
+	for key, value := range t.Config {
+		if value == "" && topicSetting(nil, key) != "" {
+			return "", fmt.Errorf("config: %s has no value; give it one, or remove the key to leave it unchanged", key)
+		}
+	}
 	return t.Name, (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t.asNew()}}).Validate(ops.DefaultLimits())
 }
 

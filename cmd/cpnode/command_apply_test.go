@@ -38,7 +38,7 @@ quotas:
 		{exitFailed, orders("config: {cleanup.policy: compact}"), "", "--shorten-retention"},
 		{exitFailed, orders("partitions: 1"), "", "none can be removed"},
 		{exitUsage, orders("partitions: 2.5"), "", "whole number"},
-		{exitUsage, orders("config: {retention.ms: }"), "", "retention.ms"},
+		{exitUsage, orders("config: {cleanup.policy: }"), "", "has no value"},
 		{exitUsage, orders("partition: 3"), "", "partitions"},
 		{exitUsage, "topics: [{name: a}, {name: a}]", "", "declared twice"},
 		{exitUsage, "users: []\ntopics:", "--prune topics --yes", "has no topics"},

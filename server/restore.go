@@ -80,7 +80,9 @@ func (s *Server) restore(ctx context.Context) error {
 func (s *Server) awaitEmptyPeers(ctx context.Context) (self raftnode.Peer, err error) {
 	c := s.config.raftConfig()
 	c.Logger, c.Registerer = s.logger, nil
-	c.MayForm = func(context.Context) error { return errors.New("this node restores once all peers respond and are empty") }
+	c.MayForm = func(context.Context) error {
+		return errors.New("this node restores once all peers respond and are empty")
+	}
 	node, err := raftnode.Open(c)
 	if err != nil {
 		return self, s.explainOpen(err)

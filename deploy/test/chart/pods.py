@@ -128,6 +128,11 @@ def logged_owner():
     return found[1]
 
 
+def all_vote():
+    status = json.loads(client("cpnode-admin", "chart/admin", "cluster", "status", "-o", "json"))
+    assert status["failures_tolerated"] == 1, status
+
+
 def main():
     start(*NODES, *BROKERS)
     await_ready(*NODES, *BROKERS)
@@ -152,6 +157,7 @@ def main():
     expect("oolong", "sencha")
     print("ok: one value restores it after the loss of all disks", flush=True)
 
+    eventually(all_vote)  # a node is ready while it is still a learner
     lose_disks(NODES[-1])
     await_ready(*NODES)
     eventually(lambda: expect("oolong", "sencha"))

@@ -96,7 +96,7 @@ func (s *source) java(args ...string) *exec.Cmd {
 
 func (s *source) start(b *sourceBroker) {
 	log := must.Get(os.OpenFile(b.dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
-	defer log.Close()
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	command := s.java("kafka.Kafka", b.dir+".properties")
 	command.Stdout, command.Stderr = log, log
 	must.Do(command.Start())

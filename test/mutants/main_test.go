@@ -17,7 +17,7 @@ func TestMutationsApply(t *testing.T) {
 
 func TestOneMutationIsCaught(t *testing.T) {
 	if testing.Short() {
-		t.Skip("-short: builds a package twice")
+		t.Skip("-short: builds the tests of two packages")
 	}
 	t.Chdir("../..")
 	i := slices.IndexFunc(mutations, func(m mutation.Row) bool { return m.Name == "checksum of a row not compared" })

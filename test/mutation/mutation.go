@@ -81,13 +81,17 @@ func Try(ctx context.Context, rows []Row, jobs int) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	combined, err := combine(dir, rows)
+	if err != nil {
+		return err
+	}
 	var caught, timedOut atomic.Int64
 	// A row without a result does not cancel the others: the whole table takes too long to run once for each such row.
 	var g errgroup.Group
 	g.SetLimit(jobs)
 	for i, r := range rows {
 		g.Go(func() error {
-			ok, err := try(ctx, r, filepath.Join(dir, fmt.Sprint(i)))
+			ok, err := try(ctx, r, combined, filepath.Join(dir, fmt.Sprint(i)))
 			switch {
 			case errors.Is(err, ErrTimedOut):
 				timedOut.Add(1)
@@ -111,17 +115,9 @@ func Try(ctx context.Context, rows []Row, jobs int) error {
 	return nil
 }
 
-func try(ctx context.Context, r Row, dir string) (caught bool, err error) {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return false, err
-	}
-	defer os.RemoveAll(dir)
+func try(ctx context.Context, r Row, combined *combination, dir string) (caught bool, err error) {
 	began := time.Now()
-	path, err := overlay.Write(dir, "", Change(r))
-	if err != nil {
-		return false, fmt.Errorf("%s: %w", r.Name, err)
-	}
-	caught, said, err := r.By.Catch(ctx, dir, path)
+	caught, said, err := catch(ctx, r, combined, dir)
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", r.Name, err)
 	}
@@ -131,6 +127,28 @@ func try(ctx context.Context, r Row, dir string) (caught bool, err error) {
 	}
 	fmt.Printf("%s %6.1fs  %-56s %v\n", word, time.Since(began).Seconds(), r.Name, r.By)
 	return caught, nil
+}
+
+// catch runs the row's catcher on the combined build if that has the mutation, and otherwise on a build of its own in dir.
+func catch(ctx context.Context, r Row, combined *combination, dir string) (caught bool, said string, err error) {
+	if t, ok := r.By.(Test); ok {
+		binary, err := t.passUnchanged(ctx, combined)
+		if err != nil {
+			return false, "", err
+		}
+		if combined.has[r.Name] {
+			return t.run(ctx, binary, selector+"="+r.Name)
+		}
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return false, "", err
+	}
+	defer os.RemoveAll(dir)
+	path, err := overlay.Write(dir, "", Change(r))
+	if err != nil {
+		return false, "", err
+	}
+	return r.By.Catch(ctx, dir, path)
 }
 
 // Change returns the row's edit.

@@ -28,10 +28,6 @@ func (t Test) pattern() string { return "^" + strings.ReplaceAll(t.Run, "|", "|^
 
 // Catch implements Catcher.
 func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said string, err error) {
-	passes, _ := passed.LoadOrStore(t, sync.OnceValue(func() error { return t.passUnchanged(ctx, filepath.Dir(dir)) }))
-	if err := passes.(func() error)(); err != nil {
-		return false, "", err
-	}
 	wrong := filepath.Join(dir, "wrong.test")
 	if err := Build(ctx, wrong, t.Package, "test", "-c", "-vet=off", "-overlay", overlay); err != nil {
 		return false, "", err
@@ -42,26 +38,31 @@ func (t Test) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 // passed holds, by Test, the function that runs it once on the unchanged code.
 var passed sync.Map
 
-func (t Test) passUnchanged(ctx context.Context, dir string) error {
-	binary := filepath.Join(dir, strings.ReplaceAll(t.Package, "/", "-")+".test")
-	if err := BuildOnce(ctx, binary, t.Package, "test", "-c", "-vet=off"); err != nil {
+// passUnchanged returns the tests' binary of the combined build. It fails unless they pass there with no mutation active.
+func (t Test) passUnchanged(ctx context.Context, combined *combination) (binary string, err error) {
+	binary = filepath.Join(combined.dir, strings.ReplaceAll(t.Package, "/", "-")+".test")
+	if err := BuildOnce(ctx, binary, t.Package, "test", "-c", "-vet=off", "-overlay", combined.overlay); err != nil {
+		return "", err
+	}
+	passes, _ := passed.LoadOrStore(t, sync.OnceValue(func() error {
+		failed, out, err := t.run(ctx, binary)
+		if failed || errors.Is(err, ErrTimedOut) {
+			return fmt.Errorf("%v does not pass on the code as it is:\n%s", t, out)
+		}
 		return err
-	}
-	failed, out, err := t.run(ctx, binary)
-	if failed || errors.Is(err, ErrTimedOut) {
-		return fmt.Errorf("%v does not pass on the code as it is:\n%s", t, out)
-	}
-	return err
+	}))
+	return binary, passes.(func() error)()
 }
 
 // run reports whether the tests fail. A name that matches no test is an error.
-func (t Test) run(ctx context.Context, binary string) (failed bool, said string, err error) {
+func (t Test) run(ctx context.Context, binary string, environment ...string) (failed bool, said string, err error) {
 	args := []string{"-test.run", t.pattern(), "-test.timeout", timeout.String(), "-test.failfast"}
 	if strings.Contains(t.Run, "TestModel") {
 		args = append(args, "-rapid.shrinktime=1s", "-rapid.nofailfile") // the failure's output is not needed
 	}
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = t.Package
+	cmd.Env = append(cmd.Environ(), environment...)
 	out, err := cmd.CombinedOutput()
 	if strings.Contains(string(out), "no tests to run") {
 		return false, "", fmt.Errorf("%s has no test %s", t.Package, t.Run)

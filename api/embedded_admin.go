@@ -80,10 +80,11 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		DeletionWaitsMs:   s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: make([]MemberStatus, len(s.Members)),
 	}
-	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 { // the members matter most when the state cannot be read
+	// Errors are ignored, because the members matter most when the state cannot be read.
+	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 {
 		answer.Brokers = brokers
 	}
-	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) { // likewise
+	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
 		answer.Storage, err = tx.ObjectBytes()
 		return err
 	})

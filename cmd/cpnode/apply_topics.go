@@ -21,6 +21,9 @@ type declaredTopic struct {
 }
 
 func (t *declaredTopic) resolve() (string, error) {
+	if illegal := ops.CheckTopicName(t.Name); illegal != nil {
+		return "", fmt.Errorf("%s: %q", illegal.Message, t.Name)
+	}
 	if t.Partitions != "" {
 		n, err := strconv.ParseInt(t.Partitions, 10, 32)
 		if err != nil || n < 1 {
@@ -83,8 +86,12 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 	}
 	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
 		from, to := topicSetting(have.Config, key), want.Config[key]
-		if _, set := have.Config[key]; from == to && (set || ops.TopicConfigKeys()[key].Fixed) {
+		fixed := ops.TopicConfigKeys()[key].Fixed
+		if _, set := have.Config[key]; from == to && (set || fixed) {
 			continue
+		}
+		if fixed {
+			return fmt.Errorf("%s of an existing topic cannot be changed from %s; remove the key", key, from)
 		}
 		change.Config[key] = to
 		details = append(details, fmt.Sprintf("%s %s -> %s", key, orDash(from), to))

@@ -56,3 +56,24 @@ quotas:
 		require.Contains(t, typing(t, c.code, c.file, "apply -f - --endpoints "+n.URL()+" "+c.flags), c.says, c.file)
 	}
 }
+
+func TestApplyRejectsFaultsBeforeItsFirstChange(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	apply := "apply -f - --endpoints " + n.URL()
+	typing(t, exitOK, "topics: [{name: orders}]", apply)
+	for name, c := range map[string]struct {
+		code       int
+		file, says string
+	}{
+		"empty item":   {exitUsage, "topics:\n  -\n", "line 2: a list item is empty"},
+		"empty denial": {exitUsage, "topics: []\nacls: [{user: a, allow: [all], deny: [~], topics: [a]}]", "line 2: a list item is empty"},
+		"illegal name": {exitUsage, "topics: [{name: new}, {name: my orders}]", "item 2: the name must be"},
+		"no name":      {exitUsage, "topics: [{partitions: 1}]", "item 1: the name must be"},
+		"fixed config": {exitFailed, "topics: [{name: new}, {name: orders, config: {diskless.enable: true}}]", "cannot be changed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Contains(t, typing(t, c.code, c.file, apply+" --prune topics --dry-run"), c.says)
+		})
+	}
+}

@@ -46,6 +46,9 @@ func checkKeys(node *yaml.Node, t reflect.Type) error {
 			if t.Kind() == reflect.Map && i%2 == 0 {
 				continue
 			}
+			if t.Kind() == reflect.Slice && item.Tag == "!!null" { // the decoder would drop it
+				return fmt.Errorf("line %d: a list item is empty; remove it, or quote it if it is a name", item.Line)
+			}
 			if err := checkKeys(item, t.Elem()); err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -77,6 +78,12 @@ func (p *applyPlan) planUser(ctx context.Context, want declaredUser, role string
 		}
 		details = append(details, "password")
 	}
+	if role == ops.RoleAdmin && want.Role == ops.RoleUser {
+		if err := p.checkAdminRemains(ctx); err != nil {
+			return fmt.Errorf("user %s: %w", want.Name, err)
+		}
+		p.demoted = append(p.demoted, want.Name)
+	}
 	put := func() error { return accessError(p.PutUser(ctx, r)) }
 	if r.MustBeNew {
 		p.add(actionCreate, "user", want.Name, details, put)
@@ -89,6 +96,9 @@ func (p *applyPlan) planUser(ctx context.Context, want declaredUser, role string
 // canLogIn compares a password in the only way that the API allows. In doubt it reports false, and the password is set.
 func (p *applyPlan) canLogIn(ctx context.Context, u declaredUser) bool {
 	if p.flags.login.dataDir != "" { // the owner's socket checks no password
+		return false
+	}
+	if slices.ContainsFunc(p.flags.endpoints, inCleartext) { // setting a password sends only its hash
 		return false
 	}
 	c := api.DefaultClientConfig(p.flags.endpoints...)
@@ -108,10 +118,38 @@ func (p *applyPlan) planLogin(ctx context.Context) error {
 		return nil
 	}
 	status, err := p.AccessStatus(ctx, &api.AccessStatusRequest{})
-	if err == nil && !status.On {
-		p.add(actionUpdate, "access", "on", nil, func() error { return accessError(p.SetAccess(ctx, &ops.SetAccessRequest{On: true})) })
+	if err != nil || status.On {
+		return err
 	}
-	return err
+	if login := p.flags.login; login.user+login.tokenFile+login.dataDir+p.flags.tls.cert == "" { // this caller loses its access
+		if err := p.checkAdminRemains(ctx); err != nil {
+			return fmt.Errorf("require_login: %w", err)
+		}
+	}
+	p.add(actionUpdate, "access", "on", nil, func() error { return accessError(p.SetAccess(ctx, &ops.SetAccessRequest{On: true})) })
+	return nil
+}
+
+// checkAdminRemains fails unless an administrator has a password or a token once the file is applied. Otherwise only
+// --data-dir might lead back in, and a container has no shell for that.
+func (p *applyPlan) checkAdminRemains(ctx context.Context) error {
+	all, err := p.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil {
+		return err
+	}
+	roles, hasSecret := map[string]string{}, map[string]bool{}
+	for _, u := range all.Users {
+		roles[u.Name], hasSecret[u.Name] = u.Role, len(u.Credentials)+len(u.Tokens) > 0
+	}
+	for _, u := range p.want.Users {
+		roles[u.Name], hasSecret[u.Name] = cmp.Or(u.Role, roles[u.Name]), hasSecret[u.Name] || u.password != ""
+	}
+	for name, role := range roles {
+		if role == ops.RoleAdmin && hasSecret[name] {
+			return nil
+		}
+	}
+	return errors.New("no administrator could log in afterwards: declare a user with role admin and a password_file")
 }
 
 // accessError is the error of a call that changes users or ACLs, or else that of its response.

@@ -95,23 +95,28 @@ type applyPlan struct {
 	want         *declaration
 	changes      []plannedChange
 	ownUser      []plannedChange // made last, because a new password ends the caller's login
+	demoted      []string        // administrators that become users
+	demotions    []plannedChange // made once their successors exist: a token does not tell which user the caller is
 	shortened    []string        // the configs that would keep fewer records
 	deletedUsers []string        // as principals
 }
 
 func (p *applyPlan) add(action, kind, name string, details []string, run func() error) {
 	change := plannedChange{action, kind, name, details, run}
-	if kind == "user" && name == p.flags.login.user {
+	switch {
+	case kind == "user" && name == p.flags.login.user:
 		p.ownUser = append(p.ownUser, change)
-		return
+	case kind == "user" && slices.Contains(p.demoted, name):
+		p.demotions = append(p.demotions, change)
+	default:
+		p.changes = append(p.changes, change)
 	}
-	p.changes = append(p.changes, change)
 }
 
 func (p *applyPlan) prunes(kind string) bool { return slices.Contains(p.prune, kind) }
 
 func (p *applyPlan) execute() error {
-	p.changes = append(p.changes, p.ownUser...)
+	p.changes = append(p.changes, slices.Concat(p.demotions, p.ownUser)...)
 	if err := p.show(); err != nil || len(p.changes) == 0 {
 		return err
 	}

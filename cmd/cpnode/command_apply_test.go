@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -50,7 +51,7 @@ quotas:
 		{exitOK, nothing, "--prune users --yes", "applied 3 changes"},
 		{exitOK, nothing, "--prune topics,quotas --yes", "applied 3 changes"},
 		{exitOK, "{topics: [{name: __schemas}], users: [{name: ada}]}", "--prune topics,users", "no changes"},
-		{exitOK, "require_login: true", "", "update access on"},
+		{exitOK, "{require_login: true, users: [{name: ada, password_file: " + secretFile(t, "sesame") + "}]}", "", "update access on"},
 		{exitFailed, whole, "", "authentication required"},
 	} {
 		require.Contains(t, typing(t, c.code, c.file, "apply -f - --endpoints "+n.URL()+" "+c.flags), c.says, c.file)
@@ -76,4 +77,44 @@ func TestApplyRejectsFaultsBeforeItsFirstChange(t *testing.T) {
 			require.Contains(t, typing(t, c.code, c.file, apply+" --prune topics --dry-run"), c.says)
 		})
 	}
+}
+
+func TestApplyKeepsAnAdministrator(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	password := secretFile(t, "sesame")
+	anonymous := "apply -f - --endpoints " + n.URL()
+	ada := anonymous + " --user ada --password-file " + password
+	user := func(name, role string) string {
+		return "{name: " + name + ", role: " + role + ", password_file: " + password + "}"
+	}
+	succession := "users: [" + user("ada", "user") + ", " + user("grace", "admin") + "]"
+	const lockout = "no administrator could log in"
+	for _, c := range []struct {
+		code             int
+		file, line, says string
+	}{
+		{exitFailed, "require_login: true", anonymous, lockout},
+		{exitFailed, "{require_login: true, users: [{name: ada, role: admin}, " + user("shop", "user") + "]}", anonymous, lockout},
+		{exitOK, "users: [" + user("ada", "admin") + "]", anonymous, "applied 1 change"},
+		{exitOK, succession, anonymous + " --dry-run", "create user grace: role admin, password\nupdate user ada: role user"},
+		{exitOK, "require_login: true", anonymous, "update access on"},
+		{exitFailed, "users: [" + user("ada", "user") + "]", ada, lockout},
+		{exitOK, succession, ada, "applied 2 changes"},
+	} {
+		require.Contains(t, typing(t, c.code, c.file, c.line), c.says, c.file)
+	}
+}
+
+func TestApplySendsNoPasswordInCleartext(t *testing.T) {
+	if os.Getenv("HTTP_PROXY")+os.Getenv("http_proxy") != "" {
+		t.Skip("the requests would go to the proxy")
+	}
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	file := "users: [{name: shop, password_file: " + secretFile(t, "till") + "}]"
+	typing(t, exitOK, file, "apply -f - --endpoints "+n.URL())
+	// The node is reached under an address that is not loopback by its form. It would accept the password.
+	remote := strings.Replace(n.URL(), "127.0.0.1", "0.0.0.0", 1)
+	require.Contains(t, typing(t, exitOK, file, "apply -f - --endpoints "+remote), "update user shop: password")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
@@ -83,7 +84,8 @@ func (b *BrokerStore) Verified() error { return *b.verdict.Load() }
 // verify keeps the verdict up to date. Once the store was verified, only proof of a difference takes that back.
 func (b *BrokerStore) verify(ctx context.Context) {
 	done := sync.OnceFunc(func() { close(b.compared) })
-	for differing, pause := 0, confirmPause; ctx.Err() == nil; {
+	retryBackoff := backoff.Policy{First: confirmPause, Max: b.interval}
+	for differing, retry := 0, 0; ctx.Err() == nil; retry++ {
 		for b.cluster.Ready() != nil && sleep.For(ctx, memberPoll) == nil {
 		}
 		err, verified := b.round(ctx), b.Verified() == nil
@@ -91,9 +93,10 @@ func (b *BrokerStore) verify(ctx context.Context) {
 		if !errors.Is(err, errOtherStore) {
 			differing = 0
 		}
+		pause := retryBackoff.Delay(retry)
 		switch {
 		case differing > 0 && differing < confirmations:
-			pause = confirmPause
+			pause, retry = confirmPause, 0
 		case err == nil:
 			b.publish(nil)
 			done()
@@ -105,7 +108,6 @@ func (b *BrokerStore) verify(ctx context.Context) {
 			b.publish(err)
 		}
 		sleep.For(ctx, pause)
-		pause = min(2*pause, b.interval)
 	}
 }
 

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,30 +21,40 @@ import (
 // adminsInterval is how often the leader rereads Config.AdminPasswordsDir.
 const adminsInterval = 5 * time.Second
 
-// readAdmins returns the password of each user. It skips hidden entries, which a mounted Secret has.
+// readAdmins returns the password of each user whose file is valid, also beside an error. It skips hidden entries, which a
+// mounted Secret has.
 func readAdmins(dir string) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
 	passwords := map[string]string{}
 	for _, entry := range entries {
 		name := entry.Name()
 		if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") {
 			continue
 		}
-		data, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
+		password, invalid := readAdmin(dir, name)
+		if invalid == nil {
+			passwords[name] = password
 		}
-		if passwords[name], err = textfile.Secret(data); err != nil {
-			return nil, fmt.Errorf("%s %w", name, err)
-		}
+		err = errors.Join(err, invalid)
 	}
-	return passwords, nil
+	return passwords, err
 }
 
-func (c *Config) validateAdmins() error {
+func readAdmin(dir, name string) (password string, _ error) {
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		return "", err
+	}
+	if password, err = textfile.Secret(data); err != nil {
+		return "", fmt.Errorf("%s %w", name, err)
+	}
+	if err := cmp.Or((&ops.PutUserRequest{Name: name}).Validate(ops.DefaultLimits()), access.CheckPassword(password)); err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	return password, nil
+}
+
+func (c *Config) checkAdminFiles() error {
 	if c.AdminPasswordsDir == "" {
 		return nil
 	}
@@ -56,27 +68,28 @@ func (c *Config) validateAdmins() error {
 func (s *Server) keepAdmins(ctx context.Context) {
 	reported := ""
 	for ctx.Err() == nil {
-		if err := s.putAdmins(ctx); err != nil && ctx.Err() == nil && err.Error() != reported {
+		switch err := s.putAdmins(ctx); {
+		case err == nil:
+			reported = ""
+		case ctx.Err() == nil && err.Error() != reported:
 			reported = err.Error()
-			s.logger.Warn("admin.passwords.dir was not applied", "error", err)
+			s.logger.Warn("admin.passwords.dir was not fully applied", "error", err)
 		}
 		sleep.For(ctx, adminsInterval)
 	}
 }
 
+// putAdmins applies the valid files even if others are not: one of them may replace a password that was lost or leaked.
 func (s *Server) putAdmins(ctx context.Context) error {
-	passwords, err := readAdmins(s.config.AdminPasswordsDir)
-	if err != nil {
-		return err
-	}
 	present, err := s.plane.ListUsers(ctx, &ops.ListUsersRequest{})
 	if err != nil {
 		return err
 	}
-	for name, password := range passwords {
+	passwords, err := readAdmins(s.config.AdminPasswordsDir)
+	for _, name := range slices.Sorted(maps.Keys(passwords)) { // so that a repeated error has the same text
 		isAdmin := slices.ContainsFunc(present.Users, func(u ops.UserInfo) bool { return u.Name == name && u.Role == ops.RoleAdmin })
-		if !isAdmin || !s.plane.Guard().HasPassword(ctx, name, password) { // setting it again would end the user's sessions
-			err = errors.Join(err, s.putAdmin(ctx, name, password))
+		if !isAdmin || !s.plane.Guard().HasPassword(ctx, name, passwords[name]) { // setting it again would end the user's sessions
+			err = errors.Join(err, s.putAdmin(ctx, name, passwords[name]))
 		}
 	}
 	return err

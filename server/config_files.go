@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 
 // CheckFiles verifies that the files which the configuration names exist and are valid. It contacts no other machine.
 func (c *Config) CheckFiles(ctx context.Context) (err error) {
-	if err := c.checkKeyFiles(); err != nil {
+	if err := cmp.Or(c.checkKeyFiles(), c.checkAdminFiles()); err != nil {
 		return err
 	}
 	store, err := c.LazyObjectStore()

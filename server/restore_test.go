@@ -4,11 +4,13 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
@@ -100,4 +102,32 @@ func TestAdministratorsFollowTheirFiles(t *testing.T) {
 		require.Eventually(t, isSet, time.Minute, 10*time.Millisecond)
 		require.NoError(t, s.Close())
 	}
+}
+
+func TestAdministratorFilesAreCheckedAsFiles(t *testing.T) {
+	t.Parallel()
+	for _, file := range []struct{ name, password, says string }{
+		{"ada", "\n", "ada is empty"},
+		{"ada", strings.Repeat("x", access.MaxPasswordBytes+1), "ada: the password is longer"},
+		{"User:ada", "sesame", "must not contain a colon"},
+	} {
+		c := testConfig(t)
+		c.AdminPasswordsDir = t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(c.AdminPasswordsDir, file.name), []byte(file.password), 0o600))
+		require.NoError(t, c.Validate(), "it reads no file")
+		require.ErrorContains(t, c.CheckFiles(t.Context()), file.says)
+		_, err := server.Start(t.Context(), c)
+		require.ErrorContains(t, err, file.says)
+	}
+}
+
+func TestOneBadAdministratorFileHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.AdminPasswordsDir, c.KafkaAddr = t.TempDir(), ""
+	s := startReady(t, c)
+	require.NoError(t, os.WriteFile(filepath.Join(c.AdminPasswordsDir, "ada"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.AdminPasswordsDir, "grace"), []byte("sesame"), 0o600))
+	isSet := func() bool { return s.Plane().Guard().HasPassword(t.Context(), "grace", "sesame") }
+	require.Eventually(t, isSet, 30*time.Second, 10*time.Millisecond)
 }

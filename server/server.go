@@ -25,7 +25,7 @@ type Server struct {
 // Start opens the listeners and the data directory, and starts all parts. Only a restore waits for the other nodes: see
 // WaitReady. ctx bounds the start only; the server runs until Close. After an error nothing is left open.
 func Start(ctx context.Context, config Config) (*Server, error) {
-	if err := cmp.Or(ctx.Err(), config.Validate()); err != nil {
+	if err := cmp.Or(ctx.Err(), config.Validate(), config.checkAdminFiles()); err != nil {
 		return nil, err
 	}
 	s := &Server{host: newHost(config)}

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
@@ -24,8 +23,10 @@ func (b *Broker) consumerGroupHeartbeat(
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupDenied, ErrorMessage: c.denialMessage()}
 	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicDenied, ErrorMessage: c.denialMessage()}
-	case r.MemberEpoch == 0 && b.awaitsMove(ctx, r.Group):
-		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code}
+	case r.MemberEpoch == 0:
+		if code := b.joinWait(ctx, r.Group, true); code != 0 {
+			return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code}
+		}
 	}
 	var who group.Viewer
 	if c.user != nil {

@@ -19,8 +19,8 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if !c.mayGroup(r.Group) {
 		return &kmsg.JoinGroupResponse{ErrorCode: groupDenied, Generation: -1}
 	}
-	if b.awaitsMove(ctx, r.Group) {
-		return &kmsg.JoinGroupResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, Generation: -1, MemberID: r.MemberID}
+	if code := b.joinWait(ctx, r.Group, r.MemberID == ""); code != 0 {
+		return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: r.MemberID}
 	}
 	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
 	// counts against the coordinator's own bound, and nothing else may keep the frame alive.

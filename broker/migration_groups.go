@@ -3,9 +3,13 @@ package broker
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -13,22 +17,47 @@ import (
 // groupCopyTimeout bounds how long a group's request waits for the source.
 const groupCopyTimeout = 3 * time.Second
 
-// migratesGroups reports whether a group may be at the source of a migration.
-func (b *Broker) migratesGroups() bool {
-	return (b.source != nil || b.copies.Any()) && b.featureLevel() >= ops.MigrationLevel && b.usesSource()
+// followsCopies reports whether this broker knows of a migration, or is configured for one.
+func (b *Broker) followsCopies() bool { return b.source != nil || b.copies.Any() }
+
+// missesCopies reports whether b.copies may lack some. A broker without disks lists the topics only if it has a source.
+func (b *Broker) missesCopies() bool { return b.source == nil && b.planeHas.stateless }
+
+// joinWait returns the error code for a member that cannot join its group yet, or 0.
+func (b *Broker) joinWait(ctx context.Context, group string, isNew bool) int16 {
+	if b.followsCopies() || isNew && b.missesCopies() {
+		return b.awaitMove(ctx, group)
+	}
+	return 0
 }
 
-// awaitsMove moves a group here before its first join or commit, and reports whether it must wait for that. If members
+// commitWait is joinWait for a commit. One of no member may be the first sign of its group.
+func (b *Broker) commitWait(ctx context.Context, commit *group.Commit) int16 {
+	ofCopy := func(o ops.CommittedOffset) bool {
+		topic, _ := b.topics.Find(ctx, "", o.TopicID, 0) // the handler has cached it
+		return topic != nil && topic.Migration.HasSource()
+	}
+	if commit.Generation < 0 && (b.followsCopies() || b.missesCopies() && slices.ContainsFunc(commit.Offsets, ofCopy)) {
+		return b.awaitMove(ctx, commit.Group)
+	}
+	return 0
+}
+
+// awaitMove moves a group here before its first join or commit, and returns an error code while it cannot. If members
 // worked on both sides, both would process every record.
-func (b *Broker) awaitsMove(ctx context.Context, group string) bool {
-	if !b.migratesGroups() {
-		return false
+func (b *Broker) awaitMove(ctx context.Context, id string) int16 {
+	if b.featureLevel() < ops.MigrationLevel || !b.usesSource() || !group.ValidID(id) { // the coordinator rejects such an id
+		return 0
 	}
-	_, err, _ := b.groupMoves.Do(group, func() (any, error) { return nil, b.moveGroup(ctx, group) })
+	if !b.brokers.InService() { // after COORDINATOR_LOAD_IN_PROGRESS, a client would not look for another broker
+		return kerr.NotCoordinator.Code
+	}
+	_, err, _ := b.groupMoves.Do(id, func() (any, error) { return nil, b.moveGroup(ctx, id) })
 	if err != nil {
-		b.logger.Warn("migration: a consumer group waits to move here", "group", group, "reason", err)
+		b.logger.Warn("migration: a consumer group waits to move here", "group", id, "reason", err)
+		return kerr.CoordinatorLoadInProgress.Code
 	}
-	return err != nil
+	return 0
 }
 
 func (b *Broker) moveGroup(ctx context.Context, group string) error {
@@ -36,14 +65,13 @@ func (b *Broker) moveGroup(ctx context.Context, group string) error {
 	defer cancel()
 	noOffsets := []ops.GroupPartitions{{GroupID: group, Partitions: []ops.LogRef{{}}}}
 	found, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: noOffsets, Locate: true}, api.Stale())
-	if ops.HasCode(err, ops.InvalidRequest) { // the coordinator rejects such an id
-		return nil
-	}
 	if err != nil || found.Groups[0].Location == ops.LocationHere {
 		return err
 	}
 	atSource, copies := found.Groups[0].Location == ops.LocationSource, b.copiesWithSource()
 	switch {
+	case b.source == nil && atSource:
+		return errors.New("migration.source.file is not set on this broker")
 	case len(copies) == 0 && atSource:
 		return errors.New("this broker does not know the copied topics yet")
 	case len(copies) == 0:

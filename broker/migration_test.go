@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,9 @@ func startMigrating(t *testing.T) *migrating {
 func (m *migrating) startBroker() *migrating {
 	file := filepath.Join(m.t.TempDir(), "client.properties")
 	require.NoError(m.t, os.WriteFile(file, []byte("bootstrap.servers="+m.source.addr), 0o600))
-	m.broker = m.nodes.startBroker(m.t, "b", func(_ *api.ClientConfig, c *Config) { c.MigrationSourceFile = file })
+	registry := prometheus.NewRegistry()
+	m.broker = m.nodes.startBroker(m.t, "b", func(_ *api.ClientConfig, c *Config) { c.MigrationSourceFile, c.Registerer = file, registry })
+	m.broker.registry = registry
 	m.here = dialLine(m.t, m.broker.addr)
 	m.here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
 	return m
@@ -199,17 +202,25 @@ func TestUnsealedCopyRejectsChanges(t *testing.T) {
 	}
 }
 
+func (l line) commitWithoutMember(offset int64) error {
+	return l.errorOf(&kmsg.OffsetCommitRequest{Version: 8, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+		{Topic: "t0", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}},
+	}})
+}
+
+func (l line) consumerHeartbeatAt(epoch int32) error {
+	return l.errorOf(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "g", MemberID: "m", MemberEpoch: epoch,
+		RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"t0"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
+}
+
+func (l line) joinAsNewMember() error {
+	return l.errorOf(&kmsg.JoinGroupRequest{Version: 5, Group: "g", SessionTimeoutMillis: 30_000, RebalanceTimeoutMillis: 30_000,
+		ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}})
+}
+
 func TestGroupMovesOnceItHasLeftTheSource(t *testing.T) {
 	m := startMigrating(t).startBroker()
-	commit := func(l line, offset int64) error {
-		return l.errorOf(&kmsg.OffsetCommitRequest{Version: 8, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
-			{Topic: "t0", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}},
-		}})
-	}
-	heartbeat := func(l line, epoch int32) error {
-		return l.errorOf(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "g", MemberID: "m", MemberEpoch: epoch,
-			RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"t0"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
-	}
+	commit, heartbeat := line.commitWithoutMember, line.consumerHeartbeatAt
 	require.NoError(t, commit(m.there, 1))
 	m.here.requireGroupOffset(true, 1)
 
@@ -230,4 +241,59 @@ func TestGroupMovesOnceItHasLeftTheSource(t *testing.T) {
 
 	require.Equal(t, ops.None, m.seal(0))
 	m.here.requireGroupOffset(true, 0)
+}
+
+func TestBrokerWithoutTheSourceFileKeepsGroupsWaiting(t *testing.T) {
+	m := startMigrating(t)
+	r := &ops.CopyOffsetsRequest{Groups: []ops.CopiedGroup{{GroupID: "g", Offsets: []ops.CopiedOffset{{TopicID: copyID, Offset: 1}}}}}
+	_, err := m.nodes.leader().CopyOffsets(t.Context(), r)
+	require.NoError(t, err)
+	here := dialLine(t, m.nodes.startBroker(t, "b").addr)
+	here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+	require.Equal(t, kerr.CoordinatorLoadInProgress, here.joinAsNewMember())
+	require.Equal(t, kerr.CoordinatorLoadInProgress, here.consumerHeartbeatAt(0))
+	require.Equal(t, kerr.CoordinatorLoadInProgress, here.commitWithoutMember(9))
+}
+
+func TestFencedBrokerSendsJoiningMembersAway(t *testing.T) {
+	m := startMigrating(t).startBroker()
+	m.broker.cutOff()
+	until(t, "the broker is fenced", func() bool { return !m.broker.brokers.InService() })
+	require.Equal(t, kerr.NotCoordinator, m.here.joinAsNewMember())
+}
+
+func TestRetentionOvertakesTheCopy(t *testing.T) {
+	m := startMigrating(t).startBroker()
+	p := m.there.initTransactor("app", secondProtocol)
+	p.write(0)
+	m.awaitEnd(1)
+	require.NoError(t, m.broker.Close())
+	p.finish(true)
+	m.there.writeSequence(0)
+	m.there.writeSequence(5)
+	r := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: 7}}}
+	_, err := m.source.embedded.DeleteRecords(t.Context(), r)
+	require.NoError(t, err)
+
+	m.startBroker().awaitEnd(12)
+	m.requireSameFetch(7)
+	require.Zero(t, m.describe().Logs[0].Copy.OpenTransactions, "its marker was never copied")
+	require.Equal(t, 6, metric(t, m.broker.registry, "cpnode_migration_skipped_offsets_total"))
+}
+
+func TestProducersWaitForAPendingSwitch(t *testing.T) {
+	m := startMigrating(t).startBroker()
+	m.here.writeSequence(0)
+	m.awaitEnd(5)
+	var done api.Info
+	_, err := m.nodes.leader().BeginSwitch(t.Context(), &ops.BeginSwitchRequest{TopicID: copyID}, api.Observe(&done))
+	require.NoError(t, err)
+	m.broker.topics.Await(t.Context(), done)
+
+	held := producing("t0", -1, batchtest.Of(1, nil))
+	m.here.send(held)
+	require.Equal(t, ops.InvalidRequest, m.seal(4), "that is not the high watermark")
+	require.Equal(t, ops.None, m.seal(5))
+	require.EqualValues(t, 5, produced(m.here.receive(held))[0].BaseOffset)
+	require.EqualValues(t, 5, m.there.highWatermark(0))
 }

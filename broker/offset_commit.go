@@ -65,10 +65,10 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	}
 }
 
-// commitOffsets queues a commit. One of no member may be the first sign of a group that is migrated.
+// commitOffsets queues a commit, unless its group is still at the source of a migration.
 func (b *Broker) commitOffsets(ctx context.Context, commit group.Commit) (wait func() (code int16, each []int16)) {
-	if commit.Generation < 0 && b.awaitsMove(ctx, commit.Group) {
-		return func() (int16, []int16) { return kerr.CoordinatorLoadInProgress.Code, nil }
+	if code := b.commitWait(ctx, &commit); code != 0 {
+		return func() (int16, []int16) { return code, nil }
 	}
 	return b.groups.Commit(commit)
 }

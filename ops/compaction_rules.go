@@ -98,7 +98,8 @@ type compactionRules struct {
 	tombstoneMs, segmentBytes  int64
 	ratio                      float64
 	keepTombstones             bool
-	maxRows                    int // to read of one log
+	revertible                 bool // the topic is a sealed copy whose migration is not finished
+	maxRows                    int  // to read of one log
 }
 
 func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules {
@@ -108,6 +109,7 @@ func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules
 		nowMs: nowMs, markedAt: t.CompactedSince, waitMs: min(number("segment.ms"), number(keyMaxLag), maxWaitMs),
 		minLagMs: number(keyMinLag), maxLagMs: number(keyMaxLag), tombstoneMs: number("delete.retention.ms"),
 		segmentBytes: number("segment.bytes"), ratio: ratio, maxRows: lim.AnswerRows,
+		revertible: t.Migration != nil && t.Migration.Sealed(),
 	}
 }
 
@@ -129,7 +131,7 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 	state := l.Compaction()
 	p := duePass{since: never, end: l.CleanEnd(), rowsRead: 1}
 	for _, h := range state.Horizons {
-		if at := after(h.At, r.tombstoneMs); at <= r.nowMs && !r.keepTombstones {
+		if at := after(h.At, r.tombstoneMs); at <= r.nowMs && r.mayExpire(h, l) {
 			p.since, p.expiredBelow = min(p.since, at), h.Below
 		}
 	}
@@ -148,6 +150,11 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)
 	}
 	return p, c.Err()
+}
+
+// mayExpire keeps the tombstones that a revert must return: the source still has the records that they delete.
+func (r *compactionRules) mayExpire(h store.Horizon, l *store.Log) bool {
+	return !r.keepTombstones && (!r.revertible || h.Below <= copyOf(l).Seal)
 }
 
 // nextOfDirty goes on from the first dirty row, at which c stands.

@@ -61,3 +61,22 @@ func TestCopiedRowsAreCompacted(t *testing.T) {
 	require.Equal(t, left, w.Consume(0, true))
 	require.Equal(t, left, w.Consume(0, false))
 }
+
+func TestTombstonesAboveTheSealStayForARevert(t *testing.T) {
+	w := newCopied(t, map[string]string{
+		"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "1",
+	})
+	w.Do(&ops.BeginSwitchRequest{TopicID: mergetest.Topic})
+	w.Do(&ops.CommitSealRequest{Requests: []ops.CommitSeal{{TopicID: mergetest.Topic, LeaderEpoch: 1, DisklessStartOffset: 40}}})
+	w.Do(&ops.CommitPrefixInRemoteStorageRequest{Requests: []ops.CommitPrefix{{TopicID: mergetest.Topic}}})
+	w.Send(mergetest.SendOptions{}, mergetest.Tombstone("k6"), mergetest.Put("k7", "last"))
+	const copied = "13:k3=v13 25:k5=v25 29:k9=v29 30:k0=v30 31:k1=v31 32:k2=v32 34:k4=v34 "
+	for range 3 {
+		w.compact()
+	}
+	w.RequireRecords(copied + "40:k6=<null> 41:k7=last")
+
+	w.Do(&ops.UpdateMigrationRequest{TopicID: mergetest.Topic, Action: ops.MigrationFinish})
+	w.compact()
+	w.RequireRecords(copied + "41:k7=last")
+}

@@ -178,6 +178,9 @@ func (t *topic) cleanable(l *log, now int64) (all []cleanable) {
 func (t *topic) nextPass(l *log, maxWait, now int64) pass {
 	c, p := l.compaction(), pass{dueSince: never, end: l.cleanEnd(), unreadAt: never}
 	for _, h := range c.horizons {
+		if t.migration.State != "" && !t.migration.unsealed() && h.below > l.copied.Seal { // a revert needs these tombstones
+			break
+		}
 		if expires := later(h.at, number(t.config, "delete.retention.ms")); expires <= now {
 			p.dueSince, p.expiredBelow = min(p.dueSince, expires), h.below
 		}

@@ -100,7 +100,8 @@ func (c *chunk) addFirst(batches []byte, now time.Time) (rest []byte, ok bool) {
 	case b.BaseOffset() < p.next && (p.next != p.logStart || !p.caughtUpAt.IsZero()):
 		c.stop = p.stopFor(ops.StopTruncated, "the source has another record batch than was copied at offset %d", b.BaseOffset())
 	case p.mayHaveMissed(b, now):
-		c.stop = p.stopFor(ops.StopGap, "offset %d was compacted while the copy lagged for longer than delete.retention.ms", p.next)
+		c.stop = p.stopFor(ops.StopGap,
+			"offset %d was compacted while the copy lagged for longer than delete.retention.ms; raise that at the source", p.next)
 	default:
 		c.add(b)
 		p.caughtUpAt = cmp.Or(p.caughtUpAt, now)

@@ -83,6 +83,11 @@ func TestCopyStopsAfterTheLastGoodBatch(t *testing.T) {
 	}
 }
 
+// Another first copy would lag as long as this one.
+func TestStopAtAGapNamesItsRemedy(t *testing.T) {
+	require.Contains(t, objectOf(time.Hour, at(13)).chunks[0].stop.Message, "delete.retention.ms; raise that")
+}
+
 func TestProducersOfBothSides(t *testing.T) {
 	const transactional = 1 << 4
 	from := func(id int64, attributes int16) func(*kmsg.RecordBatch) {

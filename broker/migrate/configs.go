@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/configeffect"
@@ -12,6 +13,7 @@ import (
 )
 
 const (
+	keyRetentionBytes  = "retention.bytes"
 	keyTimestampAfter  = "message.timestamp.after.max.ms"
 	keyTimestampBefore = "message.timestamp.before.max.ms"
 	// keyTimestampDifference stood for both until Kafka 3.6.
@@ -34,6 +36,9 @@ func copiedConfig(source admin.Config, present map[string]string) map[string]str
 	if both := values[keyTimestampDifference]; both != "" {
 		values[keyTimestampAfter] = cmp.Or(values[keyTimestampAfter], both)
 		values[keyTimestampBefore] = cmp.Or(values[keyTimestampBefore], both)
+	}
+	if strings.HasPrefix(values[keyRetentionBytes], "-") { // Kafka takes any negative size for no limit
+		values[keyRetentionBytes] = "-1"
 	}
 	config := map[string]string{}
 	for _, key := range configeffect.Keys {

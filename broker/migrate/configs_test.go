@@ -5,7 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 func TestCopiedConfig(t *testing.T) {
@@ -19,6 +23,10 @@ func TestCopiedConfig(t *testing.T) {
 			values: config{"retention.ms": "-1", "remote.storage.enable": "true"},
 			own:    config{"retention.ms": "-1", "remote.storage.enable": "true"},
 			want:   config{"retention.ms": "-1"},
+		},
+		"any negative size": {
+			values: config{"retention.bytes": "-5"}, own: config{"retention.bytes": "-5"},
+			want: config{"retention.bytes": "-1"},
 		},
 		"the fence": {
 			values: admin.Fence, own: admin.Fence, present: config{"max.message.bytes": "5000"},
@@ -40,4 +48,19 @@ func TestInternalTopicsNeverMatch(t *testing.T) {
 	require.Equal(t, []string{"_schemas"}, names)
 	_, err = match(topics, []string{"__consumer_offsets"})
 	require.ErrorContains(t, err, "matches no topic")
+}
+
+func TestSourceWithoutTopicIDsIsRejected(t *testing.T) {
+	s := &selection{Cluster: &admin.Cluster{Topics: map[string]*admin.Topic{"orders": {}}}, existing: map[string]*ops.TopicInfo{"orders": {}}}
+	require.ErrorContains(t, new(Controller).checkCopyable(s, "orders"), "Kafka 2.8 or later")
+}
+
+func TestStartNeedsItsFeatureLevel(t *testing.T) {
+	c := New(nil, Config{
+		SourceFile: "unread", Objects: objectstore.NewMemory(nil),
+		Lineage:      func() store.Lineage { return store.Lineage{} },
+		FeatureLevel: func() uint64 { return ops.MigrationLevel - 1 },
+	})
+	_, err := c.Start(t.Context(), &api.StartMigrationRequest{Patterns: []string{"*"}})
+	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel), err)
 }

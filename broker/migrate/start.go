@@ -29,7 +29,7 @@ func (c *Controller) selectTopics(ctx context.Context, patterns []string) (*sele
 	if err := c.enabled(); err != nil {
 		return nil, err
 	}
-	if c.plane.FeatureLevel() < ops.MigrationLevel {
+	if c.config.FeatureLevel() < ops.MigrationLevel {
 		return nil, ops.Errorf(ops.UnsupportedFeatureLevel,
 			"migration requires feature level %d; run cpnode cluster upgrade first", ops.MigrationLevel)
 	}
@@ -88,6 +88,10 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 	switch {
 	case source.Err != nil:
 		return source.Err
+	case source.ID.IsZero(): // it could not be fetched, or not be told from a later topic of that name
+		return fmt.Errorf("topic %s has no id: the source, and its inter.broker.protocol.version, must be Kafka 2.8 or later", name)
+	case existing != nil && existing.Migration.Reverting:
+		return fmt.Errorf("topic %s is being reverted: wait for the outcome", name)
 	case existing != nil && isActive(existing) && checkIdentity(existing, s.Cluster) != nil:
 		return fmt.Errorf("topic %s is the copy of another topic of that name: revert it first", name)
 	case existing != nil && (isActive(existing) || isCopy(existing) && source.Config.Fenced()):

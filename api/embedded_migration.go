@@ -27,7 +27,7 @@ const migrationTimeout = 12 * time.Second
 
 // migrationVerbs count as writes if they contact the source: a client sends a slow read to other nodes as well.
 var migrationVerbs = []*verb{
-	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true, planMigration),
+	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true, byMigrator(Migrator.Plan)),
 	direct("start-migration", "Start copying topics from the source cluster.", true, byMigrator(Migrator.Start)),
 	nodeQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.", migrationStatus),
 	direct("verify-migration", "Compare the records of a copied partition with the source's.", true, byMigrator(Migrator.Verify)),
@@ -69,38 +69,34 @@ func migrationStatus(
 	return status, raftnode.ReadInfo{AppliedIndex: e.node.Status().AppliedIndex}, err
 }
 
-// planMigration adds what the nodes and brokers report of their own connections to the source.
-func planMigration(ctx context.Context, e *Embedded, r *PlanMigrationRequest) (*PlanMigrationResponse, error) {
-	plan, err := byMigrator(Migrator.Plan)(ctx, e, r)
-	if err != nil {
-		return nil, err
-	}
+// CheckSources returns which of the other nodes and brokers do not reach the source cluster of that id, according to their
+// latest reports, and which have not reported yet.
+func (e *Embedded) CheckSources(ctx context.Context, clusterID string) (problems, unknown []string, err error) {
 	cluster, err := e.describeCluster(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	check := func(process string, usage *console.Usage) {
+		switch {
+		case usage == nil || usage.Source != nil && *usage.Source == console.Source{}:
+			unknown = append(unknown, "whether "+process+" reaches the source: it has not reported yet")
+		case usage.Source == nil:
+			problems = append(problems, process+" has no migration.source.file")
+		case usage.Source.Problem != "":
+			problems = append(problems, fmt.Sprintf("%s cannot reach the source: %s", process, usage.Source.Problem))
+		case usage.Source.ClusterID != clusterID:
+			problems = append(problems, fmt.Sprintf("%s has another source, the cluster %s", process, usage.Source.ClusterID))
+		}
 	}
 	for _, node := range cluster.Nodes {
 		if node.ID != e.id {
-			plan.addReport("node "+node.ID, node.Usage)
+			check("node "+node.ID, node.Usage)
 		}
 	}
 	for _, broker := range cluster.Brokers {
 		if broker.Diskless && !broker.Fenced {
-			plan.addReport("broker "+broker.Name, broker.Usage)
+			check("broker "+broker.Name, broker.Usage)
 		}
 	}
-	return plan, nil
-}
-
-func (p *PlanMigrationResponse) addReport(process string, usage *console.Usage) {
-	switch {
-	case usage == nil || usage.Source != nil && *usage.Source == console.Source{}:
-		p.Unknown = append(p.Unknown, "whether "+process+" reaches the source: it has not reported yet")
-	case usage.Source == nil:
-		p.Problems = append(p.Problems, process+" has no migration.source.file")
-	case usage.Source.Problem != "":
-		p.Problems = append(p.Problems, fmt.Sprintf("%s cannot reach the source: %s", process, usage.Source.Problem))
-	case usage.Source.ClusterID != p.SourceClusterID:
-		p.Problems = append(p.Problems, fmt.Sprintf("%s has another source, the cluster %s", process, usage.Source.ClusterID))
-	}
+	return problems, unknown, nil
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
+	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -30,7 +32,7 @@ func checkIdentity(t *ops.TopicInfo, cluster *admin.Cluster) error {
 		return fmt.Errorf("%w: %s instead of %s", errOtherCluster, cluster.ID, m.SourceClusterID)
 	case source.Missing():
 		return errTopicGone
-	case !source.ID.IsZero() && !m.SourceTopicID.IsZero() && source.ID != m.SourceTopicID: // an upgrade gives old topics ids
+	case !source.ID.IsZero() && source.ID != m.SourceTopicID: // a topic with an error may lack its id
 		return fmt.Errorf("%w, and created again", errTopicGone)
 	}
 	return nil
@@ -130,16 +132,15 @@ func (c *Controller) watchSealed(ctx context.Context, t *ops.TopicInfo, cluster 
 	checked := map[int]int64{}
 	maps.Copy(checked, seen.checked)
 	seen.checked = checked
-	for i, p := range source.Partitions {
+	for i := range source.Partitions {
 		var copied ops.LogCopy // a partition that the source got after the switch counts as sealed at 0
 		if i < len(own) {
 			copied = own[i].Copy
 		}
-		from := max(copied.Seal, p.Start, checked[i])
-		if seen.stray || from >= p.End || copied.RevertProgress != "" {
-			continue
+		if seen.stray {
+			break
 		}
-		checked[i], seen.stray, err = cluster.SkipMarkers(ctx, source, int32(i), from)
+		checked[i], seen.stray, err = findStray(ctx, cluster, source, int32(i), &copied, checked[i])
 		if err != nil {
 			return fmt.Errorf("cannot read above the seal of partition %d at the source: %w", i, err)
 		}
@@ -153,12 +154,56 @@ func (c *Controller) watchSealed(ctx context.Context, t *ops.TopicInfo, cluster 
 	return nil
 }
 
-func (c *Controller) followGroups(ctx context.Context, topics []*ops.TopicInfo) error {
-	groups, err := c.copyGroups(ctx, filter(topics, func(t *ops.TopicInfo) bool { return !t.Migration.Reverting }))
-	if err == nil {
-		c.view.setGroups(groups)
+// findStray continues the search in one partition. What a canceled revert has appended is no stray write, but others may have
+// written while it had the fence lifted.
+func findStray(
+	ctx context.Context, cluster *admin.Cluster, source *admin.Topic, partition int32, copied *ops.LogCopy, checked int64,
+) (next int64, stray bool, err error) {
+	returned, err := giveback.ReturnedOf(copied)
+	p := source.Partitions[partition]
+	from := max(returned.End, p.Start, checked)
+	if err != nil || returned.Foreign || from >= p.End {
+		return checked, returned.Foreign, err
+	}
+	return cluster.FindRecord(ctx, source, partition, from, returned.ProducerID)
+}
+
+// checkReach fails while another node or broker does not reach the source. Such a broker keeps its share of the partitions,
+// so nobody copies them.
+func (c *Controller) checkReach(ctx context.Context, topics []*ops.TopicInfo) error {
+	problems, _, err := c.plane.CheckSources(ctx, topics[0].Migration.SourceClusterID)
+	if len(problems) > 0 {
+		return errors.New(enumerate(problems, "; "))
 	}
 	return err
+}
+
+func (c *Controller) followGroups(ctx context.Context, topics []*ops.TopicInfo) error {
+	groups, err := c.copyGroups(ctx, filter(topics, func(t *ops.TopicInfo) bool { return !t.Migration.Reverting }))
+	if err != nil {
+		return err
+	}
+	split := splitGroups(c.view.allGroups(), groups)
+	c.view.setGroups(groups)
+	if len(split) > 0 {
+		return fmt.Errorf("groups that have moved here have members at the source, whose offsets are no longer copied: %s",
+			enumerate(split, ", "))
+	}
+	return nil
+}
+
+// splitGroups names those that work on both sides. They must have moved before: members are counted before Moved is read.
+func splitGroups(before, now []groupcopy.Group) (names []string) {
+	moved := map[string]bool{}
+	for _, g := range before {
+		moved[g.ID] = g.Moved
+	}
+	for _, g := range now {
+		if g.Moved && moved[g.ID] && g.Members > 0 {
+			names = append(names, safetext.Name(g.ID))
+		}
+	}
+	return names
 }
 
 func (c *Controller) copyGroups(ctx context.Context, topics []*ops.TopicInfo) ([]groupcopy.Group, error) {

@@ -2,10 +2,14 @@ package migrate_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -144,17 +148,30 @@ type migration struct {
 }
 
 // durable hides that a store is in memory, which would turn the archive off.
-type durable struct{ objectstore.Store }
+type durable struct {
+	objectstore.Store
+	archiveDown atomic.Bool
+}
 
-func newMigration(t *testing.T) *migration {
+func (d *durable) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if d.archiveDown.Load() && strings.Contains(key, "cpnode-archive/") {
+		return errors.New("the archive is unavailable")
+	}
+	return d.Store.Put(ctx, key, body, size)
+}
+
+func newMigration(t *testing.T, options ...func(*server.Config)) *migration {
 	t.Parallel()
 	source := brokertest.StartCluster(t, 1)
 	c := server.DefaultConfig()
 	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr = "a", filepath.Join(t.TempDir(), "data"), freeAddr(t)
-	c.HTTPAddr, c.KafkaAddr, c.Objects = "", freeAddr(t), durable{objectstore.NewMemory(nil)}
+	c.HTTPAddr, c.KafkaAddr, c.Objects = "", freeAddr(t), &durable{Store: objectstore.NewMemory(nil)}
 	c.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	c.Kafka.CommitInterval, c.Kafka.InitialRebalanceDelay = time.Millisecond, 0
 	c.Kafka.MigrationSourceFile = filepath.Join(t.TempDir(), "source.properties")
+	for _, set := range options {
+		set(&c)
+	}
 
 	m := &migration{t: t, ctx: t.Context(), config: c, source: newSide(t, source.Bootstrap()), stopSource: func() { source.Stop(0) }}
 	m.source.create("orders", 2)
@@ -166,11 +183,11 @@ func newMigration(t *testing.T) *migration {
 }
 
 // copying is for the tests that take seconds. It returns once the copy has caught up.
-func copying(t *testing.T) *migration {
+func copying(t *testing.T, options ...func(*server.Config)) *migration {
 	if testing.Short() {
 		t.Skip("waits for the controller's intervals")
 	}
-	m := newMigration(t)
+	m := newMigration(t, options...)
 	require.NoError(t, m.start("orders"))
 	m.await("the copy catches up", func(s topic) bool { return s.LagRecords == 0 })
 	return m

@@ -33,6 +33,7 @@ type job struct {
 const (
 	jobFollow = "follow"
 	jobGroups = "groups"
+	jobReach  = "reach"
 	jobSwitch = "switch"
 	jobAbort  = "abort"
 	jobLift   = "lift" // apart from jobAbort, which must not wait for the source
@@ -58,8 +59,11 @@ func jobOf(t *ops.TopicInfo) job {
 }
 
 func (j job) covers(t *ops.TopicInfo) bool {
-	if j.kind == jobFollow || j.kind == jobGroups {
+	switch j.kind {
+	case jobFollow, jobGroups:
 		return t.Migration.HasSource()
+	case jobReach:
+		return t.Migration.FollowsSource()
 	}
 	return jobOf(t) == j
 }
@@ -70,7 +74,7 @@ func (c *Controller) wantedJobs() map[job]bool {
 		return wanted
 	}
 	for _, t := range c.copies.All() {
-		for _, j := range []job{jobOf(&t), {kind: jobFollow}, {kind: jobGroups}} {
+		for _, j := range []job{jobOf(&t), {kind: jobFollow}, {kind: jobGroups}, {kind: jobReach}} {
 			if j.kind != "" && j.covers(&t) {
 				wanted[j] = true
 			}
@@ -124,6 +128,8 @@ func (c *Controller) stepOf(j job) (step, time.Duration) {
 		return c.follow, followInterval
 	case jobGroups:
 		return c.followGroups, followInterval
+	case jobReach:
+		return c.checkReach, followInterval
 	case jobSwitch:
 		return (&switcher{Controller: c}).step, pollInterval
 	case jobAbort:

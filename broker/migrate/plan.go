@@ -37,6 +37,12 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	plan.Users = inventory(ctx, plan, "users", s.Users)
 	plan.Quotas = inventory(ctx, plan, "quotas", s.Quotas)
 	plan.ACLs = inventory(ctx, plan, "ACLs", s.ACLs)
+
+	problems, unknown, err := c.plane.CheckSources(ctx, s.ID)
+	if err != nil {
+		return nil, err
+	}
+	plan.Problems, plan.Unknown = append(plan.Problems, problems...), append(plan.Unknown, unknown...)
 	return plan, nil
 }
 

@@ -81,20 +81,38 @@ func TestRevertAsksBeforeLoss(t *testing.T) {
 	m.source.requireRecords("0 a", "1 b", "2 d")
 }
 
-func TestCanceledRevertFencesAgain(t *testing.T) {
+// blockRevert leaves a revert that has lifted the fence and returned the record c, and cannot return the next one.
+func blockRevert(t *testing.T) *migration {
 	m := copying(t)
 	m.switchOrders()
 	m.here.setConfig(nil)
+	m.here.write("c")
 	large := m.here.connect(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	value := make([]byte, 20_000)
 	rand.Read(value)
 	require.NoError(t, large.ProduceSync(m.ctx, kgo.SliceRecord(value)).FirstErr())
 	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
-	m.await("the source rejects the record", func(s topic) bool { return strings.Contains(s.Waiting, "max.message.bytes") })
+	m.await("the source rejects the record", func(s topic) bool { return strings.Contains(s.Waiting, "raise max.message.bytes") })
+	return m
+}
 
+func TestCanceledRevertFencesAgain(t *testing.T) {
+	m := blockRevert(t)
+	require.ErrorContains(t, m.start("orders"), "is being reverted")
 	require.NoError(t, m.revert(api.RevertMigrationRequest{Cancel: true}))
 	require.Equal(t, fence, m.source.config())
-	m.here.write("c")
+	m.here.write("d")
+
+	m.source.setConfig(original)
+	seen := m.await("the source is read again", func(s topic) bool { return s.Problem != "" })
+	require.False(t, seen.StrayWrites, "c was returned")
+}
+
+func TestWritesDuringACanceledRevertAreReported(t *testing.T) {
+	m := blockRevert(t)
+	m.source.write("stray")
+	require.NoError(t, m.revert(api.RevertMigrationRequest{Cancel: true}))
+	m.await("the record is seen", func(s topic) bool { return s.StrayWrites })
 }
 
 func TestLostSwitchIsReverted(t *testing.T) {

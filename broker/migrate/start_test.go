@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/brokertest"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 )
 
 func TestPlanAndStart(t *testing.T) {
@@ -86,4 +89,67 @@ func TestRecreatedTopicIsLeftAlone(t *testing.T) {
 
 	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
 	m.awaitPhase("")
+}
+
+func TestTooManyPartitionsStartNothing(t *testing.T) {
+	m := newMigration(t, func(c *server.Config) { c.Node.Settings.Limits.Partitions = 2 })
+	m.source.create("wide", 3)
+	require.ErrorContains(t, m.start("*"), "topic wide has 3 partitions, and the limit is 2")
+	require.Empty(t, m.status().Topics)
+}
+
+func TestPlanListsTheOtherTopicsOfAGroup(t *testing.T) {
+	m := newMigration(t)
+	m.source.create("payments", 1)
+	offsets := kadm.OffsetsList{{Topic: "orders", LeaderEpoch: -1}, {Topic: "payments", LeaderEpoch: -1}}
+	require.NoError(t, m.source.CommitAllOffsets(m.ctx, "billing", offsets.Offsets()))
+	plan, err := m.PlanMigration(m.ctx, &api.PlanMigrationRequest{Patterns: orders})
+	require.NoError(t, err)
+	require.Equal(t, []api.MigratingGroup{{GroupID: "billing", Topics: orders, OtherTopics: []string{"payments"}}}, plan.Groups)
+}
+
+func TestUnsealedCopyRejectsOperations(t *testing.T) {
+	m := copying(t)
+	id := m.describe().TopicID
+	_, err := m.TrashTopics(m.ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}})
+	require.True(t, ops.HasCode(err, ops.InvalidRequest), err)
+	grown, err := m.CreateTopics(m.ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
+		{TopicID: id, TopicName: "orders", NumPartitions: 3},
+	}})
+	require.NoError(t, err)
+	require.Equal(t, ops.InvalidRequest, grown.Topics[0].Error)
+	deleted, err := m.DeleteRecords(m.ctx, &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: id, Offset: 1}}})
+	require.NoError(t, err)
+	require.Equal(t, ops.InvalidRequest, deleted.Responses[0].Error)
+}
+
+func TestBrokerWithoutTheSourceFileIsReported(t *testing.T) {
+	m := copying(t, func(c *server.Config) { c.HTTPAddr = freeAddr(t) })
+	c := server.DefaultBrokerConfig("http://" + m.config.HTTPAddr)
+	c.KafkaAddr, c.Objects, c.Logger, c.Kafka.NodeID = freeAddr(t), m.config.Objects, m.config.Logger, "added"
+	c.Kafka.DrainTime = 0
+	added, err := server.StartBroker(m.ctx, c)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, added.Close()) })
+
+	const problem = "broker added has no migration.source.file"
+	require.Eventually(t, func() bool { return m.status().Problem == problem }, patience, tick)
+	require.EqualValues(t, 1, m.metric("problems"))
+	plan, err := m.PlanMigration(m.ctx, &api.PlanMigrationRequest{Patterns: orders})
+	require.NoError(t, err)
+	require.Equal(t, []string{problem}, plan.Problems)
+
+	require.NoError(t, added.Close())
+	require.Eventually(t, func() bool { return m.status().Problem == "" }, patience, tick)
+}
+
+func TestGroupThatReturnsToTheSourceIsReported(t *testing.T) {
+	m := copying(t)
+	m.source.write("c")
+	m.source.join().Close()
+	m.here.join().Close()
+	member := m.source.join()
+	require.Eventually(t, func() bool { return strings.HasSuffix(m.status().Problem, "no longer copied: billing") }, patience, tick)
+	member.Close()
+	require.Eventually(t, func() bool { return m.status().Problem == "" }, patience, tick)
 }

@@ -42,7 +42,8 @@ func (c *Controller) statusOf(ctx context.Context, topics []*ops.TopicInfo) (*ap
 		return status, err
 	}
 	unavailable := cmp.Or(c.enabled(), c.view.outcome(job{kind: jobFollow}))
-	status.Problem = messageOf(cmp.Or(unavailable, c.view.outcome(job{kind: jobGroups})), maxFailureBytes)
+	problem := cmp.Or(unavailable, c.view.outcome(job{kind: jobGroups}), c.view.outcome(job{kind: jobReach}))
+	status.Problem = messageOf(problem, maxFailureBytes)
 	status.Groups = c.groupsOf(c.view.allGroups(), namesOf(filter(topics, hasSource)))
 	for _, t := range topics {
 		seen := c.view.observation(t.TopicID)

@@ -35,6 +35,18 @@ func TestSwitchAndFinish(t *testing.T) {
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "is finished")
 }
 
+func TestFlagWaitsForTheArchive(t *testing.T) {
+	m := copying(t)
+	archiveDown := &m.config.Objects.(*durable).archiveDown
+	archiveDown.Store(true)
+	m.switchOrders()
+	waiting := m.await("the flag waits", func(s topic) bool { return s.Waiting == "the seal is not archived yet" })
+	require.Equal(t, ops.StatePrefixWaitingForUpload, waiting.State)
+	m.here.write("c")
+	archiveDown.Store(false)
+	m.await("the flag is set", func(s topic) bool { return s.State == ops.StatePrefixInRemoteStorage })
+}
+
 func TestAbortLeavesNoFence(t *testing.T) {
 	m := copying(t)
 	m.source.create("payments", 1)
@@ -96,6 +108,15 @@ func TestStrayWritesAreReported(t *testing.T) {
 
 	m.switchOrders()
 	require.Equal(t, fence, m.source.config())
+}
+
+func TestRestoredCopyHasTheForwardedRecords(t *testing.T) {
+	m := copying(t)
+	point := m.archive()
+	m.here.write("c")
+	m.restore(point)
+	m.here.write("d")
+	m.here.requireRecords("0 a", "1 b", "2 c", "3 d")
 }
 
 // loseSwitch restores the state from before a switch, and from before the record c.

@@ -19,7 +19,7 @@ type observation struct {
 	partitions []admin.Partition
 	err        error
 	stray      bool          // there is a record above the seal
-	checked    map[int]int64 // by partition: there are only markers between the seal and this offset
+	checked    map[int]int64 // by partition: there is no such record below this offset
 }
 
 // view is what the leader knows beyond the state. The next leader finds it out again.

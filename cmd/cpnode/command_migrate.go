@@ -85,10 +85,12 @@ func (c *copyProgress) describe(status *api.MigrationStatusResponse) string {
 		}
 	}
 	c.began, c.highest = cmp.Or(c.began, time.Now()), max(c.highest, lag)
-	switch lag {
-	case 0:
+	switch {
+	case lag == 0:
 		return ""
-	case c.highest:
+	case status.Problem != "":
+		return fmt.Sprintf("%s left: %s", counted(lag, "record"), status.Problem)
+	case lag == c.highest:
 		return fmt.Sprintf("%s copied, %s left", size(bytes), counted(lag, "record"))
 	}
 	return size(bytes) + " copied: " + progressText(c.highest-lag, c.highest, "records", time.Since(c.began))

@@ -117,6 +117,9 @@ func switchFailure(status *api.MigrationStatusResponse) error {
 	if len(unsealed) == 0 {
 		return nil
 	}
+	if status.Problem != "" {
+		reason += "; " + status.Problem
+	}
 	return fmt.Errorf("%s\nnot switched: %s; %s", printable(reason), namesCell(unsealed), printable(fence))
 }
 

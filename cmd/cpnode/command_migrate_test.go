@@ -1,11 +1,21 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -52,6 +62,63 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitOK, "y\n", "migrate switch t-spare --force" + here, "switched t-spare"},
 		{exitOK, "", "migrate finish t-spare --force" + here, "finished"},
 	})
+}
+
+func TestRejectedLoginIsRetried(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the controller's intervals")
+	}
+	t.Parallel()
+	source := startGuardedNode(t)
+	source.topic(t, "t-orders", "a\n")
+	file := filepath.Join(t.TempDir(), "source.properties")
+	setPassword := func(password string) {
+		text := "bootstrap.servers=" + source.kafka + "\nsecurity.protocol=SASL_PLAINTEXT\n" +
+			"sasl.mechanism=SCRAM-SHA-512\nsasl.username=admin\nsasl.password=" + password
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	}
+	setPassword("open sesame")
+	node := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", "127.0.0.1:0", "--migration.source.file", file)
+	here := " --endpoints " + node.URL()
+	await := func(command, text string) (printed string) {
+		require.Eventually(t, func() bool {
+			var out bytes.Buffer
+			run(t.Context(), strings.Fields(command+here), strings.NewReader(""), &out, &out)
+			printed = out.String()
+			return strings.Contains(printed, text)
+		}, time.Minute, 100*time.Millisecond, text)
+		return printed
+	}
+	typing(t, exitOK, "", "migrate start t-orders"+here)
+
+	setPassword("outdated")
+	require.NotContains(t, await("migrate status", "SASL_AUTHENTICATION_FAILED"), "outdated")
+	typing(t, exitOK, "b\n", "topic produce t-orders"+source.writer)
+	setPassword("open sesame")
+	await("migrate verify t-orders", "2 records equal")
+}
+
+func TestVerifyFailsAtADifference(t *testing.T) {
+	responses := map[string]any{
+		"migration-status": api.MigrationStatusResponse{Topics: []api.MigratingTopic{{TopicName: "orders", Partitions: 1}}},
+		"verify-migration": api.VerifyMigrationResponse{Difference: "offset 3: the keys differ", NextOffset: -1},
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Cpnode-Node", "n1")
+		assert.NoError(t, json.NewEncoder(w).Encode(responses[path.Base(r.URL.Path)]))
+	}))
+	defer node.Close()
+	require.Contains(t, typing(t, exitFailed, "", "migrate verify orders --endpoints "+node.URL), "partition 0: offset 3: the keys differ")
+}
+
+func TestCommandsSayWhyACopyIsBehind(t *testing.T) {
+	status := &api.MigrationStatusResponse{
+		Topics:  []api.MigratingTopic{{State: ops.StateClassic, LagRecords: 2}},
+		Problem: "broker b has no migration.source.file",
+	}
+	require.Contains(t, new(copyProgress).describe(status), status.Problem)
+	require.ErrorContains(t, switchFailure(status), status.Problem)
 }
 
 func TestACLCommands(t *testing.T) {

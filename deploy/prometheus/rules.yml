@@ -426,8 +426,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a migration needs attention"
           action: >-
-            See the notes of "cpnode migrate status": configs or groups cannot be read, a fence is missing or cannot be lifted, or a
-            revert does not complete.
+            See the notes of "cpnode migrate status": a broker cannot copy, configs or groups cannot be read, a group works on both
+            sides, a fence is missing or cannot be lifted, or a revert does not complete.
 
       - alert: CpnodeMigrationSkipsRecords
         expr: sum by (job) (increase(cpnode_migration_skipped_offsets_total[15m])) > 0

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -66,9 +67,9 @@ func listOffsets(s share, timestamp int64) kmsg.Request {
 	return request
 }
 
-// SkipMarkers fetches once from an offset. It reports whether it found a record that is not a transaction marker, and else
-// where to continue.
-func (c *Cluster) SkipMarkers(ctx context.Context, t *Topic, partition int32, offset int64) (next int64, record bool, err error) {
+// FindRecord fetches once from an offset. It reports whether it found a record, and else where to continue. Transaction markers
+// do not count, nor do the records of the producer id own, unless that is -1.
+func (c *Cluster) FindRecord(ctx context.Context, t *Topic, partition int32, offset, own int64) (next int64, found bool, err error) {
 	wanted := kmsg.NewFetchRequestTopicPartition()
 	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, peekBytes
 	request := kmsg.NewPtrFetchRequest()
@@ -79,5 +80,6 @@ func (c *Cluster) SkipMarkers(ctx context.Context, t *Topic, partition int32, of
 	}
 	options := kgo.ProcessFetchPartitionOpts{Topic: t.Name, Partition: partition, Offset: offset}
 	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	return next, len(fetched.Records) > 0, fetched.Err
+	found = slices.ContainsFunc(fetched.Records, func(r *kgo.Record) bool { return own < 0 || r.ProducerID != own })
+	return next, found, fetched.Err
 }

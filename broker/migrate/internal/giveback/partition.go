@@ -47,6 +47,25 @@ func (p *progress) newProducer() {
 	p.ProducerID, p.Sequence = ops.MinProducerID+rand.Int64N(math.MaxInt64-ops.MinProducerID), 0
 }
 
+// Returned is what a revert has appended to a partition of the source.
+type Returned struct {
+	End        int64 // the offset after the last batch that was acknowledged
+	ProducerID int64 // of the batch that may follow; -1 = none
+	Foreign    bool  // another producer has written between the seal and End
+}
+
+// ReturnedOf reads the progress that a canceled revert has left in a log, if any.
+func ReturnedOf(l *ops.LogCopy) (Returned, error) {
+	if l.RevertProgress == "" {
+		return Returned{End: l.Seal, ProducerID: -1}, nil
+	}
+	var p progress
+	if err := json.Unmarshal([]byte(l.RevertProgress), &p); err != nil {
+		return Returned{}, fmt.Errorf("the stored progress is unreadable: %w", err)
+	}
+	return Returned{End: p.SourceNext, ProducerID: p.ProducerID, Foreign: p.Foreign >= 0}, nil
+}
+
 // partition gives one log back.
 type partition struct {
 	progress

@@ -29,9 +29,9 @@ type migrating struct {
 
 var copyID = store.TopicID{0xc0}
 
-func startMigrating(t *testing.T) *migrating {
+func startMigrating(t *testing.T, options ...func(*raftnode.Config)) *migrating {
 	t.Parallel()
-	m := &migrating{t: t, nodes: startNodes(t, 1)}
+	m := &migrating{t: t, nodes: startNodes(t, 1, options...)}
 	m.source = startCounted(t, func(node *raftnode.Config, c *Config) {
 		node.Settings.InlineBytes, c.ClusterID = ops.DefaultInlineBytes, "source"
 	})
@@ -256,7 +256,7 @@ func TestBrokerWithoutTheSourceFileKeepsGroupsWaiting(t *testing.T) {
 }
 
 func TestFencedBrokerSendsJoiningMembersAway(t *testing.T) {
-	m := startMigrating(t).startBroker()
+	m := startMigrating(t, shortSessions).startBroker()
 	m.broker.cutOff()
 	until(t, "the broker is fenced", func() bool { return !m.broker.brokers.InService() })
 	require.Equal(t, kerr.NotCoordinator, m.here.joinAsNewMember())

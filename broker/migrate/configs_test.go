@@ -51,7 +51,8 @@ func TestInternalTopicsNeverMatch(t *testing.T) {
 }
 
 func TestSourceWithoutTopicIDsIsRejected(t *testing.T) {
-	s := &selection{Cluster: &admin.Cluster{Topics: map[string]*admin.Topic{"orders": {}}}, existing: map[string]*ops.TopicInfo{"orders": {}}}
+	cluster := &admin.Cluster{Topics: map[string]*admin.Topic{"orders": {}}}
+	s := &selection{Cluster: cluster, existing: map[string]*ops.TopicInfo{"orders": {}}}
 	require.ErrorContains(t, new(Controller).checkCopyable(s, "orders"), "Kafka 2.8 or later")
 }
 

@@ -25,7 +25,7 @@ var exact = flag.Bool("exact", false, "simulate exactly: a seed that finds a bug
 
 func main() { mutation.Main(bugs, 1) }
 
-// tool is a program that must find a bug, and what it says then.
+// tool is a program that must find a bug, and what it says then. Findings of which either can come first are separated by "|".
 type tool struct {
 	pkg  string
 	args []string
@@ -133,5 +133,6 @@ func (t tool) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 	}
 	out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput()
 	failed, err := mutation.Failed(ctx, err)
-	return failed && strings.Contains(string(out), t.says), string(out), err
+	found := func(finding string) bool { return strings.Contains(string(out), finding) }
+	return failed && slices.ContainsFunc(strings.Split(t.says, "|"), found), string(out), err
 }

@@ -18,7 +18,7 @@ var migrationBugs = []mutation.Row{
 	{"migration: MESSAGE_TOO_LARGE passed on", "broker/internal/upstream/forwarder.go",
 		"kerr.RecordListTooLarge:", "kerr.MessageTooLarge:", migrating("late-writes", migration.ProducerFailed)},
 	{"migration: acknowledgment without the read", "broker/internal/upstream/confirm.go",
-		"m := s.migrations[b.Log.TopicID]", "m := b.topic.Migration", migrating("stalled-writes", migration.Lost)},
+		"m := s.migrations[b.Log.TopicID]", "m := b.topic.Migration", migrating("stalled-writes", migration.Lost+"|"+migration.EndTooLow)},
 	{"migration: seal with an open transaction", "ops/migration_switch.go",
 		" || l.HasOpenTransactions():", ":", also{
 			overlay.Change{File: "ops/migration.go", Old: "l.OpenTransactions(),", New: "0,"}, migrating("calm", migration.SealedOpen),

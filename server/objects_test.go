@@ -197,7 +197,7 @@ func TestStoreThatDoesNotRespondProvesNothing(t *testing.T) {
 	right, away := newFlakyStore(bucket), newFlakyStore(bucket)
 	away.deny(objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete)
 	nodes, _ := startThree(t, false, right, right, away)
-	require.NoError(t, nodes[2].WaitReady(t.Context()))
+	eventually(t, "readiness", func() bool { return nodes[2].Ready() == nil })
 	awaitFinding(t, nodes[0], "PUT, GET, LIST, DELETE failed")
 	require.False(t, nodes[2].Node().StoreReport().Mismatch)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,7 +117,9 @@ func TestReadCommittedEndsInsideARow(t *testing.T) {
 	h.transact(nil, nil, a, nil)
 	h.transact(nil)
 	require.Equal(t, answer{[]int64{0, 1}, 2, 5, nil}, answerOf(h.reading(1).from(0)))
-	require.Equal(t, answer{[]int64{0, 1, 2, 3, 4}, 2, 5, nil}, answerOf(h.reading(0).from(0)))
+	require.EventuallyWithT(t, func(t *assert.CollectT) { // a response does not wait for its second object
+		assert.Equal(t, answer{[]int64{0, 1, 2, 3, 4}, 2, 5, nil}, answerOf(h.reading(0).from(0)))
+	}, 30*time.Second, time.Millisecond)
 	for offset := int64(2); offset <= 5; offset++ {
 		p := h.reading(1).from(offset)
 		require.Zero(t, p.ErrorCode, "offset %d", offset)

@@ -204,7 +204,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"e.check(ctx, op, req, o.read)", "e.check(ctx, op, req, raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: o.read.MinIndex})",
 		seeds(3, checker.CheckOwned)},
 	{"unknown outcome said to be refused, simulated", "raftnode/propose.go",
-		`return unknown("%v", err)`, "return ErrNotLeader", seeds(10, checker.CheckRefused)},
+		`return unknown("%v", err)`, "return ErrNotLeader", seeds(10, checker.CheckRefused+"|"+checker.CheckLinearizable)},
 	{"stale read that does not wait for min_index, simulated", "raftnode/view.go",
 		"n.fsm.Wait(ctx, least)", "n.fsm.Wait(ctx, min(least, 1))", seeds(3, checker.CheckMinIndex)},
 	{"a file's references not counted down, simulated", "store/files.go",

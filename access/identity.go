@@ -15,6 +15,8 @@ type Policy struct {
 	AskBeyondLoopback bool
 	// TrustNetwork takes passwords and tokens without TLS from anywhere.
 	TrustNetwork bool
+	// PrincipalRules name the users of client certificates.
+	PrincipalRules *PrincipalRules
 }
 
 // The ports, as metrics and logs name them.
@@ -30,6 +32,8 @@ type Peer struct {
 	Asked   bool   // for a user, even while access is off
 	Private bool   // nobody else can read a password on its way
 	Subject string // of its verified certificate
+
+	principalRules *PrincipalRules
 }
 
 // Peer describes a client at remote that came to a listener, both host:port. state is nil without TLS.
@@ -38,7 +42,7 @@ func (p Policy) Peer(port string, listener net.Addr, remote string, state *tls.C
 	peer := Peer{Port: port, Host: from.Addr().Unmap().WithZone(""), Asked: p.AskBeyondLoopback && !OnLoopback(listener)}
 	peer.Private = state != nil || p.TrustNetwork || peer.Host.IsLoopback()
 	if state != nil && len(state.VerifiedChains) > 0 {
-		peer.Subject = Subject(state.VerifiedChains[0][0])
+		peer.Subject, peer.principalRules = Subject(state.VerifiedChains[0][0]), p.PrincipalRules
 	}
 	return peer
 }

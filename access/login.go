@@ -52,7 +52,11 @@ func (g *Guard) Unnamed(peer Peer) (*Identity, error) {
 	id := peer.as(Anonymous, "")
 	switch {
 	case peer.Subject != "":
-		id = peer.as(ByCertificate, peer.Subject)
+		id = peer.as(ByCertificate, peer.principalRules.Name(peer.Subject))
+		if id.Name == "" {
+			id.Name = peer.Subject
+			return nil, g.turnAway(&id, "no rule of ssl.principal.mapping.rules gives the certificate's subject a name")
+		}
 	case g.Asks(peer):
 		return nil, g.turnAway(&id, reasonNoUser)
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -50,6 +51,10 @@ type Config struct {
 
 	// TLS configures HTTPSAddr and the Kafka listeners with TLS.
 	TLS TLS
+	// ListenerTLS overrides TLS for single Kafka listeners.
+	ListenerTLS ListenerTLS
+	// PrincipalRules name the users of client certificates, in the syntax of access.ParsePrincipalRules.
+	PrincipalRules string
 	// HTTPInsecure and KafkaInsecure admit clients from beyond loopback without authentication or TLS. Insecure
 	// implies both, and Node.Insecure.
 	HTTPInsecure, KafkaInsecure, Insecure bool
@@ -161,4 +166,11 @@ func (c *Config) allowedHosts() string {
 
 func networkPolicy(insecure bool) access.Policy {
 	return access.Policy{AskBeyondLoopback: !insecure, TrustNetwork: insecure}
+}
+
+// withPrincipalRules leaves a policy the rules that it has.
+func (c *Config) withPrincipalRules(p access.Policy) access.Policy {
+	rules, _ := access.ParsePrincipalRules(c.PrincipalRules) // validated
+	p.PrincipalRules = cmp.Or(p.PrincipalRules, rules)
+	return p
 }

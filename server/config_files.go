@@ -39,8 +39,10 @@ func (c *Config) checkKeyFiles() error {
 	if _, err := peer.NewSecurity(peer.TLSFiles{}, node.RaftSecretFile, silent); err != nil {
 		return fmt.Errorf("raft.secret.file: %w", err)
 	}
-	if _, err := c.TLS.files().Read(); err != nil {
-		return fmt.Errorf("tls.*: %w", err)
+	for _, t := range append([]TLS{c.TLS}, c.servedTLS()...) {
+		if _, err := t.files().Read(); err != nil {
+			return c.explainTLSFiles(t, err)
+		}
 	}
 	_, err := keyfiles.Files(node.RaftTLS).Read()
 	if err == nil {

@@ -33,6 +33,7 @@ type kafkaListenerConfig struct {
 	ops.Listener
 	listen string
 	key    string // that has listen
+	tls    TLS    // zero unless it uses TLS
 }
 
 // kafkaListeners are those of KafkaAddr, KafkaTLSAddr and KafkaListeners, in that order.
@@ -41,7 +42,7 @@ func (c *Config) kafkaListeners() ([]kafkaListenerConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	return all, cmp.Or(c.setProtocols(all), c.setAdvertised(all), c.checkZonedListeners(all))
+	return all, cmp.Or(c.setProtocols(all), c.setAdvertised(all), c.setTLS(all), c.checkZonedListeners(all))
 }
 
 // checkZonedListeners notices a misspelled name, whose clients would cross zones. A node without listeners may share its file
@@ -63,8 +64,8 @@ func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {
 		return nil, err
 	}
 	all := slices.DeleteFunc([]kafkaListenerConfig{
-		{ops.Listener{Name: ops.ProtocolPlaintext}, c.KafkaAddr, kafkaAddrKey},
-		{ops.Listener{Name: ops.ProtocolSSL}, c.KafkaTLSAddr, "kafka.tls.listen.addr"},
+		{Listener: ops.Listener{Name: ops.ProtocolPlaintext}, listen: c.KafkaAddr, key: kafkaAddrKey},
+		{Listener: ops.Listener{Name: ops.ProtocolSSL}, listen: c.KafkaTLSAddr, key: "kafka.tls.listen.addr"},
 	}, func(l kafkaListenerConfig) bool { return l.listen == "" })
 	for _, l := range named {
 		for _, other := range all {
@@ -76,7 +77,7 @@ func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {
 				return nil, fmt.Errorf("%s: %s and %s both listen on %s; give each its own port", listenersKey, other.Name, l.Name, l.Addr)
 			}
 		}
-		all = append(all, kafkaListenerConfig{ops.Listener{Name: l.Name}, l.Addr, listenersKey})
+		all = append(all, kafkaListenerConfig{Listener: ops.Listener{Name: l.Name}, listen: l.Addr, key: listenersKey})
 	}
 	if len(all) > maxKafkaListeners {
 		return nil, fmt.Errorf("%s: a broker can have at most %d listeners", listenersKey, maxKafkaListeners)

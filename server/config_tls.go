@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 )
 
@@ -40,41 +42,88 @@ func (t *TLS) files() keyfiles.Files {
 	return keyfiles.Files{CertFile: t.CertFile, KeyFile: t.KeyFile, CAFile: t.ClientCAFile}
 }
 
-func (c *Config) servesTLS() bool {
-	kafka, _ := c.kafkaListeners() // validateKafka reports the error
-	return c.HTTPSAddr != "" || c.KafkaTLSAddr != "" || slices.ContainsFunc(kafka, kafkaListenerConfig.UsesTLS)
+func (t *TLS) knowsClientAuth() bool {
+	return t.ClientAuth == "" || t.ClientAuth == ClientAuthNone || t.requestsCertificates()
 }
 
-// watchTLS loads the certificates of the client listeners and follows their files.
-func (c *Config) watchTLS(logger *slog.Logger) (*keyfiles.Watched[*keyfiles.TLS], error) {
-	node := c.raftConfig()
-	keys, err := c.TLS.files().Watch("TLS for clients", logger, func(*keyfiles.TLS) error { return node.Security().CheckAuthorities() })
-	if err != nil {
-		return nil, fmt.Errorf("tls.*: %w", err)
+func (t *TLS) requestsCertificates() bool { return t.clientAuthType() != tls.NoClientCert }
+
+// servedTLS has the settings of each client listener that uses TLS.
+func (c *Config) servedTLS() (all []TLS) {
+	if c.HTTPSAddr != "" {
+		all = append(all, c.TLS)
 	}
-	return keys, nil
+	kafka, _ := c.kafkaListeners() // validateKafka reports the error
+	for _, l := range kafka {
+		if l.UsesTLS() {
+			all = append(all, l.tls)
+		}
+	}
+	return all
+}
+
+// watchedTLS holds certificates by their files. Listeners with the same files share them.
+type watchedTLS map[keyfiles.Files]*keyfiles.Watched[*keyfiles.TLS]
+
+// watchTLS loads the certificates of the client listeners and follows their files.
+func (c *Config) watchTLS(logger *slog.Logger) (watchedTLS, error) {
+	node, all := c.raftConfig(), watchedTLS{}
+	for _, t := range append([]TLS{c.TLS}, c.servedTLS()...) {
+		if all[t.files()] != nil {
+			continue
+		}
+		keys, err := t.files().Watch("TLS for clients", logger, func(*keyfiles.TLS) error { return node.Security().CheckAuthorities() })
+		if err != nil {
+			return nil, c.explainTLSFiles(t, err)
+		}
+		all[t.files()] = keys
+	}
+	return all, nil
+}
+
+// ends is when the first of the certificates expires; zero without any.
+func (w watchedTLS) ends() (first time.Time) {
+	for _, keys := range w {
+		if ends := keys.Current().Ends(); !ends.IsZero() && (first.IsZero() || ends.Before(first)) {
+			first = ends
+		}
+	}
+	return first
+}
+
+// explainTLSFiles adds the keys that name a file to the error of reading it.
+func (c *Config) explainTLSFiles(t TLS, err error) error {
+	if t.files() == c.TLS.files() {
+		return fmt.Errorf("tls.*: %w", err)
+	}
+	return fmt.Errorf("listener.tls.*: %w", err)
 }
 
 func (c *Config) validateTLS() error {
 	switch t := &c.TLS; {
-	case t.ClientAuth != "" && t.ClientAuth != ClientAuthNone && t.clientAuthType() == tls.NoClientCert:
+	case !t.knowsClientAuth():
 		return fmt.Errorf("tls.client.auth: %q is not none, requested or required", t.ClientAuth)
 	case (t.CertFile == "") != (t.KeyFile == ""):
 		return errors.New("tls.cert.file, tls.key.file: set both or neither")
-	case c.servesTLS() && t.CertFile == "":
+	case slices.ContainsFunc(c.servedTLS(), func(t TLS) bool { return t.CertFile == "" }):
 		return errors.New(
 			"tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr, or a listener with SSL or SASL_SSL")
-	case t.clientAuthType() != tls.NoClientCert && t.ClientCAFile == "":
+	case t.requestsCertificates() && t.ClientCAFile == "":
 		return fmt.Errorf("tls.client.ca.file: is required with tls.client.auth %s, to verify client certificates", t.ClientAuth)
 	}
-	return nil
+	if _, err := access.ParsePrincipalRules(c.PrincipalRules); err != nil {
+		return fmt.Errorf("ssl.principal.mapping.rules: %w", err)
+	}
+	return c.validateListenerTLS()
 }
 
 func (c *Config) tlsWarnings() (warnings []string) {
-	if c.TLS.CertFile != "" && !c.servesTLS() {
+	served := c.servedTLS()
+	if c.TLS.CertFile != "" && len(served) == 0 {
 		warnings = append(warnings, "tls.cert.file: no listener uses it: set https.addr or kafka.tls.listen.addr")
 	}
-	if c.TLS.ClientCAFile != "" && c.TLS.clientAuthType() == tls.NoClientCert {
+	verifies := func(t TLS) bool { return t.requestsCertificates() && t.ClientCAFile == c.TLS.ClientCAFile }
+	if c.TLS.ClientCAFile != "" && !slices.ContainsFunc(append(served, c.TLS), verifies) {
 		warnings = append(warnings,
 			"tls.client.ca.file: client certificates are not requested: set tls.client.auth to requested or required")
 	}

@@ -35,7 +35,8 @@ func (s *Server) startHTTP() error {
 func (h *host) httpConfig() api.ServerConfig {
 	c := &h.config
 	return api.ServerConfig{
-		Version: c.Version, Gatherer: h.registry, Access: networkPolicy(c.Insecure || c.HTTPInsecure), AllowedHosts: c.allowedHosts(),
+		Version: c.Version, Gatherer: h.registry, AllowedHosts: c.allowedHosts(),
+		Access: c.withPrincipalRules(networkPolicy(c.Insecure || c.HTTPInsecure)),
 	}
 }
 

@@ -127,7 +127,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 func (h *host) brokerConfig(clusterID string) broker.Config {
 	c := h.config.Kafka
 	c.ClusterID = clusterID
-	c.Policy = cmp.Or(c.Policy, networkPolicy(h.config.Insecure || h.config.KafkaInsecure))
+	c.Policy = h.config.withPrincipalRules(cmp.Or(c.Policy, networkPolicy(h.config.Insecure || h.config.KafkaInsecure)))
 	c.Logger = cmp.Or(c.Logger, h.logger)
 	if c.Registerer == nil {
 		c.Registerer = h.registry

@@ -2,14 +2,12 @@ package server
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -63,6 +61,7 @@ type listener struct {
 	name           string           // in metrics and the log
 	key            string           // that configures its address
 	secure         bool             // it uses TLS
+	tls            TLS              // if it does
 	protocols      []string         // offered through ALPN
 	tcp            *net.TCPListener // nil if the node does not have this listener
 	advertised     string
@@ -82,9 +81,8 @@ type listeners struct {
 	http, https listener
 	kafka       []*listener // all are open
 
-	keys       *keyfiles.Watched[*keyfiles.TLS]
-	clientAuth tls.ClientAuthType
-	logger     *slog.Logger
+	keys   watchedTLS
+	logger *slog.Logger
 }
 
 // listen binds all client listeners.
@@ -95,8 +93,8 @@ func (h *host) listen() error {
 		return err
 	}
 	l := &listeners{
-		http: listener{name: "http"}, https: listener{name: "https", secure: true, protocols: []string{"h2", "http/1.1"}},
-		keys: keys, clientAuth: c.TLS.clientAuthType(), logger: h.logger,
+		http: listener{name: "http"}, https: listener{name: "https", secure: true, tls: c.TLS, protocols: []string{"h2", "http/1.1"}},
+		keys: keys, logger: h.logger,
 	}
 	h.listeners = l
 	h.onClose(func() error {
@@ -120,7 +118,7 @@ var releasedLabels = map[string]string{ops.ProtocolPlaintext: "kafka", ops.Proto
 func (h *host) listenForKafka() error {
 	all, _ := h.config.kafkaListeners() // validated, unless there are none
 	for _, c := range all {
-		l := &listener{name: cmp.Or(releasedLabels[c.Name], c.Name), secure: c.UsesTLS(), kafka: c.Listener}
+		l := &listener{name: cmp.Or(releasedLabels[c.Name], c.Name), secure: c.UsesTLS(), tls: c.tls, kafka: c.Listener}
 		err := l.open(h, c.key, c.listen, c.Addr)
 		if err != nil && h.anyKafkaPort {
 			err = l.open(h, c.key, anyLoopbackPort, c.Addr)
@@ -197,18 +195,16 @@ func (l *listeners) wrap(of *listener, tcp net.Listener, r prometheus.Registerer
 	if !of.secure {
 		return tlsport.Plain(limited, refusals)
 	}
-	config := tlsport.Config{Keys: l.keys, ClientAuth: l.clientAuth, Protocols: of.protocols, Refusals: refusals}
+	config := tlsport.Config{Keys: l.keys[of.tls.files()], ClientAuth: of.tls.clientAuthType(), Protocols: of.protocols, Refusals: refusals}
 	if of.kafka.Name != "" {
 		config.Preface = peerlink.Preface
 	}
 	return tlsport.Listen(limited, config)
 }
 
-// watchCertificate warns before the certificate of the client listeners expires.
+// watchCertificate warns before a certificate of the client listeners expires.
 func (h *host) watchCertificate() error {
-	expiry := &keyfiles.Expiry{
-		Ends: func() time.Time { return h.listeners.keys.Current().Ends() }, For: "clients", Peer: "client", Logger: h.logger,
-	}
+	expiry := &keyfiles.Expiry{Ends: h.listeners.keys.ends, For: "clients", Peer: "client", Logger: h.logger}
 	h.background(expiry.Run)
 	return h.registry.Register(expiry.Metric("cpnode_tls_certificate_end_timestamp_seconds"))
 }

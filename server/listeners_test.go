@@ -1,12 +1,14 @@
 package server_test
 
 import (
+	"crypto/tls"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -103,5 +105,59 @@ func TestListenersAreChecked(t *testing.T) {
 		c := testConfig(t)
 		c.KafkaListeners, c.KafkaAdvertisedListeners, c.KafkaProtocolMap = keys[0], keys[1], keys[2]
 		require.ErrorContains(t, c.Validate(), want)
+	}
+}
+
+func TestListenersHaveTheirOwnCertificates(t *testing.T) {
+	t.Parallel()
+	inner, outer, c := certs.New(t), certs.New(t), testConfig(t)
+	shared, own := inner.Issue(t.TempDir()), outer.Issue(t.TempDir())
+	c.KafkaListeners, c.KafkaProtocolMap = "IN://127.0.0.1:0,OUT://127.0.0.1:0,OPEN://127.0.0.1:0", "IN:SSL,OUT:SSL,OPEN:SSL"
+	c.TLS = server.TLS{CertFile: shared.CertFile, KeyFile: shared.KeyFile, ClientCAFile: inner.File, ClientAuth: server.ClientAuthRequired}
+	c.ListenerTLS = server.ListenerTLS{
+		CertFiles: "out=" + own.CertFile, KeyFiles: "OUT=" + own.KeyFile, ClientCAFiles: "OUT=" + outer.File, ClientAuth: "OPEN:none",
+	}
+	c.PrincipalRules, c.SuperUsers = `RULE:^CN=(\w+)\.apps$/$1/L`, "User:ada"
+	all := startReady(t, c).KafkaListeners()
+	in, out, open := all[1].Listen, all[2].Listen, all[3].Listen
+
+	// describe needs a permission on the cluster. Without an issuer the client has no certificate.
+	describe := func(addr string, trusted certs.Files, issuer *certs.Authority, name string) error {
+		config := &tls.Config{RootCAs: trusted.Client(t).RootCAs}
+		if issuer != nil {
+			presented := issuer.Issue(t.TempDir(), certs.Named(name)).Client(t).Certificates[0]
+			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &presented, nil }
+		}
+		response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.Context(), dial(t, addr, kgo.DialTLSConfig(config)))
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(response.ErrorCode)
+	}
+	require.NoError(t, describe(in, shared, inner, "Ada.apps"))
+	require.NoError(t, describe(out, own, outer, "Ada.apps"))
+	require.NoError(t, describe(open, shared, nil, ""))
+	require.ErrorIs(t, describe(out, own, outer, "Bob.apps"), kerr.ClusterAuthorizationFailed)
+	require.Error(t, describe(out, own, outer, "ada"), "a subject that no rule matches is neither a user nor anonymous")
+	require.Error(t, describe(in, shared, outer, "Ada.apps"), "each listener trusts its own CA alone")
+	require.Error(t, describe(out, own, inner, "Ada.apps"), "each listener trusts its own CA alone")
+	require.Error(t, describe(in, shared, nil, ""))
+}
+
+func TestTLSOfListenersIsChecked(t *testing.T) {
+	for says, own := range map[string]server.ListenerTLS{
+		`no listener "SECRE" with SSL`:            {ClientAuth: "SECRE=required"},
+		`no listener "PLAINTEXT" with SSL`:        {ClientAuth: "PLAINTEXT=required"},
+		`"required" is not NAME=VALUE`:            {ClientAuth: "required"},
+		`"yes" of SECURE is not none`:             {ClientAuth: "SECURE=yes"},
+		"SECURE appears twice":                    {ClientAuth: "SECURE=required,secure=none"},
+		"SECURE needs CAs":                        {ClientAuth: "SECURE=required"},
+		"name SECURE in both or neither":          {CertFiles: "SECURE=a.pem"},
+		"listener.tls.client.ca.file.map: there ": {ClientCAFiles: "OTHER=ca.pem"},
+	} {
+		c := testConfig(t)
+		c.KafkaListeners, c.KafkaProtocolMap = "SECURE://127.0.0.1:0", "SECURE:SSL"
+		c.TLS.CertFile, c.TLS.KeyFile, c.ListenerTLS = "node.pem", "node.key", own
+		require.ErrorContains(t, c.Validate(), says)
 	}
 }

@@ -1,6 +1,11 @@
 package config
 
-import "github.com/cpnode/cpnode/server"
+import (
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/server"
+)
+
+const principalRulesKey = "ssl.principal.mapping.rules"
 
 var tlsKeys = []Key{
 	{"https.addr", true, func(c *Config) value { return address(&c.HTTPSAddr, true) },
@@ -22,4 +27,21 @@ var tlsKeys = []Key{
 		return oneOf(&c.TLS.ClientAuth, server.ClientAuthNone, server.ClientAuthRequested, server.ClientAuthRequired)
 	},
 		"Client certificate authentication (mTLS). With requested, a certificate is optional but must be valid if presented."},
+	{"listener.tls.cert.file.map", false, func(c *Config) value { return listText(&c.ListenerTLS.CertFiles, "NAME=path,...") },
+		"Certificates of single Kafka listeners, in place of tls.cert.file."},
+	{"listener.tls.key.file.map", false, func(c *Config) value { return listText(&c.ListenerTLS.KeyFiles, "NAME=path,...") },
+		"Private keys of listener.tls.cert.file.map."},
+	{"listener.tls.client.ca.file.map", false, func(c *Config) value { return listText(&c.ListenerTLS.ClientCAFiles, "NAME=path,...") },
+		"CAs of the clients of single Kafka listeners, in place of tls.client.ca.file."},
+	{"listener.tls.client.auth.map", false, func(c *Config) value { return listText(&c.ListenerTLS.ClientAuth, "NAME=value,...") },
+		"Client certificate authentication of single Kafka listeners, in place of tls.client.auth."},
+	{principalRulesKey, false, func(c *Config) value { return principalRules(&c.PrincipalRules) },
+		"Rules that turn a client certificate's subject into a user name, as in Kafka. Use the same value on all nodes and brokers."},
+}
+
+func principalRules(to *string) value {
+	return bind(to, "list", "RULE:pattern/replacement/[LU],...,DEFAULT", asWritten, func(text string) (string, error) {
+		_, err := access.ParsePrincipalRules(text)
+		return text, err
+	})
 }

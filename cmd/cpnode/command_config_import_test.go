@@ -132,6 +132,70 @@ func TestConfigImportKeepsClientCertificatesRequired(t *testing.T) {
 		map[string]string{"listeners": "SSL://localhost:9093", "tls.client.auth": "required", "tls.client.ca.file": ca.File})
 }
 
+func TestConfigImportKeepsTheReplicationListenerApart(t *testing.T) {
+	t.Parallel()
+	brokers, clients := certs.New(t), certs.New(t)
+	own, ofBrokers := clients.Issue(t.TempDir()), brokers.Issue(t.TempDir())
+	store := secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile)))
+	brokerStore := secretFile(t, string(certs.Read(t, ofBrokers.KeyFile, ofBrokers.CertFile)))
+	text := `node.id=0
+listeners=REPLICATION-9091://localhost:9091,TLS-9093://localhost:9093,MTLS-9094://localhost:9094
+listener.security.protocol.map=REPLICATION-9091:SSL,TLS-9093:SSL,MTLS-9094:SSL
+inter.broker.listener.name=REPLICATION-9091
+listener.name.replication-9091.ssl.client.auth=required
+listener.name.replication-9091.ssl.keystore.location=` + brokerStore + `
+listener.name.mtls-9094.ssl.client.auth=required
+listener.name.mtls-9094.ssl.truststore.location=clients.p12
+ssl.keystore.location=` + store + `
+listener.name.replication-9091.ssl.truststore.location=`
+
+	imported, _ := importing(t, text+brokers.File, "--tls.client.ca.file", clients.File)
+	require.NotContains(t, imported.Settings, "tls.client.auth")
+	require.Subset(t, imported.Settings, map[string]string{
+		"tls.cert.file": store, "tls.client.ca.file": clients.File,
+		"listener.tls.cert.file.map":      "REPLICATION-9091=" + brokerStore,
+		"listener.tls.key.file.map":       "REPLICATION-9091=" + brokerStore,
+		"listener.tls.client.ca.file.map": "REPLICATION-9091=" + brokers.File,
+		"listener.tls.client.auth.map":    "MTLS-9094=required,REPLICATION-9091=required",
+	})
+
+	imported, report := importing(t, text+"cluster.p12", "--tls.client.ca.file", clients.File)
+	require.Equal(t, "TLS-9093://localhost:9093,MTLS-9094://localhost:9094", imported.Settings["listeners"])
+	require.Contains(t, report, "The listener REPLICATION-9091 (SSL) is left out")
+}
+
+func TestConfigImportOfLogins(t *testing.T) {
+	t.Parallel()
+	ca := certs.New(t)
+	own := ca.Issue(t.TempDir())
+	const rules, audience = "ssl.principal.mapping.rules", "sasl.oauthbearer.expected.audience"
+	const sasl = "listeners=A://localhost:9092\nlistener.security.protocol.map=A:SASL_PLAINTEXT\n"
+	const oauth = sasl + "sasl.enabled.mechanisms=OAUTHBEARER\n"
+	const issuer = oauth + "sasl.oauthbearer.expected.issuer=https://login.example.org\n"
+	const strimzi = oauth + `listener.name.a.oauthbearer.sasl.jaas.config=M required oauth.client.secret="hunter2" ` +
+		`oauth.valid.issuer.uri="https://login.example.org" oauth.client.id="kafka" `
+	mtls := "listeners=SSL://localhost:9093\nssl.client.auth=required\nssl.truststore.location=" + ca.File +
+		"\nssl.keystore.location=" + secretFile(t, string(certs.Read(t, own.KeyFile, own.CertFile))) + "\n"
+	for _, c := range []struct{ text, key, want, says string }{
+		{mtls + rules + `=RULE:^CN=(.*?),O=Acme$/$1/L,DEFAULT`, rules, `RULE:^CN=(.*?),O=Acme$/$1/L,DEFAULT`, ""},
+		{mtls + "listener.name.ssl." + rules + "=DEFAULT", rules, "DEFAULT", ""},
+		{mtls + rules + "=RULE:(?!a)(.*)/$1/", rules, "RULE:^$//", "certificates on SSL are rejected"},
+		{issuer + "listener.name.a.oauthbearer." + audience + "=kafka", audience, "kafka", "accept the tokens"},
+		{issuer, "sasl.oauthbearer.expected.issuer", "", "OAUTHBEARER on A are dropped"},
+		{strimzi + `oauth.check.audience="true";`, audience, "kafka", "accept the tokens"},
+		{strimzi + `;`, audience, "", "OAUTHBEARER on A are dropped"},
+		{strimzi + `oauth.check.audience="true" oauth.custom.claim.check="@.a == 1";`, audience, "", "OAUTHBEARER on A are dropped"},
+		{sasl, "", "", "Kerberos (GSSAPI) on A are dropped"},
+		{sasl + "sasl.enabled.mechanisms=PLAIN", "", "", "Passwords for PLAIN on A"},
+		{sasl + "sasl.enabled.mechanisms=PLAIN\nlistener.name.a.plain.sasl.server.callback.handler.class=Ldap", "", "", "callback handler"},
+		{sasl + "delegation.token.secret.key=hunter2", "", "", "delegation tokens are dropped"},
+	} {
+		imported, _ := importing(t, "node.id=1\n"+c.text)
+		require.Equal(t, c.want, imported.Settings[c.key], c.text)
+		require.Contains(t, strings.Join(imported.Todo, "\n"), c.says, c.text)
+	}
+}
+
 func TestConfigImportDeletesAndAdmitsNoMoreThanKafka(t *testing.T) {
 	t.Parallel()
 	ca := certs.New(t)

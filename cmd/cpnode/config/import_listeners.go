@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/properties"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
 )
 
 const protocolMapKey = "listener.security.protocol.map"
@@ -32,11 +32,8 @@ func (m *importer) importListeners() error {
 			m.todo("%s is advertised but not among the listeners, and is left out.", a.Name)
 		}
 	}
-	all = m.withOneTrustStore(all)
-	if secure := slices.DeleteFunc(slices.Clone(all),
-		func(l ops.Listener) bool { return !l.UsesTLS() }); len(secure) > 0 && !m.importTLS(secure) {
-		all = slices.DeleteFunc(all, ops.Listener.UsesTLS)
-	}
+	all = m.importTLS(all)
+	m.importLogins(all)
 	for _, l := range all {
 		i := slices.IndexFunc(advertised, func(a ops.Listener) bool { return a.Name == l.Name })
 		if m.from.Get("authorizer.class.name") != "" && hostport.Loopback(l.Addr) && !m.authenticates(l) {
@@ -72,7 +69,8 @@ func (m *importer) withLogin(l ops.Listener) ops.Listener {
 
 // authenticates reports whether every client of an imported listener has a principal.
 func (m *importer) authenticates(l ops.Listener) bool {
-	return l.RequiresSASL() || l.UsesTLS() && m.Settings["tls.client.auth"] == "required"
+	auth, _ := m.clientAuth(l)
+	return l.RequiresSASL() || auth == server.ClientAuthRequired
 }
 
 func (m *importer) addItem(key, item string) {
@@ -110,88 +108,4 @@ func (m *importer) namedAddresses(key, fallback string) (all []ops.Listener, err
 		all = append(all, ops.Listener{Name: strings.ToUpper(name), Addr: addr})
 	}
 	return all, nil
-}
-
-// sslKey is the key that sets an ssl.* setting for a listener.
-func (m *importer) sslKey(l ops.Listener, name string) string {
-	if own := "listener.name." + strings.ToLower(l.Name) + "." + name; m.from.Get(own) != "" {
-		return own
-	}
-	return name
-}
-
-// clientAuth is whether a listener asks for client certificates, and the key that says so. A value that cannot be read,
-// such as a variable, counts as required.
-func (m *importer) clientAuth(l ops.Listener) (value, key string) {
-	key = m.sslKey(l, "ssl.client.auth")
-	value = cmp.Or(strings.ToLower(m.from.Get(key)), "none")
-	switch {
-	case !l.UsesTLS(), l.RequiresSASL() && key == "ssl.client.auth": // Kafka applies only a listener's own key to SASL_SSL
-		return "none", key
-	case value == "none", value == "requested":
-		return value, key
-	}
-	return "required", key
-}
-
-// withOneTrustStore leaves out the listeners that trust other CAs than the first one that asks for client certificates.
-// All listeners share one CA file here, so each would admit the clients of the other.
-func (m *importer) withOneTrustStore(all []ops.Listener) (kept []ops.Listener) {
-	var first, trusted string
-	for _, l := range all {
-		auth, _ := m.clientAuth(l)
-		store := m.from.Get(m.sslKey(l, "ssl.truststore.location"), m.sslKey(l, "ssl.truststore.certificates"))
-		switch {
-		case auth == "none":
-		case first == "":
-			first, trusted = l.Name, store
-		case store != trusted:
-			m.todo("The listener %s is left out: its trust store is not that of %s, and all TLS listeners share tls.client.ca.file.",
-				l.Name, first)
-			continue
-		}
-		kept = append(kept, l)
-	}
-	return kept
-}
-
-// importTLS reports whether the listeners can be served as safely as Kafka serves them. They share one certificate
-// here, and one setting for client certificates: the strictest.
-func (m *importer) importTLS(secure []ops.Listener) bool {
-	auth, authKey, asker := "none", "ssl.client.auth", secure[0]
-	for _, l := range secure {
-		if value, key := m.clientAuth(l); value == "required" || value == "requested" && auth == "none" {
-			auth, authKey, asker = value, key, l
-		}
-	}
-	storeKey, trustKey := m.sslKey(secure[0], "ssl.keystore.location"), m.sslKey(asker, "ssl.truststore.location")
-	files := keyfiles.Files{CertFile: cmp.Or(m.Settings["tls.cert.file"], m.from.Get(storeKey)),
-		KeyFile: cmp.Or(m.Settings["tls.key.file"], m.from.Get(storeKey))}
-	flags := "--tls.cert.file and --tls.key.file"
-	if auth != "none" {
-		files.CAFile, flags = cmp.Or(m.Settings["tls.client.ca.file"], m.from.Get(trustKey)), "--tls.client.ca.file, "+flags
-	}
-	if _, err := files.Read(); err != nil || files.CertFile == "" || auth != "none" && files.CAFile == "" {
-		for _, l := range secure {
-			m.todo("The listener %s (%s) is left out: it needs a certificate and an unencrypted key in PEM files on this machine. "+
-				"Convert the key store with `openssl pkcs12 -nodes`, and import again with %s.", l.Name, l.Protocol, flags)
-		}
-		return false
-	}
-	m.takeFile("tls.cert.file", storeKey)
-	m.takeFile("tls.key.file", storeKey)
-	if auth != "none" {
-		m.takeFile("tls.client.ca.file", trustKey)
-		m.Settings["tls.client.auth"], m.handled[authKey] = auth, ""
-		if len(secure) > 1 {
-			m.todo("tls.client.auth: %s applies to all TLS listeners, not only to %s.", auth, asker.Name)
-		}
-	}
-	return true
-}
-
-func (m *importer) takeFile(key, kafkaKey string) {
-	if m.Settings[key] == "" {
-		m.Settings[key], m.handled[kafkaKey] = m.from.Get(kafkaKey), ""
-	}
 }

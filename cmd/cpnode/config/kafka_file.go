@@ -15,7 +15,7 @@ var sameKeys = []string{
 	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "offsets.retention.minutes",
 	"group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "group.max.session.timeout.ms", "group.max.size",
 	"transaction.max.timeout.ms", "transactional.id.expiration.ms", "producer.id.expiration.ms", "super.users",
-	"delete.topic.enable",
+	"delete.topic.enable", "connections.max.reauth.ms",
 }
 
 // renamedKeys have another name here.
@@ -52,9 +52,9 @@ var otherKeys = []struct {
 	reason  string
 }{
 	{regexp.MustCompile(`^(sasl|listener\.name\..*\.sasl)\.`),
-		"users are stored in the cluster and log in with SCRAM or PLAIN: see cpnode user add"},
+		"users are stored in the cluster (see cpnode user add), or have tokens of the provider in sasl.oauthbearer.*"},
 	{regexp.MustCompile(`^(ssl|listener\.name\..*\.ssl)\.`),
-		"all TLS listeners use the PEM files of tls.cert.file, tls.key.file and tls.client.ca.file"},
+		"TLS listeners use the PEM files of tls.* and listener.tls.*"},
 	{regexp.MustCompile(`^(authorizer\.|allow\.everyone\.|principal\.builder\.)`),
 		"ACLs are built in, and deny what they do not allow: see cpnode acl and cpnode access"},
 	{regexp.MustCompile(`^(zookeeper\.|controller\.|process\.roles$|metadata\.|broker\.(id\.gen|heartbeat|session)|reserved\.broker\.)`),

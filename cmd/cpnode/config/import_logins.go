@@ -1,0 +1,155 @@
+package config
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// importLogins carries over how the imported listeners name their clients, and says which ways to log in are dropped.
+func (m *importer) importLogins(all []ops.Listener) {
+	byMechanism := map[string][]ops.Listener{}
+	var byCertificate []ops.Listener
+	for _, l := range all {
+		for _, mechanism := range m.mechanisms(l) {
+			byMechanism[mechanism] = append(byMechanism[mechanism], l)
+		}
+		if m.verifiesClients(l) && !l.RequiresSASL() {
+			byCertificate = append(byCertificate, l)
+		}
+	}
+	m.importPrincipalRules(byCertificate)
+	for _, mechanism := range slices.Sorted(maps.Keys(byMechanism)) {
+		m.importMechanism(mechanism, byMechanism[mechanism])
+	}
+	if m.from.Get("delegation.token.secret.key", "delegation.token.master.key") != "" {
+		m.todo("Logins with delegation tokens are dropped. Give those clients passwords, certificates or OAuth.")
+	}
+	if slices.ContainsFunc(all, func(l ops.Listener) bool { return m.listenerValue(l, "principal.builder.class") != "" }) {
+		m.todo("principal.builder.class is dropped. Check that your ACLs name users, certificates and tokens as cpnode does.")
+	}
+}
+
+// mechanisms are those of SASL that Kafka enables on a listener.
+func (m *importer) mechanisms(l ops.Listener) []string {
+	if !l.RequiresSASL() {
+		return nil
+	}
+	return properties.List(strings.ToUpper(cmp.Or(m.listenerValue(l, "sasl.enabled.mechanisms"), "GSSAPI")))
+}
+
+func listenerNames(all []ops.Listener) string {
+	var names []string
+	for _, l := range all {
+		names = append(names, l.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+func (m *importer) importPrincipalRules(all []ops.Listener) {
+	if len(all) == 0 {
+		return
+	}
+	rules := m.listenerValue(all[0], principalRulesKey)
+	_, err := access.ParsePrincipalRules(rules)
+	if err != nil || slices.ContainsFunc(all, func(l ops.Listener) bool { return m.listenerValue(l, principalRulesKey) != rules }) {
+		// With whole subjects for names, ACLs that deny would miss their users, and those for User:* would not.
+		m.Settings[principalRulesKey] = "RULE:^$//"
+		m.todo("Logins with certificates on %s are rejected until you rewrite %s: it must be the same for all listeners, in RE2 syntax.",
+			listenerNames(all), principalRulesKey)
+		return
+	}
+	if rules == "" {
+		return
+	}
+	m.Settings[principalRulesKey] = rules
+	for _, l := range all {
+		m.handled[m.listenerKey(l, principalRulesKey)] = ""
+	}
+}
+
+func (m *importer) importMechanism(mechanism string, all []ops.Listener) {
+	handled := func(l ops.Listener) bool {
+		return m.from.Get(listenerPrefix(l)+strings.ToLower(mechanism)+".sasl.server.callback.handler.class") != ""
+	}
+	switch {
+	case mechanism == "OAUTHBEARER":
+		m.importOAuth(all)
+	case mechanism == "GSSAPI":
+		m.todo("Logins with Kerberos (GSSAPI) on %s are dropped. Give those clients passwords, certificates or OAuth.", listenerNames(all))
+	case !slices.Contains([]string{access.Plain, ops.ScramSHA256, ops.ScramSHA512}, mechanism):
+		m.todo("Logins on %s with another mechanism than PLAIN, SCRAM or OAUTHBEARER are dropped.", listenerNames(all))
+	case slices.ContainsFunc(all, handled):
+		m.todo("The callback handler that checks %s on %s is dropped. Add its users with `cpnode user add`.", mechanism, listenerNames(all))
+	default:
+		m.todo("Passwords for %s on %s are not imported. Add the users with `cpnode user add`.", mechanism, listenerNames(all))
+	}
+}
+
+const oauthPrefix = "sasl.oauthbearer."
+
+// oauthSettings has the keys below oauthPrefix, each with its option in the JAAS configuration of Strimzi, if there is one.
+var oauthSettings = map[string]string{
+	"expected.issuer": "oauth.valid.issuer.uri", "expected.audience": "oauth.client.id", "jwks.endpoint.url": "oauth.jwks.endpoint.uri",
+	"sub.claim.name": "oauth.username.claim", "clock.skew.seconds": "", "jwks.endpoint.refresh.ms": "",
+}
+
+var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*"([^"]*)"`)
+
+// oauthOf returns a listener's settings by cpnode's keys, and the keys of Kafka that have them. It returns none if the
+// listener checks tokens in a way that cpnode cannot.
+func (m *importer) oauthOf(l ops.Listener) (settings map[string]string, from []string) {
+	prefix, options := listenerPrefix(l)+"oauthbearer.", map[string]string{}
+	for _, option := range jaasOption.FindAllStringSubmatch(m.from.Get(prefix+"sasl.jaas.config"), -1) {
+		options[option[1]] = option[2]
+	}
+	if options["oauth.custom.claim.check"] != "" {
+		return nil, nil
+	}
+	if !strings.EqualFold(options["oauth.check.audience"], "true") {
+		delete(options, "oauth.client.id")
+	}
+	settings = map[string]string{}
+	for name, option := range oauthSettings {
+		key := oauthPrefix + name
+		own := prefix + key
+		if m.from.Get(own) == "" {
+			own = m.listenerKey(l, key)
+		}
+		if value := cmp.Or(options[option], m.from.Get(own)); value != "" {
+			settings[key], from = value, append(from, own)
+		}
+	}
+	return settings, from
+}
+
+// importOAuth imports nothing unless all listeners check the issuer and the audience, and in the same way.
+func (m *importer) importOAuth(all []ops.Listener) {
+	settings, _ := m.oauthOf(all[0])
+	usable := settings[oauthPrefix+"expected.issuer"] != "" && settings[oauthPrefix+"expected.audience"] != ""
+	var imported []string
+	for _, l := range all {
+		own, from := m.oauthOf(l)
+		usable, imported = usable && maps.Equal(own, settings), append(imported, from...)
+	}
+	for name, value := range settings {
+		key, known := keyNamed(name)
+		usable = usable && known && unfit(key, value) == ""
+	}
+	if !usable {
+		m.todo("Logins with OAUTHBEARER on %s are dropped until you set %[2]sexpected.issuer and %[2]sexpected.audience. "+
+			"All listeners share them, and tokens must be signed JWTs; no other claim is checked.", listenerNames(all), oauthPrefix)
+		return
+	}
+	maps.Copy(m.Settings, settings)
+	for _, key := range imported {
+		m.handled[key] = ""
+	}
+	m.todo("All listeners and the HTTP API accept the tokens that Kafka accepted on %s. Their users need ACLs.", listenerNames(all))
+}

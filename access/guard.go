@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -29,13 +30,16 @@ type Config struct {
 	Logger *slog.Logger
 	// Registerer takes the metrics; nil keeps none.
 	Registerer prometheus.Registerer
+	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
+	OAuth *oauth.Verifier
 }
 
 // Guard decides for one node. It may be used from any goroutine.
 type Guard struct {
-	state      State    // nil with a mirror
-	mirror     *Mirror  // nil for the guard of a node
-	superUsers []string // of a node, by name
+	state      State           // nil with a mirror
+	mirror     *Mirror         // nil for the guard of a node
+	superUsers []string        // of a node, by name
+	oauth      *oauth.Verifier // nil without a provider
 	logger     *slog.Logger
 	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
@@ -54,6 +58,7 @@ func New(state State, config Config) *Guard { return newGuard(state, nil, config
 
 func newGuard(state State, mirror *Mirror, config Config) *Guard {
 	g := &Guard{state: state, mirror: mirror, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
+	g.oauth = config.OAuth
 	for _, principal := range config.SuperUsers {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
 			g.superUsers = append(g.superUsers, name)

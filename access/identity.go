@@ -64,18 +64,21 @@ const (
 	ByCertificate Kind = 3
 	Owner         Kind = 4 // of a node's data directory, who could read and change all of it anyway
 	Node          Kind = 5 // the process of a node itself
+	ByOAuth       Kind = 6 // a token of the OAuth provider; like a certificate, it stands for no stored user
 )
 
 // Identity is who asks. The zero value is anonymous. It goes to the leader with a request, and has what the leader
 // needs to tell whether it still holds.
 type Identity struct {
 	Kind Kind
-	Name string // of the user, or the certificate's subject
+	Name string // of the user, the certificate's subject, or the OAuth token's
 	Port string
 	Host netip.Addr
 	// Created and PasswordSet are those of the store.User who logged in. A PasswordSet of 0 outlasts a new password.
 	Created, PasswordSet uint64
 	TokenHash            string
+	// ExpiresAt is when an OAuth token is no longer accepted, in Unix milliseconds; 0 is never.
+	ExpiresAt int64
 }
 
 // Principal is the identity as ACLs name it.

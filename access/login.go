@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -21,11 +22,12 @@ const (
 	reasonWrongPassword = "wrong password"
 )
 
-// turnAway counts and logs a failed login, and is what the client hears.
-func (g *Guard) turnAway(id *Identity, why string) error {
+// turnAway counts and logs a failed login, and is what the client hears. details are further attributes of the log line.
+func (g *Guard) turnAway(id *Identity, why string, details ...any) error {
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
 	g.lines.Say(id.Port+id.address()+why, func() {
-		g.logger.Warn("client authentication failed", "name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why)
+		attributes := []any{"name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why}
+		g.logger.Warn("client authentication failed", append(attributes, details...)...)
 	})
 	if why != reasonNoUser && why != reasonCleartext {
 		why = "invalid or expired credentials"
@@ -95,8 +97,11 @@ func (g *Guard) TokenExpiry(secret string) time.Time {
 	return time.Time{}
 }
 
-// Token logs in whoever has a token of the state, or a session of this node.
+// Token logs in whoever has a token of the state or of the OAuth provider, or a session of this node.
 func (g *Guard) Token(ctx context.Context, peer Peer, secret string) (*Identity, error) {
+	if oauth.IsJWT(secret) {
+		return g.oauthToken(ctx, peer, secret, "")
+	}
 	began, r, hash := time.Now(), g.rules(), hashOf(secret)
 	id, known := g.sessions.find(hash, began)
 	if t, ok := r.tokens[hash]; ok {

@@ -17,11 +17,16 @@ type Snapshot struct {
 	Users      map[string]*store.User
 	ACLs       []store.ACL
 	SuperUsers []string // by name
+	// OAuthKeys serve a broker that starts while the OAuth provider is unavailable.
+	OAuthKeys []byte `json:",omitempty"`
 }
 
 // Snapshot is what this guard decides by in a state.
 func (g *Guard) Snapshot(tx *store.ReadTx) (_ *Snapshot, err error) {
 	s := &Snapshot{Users: map[string]*store.User{}, SuperUsers: slices.Clone(g.superUsers)}
+	if g.oauth != nil {
+		s.OAuthKeys = g.oauth.Export()
+	}
 	s.Access, err = tx.Access()
 	return s, errors.Join(err,
 		tx.Users(func(name string, u *store.User) { s.Users[name] = u }),
@@ -64,6 +69,9 @@ func (m *Mirror) Set(s *Snapshot, until time.Time) error {
 	unusable := func(acl store.ACL) bool { return len(acl.Principal) < len(userPrefix) }
 	if slices.ContainsFunc(s.ACLs, unusable) || slices.Contains(slices.Collect(maps.Values(s.Users)), nil) {
 		return errors.New("the snapshot of users and ACLs is malformed")
+	}
+	if verifier := m.guard.oauth; verifier != nil {
+		verifier.Seed(s.OAuthKeys)
 	}
 	m.lease.Store(&lease{rules: newRules(s), until: until})
 	return nil

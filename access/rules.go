@@ -78,6 +78,9 @@ func (r *rules) lapsed(id *Identity, now func() time.Time) string {
 	if id.Kind == Anonymous && r.On {
 		return reasonNoUser
 	}
+	if id.ExpiresAt != 0 && now().UnixMilli() >= id.ExpiresAt {
+		return "the token has expired"
+	}
 	if id.Kind != ByPassword && id.Kind != ByToken {
 		return ""
 	}

@@ -14,7 +14,7 @@ import (
 // Plain is the SASL mechanism that sends the password itself.
 const Plain = "PLAIN"
 
-// Mechanisms are those of SASL that a client may use on its connection.
+// Mechanisms are those of SASL that a client may use on its connection with a password. See also Guard.Mechanisms.
 func (p *Peer) Mechanisms() []string {
 	if p.Private {
 		return []string{Plain, ops.ScramSHA256, ops.ScramSHA512}
@@ -32,14 +32,33 @@ func (g *Guard) SASL(peer Peer, mechanism string) (Exchange, error) {
 	switch {
 	case hashes[mechanism] != nil:
 		return g.scram(id, mechanism)
-	case mechanism != Plain:
-		return nil, g.turnAway(&id, "the SASL mechanism must be one of "+strings.Join(peer.Mechanisms(), ", "))
+	case mechanism == OAuthBearer && g.oauth == nil:
+		return nil, g.turnAway(&id, reasonNoOAuth)
+	case mechanism != Plain && mechanism != OAuthBearer:
+		return nil, g.turnAway(&id, "the SASL mechanism must be one of "+strings.Join(g.Mechanisms(peer), ", "))
 	case !peer.Private:
 		return nil, g.turnAway(&id, reasonCleartext)
+	case mechanism == OAuthBearer:
+		return g.oauthBearer(peer), nil
 	}
 	return func(ctx context.Context, message []byte) ([]byte, *Identity, error) {
 		id, err := g.plain(ctx, peer, string(message))
 		return nil, id, err
+	}, nil
+}
+
+// Reauthenticate is SASL for a client that has logged in as user. It fails for any other principal.
+func (g *Guard) Reauthenticate(peer Peer, mechanism string, user *Identity) (Exchange, error) {
+	exchange, err := g.SASL(peer, mechanism)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, message []byte) ([]byte, *Identity, error) {
+		answer, id, err := exchange(ctx, message)
+		if id != nil && id.Principal() != user.Principal() {
+			return nil, nil, g.turnAway(id, "a re-authentication must not change the principal", "previous", cut(user.Name, 64))
+		}
+		return answer, id, err
 	}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/survey"
@@ -73,6 +74,8 @@ type EmbeddedConfig struct {
 	SuperUsers string
 	// Rack is the node's zone, whose brokers without disks prefer it; empty is that of the node's own broker.
 	Rack string
+	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
+	OAuth *oauth.Verifier
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -141,8 +144,9 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	}
 	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
-	e.guard = access.New(node,
-		access.Config{SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer})
+	e.guard = access.New(node, access.Config{
+		SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth,
+	})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {
 		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}

@@ -66,7 +66,11 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 // appendCaller writes | kind 1 | created 8 | password set 8 |, then name, address and hash of the token, each behind
 // its length as a varint.
 func appendCaller(dst []byte, by *access.Identity) []byte {
-	dst = append(dst, byte(by.Kind))
+	kind := by.Kind
+	if kind == access.ByOAuth { // to the leader both are a verified name without a stored user, and every release knows this one
+		kind = access.ByCertificate
+	}
+	dst = append(dst, byte(kind))
 	dst = binary.BigEndian.AppendUint64(dst, by.Created)
 	dst = binary.BigEndian.AppendUint64(dst, by.PasswordSet)
 	for _, text := range [...]string{by.Name, string(by.Host.AsSlice()), by.TokenHash} {

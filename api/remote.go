@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -27,6 +28,8 @@ type RemoteConfig struct {
 	Registerer prometheus.Registerer
 	// Rack is the broker's zone: a node in it is preferred, even the leader.
 	Rack string
+	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
+	OAuth *oauth.Verifier
 }
 
 // Remote is the control plane for a Kafka broker that is no node. It holds no copy of the state: one node, in its zone
@@ -73,7 +76,7 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	r := &Remote{client: clientOver(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
 	r.Operations, r.client.pin = Operations{r}, &pin{clocks: map[int]nodeClock{}}
 	r.client.rack = config.Rack
-	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer})
+	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth})
 	r.facts.Store(&feedFacts{Settings: ops.DefaultSettings()})
 	r.logs.init()
 	r.metrics = newRemoteMetrics(config.Registerer, r)

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/connlimit"
@@ -73,7 +74,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	s.closing, s.clock = closing, newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
-	s.http = newHTTPServer(s)
+	s.http = newHTTPServer(s, e.guard)
 	s.http.RegisterOnShutdown(end)
 	return s
 }
@@ -82,7 +83,11 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 // serve. It must be called before Serve.
 func (s *Server) ReadyWhen(ready func() error) { s.readiness = ready }
 
-func newHTTPServer(h http.Handler) *http.Server {
+func newHTTPServer(h http.Handler, guard *access.Guard) *http.Server {
+	headerBytes := maxHeaderBytes
+	if guard.AcceptsOAuth() {
+		headerBytes += oauth.MaxTokenBytes
+	}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
@@ -90,7 +95,7 @@ func newHTTPServer(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler: h, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, BaseContext: withEntrance,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytes, BaseContext: withEntrance,
 		ConnState: connlimit.HTTP, // who waits for an answer need not make room for others
 	}
 }

@@ -27,7 +27,7 @@ type BrokerServer struct {
 // NewBrokerServer serves the probes of the broker that uses remote. ready says why it is not.
 func NewBrokerServer(remote *Remote, ready func() error, config ServerConfig) *BrokerServer {
 	s := &BrokerServer{remote: remote, ready: ready, config: config, hosts: newHosts(strings.Split(config.AllowedHosts, ","))}
-	s.http = newHTTPServer(s)
+	s.http = newHTTPServer(s, s.remote.Guard())
 	return s
 }
 

@@ -49,6 +49,8 @@ type Config struct {
 	PeerAddr string
 	// Policy decides which listeners require a login before access control is on, and where passwords are accepted (kafka.insecure).
 	Policy access.Policy
+	// MaxReauth is how soon a SASL client must authenticate again; 0 means only when its token expires (connections.max.reauth.ms).
+	MaxReauth time.Duration
 	// DrainTime is how long Drain directs clients to the other brokers; 0: Drain does nothing (broker.drain.ms).
 	DrainTime time.Duration
 
@@ -201,6 +203,7 @@ func (c *Config) Validate() error {
 	}{
 		{"RowsPerSecond", c.RowsPerSecond, 0},
 		{"BrokerID", int64(c.BrokerID), 0},
+		{"MaxReauth", int64(c.MaxReauth), 0},
 		{"CommitInterval", int64(c.CommitInterval), 0},
 		{"MaxMessageBytes", int64(c.MaxMessageBytes), recordbatch.HeaderBytes},
 		{"MaxTimestampAhead", int64(c.MaxTimestampAhead), 0},

@@ -190,6 +190,9 @@ func (c *connection) read(ctx context.Context) error {
 			return err
 		}
 		a, err := c.handle(ctx, frame, lease)
+		if c.login.undecided {
+			err = errAuthentication
+		}
 		if err != nil {
 			lease.Release()
 			return err
@@ -217,7 +220,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	if !ok || c.forwardedFor != nil && !crossesLinks(key) {
 		return nil, protocolErrorf("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
-	user, err := c.login.admit(&entry)
+	user, err := c.login.admit(kmsg.Key(key), &entry)
 	if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // pool is brokers behind a load balancer that takes them in turn.
@@ -33,6 +35,11 @@ func startPool(t *testing.T, size int, adjust ...func(i int, c *Config)) *pool {
 	node := startCounted(t)
 	node.addTopics(t, 1, 6)
 	require.NoError(t, node.Close())
+	return startPoolOn(t, node.embedded, node.bucket, size, adjust...)
+}
+
+// startPoolOn is startPool for a node that is running.
+func startPoolOn(t *testing.T, plane *api.Embedded, objects objectstore.Store, size int, adjust ...func(i int, c *Config)) *pool {
 	balancer := listenLocally(t)
 	p := &pool{addr: balancer.Addr().String()}
 	for i := range size {
@@ -42,7 +49,7 @@ func startPool(t *testing.T, size int, adjust ...func(i int, c *Config)) *pool {
 		for _, set := range adjust {
 			set(i, &config)
 		}
-		b, err := New(node.embedded, node.bucket, config)
+		b, err := New(plane, objects, config)
 		require.NoError(t, err)
 		t.Cleanup(func() { b.Close() })
 		go b.Serve(l)
@@ -50,7 +57,7 @@ func startPool(t *testing.T, size int, adjust ...func(i int, c *Config)) *pool {
 		until(t, "the broker is in service", b.brokers.InService)
 	}
 	for _, b := range p.brokers {
-		until(t, "all brokers are known", func() bool { return len(b.brokers.List(t.Context())) == size })
+		until(t, "all brokers are known", func() bool { return len(b.brokers.List(t.Context())) >= size })
 	}
 	go p.balance(balancer)
 	return p

@@ -36,7 +36,7 @@ type guardedBroker struct {
 	addr, log string
 }
 
-func startGuarded(t testing.TB, objects objectstore.Store) *guardedBroker {
+func startGuarded(t testing.TB, objects objectstore.Store, adjust ...func(*api.EmbeddedConfig, *Config)) *guardedBroker {
 	c := raftnode.DefaultConfig()
 	c.NodeID, c.RaftAddr, c.DataDir = "n", "127.0.0.1:0", t.TempDir()
 	node, err := raftnode.Open(c)
@@ -46,12 +46,13 @@ func startGuarded(t testing.TB, objects objectstore.Store) *guardedBroker {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	t.Cleanup(func() { log.Close() })
-	g := &guardedBroker{
-		embedded: api.NewEmbedded(node, api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}), log: log.Name(),
-	}
-	config := DefaultConfig()
+	plane, config := api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}, DefaultConfig()
 	config.NodeID, config.CommitInterval, config.AutoCreateTopics, config.CacheBytes = "n", time.Millisecond, true, 0
 	config.Policy.AskBeyondLoopback = true
+	for _, set := range adjust {
+		set(&plane, &config)
+	}
+	g := &guardedBroker{embedded: api.NewEmbedded(node, plane), log: log.Name()}
 	g.Broker, err = New(planeOf(t, g.embedded), objects, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { g.Close() })

@@ -18,11 +18,11 @@ import (
 // The limits for a client that has not logged in yet.
 const (
 	loginTime        = 10 * time.Second
-	maxLoginBytes    = 8 << 10 // of one request
+	maxLoginBytes    = 8 << 10 // of one request, without an OAuth token
 	maxLoginRequests = 8       // SCRAM takes five, with a version of ApiVersions that is not known
 )
 
-// login is the identity of a connection's client. It is decided once: by SASL, or else by the first other request.
+// login is the identity of a connection's client. Its principal is decided once: by SASL, or else by the first other request.
 type login struct {
 	guard        *access.Guard // nil: there is no authentication
 	listener     net.Addr
@@ -33,10 +33,12 @@ type login struct {
 	begun        atomic.Bool                     // the client began SASL, and must complete it
 
 	// For the reader alone:
-	exchange access.Exchange // nil outside a SASL exchange
-	bare     bool            // SASL tokens come without a request header, after SaslHandshake version 0
-	failed   bool            // the connection closes after the response
-	requests int
+	exchange  access.Exchange // nil outside a SASL exchange
+	bare      bool            // SASL tokens come without a request header, after SaslHandshake version 0
+	failed    bool            // the connection closes after the response
+	undecided bool            // the connection closes without the response
+	requests  int
+	session   saslSession
 }
 
 // errAuthentication ends a connection. The guard has logged why.
@@ -82,10 +84,12 @@ func (l *login) isValid() bool {
 }
 
 // admit returns the user who sends a request; nil if the request needs none.
-func (l *login) admit(s *apiEntry) (*access.Identity, error) {
+func (l *login) admit(key kmsg.Key, s *apiEntry) (*access.Identity, error) {
 	switch user := l.user.Load(); {
 	case !l.decidable():
 		return nil, errAuthentication
+	case user != nil && !l.session.admits(key):
+		return nil, protocolErrorf("the SASL session of %s has expired, and the client did not authenticate again", user.Principal())
 	case user != nil:
 		return user, l.guard.Check(user)
 	case l.guard == nil || s.needs.beforeLogin:
@@ -101,7 +105,11 @@ func (l *login) admit(s *apiEntry) (*access.Identity, error) {
 // loginFrame reads a request of a client that must still log in. Such a client takes no memory from the pool, and cannot avoid
 // eviction from a full listener by sending slowly.
 func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
-	if c.login.requests++; size > maxLoginBytes || c.login.requests > maxLoginRequests {
+	limit := int64(maxLoginBytes)
+	if c.login.session.mechanism == access.OAuthBearer {
+		limit += access.MaxOAuthMessageBytes
+	}
+	if c.login.requests++; size > limit || c.login.requests > maxLoginRequests {
 		return nil, protocolErrorf("request too large for an unauthenticated client: configure SASL credentials")
 	}
 	frame := make([]byte, size)
@@ -112,18 +120,24 @@ func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
 	return frame, nil
 }
 
-// saslHandshake begins a login. There is no re-authentication, since clients are given no session lifetime.
+// saslHandshake begins a login, or the re-authentication of a session that has a lifetime.
 func (b *Broker) saslHandshake(_ context.Context, c *call, r *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshakeResponse {
 	response, l := kmsg.NewPtrSASLHandshakeResponse(), &c.conn.login
-	if l.guard == nil || c.user != nil || l.begun.Swap(true) {
+	var err error
+	switch {
+	case c.user != nil && l.exchange == nil && l.session.mayRenew(r):
+		l.exchange, err = l.guard.Reauthenticate(l.peer, r.Mechanism, c.user)
+	case l.guard == nil || c.user != nil || l.begun.Swap(true):
 		response.ErrorCode, l.failed = kerr.IllegalSaslState.Code, true
 		return response
+	default:
+		l.session = saslSession{mechanism: r.Mechanism, longest: b.config.MaxReauth}
+		l.exchange, err = l.guard.SASL(l.peer, r.Mechanism)
 	}
-	exchange, err := l.guard.SASL(l.peer, r.Mechanism)
 	if err != nil {
 		response.ErrorCode, l.failed = kerr.UnsupportedSaslMechanism.Code, true
 	}
-	l.exchange, l.bare, response.SupportedMechanisms = exchange, r.Version == 0, l.peer.Mechanisms()
+	l.bare, response.SupportedMechanisms = r.Version == 0, l.guard.Mechanisms(l.peer)
 	return response
 }
 
@@ -135,17 +149,25 @@ func (b *Broker) saslAuthenticate(ctx context.Context, c *call, r *kmsg.SASLAuth
 		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, new("authentication must start with SaslHandshake")
 	} else if response.SASLAuthBytes, err = l.step(ctx, r.SASLAuthBytes); err != nil {
 		response.ErrorCode, response.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
+	} else if l.exchange == nil {
+		response.SessionLifetimeMillis = l.session.lifetimeMillis()
 	}
 	l.failed = response.ErrorCode != 0
 	return response
 }
 
 func (l *login) step(ctx context.Context, message []byte) ([]byte, error) {
-	ctx, cancel := context.WithDeadline(ctx, l.deadline) // password checks may be queued
+	deadline := l.deadline
+	if l.user.Load() != nil { // a re-authentication
+		deadline = time.Now().Add(loginTime)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline) // password checks may be queued
 	defer cancel()
 	reply, user, err := l.exchange(ctx, message)
+	l.undecided = errors.Is(err, access.ErrUndecided) // clients would treat an authentication error as fatal
 	if user != nil {
 		l.exchange, l.bare = nil, false
+		l.session.begin(user)
 		l.user.Store(user)
 	}
 	return reply, err

@@ -45,7 +45,7 @@ func StartBroker(ctx context.Context, config BrokerConfig) (*Broker, error) {
 	}
 	// Close undoes these in reverse: the broker leaves while probes are still answered, and the control plane and the
 	// object store are there for its last commits.
-	if err := b.start(b.listen, b.watchCertificate, b.openObjects, b.connect, b.exportCredentialExpiry,
+	if err := b.start(b.listen, b.watchCertificate, b.openOAuth, b.refreshOAuthKeys, b.openObjects, b.connect, b.exportCredentialExpiry,
 		b.startWorkers, b.startHTTP, b.startKafka); err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (b *Broker) connect() (err error) {
 	if b.client, err = api.NewClient(b.controlPlane); err != nil {
 		return err
 	}
-	b.plane = api.NewRemote(b.client, api.RemoteConfig{Logger: b.logger, Registerer: b.registry, Rack: c.Kafka.Rack})
+	b.plane = api.NewRemote(b.client, api.RemoteConfig{Logger: b.logger, Registerer: b.registry, Rack: c.Kafka.Rack, OAuth: b.verifier})
 	b.onClose(func() error {
 		b.plane.Close()
 		b.client.Close()

@@ -18,7 +18,7 @@ import (
 
 // BrokerConfig configures a Broker. Start from DefaultBrokerConfig, and add the endpoints and the object store.
 type BrokerConfig struct {
-	// Config has the listeners, TLS, Kafka, the object store, Merge and Compact. What only a node has is ignored.
+	// Config has the listeners, TLS, OAuth, Kafka, the object store, Merge and Compact. What only a node has is ignored.
 	//
 	// Kafka.NodeID is the broker's name, which no other running broker may have; empty derives one from the host name
 	// and the addresses. Without a Kafka listener the broker takes DefaultKafkaAddr, or a free port if that is in use.
@@ -71,7 +71,8 @@ func (c *BrokerConfig) Validate() error {
 	if err := c.ControlPlane.Validate(); err != nil {
 		return fmt.Errorf("ControlPlane.%w", err)
 	}
-	return cmp.Or(config.validateHTTP(), config.validateWorkers(), config.validateTLS(), config.validateKafka(), config.validateStoreName())
+	return cmp.Or(config.validateHTTP(), config.validateWorkers(), config.validateTLS(), config.validateKafka(), config.validateStoreName(),
+		config.OAuth.Validate())
 }
 
 // defaultName is the same when a broker restarts at its address, so that it replaces its predecessor at once.

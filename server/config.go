@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/broker"
@@ -60,6 +61,8 @@ type Config struct {
 	HTTPInsecure, KafkaInsecure, Insecure bool
 	// SuperUsers lists the principals that ACLs do not limit: "User:alice;User:bob".
 	SuperUsers string
+	// OAuth names the provider whose tokens the Kafka and HTTP listeners accept.
+	OAuth oauth.Config
 	// AllowedHosts lists, separated by commas, further Host headers that a loopback HTTP listener accepts.
 	AllowedHosts string
 
@@ -122,7 +125,7 @@ func DefaultConfig() Config {
 	node.DataDir, node.RaftAddr = "cpnode-data", DefaultRaftAddr
 	return Config{
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
-		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone},
+		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone}, OAuth: oauth.DefaultConfig(),
 		ObjectStore: objectstore.Config{Type: NoObjectStore},
 		InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval,
 		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,

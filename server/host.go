@@ -14,6 +14,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
@@ -37,6 +38,7 @@ type host struct {
 	guarded   objectstore.Store    // observed behind the check of ownership, for all others
 	monitor   *storehealth.Monitor // nil for a private store, or one in memory
 	meter     *usage.Meter
+	verifier  *oauth.Verifier // nil without an OAuth provider
 
 	// The owner sets these before start.
 	ready        func() error  // nil once Kafka clients may be served

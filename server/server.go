@@ -36,7 +36,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	restore := func() error { return s.restoreIfLost(ctx) }
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
-	if err := s.start(s.listen, s.watchCertificate, s.openObjects, restore, s.openNode,
+	if err := s.start(s.listen, s.watchCertificate, s.openOAuth, s.openObjects, restore, s.openNode, s.refreshOAuthKeys,
 		s.watchObjects, s.startWorkers, s.startHTTP, s.startKafka); err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (s *Server) openNode() (err error) {
 	s.background(s.watchNode)
 	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
 		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
-		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack,
+		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack, OAuth: s.verifier,
 	})
 	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty
 		return os.MkdirAll(c.ObjectStore.Directory, 0o700)

@@ -54,13 +54,13 @@ var groups = []struct {
 	keys  []Key
 }{
 	{"Node", nodeKeys}, {"Kafka", kafkaKeys}, {"New topics", topicKeys}, {"Groups of the consumer protocol", consumerGroupKeys},
-	{"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
+	{"TLS for clients", tlsKeys}, {"Access", accessKeys}, {"OAuth", oauthKeys}, {"Workers", workerKeys}, {"Object store", objectStoreKeys},
 	{"State and log entries", stateKeys}, {"Limits", limitKeys}, {"Leader eligibility", fitnessKeys}, {"Raft", raftKeys},
 	{"Tiered storage, for brokers that embed cpnode", tierKeys},
 }
 
 // Keys is every key, in the order of the reference. All need a restart to change.
-var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, consumerGroupKeys, tlsKeys, accessKeys, workerKeys, objectStoreKeys,
+var Keys = slices.Concat(nodeKeys, kafkaKeys, topicKeys, consumerGroupKeys, tlsKeys, accessKeys, oauthKeys, workerKeys, objectStoreKeys,
 	stateKeys, limitKeys, fitnessKeys, raftKeys, tierKeys)
 
 var nodeKeys = []Key{

@@ -1,0 +1,55 @@
+package access
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/oidc"
+)
+
+func TestOAuthTokenIsNoStoredUser(t *testing.T) {
+	t.Parallel()
+	w, p := newWorld(t), oidc.Start(t)
+	w.Guard = New(w, Config{
+		SuperUsers: []string{"User:root"}, OAuth: oidc.Run(t, p.Config(), ""), Logger: slog.New(slog.NewTextHandler(&w.log, nil)),
+	})
+	w.user("ada", "secret")
+	w.do(&ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin})
+	w.acls("ALLOW ada READ LITERAL orders *")
+	ada, err := w.Token(t.Context(), client, p.Token("ada", nil))
+	require.NoError(t, err)
+	require.True(t, w.Allows(ada, Read.Topic("orders")))
+	require.False(t, w.Allows(ada, Write.Topic("orders")), "the stored user's admin flag")
+	root, err := w.Token(t.Context(), client, p.Token("root", nil))
+	require.NoError(t, err)
+	require.True(t, w.Allows(root, Alter.Cluster()))
+	require.Equal(t, "the token has expired", w.rules().lapsed(root, func() time.Time { return time.Now().Add(2 * time.Hour) }))
+
+	cleartext := Peer{Port: PortKafka}
+	require.NotContains(t, w.Mechanisms(cleartext), OAuthBearer)
+	_, err = w.SASL(cleartext, OAuthBearer)
+	require.ErrorContains(t, err, reasonCleartext)
+	token := p.Token("ada", oidc.Claims{"aud": "web"})
+	_, err = w.Token(t.Context(), client, token)
+	require.EqualError(t, err, "UNAUTHENTICATED: invalid or expired credentials")
+	require.Contains(t, w.log.String(), `expected.audience" found=web`)
+	require.NotContains(t, w.log.String(), strings.Split(token, ".")[1])
+}
+
+func TestOAuthMessages(t *testing.T) {
+	token, actAs, ok := parseOAuthMessage([]byte("n,a=x=2Cy=3D,\x01host=h\x01auth=bearer t.o.k\x01traceId=a=b\x01\x01"))
+	require.True(t, ok)
+	require.Equal(t, []string{"t.o.k", "x,y="}, []string{token, actAs})
+	for _, message := range []string{
+		"", "\x01", "n,,\x01\x01", "n,,\x01auth=Bearer t\x01", "p=tls-unique,,\x01auth=Bearer t\x01\x01", "n,,\x01auth=Basic t\x01\x01",
+		"n,,\x01auth=Bearer t\x01auth=Bearer u\x01\x01", "n,,\x01auth=Bearer t\x01flag\x01\x01",
+	} {
+		_, _, ok := parseOAuthMessage([]byte(message))
+		require.False(t, ok, "%q", message)
+	}
+}

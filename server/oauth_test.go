@@ -1,0 +1,50 @@
+package server_test
+
+import (
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/oidc"
+)
+
+func TestHTTPTakesOAuthTokens(t *testing.T) {
+	t.Parallel()
+	p, c := oidc.Start(t), server.DefaultConfig()
+	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.HTTPAddr = "a", t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
+	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: t.TempDir()}
+	c.OAuth, c.SuperUsers, c.Logger = p.Config(), "User:root", slog.New(slog.DiscardHandler)
+	node, err := server.Start(t.Context(), c)
+	require.NoError(t, err)
+	defer node.Close()
+	require.NoError(t, node.WaitReady(t.Context()))
+	status := func(addr, token string) int {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil)
+		require.NoError(t, err)
+		request.Header.Set("Authorization", "Bearer "+token)
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		defer response.Body.Close()
+		return response.StatusCode
+	}
+	addr, root := node.Addresses().HTTP.Advertised, p.Token("root", oidc.Claims{"groups": strings.Repeat("g", 20<<10)})
+	require.Equal(t, http.StatusOK, status(addr, root))
+	require.Equal(t, http.StatusForbidden, status(addr, p.Token("ada", nil)))
+	require.Equal(t, http.StatusUnauthorized, status(addr, p.Token("root", oidc.Claims{"aud": "web"})))
+
+	p.Unavailable.Store(true)
+	require.Equal(t, http.StatusServiceUnavailable, status(addr, oidc.Start(t).Token("root", oidc.Claims{"iss": p.URL})))
+	b := server.DefaultBrokerConfig("http://" + addr)
+	b.KafkaAddr, b.ObjectStore, b.OAuth, b.Logger = "127.0.0.1:0", c.ObjectStore, c.OAuth, c.Logger
+	broker, err := server.StartBroker(t.Context(), b)
+	require.NoError(t, err)
+	defer broker.Close()
+	require.NoError(t, broker.WaitReady(t.Context()))
+	require.Equal(t, http.StatusOK, status(broker.Addresses().HTTP.Advertised, root), "with the node's keys")
+	require.Equal(t, http.StatusForbidden, status(broker.Addresses().HTTP.Advertised, p.Token("ada", nil)))
+}

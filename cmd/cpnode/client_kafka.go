@@ -46,7 +46,7 @@ func addKafkaFlags(c *cobra.Command) *kafkaFlags {
 	c.Flags().StringSliceVarP(&f.bootstrap, "bootstrap-server", "b", nil, "Kafka brokers, host:port; default: those that the nodes report")
 	c.Flags().StringVar(&f.properties, "command-config", "", "client.properties file with the TLS and SASL settings for Kafka")
 	c.Flag("data-dir").Usage = "find the brokers through the node running in this data directory; this is no Kafka login"
-	c.Flag("token-file").Usage = "find the brokers with the token in this file; this is no Kafka login; env " + config.TokenFileEnv
+	c.Flag("token-file").Usage = "log in with the token in this file; Kafka takes only OAuth tokens; env " + config.TokenFileEnv
 	return f
 }
 
@@ -126,7 +126,7 @@ func (f *kafkaFlags) readProperties() (c kafkaclient.Config, err error) {
 	return c, nil
 }
 
-// ownCredentials are those that the other verbs send over HTTP, but for a token, which no Kafka listener takes.
+// ownCredentials are those that the other verbs send over HTTP. Of tokens, a Kafka listener takes only those of OAuth.
 func (f *kafkaFlags) ownCredentials() (c kafkaclient.Config, err error) {
 	if f.tls != (tlsFlags{}) && len(f.bootstrap) > 0 {
 		if c.TLS, err = f.tls.config(); err != nil {
@@ -135,7 +135,13 @@ func (f *kafkaFlags) ownCredentials() (c kafkaclient.Config, err error) {
 	}
 	l := &f.login
 	if l.user == "" || l.command.Flags().Changed("token-file") {
-		return c, nil
+		if l.tokenFile != "" {
+			c.Token, err = l.oauthToken()
+		}
+		if c.Token != nil {
+			c.Mechanism = clientconfig.OAuthBearer
+		}
+		return c, err
 	}
 	if len(f.bootstrap) == 0 {
 		_, err = f.clientConfig(f.patience) // which settles the spaces around a password
@@ -157,6 +163,11 @@ func (f *kafkaFlags) httpClient(kafka kafkaclient.Config) (*api.Client, error) {
 		// SCRAM keeps a password off the network, and so must this.
 		if c.User == "" && c.Token == "" && !slices.ContainsFunc(c.Endpoints, inCleartext) {
 			c.User, c.Password = kafka.User, kafka.Password
+			if kafka.Token != nil {
+				if c.Token, err = kafka.Token(f.login.command.Context()); err != nil {
+					return nil, err
+				}
+			}
 		}
 		if f.tls == (tlsFlags{}) && kafka.TLS != nil {
 			c.TLS = kafka.TLS.Clone()
@@ -183,7 +194,7 @@ func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclie
 			return nil, err
 		}
 	}
-	routes := listenersToTry(brokers, secure, c.User != "")
+	routes := listenersToTry(brokers, secure, c.LogsIn())
 	if f.properties != "" { // the file has chosen the protocol
 		routes = slices.DeleteFunc(routes, func(r route) bool { return r.UsesTLS() != secure })
 	}
@@ -194,7 +205,7 @@ func (f *kafkaFlags) discover(ctx context.Context, http *api.Client, c kafkaclie
 			c.TLS = trust
 		}
 		client, err := kafkaclient.Connect(ctx, c)
-		if err == nil || ctx.Err() != nil || errors.Is(err, kafkaclient.ErrLogin) {
+		if err == nil || ctx.Err() != nil || errors.Is(err, kafkaclient.ErrLogin) || errors.Is(err, kafkaclient.ErrToken) {
 			return client, err
 		}
 		failures = append(failures, fmt.Errorf("listener %s: %w", r.Name, err))
@@ -264,10 +275,13 @@ func (f *kafkaFlags) explain(err error, c kafkaclient.Config) error {
 	switch {
 	case !errors.Is(err, kafkaclient.ErrHungUp):
 		return err
+	case c.Token != nil:
+		return fmt.Errorf("%w; check whether the listener uses TLS, and whether the broker can reach the OAuth provider", err)
 	case f.properties != "" || c.User != "":
 		return fmt.Errorf("%w; check whether the listener uses TLS, and whether it requires SASL or a client certificate", err)
 	case f.login.tokenFile != "" || f.login.dataDir != "":
-		return fmt.Errorf("%w; a token or --data-dir is no login for a Kafka listener: use --user, --cert-file or --command-config", err)
+		return fmt.Errorf("%w; a token of `token create` or --data-dir is no login for a Kafka listener: "+
+			"use --user, --cert-file, --command-config or an OAuth token", err)
 	}
 	return fmt.Errorf("%w; it may require a login or TLS: use --user, --ca-file, --cert-file or --command-config", err)
 }

@@ -13,8 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/clientconfig"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/ownersocket"
 	"github.com/cpnode/cpnode/internal/textfile"
@@ -25,7 +27,7 @@ import (
 type loginFlags struct {
 	command                                *cobra.Command
 	user, passwordFile, tokenFile, dataDir string
-	password                               string // once it was read
+	password, token                        string // once it was read
 }
 
 func (l *loginFlags) add(c *cobra.Command) {
@@ -53,8 +55,7 @@ func (l *loginFlags) configure(c *api.ClientConfig) (err error) {
 	case l.dataDir != "":
 		return l.asOwner(c)
 	case l.tokenFile != "" && !flags.Changed("user"):
-		c.Token, err = secretInFile("--token-file", l.tokenFile)
-		c.Token = textfile.Value(c.Token)
+		c.Token, err = l.readToken()
 	case l.user != "":
 		if l.password == "" {
 			if l.password, err = l.readPassword(); err == nil && l.passwordFile != "" {
@@ -89,6 +90,26 @@ func (l *loginFlags) reload(c *api.ClientConfig, logger *slog.Logger) error {
 		c.CurrentSecret = secret.Current
 	}
 	return err
+}
+
+// readToken reads the file once, since it may be a pipe.
+func (l *loginFlags) readToken() (_ string, err error) {
+	if l.token == "" {
+		l.token, err = secretInFile("--token-file", l.tokenFile)
+		l.token = textfile.Value(l.token)
+	}
+	return l.token, err
+}
+
+// oauthToken follows --token-file, so that a long command outlasts its first token. It returns nil unless that is a JWT.
+func (l *loginFlags) oauthToken() (clientconfig.TokenSource, error) {
+	first, err := l.readToken()
+	if err != nil || !oauth.IsJWT(first) {
+		return nil, err
+	}
+	c := api.ClientConfig{Token: first, CurrentSecret: func() string { return first }}
+	err = l.reload(&c, slog.New(slog.DiscardHandler))
+	return func(context.Context) (string, error) { return c.CurrentSecret(), nil }, err
 }
 
 func (l *loginFlags) readPassword() (string, error) {

@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/internal/textfile"
 )
 
 // secretIn is the one line of a file or a pipe, however it was saved. It keeps the spaces around that line, because
 // a password may have them: see loginFlags.settlePassword.
 func secretIn(r io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(r, 2*access.MaxPasswordBytes))
+	data, err := io.ReadAll(io.LimitReader(r, 2*oauth.MaxTokenBytes))
 	if err == nil {
 		data, err = textfile.Text(data)
 	}

@@ -1,9 +1,10 @@
 // Package clientconfig reads the connection settings of a Kafka client from a client.properties file: brokers, TLS with PEM,
-// JKS or PKCS12 stores, and a PLAIN or SCRAM login. Errors name the key, and never quote a secret.
+// JKS or PKCS12 stores, and a PLAIN, SCRAM or OAuth login. Errors name the key, and never quote a secret.
 package clientconfig
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"net"
 	"strings"
@@ -11,15 +12,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 // The SASL mechanisms.
 const (
-	Plain    = "PLAIN"
-	SCRAM256 = "SCRAM-SHA-256"
-	SCRAM512 = "SCRAM-SHA-512"
+	Plain       = "PLAIN"
+	SCRAM256    = "SCRAM-SHA-256"
+	SCRAM512    = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
 )
 
 const dialTimeout = 3 * time.Second
@@ -29,9 +32,14 @@ type Config struct {
 	Brokers        []string    // host:port
 	TLS            *tls.Config // nil for plaintext
 	User, Password string
-	Mechanism      string // empty: SCRAM, so that the password never crosses the network
+	Mechanism      string            // empty: SCRAM, so that the password never crosses the network
+	Token          TokenSource       // of OAuthBearer, instead of a user
+	Extensions     map[string]string // of OAuthBearer
 	ClientID       string
 }
+
+// LogsIn reports whether the client uses SASL.
+func (c *Config) LogsIn() bool { return c.User != "" || c.Token != nil }
 
 // Options configure a franz-go client.
 func (c *Config) Options() []kgo.Opt {
@@ -45,7 +53,7 @@ func (c *Config) Options() []kgo.Opt {
 	if c.TLS != nil {
 		options = append(options, kgo.DialTLSConfig(c.TLS))
 	}
-	if c.User != "" {
+	if c.LogsIn() {
 		options = append(options, kgo.SASL(c.mechanism()))
 	}
 	return options
@@ -53,6 +61,12 @@ func (c *Config) Options() []kgo.Opt {
 
 func (c *Config) mechanism() sasl.Mechanism {
 	switch c.Mechanism {
+	case OAuthBearer:
+		source, extensions := c.Token, c.Extensions
+		return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+			token, err := source(ctx)
+			return oauth.Auth{Token: token, Extensions: extensions}, err
+		})
 	case Plain:
 		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism()
 	case SCRAM256:

@@ -22,7 +22,7 @@ func FromProperties(f properties.File) (c Config, err error) {
 	}
 	if strings.HasPrefix(protocol, "SASL_") {
 		err = c.setLogin(f)
-	} else if f.Get("security.protocol") == "" && f.Get("sasl.jaas.config", "sasl.username") != "" {
+	} else if f.Get("security.protocol") == "" && f.Get("sasl.jaas.config", "sasl.username", tokenEndpointKey) != "" {
 		err = errors.New("security.protocol: must be SASL_SSL or SASL_PLAINTEXT for the SASL settings to apply")
 	}
 	if err == nil && strings.HasSuffix(protocol, "SSL") {
@@ -33,16 +33,20 @@ func FromProperties(f properties.File) (c Config, err error) {
 
 func (c *Config) setLogin(f properties.File) (err error) {
 	c.Mechanism = strings.ToUpper(f.Get("sasl.mechanism", "sasl.mechanisms"))
-	if !slices.Contains([]string{Plain, SCRAM256, SCRAM512}, c.Mechanism) {
+	if !slices.Contains([]string{Plain, SCRAM256, SCRAM512, OAuthBearer}, c.Mechanism) {
 		return errors.New(
-			"sasl.mechanism: must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; Kerberos (GSSAPI, the default) and OAuth are not supported")
+			"sasl.mechanism: must be SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER; Kerberos (GSSAPI, the default) is not supported")
 	}
-	c.User, c.Password = f.Get("sasl.username"), f.Get("sasl.password")
+	options := map[string]string{"username": f.Get("sasl.username"), "password": f.Get("sasl.password")}
 	if jaas := f.Get("sasl.jaas.config"); jaas != "" {
-		if c.User, c.Password, err = parseJAAS(jaas); err != nil {
+		if options, err = parseJAAS(jaas); err != nil {
 			return fmt.Errorf("sasl.jaas.config: %w", err)
 		}
 	}
+	if c.Mechanism == OAuthBearer {
+		return c.setOAuth(f, options)
+	}
+	c.User, c.Password = options["username"], options["password"]
 	switch {
 	case c.User == "" || c.Password == "":
 		return errors.New("sasl.jaas.config: must have a username and a password; a separate JAAS file is not read")
@@ -53,29 +57,30 @@ func (c *Config) setLogin(f properties.File) (err error) {
 }
 
 var (
-	jaasModule = regexp.MustCompile(`^\S*\b(Plain|Scram)LoginModule\s+(?i:required|requisite|sufficient|optional)\b`)
+	jaasModule = regexp.MustCompile(`^\S*\b(Plain|Scram|OAuthBearer)LoginModule\s+(?i:required|requisite|sufficient|optional)\b`)
 	jaasOption = regexp.MustCompile(`^\s*([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))`)
 	jaasEscape = regexp.MustCompile(`\\(.)`)
 )
 
-// parseJAAS reads: MODULE required username="NAME" password="SECRET";
-func parseJAAS(text string) (user, password string, err error) {
+// parseJAAS returns the options of: MODULE required username="NAME" password="SECRET";
+func parseJAAS(text string) (map[string]string, error) {
 	module := jaasModule.FindString(text)
 	if module == "" {
-		return "", "", errors.New("must begin with ScramLoginModule or PlainLoginModule and `required`; other modules are not supported")
+		return nil, errors.New(
+			"must begin with ScramLoginModule, PlainLoginModule or OAuthBearerLoginModule and `required`; other modules are not supported")
 	}
 	options, rest := map[string]string{}, text[len(module):]
 	for m := jaasOption.FindStringSubmatch(rest); m != nil; m = jaasOption.FindStringSubmatch(rest) {
 		options[m[1]], rest = jaasEscape.ReplaceAllString(m[2]+m[3], "$1")+m[4], rest[len(m[0]):]
 	}
 	switch {
-	case strings.TrimSpace(rest) != ";" && strings.TrimSpace(rest) != "", strings.ContainsAny(options["username"], "“”"):
-		return "", "", errors.New(
-			`must end with username="NAME" password="SECRET"; in straight quotes, and a line that continues with a backslash`)
+	case strings.TrimSpace(rest) != ";" && strings.TrimSpace(rest) != "", strings.ContainsAny(options["username"]+options["clientId"], "“”"):
+		return nil, errors.New(
+			`must end with options such as username="NAME" password="SECRET"; in straight quotes, and a line that continues with a backslash`)
 	case options["tokenauth"] == "true":
-		return "", "", errors.New("delegation tokens are not supported")
+		return nil, errors.New("delegation tokens are not supported")
 	}
-	return options["username"], options["password"], nil
+	return options, nil
 }
 
 func tlsConfig(f properties.File) (*tls.Config, error) {

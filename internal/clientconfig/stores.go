@@ -30,7 +30,8 @@ const (
 
 // StorePaths returns the files with certificates and keys that f names.
 func StorePaths(f properties.File) (paths []string) {
-	for _, key := range []string{trustStoreKey, keyStoreKey, "ssl.ca.location", "ssl.certificate.location", "ssl.key.location"} {
+	keys := []string{trustStoreKey, keyStoreKey, "ssl.ca.location", "ssl.certificate.location", "ssl.key.location", "https.ca.location"}
+	for _, key := range keys {
 		if path := f.Get(key); path != "" {
 			paths = append(paths, path)
 		}
@@ -38,15 +39,13 @@ func StorePaths(f properties.File) (paths []string) {
 	return paths
 }
 
+// settings are a properties file, or the options of its login module.
+type settings interface{ Get(keys ...string) string }
+
 // readStore returns the file that key names, converted to PEM. The contents decide the format and ssl.*.type is ignored:
 // keytool writes PKCS12 into files named *.jks, which Java reads as either type.
-func readStore(f properties.File, key string) ([]byte, error) {
-	in, err := os.Open(f.Get(key))
-	if err != nil {
-		return nil, err
-	}
-	defer in.Close() //nolint:errcheck // it was only read
-	data, err := io.ReadAll(io.LimitReader(in, maxStoreBytes))
+func readStore(f settings, key string) ([]byte, error) {
+	data, err := readAtMost(f.Get(key), maxStoreBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +65,15 @@ func readStore(f properties.File, key string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not a PEM, JKS or PKCS12 file", f.Get(key))
 	}
 	return nil, fmt.Errorf("%s is not PEM; a JKS or PKCS12 store belongs in %s or %s", f.Get(key), trustStoreKey, keyStoreKey)
+}
+
+func readAtMost(path string, limit int64) ([]byte, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close() //nolint:errcheck // it was only read
+	return io.ReadAll(io.LimitReader(in, limit))
 }
 
 func certificatePEM(der []byte) []byte {

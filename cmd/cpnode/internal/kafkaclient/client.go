@@ -38,6 +38,7 @@ var (
 	ErrUnreachable = errors.New("no Kafka broker is reachable")
 	ErrHungUp      = errors.New("the broker closed the connection")
 	ErrLogin       = errors.New("the user name or the password is wrong")
+	ErrToken       = errors.New("the broker rejected the OAuth token; its log says why")
 )
 
 // Config says where the brokers are, and who connects. Without a mechanism, Connect tries both of SCRAM.
@@ -84,6 +85,10 @@ func explain(c Config, err error) error {
 	at := strings.Join(c.Brokers, ",")
 	dial, _ := errors.AsType[*net.OpError](err)
 	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed) && c.Token != nil:
+		return fmt.Errorf("%s: %w", at, ErrToken)
+	case errors.Is(err, kerr.UnsupportedSaslMechanism) && c.Token != nil:
+		return fmt.Errorf("%s does not accept OAuth tokens: it needs sasl.oauthbearer.expected.issuer, and TLS beyond loopback", at)
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return fmt.Errorf("%s: user %s: %w", at, c.User, ErrLogin)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):

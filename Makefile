@@ -165,6 +165,7 @@ clients: build
 	$(if $(ADDR),,test/clients/latency)
 	$(if $(ADDR),,test/clients/listeners)
 	$(if $(ADDR),,test/clients/quotas)
+	$(if $(ADDR),,test/clients/oauth)
 	$(if $(ADDR),,test/clients/connect)
 	$(if $(ADDR),,test/clients/migration)
 	$(if $(ADDR),,test/clients/wordcount 60 3)

@@ -38,12 +38,12 @@ serve() { # FLAG...
 	await "the node is ready" ask topic list
 }
 
-follow() { # CLIENT HOME TOPIC ROLE
+follow() { # CLIENT HOME TOPIC ROLE [PROPERTIES]
 	cd "$2" || exit
 	case $1 in
-	java) exec java -Xmx128m -cp 'lib/*' Follow.java "$addr" "$3" "$4" ;;
-	confluent-kafka) PYTHONPATH=lib exec python3 follow.py "$addr" "$3" "$4" ;;
-	franz-go) exec ./client "$addr" "$3" "$4" ;;
+	java) exec java -Xmx128m -cp 'lib/*' Follow.java "$addr" "${@:3}" ;;
+	confluent-kafka) PYTHONPATH=lib exec python3 follow.py "$addr" "${@:3}" ;;
+	franz-go) exec ./client "$addr" "${@:3}" ;;
 	esac
 }
 

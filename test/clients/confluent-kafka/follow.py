@@ -1,4 +1,4 @@
-"""follow.py ADDR TOPIC produce|load|assign|group prints "record VALUE OFFSET" for each record, until it is killed."""
+"""follow.py ADDR TOPIC produce|load|assign|group [PROPERTIES] prints "record VALUE OFFSET" for each record, until it is killed."""
 import itertools
 import os
 import sys
@@ -6,7 +6,8 @@ import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-addr, topic, role = sys.argv[1:]
+addr, topic, role, *files = sys.argv[1:]
+config = {"bootstrap.servers": addr, **dict(line.strip().split("=", 1) for name in files for line in open(name))}
 
 
 def show(error, record):
@@ -14,7 +15,7 @@ def show(error, record):
 
 
 if role in ("produce", "load"):
-    producer = Producer({"bootstrap.servers": addr, "enable.idempotence": True})
+    producer = Producer({**config, "enable.idempotence": True})
     for n in itertools.count():
         if role == "load":  # see ../latency
             producer.produce(topic, f"confluent-kafka:{n}", partition=n % 3, headers={"padding": os.urandom(1024)}, on_delivery=show)
@@ -23,7 +24,7 @@ if role in ("produce", "load"):
         producer.poll(0)
         time.sleep(0.001 if role == "load" else 0.02)
 
-consumer = Consumer({"bootstrap.servers": addr, "group.id": f"{topic}-{role}", "auto.offset.reset": "earliest",
+consumer = Consumer({**config, "group.id": f"{topic}-{role}", "auto.offset.reset": "earliest",
                      "enable.auto.commit": role == "group"})
 if role == "group":
     consumer.subscribe([topic])

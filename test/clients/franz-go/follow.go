@@ -10,14 +10,14 @@ import (
 )
 
 // follow prints "record VALUE OFFSET" for each record, until it is killed. The role is produce, load, assign or group.
-func follow(topic, role string) {
+func follow(topic, role string, options ...kgo.Opt) {
 	switch role {
 	case "produce":
-		keepProducing(topic, 20*time.Millisecond, func(n int) *kgo.Record { return kgo.StringRecord(strconv.Itoa(n)) })
+		keepProducing(topic, 20*time.Millisecond, func(n int) *kgo.Record { return kgo.StringRecord(strconv.Itoa(n)) }, options...)
 	case "load":
-		keepProducing(topic, time.Millisecond, padded, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		keepProducing(topic, time.Millisecond, padded, append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	}
-	options := []kgo.Opt{kgo.ConsumeTopics(topic)}
+	options = append(options, kgo.ConsumeTopics(topic))
 	if role == "group" {
 		options = append(options, kgo.ConsumerGroup(topic))
 	}

@@ -46,7 +46,7 @@ func main() {
 	case args[1] == "lines":
 		writeLines(args[0])
 	default:
-		follow(args[0], args[1])
+		follow(args[0], args[1], oauthOptions(args[2:])...)
 	}
 }
 

@@ -1,3 +1,4 @@
+import java.io.FileReader;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.ThreadLocalRandom;
@@ -10,11 +11,14 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Follow ADDR TOPIC produce|load|assign|group prints "record VALUE OFFSET" for each record, until it is killed. */
+/** Follow ADDR TOPIC produce|load|assign|group [PROPERTIES] prints "record VALUE OFFSET" for each record, until it is killed. */
 public class Follow {
     public static void main(String[] args) throws Exception {
         var config = new Properties();
         config.put("bootstrap.servers", args[0]);
+        if (args.length > 3) {
+            config.load(new FileReader(args[3]));
+        }
         if (args[2].equals("produce")) {
             produce(config, 20, n -> new ProducerRecord<>(args[1], Integer.toString(n)));
         } else if (args[2].equals("load")) {

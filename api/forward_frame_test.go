@@ -1,17 +1,28 @@
 package api
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
 )
 
-// A leader of an earlier release rejects a kind that it does not know, and gives a stored user's admin flag to two others.
-func TestOAuthCallerIsForwardedAsACertificate(t *testing.T) {
-	var got access.Identity
-	_, err := parseCaller(appendCaller(nil, &access.Identity{Kind: access.ByOAuth, Name: "ada", ExpiresAt: 1}), &got)
-	require.NoError(t, err)
-	require.Equal(t, access.Identity{Kind: access.ByCertificate, Name: "ada"}, got)
+func TestLeaderAuthorizesAnOAuthCallerByItsACLs(t *testing.T) {
+	t.Parallel()
+	leader := single(t, nil)
+	leader.addUser(t, "ada", access.Describe.Cluster())
+	leader.accessOn(t)
+	for name, want := range map[string]ops.Code{"ada": "", "bob": ops.Unauthorized} {
+		by := &access.Identity{Kind: access.ByOAuth, Name: name, Host: netip.MustParseAddr("127.0.0.1")}
+		frame := appendCall(nil, forwardWithCaller, &wireCall{op: leader.embedded.operations["list-topics"], by: by, body: []byte(`{}`)})
+		_, call, err := parseCall(frame)
+		require.NoError(t, err)
+		require.Equal(t, access.ByCertificate, call.by.Kind, "a leader of an earlier release knows no later kind")
+		a, err := parseAnswer(leader.embedded.answerForwarded(t.Context(), frame))
+		require.NoError(t, err)
+		require.Equal(t, want, a.code, name)
+	}
 }

@@ -105,7 +105,9 @@ func TestUndecidedLoginClosesTheConnection(t *testing.T) {
 	t.Parallel()
 	p := oidc.Start(t)
 	p.Unavailable.Store(true)
-	b := startGuarded(t, objectstore.NewMemory(nil), func(plane *api.EmbeddedConfig, _ *Config) { plane.OAuth = oidc.Run(t, p.Config(), "") })
+	b := startGuarded(t, objectstore.NewMemory(nil), func(plane *api.EmbeddedConfig, _ *Config) {
+		plane.OAuth = oidc.Run(t, p.Config(), "")
+	})
 	l := dialLine(t, b.addr)
 	l.sendToken(p.Token("ada", nil))
 	l.requireEnd("clients would not retry after an error")

@@ -147,7 +147,7 @@ func (v *Verifier) checkClaims(token *jwt.JSONWebToken, now time.Time) (Grant, e
 	case claims.Expiry == nil:
 		return Grant{}, &Rejection{Reason: "the token has no exp claim"}
 	case strings.TrimSpace(name) == "" || len(name) > maxNameBytes || strings.ContainsFunc(name, unicode.IsControl):
-		return Grant{}, &Rejection{Reason: "the token has no usable name in the claim " + c.SubjectClaim + " (sasl.oauthbearer.sub.claim.name)"}
+		return Grant{}, &Rejection{Reason: "the token has no usable name in the claim of sasl.oauthbearer.sub.claim.name"}
 	}
 	const century = 100 * 365 * 24 * time.Hour // a later time could overflow as a number of milliseconds
 	return Grant{name, now.Add(min(claims.Expiry.Time().Sub(now), century) + c.ClockSkew)}, nil

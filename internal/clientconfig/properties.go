@@ -74,9 +74,10 @@ func parseJAAS(text string) (map[string]string, error) {
 		options[m[1]], rest = jaasEscape.ReplaceAllString(m[2]+m[3], "$1")+m[4], rest[len(m[0]):]
 	}
 	switch {
-	case strings.TrimSpace(rest) != ";" && strings.TrimSpace(rest) != "", strings.ContainsAny(options["username"]+options["clientId"], "“”"):
-		return nil, errors.New(
-			`must end with options such as username="NAME" password="SECRET"; in straight quotes, and a line that continues with a backslash`)
+	case strings.TrimSpace(rest) != ";" && strings.TrimSpace(rest) != "",
+		strings.ContainsAny(options["username"]+options["clientId"], "“”"):
+		return nil, errors.New(`must end with options such as username="NAME" password="SECRET"; in straight quotes, ` +
+			`and a line that continues with a backslash`)
 	case options["tokenauth"] == "true":
 		return nil, errors.New("delegation tokens are not supported")
 	}

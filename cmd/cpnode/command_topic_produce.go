@@ -27,6 +27,10 @@ func topicProduceCommand() *cobra.Command {
 Keys are partitioned as by the Java client. It stops at the first record that
 fails, says how many were written, and exits 1.
 
+A line of JSON has a value, and may have a key, headers, a timestamp and a
+partition. A key or value that is no string is written as its JSON text.
+--partition overrides the lines' partitions.
+
 Requires the permission write on the topic. A missing topic is created only if
 the broker has auto.create.topics.enable, as cpnode dev does.`,
 		Example: `  echo hello | cpnode topic produce greetings
@@ -40,17 +44,20 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 	c.Flags().StringVarP(&o.KeySeparator, "key-separator", "K", "",
 		`split each line into key and value at the first occurrence of this; \t is a tab`)
 	c.Flags().StringArrayP("header", "H", nil, "header of every record, key=value; may be repeated")
-	c.Flags().Int32VarP(&o.Partition, "partition", "p", -1, "partition to write to; -1 chooses by key")
+	partition := c.Flags().Int32P("partition", "p", -1, "partition to write to; -1 chooses by key")
 	c.Flags().BoolVarP(&o.Tombstones, "tombstone", "Z", false, "write empty values as null")
 	c.Flags().StringVar(&o.Format, "input-format", kafkaclient.FormatLines,
 		"lines; json, as consume prints it; or raw: all input is one record")
-	c.Flags().StringVarP(&o.Compression, "compression", "z", "snappy", "none, gzip, snappy, lz4 or zstd")
+	c.Flags().StringVarP(&o.Compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	c.Flags().DurationVar(&o.Timeout, "timeout", time.Minute, "give up when no record is acknowledged for this long")
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
 	completeWords(c, "input-format", inputFormats...)
 	completeWords(c, "compression", slices.Sorted(maps.Keys(kafkaclient.Codecs))...)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		o.Topic = args[0]
+		o.Topic, o.Warn = args[0], func(text string) { warn(cmd, text) }
+		if cmd.Flags().Changed("partition") {
+			o.Partition = partition
+		}
 		if err := errors.Join(setKeyAndHeaders(cmd, &o.Input), checkProduce(&o)); err != nil {
 			return err
 		}
@@ -85,8 +92,8 @@ func checkProduce(o *kafkaclient.ProduceOptions) error {
 		return usagef("--key, --key-separator: use only one of them")
 	case o.KeySeparator != "" && o.Format != kafkaclient.FormatLines:
 		return usagef("--key-separator: requires --input-format lines")
-	case o.Partition < -1:
-		return usagef("--partition: must be >= 0")
+	case o.Partition != nil && *o.Partition < -1:
+		return usagef("--partition: must be >= 0, or -1 to choose by key")
 	case o.Timeout < time.Second:
 		return usagef("--timeout: must be at least 1s")
 	}

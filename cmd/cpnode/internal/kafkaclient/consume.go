@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -77,12 +76,12 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 		return nil, err
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
-	if r.starts, err = c.resolve(ctx, o.Topic, r.spans, o.From); err != nil {
+	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
 		return nil, err
 	}
 	// Transaction markers are not printed, but a partition may end in one.
-	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchIsolationLevel(r.isolation()), kgo.FetchMaxPartitionBytes(fetchPartitionBytes),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchIsolationLevel(isolationLevel(o.ReadCommitted)),
+		kgo.FetchMaxPartitionBytes(fetchPartitionBytes), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	if o.Group != "" {
 		options = append(options, r.groupOptions()...)
 	} else {
@@ -92,20 +91,11 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	return r, err
 }
 
-func (r *consumer) isolation() kgo.IsolationLevel {
-	if r.ReadCommitted {
-		return kgo.ReadCommitted()
-	}
-	return kgo.ReadUncommitted()
-}
-
 // assign reads partitions without a group.
 func (r *consumer) assign() kgo.Opt {
 	offsets := map[int32]kgo.Offset{}
 	for p, start := range r.starts {
-		if len(r.Partitions) == 0 || slices.Contains(r.Partitions, p) {
-			r.next[p], offsets[p] = start, kgo.NewOffset().At(start)
-		}
+		r.next[p], offsets[p] = start, kgo.NewOffset().At(start)
 	}
 	r.assigned = true
 	return kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: offsets})
@@ -302,29 +292,13 @@ func (r *consumer) skipGaps(ctx context.Context, t *kmsg.MetadataResponseTopic) 
 func (r *consumer) firstVisible(
 	ctx context.Context, t *kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, next, end int64,
 ) int64 {
+	reader := partitionReader{client: r.client, topic: t, partition: p, committed: r.ReadCommitted}
 	for next < end {
-		asked := kmsg.NewFetchRequestTopicPartition()
-		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, next, batchBytes
-		request := kmsg.NewPtrFetchRequest()
-		request.Topics = []kmsg.FetchRequestTopic{
-			{Topic: r.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}},
+		records, after, err := reader.fetch(ctx, next)
+		if len(records) > 0 {
+			return records[0].Offset
 		}
-		request.MaxBytes = batchBytes
-		if r.ReadCommitted {
-			request.IsolationLevel = 1
-		}
-		response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(p.Leader)))
-		if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-			break
-		}
-		answer := &response.Topics[0].Partitions[0]
-		found, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next,
-			IsolationLevel: r.isolation(), Topic: r.Topic, Partition: p.Partition},
-			answer, kgo.DefaultDecompressor(), nil)
-		if len(found.Records) > 0 {
-			return found.Records[0].Offset
-		}
-		if errors.Is(found.Err, kerr.OffsetOutOfRange) {
+		if errors.Is(err, kerr.OffsetOutOfRange) {
 			spans, _ := r.client.spans(ctx, false, r.Topic) // without them, the next round tries again
 			after = spans[r.Topic][p.Partition].start
 		}

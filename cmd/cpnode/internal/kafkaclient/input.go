@@ -14,7 +14,7 @@ import (
 
 // The formats of an [Input].
 const (
-	FormatLines = "lines" // each line is a value, without its LF or CRLF
+	FormatLines = "lines" // each line is a value, without its line ending
 	FormatJSON  = "json"  // each line is a record as AppendJSON writes it
 	FormatRaw   = "raw"   // all of the input is one value
 )
@@ -31,6 +31,7 @@ type Input struct {
 	KeySeparator string // if not empty, a line is a key, this, and a value
 	Headers      []kgo.RecordHeader
 	Tombstones   bool // an empty value is null
+	Warn         func(string)
 }
 
 // each calls fn for every record with the number of its line, until it returns false.
@@ -41,14 +42,19 @@ func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) e
 			return fmt.Errorf("the input %w", errTooLong)
 		}
 		if err == nil {
-			fn(1, in.complete(&kgo.Record{Value: value}))
+			fn(1, in.complete(&kgo.Record{Value: value, Partition: anyPartition}))
 		}
 		return err
 	}
 	lines := bufio.NewScanner(from)
 	lines.Buffer(make([]byte, 64<<10), maxRecordBytes)
+	lines.Split(new(lineSplitter).split)
 	n := int64(1)
 	for ; lines.Scan(); n++ {
+		if n == 1 && in.Format == FormatLines && bytes.IndexByte(lines.Bytes(), '\r') >= 0 {
+			in.Warn("line 1: a carriage return stays in the record, since the input also has line feeds; " +
+				`if it ends a line, pipe the input through tr '\r' '\n'`)
+		}
 		r, err := in.parse(lines.Bytes(), n == 1)
 		if err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
@@ -78,13 +84,16 @@ func (in *Input) parse(line []byte, first bool) (_ *kgo.Record, err error) {
 	}
 	line = append([]byte{}, line...) // the scanner reuses its buffer, and an empty value is not null
 	if in.KeySeparator == "" {
-		return &kgo.Record{Value: line}, nil
+		return &kgo.Record{Value: line, Partition: anyPartition}, nil
 	}
 	key, value, found := bytes.Cut(line, []byte(in.KeySeparator))
+	if !found && len(bytes.TrimSpace(line)) == 0 {
+		return nil, nil
+	}
 	if !found {
 		return nil, fmt.Errorf("has no key separator %q", in.KeySeparator)
 	}
-	return &kgo.Record{Key: key, Value: value}, nil
+	return &kgo.Record{Key: key, Value: value, Partition: anyPartition}, nil
 }
 
 func (in *Input) complete(r *kgo.Record) *kgo.Record {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -120,8 +122,21 @@ func listOffsets(
 	return listed, nil
 }
 
-// resolve is the offset of a position in each partition of a topic, within its span.
-func (c *Client) resolve(ctx context.Context, topic string, spans map[int32]span, at Position) (offsets map[int32]int64, err error) {
+// only returns the spans of some partitions; of all if none is named.
+func only(spans map[int32]span, partitions []int32) map[int32]span {
+	spans = maps.Clone(spans)
+	maps.DeleteFunc(spans, func(p int32, _ span) bool { return len(partitions) > 0 && !slices.Contains(partitions, p) })
+	return spans
+}
+
+// resolve is the offset of a position in each partition of a topic, within its span. With committed, aborted records
+// do not count.
+func (c *Client) resolve(
+	ctx context.Context, topic string, spans map[int32]span, at Position, committed bool,
+) (offsets map[int32]int64, err error) {
+	if at.kind == beforeEnd && at.n > 0 {
+		return acrossFailover(ctx, func() (map[int32]int64, error) { return c.tails(ctx, topic, spans, at.n, committed) })
+	}
 	var byTime kadm.ListedOffsets
 	if at.kind == atTime {
 		after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
@@ -137,7 +152,7 @@ func (c *Client) resolve(ctx context.Context, topic string, spans map[int32]span
 		case atOffset:
 			offsets[p] = s.clamp(at.n)
 		case beforeEnd:
-			offsets[p] = s.clamp(s.end - at.n)
+			offsets[p] = s.end
 		case atTime:
 			offsets[p] = s.clamp(byTime[topic][p].Offset)
 		}

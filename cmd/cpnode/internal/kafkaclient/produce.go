@@ -40,7 +40,7 @@ var Codecs = map[string]kgo.CompressionCodec{
 type ProduceOptions struct {
 	Input
 	Topic       string
-	Partition   int32 // -1: by the key's hash, as the Java client does
+	Partition   *int32 // of all records, whatever their lines name; -1: by the key's hash, as the Java client does
 	Compression string
 	Timeout     time.Duration // for which records may wait without any being acknowledged
 }
@@ -96,6 +96,7 @@ type producer struct {
 	// A record that is larger than a batch goes alone, so that the broker decides on its size.
 	batched, single *kgo.Client
 	batchBytes      int
+	placement       *placement
 	stopped         context.Context
 	stop            context.CancelFunc
 	sending         sync.Mutex // held while a record is handed over
@@ -109,18 +110,19 @@ type producer struct {
 }
 
 func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, error) {
-	options := []kgo.Opt{kgo.DefaultProduceTopic(o.Topic),
+	options := []kgo.Opt{kgo.DefaultProduceTopic(o.Topic), kgo.RecordPartitioner(partitioner{}),
 		kgo.ProducerBatchCompression(Codecs[o.Compression]), kgo.MaxBufferedRecords(bufferedRecords),
 		kgo.AllowIdempotentProduceCancellation(), kgo.StopProducerOnDataLossDetected()}
 	var named []int32
-	if o.Partition >= 0 {
-		named, options = []int32{o.Partition}, append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if o.Partition != nil && *o.Partition != anyPartition {
+		named = []int32{*o.Partition}
 	}
 	t, err := c.topic(ctx, o.Topic, "write", true, named...)
 	if err != nil {
 		return nil, err
 	}
 	p := &producer{ProduceOptions: o, batchBytes: c.batchLimit(ctx, t), partitions: map[int32]ProducedPartition{}}
+	p.placement = newPlacement(o.Topic, len(t.Partitions), o.Warn)
 	if p.batched, err = c.another(append(options, kgo.ProducerBatchMaxBytes(int32(p.batchBytes)),
 		kgo.MaxBufferedBytes(bufferedBytes))...); err != nil {
 		return nil, err
@@ -164,7 +166,11 @@ func (p *producer) send(ctx context.Context, line int64, r *kgo.Record) bool {
 	}
 	p.mu.Unlock()
 	counted := func(r *kgo.Record, err error) { p.count(line, r, err) }
-	r.Partition = p.Partition
+	if p.Partition != nil {
+		r.Partition = *p.Partition
+	} else {
+		p.placement.place(line, r)
+	}
 	if alone {
 		p.single.Produce(ctx, r, counted)
 		return p.single.Flush(ctx) == nil
@@ -221,7 +227,8 @@ func (p *producer) result() (*Produced, error) {
 	case err == nil:
 		return all, errors.New("the brokers did not acknowledge all records in time; those that failed may or may not be written")
 	case errors.Is(err, kerr.MessageTooLarge):
-		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s", kerr.MessageTooLarge.Message, p.Topic)
+		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or use --compression",
+			kerr.MessageTooLarge.Message, p.Topic)
 	case errors.Is(err, kerr.InvalidRecord):
 		err = fmt.Errorf("%w (a compacted topic requires a key)", err)
 	}

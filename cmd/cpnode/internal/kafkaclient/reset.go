@@ -86,14 +86,14 @@ func (c *Client) planTopic(
 	if err != nil {
 		return nil, err
 	}
-	targets, err := c.resolve(ctx, topic, spans[topic], o.To)
+	targets, err := c.resolve(ctx, topic, only(spans[topic], named), o.To, false)
 	for _, p := range slices.Sorted(maps.Keys(targets)) {
 		s, target := spans[topic][p], targets[p]
 		offset, has := committed[topicPartition{topic, p}]
 		if !has {
 			offset = Unknown
 		}
-		if len(named) > 0 && !slices.Contains(named, p) || o.ShiftBy != 0 && offset == Unknown {
+		if o.ShiftBy != 0 && offset == Unknown {
 			continue
 		}
 		if o.ShiftBy != 0 {

@@ -1,0 +1,75 @@
+package kafkaclient
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// records reads a byte at a time, and describes each record, warning and error.
+func records(in Input, text string) (got []string) {
+	in.Warn = func(string) { got = append(got, "warning") }
+	err := in.each(iotest.OneByteReader(strings.NewReader(text)), func(line int64, r *kgo.Record) bool {
+		record := fmt.Sprintf("%d: %s=%s", line, r.Key, r.Value)
+		if r.Value == nil {
+			record += "<null>"
+		}
+		if r.Partition != anyPartition {
+			record += fmt.Sprint(" in ", r.Partition)
+		}
+		for _, h := range r.Headers {
+			record += fmt.Sprintf(" %s:%s", h.Key, h.Value)
+		}
+		got = append(got, record)
+		return true
+	})
+	if err != nil {
+		got = append(got, err.Error())
+	}
+	return got
+}
+
+func TestLines(t *testing.T) {
+	for text, want := range map[string][]string{
+		"a:1\nb:2\n\n":          {"1: a=1", "2: b=2"},
+		"a:1\r\n \r\nb:2\r\n":   {"1: a=1", "3: b=2"},
+		"\ufeffa:1\rb:2\r\rc:3": {"1: a=1", "2: b=2", "4: c=3"},
+		"a:1\rb:2\r":            {"1: a=1", "2: b=2"},
+		"a:1\rb:2\n":            {"warning", "1: a=1\rb:2"},
+		"a:1\nb:2\r3":           {"1: a=1", "2: b=2\r3"},
+		"a:1\nb\n":              {"1: a=1", `line 2: has no key separator ":"`},
+	} {
+		require.Equal(t, want, records(Input{Format: FormatLines, KeySeparator: ":"}, text), "%q", text)
+	}
+	require.Equal(t, []string{"1: =a", "2: =", "3: =b"}, records(Input{Format: FormatLines}, "a\r\rb\r"))
+}
+
+func TestJSONLines(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"key": "k", "value": "v\n", "partition": 0}`:                   "1: k=v\n in 0",
+		`{"key": 7, "value": {"id": 12345678901234567890, "a": [1]}}`:    `1: 7={"id": 12345678901234567890, "a": [1]}`,
+		`{"value": false, "partition": null, "headers": null}`:           "1: =false",
+		`{"value": null, "partition": -1}`:                               "1: =<null>",
+		`{"value": "", "headers": {"z": "1", "a": 2, "z": "3"}}`:         "1: = z:1 a:2 z:3",
+		`{"value": "aGk=", "value_encoding": "base64"}`:                  "1: =hi",
+		`{"value": "", "headers": [{"key": "h", "value": {"a": true}}]}`: `1: = h:{"a": true}`,
+		"{\"value\": 1}\r{\"value\": 2}\r":                               "1: =1|2: =2",
+	} {
+		require.Equal(t, want, strings.Join(records(Input{Format: FormatJSON}, text), "|"), text)
+	}
+	for text, says := range map[string]string{
+		`{"value": {}, "value_encoding": "base64"}`: "value: must be a string",
+		`{"value": "", "partition": -2}`:            "partition: must be >= 0",
+		`{"value": "", "partition": "1"}`:           "partition: must be of type int32, not string",
+		`{"value": "", "headers": [{"name": "h"}]}`: `headers: json: unknown field "name"`,
+		`{"value": 1} {"value": 2}`:                 "has text after the object",
+		`[{"value": 1}]`:                            "unexpected JSON array",
+		`null`:                                      `has no "value"`,
+	} {
+		require.Regexp(t, "^line 1: .*"+says, strings.Join(records(Input{Format: FormatJSON}, text), "|"), text)
+	}
+}

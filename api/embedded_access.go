@@ -31,6 +31,9 @@ func (e *Embedded) demand(by *access.Identity, n need) error {
 
 // authorize refuses a request that its caller may not make.
 func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *operation, req ops.Request) error {
+	if listsOwnTopics(by, req) {
+		return e.guard.Check(by)
+	}
 	var topics []topicRight
 	// Of a client without a user the least right is noted that would do, where a look at the state does not matter.
 	if !e.meets(by, op.need) || by.Kind == access.Anonymous && op.audited {

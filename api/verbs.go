@@ -49,6 +49,7 @@ func makeVerbs() map[string]*verb {
 	}
 	all["broker-heartbeat"].run = runHeartbeat
 	all["get-files-to-delete"].run = runFilesToDelete
+	all["list-topics"].run = runListTopics
 	for _, v := range slices.Concat(adminVerbs, migrationVerbs) {
 		if all[v.name] != nil {
 			panic("api: verb " + v.name + " is registered twice")

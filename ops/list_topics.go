@@ -10,6 +10,8 @@ import (
 type ListTopicsRequest struct {
 	After string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
 	Limit int64  `json:"limit" default:"1000" min:"0" doc:"At most 10,000; 0 = only the response size limit applies."`
+
+	AuthorizedOnly bool `json:"authorized_only,omitzero" default:"false" doc:"List what the caller may describe, instead of refusing."`
 }
 
 // ListTopicsResponse is one page; Next is empty on the last one.

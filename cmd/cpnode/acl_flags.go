@@ -37,7 +37,7 @@ func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 var operationsOn = map[string][]access.Operation{
 	"":                          append(slices.Clone(topicOperations), access.ClusterAction, access.IdempotentWrite),
 	ops.ResourceTopic:           topicOperations,
-	ops.ResourceGroup:           {access.All, access.Read, access.Describe, access.Delete},
+	ops.ResourceGroup:           {access.All, access.Read, access.Describe, access.Delete, access.DescribeConfigs, access.AlterConfigs},
 	ops.ResourceTransactionalID: {access.All, access.Write, access.Describe},
 	ops.ResourceCluster: {access.All, access.Create, access.Alter, access.Describe,
 		access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},

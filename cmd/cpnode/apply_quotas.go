@@ -24,6 +24,14 @@ func (q *declaredQuota) resolve() (string, error) {
 	if q.User+q.ClientID == "" || q.Produce+q.Consume == "" {
 		return "", errors.New("needs user or client_id, and produce or consume")
 	}
+	entity := q.entity()
+	produce, produceErr := declaredRate("produce", q.Produce)
+	consume, consumeErr := declaredRate("consume", q.Consume)
+	q.request = ops.AlterQuotaRequest{Entity: entity, ProducerByteRate: produce, ConsumerByteRate: consume}
+	return entityName(entity), cmp.Or(produceErr, consumeErr, wire.Check(&q.request))
+}
+
+func (q *declaredQuota) entity() ops.QuotaEntity {
 	entity := ops.QuotaEntity{User: strings.TrimPrefix(q.User, "User:"), ClientID: q.ClientID}
 	if entity.User == ops.Wildcard {
 		entity.User, entity.DefaultUser = "", true
@@ -31,10 +39,7 @@ func (q *declaredQuota) resolve() (string, error) {
 	if entity.ClientID == ops.Wildcard {
 		entity.ClientID, entity.DefaultClientID = "", true
 	}
-	produce, produceErr := declaredRate("produce", q.Produce)
-	consume, consumeErr := declaredRate("consume", q.Consume)
-	q.request = ops.AlterQuotaRequest{Entity: entity, ProducerByteRate: produce, ConsumerByteRate: consume}
-	return entityName(entity), cmp.Or(produceErr, consumeErr, wire.Check(&q.request))
+	return entity
 }
 
 func declaredRate(field, text string) (int64, error) {
@@ -51,13 +56,26 @@ func declaredRate(field, text string) (int64, error) {
 	return rate, nil
 }
 
+// entityParts has * for a default, and is empty for the part that an entity lacks.
+func entityParts(e ops.QuotaEntity) (user, clientID string) {
+	user, clientID = e.User, e.ClientID
+	if e.DefaultUser {
+		user = ops.Wildcard
+	}
+	if e.DefaultClientID {
+		clientID = ops.Wildcard
+	}
+	return user, clientID
+}
+
 func entityName(e ops.QuotaEntity) string {
 	var parts []string
-	if e.User != "" || e.DefaultUser {
-		parts = append(parts, "user="+cmp.Or(e.User, ops.Wildcard))
+	user, clientID := entityParts(e)
+	if user != "" {
+		parts = append(parts, "user="+user)
 	}
-	if e.ClientID != "" || e.DefaultClientID {
-		parts = append(parts, "client_id="+cmp.Or(e.ClientID, ops.Wildcard))
+	if clientID != "" {
+		parts = append(parts, "client_id="+clientID)
 	}
 	return strings.Join(parts, " ")
 }
@@ -92,8 +110,7 @@ func (p *applyPlan) planQuotas(ctx context.Context) error {
 	}
 	for _, q := range all.Quotas {
 		if _, extra := remaining[q.Entity]; extra && p.prunes("quotas") {
-			removal := ops.AlterQuotaRequest{Entity: q.Entity, ProducerByteRate: ops.RemoveQuota, ConsumerByteRate: ops.RemoveQuota}
-			p.planQuota(ctx, actionDelete, q, removal)
+			p.planQuota(ctx, actionDelete, q, quotaRemoval(q.Entity))
 		}
 	}
 	return nil
@@ -111,11 +128,5 @@ func (p *applyPlan) planQuota(ctx context.Context, action string, have ops.Quota
 	if len(details) == 0 {
 		return
 	}
-	p.add(action, "quota", entityName(r.Entity), details, func() error {
-		response, err := p.AlterQuota(ctx, &r)
-		if err == nil && response.Error != ops.None {
-			return errors.New(response.Message)
-		}
-		return err
-	})
+	p.add(action, "quota", entityName(r.Entity), details, func() error { return alterQuota(ctx, p.Client, &r) })
 }

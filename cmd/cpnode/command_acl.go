@@ -27,6 +27,7 @@ subject, or * for all users. A resource name that ends in * is a prefix. Deny ta
 precedence over allow. kafka-acls manages the same ACLs.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
+  cpnode acl add billing --allow alter-configs --group billing
   cpnode acl add prometheus --allow describe --cluster`,
 	}
 	f := addClientFlags(c)

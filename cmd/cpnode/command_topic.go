@@ -30,18 +30,27 @@ func topicCreateCommand() *cobra.Command {
 		Short: "Create a topic, or add partitions to it",
 		Long: `Creates a topic with the given number of partitions, or adds partitions to an existing
 topic. If it exists with a different configuration, nothing is changed: see
-cpnode topic alter.`,
+cpnode topic alter.
+
+The object store replicates records, so --replication-factor only sets how many
+replicas Kafka clients are told of.`,
 		Example: `  cpnode topic create orders --partitions 3
-  cpnode topic create orders --partitions 6 --config retention.ms=86400000`,
+  cpnode topic create orders -p 6 --replication-factor 3 --config retention.ms=86400000`,
 	}
-	partitions := c.Flags().Int32("partitions", 1, "total number of partitions")
+	partitions := c.Flags().Int32P("partitions", "p", 1, "total number of partitions")
+	replicas := c.Flags().Int16P("replication-factor", "r", -1, "replicas to report for a new topic; -1 is the cluster's default")
 	id := c.Flags().String("id", "", "topic ID to use; default: the existing topic's ID, or a new one")
 	settings := c.Flags().StringToString("config", nil, "config keys to set, key=value")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if *partitions < 1 {
 			return usagef("--partitions: must be > 0")
 		}
-		topic := ops.CreateTopic{TopicName: args[0], NumPartitions: *partitions, Config: topicConfig(*settings)}
+		if *replicas == 0 || *replicas < -1 {
+			return usagef("--replication-factor: must be > 0, or -1 for the cluster's default")
+		}
+		topic := ops.CreateTopic{
+			TopicName: args[0], NumPartitions: *partitions, Config: topicConfig(*settings), ReplicationFactor: max(*replicas, 0),
+		}
 		if err := (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits()); err != nil {
 			return usageError{err}
 		}
@@ -56,7 +65,7 @@ cpnode topic alter.`,
 			}
 			topic.Config = nil
 		}
-		answer, err := createTopic(ctx, s.Client, topic)
+		answer, err := createWithReplicas(ctx, s, topic, present != nil)
 		if err == nil {
 			warnIfUnmarked(ctx, s, topic.TopicID, config)
 			warnIfInert(s.cmd, config)
@@ -70,6 +79,24 @@ cpnode topic alter.`,
 			p.line(text)
 		})
 	})
+}
+
+// createWithReplicas creates the topic also where its replication factor cannot be kept, as the Kafka listener does.
+func createWithReplicas(ctx context.Context, s *session, topic ops.CreateTopic, exists bool) (*ops.CreateTopicsResponse, error) {
+	if topic.ReplicationFactor == 0 {
+		return createTopic(ctx, s.Client, topic)
+	}
+	reason := "it applies to a new topic only"
+	if !exists {
+		answer, err := createTopic(ctx, s.Client, topic)
+		if !ops.HasCode(err, ops.UnsupportedFeatureLevel) {
+			return answer, err
+		}
+		reason = fmt.Sprintf("it requires feature level %d; see `%s cluster upgrade`", ops.ReplicationFactorLevel, program)
+	}
+	warn(s.cmd, "--replication-factor is ignored: "+reason)
+	topic.ReplicationFactor = 0
+	return createTopic(ctx, s.Client, topic)
 }
 
 // createTopic fails where the control plane refuses the topic.

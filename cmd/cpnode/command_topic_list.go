@@ -44,24 +44,36 @@ func topicListCommand() *cobra.Command {
 		Short:      "List topics with their sizes and rates",
 		Long: `Lists topics, including deleted ones that are not purged yet. Sizes and rates are
 from the node's last overview scan, for the 1,000 largest topics. RECORDS counts
-offsets, so it includes transaction markers and compacted records.`,
+offsets, so it includes transaction markers and compacted records.
+
+A user without the permission describe on the cluster sees the topics that they
+may describe, without sizes.`,
 		Example: "  cpnode topic list\n  cpnode topic list -o json",
 	}
 	deleted := c.Flags().Bool("deleted", false, "only deleted topics that can be restored")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		all, err := listing.Topics(ctx, s.Client)
+		all, partial, err := listing.VisibleTopics(ctx, s.Client)
 		if err != nil {
 			return err
+		}
+		if partial {
+			fmt.Fprintln(s.cmd.ErrOrStderr(), "note: these are the topics that you may describe; others, and sizes, need describe on the cluster")
 		}
 		if *deleted {
 			all.Topics = inTrash(all.Topics)
 			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topics can be restored") })
 		}
-		overview, err := overviewWithRates(ctx, s.Client)
+		var overview survey.Overview
+		if !partial {
+			overview, err = overviewWithRates(ctx, s.Client)
+		}
 		if err != nil && ctx.Err() == nil && !ops.HasCode(err, ops.UnknownOperation) {
 			warn(s.cmd, "no sizes: "+explainNoAnswer(err).Error())
 		}
 		list := withSizes(all, overview)
+		if partial && len(list.Topics) == 0 {
+			return s.print(list, func(p *printer) { p.line("no topics") })
+		}
 		return s.print(list, list.print)
 	})
 }

@@ -32,6 +32,7 @@ var firstArguments = map[string]nameSource{
 	"user password": userNames, "user role": userNames, "user delete": userNames,
 	"token create": userNames, "token revoke": userNames,
 	"acl add": userNames, "acl list": userNames, "acl delete": userNames,
+	"quota list": userNames, "quota set": userNames, "quota delete": userNames,
 }
 
 // plainName is what is offered. Clients choose the names of groups, and a shell or terminal would act on some characters.
@@ -96,7 +97,7 @@ var (
 
 func topicNamesWithout(unwanted func(ops.TopicInfo) bool) nameSource {
 	return func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-		all, err := listing.Topics(ctx, client, api.Stale())
+		all, _, err := listing.VisibleTopics(ctx, client, api.Stale())
 		if err != nil {
 			return nil, err
 		}

@@ -97,6 +97,8 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset,
 		"logins": g.testLogins, "topics and brokers": g.testLists,
 		"consumer protocol": g.testConsumerProtocol, "added partitions": g.testAddedPartitions,
+		"copies": g.testCopies, "no compression": g.testNoCompression, "last records": g.testLastRecords,
+		"visible topics": g.testVisibleTopics, "quotas": g.testQuotasAndGroupConfigs,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -37,7 +37,7 @@ cluster and manages it, with no ZooKeeper, no database and no partitions to move
 		devCommand(), demoCommand(), benchCommand(), configCommand())
 	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(),
 		switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
-	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), accessCommand())
+	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), quotaCommand(), accessCommand())
 	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(),
 		restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
 	addCommands(root, "", versionCommand(), manCommand())

@@ -13,9 +13,26 @@ const PageRows = 1000
 
 // Topics returns all topics, deleted ones included.
 func Topics(ctx context.Context, client *api.Client, opts ...api.Option) (*ops.ListTopicsResponse, error) {
+	return topics(ctx, client, false, opts)
+}
+
+// VisibleTopics is Topics, or for a user without a permission on the cluster those that the user may describe.
+func VisibleTopics(ctx context.Context, client *api.Client, opts ...api.Option) (_ *ops.ListTopicsResponse, partial bool, _ error) {
+	all, refusal := Topics(ctx, client, opts...)
+	if !ops.HasCode(refusal, ops.Unauthorized) {
+		return all, false, refusal
+	}
+	some, err := topics(ctx, client, true, opts)
+	if ops.HasCode(err, ops.InvalidRequest) { // an earlier release cannot filter
+		return nil, false, refusal
+	}
+	return some, true, err
+}
+
+func topics(ctx context.Context, client *api.Client, authorizedOnly bool, opts []api.Option) (*ops.ListTopicsResponse, error) {
 	all := &ops.ListTopicsResponse{}
 	for {
-		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next}, opts...)
+		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next, AuthorizedOnly: authorizedOnly}, opts...)
 		if err != nil {
 			return nil, err
 		}

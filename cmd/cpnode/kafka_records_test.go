@@ -1,0 +1,133 @@
+package main
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+func (g *guardedNode) testCopies(t *testing.T) {
+	g.topic(t, "t-same -p 3", "")
+	g.topic(t, "t-fewer -p 2", "")
+	// The key 21 belongs to partition 0 of both topics.
+	const input = `{"value": "a", "partition": 2}
+{"value": "b", "partition": 1, "key": "21"}
+{"value": "c", "partition": 5}
+{"value": "d", "partition": 5, "key": "21"}
+{"value": "e", "key": "21"}
+`
+	placed := func(topic string) string {
+		lines := strings.Split(typing(t, exitOK, "", "topic consume -e --print value,partition "+topic+g.reader), "\n")
+		slices.Sort(lines)
+		return strings.ReplaceAll(strings.Join(lines, ""), "\t", "")
+	}
+	runSteps(t, []step{
+		{exitOK, input, "topic produce t-same --input-format json" + g.writer,
+			"^warning: line 2: names partition 1, .* to partition 0 .*\nwarning: line 3: .* has no partition 5.*\n5 records"},
+		{exitOK, input, "topic produce t-fewer --input-format json" + g.writer, "^warning: line 1: .*\nwarning: line 2: .*\n5 records"},
+	})
+	require.Equal(t, "a2b1c2d0e0", placed("t-same"))
+	require.Equal(t, "a0b1c1d0e0", placed("t-fewer"))
+	runSteps(t, []step{
+		{exitOK, input, "topic produce t-same --input-format json -p 1" + g.writer, "^5 records written to t-same, partition 1,"},
+		{exitOK, strings.Split(input, "\n")[1], "topic produce t-same --input-format json -p -1" + g.writer, "^1 record .* partition 0,"},
+	})
+}
+
+func (g *guardedNode) testNoCompression(t *testing.T) {
+	g.topic(t, "t-codec", strings.Repeat("compressible", 100))
+	fetches := g.client(t, kgo.ConsumeTopics("t-codec")).PollRecords(t.Context(), 1)
+	require.NoError(t, fetches.Err())
+	require.Zero(t, fetches.Records()[0].Attrs.CompressionType())
+}
+
+// The offsets are: 0 plain, 1 and 2 committed, 3 a marker, 4 to 6 aborted, 7 a marker.
+func (g *guardedNode) testLastRecords(t *testing.T) {
+	g.topic(t, "t-last", "plain\n")
+	c := g.client(t, kgo.TransactionalID("last"))
+	transact := func(end kgo.TransactionEndTry, values ...string) {
+		require.NoError(t, c.BeginTransaction())
+		records := mapEach(values, func(v string) *kgo.Record { return &kgo.Record{Topic: "t-last", Value: []byte(v)} })
+		require.NoError(t, c.ProduceSync(t.Context(), records...).FirstErr())
+		require.NoError(t, c.EndTransaction(t.Context(), end))
+	}
+	transact(kgo.TryCommit, "c1", "c2")
+	transact(kgo.TryAbort, "a1", "a2", "a3")
+	last := "topic consume t-last -e" + g.reader + " --offset "
+	runSteps(t, []step{
+		{exitOK, "", last + "-1", "^a3\n$"},
+		{exitOK, "", last + "-4", "^c2\na1\na2\na3\n$"},
+		{exitOK, "", last + "-1 --read-committed", "^c2\n$"},
+		{exitOK, "", last + "-4 --read-committed", "^plain\nc1\nc2\n$"},
+		{exitOK, "", "group reset g-last --topic t-last --to -1 --dry-run" + g.reader, `t-last +0 +- +6 `},
+		{exitOK, "", "group reset g-last --topic t-last --to -1 --dry-run" + g.watcher, `t-last +0 +- +7 `}, // who may not read
+	})
+}
+
+func (g *guardedNode) testVisibleTopics(t *testing.T) {
+	for _, name := range []string{"t-mine-1", "hidden-1", "t-mine-2", "hidden-2"} {
+		typing(t, exitOK, "", "topic create "+name+" -p 2 --replication-factor 3"+g.admin)
+	}
+	require.Regexp(t, `^note: .*\nNAME(?s).*\nt-mine-1 +\S+ +2 `, typing(t, exitOK, "", "topic list"+g.writer))
+	require.NotContains(t, typing(t, exitOK, "", "topic list -o json"+g.writer), "hidden")
+	require.Equal(t, "t-mine-1 t-mine-2", offered(t, "topic describe"+g.writer+" t-mine"))
+	var all topicList
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, strings.Fields("topic list -o json"+g.writer)...)), &all))
+	i := slices.IndexFunc(all.Topics, func(topic listedTopic) bool { return topic.TopicName == "t-mine-1" })
+	require.EqualValues(t, 3, all.Topics[i].ReplicationFactor)
+	runSteps(t, []step{
+		{exitOK, "", "topic list" + g.deleter, "\nno topics\n$"},
+		{exitFailed, "", "topic list" + g.nobody, "authentication required"},
+		{exitOK, "", "topic create hidden-1 -p 2 -r 1" + g.admin, "^warning: --replication-factor is ignored"},
+		{exitUsage, "", "topic create hidden-3 -r 0" + g.admin, "--replication-factor: must be > 0"},
+	})
+
+	config := api.DefaultClientConfig(strings.Fields(g.nobody)[1])
+	config.User, config.Password = "writer", "open sesame"
+	client, err := api.NewClient(config)
+	require.NoError(t, err)
+	defer client.Close()
+	_, err = client.ListTopics(t.Context(), &ops.ListTopicsRequest{})
+	require.True(t, ops.HasCode(err, ops.Unauthorized), "a partial list is only for those who ask for one: %v", err)
+	var names []string
+	for r := (&ops.ListTopicsRequest{AuthorizedOnly: true, Limit: 1}); ; {
+		page, err := client.ListTopics(t.Context(), r)
+		require.NoError(t, err)
+		require.Len(t, page.Topics, 1)
+		names, r.After = append(names, page.Topics[0].TopicName), page.Next
+		if page.Next == "" {
+			break
+		}
+		require.Equal(t, page.Topics[0].TopicID.String(), page.Next)
+	}
+	require.Subset(t, names, []string{"t-mine-1", "t-mine-2"})
+}
+
+func (g *guardedNode) testQuotasAndGroupConfigs(t *testing.T) {
+	runSteps(t, []step{
+		{exitOK, "", "quota list" + g.admin, "^no quotas"},
+		{exitOK, "", "quota set User:shop --produce 1MiB" + g.admin, "^quota user=shop: produce 1.0 MiB/s, consume none\n$"},
+		{exitOK, "", "quota set shop --consume 2KiB/s -o json" + g.admin, `"producer_byte_rate": 1048576,\s+"consumer_byte_rate": 2048`},
+		{exitOK, "", "quota set * --client-id import --consume 5MB" + g.admin, `user=\* client_id=import`},
+		{exitOK, "", "quota list" + g.observer, `\n\* +import +none +4.8 MiB/s\nshop +- +1.0 MiB/s +2.0 KiB/s\n$`},
+		{exitOK, "", "quota list --client-id import" + g.observer, `CONSUME\n\* .*\n$`},
+		{exitOK, "", "quota list shop" + g.observer, `CONSUME\nshop .*\n$`},
+		{exitFailed, "", "quota delete shop" + g.observer, "ALTER on CLUSTER"},
+		{exitUsage, "", "quota set shop" + g.admin, "--produce or --consume"},
+		{exitUsage, "", "quota set shop --produce 0" + g.admin, "produce: .* is not a rate above 0"},
+		{exitUsage, "", "quota delete shop --client-id=" + g.admin, "must not be empty"},
+		{exitFailed, "", "quota delete --client-id import" + g.admin, "no quota is set for client_id=import"},
+		{exitOK, "", "quota set shop --produce none" + g.admin, "produce none, consume 2.0 KiB/s"},
+		{exitOK, "", "quota delete shop" + g.admin, "deleted"},
+		{exitOK, "", "quota list shop" + g.admin, "^no quotas"},
+		{exitOK, "", "acl add deleter --allow describe-configs,alter-configs --group tuned" + g.admin, "added: 2"},
+		{exitOK, "", "acl list --group tuned" + g.admin, "group tuned +allow alter_configs"},
+	})
+}

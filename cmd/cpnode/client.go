@@ -33,6 +33,7 @@ type clientFlags struct {
 	endpoints []string
 	tls       tlsFlags
 	login     loginFlags
+	profile   profileFlag
 	output    *outputFormat
 	patience  time.Duration // for which to try when no node answers
 	attempt   time.Duration // for which an answer may take; 0: as long as any operation's
@@ -42,6 +43,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	f := &clientFlags{output: addOutputFlag(c), patience: patience}
 	f.addEndpoints(c, defaultEndpoint)
 	f.login.addDataDir(c)
+	f.profile.add(c)
 	c.ValidArgsFunction = f.completeArgument
 	return f
 }
@@ -66,6 +68,12 @@ func (f *clientFlags) connect(retry time.Duration) (*api.Client, error) {
 }
 
 func (f *clientFlags) clientConfig(retry time.Duration) (c api.ClientConfig, err error) {
+	if err := f.applyProfile(); err != nil {
+		return c, err
+	}
+	if name := profileOf(f.login.command); name != "" && len(f.endpoints) == 0 {
+		return c, usagef("profile %s has no endpoints, which this command needs: `%s profile set %s --endpoints URL`", name, program, name)
+	}
 	for i, url := range f.endpoints {
 		f.endpoints[i] = strings.TrimSpace(url)
 	}
@@ -100,6 +108,9 @@ func addYesFlag(c *cobra.Command) *bool {
 func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	if yes {
 		return nil
+	}
+	if name := profileOf(cmd); name != "" { // it may have been selected long ago
+		question = "Profile " + name + ": " + question
 	}
 	question = printable(question)
 	if !canPrompt(cmd) {

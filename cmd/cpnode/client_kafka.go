@@ -88,6 +88,9 @@ func (s *kafkaSession) print(answer any, text func(*printer)) error {
 
 // kafkaConfig lays the flags over the properties file. It has no brokers unless one of them names some.
 func (f *kafkaFlags) kafkaConfig() (c kafkaclient.Config, err error) {
+	if err := f.applyProfile(); err != nil {
+		return c, err
+	}
 	if f.properties != "" {
 		c, err = f.readProperties()
 	} else {

@@ -92,6 +92,7 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 	t.Cleanup(func() { completionPatience = before })
 	completionPatience = time.Minute
 	g := startGuardedNode(t)
+	t.Run("profiles", g.testProfiles)
 	for name, test := range map[string]func(*testing.T){
 		"produce": g.testProduce, "large and binary records": g.testBytes, "positions": g.testPositions, "transactions": g.testTransactions,
 		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset,

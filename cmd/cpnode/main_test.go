@@ -22,6 +22,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
 		main()
 	}
+	// No test may use the profiles of whoever runs it.
+	os.Setenv("XDG_CONFIG_HOME", os.DevNull)
+	os.Unsetenv("CPNODE_PROFILE")
 	os.Exit(m.Run())
 }
 

@@ -83,8 +83,8 @@ stays as it is. Requires the permission alter on the cluster.`,
   cpnode quota set shop --client-id import --consume none`,
 	}
 	q := &declaredQuota{}
-	c.Flags().StringVar(&q.Produce, "produce", "", "bytes per second, such as 1MiB or 5MB; none removes the limit")
-	c.Flags().StringVar(&q.Consume, "consume", "", "likewise, for fetches")
+	c.Flags().StringVar(&q.Produce, "produce", "", "bytes per second to produce, such as 1MiB; none removes the limit")
+	c.Flags().StringVar(&q.Consume, "consume", "", "bytes per second to fetch, such as 5MB; none removes the limit")
 	return addQuotaEntity(c, q, func(ctx context.Context, s *session) error {
 		if q.User+q.ClientID == "" || q.Produce+q.Consume == "" {
 			return usagef("specify USER or --client-id, and --produce or --consume")

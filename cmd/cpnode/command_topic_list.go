@@ -57,7 +57,7 @@ may describe, without sizes.`,
 			return err
 		}
 		if partial {
-			fmt.Fprintln(s.cmd.ErrOrStderr(), "note: these are the topics that you may describe; others, and sizes, need describe on the cluster")
+			fmt.Fprintln(s.cmd.ErrOrStderr(), "note: only topics that you may describe; others, and sizes, need describe on the cluster")
 		}
 		if *deleted {
 			all.Topics = inTrash(all.Topics)

@@ -68,6 +68,7 @@ func TestJSONLines(t *testing.T) {
 		`{"value": "", "headers": [{"name": "h"}]}`: `headers: json: unknown field "name"`,
 		`{"value": 1} {"value": 2}`:                 "has text after the object",
 		`[{"value": 1}]`:                            "unexpected JSON array",
+		"{\n}":                                      "does not end on this line",
 		`null`:                                      `has no "value"`,
 	} {
 		require.Regexp(t, "^line 1: .*"+says, strings.Join(records(Input{Format: FormatJSON}, text), "|"), text)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 	"unicode/utf8"
 
@@ -68,6 +69,8 @@ func decodeStrictly(data []byte, v any) error {
 		return fmt.Errorf("%s: must be of type %s, not %s", wrong.Field, wrong.Type, wrong.Value)
 	case mistyped:
 		return fmt.Errorf("unexpected JSON %s", wrong.Value)
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the JSON does not end on this line; jq -c prints an object per line")
 	case err == nil && len(bytes.TrimSpace(data[d.InputOffset():])) > 0:
 		return errors.New("has text after the object")
 	}

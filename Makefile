@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-groups jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
 
 all: build lint test
 
@@ -49,6 +49,16 @@ lint: $(LINTER) $(RULES)
 	go vet ./...
 	$(LINTER) run --allow-parallel-runners ./...
 	$(RULES)
+
+# Vets the packages that the binary links as macOS builds them; the fault harness needs Linux. The overlay hides their
+# tests, and nothing is optimized, since no code is run.
+DARWIN := CGO_ENABLED=0 GOOS=darwin GOARCH=arm64
+
+vet-darwin:
+	@mkdir -p bin
+	@git ls-files -co --exclude-standard '*_test.go' | sed 's/.*/"&": ""/' | paste -s -d , - | sed 's/.*/{"Replace": {&}}/' >bin/without-tests.json
+	packages=$$($(DARWIN) go list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' ./cmd/cpnode) && \
+		$(DARWIN) go vet -overlay bin/without-tests.json -gcflags='all=-N -l -dwarf=false' $$packages
 
 # Records the long lines and if headers that older files still have. Run it after moving or cleaning up files.
 lint-backlog: $(RULES)

@@ -170,7 +170,7 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 	if addr == "" {
 		return nil
 	}
-	socket, err := net.Listen("tcp", addr)
+	socket, err := hostport.Listen(addr)
 	if err != nil {
 		return h.listeners.explainAddress(err, key, addr)
 	}

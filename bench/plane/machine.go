@@ -3,13 +3,11 @@ package plane
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -29,7 +27,7 @@ const unknown = "unknown"
 
 func thisMachine(dir, settings string) Machine {
 	return Machine{
-		CPU: fieldOf("/proc/cpuinfo", "model name"), Cores: runtime.NumCPU(), Memory: memory(),
+		CPU: processor(), Cores: runtime.NumCPU(), Memory: memory(),
 		Kernel: kernel(), FileSystem: fileSystem(dir), Go: runtime.Version(), Commit: commit(), Settings: settings,
 	}
 }
@@ -50,7 +48,7 @@ func fieldOf(path, name string) string {
 }
 
 func memory() string {
-	bytes, ok := bytesOf("/proc/meminfo", "MemTotal")
+	bytes, ok := memoryBytes()
 	if !ok {
 		return unknown
 	}
@@ -70,24 +68,6 @@ func kernel() string {
 		return runtime.GOOS
 	}
 	return unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:])
-}
-
-// fileSystem is the type of the mount that holds dir: the one with the longest path.
-func fileSystem(dir string) string {
-	mounts, err := procfs.GetMounts()
-	if err != nil {
-		return unknown
-	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return unknown
-	}
-	kind, longest := unknown, -1
-	for _, m := range mounts {
-		if rel, err := filepath.Rel(m.MountPoint, dir); err == nil && filepath.IsLocal(rel) && len(m.MountPoint) >= longest {
-			kind, longest = m.FSType, len(m.MountPoint)
-		}
-	}
-	return kind
 }
 
 func commit() string {

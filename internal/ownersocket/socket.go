@@ -5,7 +5,6 @@ package ownersocket
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -22,17 +21,37 @@ func Listen(dir string) (net.Listener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
-		// The file gets the mode that the socket has before it is bound, so it is never open to others.
-		failed := c.Control(func(fd uintptr) { err = syscall.Fchmod(int(fd), 0o600) })
-		return errors.Join(failed, err)
-	}}
-	l, err := withAddress(dir, func(addr string) (net.Listener, error) { return config.Listen(context.Background(), "unix", addr) })
+	l, err := withAddress(dir, listenPrivately)
 	if err != nil {
 		return nil, err
 	}
-	l.(*net.UnixListener).SetUnlinkOnClose(false) // its address may be good no longer
 	return listener{l, path}, nil
+}
+
+// listenPrivately sets the mode between bind and listen. Until then the socket refuses every connection, so it is never
+// open to others. macOS has no fchmod for a socket that is not bound yet.
+func listenPrivately(addr string) (net.Listener, error) {
+	syscall.ForkLock.RLock() // no child may inherit it
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(fd)
+	}
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return nil, os.NewSyscallError("socket", err)
+	}
+	socket := os.NewFile(uintptr(fd), addr)
+	defer socket.Close() //nolint:errcheck // the listener has its own descriptor
+	if err := syscall.Bind(fd, &syscall.SockaddrUnix{Name: addr}); err != nil {
+		return nil, &fs.PathError{Op: "bind", Path: addr, Err: err}
+	}
+	if err := os.Chmod(addr, 0o600); err != nil {
+		return nil, err
+	}
+	if err := syscall.Listen(fd, syscall.SOMAXCONN); err != nil {
+		return nil, &fs.PathError{Op: "listen", Path: addr, Err: err}
+	}
+	return net.FileListener(socket)
 }
 
 type listener struct {
@@ -52,21 +71,4 @@ func (l listener) Close() error {
 // Dial connects to the node that runs in a directory.
 func Dial(ctx context.Context, dir string) (net.Conn, error) {
 	return withAddress(dir, func(addr string) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "unix", addr) })
-}
-
-// maxAddress is how long the path of a socket may be.
-const maxAddress = 107
-
-// withAddress calls use with the socket's path, or with a shorter way to it.
-func withAddress[T any](dir string, use func(addr string) (T, error)) (none T, _ error) {
-	// A relative path that begins with @ would name an abstract socket, which anybody can open.
-	if path, err := filepath.Abs(filepath.Join(dir, Name)); err == nil && len(path) <= maxAddress {
-		return use(path)
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return none, err
-	}
-	defer d.Close() //nolint:errcheck // it was only read
-	return use(fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), Name))
 }

@@ -11,6 +11,14 @@ import (
 )
 
 func TestSocketIsTheOwnersAlone(t *testing.T) {
+	t.Run("as on this system", testSocket)
+	before := hasProc
+	t.Cleanup(func() { hasProc = before })
+	hasProc = false
+	t.Run("without /proc", testSocket)
+}
+
+func testSocket(t *testing.T) {
 	for _, name := range []string{"short", strings.Repeat("long", 50)} {
 		dir := filepath.Join(t.TempDir(), name)
 		path := filepath.Join(dir, Name)

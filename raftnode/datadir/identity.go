@@ -153,14 +153,18 @@ func Read(dir string) (id Identity, err error) {
 	return id, nil
 }
 
+// systemEntry reports whether a name may be in a directory that its user takes for empty: a fresh file system has
+// lost+found, and the Finder of macOS leaves .DS_Store.
+func systemEntry(name string) bool { return name == "lost+found" || name == ".DS_Store" }
+
 func newIdentity(dir, nodeID string) (Identity, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return Identity{}, err
 	}
 	for _, e := range entries {
-		// A fresh file system holds lost+found; a crash can leave the temporary file.
-		if e.Name() != "lost+found" && e.Name() != IdentityFile+".tmp" {
+		// A crash can leave the temporary file.
+		if !systemEntry(e.Name()) && e.Name() != IdentityFile+".tmp" {
 			return Identity{},
 				fmt.Errorf("%w: %s contains %s but no %s; specify an empty or new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
 		}

@@ -206,15 +206,14 @@ func beginLogAfter(path string, term uint64) error {
 	return errors.Join(log.KeepTerm(term), log.Close())
 }
 
-// mustBeEmpty refuses a directory that holds anything. A fresh file system has
-// lost+found.
+// mustBeEmpty refuses a directory that holds anything but a systemEntry.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() != "lost+found" {
+		if !systemEntry(e.Name()) {
 			return fmt.Errorf("%w: %s contains %s; specify an empty or new directory", ErrNotEmpty, dir, e.Name())
 		}
 	}
@@ -225,7 +224,7 @@ func mustBeEmpty(dir string) error {
 func empty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if e.Name() != "lost+found" {
+		if !systemEntry(e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}

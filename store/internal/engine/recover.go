@@ -11,19 +11,6 @@ import (
 	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
-// bootIDPath holds the ID that the kernel generates at each boot.
-const bootIDPath = "/proc/sys/kernel/random/boot_id"
-
-// BootID is the ID of the current boot, or empty if it is unknown.
-func BootID() string {
-	b, err := os.ReadFile(bootIDPath)
-	if err != nil {
-		return ""
-	}
-	id := strings.TrimSpace(string(b))
-	return id[:min(len(id), recordBootSize)]
-}
-
 // openRecorded recovers and opens the state file, then takes a sync point, since the one on disk is no longer
 // pinned.
 func (e *Engine) openRecorded() (err error) {

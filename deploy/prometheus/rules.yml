@@ -271,16 +271,18 @@ groups:
             Search the node logs for "kafka:": the object store or the control plane is not accepting records in time.
 
       # A group without members may have been stopped on purpose: remove the last line to hear of those too.
+      # The ranges bridge a change of the leader, and the restarts of a consumer that keeps crashing.
       - alert: CpnodeConsumerGroupBehind
         expr: |
-          max by (job, group, topic) (cpnode_consumer_group_lag_seconds) > 600
-            and on (job, group) cpnode_consumer_group_members > 0
+          max by (job, group, topic) (last_over_time(cpnode_consumer_group_lag_seconds[2m])) > 600
+            and on (job, group) max_over_time(cpnode_consumer_group_members[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           action: >-
             "cpnode group describe" shows the partitions that lag, and the members that have them. Add consumers, or restart those that are stuck.
+            A partition without a commit lags from its first record; if the group is to skip those, commit with "cpnode group reset".
 
       - alert: CpnodeMergingBehind
         expr: max by (job) (cpnode_merger_lag_seconds) > 300

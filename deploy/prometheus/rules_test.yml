@@ -320,6 +320,16 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeConsumerGroupBehind", alertstate="firing", group="stuck", job="bad", severity="warning", topic="t"}', value: 1}]}
 
+  - name: a consumer that keeps crashing is behind, also across a change of the leader
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_consumer_group_lag_seconds{job="bad", instance="a", group="crashes", topic="t"}', values: '660+60x5 stale'}
+      - {series: 'cpnode_consumer_group_members{job="bad", instance="a", group="crashes"}', values: '1 0 0 1 0 0 stale'}
+      - {series: 'cpnode_consumer_group_lag_seconds{job="bad", instance="b", group="crashes", topic="t"}', values: '_x7 1080+60x10'}
+      - {series: 'cpnode_consumer_group_members{job="bad", instance="b", group="crashes"}', values: '_x7 1 0 0 1 0 0'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 11m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeConsumerGroupBehind", alertstate="firing", group="crashes", job="bad", severity="warning", topic="t"}', value: 1}]}
+
   - name: merging falls behind; a takeover is no matter
     interval: 1m
     input_series:

@@ -153,7 +153,8 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	}
 	e.surveyor = newSurveyor(node)
 	if config.Registerer != nil {
-		config.Registerer.MustRegister(e.surveyor.LagMetrics(func() bool { return node.LeaderID() == e.id }))
+		leads := func() bool { return node.LeaderID() == e.id }
+		config.Registerer.MustRegister(e.surveyor.LagMetrics(leads), e.surveyor.TopicMetrics(leads))
 	}
 	e.backups = e.metrics.of(protocol.BackupName)
 	e.watches = newWatchMetrics(e.metrics, config.Registerer)

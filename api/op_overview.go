@@ -29,6 +29,9 @@ type GetOverviewRequest struct {
 	Limit int64  `json:"limit" default:"10" min:"1" doc:"Maximum rows per list, at most 1,000."`
 	Match string `json:"match" default:"" maxlen:"1024" doc:"Only topics and groups whose names contain this."`
 	Topic string `json:"topic" default:"" maxlen:"1024" doc:"Only the topic with this name, and the groups that consume it."`
+
+	Sort       string `json:"sort,omitzero" default:"" doc:"name, rate, bytes, partitions, records, lag_ms, lag_records or members."`
+	Descending bool   `json:"descending,omitzero" default:"false" doc:"With sort, which orders the lists that have its key."`
 }
 
 // GetOverviewResponse is the head of each ranking.
@@ -37,8 +40,8 @@ type GetOverviewResponse struct {
 	survey.Overview
 }
 
-// GetGroupLagRequest asks how far a consumer group is behind in each partition that it has
-// committed, by topic id and partition.
+// GetGroupLagRequest asks how far a consumer group is behind in each partition of the topics in which it has a
+// commit or an assignment, by topic id and partition.
 type GetGroupLagRequest struct {
 	GroupID       string        `json:"group_id" maxlen:"1024"`
 	FromTopicID   store.TopicID `json:"from_topic_id" default:"" doc:"With from_partition: the next value of the previous response."`
@@ -46,7 +49,7 @@ type GetGroupLagRequest struct {
 	Limit         int64         `json:"limit" default:"100" min:"1" doc:"At most 1,000."`
 }
 
-// GetGroupLagResponse is one page. Offsets of deleted topics count for the limit, and are left out.
+// GetGroupLagResponse is one page. Deleted topics count for the limit, and are left out.
 type GetGroupLagResponse struct {
 	Error      ops.Code              `json:"error" doc:"NONE or GROUP_ID_NOT_FOUND."`
 	NowMs      int64                 `json:"now_ms" doc:"Current time on the responding node."`
@@ -59,7 +62,12 @@ type GetGroupLagResponse struct {
 func (*ClusterHealthRequest) Validate(ops.Limits) error { return nil }
 
 // Validate bounds the lists.
-func (r *GetOverviewRequest) Validate(ops.Limits) error { return checkRows(r.Limit) }
+func (r *GetOverviewRequest) Validate(ops.Limits) error {
+	if r.Sort != "" && !survey.IsSortKey(r.Sort) {
+		return ops.Errorf(ops.InvalidRequest, "sort: must be name, rate, bytes, partitions, records, lag_ms, lag_records or members")
+	}
+	return checkRows(r.Limit)
+}
 
 // Validate bounds the page.
 func (r *GetGroupLagRequest) Validate(ops.Limits) error { return checkRows(r.Limit) }
@@ -132,7 +140,7 @@ func getOverview(
 	if err != nil {
 		return nil, saw, err
 	}
-	return &GetOverviewResponse{time.Now().UnixMilli(), last.Select(int(r.Limit), r.Match, r.Topic)}, saw, nil
+	return &GetOverviewResponse{time.Now().UnixMilli(), last.SelectSorted(int(r.Limit), r.Match, r.Topic, r.Sort, r.Descending)}, saw, nil
 }
 
 func getGroupLag(
@@ -146,7 +154,7 @@ func getGroupLag(
 		}
 		answer.Error = ops.None
 		from, rows := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}, int(r.Limit)
-		next, err := survey.Lags(tx, g.ID, from, &rows, answer.NowMs, func(p survey.PartitionLag) {
+		next, err := e.surveyor.Lags(tx, r.GroupID, &g, from, &rows, answer.NowMs, func(p survey.PartitionLag) {
 			answer.Partitions = append(answer.Partitions, p)
 		})
 		if next != nil {

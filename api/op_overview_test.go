@@ -110,6 +110,7 @@ func TestGroupLagInPages(t *testing.T) {
 	require.Contains(t, string(s.post(t, "get-group-lag", `{"group_id":"other"}`).body), ops.GroupIDNotFound)
 	s.post(t, "get-group-lag", `{"group_id":"g","limit":1001}`).
 		requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "limit: must be <= 1000")
+	s.post(t, "get-overview", `{"sort":"size"}`).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "sort: must be name")
 	s.post(t, "get-overview", `{"limit":1001}`).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "limit: must be <= 1000")
 }
 

@@ -16,6 +16,8 @@ import (
 type Console struct {
 	Records func(context.Context, *console.RecordsRequest) (*console.RecordsPage, error)
 	Group   func(id string) (*console.Group, error)
+	// Configs may be nil.
+	Configs func(context.Context, *console.Subject) ([]console.Config, error)
 }
 
 const (
@@ -29,6 +31,10 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 	routes[consolePath+"cluster"] = consoleRoute(s, forObservers, func(ctx context.Context, _ *access.Identity, _ *struct{}) (any, error) {
 		return s.embedded.describeCluster(ctx)
 	})
+	routes[consolePath+"history"] = consoleRoute(s, forObservers,
+		func(_ context.Context, _ *access.Identity, r *console.Subject) (any, error) {
+			return s.embedded.surveyor.History(r), nil
+		})
 	if s.config.Console == nil {
 		return
 	}
@@ -37,6 +43,10 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 		func(_ context.Context, _ *access.Identity, r *console.GroupRequest) (any, error) {
 			return s.config.Console.Group(r.GroupID)
 		})
+	if configs := s.config.Console.Configs; configs != nil {
+		routes[consolePath+"configs"] = consoleRoute(s, forObservers,
+			func(ctx context.Context, _ *access.Identity, r *console.Subject) (any, error) { return configs(ctx, r) })
+	}
 }
 
 func consoleRoute[Req any](s *Server, n need, call func(context.Context, *access.Identity, *Req) (any, error)) route {

@@ -55,6 +55,7 @@ type Broker struct {
 	memory  *memory.Pool
 	metrics *metrics
 	meter   *traffic.Meter
+	byTopic *traffic.Topics
 	peerKey *peerlink.Key
 	zones   clientZones
 
@@ -98,6 +99,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
 	b.meter, b.peerKey = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer), peerlink.NewKey()
+	b.byTopic = traffic.NewTopics(clockwork.NewRealClock(), config.Registerer)
 	b.zones, _ = config.clientZones() // validated
 	b.plane, b.planeHas = adaptPlane(plane, b.logger)
 	b.guard = b.plane.Guard()

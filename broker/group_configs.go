@@ -55,7 +55,11 @@ func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configE
 	if v.code != 0 {
 		return nil, v
 	}
-	own, builtIn := b.config.consumerGroups().Default.Keys(), new(group.DefaultConsumerConfig().Default).Keys()
+	return b.config.groupConfigEntries(config), v
+}
+
+func (c *Config) groupConfigEntries(config map[string]string) (entries []configEntry) {
+	own, builtIn := c.consumerGroups().Default.Keys(), new(group.DefaultConsumerConfig().Default).Keys()
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		fallback := configSynonym{Name: "group." + key, Value: new(millis(*own[key])), Source: kmsg.ConfigSourceDefaultConfig}
 		if *own[key] != *builtIn[key] {
@@ -69,7 +73,7 @@ func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configE
 		e.ConfigSynonyms = append(e.ConfigSynonyms, fallback)
 		entries = append(entries, e)
 	}
-	return entries, v
+	return entries
 }
 
 func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) itemStatus {

@@ -224,10 +224,12 @@ func (p *produceCall) failBatches(e *kerr.Error) {
 func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTopicPartition) {
 	p.pending.Add(1)
 	p.mayNotRetry = p.mayNotRetry || batch.Records.ProducerID() < 0
+	records := int(batch.Records.Count())
 	batch.Done = func(r write.Result) {
 		p.broker.topics.Invalidate(batch.Log.TopicID, r.Code)
 		if r.Code == 0 {
 			p.broker.meter.Produced(p.client, batch.Log.TopicID, batch.SentBytes, len(batch.Records), r.LoggedBytes)
+			p.broker.byTopic.Produced(batch.Topic, batch.SentBytes, records)
 		}
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
-	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Traffic is the bytes of records that a broker has moved since its start, and its open connections.
@@ -45,12 +45,24 @@ func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Clien
 }
 
 // Counter implements read.Client.
-func (f fetchClient) Counter(ctx context.Context) func(store.TopicID, int) {
+func (f fetchClient) Counter(ctx context.Context) func(*ops.TopicInfo, int) {
 	client := f.broker.locate(ctx, f.call, f.rack)
-	if client.Locality == traffic.Local {
-		return nil
+	return func(topic *ops.TopicInfo, bytes int) {
+		f.broker.byTopic.Fetched(topic.TopicName, bytes)
+		if client.Locality != traffic.Local {
+			f.broker.meter.Fetched(client, topic.TopicID, bytes)
+		}
 	}
-	return func(topic store.TopicID, bytes int) { f.broker.meter.Fetched(client, topic, bytes) }
+}
+
+// ProduceLatency returns the number of Produce requests since the start, and the sum of their durations.
+func (b *Broker) ProduceLatency() (count uint64, seconds float64) {
+	var m dto.Metric
+	histogram, ok := b.metrics.requests.WithLabelValues("Produce").(prometheus.Metric)
+	if !ok || histogram.Write(&m) != nil {
+		return 0, 0
+	}
+	return m.GetHistogram().GetSampleCount(), m.GetHistogram().GetSampleSum()
 }
 
 func valueOf(counterOrGauge prometheus.Metric) int64 {

@@ -8,6 +8,7 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/browse"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
@@ -20,9 +21,31 @@ const (
 	maxProblemBytes = 512
 )
 
-// console gives the web UI records and groups. Both come from this node's state, so they need no leader and no broker.
+// console gives the web UI records, groups and configs. All come from this node's state, so they need no leader and no broker.
 func (s *Server) console() *api.Console {
-	return &api.Console{Records: browse.New(s.readState, s.guarded).Records, Group: s.describeGroup}
+	return &api.Console{Records: browse.New(s.readState, s.guarded).Records, Group: s.describeGroup, Configs: s.effectiveConfigs}
+}
+
+// effectiveConfigs has the defaults of this node's broker. It is empty for a topic that does not exist.
+func (s *Server) effectiveConfigs(ctx context.Context, r *console.Subject) ([]console.Config, error) {
+	switch kafka := s.kafka.Load(); {
+	case r.Topic != "":
+		t, err := s.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: r.Topic}, api.Stale())
+		if err != nil || t.Error != ops.None {
+			return []console.Config{}, err
+		}
+		return s.config.Kafka.EffectiveTopicConfig(&t.TopicInfo), nil
+	case r.GroupID != nil:
+		var set map[string]string
+		err := s.readState(func(tx *store.ReadTx) (err error) {
+			set, err = tx.GroupConfig(*r.GroupID)
+			return err
+		})
+		return s.config.Kafka.EffectiveGroupConfig(set), err
+	case kafka != nil:
+		return kafka.EffectiveConfig(), nil
+	}
+	return []console.Config{}, nil
 }
 
 func (s *Server) readState(fn func(*store.ReadTx) error) error {

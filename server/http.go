@@ -19,6 +19,7 @@ func (s *Server) startHTTP() error {
 	config := s.httpConfig()
 	config.Console = s.console()
 	s.plane.ReportUsage(s.measureUsage(s.node))
+	s.startSurveyor()
 	server := api.NewServer(s.plane, config)
 	if s.config.ServesKafka() { // a rolling restart must not go on while the Kafka port still refuses clients
 		server.ReadyWhen(s.Ready)

@@ -21,6 +21,7 @@ type state struct {
 	store    *store.Store
 	clock    *clockwork.FakeClock
 	schedule Schedule
+	surveyor *Surveyor
 	last     *Survey
 	serial   int64
 	reads    atomic.Int64
@@ -28,6 +29,8 @@ type state struct {
 
 func newState(t testing.TB) *state {
 	s := &state{t: t, store: storetest.Open(t), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_700_000_000_000)), last: noSurvey()}
+	s.surveyor = New(s.read)
+	s.surveyor.clock = s.clock
 	s.do(&ops.RaiseFeatureLevel{Level: ops.FeatureLevel})
 	s.post("register-broker", `{"broker_id":1,"incarnation_id":"i","endpoints":["b:1"],"clean_shutdown":true}`)
 	s.post("broker-heartbeat", `{"broker_id":1,"broker_epoch":1}`)
@@ -99,7 +102,7 @@ func (s *state) consume(group, topic string, offsets ...int64) {
 }
 
 func (s *state) walk(rows int) *Survey {
-	w := &walk{read: s.read, clock: s.clock, schedule: s.schedule, rows: rows, before: s.last}
+	w := &walk{read: s.read, clock: s.clock, schedule: s.schedule, lags: s.surveyor.Lags, rows: rows, before: s.last}
 	require.NoError(s.t, w.run())
 	return w.found
 }

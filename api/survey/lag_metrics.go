@@ -19,10 +19,10 @@ const (
 
 var (
 	lagRecords = prometheus.NewDesc("cpnode_consumer_group_lag_records",
-		"Records after a group's committed offsets in a topic. On the leader only, for 2,000 pairs: "+
+		"Offsets after a group's commits in a topic; all of a partition without a commit. On the leader only, for 2,000 pairs: "+
 			"groups with members first, then by lag.", []string{"group", "topic"}, nil)
 	lagSeconds = prometheus.NewDesc("cpnode_consumer_group_lag_seconds",
-		"Age of the oldest of those records, or an upper bound of it.", []string{"group", "topic"}, nil)
+		"Age of the oldest record among them, or an upper bound of it. Transaction markers do not count.", []string{"group", "topic"}, nil)
 	lagMembers = prometheus.NewDesc("cpnode_consumer_group_members",
 		"Members of each group that has lag metrics.", []string{"group"}, nil)
 	lagOmitted = prometheus.NewDesc("cpnode_consumer_group_lag_omitted",
@@ -59,13 +59,13 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	var pairs []lagPair
 	var ageMs int64
 	if c.exports() {
-		last, _ := c.surveyor.latest(scrapePatience) // after a failed walk the time lag goes on growing
+		last, _ := c.surveyor.scraped() // after a failed walk the time lag goes on growing
 		pairs, ageMs = last.lagPairs(), max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
 	}
 	gauge(lagOmitted, float64(max(0, len(pairs)-c.limit)))
 	counted := map[*GroupLag]bool{}
 	for _, p := range pairs[:min(len(pairs), c.limit)] {
-		if p.records > 0 {
+		if p.ms > 0 {
 			p.ms += ageMs // it may have stood still since
 		}
 		gauge(lagRecords, float64(p.records), p.group.GroupID, p.topic)

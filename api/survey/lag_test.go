@@ -125,3 +125,25 @@ func TestGroupIDsAreEscapedInLabels(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(found), `{group="\"g\\x1b[2J\\n\""}`)
 }
+
+func TestPartitionsWithoutACommitLag(t *testing.T) {
+	s := newState(t)
+	for _, topic := range []string{"a", "b", "c", "d"} {
+		s.create(topic, 2)
+		s.produce(topic, 2)
+	}
+	s.consume("g", "b", 10)
+	require.Equal(t, []string{"g 60s false"}, lagsOf(s.after(time.Minute)))
+	require.EqualValues(t, 10, s.last.all.Groups[0].LagRecords)
+
+	require.NoError(t, s.store.Update(func(tx *store.WriteTx) error {
+		g, _, err := tx.Group("g")
+		require.NoError(t, err)
+		g.Members, g.EmptySince = 1, store.Absent
+		return tx.PutGroup("g", g)
+	}))
+	s.surveyor.SetSources(Sources{AssignedTopics: func(*store.ReadTx, string) []string { return []string{"d", "gone", "b", "a"} }})
+	g := s.after(0).Groups[0]
+	require.Equal(t, []string{"a", "b", "d"}, g.topics)
+	require.Equal(t, []topicLag{{20, 60_000}, {10, 60_000}, {20, 60_000}}, g.lags)
+}

@@ -25,8 +25,8 @@ type Overview struct {
 
 	BytesWritten []int64 `json:"bytes_written" doc:"Size of the objects that were committed in each 2 s of up to two minutes, oldest first."`
 
-	Groups  []GroupLag  `json:"groups" doc:"Highest lag first."`
-	Topics  []TopicSize `json:"topics" doc:"Largest first."`
+	Groups  []GroupLag  `json:"groups" doc:"Highest lag first, unless sorted."`
+	Topics  []TopicSize `json:"topics" doc:"Largest first, unless sorted."`
 	Waiting []Backlog   `json:"waiting" doc:"One of each kind."`
 }
 

@@ -25,13 +25,13 @@ func TestGroupsAreRankedByTime(t *testing.T) {
 	s.consume("few-and-old", "a", 20, 20, 9)
 	s.consume("many-and-new", "a", 10, 10, 10)
 	s.consume("many-and-new", "gone", 0, 0)
-	s.consume("", "a", 20, math.MaxInt64)
-	s.consume("overtaken", "cut", 0)
+	s.consume("", "a", 20, math.MaxInt64, 10)
+	s.consume("overtaken", "cut", 0, 10, 10)
 	s.post("delete-records", `{"requests":[{"topic_id":"%s","partition":0,"offset":15}]}`, idOf("cut"))
 	s.do(&ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{idOf("gone")}})
 	require.Equal(t, []string{
 		"few-and-old: 61000 ms at a/2, 1 in 3", "many-and-new: 1000 ms at a/0, 20 in 3",
-		"overtaken: 1000 ms at cut/0, 5 in 1", ": 0 ms at /0, 0 in 2",
+		"overtaken: 1000 ms at cut/0, 5 in 3", ": 0 ms at /0, 0 in 3",
 	}, column(s.after(time.Second).Groups, func(g GroupLag) string {
 		return fmt.Sprintf("%s: %d ms at %s/%d, %d in %d", g.GroupID, g.LagMs, g.WorstTopic, g.WorstPartition, g.LagRecords, g.Partitions)
 	}))

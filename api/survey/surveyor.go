@@ -5,6 +5,8 @@
 // state in short read transactions, only while somebody asks, and answers from its last walk. A
 // [Survey] is therefore no snapshot: its rows are of slightly different moments. It takes memory
 // for each topic and group, none for partitions.
+//
+// [Surveyor.Run] also walks the state twice a minute, for the charts of the web UI.
 package survey
 
 import (
@@ -38,8 +40,13 @@ type Surveyor struct {
 	read  ops.Reader
 	clock clockwork.Clock
 
+	gaps     gaps
+	history  history
+	scraping sync.Mutex
+
 	mu       sync.Mutex
 	schedule Schedule
+	sources  Sources
 	last     *Survey
 	err      error // of the last walk
 	walking  bool
@@ -63,6 +70,13 @@ func (s *Surveyor) SetSchedule(schedule Schedule) {
 // Latest is the last survey, an empty one before the first. It starts the next if that is due. The
 // error is that of the last walk.
 func (s *Surveyor) Latest() (*Survey, error) { return s.latest(patience) }
+
+// scraped is Latest for collectors. Those of one scrape run concurrently, and all wait for the walk that the first starts.
+func (s *Surveyor) scraped() (*Survey, error) {
+	s.scraping.Lock()
+	defer s.scraping.Unlock()
+	return s.latest(scrapePatience)
+}
 
 func (s *Surveyor) latest(wait time.Duration) (*Survey, error) {
 	if done := s.start(); done != nil {
@@ -90,7 +104,7 @@ func (s *Surveyor) start() <-chan struct{} {
 	}
 	s.walking, s.err = true, nil
 	done := make(chan struct{})
-	go s.run(&walk{read: s.readIfWanted, clock: s.clock, schedule: s.schedule, rows: MaxRows, before: s.last}, done)
+	go s.run(&walk{read: s.readIfWanted, clock: s.clock, schedule: s.schedule, lags: s.Lags, rows: MaxRows, before: s.last}, done)
 	return done
 }
 

@@ -21,7 +21,7 @@ type mark struct {
 	groups  map[string]groupMark
 }
 
-type groupMark struct{ partitions, read, lagMs, lagRecords int64 }
+type groupMark struct{ commits, read, lagMs, lagRecords int64 }
 
 // compare works out rates and trends, and keeps the marks for the next survey.
 func (s *Survey) compare(marks []*mark) {
@@ -45,7 +45,7 @@ func (o *Overview) mark() *mark {
 		m.written[t.TopicID] = t.written
 	}
 	for _, g := range o.Groups {
-		m.groups[g.GroupID] = groupMark{g.Partitions, g.read, g.LagMs, g.LagRecords}
+		m.groups[g.GroupID] = groupMark{g.commits, g.read, g.LagMs, g.LagRecords}
 	}
 	return m
 }
@@ -62,7 +62,7 @@ func (o *Overview) since(m *mark) {
 	}
 	for i := range o.Groups {
 		g := &o.Groups[i]
-		if was, ok := m.groups[g.GroupID]; ok && was.partitions == g.Partitions {
+		if was, ok := m.groups[g.GroupID]; ok && was.commits == g.commits {
 			g.RecordsRead, g.Trend = max(0, g.read-was.read), trend(g.lagChange(was, o.WindowMs), o.WindowMs)
 			o.RecordsRead += g.RecordsRead
 		}

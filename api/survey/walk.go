@@ -12,6 +12,7 @@ type walk struct {
 	read     ops.Reader
 	clock    clockwork.Clock
 	schedule Schedule
+	lags     func(*store.ReadTx, string, *store.Group, store.LogKey, *int, int64, func(PartitionLag)) (*store.LogKey, error)
 	rows     int // of a transaction
 	before   *Survey
 

@@ -24,7 +24,8 @@ func groupCommand() *cobra.Command {
 }
 
 const timeLagHelp = `TIME LAG is the age of the oldest unconsumed record. It comes from the nodes' HTTP
-API, and requires the permission describe on the cluster.`
+API, and requires the permission describe on the cluster. LAG counts offsets, so a
+transaction marker adds to it, but not to TIME LAG.`
 
 // groupList is the output of `cpnode group list -o json`.
 type groupList struct {

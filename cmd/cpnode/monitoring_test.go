@@ -40,6 +40,7 @@ func TestMonitoring(t *testing.T) {
 	addMetrics(t, exported, startDiskless(t, "a").readyBroker().URL())
 	addMetrics(t, exported, startMigratingNode(t, addrs[0]))
 	t.Run("lag", func(t *testing.T) { testLag(t, exported) })
+	t.Run("topics", func(t *testing.T) { testTopicMetrics(t, exported) })
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
 	t.Run("names", func(t *testing.T) { testNames(t, exported) })
 	t.Run("prometheus", func(t *testing.T) { testPrometheus(t, c, addrs) })
@@ -64,8 +65,26 @@ func fallBehind(t *testing.T, addrs []string) {
 
 var behindGroups = map[string]kgo.Opt{"classic": kgo.Balancers(kgo.RangeBalancer()), "consumer": kgo.ServerSideBalancer()}
 
+var wantedLag = map[string]float64{"classic": 2, "consumer": 2}
+
 func testLag(t *testing.T, all families) {
-	require.Equal(t, map[string]float64{"classic": 2, "consumer": 2}, byGroup(all[lagRecords]))
+	require.Equal(t, wantedLag, byGroup(all[lagRecords]))
+}
+
+func testTopicMetrics(t *testing.T, all families) {
+	ofUnread := func(name string) (sum float64) {
+		for _, m := range all[name].GetMetric() {
+			if m.GetLabel()[0].GetValue() == "unread" {
+				sum += m.GetCounter().GetValue() + m.GetGauge().GetValue()
+			}
+		}
+		return sum
+	}
+	size := ofUnread("cpnode_topic_size_bytes")
+	require.EqualValues(t, 3, ofUnread("cpnode_topic_records"))
+	require.GreaterOrEqual(t, ofUnread("cpnode_kafka_topic_produced_records_total"), 3.0) // a retry counts again
+	require.GreaterOrEqual(t, ofUnread("cpnode_kafka_topic_produced_bytes_total"), size)
+	require.Positive(t, ofUnread("cpnode_kafka_topic_fetched_bytes_total"))
 }
 
 const lagRecords = "cpnode_consumer_group_lag_records"
@@ -110,7 +129,7 @@ func awaitMetrics(t *testing.T, c *cluster) (all families) {
 			}
 		}
 		return !slices.ContainsFunc(lateMetrics, func(name string) bool { return all[name] == nil }) &&
-			len(byGroup(all[lagRecords])) == len(behindGroups)
+			maps.Equal(byGroup(all[lagRecords]), wantedLag) // before its commit a group has a lag of 3
 	}, monitorTimeout, 50*time.Millisecond, "all of %v to be exported", lateMetrics)
 	maps.DeleteFunc(all, func(name string, _ *dto.MetricFamily) bool { return !strings.HasPrefix(name, "cpnode_") })
 	embedded := prometheus.NewRegistry()

@@ -52,7 +52,7 @@ type Client interface {
 	// PreferredReplicas returns nil unless the client is in another rack. Its result names the broker there for a partition.
 	PreferredReplicas(ctx context.Context) (replicaOf func(topic *ops.TopicInfo, partition int32) *cluster.Broker)
 	// Counter returns a function that receives the record bytes of each partition in a response; nil if they are not counted.
-	Counter(ctx context.Context) (count func(topic store.TopicID, bytes int))
+	Counter(ctx context.Context) (count func(topic *ops.TopicInfo, bytes int))
 }
 
 // Consumer serves the fetches of one connection, one at a time, and owns the connection's fetch session.
@@ -138,7 +138,7 @@ func (f *fetch) count() {
 	count := f.client.Counter(f.ctx)
 	for _, p := range f.session.active {
 		if count != nil && p.size > 0 {
-			count(p.topic.info.TopicID, p.size)
+			count(p.topic.info, p.size)
 		}
 	}
 }

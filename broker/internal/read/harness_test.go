@@ -228,7 +228,7 @@ func (h *harness) PreferredReplicas(context.Context) func(*ops.TopicInfo, int32)
 	return nil
 }
 
-func (h *harness) Counter(context.Context) func(store.TopicID, int) { return nil }
+func (h *harness) Counter(context.Context) func(*ops.TopicInfo, int) { return nil }
 
 func (h *harness) Stays() bool { return false }
 

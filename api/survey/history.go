@@ -1,0 +1,136 @@
+package survey
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/api/console"
+)
+
+const (
+	historyStep   = 30 * time.Second
+	historyPoints = int(time.Hour / historyStep)
+	// maxHistories is how many topics, and how many groups, have a history: under 2 KB each.
+	maxHistories = 2000
+)
+
+// point is the values of one step; negative ones are unknown.
+type point [3]float32
+
+var unknownPoint = point{unknown, unknown, unknown}
+
+// The names of a point's values in a console.History.
+var (
+	clusterSeries = [...]string{"bytes_in", "bytes_out", "produce_seconds"}
+	topicSeries   = [...]string{"records_in", "bytes_in", "size"}
+	groupSeries   = [...]string{"lag_ms", "lag_records", "records_out"}
+)
+
+// series is the points of the last hour, oldest first.
+type series [historyPoints]point
+
+func newSeries() *series {
+	s := new(series)
+	s.push(unknownPoint, historyPoints)
+	return s
+}
+
+func (s *series) push(p point, steps int) {
+	for i := copy(s[:], s[steps:]); i < historyPoints; i++ {
+		s[i] = p
+	}
+}
+
+// namedPoint is the point of a topic or a group.
+type namedPoint struct {
+	name string
+	point
+}
+
+// seriesByName holds at most maxHistories. One that has a place keeps it for as long as its name exists.
+type seriesByName map[string]*series
+
+// push gives free places to the first of points.
+func (all seriesByName) push(points []namedPoint, steps int) {
+	gone := maps.Clone(all)
+	for _, p := range points {
+		delete(gone, p.name)
+	}
+	maps.DeleteFunc(all, func(name string, _ *series) bool { return gone[name] != nil })
+	for _, p := range points {
+		s := all[p.name]
+		if s != nil {
+			s.push(p.point, steps)
+		} else if len(all) < maxHistories {
+			all[p.name] = newSeries()
+			all[p.name].push(p.point, 1)
+		}
+	}
+}
+
+// history is the last hour of the cluster, its topics and its groups. It is safe for concurrent use.
+type history struct {
+	mu             sync.Mutex
+	endMs          int64
+	cluster        *series // nil before the first step
+	topics, groups seriesByName
+}
+
+// add appends the same values for each of the steps that o covers.
+func (h *history) add(o *Overview, cluster point, steps int) {
+	perSecond := func(n int64) float32 {
+		if n < 0 || o.WindowMs <= 0 {
+			return unknown
+		}
+		return float32(n) * 1000 / float32(o.WindowMs)
+	}
+	topics, groups := make([]namedPoint, len(o.Topics)), make([]namedPoint, len(o.Groups))
+	for i, t := range o.Topics {
+		records := perSecond(t.RecordsWritten)
+		bytes := min(records, 0)
+		if records > 0 {
+			bytes = float32(t.BytesPerSecond)
+		}
+		topics[i] = namedPoint{t.TopicName, point{records, bytes, float32(t.Bytes)}}
+	}
+	for i, g := range o.Groups {
+		groups[i] = namedPoint{g.GroupID, point{float32(g.LagMs), float32(g.LagRecords), perSecond(g.RecordsRead)}}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.cluster == nil {
+		h.cluster, h.topics, h.groups = newSeries(), seriesByName{}, seriesByName{}
+	}
+	h.endMs, steps = o.SurveyedAt, min(steps, historyPoints)
+	h.cluster.push(cluster, steps)
+	h.topics.push(topics, steps)
+	h.groups.push(groups, steps)
+}
+
+// History returns the last hour of a topic, of a group, or else of the cluster. It is empty unless Run is running.
+func (s *Surveyor) History(r *console.Subject) *console.History {
+	h := &s.history
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	found, names, full := h.cluster, clusterSeries, false
+	switch {
+	case r.Topic != "":
+		found, names, full = h.topics[r.Topic], topicSeries, len(h.topics) == maxHistories
+	case r.GroupID != nil:
+		found, names, full = h.groups[*r.GroupID], groupSeries, len(h.groups) == maxHistories
+	}
+	response := &console.History{EndMs: h.endMs, StepMs: historyStep.Milliseconds(), Series: map[string][]float32{}}
+	if found == nil {
+		response.Omitted = full
+		return response
+	}
+	for i, name := range names {
+		values := make([]float32, 0, historyPoints)
+		for _, p := range found {
+			values = append(values, p[i])
+		}
+		response.Series[name] = values
+	}
+	return response
+}

@@ -1,0 +1,45 @@
+package survey
+
+import (
+	"cmp"
+	"slices"
+)
+
+// The ascending orders by key. A key that a list lacks leaves it as it is.
+var (
+	topicOrders = map[string]func(a, b TopicSize) int{
+		"name":       func(a, b TopicSize) int { return cmp.Compare(a.TopicName, b.TopicName) },
+		"bytes":      func(a, b TopicSize) int { return cmp.Compare(a.Bytes, b.Bytes) },
+		"partitions": func(a, b TopicSize) int { return cmp.Compare(a.Partitions, b.Partitions) },
+		"records":    func(a, b TopicSize) int { return cmp.Compare(a.Records, b.Records) },
+		"rate":       func(a, b TopicSize) int { return cmp.Compare(a.RecordsWritten, b.RecordsWritten) },
+	}
+	groupOrders = map[string]func(a, b GroupLag) int{
+		"name":        func(a, b GroupLag) int { return cmp.Compare(a.GroupID, b.GroupID) },
+		"lag_ms":      func(a, b GroupLag) int { return cmp.Compare(a.LagMs, b.LagMs) },
+		"lag_records": func(a, b GroupLag) int { return cmp.Compare(a.LagRecords, b.LagRecords) },
+		"members":     func(a, b GroupLag) int { return cmp.Compare(a.Members, b.Members) },
+		"rate":        func(a, b GroupLag) int { return cmp.Compare(a.RecordsRead, b.RecordsRead) },
+	}
+)
+
+// IsSortKey reports whether SelectSorted orders topics or groups by key.
+func IsSortKey(key string) bool { return topicOrders[key] != nil || groupOrders[key] != nil }
+
+// SelectSorted is like Select, after all topics and groups were sorted by a key.
+func (s *Survey) SelectSorted(limit int, match, topic, key string, descending bool) Overview {
+	ordered := Survey{all: s.all}
+	ordered.all.Topics = sorted(s.all.Topics, topicOrders[key], descending)
+	ordered.all.Groups = sorted(s.all.Groups, groupOrders[key], descending)
+	return ordered.Select(limit, match, topic)
+}
+
+func sorted[T any](rows []T, order func(a, b T) int, descending bool) []T {
+	switch {
+	case order == nil:
+		return rows
+	case descending:
+		return slices.SortedStableFunc(slices.Values(rows), func(a, b T) int { return order(b, a) })
+	}
+	return slices.SortedStableFunc(slices.Values(rows), order)
+}

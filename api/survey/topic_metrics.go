@@ -1,0 +1,52 @@
+package survey
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// MaxTopicSeries is how many topics have metrics of their size.
+const MaxTopicSeries = 1000
+
+var (
+	topicBytes = prometheus.NewDesc("cpnode_topic_size_bytes",
+		"Size of a topic in diskless storage. On the leader only, for the 1,000 largest topics; the others share an empty label.",
+		[]string{"topic"}, nil)
+	topicRecords = prometheus.NewDesc("cpnode_topic_records",
+		"Offsets that those topics retain, including transaction markers and records that compaction has removed.", []string{"topic"}, nil)
+)
+
+// TopicMetrics exports the sizes of topics while exports returns true, like [Surveyor.LagMetrics].
+func (s *Surveyor) TopicMetrics(exports func() bool) prometheus.Collector {
+	return &topicCollector{s, exports, MaxTopicSeries}
+}
+
+type topicCollector struct {
+	surveyor *Surveyor
+	exports  func() bool
+	limit    int
+}
+
+// Describe implements prometheus.Collector.
+func (*topicCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- topicBytes
+	to <- topicRecords
+}
+
+// Collect implements prometheus.Collector.
+func (c *topicCollector) Collect(to chan<- prometheus.Metric) {
+	if !c.exports() {
+		return
+	}
+	last, _ := c.surveyor.scraped() // after a failed walk the one before holds
+	// Summed by name, because between the transactions of a walk a topic may be replaced by another of its name.
+	sums := map[string]TopicSize{}
+	for i, t := range last.all.Topics {
+		if i >= c.limit {
+			t.TopicName = ""
+		}
+		sum := sums[t.TopicName]
+		sums[t.TopicName] = TopicSize{Bytes: sum.Bytes + t.Bytes, Records: sum.Records + t.Records}
+	}
+	for name, sum := range sums {
+		to <- prometheus.MustNewConstMetric(topicBytes, prometheus.GaugeValue, float64(sum.Bytes), name)
+		to <- prometheus.MustNewConstMetric(topicRecords, prometheus.GaugeValue, float64(sum.Records), name)
+	}
+}

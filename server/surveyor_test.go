@@ -1,0 +1,39 @@
+package server_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/api/console"
+)
+
+func TestLagOfAGroupThatNeverCommitted(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.Kafka.InitialRebalanceDelay, c.Kafka.MaxMessageBytes = 0, 5000
+	s := startReady(t, c)
+	createTopic(t, s, "orders", 1, map[string]*string{"retention.ms": new("60000")})
+	send(t, kafkaClient(t, s), "orders", "a", "b")
+	for group, protocol := range map[string]kgo.Opt{"classic": kgo.Balancers(kgo.RangeBalancer()), "consumer": kgo.ServerSideBalancer()} {
+		kafkaClient(t, s, kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), protocol)
+		require.Eventually(t, func() bool {
+			lag, err := s.Plane().GetGroupLag(t.Context(), &api.GetGroupLagRequest{GroupID: group, Limit: 10})
+			return err == nil && len(lag.Partitions) == 1 && lag.Partitions[0].LagRecords == 2 && lag.Partitions[0].LagMs > 0
+		}, time.Minute, 10*time.Millisecond, group)
+	}
+	t.Run("effective configs", func(t *testing.T) {
+		configs := func(of console.Subject) []console.Config { return askConsole[[]console.Config](t, s, "configs", of) }
+		require.Subset(t, configs(console.Subject{Topic: "orders"}), []console.Config{
+			{Name: "retention.ms", Value: "60000", Source: "topic"}, {Name: "max.message.bytes", Value: "5000", Source: "broker"},
+			{Name: "cleanup.policy", Value: "delete", Source: "default"},
+		})
+		require.Contains(t, configs(console.Subject{GroupID: new("consumer")}),
+			console.Config{Name: "consumer.session.timeout.ms", Value: "45000", Source: "default"})
+		require.Contains(t, configs(console.Subject{}), console.Config{Name: "message.max.bytes", Value: "5000", Source: "broker"})
+		require.Empty(t, configs(console.Subject{Topic: "none"}))
+	})
+}
